@@ -344,3 +344,6 @@ export class ByteWriter {
     this.bytes = grown;
   }
 }
+
+/** The bytes of a file or a stream, in pieces of any size. */
+export type Chunks = AsyncIterable<Uint8Array>;

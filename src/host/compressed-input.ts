@@ -1,10 +1,8 @@
 import { Readable } from 'node:stream';
 import { createGunzip } from 'node:zlib';
-import { byteString, concatBytes } from '../base/bytes.ts';
+import { byteString, type Chunks, concatBytes } from '../base/bytes.ts';
 import { CliError, ExitCode } from './exit.ts';
 import { shellWord } from './quoting.ts';
-
-export type Chunks = AsyncIterable<Uint8Array>;
 
 /** The programs that compress files, by the first bytes of their output. */
 const COMPRESSORS = [

@@ -25,6 +25,11 @@ export class NodePasswords implements Passwords {
     this.last = this.last.then(run).then(done);
   }
 
+  /** Hashes with the first bytes of this salt, so that several hosts get the same hash. */
+  hashWithSalt(secret: Uint8Array, salt: Uint8Array): Promise<string> {
+    return this.run(secret, COST, Buffer.from(salt).toString('hex', 0, SALT_BYTES));
+  }
+
   random(count: number): Uint8Array {
     return randomBytes(count);
   }

@@ -2,8 +2,8 @@ import type { TimeReport } from './cluster-time.ts';
 
 /**
  * The reply to STATUS, as JSON. docs/operating/monitoring.md explains the fields, and
- * released ones never change. A node writes it in replica/reports/status-json.ts. Programs read it through
- * client/nodes/node-status.ts, because an older node lacks the newer fields.
+ * released ones never change. A node writes it in replica/reports/status-json.ts. Programs read it
+ * through client/nodes/node-status.ts, because an older node lacks the newer fields.
  */
 export interface Status {
   readonly name: string;

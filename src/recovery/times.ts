@@ -1,79 +1,30 @@
-// Times and ages as people type and read them.
-
 const DAY_MS = 86_400_000;
-const MINUTE_MS = 60_000;
-/** The latest time that Date knows. */
-const DATE_MAX = 8.64e15;
+/** The calendar repeats after 400 years. */
+const CYCLE_DAYS = 146_097;
+/** The latest time that JavaScript can parse. */
+const TIME_MS_MAX = 8.64e15;
 
-const UNITS: readonly (readonly [RegExp, number])[] = [
-  [/^ms$/, 1],
-  [/^(s|secs?|seconds?)$/, 1000],
-  [/^(m|mins?|minutes?)$/, MINUTE_MS],
-  [/^(h|hours?)$/, 60 * MINUTE_MS],
-  [/^(d|days?)$/, DAY_MS],
-  [/^(w|weeks?)$/, 7 * DAY_MS],
-];
-const AGE_PART = /(\d{1,9}(?:\.\d+)?) *([a-z]+) */g;
+const isLeap = (year: number): boolean => year % 4 === 0 && (year % 100 !== 0 || year % 400 === 0);
+const daysOf = (year: number): number => (isLeap(year) ? 366 : 365);
+const padded = (value: number, digits = 2): string => `${Math.floor(value)}`.padStart(digits, '0');
 
-const DAY = String.raw`(?:(\d{4}-\d\d-\d\d|today|yesterday)(?:t| +))?`;
-const TIME_OF_DAY = String.raw`([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d)(?:[.,](\d+))?)?`;
-const ZONE = String.raw`(z|utc|gmt)?(?:([+-])([01]?\d)(?::?([0-5]\d))?)?`;
-const TIME = new RegExp(`^${DAY}${TIME_OF_DAY} *${ZONE}$`);
-
-export const formatTime = (ms: number): string =>
-  ms > DATE_MAX ? `${ms} ms` : new Date(ms).toISOString();
-
-/** Parses an age such as `7d`, `1h30m` or `10 minutes`. @returns it in ms; null if the text is none */
-export function parseAge(text: string): number | null {
-  let ms = 0;
-  const rest = text.replace(AGE_PART, (_, count: string, unit: string) => {
-    ms += Number(count) * (UNITS.find(([names]) => names.test(unit))?.[1] ?? Number.NaN);
-    return '';
-  });
-  return text === '' || rest !== '' || Number.isNaN(ms) ? null : Math.round(ms);
-}
-
-export interface ParsedTime {
-  /** In ms since 1970. Where daylight saving time begins or ends, a local time has none, or two. */
-  readonly instants: readonly number[];
-  /** Whether the text has no zone, so that this machine's applies. */
-  readonly isLocal: boolean;
-}
-
-/** Parses a time of day, with or without a day and a zone. @returns null if the text is none */
-export function parseTime(text: string, nowMs: number): ParsedTime | null {
-  const match = TIME.exec(with24Hours(text.toLowerCase()));
-  if (match === null) return null;
-  const [, day = 'today', hours, minutes, seconds = '0', fraction = '', utc, sign, ...offset] =
-    match;
-  const isLocal = utc === undefined && sign === undefined;
-  const givenMs = (sign === '-' ? -1 : 1) * durationMs(offset[0], offset[1]);
-  const offsetAt = (ms: number) =>
-    isLocal ? -new Date(ms).getTimezoneOffset() * MINUTE_MS : givenMs;
-  const midnightMs = midnightOf(day, nowMs + offsetAt(nowMs));
-  if (midnightMs === null) return null;
-  const wallMs =
-    midnightMs + durationMs(hours, minutes) + Number(seconds + fraction.padEnd(3, '0').slice(0, 3));
-  const candidates = new Set([-DAY_MS, DAY_MS].map((ms) => wallMs - offsetAt(wallMs + ms)));
-  return { instants: [...candidates].filter((ms) => ms + offsetAt(ms) === wallMs), isLocal };
-}
-
-/** Turns `7:15 pm` into `19:15`. */
-const with24Hours = (text: string): string =>
-  text.replace(
-    /(?<![\d:])(0?[1-9]|1[0-2])(:[\d:.,]+)\s*([ap])m\b/,
-    (_, hours: string, rest: string, half: string) =>
-      `${(Number(hours) % 12) + (half === 'p' ? 12 : 0)}${rest}`,
-  );
-
-const durationMs = (hours = '0', minutes = '0'): number =>
-  (Number(hours) * 60 + Number(minutes)) * MINUTE_MS;
-
-/** The start of a day as if its zone were UTC; null if the calendar has no such day. */
-function midnightOf(day: string, wallNowMs: number): number | null {
-  const todayMs = wallNowMs - (wallNowMs % DAY_MS);
-  if (day === 'today') return todayMs;
-  if (day === 'yesterday') return todayMs - DAY_MS;
-  const ms = Date.parse(day);
-  return Number.isNaN(ms) || !formatTime(ms).startsWith(day) ? null : ms;
+/** Formats ms since 1970 as in 2026-12-27T10:14:59.870Z. */
+export function formatTime(timeMs: number): string {
+  if (timeMs > TIME_MS_MAX) return `${timeMs} ms`;
+  let day = Math.floor(timeMs / DAY_MS);
+  const ms = timeMs - day * DAY_MS;
+  const cycles = Math.floor(day / CYCLE_DAYS);
+  let year = 1970 + 400 * cycles;
+  day -= cycles * CYCLE_DAYS;
+  while (day >= daysOf(year)) day -= daysOf(year++);
+  const months = [31, isLeap(year) ? 29 : 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
+  let month = 0;
+  while (day >= months[month]!) day -= months[month++]!;
+  const date = [
+    year > 9999 ? `+${padded(year, 6)}` : padded(year, 4),
+    padded(month + 1),
+    padded(day + 1),
+  ];
+  const time = [padded(ms / 3_600_000), padded((ms / 60_000) % 60), padded((ms / 1000) % 60)];
+  return `${date.join('-')}T${time.join(':')}.${padded(ms % 1000, 3)}Z`;
 }

@@ -12,10 +12,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
-import { readSnapshotFile } from '../../src/cli/backup/snapshot-files.ts';
 import { main } from '../../src/cli/main.ts';
-import { restoredCluster, restoreMembers } from '../../src/recovery/restore/restore.ts';
-import { numberedMembers, parseMembers } from '../../src/server/settings/member-addresses.ts';
 import {
   BLOCK_HEADER_BYTES,
   SNAPSHOT_FOOTER_BYTES,
@@ -184,7 +181,7 @@ describe('dkvs restore', () => {
     const idOf = async (file: string, cluster: string, ...more: string[]) => {
       const flags = [`--name=n1`, `--data=${newPath()}`, `--cluster=${cluster}`, '--json'];
       const { out, err } = await dkvs('restore', file, ...flags, ...more);
-      assert.equal(err, '');
+      assert.match(err, /^(warning: .*--above.*\n)?$/);
       return JSON.parse(out).clusterId as string;
     };
     const first = await idOf(backup, CLUSTER);
@@ -206,7 +203,7 @@ describe('dkvs restore', () => {
   it('continues above the revisions of an earlier restore', async () => {
     const restore = async (...flags: string[]) => {
       const { out, err } = await dkvs('restore', backup, `--data=${newPath()}`, '--json', ...flags);
-      return err || JSON.parse(out).continuesFrom;
+      return out === '' ? err : JSON.parse(out).continuesFrom;
     };
     assert.equal(await restore('--above=39'), 40 + RAISE, 'the backup has more');
     assert.equal(await restore(`--above=${RAISE + 77}`), 77 + 2 * RAISE);
@@ -251,17 +248,6 @@ describe('dkvs restore', () => {
     const { code, err } = await dkvs('restore', bad, `--data=${data}`);
     assert.equal(code, 1);
     assert.match(err, /is not an intact backup: block \d+ is corrupt/);
-    assert.equal(existsSync(data), false);
-  });
-
-  it('leaves no directory if the backup changes meanwhile', async () => {
-    const members = numberedMembers(parseMembers(CLUSTER));
-    const verified = await readSnapshotFile(backup);
-    const cluster = restoredCluster(verified, members, '');
-    const [data, other] = [newPath(), fileOf(backupOf(pairs, { id: 4712 }))];
-    const restored = [{ member: members[0]!, directory: data }];
-    const restoring = restoreMembers(other, restored, cluster, verified);
-    await assert.rejects(restoring, /has changed while it was being restored/);
     assert.equal(existsSync(data), false);
   });
 

@@ -307,7 +307,7 @@ describe('the node to read from', () => {
     ...more,
   });
   const chosen = (statuses: readonly MemberStatus[], failed: readonly string[] = []) =>
-    chooseNode(statuses, null, new Set(failed))?.name ?? null;
+    chooseNode(statuses, new Set(failed))?.name ?? null;
 
   it('is a healthy follower, or the leader if there is none', () => {
     const leader = node('n1', { role: 'leader', lastApplied: 99 });

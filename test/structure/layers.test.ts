@@ -7,7 +7,7 @@ import { type Import, importsOf, layerOf, ROOT, type SourceFile, sourcesBelow } 
 const sources = sourcesBelow('src');
 
 const NODE = ['base', 'platform', 'raft', 'storage', 'kv', 'protocol', 'replica', 'service'];
-const HOSTS = ['host', 'server', 'api', 'cli'];
+const HOSTS = ['host', 'interchange', 'server', 'api', 'cli'];
 
 /** What each layer may import, types included. */
 const arrows: Record<string, readonly string[]> = {
@@ -21,7 +21,8 @@ const arrows: Record<string, readonly string[]> = {
   replica: ['base', 'platform', 'raft', 'storage', 'kv', 'protocol'],
   service: ['base', 'platform', 'raft', 'storage', 'kv', 'protocol', 'replica'],
   client: ['base', 'protocol', 'platform'],
-  sim: [...NODE, 'client'],
+  recovery: ['base', 'platform', 'raft', 'storage', 'kv', 'protocol', 'replica', 'client'],
+  sim: [...NODE, 'client', 'recovery'],
   // In the browser. The HTTP server delivers it.
   page: ['protocol'],
   playground: [...NODE, 'client', 'sim'],
@@ -29,9 +30,21 @@ const arrows: Record<string, readonly string[]> = {
   'playground-page': ['playground', 'page'],
   // Only these may use Node.js.
   host: ['base', 'platform', 'protocol', 'client'],
+  interchange: ['base', 'platform', 'kv', 'protocol', 'client', 'host'],
   server: [...NODE, 'client', 'page', 'host'],
   api: ['base', 'platform', 'protocol', 'client', 'sim', 'host', 'server'],
-  cli: [...NODE, 'client', 'sim', 'page', 'playground', 'host', 'server', 'api'],
+  cli: [
+    ...NODE,
+    'client',
+    'recovery',
+    'sim',
+    'page',
+    'playground',
+    'host',
+    'interchange',
+    'server',
+    'api',
+  ],
 };
 
 const BROWSERS = ['page', 'playground-page'];

@@ -31,8 +31,7 @@ export function sourcesBelow(folder: string): readonly SourceFile[] {
 }
 
 /** `src/raft/raft.ts` belongs to `raft`. */
-export const layerOf = (path: string): string =>
-  path.split('/')[1]!.replace(/^(recovery|interchange)$/, 'cli');
+export const layerOf = (path: string): string => path.split('/')[1]!;
 
 /** Every module that the file names, static or dynamic, with relative paths resolved. */
 export function importsOf({ path, text }: SourceFile): readonly Import[] {

@@ -8,11 +8,12 @@ import { systemText } from '../../host/system-error.ts';
 import type { Log } from '../../platform/log.ts';
 import { ArchiveFollower, type Progress } from '../../recovery/archive/follower.ts';
 import { ARCHIVE_LIMITS } from '../../recovery/archive/upkeep.ts';
-import { parseAge } from '../../recovery/times.ts';
+import { memberLister } from '../../recovery/sources/running-cluster.ts';
+import { parseAge } from '../arguments/times.ts';
 import { withClient } from '../connect.ts';
 import type { Io } from '../output/io.ts';
 import { logger } from '../output/node-log.ts';
-import { memberLister } from './members.ts';
+import { runningCluster } from '../sources/cluster.ts';
 import { writeMetrics } from './metrics-file.ts';
 import { withLockedFolder } from './open-folder.ts';
 
@@ -38,7 +39,9 @@ export const followOptions: readonly OptionSpec[] = [
 /** Refuses flags that belong to the other kind of backup. @throws CliError */
 export function checkFollowFlags(settings: Settings): void {
   const follows = settings.flag('follow');
-  const others = follows ? ['data', 'force', 'from', 'until'] : ['keep', 'metrics-file'];
+  const others = follows
+    ? ['data', 'force', 'from', 'until', 'skip', 'no-compare']
+    : ['keep', 'metrics-file'];
   const wrong = others.find((name) => settings.isTyped(name));
   if (wrong !== undefined)
     throw usageError(`--${wrong} ${follows ? "doesn't go with" : 'needs'} --follow`);
@@ -64,7 +67,7 @@ export async function follow(path: string, settings: Settings, io: Io): Promise<
         log,
         limits: ARCHIVE_LIMITS,
         keepMs,
-        members: memberLister(client, settings),
+        members: memberLister(runningCluster(client, settings)),
         timeoutMs,
         onProgress,
       });

@@ -1,21 +1,11 @@
 import { closeSync, existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { concatBytes, hex } from '../../base/bytes.ts';
 import { FIRST_FEATURE_LEVEL } from '../../base/feature-level.ts';
-import { formatAddress } from '../../client/address.ts';
-import { CorruptGzip, compressorOf, decompressed } from '../../host/compressed-input.ts';
+import { compressorOf } from '../../host/compressed-input.ts';
 import { NodeDisk } from '../../host/disk.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import type { StateItemReader } from '../../kv/snapshot/state-item-reader.ts';
-import { decodeConfiguration, type Member } from '../../raft/configuration.ts';
-import {
-  type BackupInput,
-  chunksOf,
-  openFile,
-  READ_BYTES,
-  readRange,
-  unreadable,
-} from '../../recovery/backup/backup-input.ts';
+import { configurationOf, READ_BYTES, readBackup } from '../../recovery/backup/backup-input.ts';
 import {
   CorruptSnapshot,
   type SnapshotListener,
@@ -29,6 +19,7 @@ import {
   snapshotIndexOf,
 } from '../../storage/snapshot/snapshot-file.ts';
 import { peekSnapshotSync } from '../../storage/snapshot/snapshot-reader.ts';
+import { backupIn, openFile, readRange, unreadable } from '../sources/backup-file.ts';
 import { openToRead } from '../wal/directory.ts';
 
 /**
@@ -53,43 +44,17 @@ export function snapshotFilesAt(path: string): readonly string[] {
 }
 
 /**
- * Reads and verifies a whole snapshot, in order. It may be compressed with gzip.
- * @param source a path, or a backup that is open
- * @param pause awaited after each read, so that the listener can catch up.
+ * Reads and verifies the snapshot at a path. It may be compressed with gzip.
  * @throws CorruptSnapshot; CliError if the file can't be read.
  */
 export async function readSnapshotFile(
-  source: string | BackupInput,
+  path: string,
   listener: SnapshotListener = {},
-  pause: () => Promise<void> = async () => {},
 ): Promise<WholeSnapshot> {
-  if (typeof source === 'string') {
-    const descriptor = await openFile(source);
-    const input = { name: source, chunks: () => chunksOf(descriptor, source) };
-    return await readSnapshotFile(input, listener, pause).finally(() => closeSync(descriptor));
-  }
-  const stream = new SnapshotStream(listener);
-  let pending: Uint8Array[] = [];
-  let pendingBytes = 0;
-  const take = async () => {
-    const bytes = concatBytes(pending);
-    const rest = bytes.subarray(stream.take(bytes));
-    pending = [rest];
-    pendingBytes = 0;
-    await pause();
-  };
-  try {
-    for await (const chunk of decompressed(source.chunks(), source.name, 'dkvs restore - …')) {
-      pending.push(chunk);
-      pendingBytes += chunk.length;
-      if (pendingBytes >= READ_BYTES) await take();
-    }
-  } catch (error) {
-    if (!(error instanceof CorruptGzip)) throw error;
-    throw new CorruptSnapshot(`it can't be decompressed: ${error.reason}`, stream.offset, null);
-  }
-  await take();
-  return stream.end();
+  const descriptor = await openFile(path);
+  return await readBackup(backupIn(descriptor, path), listener).finally(() =>
+    closeSync(descriptor),
+  );
 }
 
 /** What the header and the footer of a snapshot say. The blocks between them aren't verified. */
@@ -166,19 +131,4 @@ function peek(path: string): ReturnType<typeof peekSnapshotSync> {
   } finally {
     disk.close();
   }
-}
-
-export function configurationOf({ configuration }: Pick<Snapshot, 'configuration'>): {
-  readonly clusterId: string;
-  readonly members: readonly { readonly name: string; readonly address: string }[];
-} {
-  const decoded = decodeConfiguration(configuration);
-  const members = decoded?.members ?? [];
-  return {
-    clusterId: decoded === null ? '' : hex(decoded.clusterId),
-    members: members.map((member: Member) => ({
-      name: member.name,
-      address: formatAddress(member),
-    })),
-  };
 }

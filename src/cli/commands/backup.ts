@@ -2,17 +2,34 @@ import { bytesText, counted } from '../../base/texts.ts';
 import { ExitCode, usageError } from '../../host/exit.ts';
 import { installNodeNative } from '../../host/native.ts';
 import { flag, type OptionSpec } from '../../host/settings/options.ts';
-import { untilOption } from '../../recovery/replay/point.ts';
+import { configurationOf } from '../../recovery/backup/backup-input.ts';
 import { checkFollowFlags, follow, followOptions } from '../archive/follow-command.ts';
 import { onlyArgument } from '../arguments/positionals.ts';
 import { isStandardOutput, openTarget } from '../backup/open-target.ts';
-import { configurationOf } from '../backup/snapshot-files.ts';
-import { archiveOption, readState, sourceOptions } from '../backup/source.ts';
 import type { CliCommand } from '../command.ts';
 import { outliveOutput } from '../output/lasting-command.ts';
 import { jsonOption } from '../output/reply-format.ts';
+import { selectionOptions } from '../sources/point-options.ts';
+import { fromOption, readState, sourceOptions } from '../sources/source.ts';
 
 export const forceOption: OptionSpec = flag('force', 'replace FILE if it exists');
+
+/** Names of files that look like subcommands, and what the user may have meant. */
+const MEANT: ReadonlyMap<string, string> = new Map(
+  Object.entries({
+    'to check a backup: dkvs snapshot verify FILE': ['verify', 'check', 'validate'],
+    'to describe a backup: dkvs snapshot inspect FILE': [
+      'inspect',
+      'info',
+      'list',
+      'show',
+      'status',
+    ],
+    'to restore a backup: dkvs restore FILE --data DIR': ['restore'],
+    'to keep an archive: dkvs backup --follow DIR': ['follow'],
+    'for help: dkvs backup --help': ['help'],
+  }).flatMap(([hint, words]) => words.map((word) => [word, hint])),
+);
 
 export const command: CliCommand = {
   name: 'backup',
@@ -29,6 +46,7 @@ export const command: CliCommand = {
     'With --data, the backup is read from the data directories of stopped members, which stay as they',
     'are. Name all directories that are left: only a majority has every acknowledged write.',
     'With --until, it has the data of an earlier moment, from the log or from the archive in --from.',
+    'With --skip, it has all writes but that one. --from and --data can be combined.',
     'dkvs restore creates a cluster from the backup, and dkvs snapshot verify checks it.',
     'With --follow, it runs until it is stopped, and keeps an archive in DIR about a second behind the',
     'cluster: snapshots, and every committed entry after them. Each moment in it can be restored.',
@@ -42,8 +60,8 @@ export const command: CliCommand = {
   ],
   options: [
     ...sourceOptions,
-    archiveOption,
-    untilOption,
+    fromOption,
+    ...selectionOptions,
     forceOption,
     ...followOptions,
     jsonOption,
@@ -60,8 +78,11 @@ export const command: CliCommand = {
       outliveOutput(io, 'stop-on-terminal');
       return await follow(folder, settings, io);
     }
-    const usage = 'usage: dkvs backup FILE, or - for standard output';
+    const meant = MEANT.get(positionals[0] ?? '');
+    const usage = meant ?? 'usage: dkvs backup FILE, or - for standard output';
     const file = onlyArgument(positionals, 'name one file', usage);
+    if (meant !== undefined)
+      io.stderr.write(`hint: this writes a backup named "${file}"; ${meant}\n`);
     const isJson = settings.flag('json');
     if (isJson && isStandardOutput(file)) {
       throw usageError('--json and the backup would both go to standard output');
@@ -85,7 +106,7 @@ export const command: CliCommand = {
       const what = `${counted(keys, 'key')} at revision ${revision}, ${bytesText(bytes)}`;
       const seconds = (tookMs / 1000).toFixed(1);
       io.stderr.write(
-        `${target.name}: ${what}, as of entry ${index}, from ${node ?? 'the archive'} in ${seconds} s\n`,
+        `${target.name}: ${what}, as of entry ${index}, from ${backup.from} in ${seconds} s\n`,
       );
       return ExitCode.Ok;
     } finally {

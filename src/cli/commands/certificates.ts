@@ -12,7 +12,7 @@ import {
   secretFiles,
   writeCertificates,
 } from '../../host/tls/local-certificates.ts';
-import { ADMINISTRATOR } from '../../server/settings/admin-password.ts';
+import { ADMINISTRATOR } from '../../kv/access/user.ts';
 import { onlyArgument } from '../arguments/positionals.ts';
 import type { CliCommand } from '../command.ts';
 import { guaranteed } from '../output/clean-up.ts';

@@ -1,23 +1,25 @@
 import { byteString, bytesOf } from '../../base/bytes.ts';
-import { counted } from '../../base/texts.ts';
+import { counted, listed } from '../../base/texts.ts';
 import { ExitCode, usageError } from '../../host/exit.ts';
 import { installNodeNative } from '../../host/native.ts';
 import { harmless, quote } from '../../host/quoting.ts';
 import type { Command } from '../../kv/commands/command.ts';
 import { type KeyChange, searchHistory } from '../../recovery/replay/key-history.ts';
-import { isAfter, pointOf, pointOption } from '../../recovery/replay/point.ts';
+import { isAfter } from '../../recovery/replay/point.ts';
 import { formatTime } from '../../recovery/times.ts';
+import type { CliCommand } from '../command.ts';
+import { databaseOf } from '../connect.ts';
+import { jsonOption, jsonText } from '../output/reply-format.ts';
+import { pointOf, pointOption, selectionOf, skipOptions } from '../sources/point-options.ts';
+import { skipText } from '../sources/skip-report.ts';
 import {
-  archiveOption,
   databaseFilter,
+  fromOption,
   patternHint,
   prefixOption,
   readPast,
   sourceOptions,
-} from '../backup/source.ts';
-import type { CliCommand } from '../command.ts';
-import { databaseOf } from '../connect.ts';
-import { jsonOption, jsonText } from '../output/reply-format.ts';
+} from '../sources/source.ts';
 import { describeCommand } from '../wal/describe.ts';
 
 const COMMAND_CHARS_MAX = 160;
@@ -34,6 +36,7 @@ export const command: CliCommand = {
     'The command replays the log of the running cluster as far back as it reaches, which needs the',
     'permission for backups, and memory for all data. --from reads an archive of dkvs backup --follow.',
     'To get the data before a change, run dkvs export --until with the index before it.',
+    'With --skip, it prints the changes as they would have been without that entry.',
   ],
   examples: [
     'dkvs history user:7',
@@ -43,9 +46,10 @@ export const command: CliCommand = {
   options: [
     prefixOption,
     databaseFilter,
-    archiveOption,
+    fromOption,
     pointOption('since', 'begin at this point'),
     pointOption('until', 'end at this point'),
+    ...skipOptions,
     ...sourceOptions,
     jsonOption,
   ],
@@ -66,29 +70,42 @@ export const command: CliCommand = {
       key,
       isPrefix,
       since,
-      until: pointOf(settings, 'until', io),
+      ...selectionOf(settings, io),
     };
     if (since !== null && isAfter(since, query.until))
       throw usageError('--since is later than --until');
     const lineOf = settings.flag('json') ? jsonLine : textLine;
     installNodeNative();
-    await readPast(settings, io, async (past, monitor) => {
+    await readPast(settings, true, io, async (past, monitor) => {
       let count = 0;
-      const ranges = await searchHistory(past, query, monitor, (change) => {
-        count++;
-        monitor.print(lineOf(change));
-      });
+      const { ranges, otherDatabases, report } = await searchHistory(
+        past,
+        query,
+        monitor,
+        (change) => {
+          count++;
+          monitor.print(lineOf(change));
+        },
+      );
       const searched =
         ranges.length === 0
           ? 'it has no entries in this range'
           : `searched ${ranges.join('; and ')}`;
       const where = count === 0 ? ` of database ${query.database}` : '';
       monitor.note(`${counted(count, 'change')}${where} in ${past.name}: ${searched}`);
+      io.stderr.write(skipText(report));
+      if (!settings.isTyped('database')) monitor.note(databaseHint(query.database, otherDatabases));
       if (count === 0) io.stderr.write(patternHint(settings));
     });
     return ExitCode.Ok;
   },
 };
+
+function databaseHint(searched: number, others: readonly number[]): string {
+  const start = `hint: searched only database ${searched}`;
+  if (others.length === 0) return `${start}; --database names another`;
+  return `${start}; there are changes in database ${listed(others.map(String))}: add --database ${others[0]}`;
+}
 
 /** One command may change thousands of keys, and be as long. */
 const commandTexts = new WeakMap<Command, string>();

@@ -8,26 +8,27 @@ import { shellWord } from '../../host/quoting.ts';
 import { type OptionSpec, option } from '../../host/settings/options.ts';
 import type { Settings } from '../../host/settings/settings.ts';
 import { certificateFiles, secretFiles } from '../../host/tls/local-certificates.ts';
-import type { Member } from '../../raft/configuration.ts';
-import { entryText, untilOption } from '../../recovery/replay/point.ts';
+import { entryText } from '../../recovery/replay/point.ts';
+import type { RestoreChoices, RestoreInput } from '../../recovery/restore/identity.ts';
 import {
-  checkHasNoMembers,
-  checkIsFree,
+  prepareRestore,
   type RestoredMember,
-  restoredCluster,
   restoreMembers,
+  writing,
 } from '../../recovery/restore/restore.ts';
 import {
   isLoopback,
   numberedMembers,
   parseMembers,
 } from '../../server/settings/member-addresses.ts';
-import { onlyArgument } from '../arguments/positionals.ts';
-import { resetClockOption, resetTimeOf, timeWarning } from '../backup/reset-clock/option.ts';
-import { type RestoreInput, withRestoreInput } from '../backup/restore-input.ts';
-import { readSnapshotFile } from '../backup/snapshot-files.ts';
 import type { CliCommand } from '../command.ts';
 import { jsonOption } from '../output/reply-format.ts';
+import { newPasswordOption, passwordHasher, usersWarning } from '../restore/administrator.ts';
+import { checkHasNoMembers, checkIsFree, NewDirectories } from '../restore/new-directories.ts';
+import { resetClockOption, resetTimeOf, timeWarning } from '../restore/reset-clock.ts';
+import { withRestoreInput } from '../restore/restore-input.ts';
+import { QUIET } from '../sources/monitor.ts';
+import { selectionOptions } from '../sources/point-options.ts';
 import { clusterMembers, clusterOptions } from './cluster.ts';
 import { corruptError } from './snapshot.ts';
 
@@ -42,10 +43,10 @@ export const command: CliCommand = {
   name: 'restore',
   group: 'cluster',
   summary: 'Creates the data directories of a new cluster from a backup or an archive.',
-  usage: 'FILE|DIR|- --data DIR [--until POINT] [--name NAME --cluster MEMBERS] [--reset-clock]',
+  usage: 'SOURCE… --data DIR [--until POINT] [--skip INDEX] [--name NAME --cluster MEMBERS]',
   description: [
-    'FILE may be compressed with gzip. It can also be a pipe, or - for standard input.',
-    'An archive of dkvs backup --follow is restored up to its end, or up to --until.',
+    'A SOURCE is a backup, an archive, or the data directory of a stopped member. Several are joined, and',
+    'restored up to their end or --until. A backup may be in gzip format, a pipe, or - for standard input.',
     'With --name and --cluster, the command creates the data directory of one member. Run it on every',
     'host with the same backup and --cluster, then start each node with the same --name, --cluster and',
     "--data. Restore all members: an empty one can't join them.",
@@ -57,6 +58,7 @@ export const command: CliCommand = {
     'Restoring the same backup to the same members again gives the same cluster id. If a node of the',
     'first restore may still be running, use another --token. With --above, the new revisions are also',
     'higher than those of the first restore.',
+    'Users and passwords are those of the restored moment. --admin-password-file lets you in again.',
     '--reset-clock is for a cluster whose time is in the future. If each host restores its own member,',
     'give all the same current time, as in --reset-clock=2027-01-31T10:15:00Z.',
   ],
@@ -69,7 +71,7 @@ export const command: CliCommand = {
   ],
   options: [
     option('data DIR', 'the directory to create'),
-    untilOption,
+    ...selectionOptions,
     option('name NAME', 'the member to restore'),
     option('cluster NAME=HOST:PORT,…', 'all members of the new cluster, as for serve'),
     localOption('nodes', 'size of a local cluster'),
@@ -77,27 +79,37 @@ export const command: CliCommand = {
     option('token TEXT', 'one token for all members, and a new one for each restore'),
     option(
       'above REVISION',
-      'the last revision of the old cluster, if it was restored from this backup too',
+      'a revision of the last restore that clients have used; 0 if there was none',
     ),
+    newPasswordOption,
     resetClockOption,
     jsonOption,
   ],
   async run({ settings, positionals }, io) {
     const usage = 'usage: dkvs restore FILE --data DIR';
-    const file = onlyArgument(positionals, 'name one backup', usage);
+    const [file] = positionals;
+    if (file === undefined)
+      throw usageError('name one backup, an archive or data directories', usage);
+    if (positionals.includes(''))
+      throw usageError('a source must name a file or a directory', usage);
     const plan = planOf(settings);
     for (const { directory } of plan.restored) checkIsFree(directory);
     if (plan.isLocal) checkHasNoMembers(settings.text('data'));
     installNodeNative();
-    const { backup, cluster, isReplayed } = await withRestoreInput(file, settings, io, (input) =>
+    const restore = await withRestoreInput(positionals, settings, io, (input) =>
       restoreAll(input, plan),
     );
+    const { backup, cluster, isReplayed } = restore;
     const { index, term } = backup.snapshot;
     const { revision, count: keys } = backup.state;
     const { revision: continuesFrom } = cluster;
     const clusterId = hex(cluster.clusterId);
-    const warning = timeWarning(backup.state.clockMs, plan.resetMs);
-    if (warning !== null) io.stderr.write(`warning: ${warning}\n`);
+    const warnings = [
+      timeWarning(backup.state.clockMs, plan.resetMs),
+      usersWarning(restore),
+      settings.has('above') ? null : WITHOUT_ABOVE,
+    ];
+    for (const warning of warnings) if (warning !== null) io.stderr.write(`warning: ${warning}\n`);
     if (settings.flag('json')) {
       const directories = plan.restored.map(({ member, directory }) => {
         return { name: member.name, directory };
@@ -114,46 +126,53 @@ export const command: CliCommand = {
       `restored ${names} of the new cluster ${clusterId}: ${counted(keys, 'key')}, revision ${revision}\n` +
         (isReplayed ? point : '') +
         `  new revisions are above ${continuesFrom}\n` +
+        `  if you restore again, add --above ${continuesFrom}\n` +
         `  ${nextStep(plan, settings)}\n`,
     );
     return ExitCode.Ok;
   },
 };
 
-async function restoreAll({ input, content, above }: RestoreInput, plan: RestorePlan) {
+/** Creates the data directories of all members in the plan, or of none. */
+async function restoreAll(source: RestoreInput, plan: RestorePlan) {
+  const directories = new NewDirectories();
   try {
-    const backup = await readSnapshotFile(input);
-    const cluster = restoredCluster(
-      backup,
-      plan.members,
-      plan.token,
-      Math.max(plan.above, above),
-      plan.resetMs,
-      content,
-    );
-    await restoreMembers(input, plan.restored, cluster, backup);
-    return { backup, cluster, isReplayed: content !== null };
+    const restore = await prepareRestore(source, plan, QUIET);
+    const opened: RestoredMember[] = [];
+    for (const { directory, member } of plan.restored) {
+      opened.push({
+        directory,
+        member,
+        disk: await writing(directory, () => directories.open(directory)),
+      });
+    }
+    await restoreMembers(restore, opened, QUIET);
+    directories.keep();
+    return { ...restore, isReplayed: source.content !== null };
   } catch (error) {
-    throw corruptError(input.name, error);
+    throw corruptError(source.input.name, error);
+  } finally {
+    directories.close();
   }
 }
+
+const WITHOUT_ABOVE =
+  'if clients have used another restore of this cluster, fencing tokens and positions of feeds may go back. ' +
+  'Then restore again with --above and a revision of that restore; --above 0 says that there was none';
 
 /** The upper limit for --above: the highest number that `Settings.count` can parse. */
 const ABOVE_MAX = 10 ** 15 - 1;
 
-interface RestorePlan {
+interface RestorePlan extends RestoreChoices {
   readonly isLocal: boolean;
-  readonly members: readonly Member[];
-  readonly token: string;
-  readonly above: number;
-  readonly resetMs: number | null;
-  readonly restored: readonly RestoredMember[];
+  readonly restored: readonly Omit<RestoredMember, 'disk'>[];
 }
 
 function planOf(settings: Settings): RestorePlan {
   const data = settings.text('data');
   const token = settings.has('token') ? settings.text('token') : '';
   const above = settings.has('above') ? settings.count('above', 0, ABOVE_MAX) : 0;
+  const hashPassword = passwordHasher(settings);
   if (!settings.has('cluster')) {
     if (settings.has('name')) throw usageError('--name needs --cluster');
     const members = numberedMembers(clusterMembers(settings));
@@ -161,7 +180,7 @@ function planOf(settings: Settings): RestorePlan {
     // A local restore needs no other host to derive the same cluster id, so the id can be random.
     const localToken = token === '' ? hex(randomBytes(16)) : token;
     const resetMs = resetTimeOf(settings, false);
-    return { isLocal: true, members, token: localToken, above, resetMs, restored };
+    return { isLocal: true, members, token: localToken, above, resetMs, hashPassword, restored };
   }
   const members = numberedMembers(parseMembers(settings.text('cluster')));
   const member = members.find(({ name }) => name === settings.text('name'));
@@ -179,6 +198,7 @@ function planOf(settings: Settings): RestorePlan {
     token,
     above,
     resetMs,
+    hashPassword,
     restored: [{ member, directory: data }],
   };
 }

@@ -1,13 +1,12 @@
 import { bytesText, counted } from '../../base/texts.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { installNodeNative } from '../../host/native.ts';
-import { STANDARD_INPUT, withBackup } from '../../recovery/backup/backup-input.ts';
+import { configurationOf, readBackup } from '../../recovery/backup/backup-input.ts';
 import { CorruptSnapshot } from '../../recovery/backup/snapshot-stream.ts';
 import { isArchive } from '../archive/open-folder.ts';
 import { reportArchive } from '../archive/verify.ts';
 import { actionOf, onlyArgument } from '../arguments/positionals.ts';
 import {
-  configurationOf,
   countExpiring,
   outlineOf,
   readSnapshotFile,
@@ -16,6 +15,7 @@ import {
 import type { CliCommand } from '../command.ts';
 import { type Io, paint } from '../output/io.ts';
 import { jsonOption, table } from '../output/reply-format.ts';
+import { STANDARD_INPUT, withBackup } from '../sources/backup-file.ts';
 
 const ACTIONS = ['inspect', 'verify'] as const;
 
@@ -96,7 +96,7 @@ async function inspect(file: string, io: Io, isJson: boolean): Promise<boolean> 
 async function verify(file: string, io: Io, isJson: boolean): Promise<boolean> {
   try {
     const { snapshot, blocks, state } = await (file === '-'
-      ? withBackup(file, io, readSnapshotFile)
+      ? withBackup(file, io, readBackup)
       : readSnapshotFile(file));
     const { index, term, id, bytes } = snapshot;
     const { revision, count: keys } = state;

@@ -8,10 +8,11 @@ import {
   whyNoLeader,
 } from '../../client/members/member-reports.ts';
 import { type RemoteLeader, remoteLeader } from '../../client/members/remote-leader.ts';
+import { START_NODES } from '../../client/nodes/findings.ts';
+import { accessHint } from '../../host/client-errors.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
 import { option } from '../../host/settings/options.ts';
 import { checkNoArguments } from '../arguments/positionals.ts';
-import { accessHint, accessProblem, START_NODES } from '../client-errors.ts';
 import type { CliCommand } from '../command.ts';
 import { nodeOptions, nodesOf, withClient } from '../connect.ts';
 import { addressHints } from '../monitor/address-hint.ts';
@@ -21,6 +22,7 @@ import { slownessHints } from '../monitor/slowness.ts';
 import { statusTable } from '../monitor/status-table.ts';
 import { timeHints } from '../monitor/time-hints.ts';
 import { watchMembers } from '../monitor/watch-members.ts';
+import { accessProblem } from '../output/access-problem.ts';
 import { jsonOption } from '../output/reply-format.ts';
 
 const WATCH_MS = 1000;

@@ -1,6 +1,6 @@
 import { UnknownOutcomeError } from '../../client/errors.ts';
+import { unknownOutcome } from '../../host/client-errors.ts';
 import { ExitCode, usageError } from '../../host/exit.ts';
-import { unknownOutcome } from '../client-errors.ts';
 import type { CliCommand } from '../command.ts';
 import { nodeOptions, withClient } from '../connect.ts';
 import { refusedChange } from '../member/refused-change.ts';

@@ -4,7 +4,7 @@ import type {
   MemberStatus,
 } from '../../client/members/member-reports.ts';
 import { isAccessError } from '../../protocol/access-errors.ts';
-import { accessProblem } from '../client-errors.ts';
+import { accessProblem } from '../output/access-problem.ts';
 import { type Io, paint } from '../output/io.ts';
 import { table } from '../output/reply-format.ts';
 

@@ -1,9 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { CliError, ExitCode } from '../../host/exit.ts';
 import type { Io } from './io.ts';
-
-export const interrupted = (): CliError =>
-  new CliError(ExitCode.Other, 'interrupted before the output was complete');
 
 /** Handles Ctrl-C and SIGTERM for a command that may wait forever. */
 export class Interruption {

@@ -1,7 +1,7 @@
 import { createInterface, emitKeypressEvents, type Interface } from 'node:readline';
 import { byteString } from '../../base/bytes.ts';
+import { asCliError } from '../../host/client-errors.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
-import { asCliError } from '../client-errors.ts';
 import { type Io, isColoured, paint } from '../output/io.ts';
 import { withSourceLines } from '../output/source-lines.ts';
 import { answerTo } from './answer.ts';

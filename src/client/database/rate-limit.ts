@@ -20,6 +20,9 @@ export interface LimitResult {
 
 const OPTIONS: OptionRules<LimitOptions> = { count: countOf, per: duration };
 
+/** Splits a stored call (see below) around its time, which a restore that resets the clock moves. */
+export const LIMITED_CALL = /^(limit:\d+:)(\d{15})(:\d+)$/;
+
 /*
  * A sliding window log. A fixed window or a token bucket would need less memory, but both let up to twice
  * the count through in one time span.

@@ -61,6 +61,11 @@ const SETBACKS_MAX = 3;
  *  speed. */
 const SLEEP_MS_MAX = 60_000;
 
+export const SCHEDULE_SUFFIX = ':schedule';
+/** The fields that hold times, and all fields. A restore that resets the clock moves the times. */
+export const SCHEDULE_TIMES: readonly string[] = ['done', 'due', 'expires'];
+export const SCHEDULE_FIELDS: readonly string[] = [...SCHEDULE_TIMES, 'attempt', 'holder'];
+
 const IS_NOT_HOLDER = `call('HGET', key, 'holder') ~= ARGV[1]`;
 const script = (body: string) => new Script(['key'], body, 'allow-oom');
 
@@ -131,7 +136,7 @@ export class Schedule {
   readonly ended: Promise<void>;
   private readonly caller: Caller;
   private readonly name: string;
-  private readonly key = (): string => `${this.name}:schedule`;
+  private readonly key = (): string => this.name + SCHEDULE_SUFFIX;
   /** A number is a period in ms. */
   private readonly times: number | DueTimes;
   private readonly leaseMs: number;

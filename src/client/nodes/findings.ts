@@ -118,3 +118,5 @@ function troublesOf(findings: readonly Finding[]): string {
   }
   return [...byTrouble].map(([trouble, names]) => `${names.join(', ')}: ${trouble}`).join('; ');
 }
+
+export const START_NODES = 'Start the nodes, or name them with --connect HOST:PORT,…';

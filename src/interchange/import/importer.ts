@@ -1,7 +1,7 @@
 import { byteString } from '../../base/bytes.ts';
-import { asCliError } from '../../cli/client-errors.ts';
 import type { Argument } from '../../client/client.ts';
 import { ReplyError, UnavailableError, UnknownOutcomeError } from '../../client/errors.ts';
+import { asCliError } from '../../host/client-errors.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { Collection, ExportedKey } from '../json-lines.ts';

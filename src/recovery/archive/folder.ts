@@ -1,9 +1,8 @@
 import { listed } from '../../base/texts.ts';
-import { configurationOf, readSnapshotFile } from '../../cli/backup/snapshot-files.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
 import { type Disk, type DiskDone, DiskError, type DiskFile } from '../../platform/disk.ts';
-import { READ_BYTES } from '../backup/backup-input.ts';
+import { configurationOf, READ_BYTES, readBackup } from '../backup/backup-input.ts';
 import { CorruptSnapshot } from '../backup/snapshot-stream.ts';
+import { RecoveryError } from '../error.ts';
 import { type Catalog, catalogOf } from './catalog.ts';
 import {
   type ArchiveFile,
@@ -40,7 +39,7 @@ export class ArchiveFolder {
     this.path = path;
   }
 
-  /** Lists the files, including corrupt ones. @throws CliError if they are of several clusters */
+  /** Lists the files, including corrupt ones. @throws RecoveryError if they are of several clusters */
   files(): readonly ArchiveFile[] {
     // A listing during a merge may miss both the new file and those that it replaces.
     let names = this.disk.list();
@@ -53,8 +52,7 @@ export class ArchiveFolder {
     const files = names.flatMap((name) => parseFileName(name) ?? []);
     const clusters = [...new Set(files.map(({ cluster }) => cluster))];
     if (clusters.length <= 1) return files;
-    throw new CliError(
-      ExitCode.Other,
+    throw new RecoveryError(
       `${this.path} has files of several clusters: ${listed(clusters)}`,
       "a file's name ends with its cluster: move each cluster's files to a folder of their own",
     );
@@ -179,7 +177,7 @@ export class ArchiveFolder {
   }
 
   private async verifySnapshot(file: ArchiveFile): Promise<void> {
-    const { snapshot } = await readSnapshotFile({
+    const { snapshot } = await readBackup({
       name: file.name,
       chunks: () => this.chunks(file),
     });

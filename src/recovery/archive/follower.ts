@@ -1,10 +1,10 @@
 import { bytesEqual, EMPTY_BYTES } from '../../base/bytes.ts';
 import { type Index, indexPlus } from '../../base/ids.ts';
 import type { Line } from '../../client/nodes/line.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { LogExtent } from '../../protocol/log-extent.ts';
 import { isNodesFault, NodeFailed } from '../backup/node-replies.ts';
+import { RecoveryError } from '../error.ts';
 import { type ArchiveFile, clusterTag } from './file-names.ts';
 import { UnusableFile } from './folder.ts';
 import { type ArchiveHealth, ArchiveKeeper, type KeeperOptions } from './keeper.ts';
@@ -66,7 +66,7 @@ export class ArchiveFollower {
     this.keeper = new ArchiveKeeper(options);
   }
 
-  /** Runs until `stop`. @throws DiskError, CliError; ReplyError if the user lacks permission */
+  /** Runs until `stop`. @throws DiskError, RecoveryError; ReplyError if the user lacks permission */
   async run(): Promise<void> {
     try {
       await this.recover();
@@ -142,8 +142,7 @@ export class ArchiveFollower {
     const own = offers.filter(({ extent }) => extent.clusterId.startsWith(cluster));
     if (own.length === 0 && offers.length > 0) {
       const other = clusterTag(offers[0]!.extent.clusterId);
-      throw new CliError(
-        ExitCode.Other,
+      throw new RecoveryError(
         `${folder.path} is the archive of cluster ${cluster}, but the nodes belong to cluster ${other}`,
         'check --connect; a new or restored cluster needs a new folder',
       );
@@ -211,8 +210,7 @@ export class ArchiveFollower {
       last: index,
     })) {
       if (bytesEqual(block.records, record)) return;
-      throw new CliError(
-        ExitCode.Other,
+      throw new RecoveryError(
         `entry ${index} of ${extent.node} differs from that in ${this.options.folder.path}`,
         'the cluster was set back to an earlier state, so it needs a new folder',
       );

@@ -1,5 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-import { START_NODES } from '../../cli/client-errors.ts';
 import type { Client } from '../../client/client.ts';
 import { ReplyError } from '../../client/errors.ts';
 import {
@@ -13,9 +11,11 @@ import {
   whyUnavailable,
 } from '../../client/members/member-reports.ts';
 import { remoteLeader } from '../../client/members/remote-leader.ts';
+import { START_NODES } from '../../client/nodes/findings.ts';
 import { NodeGone } from '../../client/nodes/line.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
+import { pause } from '../../client/pause.ts';
 import { isAccessError } from '../../protocol/access-errors.ts';
+import { RecoveryError, unavailable } from '../error.ts';
 
 const PAUSE_MS = 50;
 
@@ -25,35 +25,35 @@ const PAUSE_MS = 50;
  * succeeds only on the real leader, and its entry comes after every acknowledged write. If the
  * leader can't be reached from here, a follower asks it (members/remote-leader.ts).
  * @returns the index, and what the members have said, which spares the caller two round trips
- * @throws CliError when no leader answers within `deadlineMs`; ReplyError when the user lacks permission.
+ * @throws RecoveryError when no leader answers within `deadlineMs`; ReplyError when the user lacks permission.
  */
 export async function acknowledgedPoint(
   client: Client,
   seeds: readonly string[],
   deadlineMs: number,
 ): Promise<{ readonly point: number; readonly reports: readonly MemberReport[] }> {
-  const untilMs = performance.now() + deadlineMs;
+  const { clock } = client.transport;
+  const untilMs = clock.now() + deadlineMs;
   for (;;) {
-    const reports = await askAll(client, seeds, Math.max(1, untilMs - performance.now()));
+    const reports = await askAll(client, seeds, Math.max(1, untilMs - clock.now()));
     const refusal = refusalIn(reports);
     if (refusal !== null) throw refusal;
     const leader = leaderAmong(reports);
     // Silent addresses may have used up the time, which is no reason not to ask a leader that answers.
-    const leftMs = Math.max(untilMs - performance.now(), Math.min(deadlineMs, ASK_MS));
+    const leftMs = Math.max(untilMs - clock.now(), Math.min(deadlineMs, ASK_MS));
     const point = leader === null ? null : await pointAt(client, leader, leftMs);
     if (point !== null) return { point, reports };
     const remote = await remoteLeader(client, reports, leftMs);
     if (remote !== null) return { point: remote.point, reports };
-    if (performance.now() + PAUSE_MS >= untilMs) {
-      throw new CliError(
-        ExitCode.Unavailable,
+    if (clock.now() + PAUSE_MS >= untilMs) {
+      throw unavailable(
         leader === null
           ? whyUnavailable(reports)
           : `The leader, ${leader.name ?? leader.address}, doesn't answer.`,
         `${START_NODES} To read the data of stopped members, use --data.`,
       );
     }
-    await sleep(PAUSE_MS);
+    await pause(clock, PAUSE_MS);
   }
 }
 
@@ -76,7 +76,7 @@ async function pointAt(
       (reply) => reply.kind === 'error' && isAccessError(reply.text),
     );
     if (refusal?.kind === 'error') throw new ReplyError(refusal.text);
-    if (point.kind === 'error') throw new CliError(ExitCode.Other, point.text);
+    if (point.kind === 'error') throw new RecoveryError(point.text);
     if (read.kind !== 'integer' || point.kind !== 'integer') return null;
     if (Number(point.value) > 0) return Number(point.value);
     if (level.kind === 'error') throw new ReplyError(level.text);

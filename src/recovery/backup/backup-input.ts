@@ -1,22 +1,11 @@
-import { randomBytes } from 'node:crypto';
-import { closeSync, fstatSync, open, openSync, read, unlinkSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { promisify } from 'node:util';
-import type { Io } from '../../cli/output/io.ts';
-import type { Chunks } from '../../host/compressed-input.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
-import { systemText } from '../../host/system-error.ts';
-
-/** The name that messages use for the input `-`. */
-export const STANDARD_INPUT = 'standard input';
+import { type Chunks, concatBytes, hex } from '../../base/bytes.ts';
+import { formatAddress } from '../../client/address.ts';
+import { decodeConfiguration, type Member } from '../../raft/configuration.ts';
+import type { Snapshot } from '../../storage/snapshot/snapshot-file.ts';
+import { type SnapshotListener, SnapshotStream, type WholeSnapshot } from './snapshot-stream.ts';
 
 /** The size of one read from a backup file. No piece of a snapshot is larger. */
 export const READ_BYTES = 1024 * 1024;
-
-// Opening and reading are asynchronous, so that signals are handled while a pipe is silent.
-const openAsync = promisify(open);
-const readAsync = promisify(read);
 
 /** A backup that can be read several times: once to verify it, and again to use it. */
 export interface BackupInput {
@@ -25,90 +14,45 @@ export interface BackupInput {
 }
 
 /**
- * Calls `use` with the backup in a file, in a pipe, or on standard input (`-`). A pipe can be read only
- * once, so its bytes are copied into a temporary file. That file has no name: no other user can open it,
- * and it disappears however this process ends.
- * @throws CliError
+ * Reads and verifies a whole backup, in order.
+ * @param pause awaited after each read, so that the listener can catch up.
+ * @throws CorruptSnapshot
  */
-export async function withBackup<T>(
-  path: string,
-  io: Io,
-  use: (backup: BackupInput) => Promise<T>,
-): Promise<T> {
-  const name = path === '-' ? STANDARD_INPUT : path;
-  const opened: number[] = [];
-  try {
-    if (path !== '-') opened.push(await openFile(path));
-    const [given] = opened;
-    if (given === undefined || !fstatSync(given).isFile()) {
-      const chunks = given === undefined ? io.input.chunks() : chunksOf(given, name);
-      opened.push(await temporaryCopy(chunks, name));
-    }
-    return await use({ name, chunks: () => chunksOf(opened.at(-1)!, name) });
-  } finally {
-    for (const descriptor of opened) closeSync(descriptor);
+export async function readBackup(
+  input: BackupInput,
+  listener: SnapshotListener = {},
+  pause: () => Promise<void> = async () => {},
+): Promise<WholeSnapshot> {
+  const stream = new SnapshotStream(listener);
+  let pending: Uint8Array[] = [];
+  let pendingBytes = 0;
+  const take = async () => {
+    const bytes = concatBytes(pending);
+    const rest = bytes.subarray(stream.take(bytes));
+    pending = [rest];
+    pendingBytes = 0;
+    await pause();
+  };
+  for await (const chunk of input.chunks()) {
+    pending.push(chunk);
+    pendingBytes += chunk.length;
+    if (pendingBytes >= READ_BYTES) await take();
   }
+  await take();
+  return stream.end();
 }
 
-/** Copies an input into a temporary file. @returns the file descriptor of the copy */
-export async function temporaryCopy(chunks: Chunks, name: string): Promise<number> {
-  const path = join(tmpdir(), `dkvs-${randomBytes(12).toString('hex')}`);
-  let descriptor: number | null = null;
-  try {
-    descriptor = openSync(path, 'wx+', 0o600);
-    unlinkSync(path);
-    for await (const chunk of chunks) writeFileSync(descriptor, chunk);
-    return descriptor;
-  } catch (error) {
-    if (descriptor !== null) closeSync(descriptor);
-    const failure = error as NodeJS.ErrnoException;
-    if (failure.errno === undefined) throw error;
-    throw new CliError(
-      ExitCode.Other,
-      `can't copy ${name} into ${tmpdir()}: ${systemText(failure)}`,
-      'name a directory with room for the backup in the variable TMPDIR',
-    );
-  }
-}
-
-/** Yields the bytes of a file from its start, or the remaining bytes of a pipe. @throws CliError */
-export async function* chunksOf(descriptor: number, name: string): AsyncGenerator<Uint8Array> {
-  try {
-    const isFile = fstatSync(descriptor).isFile();
-    for (let offset = 0; ; ) {
-      const bytes = await readRange(descriptor, isFile ? offset : null, READ_BYTES);
-      if (bytes.length === 0) return;
-      offset += bytes.length;
-      yield bytes;
-    }
-  } catch (error) {
-    throw unreadable(name, error);
-  }
-}
-
-/** Reads up to `length` bytes into a new buffer. @param offset null for a pipe */
-export async function readRange(
-  descriptor: number,
-  offset: number | null,
-  length: number,
-): Promise<Uint8Array> {
-  const buffer = Buffer.allocUnsafe(length);
-  const { bytesRead } = await readAsync(descriptor, buffer, 0, length, offset);
-  return new Uint8Array(buffer.buffer, buffer.byteOffset, bytesRead);
-}
-
-/** Opens a file for reading, and returns its descriptor. @throws CliError */
-export async function openFile(path: string): Promise<number> {
-  try {
-    return await openAsync(path, 'r');
-  } catch (error) {
-    throw unreadable(path, error);
-  }
-}
-
-/** Turns an error of the operating system into a CliError; returns any other as it is. */
-export function unreadable(path: string, error: unknown): unknown {
-  const failure = error as NodeJS.ErrnoException;
-  if (failure.errno === undefined) return error;
-  return new CliError(ExitCode.Other, `can't read ${path}: ${systemText(failure)}`);
+export function configurationOf({ configuration }: Pick<Snapshot, 'configuration'>): {
+  readonly clusterId: string;
+  readonly members: readonly { readonly name: string; readonly address: string }[];
+} {
+  const decoded = decodeConfiguration(configuration);
+  const members = decoded?.members ?? [];
+  return {
+    clusterId: decoded === null ? '' : hex(decoded.clusterId),
+    members: members.map((member: Member) => ({
+      name: member.name,
+      address: formatAddress(member),
+    })),
+  };
 }

@@ -1,18 +1,16 @@
-import { setTimeout as sleep } from 'node:timers/promises';
-import type { FetchProgress } from '../../cli/backup/progress.ts';
-import { type Interruption, interrupted } from '../../cli/output/interruption.ts';
-import type { Client } from '../../client/client.ts';
 import {
   askAll,
   askStatus,
-  type MemberReport,
   type MemberStatus,
   reachedAt,
-  whyNoMember,
 } from '../../client/members/member-reports.ts';
 import type { Line } from '../../client/nodes/line.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
+import { pause } from '../../client/pause.ts';
+import type { CancelSignal } from '../../client/transport.ts';
 import type { StateItemReader } from '../../kv/snapshot/state-item-reader.ts';
+import type { Clock, Timer } from '../../platform/clock.ts';
+import { interrupted, type RecoveryError, unavailable } from '../error.ts';
+import { allowedAmong, type RunningCluster } from '../sources/running-cluster.ts';
 import { acknowledgedPoint } from './acknowledged-point.ts';
 import { type Announced, announcedIn, isNodesFault, NodeFailed } from './node-replies.ts';
 import { READ_MS, snapshotPieces } from './piece-requests.ts';
@@ -43,17 +41,24 @@ export interface BackupSink {
   restart(): void;
 }
 
-export interface FetchOptions {
-  readonly client: Client;
-  readonly seeds: readonly string[];
-  /** The time limit for each step of a backup, except for the transfer of the snapshot. */
-  readonly timeoutMs: number;
-  /** The name of the node to read from; null lets the backup choose one, preferably a follower. */
-  readonly node: string | null;
+export interface FetchListener {
+  begun(node: string): void;
+  /** Called at intervals while the node writes its snapshot. */
+  waiting(): void;
+  received(bytes: number, bytesAll: number): void;
+  /** The node has failed, and the backup starts again. */
+  failed(why: string): void;
+}
+
+export interface FetchOptions extends RunningCluster {
   readonly sink: BackupSink;
-  readonly progress: FetchProgress;
+  readonly progress: FetchListener;
   /** Reports Ctrl-C, which ends the backup with an error. */
-  readonly interruption: Interruption;
+  readonly interruption: {
+    readonly signal: CancelSignal;
+    /** Waits for a promise, or until the signal. */
+    before(promise: Promise<void>): Promise<unknown>;
+  };
 }
 
 export interface FetchedBackup extends WholeSnapshot {
@@ -72,7 +77,7 @@ export class BackupFetcher {
     this.options = options;
   }
 
-  /** Reads the backup into the sink. @throws CliError, and whatever the sink throws. */
+  /** Reads the backup into the sink. @throws RecoveryError, and whatever the sink throws. */
   async run(): Promise<FetchedBackup> {
     const { client, seeds, timeoutMs, progress, sink } = this.options;
     const { point, reports } = await acknowledgedPoint(client, seeds, timeoutMs);
@@ -81,12 +86,13 @@ export class BackupFetcher {
     for (let round = 1; ; ) {
       this.checkStopped();
       const isFirst = round === 1 && failed.size === 0;
-      const node = this.choose(isFirst ? reports : await askAll(client, seeds, timeoutMs), failed);
+      const current = isFirst ? reports : await askAll(client, seeds, timeoutMs);
+      const node = chooseNode(allowedAmong(this.options, current), failed);
       if (node === null && round >= ROUNDS_MAX) throw this.noNode(why);
       if (node === null) {
         round++;
         failed.clear();
-        await sleep(PAUSE_MS);
+        await pause(client.transport.clock, PAUSE_MS);
         continue;
       }
       const name = node.name ?? node.address;
@@ -102,24 +108,6 @@ export class BackupFetcher {
         sink.restart();
       }
     }
-  }
-
-  /**
-   * Chooses a node that hasn't failed yet.
-   * @throws CliError if no member has the name that the user gave.
-   */
-  private choose(
-    reports: readonly MemberReport[],
-    failed: ReadonlySet<string>,
-  ): MemberStatus | null {
-    const { node } = this.options;
-    const statuses = reports.map(({ status }) => status);
-    // Any node that answers lists all members, so one answer shows whether the requested name exists.
-    const isAnswered = statuses.some(({ role }) => role !== 'unreachable');
-    if (node !== null && isAnswered && !statuses.some(({ name }) => name === node)) {
-      throw new CliError(ExitCode.Unavailable, whyNoMember(node, reports));
-    }
-    return chooseNode(statuses, node, failed);
   }
 
   private async fetchFrom(node: MemberStatus, point: number): Promise<WholeSnapshot> {
@@ -158,11 +146,11 @@ export class BackupFetcher {
       silentLooks = reply === null ? silentLooks + 1 : 0;
       if (silentLooks >= SILENT_LOOKS_MAX) session.close("it doesn't answer");
     };
-    const timer = setInterval(() => void look(), LOOK_MS);
+    const timer = every(session.clock, LOOK_MS, () => void look());
     try {
       return announcedIn(await session.ask(['BACKUP', 'BEGIN', 'AFTER', `${point}`], BEGIN_MS));
     } finally {
-      clearInterval(timer);
+      timer.cancel();
     }
   }
 
@@ -172,11 +160,11 @@ export class BackupFetcher {
     const flushed = this.options.sink.flushed?.();
     if (flushed === undefined) return;
     const keep = () => void session.ask(['BACKUP', 'READ', `${id}`, '0'], READ_MS).catch(() => {});
-    const timer = setInterval(keep, KEEP_MS);
+    const timer = every(session.clock, KEEP_MS, keep);
     try {
       await this.options.interruption.before(flushed);
     } finally {
-      clearInterval(timer);
+      timer.cancel();
     }
   }
 
@@ -184,12 +172,11 @@ export class BackupFetcher {
     if (this.options.interruption.signal.aborted) throw interrupted();
   }
 
-  private noNode(why: string): CliError {
+  private noNode(why: string): RecoveryError {
     const sender = this.options.node ?? 'No node';
     const verb = this.options.node === null ? 'could' : "couldn't";
     const reason = why === '' ? '' : ` (${why})`;
-    return new CliError(
-      ExitCode.Unavailable,
+    return unavailable(
       `${sender} ${verb} send a backup${reason}.`,
       '"dkvs status" shows which nodes are up.',
     );
@@ -199,23 +186,30 @@ export class BackupFetcher {
 /**
  * Chooses the node to read a backup from: the follower that has applied most, to spare the leader,
  * or the leader if there is no such follower.
- * @param name the node that the user asked for, or null.
  * @param failed the addresses of nodes that have already failed.
  * @returns null if no node is left.
  */
 export function chooseNode(
   statuses: readonly MemberStatus[],
-  name: string | null,
   failed: ReadonlySet<string>,
 ): MemberStatus | null {
   const usable = statuses.filter((status) => {
     const isRunning = status.role !== 'unreachable' && status.phase === 'running';
     return isRunning && status.suspect !== true && !failed.has(status.address);
   });
-  if (name !== null) return usable.find((status) => status.name === name) ?? null;
   const rank = ({ role, lastApplied }: MemberStatus) =>
     role === 'leader' ? -1 : (lastApplied ?? 0);
   return usable.reduce<MemberStatus | null>((best, status) => {
     return best === null || rank(status) > rank(best) ? status : best;
   }, null);
+}
+
+function every(clock: Clock, ms: number, act: () => void): Timer {
+  const arm = (): Timer =>
+    clock.timer(clock.now() + ms, () => {
+      timer = arm();
+      act();
+    });
+  let timer = arm();
+  return { cancel: () => timer.cancel() };
 }

@@ -1,6 +1,6 @@
 import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../../base/entry.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
 import { findOperation, timeOf } from '../../kv/commands/command.ts';
+import { RecoveryError } from '../error.ts';
 import { type Monitor, UNMONITORED } from '../monitor.ts';
 import type { Past, Span, Start } from '../sources/past.ts';
 import { formatTime } from '../times.ts';
@@ -36,7 +36,7 @@ export async function startBefore(
 }
 
 /** The error for a point outside of all spans. */
-export async function notCovered(past: Past, point: Point): Promise<CliError> {
+export async function notCovered(past: Past, point: Point): Promise<RecoveryError> {
   const what =
     point.kind === 'time'
       ? formatTime(point.timeMs)
@@ -44,13 +44,12 @@ export async function notCovered(past: Past, point: Point): Promise<CliError> {
         ? `entry ${point.index}`
         : 'any entry';
   const spans = (await describeSpans(past)).join('; and ');
-  return new CliError(ExitCode.Other, `${past.name} doesn't cover ${what}: it has ${spans}`);
+  return new RecoveryError(`${past.name} doesn't cover ${what}: it has ${spans}`);
 }
 
 /** The error for a source whose newest entries lie behind a gap after its last span. */
-export const endNotReached = (past: Past, { last }: Span): CliError =>
-  new CliError(
-    ExitCode.Other,
+export const endNotReached = (past: Past, { last }: Span): RecoveryError =>
+  new RecoveryError(
     `${past.name} goes on to entry ${past.last}, but entry ${last + 1} is missing, and no snapshot follows`,
     `take the missing files from a copy, or accept the older data with --until ${last}`,
   );

@@ -1,16 +1,16 @@
-import { getHeapStatistics } from 'node:v8';
 import type { Entry } from '../../base/entry.ts';
 import type { Reply } from '../../base/reply.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
+import type { ChangeRecorder, RecordedChange } from '../../kv/changes/change-recorder.ts';
 import { operationOf, printedName } from '../../kv/entry-operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
+import { RecoveryError } from '../error.ts';
 import type { Monitor } from '../monitor.ts';
 
 /** An entry needs much memory once it has used this fraction of the free heap. */
 const HEAP_SHARE = 1 / 4;
 
 /** Thrown if an entry can't be applied. The state machine is unusable afterwards. */
-export class EntryFailed extends CliError {}
+export class EntryFailed extends RecoveryError {}
 
 /**
  * Applies the entries of a replay. An entry that has crashed the nodes may crash this process too, so
@@ -20,6 +20,9 @@ export class EntryApplier {
   readonly machine: StateMachine;
   /** Whether an entry that needs much memory fails, instead of causing a warning. */
   protectsHeap = false;
+  /** The changes of keys by the last entry, once `recordChanges` was called. */
+  changes: readonly RecordedChange[] = [];
+  private recorder: ChangeRecorder | null = null;
   private readonly monitor: Monitor;
   private entry: Entry | null = null;
   /** The free heap when the current entry first called `whileBusy`. Null before that call, and 0 once the
@@ -32,6 +35,10 @@ export class EntryApplier {
     machine.whileBusy = () => this.watchHeap();
   }
 
+  recordChanges(): void {
+    this.recorder = this.machine.recordChanges();
+  }
+
   /** @throws EntryFailed */
   apply(entry: Entry): Reply {
     this.entry = entry;
@@ -42,17 +49,17 @@ export class EntryApplier {
       throw error instanceof EntryFailed ? error : failed(entry, error);
     } finally {
       this.entry = null;
+      if (this.recorder !== null) this.changes = this.recorder.take();
     }
   }
 
   private watchHeap(): void {
     const { entry } = this;
     if (entry === null || this.freeHeapBytes === 0) return;
-    const { heap_size_limit: limitBytes, used_heap_size: usedBytes } = getHeapStatistics();
-    this.freeHeapBytes ??= limitBytes - usedBytes;
-    if (limitBytes - usedBytes > (1 - HEAP_SHARE) * this.freeHeapBytes) return;
-    if (this.protectsHeap)
-      throw new EntryFailed(ExitCode.Other, `${entryName(entry)} needs a larger heap`);
+    const freeBytes = this.monitor.freeHeapBytes();
+    this.freeHeapBytes ??= freeBytes;
+    if (freeBytes > (1 - HEAP_SHARE) * this.freeHeapBytes) return;
+    if (this.protectsHeap) throw new EntryFailed(`${entryName(entry)} needs a larger heap`);
     this.freeHeapBytes = 0;
     this.monitor.note(
       `warning: ${entryName(entry)} needs much memory. If this command ends here, give it a larger ` +
@@ -67,13 +74,11 @@ export const entryName = (entry: Entry): string =>
 function failed(entry: Entry, error: unknown): EntryFailed {
   if (operationOf(entry) === undefined) {
     return new EntryFailed(
-      ExitCode.Other,
       `a newer version of DKVS wrote entry ${entry.index} of the log`,
       'run this command with that version',
     );
   }
   return new EntryFailed(
-    ExitCode.Other,
     `${entryName(entry)} can't be applied: ${String(error)}`,
     `to save all other writes: dkvs recover --skip ${entry.index}`,
   );

@@ -9,16 +9,24 @@ import type { Past } from '../sources/past.ts';
 import { entryTime, rangeText, startBefore } from './coverage.ts';
 import type { EntryApplier } from './entry-applier.ts';
 import { END, type Point } from './point.ts';
-import { locate, replaySpan } from './replay.ts';
+import { replaySpan } from './replay.ts';
+import { prepareSkipping, type Selection, type Skipper, type SkipReport } from './skip.ts';
 
-export interface HistoryQuery {
+export interface HistoryQuery extends Selection {
   /** A key or a prefix, as a byte string. */
   readonly key: string;
   readonly isPrefix: boolean;
   readonly database: number;
   /** Null: as far back as the source reaches. */
   readonly since: Point | null;
-  readonly until: Point;
+}
+
+export interface HistorySummary {
+  /** Descriptions of the ranges of entries that were searched. */
+  readonly ranges: readonly string[];
+  /** The other databases in which such a key was changed. */
+  readonly otherDatabases: readonly number[];
+  readonly report: SkipReport;
 }
 
 /** What one entry did to a key. Texts are byte strings. */
@@ -40,21 +48,21 @@ export interface KeyChange {
 /**
  * Reports the changes of keys, oldest first. They are observed in a replay, because the arguments of a
  * command don't tell which keys it changes, if any.
- * @returns descriptions of the ranges of entries that were searched
- * @throws CliError
+ * @throws RecoveryError
  */
 export async function searchHistory(
   past: Past,
   query: HistoryQuery,
   monitor: Monitor,
   report: (change: KeyChange) => void,
-): Promise<readonly string[]> {
+): Promise<HistorySummary> {
   const { since, until } = query;
-  const end = await locate(past, until, monitor);
+  const { skipper, ...end } = await prepareSkipping(past, query, monitor);
   const from =
     since === null ? 0 : ((await startBefore(past, justBefore(since), monitor))?.index ?? 0);
   const spans = past.spans.filter(({ last }) => last >= from && last <= end.span.last);
   const ranges: string[] = [];
+  const others = new Set<number>();
   for (const span of spans) {
     const isLast = span === end.span;
     const usable = isLast ? end.starts.toReversed() : span.starts;
@@ -63,13 +71,15 @@ export async function searchHistory(
       ...usable.filter(({ index }) => index <= from).reverse(),
       ...usable.filter(({ index }) => index > from),
     ];
-    const search = new SpanSearch(query, report);
+    const search = new SpanSearch(query, skipper, report);
     const step = search.step.bind(search);
     const { last, machine } = await replaySpan(past, span, starts, {
       until: isLast ? until : END,
       monitor,
       step,
     });
+    if (isLast) skipper.checkReached(last.index);
+    for (const database of search.otherDatabases) others.add(database);
     if (search.first > 0)
       ranges.push(rangeText(search.first, last.index, search.firstMs, machine.clockMs));
     if (!isLast)
@@ -77,7 +87,7 @@ export async function searchHistory(
         `warning: ${past.name} has a gap after entry ${span.last}, so changes may be missing`,
       );
   }
-  return ranges;
+  return { ranges, otherDatabases: [...others].sort((a, b) => a - b), report: skipper.report };
 }
 
 function justBefore(point: Point): Point {
@@ -89,13 +99,16 @@ class SpanSearch {
   /** The first entry that was searched, and the first time; 0 before. */
   first = 0;
   firstMs = 0;
+  readonly otherDatabases = new Set<number>();
   private readonly query: HistoryQuery;
+  private readonly skipper: Skipper;
   private readonly report: (change: KeyChange) => void;
   /** Whether the key exists, so that a flush changes it. */
   private exists = false;
 
-  constructor(query: HistoryQuery, report: (change: KeyChange) => void) {
+  constructor(query: HistoryQuery, skipper: Skipper, report: (change: KeyChange) => void) {
     this.query = query;
+    this.skipper = skipper;
     this.report = report;
   }
 
@@ -104,17 +117,17 @@ class SpanSearch {
     const { database, key, isPrefix, since } = this.query;
     if (this.first === 0) {
       if (since !== null && isBefore(entry, since)) {
-        applier.apply(entry);
+        this.skipper.apply(entry, applier);
         return;
       }
       this.first = entry.index;
       const [next] = machine.keysFrom(key, database);
       this.exists = next === key;
     }
-    const recorder = machine.recordChanges();
-    applier.apply(entry);
+    applier.recordChanges();
+    this.skipper.apply(entry, applier);
     this.firstMs ||= machine.clockMs;
-    const changes = recorder.take().filter((change) => this.matches(change));
+    const changes = applier.changes.filter((change) => this.matches(change));
     if (changes.length === 0) return;
     const place = { index: entry.index, timeMs: machine.clockMs, revision: machine.revision };
     const cause = causeOf(entry);
@@ -137,9 +150,13 @@ class SpanSearch {
   /** Must see all changes, in order. */
   private matches({ database, key, kind }: RecordedChange): boolean {
     const { query } = this;
-    if (database !== null && database !== query.database) return false;
-    if (query.isPrefix) return kind === 'flushall' || key.startsWith(query.key);
-    if (kind === 'flushall' ? !this.exists : key !== query.key) return false;
+    const isWanted = query.isPrefix ? key.startsWith(query.key) : key === query.key;
+    if (database !== null && database !== query.database) {
+      if (isWanted) this.otherDatabases.add(database);
+      return false;
+    }
+    if (query.isPrefix) return kind === 'flushall' || isWanted;
+    if (kind === 'flushall' ? !this.exists : !isWanted) return false;
     this.exists = kind === 'set' || kind === 'update' || kind === 'expire';
     return true;
   }

@@ -1,9 +1,8 @@
-import { randomInt } from 'node:crypto';
-import { concatBytes, EMPTY_BYTES } from '../../base/bytes.ts';
+import { concatBytes, EMPTY_BYTES, readU32 } from '../../base/bytes.ts';
 import type { StateLimits } from '../../base/limits.ts';
 import { LOG_START, type LogPoint } from '../../base/snapshot.ts';
 import { bytesText } from '../../base/texts.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
+import type { HashKey } from '../../kv/memory/half-sip-hash.ts';
 import { StateItemReader } from '../../kv/snapshot/state-item-reader.ts';
 import { type RestoredState, StateRestorer } from '../../kv/snapshot/state-restorer.ts';
 import { salvageState } from '../../kv/snapshot/state-salvage.ts';
@@ -11,6 +10,8 @@ import { MalformedState, UnknownState } from '../../kv/snapshot/state-stream.ts'
 import { quotedKey } from '../../kv/snapshot/state-verifier.ts';
 import { StateMachine } from '../../kv/state-machine.ts';
 import { SnapshotVerifier } from '../../storage/snapshot/snapshot-verifier.ts';
+import { CorruptSnapshot } from '../backup/snapshot-stream.ts';
+import { RecoveryError } from '../error.ts';
 import type { Monitor } from '../monitor.ts';
 import type { Past, Start } from '../sources/past.ts';
 
@@ -34,16 +35,16 @@ export interface LoadOptions {
 }
 
 /** Thrown if none of the snapshots loads from which a replay could begin. */
-export class NoStart extends CliError {}
+export class NoStart extends RecoveryError {}
 
-/** Loads the first of these starts that is usable, and warns about those before it. @throws CliError */
+/** Loads the first usable start, and warns about those before it. @throws RecoveryError */
 export async function loadStart(
   past: Past,
   starts: readonly Start[],
   { limits, maySalvage = false }: LoadOptions,
   monitor: Monitor,
 ): Promise<PastState> {
-  const hashKey = { low: randomInt(2 ** 31), high: randomInt(2 ** 31) };
+  const hashKey = newHashKey(monitor);
   const machine = new StateMachine(hashKey, limits);
   const adopt = (
     state: RestoredState,
@@ -55,18 +56,8 @@ export async function loadStart(
     return { machine, last: { index, term }, configuration, lostKeys };
   };
   const restore = async (start: Start) => {
-    const [file, restorer] = [new SnapshotVerifier(), new StateRestorer(hashKey)];
-    const pause = () =>
-      monitor.pause(`loading the snapshot at entry ${start.index}: ${bytesText(file.offset)}`);
-    for await (const block of blocksOf(past, start, file)) {
-      restorer.add(block);
-      await pause();
-    }
-    for (;;) {
-      const state = restorer.finish(STEP_WORK);
-      if (state !== null) return adopt(state, file);
-      await pause();
-    }
+    const file = new SnapshotVerifier();
+    return adopt(await loadState(past, start, file, hashKey, monitor), file);
   };
   const salvage = async (start: Start) => {
     const file = new SnapshotVerifier();
@@ -82,8 +73,35 @@ export async function loadStart(
     if (loaded !== null) return loaded;
   }
   const salvaged = maySalvage ? await attempt(past, starts[0]!, monitor, salvage) : null;
-  if (salvaged === null) throw new NoStart(ExitCode.Other, `no snapshot in ${past.name} loads`);
+  if (salvaged === null) throw new NoStart(`no snapshot in ${past.name} loads`);
   return salvaged;
+}
+
+export function newHashKey(monitor: Monitor): HashKey {
+  const bytes = monitor.random(8);
+  return { low: readU32(bytes, 0) >>> 1, high: readU32(bytes, 4) >>> 1 };
+}
+
+/** Loads the state in a snapshot, which `file` verifies. @throws MalformedState, RecoveryError */
+export async function loadState(
+  past: Pick<Past, 'snapshot'>,
+  start: Start,
+  file: SnapshotVerifier,
+  hashKey: HashKey,
+  monitor: Monitor,
+): Promise<RestoredState> {
+  const restorer = new StateRestorer(hashKey);
+  const pause = () =>
+    monitor.pause(`loading the snapshot at entry ${start.index}: ${bytesText(file.offset)}`);
+  for await (const block of blocksOf(past, start, file)) {
+    restorer.add(block);
+    await pause();
+  }
+  for (;;) {
+    const state = restorer.finish(STEP_WORK);
+    if (state !== null) return state;
+    await pause();
+  }
 }
 
 /** The log's time at a start: 0 if no entry had one yet; null, with a warning, if it can't be read. */
@@ -100,9 +118,9 @@ export async function clockAt(past: Past, start: Start, monitor: Monitor): Promi
   });
 }
 
-/** Yields the verified blocks of a snapshot's state. @throws MalformedState, CliError */
+/** Yields the verified blocks of a snapshot's state. @throws MalformedState, RecoveryError */
 async function* blocksOf(
-  past: Past,
+  past: Pick<Past, 'snapshot'>,
   start: Start,
   file: SnapshotVerifier,
 ): AsyncGenerator<Uint8Array> {
@@ -132,7 +150,7 @@ async function attempt<T>(
     return await read(start);
   } catch (error) {
     if (error instanceof UnknownState) throw tooNew();
-    if (!(error instanceof MalformedState)) throw error;
+    if (!(error instanceof MalformedState || error instanceof CorruptSnapshot)) throw error;
     monitor.note(
       `warning: the snapshot at entry ${start.index} in ${past.name} doesn't load: ${error.message}`,
     );
@@ -140,9 +158,8 @@ async function attempt<T>(
   }
 }
 
-const tooNew = (): CliError =>
-  new CliError(
-    ExitCode.Other,
+const tooNew = (): RecoveryError =>
+  new RecoveryError(
     'a newer version of DKVS wrote the snapshot',
     'run this command with that version',
   );

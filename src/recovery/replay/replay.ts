@@ -23,14 +23,14 @@ export interface ReplayOptions extends LoadOptions {
 
 /**
  * Builds the state at a point, from the nearest snapshot that loads.
- * @throws CliError, also if the source doesn't cover the point
+ * @throws RecoveryError, also if the source doesn't cover the point
  */
 export async function replay(past: Past, options: ReplayOptions): Promise<PastState> {
   const { span, starts } = await locate(past, options.until, options.monitor ?? UNMONITORED);
   return await replaySpan(past, span, starts, options);
 }
 
-/** The span that may cover a point, and its starts up to that point, newest first. @throws CliError */
+/** The span that may cover a point, and its starts up to it, newest first. @throws RecoveryError */
 export async function locate(
   past: Past,
   point: Point,
@@ -46,7 +46,7 @@ export async function locate(
 
 /**
  * Replays one span from the first of these starts that loads. None of them may be after `until`.
- * @throws CliError
+ * @throws RecoveryError
  */
 export async function replaySpan(
   past: Past,

@@ -2,16 +2,16 @@ import { ByteWriter, hex } from '../../base/bytes.ts';
 import { ENTRY_HEADER_BYTES, Entry, EntryType } from '../../base/entry.ts';
 import { type Index, revision } from '../../base/ids.ts';
 import { writeReply } from '../../base/packed-reply.ts';
-import { usageError } from '../../host/exit.ts';
 import { sessionOf } from '../../kv/commands/command.ts';
 import { isLeadersOwn, operationOf } from '../../kv/entry-operation.ts';
 import { murmur3 } from '../../kv/murmur3.ts';
+import { wrongInput } from '../error.ts';
 import type { Monitor } from '../monitor.ts';
-import type { Past } from '../sources/past.ts';
+import type { Past, Span, Start } from '../sources/past.ts';
 import { type EntryApplier, EntryFailed, entryName } from './entry-applier.ts';
-import type { PastState } from './load-start.ts';
-import { END } from './point.ts';
-import { type ReplayOptions, replaySpan } from './replay.ts';
+import type { LoadOptions, PastState } from './load-start.ts';
+import type { Point } from './point.ts';
+import { locate, replaySpan } from './replay.ts';
 
 /*
  * Leaves entries out of a replay. Later entries name revisions (WATCH, IFREV), so each must keep the
@@ -29,7 +29,9 @@ const NAMED_MAX = 1000;
 const NO_WRITE = 0;
 const FAILED = -1;
 
-export interface Skipping {
+/** Which entries of a source make up a state. */
+export interface Selection {
+  readonly until: Point;
   readonly skipped: readonly Index[];
   /** False omits the first replay, for an entry that would end this process. */
   readonly compares: boolean;
@@ -46,48 +48,78 @@ export interface SkipReport {
   whyUnknown: string;
 }
 
-/** Builds the last state of a source without some entries, and without keys that no snapshot can load. */
-export async function replayWithout(
+export interface SelectedState extends PastState {
+  readonly report: SkipReport;
+}
+
+/** Builds the state at a point, without the skipped entries. @throws RecoveryError */
+export async function replaySelection(
   past: Past,
-  { skipped, compares }: Skipping,
+  selection: Selection,
   monitor: Monitor,
-): Promise<PastState & { readonly report: SkipReport }> {
-  const span = past.spans.at(-1)!;
-  for (const at of skipped) checkIsReplayed(at, span.starts[0]!.index, span.last);
-  const skipper = new Skipper(skipped);
-  const { first, report } = skipper;
-  const starts = span.starts.filter(({ index }) => index < first).reverse();
-  const run = (step: NonNullable<ReplayOptions['step']>) =>
-    replaySpan(past, span, starts, { until: END, maySalvage: true, monitor, step });
-  if (compares && first < span.last) {
-    monitor.note(
-      'replaying the skipped entries too, for comparison; if this command ends here, add --no-compare',
-    );
-    try {
-      await run((entry, applier) => skipper.learn(entry, applier));
-    } catch (error) {
-      if (!(error instanceof EntryFailed)) throw error;
-      report.whyUnknown = error.message;
-    }
-  }
-  const state = await run((entry, applier) => skipper.apply(entry, applier));
+  load: LoadOptions = {},
+): Promise<SelectedState> {
+  const { span, starts, skipper } = await prepareSkipping(past, selection, monitor, load);
+  const step = skipper.apply.bind(skipper);
+  const state = await replaySpan(past, span, starts, {
+    ...load,
+    until: selection.until,
+    monitor,
+    step,
+  });
+  skipper.checkReached(state.last.index);
+  const { report } = skipper;
   report.leftOut.unshift(
     ...state.lostKeys.map((key) => `the key ${key} as it was in the snapshot`),
   );
   return { ...state, report };
 }
 
+/**
+ * Runs the first replay, if one is needed.
+ * @returns where the second may begin, newest start first, and what applies its entries
+ * @throws RecoveryError
+ */
+export async function prepareSkipping(
+  past: Past,
+  { until, skipped, compares }: Selection,
+  monitor: Monitor,
+  load: LoadOptions = {},
+): Promise<{ readonly span: Span; readonly starts: readonly Start[]; readonly skipper: Skipper }> {
+  const { span, starts: all } = await locate(past, until, monitor);
+  for (const at of skipped) checkIsReplayed(at, span.starts[0]!.index, span.last);
+  const skipper = new Skipper(skipped);
+  const starts = all.filter(({ index }) => index < skipper.first);
+  if (compares && skipper.first < (until.kind === 'index' ? until.index : span.last)) {
+    monitor.note(
+      'replaying the skipped entries too, for comparison; if this command ends here, add --no-compare',
+    );
+    try {
+      await replaySpan(past, span, starts, {
+        ...load,
+        until,
+        monitor,
+        step: skipper.learn.bind(skipper),
+      });
+    } catch (error) {
+      if (!(error instanceof EntryFailed)) throw error;
+      skipper.report.whyUnknown = error.message;
+    }
+  }
+  return { span, starts, skipper };
+}
+
 function checkIsReplayed(at: Index, covered: Index, last: Index): void {
-  if (at > last) throw usageError(`can't skip entry ${at}: the log ends with entry ${last}`);
+  if (at > last) throw wrongInput(`can't skip entry ${at}: the log ends with entry ${last}`);
   if (at > covered) return;
-  throw usageError(
+  throw wrongInput(
     `can't skip entry ${at}: it is part of the snapshot at entry ${covered}, and the log before that is gone`,
-    'name the directories of all members. If the entry stops some nodes, give them the version and the ' +
-      'memory of the node that has applied it',
+    'name the directories of all members, or an archive. If the entry stops some nodes, give them the ' +
+      'version and the memory of the node that has applied it',
   );
 }
 
-class Skipper {
+export class Skipper {
   readonly report: SkipReport = {
     leftOut: [],
     changed: [],
@@ -139,11 +171,18 @@ class Skipper {
     } else this.compare(entry, this.outcomes[at], this.outcomeOf(entry, applier));
   }
 
+  /** Checks that a replay up to this entry has met all skipped ones. @throws RecoveryError */
+  checkReached(last: Index): void {
+    const at = [...this.skipped].find((each) => each > last);
+    if (at !== undefined)
+      throw wrongInput(`can't skip entry ${at}: --until ends with entry ${last}`);
+  }
+
   private skips(entry: Entry): boolean {
     const isNamed = this.skipped.has(entry.index);
     if (!isNamed && this.skippedPlaces.size === 0) return false;
     if (isNamed && entry.type !== EntryType.Command) {
-      throw usageError(`can't skip entry ${entry.index}: it is not a command`);
+      throw wrongInput(`can't skip entry ${entry.index}: it is not a command`);
     }
     const place = placeInSession(entry);
     if (!isNamed && (place === null || !this.skippedPlaces.has(place))) return false;
@@ -156,9 +195,9 @@ class Skipper {
 
   /** Applies an entry. */
   private outcomeOf(entry: Entry, applier: EntryApplier): number {
-    const recorder = applier.machine.recordChanges();
+    applier.recordChanges();
     const reply = applier.apply(entry);
-    const changes = recorder.take().filter(({ isExpiry }) => !isExpiry);
+    const changes = applier.changes.filter(({ isExpiry }) => !isExpiry);
     if (changes.length === 0) return reply.kind === 'error' ? FAILED : NO_WRITE;
     const { scratch } = this;
     scratch.clear();

@@ -1,37 +1,36 @@
-import { randomInt } from 'node:crypto';
-import { setImmediate as nextTurn } from 'node:timers/promises';
-import { SnapshotEncoder } from '../../cli/backup/snapshot-encoder.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
 import { StateVerifier } from '../../kv/snapshot/state-verifier.ts';
+import { SnapshotEncoder } from '../../storage/snapshot/snapshot-encoder.ts';
 import { SNAPSHOT_BLOCK_BYTES_MAX } from '../../storage/snapshot/snapshot-file.ts';
 import type { BackupInput } from '../backup/backup-input.ts';
 import type { BackupSink } from '../backup/fetch.ts';
 import { SnapshotStream, type WholeSnapshot } from '../backup/snapshot-stream.ts';
+import { RecoveryError } from '../error.ts';
 import type { Monitor } from '../monitor.ts';
 import type { PastState } from './load-start.ts';
+import { newHashKey } from './load-start.ts';
 
 // Turns the result of a replay into a backup, which is what the commands know how to use.
 
-const ID_MAX = 2 ** 48 - 1;
+const ID_BYTES = 6;
 
-/** Writes a state to a sink, and verifies that a node could load it. @throws CliError */
+/** Writes a state to a sink, and verifies that a node could load it. @throws RecoveryError */
 export async function writeBackup(
   state: PastState,
   sink: BackupSink,
   monitor: Monitor,
 ): Promise<WholeSnapshot> {
   const stream = new SnapshotStream({ onItem: (item) => sink.item?.(item) });
-  const verifier = new StateVerifier({ low: randomInt(2 ** 31), high: randomInt(2 ** 31) });
+  const verifier = new StateVerifier(newHashKey(monitor));
   const verify = (part: Uint8Array | null) => {
     if (part !== null) verifier.add(part);
     if (part === null ? verifier.defect === null : !verifier.hasFailed) return;
-    throw new CliError(
-      ExitCode.Other,
+    throw new RecoveryError(
       `the data after entry ${state.last.index} would not load: ${verifier.defect}`,
       'find the entry that has caused it with "dkvs wal dump", and leave it out: dkvs recover --skip',
     );
   };
-  for (const piece of piecesOf(state, randomInt(1, ID_MAX), verify)) {
+  const id = 1 + monitor.random(ID_BYTES).reduce((sum, byte) => 256 * sum + byte, 0);
+  for (const piece of piecesOf(state, id, verify)) {
     await monitor.pause('', sink.flushed?.());
     stream.take(piece);
     sink.write(piece);
@@ -44,11 +43,7 @@ export function asBackup(state: PastState, name: string): BackupInput {
   return {
     name,
     async *chunks() {
-      for (const piece of piecesOf(state, 1)) {
-        yield piece;
-        // Lets signals be handled.
-        await nextTurn();
-      }
+      yield* piecesOf(state, 1);
     },
   };
 }

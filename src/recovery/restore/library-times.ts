@@ -1,5 +1,7 @@
 import { byteString, bytesOf } from '../../base/bytes.ts';
+import { LIMITED_CALL } from '../../client/database/rate-limit.ts';
 import { queueKey, queueOfKey } from '../../client/jobs/queue-layout.ts';
+import { SCHEDULE_FIELDS, SCHEDULE_SUFFIX, SCHEDULE_TIMES } from '../../client/jobs/schedule.ts';
 import { SortedSet, scoreIn } from '../../kv/collections/sorted-set.ts';
 import { ValueType } from '../../kv/collections/value-type.ts';
 import type { CommandContext } from '../../kv/command-context.ts';
@@ -8,17 +10,13 @@ import { openHash, store } from '../../kv/commands/hashes/hash-command.ts';
 // The client library stores times of the log in ordinary keys. Their formats are described in
 // client/jobs/queue-layout.ts, client/jobs/schedule.ts and client/database/rate-limit.ts.
 
-const SCHEDULE_TIMES = ['done', 'due', 'expires'];
-const SCHEDULE_FIELDS = [...SCHEDULE_TIMES, 'attempt', 'holder'];
-const LIMITED_CALL = /^(limit:\d+:)(\d{15})(:\d+)$/;
-
 type Scored = readonly [member: string, score: number];
 
 /** Moves the times in a key of a queue, a schedule or a rate limit. Any other key stays as it is. */
 export function shiftLibraryTimes(state: CommandContext, key: Uint8Array, byMs: number): void {
   const name = byteString(key);
   const type = state.keyspace.typeOf(key);
-  if (type === ValueType.Hash && name.endsWith(':schedule')) shiftSchedule(state, key, byMs);
+  if (type === ValueType.Hash && name.endsWith(SCHEDULE_SUFFIX)) shiftSchedule(state, key, byMs);
   if (type !== ValueType.SortedSet) return;
   const queue = queueOfKey(name);
   const isQueue =

@@ -1,227 +1,144 @@
-import { randomBytes } from 'node:crypto';
-import { existsSync } from 'node:fs';
-import { setImmediate as nextTurn } from 'node:timers/promises';
-import { ByteWriter, readU32 } from '../../base/bytes.ts';
-import { CLUSTER_ID_BYTES } from '../../base/cluster-id.ts';
-import type { Revision } from '../../base/ids.ts';
-import { sha256 } from '../../base/sha256.ts';
-import { utf8Encode } from '../../base/utf8.ts';
-import { NewDirectories } from '../../cli/backup/new-directories.ts';
-import { SnapshotEncoder } from '../../cli/backup/snapshot-encoder.ts';
-import { readSnapshotFile } from '../../cli/backup/snapshot-files.ts';
-import { isMemberDirectory, memberDirectoriesBelow } from '../../cli/wal/directory.ts';
-import { NodeDisk } from '../../host/disk.ts';
-import { CliError, ExitCode, usageError } from '../../host/exit.ts';
-import { isLockFile } from '../../host/lock/directory-lock.ts';
-import { RaisedState, raisedRevision } from '../../kv/snapshot/raised-state.ts';
-import { DiskError } from '../../platform/disk.ts';
-import { encodeConfiguration, type Member } from '../../raft/configuration.ts';
-import { membersImage, restoredMembersImage } from '../../replica/peers/identity-store.ts';
-import { markAsRestored } from '../../server/directory/restored-mark.ts';
+import { RaisedState } from '../../kv/snapshot/raised-state.ts';
+import { MalformedState } from '../../kv/snapshot/state-stream.ts';
+import { type Disk, DiskError } from '../../platform/disk.ts';
+import type { Member } from '../../raft/configuration.ts';
+import { restoredMembersImage } from '../../replica/peers/identity-store.ts';
 import { DIRECTORY_ID_BYTES } from '../../storage/log/segment.ts';
-import {
-  SNAPSHOT_NEXT_NAME,
-  type SnapshotMeta,
-  snapshotName,
-} from '../../storage/snapshot/snapshot-file.ts';
+import { SnapshotEncoder } from '../../storage/snapshot/snapshot-encoder.ts';
+import { SNAPSHOT_NEXT_NAME, snapshotName } from '../../storage/snapshot/snapshot-file.ts';
+import { SnapshotVerifier } from '../../storage/snapshot/snapshot-verifier.ts';
 import { createDirectoryFromSnapshot } from '../../storage/state/create-directory.ts';
+import { markAsRestored } from '../../storage/state/restored-mark.ts';
 import type { BackupInput } from '../backup/backup-input.ts';
+import { readBackup } from '../backup/backup-input.ts';
 import type { WholeSnapshot } from '../backup/snapshot-stream.ts';
-import { shiftedState } from './shifted-state.ts';
-
-/** This label is hashed into the id of a restored cluster. Change it if `dkvs restore` ever builds a
- *  different state from the same backup. */
-const LABEL = 'dkvs restore 2';
-
-/** The new cluster that a backup becomes. Hosts with the same input derive the same cluster. */
-export interface RestoredCluster {
-  readonly clusterId: Uint8Array;
-  /** The members of the new cluster, ordered by id. */
-  readonly members: readonly Member[];
-  /** The header of every member's snapshot. */
-  readonly meta: SnapshotMeta;
-  /** The revision at which the new cluster starts. It is higher than that of the backup. */
-  readonly revision: Revision;
-  /** The time at which the new cluster starts; null if it keeps that of the backup. */
-  readonly resetMs: number | null;
-}
-
-/**
- * Derives the identity of the new cluster. Each host restores its own member, and all must get the
- * same cluster without communicating, so its id is a hash of the backup, the members and the token.
- * The id of the snapshot comes from the same hash, because the file differs from the backup.
- * @param token distinguishes two restores of one backup to the same members.
- * @param above the highest known revision of the old cluster, if it is above that of the backup.
- * @param content identifies a replayed state, whose bytes depend on where the replay began.
- * @throws CliError
- */
-export function restoredCluster(
-  { snapshot, shape, state }: WholeSnapshot,
-  members: readonly Member[],
-  token: string,
-  above = 0,
-  resetMs: number | null = null,
-  content: Uint8Array | null = null,
-): RestoredCluster {
-  const last = Math.max(state.revision, above);
-  const revision = raisedRevision(last);
-  if (revision === null) {
-    throw new CliError(ExitCode.Other, `revision ${last} is too high to continue from`);
-  }
-  const known = new ByteWriter();
-  if (resetMs !== null) known.rawText('reset clock').u64(resetMs);
-  known.rawText(LABEL).u64(snapshot.id).u64(snapshot.index).u64(snapshot.term);
-  const file = new ByteWriter().u64(snapshot.bytes).u32(shape.fileCrc).view();
-  known.raw(content ?? file).u64(revision);
-  const image = membersImage(members);
-  known.u32(image.length).raw(image).raw(utf8Encode(token));
-  const clusterId = sha256(known.view()).slice(0, CLUSTER_ID_BYTES);
-  // Snapshots with different bytes must not share an id.
-  const digest = sha256((content === null ? known : known.raw(file)).view());
-  const id = readU32(digest, 16) + (readU32(digest, 20) & 0x1fffff) * 2 ** 32;
-  const configuration = encodeConfiguration({ clusterId, members });
-  const { index, term } = snapshot;
-  return { clusterId, members, meta: { index, term, id, configuration }, revision, resetMs };
-}
-
-/**
- * Checks that the directory is missing or has no files. Subdirectories don't count, because a new
- * volume has some, like `lost+found` or `.snapshot`.
- * @throws CliError
- */
-export function checkIsFree(directory: string): void {
-  if (!existsSync(directory)) return;
-  const [file] = filesIn(directory).filter((name) => !isLockFile(name));
-  if (file === undefined) return;
-  throw usageError(`${directory} is not empty: it contains ${file}`, OTHER_DIRECTORY);
-}
-
-/** Checks that a parent directory holds no data directories of members yet. @throws CliError */
-export function checkHasNoMembers(directory: string): void {
-  const [member] = isMemberDirectory(directory) ? [directory] : memberDirectoriesBelow(directory);
-  if (member === undefined) return;
-  throw usageError(`${member} is the data directory of a member`, OTHER_DIRECTORY);
-}
-
-const OTHER_DIRECTORY =
-  'restore never replaces data: name a new directory, or delete this one if it is left from a ' +
-  'restore that was killed';
+import { RecoveryError } from '../error.ts';
+import type { Monitor } from '../monitor.ts';
+import { loadState, newHashKey } from '../replay/load-start.ts';
+import type { DataDirectory } from '../sources/stopped-members.ts';
+import { changedState } from './changed-state.ts';
+import {
+  type RestoreChoices,
+  type RestoredCluster,
+  type RestoreInput,
+  restoredCluster,
+} from './identity.ts';
 
 const NOT_RESTORED = 'no member was restored';
 
-function filesIn(directory: string): readonly string[] {
-  try {
-    const disk = new NodeDisk(directory, 'read');
-    const files = disk.list();
-    disk.close();
-    return files;
-  } catch (error) {
-    if (!(error instanceof DiskError)) throw error;
-    throw usageError(`${directory} can't be read as a directory: ${error.code}`);
-  }
+/** A verified backup, and the cluster that it becomes. */
+export interface Restore {
+  readonly backup: WholeSnapshot;
+  readonly cluster: RestoredCluster;
+  /** Encodes the first state of the new cluster. It is called once for each member. */
+  writeState(encoder: SnapshotEncoder): Promise<void>;
 }
 
-/** A member to restore, and its data directory. */
-export interface RestoredMember {
+/** A member to restore, and its empty data directory. */
+export interface RestoredMember extends DataDirectory {
   readonly member: Member;
-  readonly directory: string;
 }
 
-/** Creates the data directories of all these members, or of none. @throws CliError */
-export async function restoreMembers(
-  file: string | BackupInput,
-  restored: readonly RestoredMember[],
-  cluster: RestoredCluster,
-  backup: WholeSnapshot,
-): Promise<void> {
-  const source = await stateSource(file, cluster, backup);
-  const directories = new NewDirectories();
-  try {
-    for (const one of restored) await restoreMember(source, one, directories, cluster, backup);
-    directories.keep();
-  } finally {
-    directories.close();
-  }
+/** Verifies the whole input, and writes nothing. @throws CorruptSnapshot, RecoveryError */
+export async function prepareRestore(
+  source: RestoreInput,
+  choices: RestoreChoices,
+  monitor: Monitor,
+): Promise<Restore> {
+  const { input } = source;
+  const backup = await readBackup(input, {}, () => monitor.pause(''));
+  const cluster = await restoredCluster(backup, source, choices);
+  const isCopy = cluster.resetMs === null && cluster.adminHash === null;
+  const writeState = await (isCopy ? copier : changer)(input, backup, cluster, monitor);
+  return { backup, cluster, writeState };
 }
 
-/**
- * Creates the data directory of one member: first the snapshot, then an empty log that continues
- * after it, and last the hard state. No node starts without the hard state, so a restore that was
- * killed can't be used by accident.
- * @throws CliError
- */
-async function restoreMember(
-  source: StateSource,
-  { directory, member }: RestoredMember,
-  directories: NewDirectories,
-  cluster: RestoredCluster,
+/** Copies the state with a higher revision, which needs no memory for it. */
+function copier(
+  input: BackupInput,
   backup: WholeSnapshot,
-): Promise<void> {
-  const { clusterId, members, meta } = cluster;
-  try {
-    const disk = await directories.open(directory);
-    checkIsFree(directory);
-    await writeSnapshot(source, disk, cluster, backup);
-    const identity = {
-      nodeId: member.id,
-      name: member.name,
-      directoryId: new Uint8Array(randomBytes(DIRECTORY_ID_BYTES)),
-      membersImage: restoredMembersImage(clusterId, members),
-    };
-    createDirectoryFromSnapshot(disk, identity, { ...meta, clusterId });
-    markAsRestored(disk);
-  } catch (error) {
-    if (!(error instanceof DiskError)) throw error;
-    throw new CliError(ExitCode.Other, `can't write ${directory}: ${error.message}`, NOT_RESTORED);
-  }
-}
-
-/** Writes the state of the new cluster. It is called once for each member. */
-type StateSource = (encoder: SnapshotEncoder) => Promise<void>;
-
-/** The state is copied with a higher revision. Only a reset of the time has to load it. */
-async function stateSource(
-  file: string | BackupInput,
-  { resetMs, revision }: RestoredCluster,
-  backup: WholeSnapshot,
-): Promise<StateSource> {
-  const checkIsSame = ({ shape }: WholeSnapshot) => {
-    if (shape.fileCrc === backup.shape.fileCrc) return;
-    const name = typeof file === 'string' ? file : file.name;
-    throw new CliError(
-      ExitCode.Other,
-      `${name} has changed while it was being restored`,
-      NOT_RESTORED,
-    );
-  };
-  if (resetMs === null) {
-    return async (encoder) => {
-      const raised = new RaisedState(backup, revision);
-      for (const part of raised.start) encoder.write(part);
-      const onPayload = (payload: Uint8Array) => encoder.write(raised.items(payload));
-      checkIsSame(await readSnapshotFile(file, { onPayload }));
-      encoder.write(raised.end);
-    };
-  }
-  const { state, read } = await shiftedState(file, revision, resetMs);
-  checkIsSame(read);
+  { revision }: RestoredCluster,
+  monitor: Monitor,
+): Restore['writeState'] {
   return async (encoder) => {
-    const snapshot = state.beginSnapshot();
-    const next = () => snapshot.next(backup.shape.blockBytes);
+    const raised = new RaisedState(backup, revision);
+    for (const part of raised.start) encoder.write(part);
+    const onPayload = (payload: Uint8Array) => encoder.write(raised.items(payload));
+    const { shape } = await readBackup(input, { onPayload }, () => monitor.pause(''));
+    if (shape.fileCrc !== backup.shape.fileCrc) throw hasChanged(input);
+    encoder.write(raised.end);
+  };
+}
+
+/** Loads the state, to change its time or its administrator. */
+async function changer(
+  input: BackupInput,
+  { shape, snapshot }: WholeSnapshot,
+  cluster: RestoredCluster,
+  monitor: Monitor,
+): Promise<Restore['writeState']> {
+  const [file, hashKey] = [new SnapshotVerifier(), newHashKey(monitor)];
+  const source = { snapshot: () => input.chunks() };
+  const old = await loadState(source, snapshot, file, hashKey, monitor).catch((error) => {
+    throw error instanceof MalformedState ? hasChanged(input) : error;
+  });
+  if (file.shape.fileCrc !== shape.fileCrc) throw hasChanged(input);
+  const state = changedState(old, hashKey, cluster);
+  return async (encoder) => {
+    const parts = state.beginSnapshot();
+    const next = () => parts.next(shape.blockBytes);
     for (let part = next(); part !== null; part = next()) {
       encoder.write(part);
-      // Lets signals be handled.
-      await nextTurn();
+      await monitor.pause('');
     }
   };
 }
 
-/** Writes the snapshot of the new cluster. Its new header changes every checksum in the file. */
+const hasChanged = ({ name }: BackupInput): RecoveryError =>
+  new RecoveryError(`${name} has changed while it was being restored`, NOT_RESTORED);
+
+/**
+ * Fills the data directories of members. All are marked first, so that none passes for the empty one of
+ * a new cluster. Each then gets the snapshot, an empty log after it, and last the hard state, without
+ * which no node starts. So a power cut leaves each directory whole or refused.
+ * @throws CorruptSnapshot, RecoveryError
+ */
+export async function restoreMembers(
+  restore: Restore,
+  restored: readonly RestoredMember[],
+  monitor: Monitor,
+): Promise<void> {
+  const { clusterId, members, meta } = restore.cluster;
+  for (const { directory, disk } of restored)
+    await writing(directory, async () => markAsRestored(disk));
+  for (const { directory, disk, member } of restored) {
+    const identity = {
+      nodeId: member.id,
+      name: member.name,
+      directoryId: monitor.random(DIRECTORY_ID_BYTES),
+      membersImage: restoredMembersImage(clusterId, members),
+    };
+    await writing(directory, async () => {
+      await writeSnapshot(restore, disk);
+      createDirectoryFromSnapshot(disk, identity, { ...meta, clusterId });
+    });
+  }
+}
+
+/** Names the directory in the errors of its disk. */
+export async function writing<T>(directory: string, work: () => Promise<T>): Promise<T> {
+  try {
+    return await work();
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    throw new RecoveryError(`can't write ${directory}: ${error.message}`, NOT_RESTORED);
+  }
+}
+
+/** Writes the snapshot of the new cluster. Its name becomes durable with the next file. */
 async function writeSnapshot(
-  source: StateSource,
-  disk: NodeDisk,
-  { meta }: RestoredCluster,
-  backup: WholeSnapshot,
+  { backup, cluster: { meta }, writeState }: Restore,
+  disk: Disk,
 ): Promise<void> {
   const output = disk.create(SNAPSHOT_NEXT_NAME);
   let length = 0;
@@ -229,10 +146,9 @@ async function writeSnapshot(
     output.writeSync(length, piece);
     length += piece.length;
   });
-  await source(encoder);
+  await writeState(encoder);
   encoder.end();
   output.syncSync();
   output.close();
   disk.rename(SNAPSHOT_NEXT_NAME, snapshotName(meta.index));
-  disk.syncDirectorySync();
 }

@@ -1,14 +1,10 @@
 import type { Entry } from '../../base/entry.ts';
 import type { Index } from '../../base/ids.ts';
-import { withFolder } from '../../cli/archive/open-folder.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
 import { type Catalog, startsOf } from '../archive/catalog.ts';
 import { type ArchiveFolder, UnusableFile } from '../archive/folder.ts';
 import { CorruptLog, entriesBetween } from '../archive/log-blocks.ts';
-import type { Past, Span, Start } from './past.ts';
-
-export const withArchivePast = <T>(path: string, use: (past: Past) => Promise<T>): Promise<T> =>
-  withFolder(path, (folder) => use(new ArchivePast(folder)));
+import { RecoveryError } from '../error.ts';
+import type { Past, Span, Start, Stretch } from './past.ts';
 
 const spansOf = ({ runs }: Catalog): readonly Span[] =>
   runs.flatMap((run) => {
@@ -19,19 +15,24 @@ const spansOf = ({ runs }: Catalog): readonly Span[] =>
 /** An archive as a source for replays. It may grow and be merged meanwhile. */
 export class ArchivePast implements Past {
   readonly name: string;
+  readonly cluster: string;
+  readonly stretches: readonly Stretch[];
   readonly spans: readonly Span[];
   readonly last: Index;
   private readonly folder: ArchiveFolder;
   private readonly catalog: Catalog;
 
-  /** @throws CliError if nothing can be restored */
+  /** @throws RecoveryError if nothing can be restored */
   constructor(folder: ArchiveFolder) {
     this.name = `the archive ${folder.path}`;
     this.folder = folder;
     this.catalog = folder.catalog();
     this.spans = spansOf(this.catalog);
     if (this.spans.length === 0) throw this.unreadable('it has no snapshot before its entries');
-    this.last = this.catalog.runs.at(-1)!.last;
+    const { last, logs, snapshots } = this.catalog.runs.at(-1)!;
+    this.last = last;
+    this.cluster = (logs[0] ?? snapshots[0]!).cluster;
+    this.stretches = this.catalog.runs;
   }
 
   async *snapshot({ index }: Start): AsyncGenerator<Uint8Array> {
@@ -67,8 +68,8 @@ export class ArchivePast implements Past {
     }
   }
 
-  private unreadable(why: string): CliError {
+  private unreadable(why: string): RecoveryError {
     const hint = `to see what it can restore: dkvs snapshot verify ${this.folder.path}`;
-    return new CliError(ExitCode.Other, `can't read ${this.name}: ${why}`, hint);
+    return new RecoveryError(`can't read ${this.name}: ${why}`, hint);
   }
 }

@@ -1,6 +1,6 @@
 import { type Index, index, type NodeId } from '../../base/ids.ts';
 import { majorityOf } from '../../base/majority.ts';
-import type { LogPoint } from '../../base/snapshot.ts';
+import { LOG_START, type LogPoint } from '../../base/snapshot.ts';
 import type { Configuration } from '../../raft/configuration.ts';
 import { membershipOf } from '../../raft/membership.ts';
 import type { LogOutline } from '../../storage/log/log-outline.ts';
@@ -41,10 +41,17 @@ export interface Choice {
  * **Whose logs count.** Those of the voters, by the configurations in the chosen log. Members that have
  * left or never voted may have the best log, but don't make a majority.
  *
+ * **Beside an archive or a backup.** Their last entry is committed too. If it is newer than what the
+ * members know, and no log has it, a later leader may have replaced the end of any log. Then only the
+ * entries that are known to be committed are used.
+ *
  * @param members of one cluster, at least one of which has a configuration.
+ * @param elsewhere the last entry that another source has
  */
-export function choose(members: readonly MemberData[]): Choice {
-  const known = members.map(({ committed }) => committed).reduce(later);
+export function choose(members: readonly MemberData[], elsewhere: LogPoint = LOG_START): Choice {
+  const own = members.map(({ committed }) => committed).reduce(later);
+  const isOutdated = elsewhere.index > own.index && !members.some(({ log }) => log.has(elsewhere));
+  const known = isOutdated ? own : later(own, elsewhere);
   const member = members
     .filter(({ log }) => log.has(known))
     .reduce((best, each) => (isMoreUpToDate(each.log, best.log) ? each : best));
@@ -58,7 +65,7 @@ export function choose(members: readonly MemberData[]): Choice {
       ...votersIn(configuration).map((voters) => acknowledgedBy(voters, whole, member)),
     );
   });
-  const last = index(Math.max(known.index, ...acknowledged));
+  const last = isOutdated ? known.index : index(Math.max(known.index, ...acknowledged));
   const { configuration } = configurations.at(-1)!;
   const sets = votersIn(configuration);
   return {
@@ -67,7 +74,9 @@ export function choose(members: readonly MemberData[]): Choice {
     configuration,
     voters: sets[0]!.length,
     wholeVoters: among(sets[0]!, whole).length,
-    isComplete: sets.every((voters) => among(voters, whole).length >= majorityOf(voters.length)),
+    isComplete:
+      !isOutdated &&
+      sets.every((voters) => among(voters, whole).length >= majorityOf(voters.length)),
   };
 }
 

@@ -1,14 +1,16 @@
 import { assert } from '../../base/assert.ts';
+import { hex } from '../../base/bytes.ts';
 import { decodeEntry, Entry } from '../../base/entry.ts';
 import { type Index, index } from '../../base/ids.ts';
 import { LOG_START, type LogPoint } from '../../base/snapshot.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
 import { LogOutline } from '../../storage/log/log-outline.ts';
 import { LogScanner, manifestOf } from '../../storage/recovery/log-scanner.ts';
 import { isRefusal } from '../../storage/recovery/refusal.ts';
 import { snapshotName } from '../../storage/snapshot/snapshot-file.ts';
 import { readSlots } from '../../storage/state/hard-state-files.ts';
+import { clusterTag } from '../archive/file-names.ts';
 import { READ_BYTES } from '../backup/backup-input.ts';
+import { RecoveryError } from '../error.ts';
 import type { Choice } from './choose.ts';
 import { type MemberData, termAt } from './member-data.ts';
 import type { Past } from './past.ts';
@@ -20,7 +22,10 @@ const BATCH_ENTRIES_MAX = 1024;
  * member that reaches back furthest. Members compact their logs at different times, for example when one
  * of them serves a backup. Reading it may throw a DiskError.
  */
-export function directoryPast(members: readonly MemberData[], { member, last }: Choice): Past {
+export function directoryPast(
+  members: readonly MemberData[],
+  { configuration, member, last }: Choice,
+): Past {
   const joint = startsOf(member)[0]!;
   // Two logs that share an entry share all entries before it (§5.3).
   const older = members
@@ -35,6 +40,7 @@ export function directoryPast(members: readonly MemberData[], { member, last }: 
   ];
   return {
     name: older === member ? member.directory : `${member.directory} with ${older.directory}`,
+    cluster: clusterTag(hex(configuration.clusterId)),
     spans: [{ starts, last: last.index, untilMs: 0 }],
     async *snapshot(start) {
       const file = (start.index < joint.index ? older : member).disk.open(
@@ -64,7 +70,7 @@ function* entriesOf(
 ): Generator<readonly Entry[]> {
   const slots = readSlots(disk);
   assert(!isRefusal(slots), () => 'the hard state was readable before');
-  const changed = () => new CliError(ExitCode.Other, `${directory} has changed while it was read`);
+  const changed = () => new RecoveryError(`${directory} has changed while it was read`);
   let next = after + 1;
   const offsets: number[] = [];
   let segment: Uint8Array | null = null;

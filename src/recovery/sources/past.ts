@@ -1,23 +1,27 @@
+import type { Chunks } from '../../base/bytes.ts';
 import type { Entry } from '../../base/entry.ts';
 import { INDEX_ZERO, type Index } from '../../base/ids.ts';
-import type { Chunks } from '../../host/compressed-input.ts';
 
 /**
  * A source of a cluster's earlier states: snapshots, and the committed entries after them. Data
- * directories, an archive and a running cluster each provide one, and replay.ts builds states from it.
- * It doesn't change while it is open, and can be read several times. It reports failures as CliError.
+ * directories, an archive, a backup and a running cluster each provide one, for replay.ts.
+ * It doesn't change while it is open, and can be read several times. It reports failures as RecoveryError.
  */
 export interface Past {
   /** The source in messages, as in "the archive ./archive" or "the log of n2". */
   readonly name: string;
+  /** The first digits of the cluster's id (`clusterTag`). */
+  readonly cluster: string;
   /** Oldest first, and at least one. Entries are missing between two spans. */
   readonly spans: readonly Span[];
   /** The newest entry of the source. It lies beyond all spans if a gap without a snapshot precedes it. */
   readonly last?: Index;
+  /** All entries of the source, oldest first, if some may lie outside of its spans. */
+  readonly stretches?: readonly Stretch[];
   /** The bytes of the snapshot file of a start other than `EMPTY_START`. The reader verifies them. */
   snapshot(start: Start): Chunks;
   /**
-   * Yields the verified entries `after + 1` to `last` of one span, in batches of bounded size. Their
+   * Yields the verified entries `after + 1` to `last` of one stretch, in batches of bounded size. Their
    * bytes are never overwritten. The reader may stop early.
    */
   entries(after: Index, last: Index): AsyncIterable<readonly Entry[]>;
@@ -33,6 +37,11 @@ export interface Span {
    * 0 if the source knows no more than the times in its entries.
    */
   readonly untilMs: number;
+}
+
+/** The entries `after + 1` to `last`. The snapshot before them may be in another source. */
+export interface Stretch extends Omit<Span, 'starts'> {
+  readonly after: Index;
 }
 
 /** A state from which a replay can begin: a snapshot, or the empty state before entry 1. */

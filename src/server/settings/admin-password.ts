@@ -3,9 +3,7 @@ import type { Environment } from '../../host/settings/environment.ts';
 import { type OptionSpec, option } from '../../host/settings/options.ts';
 import { passwordOf } from '../../host/settings/password.ts';
 import type { Settings } from '../../host/settings/settings.ts';
-
-/** The user that a new cluster begins with, unless it is told another name. */
-export const ADMINISTRATOR = 'admin';
+import { ADMINISTRATOR } from '../../kv/access/user.ts';
 
 export const adminPasswordOption: OptionSpec = option(
   'admin-password-file FILE',

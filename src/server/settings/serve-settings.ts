@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { defaultLimits, type EarlierLimits, type Limits } from '../../base/limits.ts';
 import { type Address, parseAddress } from '../../client/address.ts';
 import { usageError } from '../../host/exit.ts';
@@ -11,8 +12,8 @@ import { READ_LEVELS, type ReadLevel } from '../../protocol/read-level.ts';
 import type { FollowerMode } from '../../service/options.ts';
 import { isMasterName } from '../../service/sentinel/announcements.ts';
 import { DEFAULT_MASTER_NAME } from '../../service/sentinel/sentinel.ts';
+import { RESTORED_MARK } from '../../storage/state/restored-mark.ts';
 import { isUnused } from '../directory/new-directory.ts';
-import { isRestored } from '../directory/restored-mark.ts';
 import type { JoinSettings } from '../joining/join-cluster.ts';
 import { LOG_LEVELS } from '../log-output.ts';
 import type { ServeSettings } from '../serve-contract.ts';
@@ -183,7 +184,7 @@ export function serveSettings(settings: Settings, log: Log, env: Environment): S
     const cluster = { endpoint: isOpenToPeers ? endpoint : http!, self, dataDirectory, members };
     if (join === null && isUnused(dataDirectory)) {
       refuseOpenCluster({ ...cluster, has, settings, isRestored: false });
-    } else if (isRestored(dataDirectory)) {
+    } else if (existsSync(`${dataDirectory}/${RESTORED_MARK}`)) {
       refuseOpenCluster({ ...cluster, has, settings, isRestored: true });
     } else if (isOpenToPeers) refuseOpenNetwork(endpoint, has.secret);
   }

@@ -4,17 +4,12 @@ import type { Index } from '../../base/ids.ts';
 import type { SnapshotInfo } from '../../base/snapshot.ts';
 import type { Disk, DiskError } from '../../platform/disk.ts';
 import { PartialFile } from './partial-file.ts';
+import { SnapshotEncoder } from './snapshot-encoder.ts';
 import {
-  BLOCK_HEADER_BYTES,
-  encodeSnapshotFooter,
-  encodeSnapshotHeader,
-  FileCrc,
-  SNAPSHOT_FOOTER_BYTES,
   SNAPSHOT_NEXT_NAME,
   type Snapshot,
   type SnapshotMeta,
   type SnapshotShape,
-  sealBlock,
   snapshotName,
 } from './snapshot-file.ts';
 
@@ -42,26 +37,17 @@ export class SnapshotWriter {
   pendingBytes = 0;
 
   private readonly meta: SnapshotMeta;
-  private readonly blockBytes: number;
+  private readonly encoder: SnapshotEncoder;
   private readonly host: SnapshotWriterHost;
   private readonly file: PartialFile;
   private building = new ByteWriter(4096);
   /** A buffer that can be reused. */
   private spare = new ByteWriter(4096);
-  /** Where the current block begins in `building`, and the length of its payload. */
-  private blockAt = 0;
-  private blockLength = 0;
-  private blocks = 0;
-  private readonly fileCrc: FileCrc;
-  /** The length of the file, without the current block. */
-  private length: number;
-  private readonly headerBytes: number;
   private finished = false;
   private over = false;
 
   constructor(disk: Disk, meta: SnapshotMeta, blockBytes: number, host: SnapshotWriterHost) {
     this.meta = meta;
-    this.blockBytes = blockBytes;
     this.host = host;
     this.file = new PartialFile(disk, SNAPSHOT_NEXT_NAME, {
       noRoom: (error) => {
@@ -73,13 +59,8 @@ export class SnapshotWriter {
         host.failed(error);
       },
     });
-    const header = encodeSnapshotHeader(meta, blockBytes);
-    this.headerBytes = header.length;
-    this.building.raw(header);
-    this.length = header.length;
-    this.fileCrc = new FileCrc(header, meta.id, blockBytes);
-    this.pendingBytes = header.length;
-    this.openBlock();
+    this.encoder = new SnapshotEncoder(meta, blockBytes, (piece) => this.collect(piece));
+    this.pendingBytes = this.building.length;
   }
 
   /** The last entry that the snapshot covers. */
@@ -95,14 +76,9 @@ export class SnapshotWriter {
   /** Appends a copy of these bytes. */
   write(bytes: Uint8Array): void {
     assert(!this.finished, () => 'write to a finished snapshot');
-    for (let at = 0; at < bytes.length && !this.over; ) {
-      const part = Math.min(bytes.length - at, this.blockBytes - this.blockLength);
-      this.building.raw(bytes.subarray(at, at + part));
-      this.blockLength += part;
-      this.pendingBytes += part;
-      at += part;
-      if (this.blockLength === this.blockBytes) this.sealOpenBlock();
-    }
+    if (this.over) return;
+    this.pendingBytes += bytes.length;
+    this.encoder.write(bytes);
   }
 
   /** Writes the footer, syncs the file and gives it its final name. The node's log must be durable
@@ -111,19 +87,14 @@ export class SnapshotWriter {
     assert(!this.finished, () => 'the snapshot is already finished');
     if (this.over) return;
     this.finished = true;
-    if (this.blockLength > 0) this.sealOpenBlock();
-    if (this.over) return;
-    const { meta, blocks, headerBytes, blockBytes } = this;
-    const fileCrc = this.fileCrc.value;
-    const bytes = this.length + SNAPSHOT_FOOTER_BYTES;
-    this.building.length = this.blockAt;
-    this.building.raw(encodeSnapshotFooter({ fileCrc, blocks, bytes }));
+    const { meta } = this;
+    const shape = this.encoder.end();
     this.handOver();
     this.file.sync(() => {
       this.file.rename(snapshotName(meta.index), () => {
         this.end();
-        const snapshot = { ...meta, bytes };
-        this.host.published(snapshot, { headerBytes, blockBytes, fileCrc, bytes });
+        const snapshot = { ...meta, bytes: shape.bytes };
+        this.host.published(snapshot, shape);
         done(snapshot);
       });
     });
@@ -147,28 +118,16 @@ export class SnapshotWriter {
     this.host.over();
   }
 
-  private openBlock(): void {
-    this.blockAt = this.building.length;
-    this.blockLength = 0;
-    this.building.u32(0).u32(0);
-  }
-
-  private sealOpenBlock(): void {
-    const { building, blockAt, blockLength } = this;
-    sealBlock(building.bytes, blockAt, blockLength, this.meta.id, this.blocks);
-    const end = blockAt + BLOCK_HEADER_BYTES + blockLength;
-    this.fileCrc.add(building.bytes, blockAt, this.blocks);
-    this.blocks++;
-    this.length += end - blockAt;
-    if (end >= PIECE_BYTES) this.handOver();
-    if (!this.over) this.openBlock();
+  private collect(encoded: Uint8Array): void {
+    if (this.over) return;
+    this.building.raw(encoded);
+    if (this.building.length >= PIECE_BYTES && !this.finished) this.handOver();
   }
 
   private handOver(): void {
     const piece = this.building;
     this.building = this.spare;
     this.building.clear();
-    this.blockAt = 0;
     this.spare = new ByteWriter(0);
     const bytes = piece.view();
     this.file.append(bytes, () => {

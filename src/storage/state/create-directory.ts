@@ -13,6 +13,7 @@ import {
   SLOT_NAMES,
   type StateImage,
 } from './hard-state.ts';
+import { RESTORED_MARK } from './restored-mark.ts';
 
 /**
  * Whether the directory is empty, or has only files that an interrupted `createDirectory` has left.
@@ -44,9 +45,9 @@ export interface Foundation extends LogPoint {
 }
 
 /**
- * Creates a data directory that begins with a snapshot, which must be the only file there, complete and
- * synced. The log begins after it (§7). After a crash the directory is either complete, or no node
- * starts on it.
+ * Creates a data directory that begins with a snapshot, whose bytes must be synced. Only the mark of a
+ * restore may be beside it. The log begins after it (§7). After a crash the directory is either
+ * complete, or no node starts on it.
  * @throws DiskError
  */
 export function createDirectoryFromSnapshot(
@@ -54,7 +55,11 @@ export function createDirectoryFromSnapshot(
   directory: NewDirectory,
   { index, term, clusterId }: Foundation,
 ): void {
-  const isAlone = disk.list().join() === snapshotName(index);
+  const isAlone =
+    disk
+      .list()
+      .filter((name) => name !== RESTORED_MARK)
+      .join() === snapshotName(index);
   assert(isAlone, () => 'the snapshot is not the only file');
   // The log of a restored directory starts with segment 2, because segment 1 must always contain entry 1.
   const image = { ...firstImage(directory), ...onlySegment(2) };

@@ -20,6 +20,7 @@ import {
   type SlotDefect,
   type StateImage,
 } from './hard-state.ts';
+import { RESTORED_MARK } from './restored-mark.ts';
 
 /** The result of reading both slots (copies) of the hard state: the newer intact one. */
 export interface SlotsRead {
@@ -42,6 +43,14 @@ export function readSlots(disk: Disk): SlotsRead | Refusal {
   if (typeof first === 'object') return { image: first, winner: 0 };
   if (typeof second === 'object') return { image: second, winner: 1 };
   if (first === 'missing' && second === 'missing') {
+    if (disk.list().includes(RESTORED_MARK)) {
+      return refusal(
+        'missing',
+        SLOT_NAMES[0],
+        0,
+        'the hard state is missing; if "dkvs restore" was interrupted, empty the directory and run it again',
+      );
+    }
     const segments = disk.list().some((name) => name.startsWith('wal-'));
     if (segments) return refusal('missing', SLOT_NAMES[0], 0, 'the hard state is missing');
     const other = disk.list()[0] ?? 'nothing';

@@ -1,42 +1,46 @@
-import { randomInt } from 'node:crypto';
 import { LEVEL_WITH } from '../../base/feature-level.ts';
-import { type Revision, revision } from '../../base/ids.ts';
+import { type Index, revision } from '../../base/ids.ts';
 import { defaultLimits } from '../../base/limits.ts';
-import { readSnapshotFile } from '../../cli/backup/snapshot-files.ts';
+import { ADMINISTRATOR } from '../../kv/access/user.ts';
 import { History } from '../../kv/changes/history.ts';
 import { Stream } from '../../kv/collections/streams/stream.ts';
 import { ValueType } from '../../kv/collections/value-type.ts';
 import { CommandContext } from '../../kv/command-context.ts';
+import type { HashKey } from '../../kv/memory/half-sip-hash.ts';
 import { microsecondsOf, NO_SCRIPT_TIME } from '../../kv/script-time.ts';
 import { ScriptHost } from '../../kv/scripts/script-host.ts';
 import { Sessions } from '../../kv/sessions/sessions.ts';
 import { keysWhere, shiftDeadlines } from '../../kv/shift-deadlines.ts';
-import { StateRestorer } from '../../kv/snapshot/state-restorer.ts';
-import type { BackupInput } from '../backup/backup-input.ts';
-import type { WholeSnapshot } from '../backup/snapshot-stream.ts';
+import type { RestoredState } from '../../kv/snapshot/state-restorer.ts';
+import { RecoveryError } from '../error.ts';
+import type { RestoredCluster } from './identity.ts';
 import { shiftLibraryTimes } from './library-times.ts';
 
-export interface ShiftedState {
-  readonly state: Pick<CommandContext, 'beginSnapshot'>;
-  /** The backup as it was read. */
-  readonly read: WholeSnapshot;
+/** The first state of a cluster that gets another time or administrator. It is the same on every host. */
+export function changedState(
+  loaded: RestoredState,
+  hashKey: HashKey,
+  { adminHash, meta, resetMs, revision: raised }: RestoredCluster,
+): Pick<CommandContext, 'beginSnapshot'> {
+  const state = new CommandContext(hashKey, defaultLimits, (context) => new ScriptHost(context));
+  const old = { ...loaded, revision: raised, parts: { ...loaded.parts, history: new History() } };
+  if (resetMs === null) state.restore(old, meta.index);
+  else restoreAtTime(state, old, meta.index, resetMs);
+  if (adminHash === null) return state;
+  state.raiseFeatureLevel(LEVEL_WITH.users);
+  const rules = ['reset', 'on', `#${adminHash}`, 'allkeys', 'allchannels', 'allcommands'];
+  const refusal = state.users.set(ADMINISTRATOR, rules);
+  if (refusal === null) return state;
+  throw new RecoveryError(`can't create the user ${ADMINISTRATOR}: ${refusal.text}`);
 }
 
-/**
- * Loads a backup, and changes its state as if it had been taken at `timeMs`. The result is the same on
- * every host. The keys that change get the revision after `raised`.
- * @throws CorruptSnapshot, CliError
- */
-export async function shiftedState(
-  file: string | BackupInput,
-  raised: Revision,
+/** Takes over a state as if it had been saved at `timeMs`. The keys that change get the next revision. */
+function restoreAtTime(
+  state: CommandContext,
+  old: RestoredState,
+  index: Index,
   timeMs: number,
-): Promise<ShiftedState> {
-  const hashKey = { low: randomInt(2 ** 31), high: randomInt(2 ** 31) };
-  const restorer = new StateRestorer(hashKey);
-  const read = await readSnapshotFile(file, { onPayload: (payload) => restorer.add(payload) });
-  const old = restorer.finish(Number.POSITIVE_INFINITY)!;
-  const { index } = read.snapshot;
+): void {
   const byMs = timeMs - old.clockMs;
   const scriptTimeUs = old.parts.scriptTimeUs + microsecondsOf(byMs);
   const parts = {
@@ -46,11 +50,9 @@ export async function shiftedState(
     scriptTimeUs: scriptTimeUs >= microsecondsOf(timeMs) ? scriptTimeUs : NO_SCRIPT_TIME,
     unsettledSince: null,
     keyEvents: 0,
-    history: new History(),
   };
-  const state = new CommandContext(hashKey, defaultLimits, (context) => new ScriptHost(context));
   // A state's clock never goes back, so it begins at 0. What had expired will have expired at the end.
-  state.restore({ ...old, clockMs: 0, revision: raised, parts }, index);
+  state.restore({ ...old, clockMs: 0, parts }, index);
   state.raiseFeatureLevel(LEVEL_WITH.clockReset);
   state.begin(index);
   shiftDeadlines(state, byMs, revision(0));
@@ -61,7 +63,6 @@ export async function shiftedState(
   state.end();
   state.advanceClock(timeMs);
   state.keyEvents = old.parts.keyEvents;
-  return { state, read };
 }
 
 /** Keeps the idle times of a stream's consumers and pending entries. Its IDs stay, so they still rise. */

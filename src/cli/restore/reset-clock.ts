@@ -1,8 +1,8 @@
-import { usageError } from '../../../host/exit.ts';
-import { type OptionSpec, option } from '../../../host/settings/options.ts';
-import type { Settings } from '../../../host/settings/settings.ts';
-import { approximately, WRONG_CLOCK_MS } from '../../../protocol/cluster-time.ts';
-import { parseTime } from '../../../recovery/times.ts';
+import { usageError } from '../../host/exit.ts';
+import { type OptionSpec, option } from '../../host/settings/options.ts';
+import type { Settings } from '../../host/settings/settings.ts';
+import { approximately, WRONG_CLOCK_MS } from '../../protocol/cluster-time.ts';
+import { parseTime } from '../arguments/times.ts';
 
 export const resetClockOption: OptionSpec = {
   ...option(

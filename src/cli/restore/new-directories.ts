@@ -1,4 +1,12 @@
-import { mkdirSync, readdirSync, rmdirSync, rmSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  realpathSync,
+  rmdirSync,
+  rmSync,
+  statSync,
+} from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { NodeDisk } from '../../host/disk.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
@@ -6,7 +14,9 @@ import { type DirectoryLock, isLockFile } from '../../host/lock/directory-lock.t
 import { acquireDirectoryLock } from '../../host/lock.ts';
 import { syncDirectory } from '../../host/pending-file.ts';
 import type { DiskFile } from '../../platform/disk.ts';
+import { DiskError } from '../../platform/disk.ts';
 import { guaranteed } from '../output/clean-up.ts';
+import { isMemberDirectory, memberDirectoriesBelow } from '../wal/directory.ts';
 
 /** A disk that records the names of the files that it creates. */
 class RecordingDisk extends NodeDisk {
@@ -51,6 +61,7 @@ export class NewDirectories {
     const lock = await acquireDirectoryLock(directory);
     if ('heldBy' in lock) throw new CliError(ExitCode.Other, `${lock.heldBy}: stop it first`);
     claim.lock = lock;
+    checkIsFree(directory);
     claim.disk = new RecordingDisk(directory);
     return claim.disk;
   }
@@ -80,10 +91,48 @@ export class NewDirectories {
 function makeDirectory(directory: string): string | null {
   try {
     const first = mkdirSync(directory, { recursive: true });
-    if (first === undefined) return null;
-    syncDirectory(dirname(first));
-    return resolve(first);
+    // Each directory of the path may be new, even one that another command has created.
+    for (let at = realpathSync(directory); at !== dirname(at); at = dirname(at)) {
+      if (statSync(at).dev !== statSync(dirname(at)).dev) break;
+      syncDirectory(dirname(at));
+    }
+    return first === undefined ? null : resolve(first);
   } catch (error) {
     throw usageError(`can't create ${directory}: ${(error as Error).message}`);
+  }
+}
+
+/**
+ * Checks that the directory is missing or has no files. Subdirectories don't count, because a new
+ * volume has some, like `lost+found` or `.snapshot`.
+ * @throws CliError
+ */
+export function checkIsFree(directory: string): void {
+  if (!existsSync(directory)) return;
+  const [file] = filesIn(directory).filter((name) => !isLockFile(name));
+  if (file === undefined) return;
+  throw usageError(`${directory} is not empty: it contains ${file}`, OTHER_DIRECTORY);
+}
+
+/** Checks that a parent directory holds no data directories of members yet. @throws CliError */
+export function checkHasNoMembers(directory: string): void {
+  const [member] = isMemberDirectory(directory) ? [directory] : memberDirectoriesBelow(directory);
+  if (member === undefined) return;
+  throw usageError(`${member} is the data directory of a member`, OTHER_DIRECTORY);
+}
+
+const OTHER_DIRECTORY =
+  'restore never replaces data: name a new directory, or delete this one if it is left from a ' +
+  'restore that was killed';
+
+function filesIn(directory: string): readonly string[] {
+  try {
+    const disk = new NodeDisk(directory, 'read');
+    const files = disk.list();
+    disk.close();
+    return files;
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error;
+    throw usageError(`${directory} can't be read as a directory: ${error.code}`);
   }
 }

@@ -1,8 +1,7 @@
 import { ReplyError, UnavailableError, UnknownOutcomeError, UsageError } from '../client/errors.ts';
 import type { Finding } from '../client/nodes/findings.ts';
-import { CliError, ExitCode } from '../host/exit.ts';
-import { missingRightIn } from '../kv/access/refusal.ts';
-import { isFlushNotAllowed } from '../kv/commands/errors.ts';
+import { START_NODES } from '../client/nodes/findings.ts';
+import { isAccessError } from '../protocol/access-errors.ts';
 import {
   errorCode,
   isUsageError,
@@ -10,6 +9,7 @@ import {
   otherDatabase,
   reasonIn,
 } from '../protocol/errors.ts';
+import { CliError, ExitCode } from './exit.ts';
 
 const NOT_ALLOWED = new Set(['NOAUTH', 'NOPERM', 'WRONGPASS', 'DENIED']);
 /** Hints for errors about a missing login or permission, by the error code of the reply. */
@@ -19,7 +19,6 @@ const ACCESS_HINTS: ReadonlyMap<string, string> = new Map([
   ['NOPERM', 'Another user may have the permission: --user NAME.'],
 ]);
 
-export const START_NODES = 'Start the nodes, or name them with --connect HOST:PORT,…';
 /** Hints for a failed connection, by its cause, such as a wrong login or missing TLS. */
 const CONNECTION_HINTS: ReadonlyMap<Finding['state'], string> = new Map([
   [
@@ -74,16 +73,7 @@ export const unknownOutcome = ({ message }: UnknownOutcomeError, hint: string): 
 
 /** The hint for an error reply about a login or permission; empty for any other reply. */
 export const accessHint = (text: string): string =>
-  isFlushNotAllowed(text) ? '' : (ACCESS_HINTS.get(errorCode(text)) ?? '');
-
-/** Rewords an error reply about a missing permission, as in `Not allowed: app lacks the right to STATUS.`
- *  Other replies are returned unchanged. */
-export function accessProblem(reply: string): string {
-  const missing = missingRightIn(reply);
-  if (missing === null) return reply;
-  const { user, command } = missing;
-  return `Not allowed: ${user} lacks the right to ${command.toUpperCase().replace('|', ' ')}.`;
-}
+  isAccessError(text) ? (ACCESS_HINTS.get(errorCode(text)) ?? '') : '';
 
 function replyExitCode(error: ReplyError): ExitCode {
   if (NOT_ALLOWED.has(error.replyCode)) return ExitCode.NotAllowed;

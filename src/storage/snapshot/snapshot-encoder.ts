@@ -5,14 +5,16 @@ import {
   FileCrc,
   SNAPSHOT_FOOTER_BYTES,
   type SnapshotMeta,
+  type SnapshotShape,
   sealBlock,
-} from '../../storage/snapshot/snapshot-file.ts';
+} from './snapshot-file.ts';
 
-/** Encodes a state as the snapshot file that a node would write (storage/snapshot/snapshot-writer.ts). */
+/** Turns an encoded state into a snapshot file, for a node, a backup or a restore. */
 export class SnapshotEncoder {
   private readonly meta: SnapshotMeta;
   private readonly take: (piece: Uint8Array) => void;
   private readonly fileCrc: FileCrc;
+  private readonly headerBytes: number;
   private readonly block: Uint8Array;
   /** How many bytes of payload the current block holds. */
   private length = 0;
@@ -28,6 +30,7 @@ export class SnapshotEncoder {
     this.take = take;
     this.fileCrc = new FileCrc(header, meta.id, blockBytes);
     this.block = new Uint8Array(BLOCK_HEADER_BYTES + blockBytes);
+    this.headerBytes = header.length;
     this.bytes = header.length;
     take(header);
   }
@@ -44,10 +47,13 @@ export class SnapshotEncoder {
     }
   }
 
-  end(): void {
+  end(): SnapshotShape {
     if (this.length > 0) this.seal();
     const bytes = this.bytes + SNAPSHOT_FOOTER_BYTES;
-    this.take(encodeSnapshotFooter({ fileCrc: this.fileCrc.value, blocks: this.blocks, bytes }));
+    const { block, blocks, headerBytes } = this;
+    const fileCrc = this.fileCrc.value;
+    this.take(encodeSnapshotFooter({ fileCrc, blocks, bytes }));
+    return { headerBytes, blockBytes: block.length - BLOCK_HEADER_BYTES, fileCrc, bytes };
   }
 
   private seal(): void {

@@ -1,0 +1,85 @@
+import { closeSync } from 'node:fs';
+import type { Chunks } from '../../base/bytes.ts';
+import { bytesText } from '../../base/texts.ts';
+import type { Client } from '../../client/client.ts';
+import type { Settings } from '../../host/settings/settings.ts';
+import { BackupFetcher, type BackupSink, type FetchedBackup } from '../../recovery/backup/fetch.ts';
+import { clusterPast, type Scratch } from '../../recovery/sources/cluster-past.ts';
+import type { Past } from '../../recovery/sources/past.ts';
+import type { RunningCluster } from '../../recovery/sources/running-cluster.ts';
+import { FetchProgress } from '../backup/progress.ts';
+import { nodesOf, withClient } from '../connect.ts';
+import { Interruption } from '../output/interruption.ts';
+import type { Io } from '../output/io.ts';
+import { ProgressLine } from '../output/progress-line.ts';
+import { chunksOf, readRange, temporaryCopy } from './backup-file.ts';
+
+export const runningCluster = (client: Client, settings: Settings): RunningCluster => ({
+  client,
+  seeds: nodesOf(settings),
+  timeoutMs: settings.duration('timeout', 1),
+  node: settings.has('node') ? settings.text('node') : null,
+});
+
+/** Reads the present state of the running cluster. */
+export async function fetchState(
+  sink: BackupSink,
+  settings: Settings,
+  io: Io,
+): Promise<FetchedBackup> {
+  return await withClient(settings, io, async (client) => {
+    const progress = new FetchProgress(io);
+    const interruption = new Interruption(io);
+    const fetcher = new BackupFetcher({
+      ...runningCluster(client, settings),
+      sink,
+      progress,
+      interruption,
+    });
+    try {
+      return await fetcher.run();
+    } finally {
+      progress.end();
+      interruption.release();
+    }
+  });
+}
+
+/** Calls `use` with the past of the running cluster, which is kept in temporary files meanwhile. */
+export async function withClusterPast<T>(
+  settings: Settings,
+  io: Io,
+  use: (past: Past, node: string) => Promise<T>,
+): Promise<T> {
+  const progress = new ProgressLine(io);
+  const descriptors: number[] = [];
+  let bytes = 0;
+  async function* shown(chunks: Chunks): Chunks {
+    for await (const chunk of chunks) {
+      bytes += chunk.length;
+      progress.show(`${bytesText(bytes)} read from the cluster`);
+      yield chunk;
+    }
+  }
+  const scratch: Scratch = {
+    async store(chunks, name) {
+      const file = await temporaryCopy(shown(chunks), name);
+      descriptors.push(file);
+      return {
+        read: (offset, length) => readRange(file, offset, length),
+        chunks: () => chunksOf(file, name),
+      };
+    },
+    clear() {
+      for (const descriptor of descriptors.splice(0)) closeSync(descriptor);
+    },
+  };
+  try {
+    const { past, node } = await withClient(settings, io, (client) =>
+      clusterPast(runningCluster(client, settings), scratch),
+    ).finally(() => progress.clear());
+    return await use(past, node);
+  } finally {
+    scratch.clear();
+  }
+}

@@ -1,0 +1,36 @@
+import { counted, linesText } from '../../base/texts.ts';
+import type { SkipReport } from '../../recovery/replay/skip.ts';
+
+/** A line for each entry that was left out, and for each one whose outcome has changed. */
+export const skipDetails = ({ changed, leftOut }: SkipReport): readonly string[] => [
+  ...leftOut.map((what) => `left out ${what}`),
+  ...changed,
+];
+
+/** Says how the data differs from what clients were told. Empty if no later command is affected. */
+export function skipVerdict({
+  changed,
+  changedCount,
+  unknownCount,
+  whyUnknown,
+}: SkipReport): readonly string[] {
+  const lines: string[] = [];
+  if (changedCount > 0) {
+    const named =
+      changed.length < changedCount ? ` The first ${changed.length} are named above.` : '';
+    lines.push(
+      `The outcome of ${counted(changedCount, 'later command')} differs from what clients were told.${named}`,
+    );
+  }
+  if (unknownCount > 0) {
+    lines.push(
+      `It can't be known whether the outcome of ${counted(unknownCount, 'later command')} has changed, because`,
+      `${whyUnknown}.`,
+      'If no node got past the skipped entries, no later command was acknowledged.',
+    );
+  }
+  return lines;
+}
+
+export const skipText = (report: SkipReport): string =>
+  linesText([...skipDetails(report), ...skipVerdict(report)]);

@@ -1,0 +1,148 @@
+import { bytesEqual } from '../../base/bytes.ts';
+import type { Entry } from '../../base/entry.ts';
+import { type Index, index, indexPlus } from '../../base/ids.ts';
+import { LOG_START, type LogPoint } from '../../base/snapshot.ts';
+import { listed } from '../../base/texts.ts';
+import { CorruptSnapshot } from '../backup/snapshot-stream.ts';
+import { RecoveryError, wrongInput } from '../error.ts';
+import { headerOf } from './backup-past.ts';
+import type { Past, Stretch } from './past.ts';
+
+/*
+ * Joins several sources of one cluster. A committed entry is the same in all of them (§5.3), so a replay
+ * may take its snapshot from one, and each entry from any that has it.
+ */
+
+/** How many of the last entries that two sources share are compared. */
+const COMPARED_ENTRIES = 16;
+
+const stretchesOf = ({ spans, stretches }: Past): readonly Stretch[] =>
+  stretches ??
+  spans.map(({ starts, last, untilMs }) => ({ after: starts[0]!.index, last, untilMs }));
+
+/** The newest entry of a source. */
+export const lastOf = (past: Past): Index => stretchesOf(past).at(-1)!.last;
+
+/** @throws RecoveryError unless all sources have the same history */
+export async function joinedPast(pasts: readonly Past[]): Promise<Past> {
+  if (pasts.length === 1) return pasts[0]!;
+  for (const [at, past] of pasts.entries())
+    for (const other of pasts.slice(0, at)) await checkAgree(other, past);
+  const owners = new Map(
+    pasts.flatMap((past) =>
+      past.spans.flatMap(({ starts }) => starts.map((start) => [start, past] as const)),
+    ),
+  );
+  const all = [...owners.keys()].sort((a, b) => a.index - b.index);
+  const stretches = merged(pasts.flatMap(stretchesOf));
+  return {
+    name: listed(pasts.map(({ name }) => name)),
+    cluster: pasts[0]!.cluster,
+    spans: stretches.flatMap(({ after, last, untilMs }) => {
+      const starts = all.filter((start) => after <= start.index && start.index <= last);
+      return starts.length === 0 ? [] : { starts, last, untilMs };
+    }),
+    last: stretches.at(-1)!.last,
+    snapshot: (start) => owners.get(start)!.snapshot(start),
+    entries: (after, last) => entriesOf(pasts, after, last),
+  };
+}
+
+function merged(stretches: readonly Stretch[]): readonly Stretch[] {
+  const result: Stretch[] = [];
+  for (const { after, last, untilMs } of stretches.toSorted((a, b) => a.after - b.after)) {
+    const open = result.at(-1);
+    if (open === undefined || after > open.last) result.push({ after, last, untilMs });
+    else if ((last - open.last || untilMs - open.untilMs) > 0)
+      result[result.length - 1] = { after: open.after, last, untilMs };
+  }
+  return result;
+}
+
+/** Where a file of one source is corrupt, another source takes over. */
+async function* entriesOf(
+  pasts: readonly Past[],
+  after: Index,
+  last: Index,
+): AsyncGenerator<readonly Entry[]> {
+  for (let position = after; position < last; ) {
+    const before = position;
+    let failure = new RecoveryError(`no source has entry ${position + 1}`);
+    for (const past of pasts) {
+      const stretch = stretchesOf(past).find(
+        (each) => each.after <= position && position < each.last,
+      );
+      if (stretch === undefined || position === last) continue;
+      try {
+        for await (const entries of past.entries(position, index(Math.min(last, stretch.last)))) {
+          position = entries.at(-1)!.index;
+          yield entries;
+        }
+      } catch (error) {
+        if (!(error instanceof RecoveryError)) throw error;
+        failure = error;
+      }
+    }
+    if (position === before) throw failure;
+  }
+}
+
+/** Two restores of one backup with the same token have one cluster id, but different entries. */
+async function checkAgree(one: Past, other: Past): Promise<void> {
+  const both = `${one.name} and ${other.name}`;
+  const hint = 'name only the sources of the cluster that clients have used last';
+  if (one.cluster !== other.cluster)
+    throw wrongInput(
+      `${both} belong to different clusters: ${one.cluster} and ${other.cluster}`,
+      hint,
+    );
+  const shared = stretchesOf(one)
+    .flatMap((a) =>
+      stretchesOf(other).map((b) => ({
+        after: Math.max(a.after, b.after),
+        last: index(Math.min(a.last, b.last)),
+      })),
+    )
+    .findLast(({ after, last }) => after < last);
+  if (shared === undefined) return;
+  const after = index(Math.max(shared.after, shared.last - COMPARED_ENTRIES));
+  const ours = await readable(one, after, shared.last);
+  const theirs = await readable(other, after, shared.last);
+  const differing = ours
+    .slice(0, theirs.length)
+    .find(({ record }, at) => !bytesEqual(record, theirs[at]!.record));
+  if (differing !== undefined)
+    throw wrongInput(`${both} have different histories: entry ${differing.index} differs`, hint);
+}
+
+/** A few entries of a source, up to the first corrupt one. */
+async function readable(past: Past, after: Index, last: Index): Promise<readonly Entry[]> {
+  const found: Entry[] = [];
+  try {
+    for await (const entries of past.entries(after, last)) found.push(...entries);
+  } catch (error) {
+    if (!(error instanceof RecoveryError)) throw error;
+  }
+  return found;
+}
+
+/** The index and term of the newest entry in these sources. @throws RecoveryError if none can read it */
+export async function endOf(pasts: readonly Past[]): Promise<LogPoint> {
+  const last = index(Math.max(0, ...pasts.map(lastOf)));
+  if (last === 0) return LOG_START;
+  const newest = pasts.filter((past) => lastOf(past) === last);
+  for (const past of newest) {
+    const [entry] = await readable(past, indexPlus(last, -1), last);
+    if (entry !== undefined) return entry;
+    const start = past.spans.at(-1)!.starts.at(-1)!;
+    try {
+      if (start.index === last) return await headerOf(past.snapshot(start));
+    } catch (error) {
+      if (!(error instanceof CorruptSnapshot)) throw error;
+    }
+  }
+  throw new RecoveryError(
+    `can't read entry ${last}, the last one in ${newest[0]!.name}`,
+    'add a copy of that source, or move aside the files that "dkvs snapshot verify" calls corrupt',
+  );
+}

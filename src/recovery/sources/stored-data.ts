@@ -1,0 +1,60 @@
+import { RecoveryError } from '../error.ts';
+import type { Monitor } from '../monitor.ts';
+import { type Choice, choose } from './choose.ts';
+import { directoryPast } from './directory-past.ts';
+import { endOf, joinedPast } from './joined-past.ts';
+import type { MemberData } from './member-data.ts';
+import type { Past } from './past.ts';
+import { type DataDirectory, readStoppedMembers } from './stopped-members.ts';
+
+/** What is left of a cluster: at least one source. */
+export interface StoredSources {
+  readonly directories: readonly DataDirectory[];
+  readonly archives: readonly Past[];
+  readonly backups: readonly Past[];
+}
+
+export interface StoredData extends Omit<StoredSources, 'directories'> {
+  /** All that the sources have together. */
+  readonly past: Past;
+  readonly members: readonly MemberData[];
+  /** Null without a usable data directory. */
+  readonly choice: Choice | null;
+}
+
+/**
+ * Makes one past of all sources, and warns about what it may lack.
+ * @param copies whether two copies of one data directory are used or refused
+ * @throws RecoveryError, DiskError
+ */
+export async function readStoredData(
+  { directories, archives, backups }: StoredSources,
+  copies: 'use' | 'refuse',
+  monitor: Monitor,
+): Promise<StoredData> {
+  const others = [...archives, ...backups];
+  const pause = () => monitor.pause('verifying the data directories');
+  const { members, problems } = await readStoppedMembers(directories, copies, pause);
+  if (members.length === 0 && others.length === 0) {
+    const names = directories.map(({ directory }) => directory).join(', ');
+    throw new RecoveryError(
+      problems.join('; ') || `no entries in the log of ${names}`,
+      'name the data directory of another member, an archive or a backup',
+    );
+  }
+  for (const line of problems) monitor.note(`warning: ${line}`);
+  const choice = members.length === 0 ? null : choose(members, await endOf(others));
+  const past = await joinedPast(
+    choice === null ? others : [directoryPast(members, choice), ...others],
+  );
+  if (choice?.isComplete === false) {
+    const why =
+      archives.length > 0
+        ? 'an archive lags behind its cluster'
+        : `this is the intact data of ${choice.wholeVoters} of ${choice.voters} members`;
+    monitor.note(
+      `warning: acknowledged writes may be missing, because ${why}, and only a majority has every write`,
+    );
+  }
+  return { past, members, choice, archives, backups };
+}
