@@ -21,7 +21,7 @@ async function load(build) {
   const { runSeed } = await module('sim/run.js');
   const { defaultSettings } = await module('sim/plan.js');
   const { drawPlan } = await module('sim/draw-plan.js');
-  const run = (seed) => runSeed({ ...defaultSettings, seed, judges }).failure;
+  const run = async (seed) => (await runSeed({ ...defaultSettings, seed, judges })).failure;
   const rate = (seed) => {
     const plan = drawPlan({ ...defaultSettings, seed });
     const drawn = { ...plan, ...plan.workload };
@@ -48,10 +48,10 @@ let seeds = 0;
 for (const seed of withBug.sort(Array.from({ length: seedsMax }, (_, i) => i + 1))) {
   parentPort.postMessage({ seeds });
   seeds++;
-  const failure = withBug.run(seed);
+  const failure = await withBug.run(seed);
   if (failure === null) continue;
   withoutBug ??= await load(sound);
-  if (withoutBug.run(seed)?.invariant === failure.invariant) continue;
+  if ((await withoutBug.run(seed))?.invariant === failure.invariant) continue;
   judge = judgeOf(failure);
   if (judge !== null) break;
   crash ??= `${failure.invariant}: ${failure.text}`;

@@ -106,6 +106,8 @@ export const MUST_HAPPEN: readonly string[] = [
   'scan to its end',
   'WAIT answered',
   'backup read to its end',
+  'recovered from a majority of the disks',
+  'recovered from an archive',
   'lock taken',
   'command of a session repeated',
   'command of a forgotten session repeated',

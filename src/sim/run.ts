@@ -2,9 +2,15 @@ import { drawPlan } from './draw-plan.ts';
 import { allJudges, clientJudges } from './judges/judges.ts';
 import type { Observer } from './observer.ts';
 import type { Plan, RunSettings } from './plan.ts';
+import { randomStream } from './random-stream.ts';
+import { Disasters } from './recovery/disasters.ts';
+import { RecoveryDrill } from './recovery/drill.ts';
 import { failureOf, type RunFailure } from './run-failure.ts';
 import { TraceLog } from './trace-log.ts';
 import { World } from './world.ts';
+
+/** It has no factor in common with `ROUND_SEEDS`, so every theme gets its turn. */
+const DRILL_EVERY = 3;
 
 export interface RunResult {
   readonly settings: RunSettings;
@@ -27,16 +33,20 @@ export interface RunResult {
  * 2. `World` sets up the nodes, clients and faults, and runs them (world.ts).
  * 3. The judges check every event, and throw a Violation (judges/, liveness.ts). Without one, the
  * run has passed.
+ * 4. Every third seed ends with a recovery from disks, a backup and an archive (recovery/drill.ts).
+ *    The hash and the figures leave that out, so that they are those of the playground.
  */
-export function runSeed(
+export async function runSeed(
   settings: RunSettings,
   print: ((line: string) => void) | null = null,
-): RunResult {
+): Promise<RunResult> {
   const plan = drawPlan(settings);
   const log = new TraceLog(print);
   const onlyClients = settings.judges === 'LIN';
   const judges = onlyClients ? clientJudges() : allJudges();
-  const world = new World(plan, [log, ...judges]);
+  const disasters = new Disasters(randomStream(plan.seed, 'disasters'));
+  const hasDrill = !onlyClients && plan.seed % DRILL_EVERY === 0;
+  const world = new World(plan, [log, ...judges, ...(hasDrill ? [disasters] : [])]);
   let failure: RunFailure | null = null;
   try {
     world.run();
@@ -44,17 +54,21 @@ export function runSeed(
     failure = failureOf(thrown, log.last, world.nowMs);
     if (onlyClients && failure.invariant !== 'LIN') failure = judgeSoFar(judges, log, world);
   }
-  return {
+  const figures = {
     settings,
     nodes: plan.nodes,
-    failure,
     hash: log.hash,
     simulatedMs: world.nowMs,
     events: world.scheduler.events,
     operations: world.workload.asked,
     faults: faultsUntil(plan, world.nowMs),
-    coverage: [...world.coverage.counts],
   };
+  try {
+    if (hasDrill && failure === null) await new RecoveryDrill(world, disasters).run();
+  } catch (thrown) {
+    failure = failureOf(thrown, [], figures.simulatedMs);
+  }
+  return { ...figures, failure, coverage: [...world.coverage.counts] };
 }
 
 /** Checks the clients' histories up to the point at which another violation ended the run. */

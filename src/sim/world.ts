@@ -150,6 +150,11 @@ export class World implements SimWorldView, ServerWorld, FaultWorld {
     this.observer.ended();
   }
 
+  /** Lets the cluster go on after its run has ended, seen only by this observer. */
+  continueWith(observer: Observer): void {
+    Object.assign(this.observer, observers([observer]));
+  }
+
   addServer(member: Member): void {
     const server = new SimServer(this, member);
     server.abandoned = true;

@@ -50,11 +50,11 @@ describe('dkvs sim --faults', () => {
 });
 
 describe('a failure of dkvs sim', () => {
-  test('comes with a link to the playground', { skip: slow }, () => {
+  test('comes with a link to the playground', { skip: slow }, async () => {
     const values = Object.entries({ seconds: '1', operations: '20', judges: 'all' });
     const options = values.map(([name, text]) => [name, { text, source: `--${name}` }] as const);
     const mode = clusterMode(new Settings(new Map(options)));
-    const result = mode.run(mode.settingsOf(1), null);
+    const result = await mode.run(mode.settingsOf(1), null);
     // No smaller run fails like that, because this one didn't fail either.
     const failure = {
       kind: 'correctness',
@@ -64,7 +64,7 @@ describe('a failure of dkvs sim', () => {
       last: [],
       atMs: 9,
     } as const;
-    const lines = mode.smaller({ ...result, failure });
+    const lines = await mode.smaller({ ...result, failure });
     assert.match(
       lines.at(-1)!,
       /npm run playground, then open http:\/\/127.0.0.1:7090\/#sim=1&seconds=1&.*at=9$/,

@@ -27,9 +27,9 @@ const leaderOf = ({ stage }: Player) => stage.world.leader?.name ?? null;
 
 describe('the playground', () => {
   for (const seed of [1, 2, 11]) {
-    it(`gives seed ${seed} the hash of dkvs sim, in whatever steps`, { skip: slow }, () => {
+    it(`gives seed ${seed} the hash of dkvs sim, in whatever steps`, { skip: slow }, async () => {
       const settings = { ...defaultSettings, seed, seconds: 6 };
-      const expected = runSeed(settings);
+      const expected = await runSeed(settings);
       const player = open(settings);
       const steps = [0.7, 13, 250.25, 1000];
       for (let i = 0; !player.stage.isPlayed; i++) player.advance(player.atMs + steps[i % 4]!);

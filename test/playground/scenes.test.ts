@@ -176,7 +176,7 @@ describe('without a rule of Raft', () => {
   it('the link of a failed run of dkvs sim opens at the violation', { skip: slow }, async () => {
     const { runSeed, Session: Broken } = await brokenCluster(folder, 'sync-before-answer');
     const settings = { ...defaultSettings, seed: 1, seconds: 10 };
-    const { failure, hash } = runSeed(settings);
+    const { failure, hash } = await runSeed(settings);
     const { view } = new Broken(linkTo(settings, failure!.atMs)).playback;
     const [first] = view.verdicts;
     assert.deepEqual([first!.invariant, first!.text], [failure!.invariant, failure!.text]);

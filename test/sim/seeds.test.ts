@@ -40,7 +40,7 @@ describe('simulated clusters', { concurrency: SEEDS > HERE_MAX ? THREADS : 1 }, 
       const failed: string[] = [];
       for (let seed = first; seed < end; seed++) {
         const run = { ...defaultSettings, seed, seconds: SECONDS };
-        const result = thread === null ? runSeed(run) : await thread.run(run);
+        const result = thread === null ? await runSeed(run) : await thread.run(run);
         all.add(result);
         const { settings, failure } = result;
         if (failure === null) continue;
@@ -60,9 +60,9 @@ test('so many simulated clusters cover everything that they should', {
 
 test('a seed gives the same run in another process, and another seed a different one', async () => {
   const settings = { ...defaultSettings, seed: 11, seconds: 2 };
-  const here = runSeed(settings).hash;
+  const here = (await runSeed(settings)).hash;
   const args = [join(ROOT, 'bin/dkvs.mjs'), 'sim', '--seed', '11', '--seconds', '2'];
   const { stdout } = await promisify(execFile)(process.execPath, args);
   assert.equal(/^hash ([0-9a-f]{16})$/m.exec(stdout)?.[1], here);
-  assert.notEqual(runSeed({ ...settings, seed: 12 }).hash, here);
+  assert.notEqual((await runSeed({ ...settings, seed: 12 })).hash, here);
 });

@@ -36,12 +36,12 @@ function failing(culprits: readonly number[], nodesMin: number, invariant = 'S1'
   };
 }
 
-test('a failing run gets less time, fewer faults, operations and nodes, and breaks the same invariant', () => {
+test('a failing run gets less time, fewer faults, operations and nodes, and breaks the same invariant', async () => {
   // Faults are spread over the whole run, so they keep their numbers when it gets shorter.
   const run = failing([0, 3], 3);
   const failed = run({ ...defaultSettings, seed: 2, nodes: 7 });
   assert.equal(failed.failure?.invariant, 'S1');
-  const { result, runs } = shrink(failed, run);
+  const { result, runs } = await shrink(failed, run);
   const { settings } = result;
   assert.equal(settings.seed, 2);
   assert.equal(settings.seconds, 8);
@@ -51,9 +51,9 @@ test('a failing run gets less time, fewer faults, operations and nodes, and brea
   assert.ok(runs > 5);
 });
 
-test('a run that fails without faults is reported without faults', () => {
+test('a run that fails without faults is reported without faults', async () => {
   const run = failing([], 1);
-  const { result } = shrink(run({ ...defaultSettings, seed: 1 }), run);
+  const { result } = await shrink(run({ ...defaultSettings, seed: 1 }), run);
   assert.deepEqual(result.settings.onlyFaults, []);
   assert.equal(result.settings.nodes, 1);
 });

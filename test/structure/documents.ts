@@ -34,6 +34,7 @@ export function allPages(): readonly Page[] {
     ...manual.filter(isPage).map((file) => `docs/${file}`),
     'bench/results/experiments.md',
     'src/raft/README.md',
+    'src/recovery/README.md',
     'test/README.md',
     'test/mutants/results.md',
   ]

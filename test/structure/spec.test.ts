@@ -33,6 +33,7 @@ describe('SPEC.md', () => {
       ...numbers('S', 25),
       ...numbers('E', 7),
       ...numbers('D', 8),
+      ...numbers('B', 6),
       ...numbers('R', 17),
       ...numbers('L', 17),
       'LIN',
@@ -61,6 +62,8 @@ describe('SPEC.md', () => {
       ...files.map((file) => `${JUDGES}/${file}`),
       'src/sim/liveness.ts',
       'src/sim/recoverable.ts',
+      'src/sim/recovery/backup-host.ts',
+      'src/sim/recovery/drill.ts',
       'src/sim/world.ts',
     ];
     for (const path of judged) {

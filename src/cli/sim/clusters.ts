@@ -65,8 +65,8 @@ function numbersOf(text: string): readonly number[] {
   return items.map(Number);
 }
 
-function smaller(result: RunResult): readonly string[] {
-  const { result: small, runs } = shrink(result);
+async function smaller(result: RunResult): Promise<readonly string[]> {
+  const { result: small, runs } = await shrink(result);
   const { failure, settings } = small;
   const atSeconds = (failure!.atMs / 1000).toFixed(1);
   const size = `${small.nodes} nodes, ${small.faults} faults, ${small.operations} operations`;

@@ -24,15 +24,15 @@ export async function runSeeds<Result extends SeedResult>(
 ): Promise<number> {
   const ways = ['seed', 'seeds', 'minutes'].filter((name) => settings.has(name));
   if (ways.length > 1) throw usageError(`--${ways[0]} and --${ways[1]} can't be combined`);
-  if (ways.length === 0 || ways[0] === 'seed') return runOne(mode, settings, io);
+  if (ways.length === 0 || ways[0] === 'seed') return await runOne(mode, settings, io);
   return await runMany(mode, settings, io);
 }
 
-function runOne<Result extends SeedResult>(
+async function runOne<Result extends SeedResult>(
   mode: SimMode<Result>,
   settings: Settings,
   io: Io,
-): number {
+): Promise<number> {
   const seed = settings.has('seed')
     ? settings.count('seed', 0, SEED_MAX)
     : randomInt(DRAWN_SEED_MAX);
@@ -40,12 +40,12 @@ function runOne<Result extends SeedResult>(
   const say = (line: string) => io.stdout.write(`${line}\n`);
   say(`seed ${seed}`);
   const tally = mode.tally();
-  const result = mode.run(run, settings.flag('trace') ? say : null);
+  const result = await mode.run(run, settings.flag('trace') ? say : null);
   tally.add(result);
   for (const line of tally.summary) say(line);
   say(`hash ${result.hash}`);
   if (result.failure === null) return ExitCode.Ok;
-  printFailure(mode, result, io);
+  await printFailure(mode, result, io);
   return exitCodeOf(result.failure);
 }
 
@@ -115,17 +115,17 @@ async function runMany<Result extends SeedResult>(
   progress.clear();
   release();
   for (const line of tally.summary) say(line);
-  return conclude(mode, tally, io);
+  return await conclude(mode, tally, io);
 }
 
-function conclude<Result extends SeedResult>(
+async function conclude<Result extends SeedResult>(
   mode: SimMode<Result>,
   tally: Tally<Result>,
   io: Io,
-): number {
+): Promise<number> {
   const [first] = tally.failures;
   if (first !== undefined) {
-    printFailure(mode, first, io);
+    await printFailure(mode, first, io);
     return exitCodeOf(first.failure!);
   }
   if (tally.runs < tally.seedsMin || tally.missing.length === 0) return ExitCode.Ok;
@@ -134,17 +134,17 @@ function conclude<Result extends SeedResult>(
   return SimExitCode.Coverage;
 }
 
-function printFailure<Result extends SeedResult>(
+async function printFailure<Result extends SeedResult>(
   mode: SimMode<Result>,
   result: Result,
   io: Io,
-): void {
+): Promise<void> {
   const say = (line: string) => io.stdout.write(`${line}\n`);
   const [what = '', ...rest] = describeFailure(result);
   say(paint(io, io.stdout, 'red', what));
   for (const line of rest) say(line);
   say(`again: ${mode.commandOf(result.settings)} --trace`);
-  for (const line of mode.smaller(result)) say(line);
+  for (const line of await mode.smaller(result)) say(line);
 }
 
 function exitCodeOf({ kind }: RunFailure): number {

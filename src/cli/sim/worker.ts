@@ -8,6 +8,6 @@ import { runSeed } from '../../sim/run.ts';
  * results.
  */
 installNodeNative();
-parentPort?.on('message', (settings: RunSettings) => {
-  parentPort?.postMessage(runSeed(settings));
+parentPort?.on('message', async (settings: RunSettings) => {
+  parentPort?.postMessage(await runSeed(settings));
 });

@@ -58,8 +58,8 @@ export async function withStoredData<T>(
     await checkAreStopped(named, command);
     for (const directory of named)
       directories.push({ directory, disk: new NodeDisk(directory, 'read') });
-    const result = await withPasts(of('archive'), io, (archives) =>
-      withPasts(of('backup'), io, (backups) =>
+    const result = await withPasts(of('archive'), paths.length === 1, io, (archives) =>
+      withPasts(of('backup'), paths.length === 1, io, (backups) =>
         withMonitor(io, async (monitor) => {
           const sources = { directories, archives, backups };
           return await use(
@@ -87,13 +87,14 @@ export async function withStoredData<T>(
 /** Keeps archives and backups open while `use` runs. */
 async function withPasts<T>(
   [path, ...rest]: readonly string[],
+  isAlone: boolean,
   io: Io,
   use: (pasts: readonly Past[]) => Promise<T>,
 ): Promise<T> {
   if (path === undefined) return await use([]);
-  const next = (past: Past) => withPasts(rest, io, (others) => use([past, ...others]));
+  const next = (past: Past) => withPasts(rest, isAlone, io, (others) => use([past, ...others]));
   if (kindOf(path) === 'archive')
-    return await withFolder(path, (folder) => next(new ArchivePast(folder)));
+    return await withFolder(path, (folder) => next(new ArchivePast(folder, isAlone)));
   const refuse = (error: unknown): never => {
     if (!(error instanceof CorruptSnapshot)) throw error;
     throw usageError(`${path} is not a directory, and not an intact backup: ${error.message}`);

@@ -22,13 +22,17 @@ export class ArchivePast implements Past {
   private readonly folder: ArchiveFolder;
   private readonly catalog: Catalog;
 
-  /** @throws RecoveryError if nothing can be restored */
-  constructor(folder: ArchiveFolder) {
+  /**
+   * @param isAlone false if another source may have the snapshot that this one lacks
+   * @throws RecoveryError if nothing can be restored
+   */
+  constructor(folder: ArchiveFolder, isAlone = true) {
     this.name = `the archive ${folder.path}`;
     this.folder = folder;
     this.catalog = folder.catalog();
     this.spans = spansOf(this.catalog);
-    if (this.spans.length === 0) throw this.unreadable('it has no snapshot before its entries');
+    if ((isAlone ? this.spans : this.catalog.runs).length === 0)
+      throw this.unreadable('it has no snapshot before its entries');
     const { last, logs, snapshots } = this.catalog.runs.at(-1)!;
     this.last = last;
     this.cluster = (logs[0] ?? snapshots[0]!).cluster;

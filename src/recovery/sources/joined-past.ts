@@ -134,9 +134,9 @@ export async function endOf(pasts: readonly Past[]): Promise<LogPoint> {
   for (const past of newest) {
     const [entry] = await readable(past, indexPlus(last, -1), last);
     if (entry !== undefined) return entry;
-    const start = past.spans.at(-1)!.starts.at(-1)!;
+    const start = past.spans.at(-1)?.starts.at(-1);
     try {
-      if (start.index === last) return await headerOf(past.snapshot(start));
+      if (start?.index === last) return await headerOf(past.snapshot(start));
     } catch (error) {
       if (!(error instanceof CorruptSnapshot)) throw error;
     }

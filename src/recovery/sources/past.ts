@@ -12,7 +12,7 @@ export interface Past {
   readonly name: string;
   /** The first digits of the cluster's id (`clusterTag`). */
   readonly cluster: string;
-  /** Oldest first, and at least one. Entries are missing between two spans. */
+  /** Oldest first. Entries are missing between two spans. A replay needs at least one. */
   readonly spans: readonly Span[];
   /** The newest entry of the source. It lies beyond all spans if a gap without a snapshot precedes it. */
   readonly last?: Index;

@@ -47,6 +47,8 @@ export async function readStoredData(
   const past = await joinedPast(
     choice === null ? others : [directoryPast(members, choice), ...others],
   );
+  if (past.spans.length === 0)
+    throw new RecoveryError(`no snapshot precedes the entries in ${past.name}`, 'add a backup');
   if (choice?.isComplete === false) {
     const why =
       archives.length > 0

@@ -209,6 +209,22 @@ export class SimDisk implements Disk {
     this.tellNames();
   }
 
+  /** The files that a power cut might leave now. This disk goes on unharmed. */
+  imageAfterCrash(prng: Prng): Map<string, Uint8Array> {
+    const names = new Map(this.durableNames);
+    applyNames(
+      names,
+      this.nameChanges.filter(() => prng.chance(0.5)),
+    );
+    const image = new Map<string, Uint8Array>();
+    for (const [name, { durable, pending }] of names) {
+      const copy = Object.assign(new Inode(0, name), { durable, pending });
+      crashInode(copy, prng, () => {});
+      image.set(name, copy.cached);
+    }
+    return image;
+  }
+
   /** Replaces these bytes, both on the disk and in the page cache. */
   damage(name: string, offset: number, bytes: Uint8Array): void {
     const inode = this.names.get(name);

@@ -38,7 +38,7 @@ export async function dkvs(...argv: string[]) {
 /** The log of a cluster, from which tests make archives. Its commands begin with entry 3. */
 export class ArchivedLog {
   readonly machine = new StateMachine();
-  private readonly entries: Entry[] = [];
+  readonly entries: Entry[] = [];
 
   constructor(...lines: readonly string[]) {
     this.append(logOf(configuration)[0]!);

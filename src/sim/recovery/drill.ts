@@ -1,0 +1,118 @@
+import { type Index, index } from '../../base/ids.ts';
+import { RecoveryError } from '../../recovery/error.ts';
+import { UNMONITORED } from '../../recovery/monitor.ts';
+import { END, type Point } from '../../recovery/replay/point.ts';
+import { replay } from '../../recovery/replay/replay.ts';
+import { ArchivePast } from '../../recovery/sources/archive-past.ts';
+import { backupPast } from '../../recovery/sources/backup-past.ts';
+import { lastOf } from '../../recovery/sources/joined-past.ts';
+import type { Past } from '../../recovery/sources/past.ts';
+import type { DataDirectory } from '../../recovery/sources/stopped-members.ts';
+import { readStoredData, type StoredSources } from '../../recovery/sources/stored-data.ts';
+import { Violation } from '../observer.ts';
+import type { World } from '../world.ts';
+import { BackupHost, diskOf } from './backup-host.ts';
+import type { Disaster, Disasters } from './disasters.ts';
+
+const directoriesOf = ({ disks }: Disaster): readonly DataDirectory[] =>
+  [...disks].map(([directory, files]) => ({ directory, disk: diskOf(files) }));
+
+const read = (sources: Partial<StoredSources>) =>
+  readStoredData({ directories: [], archives: [], backups: [], ...sources }, 'use', UNMONITORED);
+
+/**
+ * Ends a run with the code of `dkvs recover`, and compares its results with the states that the cluster
+ * really had: from the disks of each disaster, from a backup and an archive, and from them together.
+ */
+export class RecoveryDrill {
+  private readonly world: World;
+  private readonly disasters: Disasters;
+
+  constructor(world: World, disasters: Disasters) {
+    this.world = world;
+    this.disasters = disasters;
+  }
+
+  /** @throws Violation */
+  async run(): Promise<void> {
+    const { disasters, world } = this;
+    for (const disaster of disasters.all) {
+      const what = `the disks of ${[...disaster.disks.keys()].join(', ')} at ${Math.floor(disaster.atMs)} ms`;
+      await judge('B1', what, () => this.fromMajority(disaster));
+    }
+    // After unlimited damage, the cluster may never serve again.
+    if (world.plan.anythingGoes) return;
+    world.continueWith(disasters);
+    const { archive, backup } = await judge('B2', 'a backup and an archive', () =>
+      this.fromCopies(),
+    );
+    for (const disaster of disasters.all) {
+      const directories = directoriesOf(disaster).slice(0, 1);
+      const what = `an archive with the disk of ${directories[0]!.directory} at ${Math.floor(disaster.atMs)} ms`;
+      await judge('B3', what, () =>
+        this.fromAll({ directories, archives: [archive], backups: [backup] }),
+      );
+    }
+  }
+
+  private async fromMajority(disaster: Disaster): Promise<void> {
+    const { coverage } = this.world;
+    const { choice, members, past } = await read({ directories: directoriesOf(disaster) });
+    await this.compare(past, disaster.acknowledged);
+    coverage.count('recovered from a majority of the disks');
+    if (members.some(({ log }) => log.lastIndex > choice!.member.log.lastIndex))
+      coverage.count('recovered beside a longer log of an older term');
+  }
+
+  private async fromCopies(): Promise<{ readonly archive: Past; readonly backup: Past }> {
+    const { disasters, world } = this;
+    const { random } = disasters;
+    const host = new BackupHost(world, random);
+    await host.archive(disasters.acknowledged, random);
+    await host.write();
+    const beforeBackup = disasters.acknowledged;
+    const backup = await backupPast(await host.backUp());
+    await this.compare(backup, beforeBackup, END);
+    await host.write();
+    const { acknowledged } = disasters;
+    const archive = new ArchivePast(await host.archive(acknowledged, random));
+    await this.compare(archive, acknowledged, END);
+    world.coverage.count('recovered from an archive');
+    return { archive, backup };
+  }
+
+  private async fromAll(sources: StoredSources): Promise<void> {
+    const { past } = await read(sources);
+    await this.compare(past, lastOf(sources.archives[0]!), END);
+    // An entry that the survivor had, but that was never committed, would be in the first span.
+    const { starts, last } = past.spans[0]!;
+    const first = Math.max(1, starts[0]!.index);
+    if (past.spans.length > 1 && last > 0) await this.compare(past, last);
+    else if (last > 0)
+      await this.compare(past, index(first + this.disasters.random.below(last - first + 1)));
+  }
+
+  /** Checks that a replay gets at least to an entry, and ends with a state that the cluster had. */
+  private async compare(
+    past: Past,
+    least: Index,
+    until: Point = { kind: 'index', index: least },
+  ): Promise<void> {
+    const { last, machine } = await replay(past, { until, limits: this.world.limits });
+    if (last.index < least)
+      throw new RecoveryError(`${past.name} ends with entry ${last.index}, not ${least}`);
+    if (machine.hash() === this.disasters.hashes.get(last.index)) return;
+    throw new RecoveryError(
+      `${past.name} gives another state after entry ${last.index} than the cluster had`,
+    );
+  }
+}
+
+async function judge<T>(invariant: string, what: string, recover: () => Promise<T>): Promise<T> {
+  try {
+    return await recover();
+  } catch (error) {
+    if (!(error instanceof RecoveryError)) throw error;
+    throw new Violation(invariant, `recovery from ${what}: ${error.message}`);
+  }
+}
