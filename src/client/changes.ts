@@ -1,10 +1,13 @@
 import { byteString } from '../base/bytes.ts';
+import { clusterIdOf } from '../base/cluster-id.ts';
 import { errorCode, NOT_APPLIED_CODES, revisionToContinueFrom } from '../protocol/errors.ts';
 import type { RespValue } from '../protocol/resp/reply-reader.ts';
 import { ReplyError } from './errors.ts';
 import { type Line, NodeGone } from './nodes/line.ts';
 import { LineKeeper } from './nodes/line-keeper.ts';
+import { CANT_CATCH_UP, CATCH_UP } from './nodes/node-state.ts';
 import type { Nodes } from './nodes/nodes.ts';
+import type { Argument } from './requests/argument.ts';
 import type { CancelSignal, Transport } from './transport.ts';
 
 /**
@@ -42,8 +45,8 @@ export interface ChangesOptions {
   readonly onTrouble?: (reason: string | null) => void;
 }
 
-/** The cluster no longer has all changes since the requested revision. To go on without a gap, read
- *  the keys again, and then follow the changes from `continueFrom`. */
+/** The cluster no longer has all changes since the requested revision, or that revision is another
+ *  cluster's. To go on without a gap, read the keys again, and then follow the changes from `continueFrom`. */
 export class TooOldError extends ReplyError {
   static override readonly kind: string = 'TooOldError';
   readonly continueFrom: number;
@@ -59,17 +62,24 @@ const BLOCK_MS = 2000;
 /** A node counts as failed if it is silent for this much longer than BLOCK_MS. */
 const GRACE_MS = 500;
 
+/** The cluster that a reader's position belongs to. A restored cluster may reuse its revisions. */
+export interface PositionOrigin {
+  /** Null while it is unknown. `ChangeFollower` then sets it to that of the first node that it reads. */
+  clusterId: string | null;
+}
+
 /** The nodes to ask, and how to reach them. */
 export interface ChangesHost {
   readonly transport: Transport;
   readonly nodes: Nodes;
+  readonly origin: PositionOrigin;
   /** Fetches the revision of the next change, for a caller that gives no `from`. */
   readonly start: () => Promise<number>;
 }
 
 /**
  * Follows the changes of keys at one node, and at the next when that fails. The nodes have the same
- * changes in the same order, so a revision is all that it must remember.
+ * changes in the same order, so it must remember only a revision and its cluster.
  */
 export class ChangeFollower {
   private readonly host: ChangesHost;
@@ -102,7 +112,7 @@ export class ChangeFollower {
     const onAbort = () => this.end();
     signal?.addEventListener('abort', onAbort);
     try {
-      let from = this.options.from ?? (await this.host.start());
+      let from = this.options.from ?? (await this.start());
       while (!this.isOver && !signal?.aborted) {
         const reply = await this.ask(from);
         if (reply === null) continue;
@@ -126,24 +136,64 @@ export class ChangeFollower {
     this.keeper.close();
   }
 
+  private async start(): Promise<number> {
+    const from = await this.host.start();
+    this.host.origin.clusterId ??= this.host.nodes.clusterId;
+    return from;
+  }
+
   /** Asks one node. @returns null if it couldn't answer. @throws ReplyError */
   private async ask(from: number): Promise<Reply | null> {
-    if (this.line === null || this.line.connection.isClosed) this.line = await this.keeper.next();
-    const { line } = this;
-    if (line === null) return null;
-    const args = ['CHANGES', this.prefix, 'FROM', String(from), 'BLOCK', String(BLOCK_MS)];
-    const value = await line.ask(args, BLOCK_MS + GRACE_MS).catch((error: unknown) => {
-      if (error instanceof NodeGone) return null;
+    try {
+      if (this.line === null || this.line.connection.isClosed) {
+        this.line = await this.keeper.next();
+        if (this.line === null) return null;
+        await this.checkPosition(this.line, from);
+      }
+      const args = ['CHANGES', this.prefix, 'FROM', String(from), 'BLOCK', String(BLOCK_MS)];
+      const value = await this.send(this.line, args);
+      if (this.isOver) return null;
+      this.refusing.clear();
+      this.keeper.served();
+      return replyOf(value);
+    } catch (error) {
+      if (error instanceof NodeGone || this.isOver) return null;
       throw error;
-    });
-    if (value === null || this.isOver) return null;
-    if (value.kind === 'error') {
-      this.refused(line, value.text);
-      return null;
     }
-    this.refusing.clear();
-    this.keeper.served();
-    return replyOf(value);
+  }
+
+  /** Checks that the position belongs to the cluster of a new line. @throws TooOldError, NodeGone */
+  private async checkPosition(line: Line, from: number): Promise<void> {
+    const { origin } = this.host;
+    const nextRevision = async () =>
+      replyOf(await this.send(line, ['CHANGES', this.prefix, 'FROM', 'NOW'])).next;
+    const seemsAhead = from > (await nextRevision());
+    const clusterId = clusterIdOf(line.connection.nodeId ?? '');
+    const isOther = clusterId !== null && clusterId !== (origin.clusterId ?? clusterId);
+    if (isOther || seemsAhead) {
+      // The node may only lag, or be left over from a replaced cluster. This read rules that out.
+      const isCurrent = (await this.send(line, CATCH_UP, CANT_CATCH_UP)).kind !== 'error';
+      const next = await nextRevision();
+      const tooOld = (why: string) =>
+        new TooOldError(
+          `TOOOLD revision ${from} ${why}: read the keys again and continue FROM ${next}`,
+        );
+      if (isOther) throw tooOld('belongs to another cluster');
+      if (isCurrent && from > next) throw tooOld("is in this cluster's future");
+    }
+    origin.clusterId ??= clusterId;
+  }
+
+  /**
+   * @param expected matches errors that are returned like any reply
+   * @throws NodeGone if another node should be asked; ReplyError
+   */
+  private async send(line: Line, args: readonly Argument[], expected?: RegExp): Promise<RespValue> {
+    if (line.connection.isClosed) throw new NodeGone(line.connection.closeReason);
+    const value = await line.ask(args, BLOCK_MS + GRACE_MS);
+    if (value.kind !== 'error' || expected?.test(value.text)) return value;
+    this.refused(line, value.text);
+    throw new NodeGone(value.text);
   }
 
   private refused(line: Line, text: string): void {

@@ -9,7 +9,13 @@ import type { CallOptions } from './calls/call-plan.ts';
 import { Calls } from './calls/calls.ts';
 import { KeyOrder } from './calls/key-order.ts';
 import { WaitingLines } from './calls/waiting-lines.ts';
-import { type Change, ChangeFollower, type ChangesOptions, replyOf } from './changes.ts';
+import {
+  type Change,
+  ChangeFollower,
+  type ChangesOptions,
+  type PositionOrigin,
+  replyOf,
+} from './changes.ts';
 import { ReplyError, UnavailableError, UsageError } from './errors.ts';
 import { Line } from './nodes/line.ts';
 import { Nodes } from './nodes/nodes.ts';
@@ -175,23 +181,30 @@ export class Client {
    *
    *     for await (const { event, key, value } of dkvs.changes('config:')) …
    *
-   * @throws TooOldError if the cluster no longer has all changes since `from`; ReplyError if it has no
-   * CHANGES; without `from`, what `nextRevision` throws
+   * @throws TooOldError if the cluster no longer has all changes since `from`, or was replaced;
+   * ReplyError if it has no CHANGES; without `from`, what `nextRevision` throws
    */
   changes(prefix: Argument, options: ChangesOptions = {}): AsyncGenerator<Change, void, undefined> {
     // The prefix is copied now, because a generator doesn't run until its first value is requested.
-    return this.follow(copied(prefix), options);
+    return this.follow(copied(prefix), options, { clusterId: null });
   }
 
-  private async *follow(
+  /** @deprecated Internal: the origin of a revision that the cluster has just returned. */
+  origin(): PositionOrigin {
+    return { clusterId: this.nodes.clusterId };
+  }
+
+  /** @deprecated Internal: use `changes`. */
+  async *follow(
     prefix: Argument,
     options: ChangesOptions,
+    origin: PositionOrigin,
   ): AsyncGenerator<Change, void, undefined> {
     checkedSignal(options.signal);
     if (this.closed) throw new UnavailableError('the client is closed');
     const transport = inBackground(this.transport);
-    const start = () => this.nextRevision();
-    const follower = new ChangeFollower({ transport, nodes: this.nodes, start }, prefix, options);
+    const host = { transport, nodes: this.nodes, origin, start: () => this.nextRevision() };
+    const follower = new ChangeFollower(host, prefix, options);
     this.followers.add(follower);
     try {
       yield* follower.changes();

@@ -119,6 +119,41 @@ describe('changes', () => {
     assert.deepEqual(followed.seen, expected(1, 5));
   });
 
+  for (const [what, id, caughtUp, continueFrom] of [
+    ['end at another cluster, even if it has their position', 'b', 20, 21],
+    ['end if their position is in the future', 'a', 5, 6],
+    ['go on at a node that only lags', 'a', 10, null],
+    ['wait at a leaderless node of another cluster', 'b', '-CLUSTERDOWN no leader', null],
+    [
+      'wait if the user may not prove that their position is in the future',
+      'a',
+      '-NOPERM no',
+      null,
+    ],
+  ] as const) {
+    it(what, async () => {
+      const cluster = new FakeCluster();
+      const history = { length: 10 };
+      const node = cluster.node(1, (args, ...rest) => {
+        if (args[0] !== 'READS') return answers(history)(args, ...rest);
+        if (typeof caughtUp === 'string') return `${caughtUp}\r\n`;
+        history.length = caughtUp;
+        return '*0\r\n';
+      });
+      node.id = 'a'.repeat(40);
+      const followed = follow(new Client(cluster, { nodes: NODES }), { from: 1 });
+      await cluster.run(100);
+      node.id = id.repeat(40);
+      history.length = id === 'a' ? 3 : 20;
+      for (const stream of node.streams) stream.close('reset');
+      await cluster.run(1000);
+      const { error, seen } = followed;
+      assert.ok(node.received.some((command) => command.startsWith('READS')));
+      assert.equal(error instanceof TooOldError ? error.continueFrom : error, continueFrom);
+      assert.deepEqual(seen, expected(1, 10));
+    });
+  }
+
   it('end with the revision to continue from if the history is too short', async () => {
     const cluster = new FakeCluster();
     cluster.node(1, () => '-TOOOLD changes before revision 7 are gone: continue FROM 7\r\n');

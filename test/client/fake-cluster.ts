@@ -55,6 +55,8 @@ export class FakeNode {
   leader: number | null | undefined;
   /** The ports of the other members that it names. */
   others: readonly number[] = [];
+  /** Its reply to CLUSTER MYID; null: it doesn't say. */
+  id: string | null = null;
   readonly port: number;
   script: Script;
   /** Every command but the greeting and CLUSTER, as it arrived. */
@@ -70,6 +72,7 @@ export class FakeNode {
   /** The reply to a subcommand of CLUSTER. */
   describe(subcommand: string): string {
     const { leader, others, port } = this;
+    if (subcommand === 'MYID' && this.id !== null) return `$40\r\n${this.id}\r\n`;
     if (leader === undefined || subcommand === 'MYID') return '-ERR unknown command\r\n';
     const lines = [port, ...others].map((one) => {
       const role = one === (leader ?? port) ? 'master' : 'slave';

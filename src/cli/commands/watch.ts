@@ -55,6 +55,7 @@ export const command: CliCommand = {
         const { signal } = interruption;
         let count = 0;
         for await (const change of client.changes(prefix, { from: begin, signal, onTrouble })) {
+          if (change.revision < (from ?? 0)) continue;
           io.stdout.write(`${lineOf(change)}\n`);
           await interruption.before(io.stdout.flushed());
           count++;
@@ -76,7 +77,8 @@ async function firstRevision(client: Client, from: number | null, io: Io): Promi
   if (from !== null && from > next) {
     io.stderr.write(`dkvs: the next revision is ${next}: waiting for revision ${from}\n`);
   }
-  return from ?? next;
+  // The library refuses a revision in the future.
+  return Math.min(from ?? next, next);
 }
 
 function report(reason: string | null, io: Io): void {

@@ -1,5 +1,5 @@
 import { utf8Decode } from '../../base/utf8.ts';
-import { type Change, type ChangesOptions, replyOf } from '../changes.ts';
+import { type Change, type ChangesOptions, type PositionOrigin, replyOf } from '../changes.ts';
 import { argumentOf } from '../context/arguments.ts';
 import { type Caller, catchRejection } from '../context/caller.ts';
 import { Cancellation } from '../context/cancellation.ts';
@@ -41,6 +41,7 @@ export class Feed<T> implements AsyncIterable<T> {
   readonly from: number;
   /** The revision at which the next loop goes on, and how many of its changes were handled. */
   private position: { readonly next: number; readonly handled: number };
+  private readonly origin: PositionOrigin;
   /** The errors of invalid values. They wait for the end of their revision, so that a reader who resumes
    *  at their `next` neither meets them again nor misses a valid change. */
   private readonly errors: unknown[] = [];
@@ -81,12 +82,14 @@ export class Feed<T> implements AsyncIterable<T> {
     this.convert = convert;
     this.from = from;
     this.position = { next: from, handled: 0 };
+    // A stored position doesn't say which cluster it is from.
+    this.origin = from === options.from ? { clusterId: null } : caller.client.origin();
   }
 
   /**
    * Iterates over the changes.
-   * @throws TooOldError if the cluster has forgotten changes that the reader hasn't got yet; for an
-   *   invalid value, its error with the fields `key`, `revision` and `next`
+   * @throws TooOldError if the cluster has forgotten changes that the reader hasn't got yet, or was
+   *   replaced; for an invalid value, its error with the fields `key`, `revision` and `next`
    */
   async *[Symbol.asyncIterator](): AsyncGenerator<T, void, undefined> {
     const release = this.caller.timers.keepRunning();
@@ -120,14 +123,15 @@ export class Feed<T> implements AsyncIterable<T> {
 
   /** Follows the changes from `position` on. */
   private async *items(): AsyncGenerator<Item<T>, void, undefined> {
-    const { caller, options, prefix } = this;
+    const { caller, options, origin, prefix } = this;
     const { next: from } = this.position;
     let skipped = this.position.handled;
     if (this.closing.aborted) return;
     const signal = new Cancellation(options.signal, this.closing, caller.activity.ending);
     try {
       yield* this.dueErrors();
-      for await (const change of caller.client.changes(prefix, { ...options, from, signal })) {
+      const changes = caller.client.follow(prefix, { ...options, from, signal }, origin);
+      for await (const change of changes) {
         if (skipped-- > 0) continue;
         const item = await this.itemOf(change);
         const isLast = change.next > change.revision;

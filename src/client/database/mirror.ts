@@ -1,5 +1,6 @@
+import { native } from '../../base/native.ts';
 import { utf8Decode } from '../../base/utf8.ts';
-import { type Change, TooOldError } from '../changes.ts';
+import { type Change, type PositionOrigin, TooOldError } from '../changes.ts';
 import { type Caller, catchRejection } from '../context/caller.ts';
 import { Cancellation } from '../context/cancellation.ts';
 import { listener, type OptionRules } from '../context/option-check.ts';
@@ -30,6 +31,8 @@ interface Copied<T> {
   readonly value: T;
   /** The revision of the key's last change. */
   readonly revision: number;
+  /** The checksum of the stored value. After a restore, the same revision may have another value. */
+  readonly checksum: number;
 }
 
 const PAUSE_MS = 500;
@@ -46,6 +49,7 @@ export class Mirror<T> implements Iterable<[string, T]> {
   private readonly options: MirrorOptions<T>;
   private readonly closing: Cancellation;
   private copies = new Map<string, Copied<T>>();
+  private origin: PositionOrigin = { clusterId: null };
 
   static async open<T>(source: Mirrored<T>, options: MirrorOptions<T>): Promise<Mirror<T>> {
     const mirror = new Mirror(source, source.caller.options.check('mirror', options, OPTIONS));
@@ -96,13 +100,14 @@ export class Mirror<T> implements Iterable<[string, T]> {
    * @returns the revision of the first change that the new copy lacks
    */
   private async load(): Promise<number> {
-    const { entries, next } = await copyPrefix(this.source.caller, this.source.prefix);
+    const { entries, next, origin } = await copyPrefix(this.source.caller, this.source.prefix);
     const copies = new Map<string, Copied<T>>();
     for (const entry of entries) {
       const copied = await this.copyOf(entry);
       if (copied !== null) copies.set(this.keyOf(entry), copied);
     }
     this.copies = copies;
+    this.origin = origin;
     return next;
   }
 
@@ -112,8 +117,10 @@ export class Mirror<T> implements Iterable<[string, T]> {
     const next = await this.load();
     const differs = (event: Change['event'], key: string, value: T | null, revision: number) =>
       this.notify({ key, event, value, revision, next });
-    for (const [key, { revision, value }] of this.copies) {
-      if (before.get(key)?.revision !== revision) differs('set', key, value, revision);
+    for (const [key, { checksum, revision, value }] of this.copies) {
+      const old = before.get(key);
+      if (old?.revision !== revision || old.checksum !== checksum)
+        differs('set', key, value, revision);
     }
     for (const key of before.keys()) if (!this.copies.has(key)) differs('del', key, null, next - 1);
     return next;
@@ -136,7 +143,7 @@ export class Mirror<T> implements Iterable<[string, T]> {
         return;
       } catch (error) {
         if (closing.aborted) return;
-        // The cluster no longer has the missed changes, so the copy is loaded again.
+        // The cluster no longer has the missed changes, or was replaced, so the copy is loaded again.
         if (error instanceof TooOldError) from = null;
         else {
           this.report(error);
@@ -155,11 +162,8 @@ export class Mirror<T> implements Iterable<[string, T]> {
       this.report(new UnavailableError(`the mirror may be out of date: ${reason}`));
     };
     let changes: Change[] = [];
-    for await (const change of caller.client.changes(prefix, {
-      from,
-      onTrouble,
-      signal: this.closing,
-    })) {
+    const options = { from, onTrouble, signal: this.closing };
+    for await (const change of caller.client.follow(prefix, options, this.origin)) {
       changes.push(change);
       if (change.next === change.revision) continue;
       yield changes;
@@ -207,6 +211,7 @@ export class Mirror<T> implements Iterable<[string, T]> {
       return {
         value: await parsed(this.source.schema, utf8Decode(value), utf8Decode(key)),
         revision,
+        checksum: native.crc32(value, 0, value.length, 0),
       };
     } catch (error) {
       this.report(error);

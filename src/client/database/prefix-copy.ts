@@ -1,5 +1,5 @@
 import { byteString } from '../../base/bytes.ts';
-import { replyOf } from '../changes.ts';
+import { type PositionOrigin, replyOf } from '../changes.ts';
 import type { Caller } from '../context/caller.ts';
 import { withoutDoubt } from '../context/outage.ts';
 import { ReplyError, UnavailableError } from '../errors.ts';
@@ -12,6 +12,7 @@ export interface PrefixCopy {
   readonly entries: readonly StoredEntry[];
   /** The revision of the first change that the copy lacks. */
   readonly next: number;
+  readonly origin: PositionOrigin;
 }
 
 /** The pause between two requests to a node that lags behind. */
@@ -25,6 +26,7 @@ export async function copyPrefix(caller: Caller, prefix: string): Promise<Prefix
   const changesFrom = async (from: string) =>
     replyOf(await caller.command(['CHANGES', prefix, 'FROM', from]));
   let { next } = await changesFrom('NOW');
+  const origin = caller.client.origin();
   // The keys are listed with a linearizable read, because a stale one could miss a key that was written
   // before the replayed changes begin.
   const fresh = { ask: (args: readonly Argument[]) => caller.ask(args, { reads: 'index' }) };
@@ -58,5 +60,5 @@ export async function copyPrefix(caller: Caller, prefix: string): Promise<Prefix
     } else throw new UnavailableError(`${prefix}*: no node has the latest changes`);
     next = Math.max(next, reply.next);
   }
-  return { entries: [...entries.values()], next };
+  return { entries: [...entries.values()], next, origin };
 }

@@ -5,7 +5,7 @@ import type { Address } from '../address.ts';
 import type { AttemptOutcome } from '../nodes/connection.ts';
 import type { Line } from '../nodes/line.ts';
 import { isPassingRefusal } from '../nodes/login.ts';
-import { CATCH_UP } from '../nodes/node-state.ts';
+import { CANT_CATCH_UP, CATCH_UP } from '../nodes/node-state.ts';
 import type { Argument } from '../requests/argument.ts';
 
 /** A message that was published on a channel. */
@@ -33,9 +33,6 @@ export interface MessageHandlers {
 const PING_MS = 1000;
 /** A node that owes a reply and sends nothing for this long counts as lost. */
 const SILENT_MS = 4000;
-/** Matches the errors of a node that can't run the catch-up read: an old build doesn't know it, and some
- *  users have no permission for it. */
-const CANT_CATCH_UP = /^(NOPERM |ERR unknown command )/;
 
 /** The messages of one node. Closing the line ends them. */
 export class MessageStream {

@@ -40,6 +40,8 @@ export interface NodeContext {
   readonly silentAfterMs: number;
   /** The cluster ids that the given addresses have shown. A restored cluster has a new one. */
   readonly clusterIds: Set<string>;
+  /** The cluster id that a node of `Nodes.all` has shown most recently; null if none has. */
+  latestClusterId: string | null;
   /** All connections that aren't closed. */
   readonly connections: Set<Connection>;
   /** Called when a node has answered a probe. */
@@ -219,7 +221,9 @@ export class KnownNode implements ConnectionOwner {
     const { clusterIds } = this.context;
     this.clusterId = clusterId;
     if (this.origin === 'given') clusterIds.add(clusterId);
-    return !this.needsProof || clusterIds.has(clusterId);
+    if (this.needsProof && !clusterIds.has(clusterId)) return false;
+    if (this.origin !== 'addressed') this.context.latestClusterId = clusterId;
+    return true;
   }
 
   opened(): void {

@@ -18,6 +18,9 @@ export const ANY_READ = ['SCAN', '0', 'COUNT', '1'] as const;
 /** A node answers this read when it has a leader, and has applied everything that was committed before.
  *  It costs the cluster a round of heartbeats. */
 export const CATCH_UP = ['READS', 'index', ...ANY_READ] as const;
+/** Matches the errors of a node that can't run `CATCH_UP`: an old build doesn't know it, and some users
+ *  have no permission for it. */
+export const CANT_CATCH_UP = /^(NOPERM |ERR unknown command )/;
 
 /** A node redirects this read if it would redirect a write. */
 export const ASK_WAY = encodeRequest(['READS', 'log', ...ANY_READ]);

@@ -51,6 +51,7 @@ export class Nodes {
       sessions,
       silentAfterMs,
       clusterIds: new Set(),
+      latestClusterId: null,
       connections: new Set(),
       probed: (node) => this.probed(node),
     };
@@ -62,6 +63,10 @@ export class Nodes {
   /** The nodes of the cluster, in the order in which the client learned of them. */
   get all(): readonly KnownNode[] {
     return [...this.byName.values()].filter(({ origin }) => origin !== 'addressed');
+  }
+
+  get clusterId(): string | null {
+    return this.context.latestClusterId;
   }
 
   /** The node at an address that the program has chosen for a command. */
