@@ -264,7 +264,7 @@ describe('dkvs import', () => {
       to.run('HSET large old 1');
       const kept = await dkvs(['import', '--nx', '--connect', server.address], out);
       await server.close();
-      assert.match(kept.err, /^1 key set, 11 skipped/);
+      assert.match(kept.err, /^kept: "large" has another value\n1 key set, 11 skipped/);
       assert.deepEqual(to.run('HLEN large'), integer(5001));
       assert.deepEqual(to.run('HLEN small'), integer(2));
     });
@@ -280,7 +280,14 @@ describe('dkvs import', () => {
     const values = keyspace();
     values(['SET', 'a', 'old']);
     const ran = await importInto(values, line('a', 'new') + line('b', 'new'), '--nx', '--json');
-    assert.deepEqual(JSON.parse(ran.out), { set: 1, kept: 1, unsure: 0, expired: 0, refused: 0 });
+    assert.deepEqual(JSON.parse(ran.out), {
+      set: 1,
+      kept: 1,
+      differing: 1,
+      unsure: 0,
+      expired: 0,
+      refused: 0,
+    });
     assert.equal(values(['GET', 'a'])!.toString(), '$3\r\nold\r\n');
   });
 
@@ -337,6 +344,13 @@ describe('dkvs import', () => {
     assert.deepEqual([plain.code, plain.err, plain.sent.length], [0, '1 key set\n', 2]);
     lost = 0;
     const nx = await importInto(forgetful, line('b', '1'), '--nx', '--json');
-    assert.deepEqual(JSON.parse(nx.out), { set: 0, kept: 0, unsure: 1, expired: 0, refused: 0 });
+    assert.deepEqual(JSON.parse(nx.out), {
+      set: 0,
+      kept: 0,
+      differing: 0,
+      unsure: 1,
+      expired: 0,
+      refused: 0,
+    });
   });
 });

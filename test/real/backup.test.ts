@@ -205,7 +205,14 @@ describe('a backup of a running cluster', () => {
         await client.command(['DEL', odd]);
         await client.command(['SET', 'a', 'new']);
         const kept = await dkvs('import', file, '--nx', '--json', connectTo(cluster));
-        assert.deepEqual(JSON.parse(kept), { set: 1, kept: 2, unsure: 0, expired: 0, refused: 0 });
+        assert.deepEqual(JSON.parse(kept), {
+          set: 1,
+          kept: 2,
+          differing: 1,
+          unsure: 0,
+          expired: 0,
+          refused: 0,
+        });
         assert.equal(await stored(client, 'a'), 'new');
         const restored = await client.command(['GET', odd]);
         assert.deepEqual(restored.kind === 'bulk' && [...restored.bytes], [...odd]);

@@ -66,7 +66,7 @@ export const command: CliCommand = {
   options: [
     ...nodeOptions,
     ...serverOptions,
-    flag('nx', 'keep the values of existing keys'),
+    flag('nx', 'keep the values of existing keys, and name those that differ'),
     flag('skip', 'leave out what cannot be imported, and name it'),
     flag('dry-run', 'only read, and name what cannot be imported'),
     option('db NUMBER', 'the database to import from a file'),
@@ -195,13 +195,14 @@ async function withClients<T>(
 }
 
 function report(
-  { set, kept, unsure, expired, refused }: ImportCounts,
+  { set, kept, differing, unsure, expired, refused }: ImportCounts,
   summary: string,
   settings: Settings,
   io: Io,
 ): void {
   if (settings.flag('json')) {
-    io.stdout.write(`${JSON.stringify({ set, kept, unsure, expired, refused })}\n`);
+    const compared = settings.flag('nx') ? { differing } : {};
+    io.stdout.write(`${JSON.stringify({ set, kept, unsure, expired, refused, ...compared })}\n`);
   } else {
     io.stderr.write(`${summary}${refused > 0 ? `, ${refused} left out` : ''}\n`);
   }

@@ -1,5 +1,8 @@
 import { counted } from '../../base/texts.ts';
+import { utf8Decode } from '../../base/utf8.ts';
+import { queueOfKey } from '../../client/jobs/queue-layout.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
+import { quote } from '../../host/quoting.ts';
 import type { Found, FoundKey, Refusal } from '../../interchange/import/found.ts';
 import {
   type ImportCounts,
@@ -9,9 +12,13 @@ import {
 } from '../../interchange/import/importer.ts';
 import { OpenCollections } from '../../interchange/import/open-collections.ts';
 import { whyTooLong } from '../../interchange/import/size-limits.ts';
+import type { ExportedKey } from '../../interchange/json-lines.ts';
 import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';
 import { ProgressLine } from '../output/progress-line.ts';
+
+const JOBS_NOT_IMPORTED =
+  'warning: no job of that queue was imported; to bring back deleted jobs, see docs/operating/undo.md';
 
 interface OpenDatabase {
   readonly collections: OpenCollections;
@@ -27,13 +34,13 @@ export async function runImport(
 ): Promise<ImportCounts> {
   const progress = new ProgressLine(io);
   const interruption = new Interruption(io);
-  const counts: ImportCounts = { set: 0, kept: 0, unsure: 0, expired: 0, refused: 0 };
+  const counts: ImportCounts = { set: 0, kept: 0, differing: 0, unsure: 0, expired: 0, refused: 0 };
   const databases = new Map<number, OpenDatabase>();
   let current = open(0);
 
   function open(database = 0): OpenDatabase {
     if (!databases.has(database)) {
-      const importer = new Importer(targetOf(database), options, counts, leaveOut);
+      const importer = new Importer(targetOf(database), options, counts, { leaveOut, differs });
       databases.set(database, { collections: new OpenCollections(), importer });
     }
     return databases.get(database)!;
@@ -47,6 +54,15 @@ export async function runImport(
   function leaveOut(place: string, why: string): void {
     print(`left out: ${place}: ${why}`);
     counts.refused++;
+  }
+
+  function differs({ database = 0, key }: ExportedKey, doubt: string | null): void {
+    const name = `${quote(key)}${database === 0 ? '' : ` in database ${database}`}`;
+    print(
+      `kept: ${name} ${doubt === null ? 'has another value' : `may have another value: ${doubt}`}`,
+    );
+    if (queueOfKey(utf8Decode(key))?.part === 'jobs') print(JOBS_NOT_IMPORTED);
+    counts.differing++;
   }
 
   async function refuse(refusal: Refusal): Promise<void> {
@@ -121,9 +137,10 @@ function withCounts(error: unknown, counts: ImportCounts): unknown {
   return new CliError(error.exitCode, error.message, `${summaryOf(counts)}${hint}`);
 }
 
-export function summaryOf({ set, kept, unsure, expired }: ImportCounts): string {
+export function summaryOf({ set, kept, differing, unsure, expired }: ImportCounts): string {
   const parts = [`${counted(set, 'key')} set`];
   if (kept > 0) parts.push(`${kept} skipped because they exist`);
+  if (differing > 0) parts.push(`${differing} of them with another value`);
   if (expired > 0) parts.push(`${expired} skipped because they have expired`);
   if (unsure > 0)
     parts.push(`${unsure} with either the old or the new value because a reply was lost`);

@@ -15,7 +15,7 @@ import { SCRIPT_WORDS_MAX } from './large-entries.ts';
  */
 
 /** The commands that add elements and count them, by the type in an export. */
-const COMMANDS = {
+export const COMMANDS = {
   hash: ['HSET', 'HLEN'],
   set: ['SADD', 'SCARD'],
   zset: ['ZADD', 'ZCARD'],

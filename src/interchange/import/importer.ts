@@ -16,6 +16,7 @@ import {
   WRONG_LENGTH,
 } from './add-elements.ts';
 import type { WallClock } from './cluster-clock.ts';
+import { hasContent } from './compare.ts';
 import type { FoundKey } from './found.ts';
 import { ADDED_BEFORE, largeEntryIn } from './large-entries.ts';
 import type { SizeLimits } from './size-limits.ts';
@@ -55,6 +56,8 @@ export interface ImportCounts {
   set: number;
   /** With `--nx`, the number of keys that already existed and kept their values. */
   kept: number;
+  /** The number of kept keys whose values differ from the source's, or couldn't be compared. */
+  differing: number;
   /** With `--nx`, the number of keys that have either the old or the new value, because a reply was
    *  lost. */
   unsure: number;
@@ -64,13 +67,21 @@ export interface ImportCounts {
   refused: number;
 }
 
+/** Takes what the user must know about single keys. */
+export interface ImportReports {
+  /** The target has refused a key, and the import skips such keys. */
+  leaveOut(place: string, why: string): void;
+  /** An existing key was kept. @param doubt why it couldn't be compared; null if its value differs */
+  differs(key: ExportedKey, doubt: string | null): void;
+}
+
 /** A collection of which some elements have been found. */
 interface OpenCollection {
   /** The temporary key under which the collection is built. */
   readonly unfinished: Uint8Array;
   /** How far the import of the collection is. `ignored` means that its remaining elements are skipped,
-   *  because the key was kept, has expired or was refused. */
-  state: 'new' | 'growing' | 'ignored';
+   *  because the key differs, has expired or was refused. `kept`: they are only compared. */
+  state: 'new' | 'growing' | 'kept' | 'ignored';
   /** The length of the collection after the elements that were sent so far. */
   length: Length;
 }
@@ -95,7 +106,7 @@ export class Importer {
   forgottenPending = 0;
   private readonly target: Target;
   private readonly options: ImportOptions;
-  private readonly leaveOut: (place: string, why: string) => void;
+  private readonly reports: ImportReports;
   /** The keys whose writes are in flight, as byte strings. */
   private readonly inFlight = new Map<string, Promise<void>>();
   private inFlightBytes = 0;
@@ -104,17 +115,16 @@ export class Importer {
   /** Wakes up `take` when a line is finished, so that it can send the next one. */
   private wake = () => {};
 
-  /** @param leaveOut reports a key that the target refuses, if the import skips such keys */
   constructor(
     target: Target,
     options: ImportOptions,
     counts: ImportCounts,
-    leaveOut: Importer['leaveOut'],
+    reports: ImportReports,
   ) {
     this.counts = counts;
     this.target = target;
     this.options = options;
-    this.leaveOut = leaveOut;
+    this.reports = reports;
   }
 
   /**
@@ -181,7 +191,7 @@ export class Importer {
       const [wrongLength] = WRONG_LENGTH.exec(error.message) ?? [];
       const why = whyRefused(key, error);
       if (wrongLength === undefined && this.options.skips && isAboutValue(error)) {
-        this.leaveOut(place, why);
+        this.reports.leaveOut(place, why);
         return await this.discard(this.open.get(name));
       }
       this.failure ??= atPlace(place, asCliError(new ReplyError(wrongLength ?? why)));
@@ -205,26 +215,46 @@ export class Importer {
       return;
     }
     if (content.type === 'string') {
-      this.count(await this.send(setCommand(line, content.value, keepsExisting)));
+      const outcome = await this.send(setCommand(line, content.value, keepsExisting));
+      if (this.count(outcome) === 'kept') await this.compare(line, EMPTY);
       return;
     }
     const parts = partsOf(content);
     const isOneCommand = parts.length === 1 && largeEntryIn(content) === null;
     if (undoesScripts && open === undefined && !content.hasMore && isOneCommand) {
       const options = { keepsExisting, expiresAtMs, length: lengthAfter(EMPTY, content) };
-      this.count(await this.add(addCommand(key, content, true, options)));
+      const outcome = await this.add(addCommand(key, content, true, options));
+      if (this.count(outcome) === 'kept') await this.compare(line, EMPTY);
       return;
     }
     if (open === undefined) {
       open = this.begin(name, key);
       if (keepsExisting && integerIn((await this.send(['EXISTS', key])).reply) === 1) {
         this.counts.kept++;
-        open.state = 'ignored';
+        open.state = 'kept';
       }
     }
     if (open.state === 'ignored') return;
+    if (open.state === 'kept') {
+      if (!(await this.compare(line, open.length))) open.state = 'ignored';
+      open.length = lengthAfter(open.length, content);
+      return;
+    }
     for (const part of parts) await this.grow(open, part);
     if (!content.hasMore) await this.finish(line, content, open);
+  }
+
+  /** Compares a line with the key that was kept, and reports a difference. @returns whether they agree */
+  private async compare(line: ExportedKey, before: Length): Promise<boolean> {
+    const read = async (args: readonly Argument[]) => (await this.send(args)).reply;
+    try {
+      if (await hasContent(read, line.key, line.content, before)) return true;
+      this.reports.differs(line, null);
+    } catch (error) {
+      if (!(error instanceof ReplyError)) throw error;
+      this.reports.differs(line, error.replyCode === 'WRONGTYPE' ? null : error.message);
+    }
+    return false;
   }
 
   private begin(name: string, key: Uint8Array): OpenCollection {
@@ -253,10 +283,11 @@ export class Importer {
 
   /** Replaces the key by the complete collection. */
   private async finish(
-    { key, expiresAtMs }: ExportedKey,
+    line: ExportedKey,
     { type }: Collection,
     open: OpenCollection,
   ): Promise<void> {
+    const { key, expiresAtMs } = line;
     const { length, unfinished } = open;
     const options = { keepsExisting: this.options.keepsExisting, expiresAtMs, length };
     const outcome = await this.send(finishCommand(key, unfinished, type, options));
@@ -266,14 +297,15 @@ export class Importer {
       throw new CliError(ExitCode.Other, `it has 0 elements instead of ${length.most}`);
     }
     if (isGone && !outcome.isRepeated) this.counts.expired++;
-    else this.count(outcome);
+    else if (this.count(outcome) === 'kept')
+      this.reports.differs(line, 'it was created during the import');
   }
 
   /** Counts the outcome of a key's write. A null reply means that the key existed and was kept. */
-  private count({ reply, isRepeated }: Outcome): void {
-    if (reply.kind !== 'null') this.counts.set++;
-    else if (isRepeated) this.counts.unsure++;
-    else this.counts.kept++;
+  private count({ reply, isRepeated }: Outcome): keyof ImportCounts {
+    const result = reply.kind !== 'null' ? 'set' : isRepeated ? 'unsure' : 'kept';
+    this.counts[result]++;
+    return result;
   }
 
   /**
