@@ -197,3 +197,49 @@ tests:
             exp_annotations:
               summary: The archive has a gap or a corrupt file.
               description: Run "dkvs snapshot verify" to see what it can restore.
+
+  # No archive has ever started.
+  - interval: 1m
+    alert_rule_test:
+      - eval_time: 3m
+        alertname: DkvsArchiveMissing
+        exp_alerts:
+          - exp_labels: { severity: warning }
+            exp_annotations:
+              summary: The archive reports no metrics.
+              description: Its machine or node exporter is down, or "dkvs backup --follow" has never started.
+
+  # The machine of one archive dies. The other archive gets a second gap.
+  - interval: 1m
+    input_series:
+      - series: 'up{job="dkvs-archive", instance="a"}'
+        values: 1x5 0x10
+      - series: 'dkvs_archive_caught_up_timestamp_seconds{instance="a"}'
+        values: 0+60x5 stale
+      - series: 'dkvs_archive_caught_up_timestamp_seconds{instance="b"}'
+        values: 0+60x120
+      - series: 'dkvs_archive_gaps{instance="b"}'
+        values: 1x90 2x30
+      - series: 'dkvs_archive_corrupt_files{instance="b"}'
+        values: 0x120
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: DkvsArchiveMissing
+        exp_alerts: []
+      - eval_time: 9m
+        alertname: DkvsArchiveMissing
+        exp_alerts:
+          - exp_labels: { job: dkvs-archive, instance: a, severity: warning }
+            exp_annotations:
+              summary: The archive reports no metrics.
+              description: Its machine or node exporter is down, or "dkvs backup --follow" has never started.
+      - eval_time: 90m
+        alertname: DkvsArchiveNewDamage
+        exp_alerts: []
+      - eval_time: 110m
+        alertname: DkvsArchiveNewDamage
+        exp_alerts:
+          - exp_labels: { instance: b, severity: warning }
+            exp_annotations:
+              summary: The archive has more damage than an hour ago.
+              description: Run "dkvs snapshot verify" to see what it can restore.

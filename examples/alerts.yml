@@ -118,9 +118,21 @@ groups:
           summary: "{{ $labels.node }} has {{ $value | humanizePercentage }} of the clients that it accepts."
           description: Raise --max-clients, or look for clients that don't close their connections.
 
-      # These two need "dkvs backup --follow" with --metrics-file, and the node exporter.
+      # The rest need "dkvs backup --follow" with --metrics-file, and the node exporter.
+      # Delete this rule if you keep no archive.
+      - alert: DkvsArchiveMissing
+        expr: >
+          up{job="dkvs-archive"} unless on (instance) dkvs_archive_caught_up_timestamp_seconds
+          or absent(dkvs_archive_caught_up_timestamp_seconds) unless on () up{job="dkvs-archive"}
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: The archive reports no metrics.
+          description: Its machine or node exporter is down, or "dkvs backup --follow" has never started.
+
       - alert: DkvsArchiveBehind
-        expr: time() - dkvs_archive_caught_up_timestamp_seconds > 120
+        # A timestamp in the future would hide a stopped archiver.
+        expr: abs(time() - dkvs_archive_caught_up_timestamp_seconds) > 120
         labels: { severity: warning }
         annotations:
           summary: The archive lacks the latest writes.
@@ -132,4 +144,15 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The archive has a gap or a corrupt file.
+          description: Run "dkvs snapshot verify" to see what it can restore.
+
+      # The rule above stays active until "dkvs snapshot accept". This one reports further damage meanwhile.
+      - alert: DkvsArchiveNewDamage
+        expr: >
+          dkvs_archive_gaps + dkvs_archive_corrupt_files
+          > (dkvs_archive_gaps offset 1h + dkvs_archive_corrupt_files offset 1h > 0)
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The archive has more damage than an hour ago.
           description: Run "dkvs snapshot verify" to see what it can restore.

@@ -18,3 +18,8 @@ scrape_configs:
     # basic_auth: { username: monitor, password_file: /etc/prometheus/dkvs-password }
     static_configs:
       - targets: ["127.0.0.1:7101", "127.0.0.1:7102", "127.0.0.1:7103"]
+
+  # The node exporter on the machine of "dkvs backup --follow":
+  # - job_name: dkvs-archive
+  #   static_configs:
+  #     - targets: ["10.0.0.9:9100"]
