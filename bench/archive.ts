@@ -6,8 +6,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { bytesText } from '../src/base/texts.ts';
 import { isArchive, withFolder } from '../src/cli/archive/open-folder.ts';
-import { examine } from '../src/cli/archive/verify.ts';
 import { packageRoot } from '../src/host/package-root.ts';
+import { examine } from '../src/recovery/archive/examine.ts';
 import { fill, runClean } from './load/load.ts';
 import { costOf, cpuMs, residentBytes } from './measure/processes.ts';
 import { median } from './measure/statistics.ts';
@@ -82,7 +82,11 @@ async function measure(context: BenchContext): Promise<Report> {
   return report(rounds, seconds, (await look(true)).verdict);
 }
 
-function startFollower({ onEnd }: BenchContext, cluster: BenchCluster, path: string): number {
+export function startFollower(
+  { onEnd }: BenchContext,
+  cluster: BenchCluster,
+  path: string,
+): number {
   const program = fileURLToPath(new URL('bin/dkvs.mjs', packageRoot));
   const args = ['backup', '--follow', path, '--connect', cluster.supervisor.addresses.join(',')];
   const child = spawn(process.execPath, [program, ...args], { stdio: 'ignore' });

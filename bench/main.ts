@@ -7,6 +7,7 @@ import { CliError, usageError } from '../src/host/exit.ts';
 import type { OptionSpec } from '../src/host/settings/options.ts';
 import { resolveSettings, type Settings } from '../src/host/settings/settings.ts';
 import { archive } from './archive.ts';
+import { archiveSize } from './archive-size.ts';
 import { client } from './client/client.ts';
 import { complexity } from './complexity/complexity.ts';
 import { cost } from './cost.ts';
@@ -60,6 +61,7 @@ export const benchmarks: readonly Benchmark[] = [
   ...[restart, start, plannedRestart],
   security,
   archive,
+  archiveSize,
   guard,
 ];
 

@@ -4,6 +4,9 @@ const CYCLE_DAYS = 146_097;
 /** The latest time that JavaScript can parse. */
 const TIME_MS_MAX = 8.64e15;
 
+/** If the cluster's time is further ahead of a clock than this, the operator is told. */
+export const AHEAD_MS_MAX = 5000;
+
 const isLeap = (year: number): boolean => year % 4 === 0 && (year % 100 !== 0 || year % 400 === 0);
 const daysOf = (year: number): number => (isLeap(year) ? 366 : 365);
 const padded = (value: number, digits = 2): string => `${Math.floor(value)}`.padStart(digits, '0');

@@ -1,10 +1,13 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { connect, TooOldError } from '../../src/api/index.ts';
 import { packageRoot } from '../../src/host/package-root.ts';
-import { until } from '../until.ts';
+import { missingTool } from '../tools.ts';
+import { PATIENCE_MS, until } from '../until.ts';
+import { GuidePage } from './guide-page.ts';
 import { Operator } from './operator.ts';
 import { shellWord } from './program.ts';
 import { buildRelease, missingRelease } from './upgrade-build.ts';
@@ -78,4 +81,88 @@ test("a running cluster's past begins at a snapshot, if its log does", async (t)
   await operator.run(`dkvs del count --connect ${operator.address(0)}`);
   const exported = await operator.run(`dkvs export --until 9 --connect ${operator.address(0)}`);
   assert.match(exported, /"key":"count","value":"2"/);
+});
+
+test('an archive of 0.9 is continued in place', { skip: missingRelease('bfe9b85') }, async (t) => {
+  const operator = await Operator.create();
+  t.after(() => operator.close());
+  const old = `exec ${(await buildRelease('bfe9b85')).map(shellWord).join(' ')}`;
+  const address = operator.address(0);
+  await operator.serve(`${old} serve --name n1 --cluster n1=${address} --data n1`);
+  for (const program of [old, 'dkvs']) {
+    await operator.run(`dkvs incr count --connect ${address}`);
+    const follower = operator.type(`${program} backup --follow archive --connect ${address}`);
+    await follower.prints(/is up to date/);
+    assert.equal(await follower.end('SIGTERM'), 0);
+  }
+  assert.match(await operator.run('dkvs snapshot verify archive'), /^ok: .*\n.* entries 1 to/);
+  assert.match(await operator.run('dkvs export --from archive'), /"count","value":"2"/);
+});
+
+test("the manual's copy outlives the archive's folder and its cluster", {
+  skip: missingTool('rsync'),
+}, async (t) => {
+  const operator = await Operator.create();
+  t.after(() => operator.close());
+  const page = new GuidePage('docs/operating/archive.md');
+  const [copy, prune] = page.stepsOf('Copy it to another site', 2).map(({ script }) => {
+    const local = script.replaceAll('/mnt/', '').replaceAll('dkvs ', '"$PROGRAM" "$MAIN" ');
+    return () => operator.type(`set -e\n${local}`).ended();
+  });
+  assert.deepEqual(page.left, []);
+  const pathOf = (name: string) => join(operator.directory, name);
+  mkdirSync(pathOf('offsite'));
+  for (const number of [0, 1]) {
+    const address = operator.address(number);
+    await operator.serve(`dkvs serve --name n1 --cluster n1=${address} --data d${number}`);
+    await operator.run(`dkvs set cluster ${number} --connect ${address}`);
+    const follower = operator.type(`dkvs backup --follow archive --connect ${address}`);
+    await follower.prints(/is up to date/);
+    await follower.end('SIGTERM');
+    assert.equal(await copy!(), 0);
+    rmSync(pathOf('archive'), { recursive: true });
+    mkdirSync(pathOf('archive'));
+    assert.notEqual(await copy!(), 0);
+  }
+  assert.equal(await prune!(), 0);
+  const exports = readdirSync(pathOf('offsite')).map((id) =>
+    operator.run(`dkvs export --from offsite/${id}`),
+  );
+  const values = (await Promise.all(exports)).map((text) => /"value":"(.)"/.exec(text)?.[1]);
+  assert.deepEqual(values.sort(), ['0', '1']);
+});
+
+test('a mirror and an idle feed notice a second restore that reuses their revisions', async (t) => {
+  const operator = await Operator.create();
+  t.after(() => operator.close());
+  const address = operator.address(0);
+  const member = `--name n1 --cluster n1=${address}`;
+  let node = await operator.serve(`dkvs serve ${member} --data old`);
+  const db = connect(address, { timeout: PATIENCE_MS });
+  t.after(() => db.close());
+  const flags = db.map<string>('flag:');
+  await flags.set('a', 'old');
+  await operator.run(`dkvs backup old.backup --connect ${address}`);
+  const restore = async (token: string) => {
+    await node.end('SIGTERM');
+    await operator.run(`dkvs restore old.backup ${member} --data ${token} --token ${token}`);
+    // The write comes first, at an address that the mirror doesn't know.
+    const [serve, hidden] = [`dkvs serve ${member} --data ${token}`, operator.address(1)];
+    node = await operator.serve(`${serve} --listen ${hidden}`);
+    assert.match(await operator.run(`dkvs set flag:a '"${token}"' --connect ${hidden}`), /OK/);
+    await node.end('SIGTERM');
+    node = await operator.serve(serve);
+    return await db.call('GETREV', 'flag:a');
+  };
+  const first = await restore('first');
+  const told: unknown[] = [];
+  const mirror = await flags.mirror({ onChange: ({ value }) => told.push(value), onProblem() {} });
+  const feed = await flags.changes();
+  assert.equal(`${await restore('second')}`, `${first}`.replace('first', 'second'));
+  await until(
+    () => mirror.get('a') === 'second',
+    () => 'the value of the second cluster',
+  );
+  assert.deepEqual(told, ['second']);
+  await assert.rejects(feed[Symbol.asyncIterator]().next(), TooOldError);
 });

@@ -27,10 +27,12 @@ export const OWN_TESTS: Readonly<Record<string, string>> = {
   'docs/from-redis/job-queues.md': 'test/real/redis/job-queue-page.test.ts',
   'docs/from-redis/migrating.md': 'test/real/redis/migrating.test.ts',
   'docs/from-redis/packages.md': 'test/structure/package-table.test.ts',
+  'docs/operating/archive.md': 'test/real/archive.test.ts',
   'docs/operating/beyond-one-cluster.md': 'test/real/redis/sharding.test.ts',
   'docs/operating/cluster.md': 'test/real/operating.test.ts',
   'docs/operating/failures.md': 'test/cli/failures-page.test.ts',
   'docs/operating/production.md': 'test/real/securing.test.ts',
+  'docs/operating/recovery.md': 'test/real/recovery-page.test.ts',
   'docs/operating/undo.md': 'test/real/undo.test.ts',
   'docs/reference/low-level-client.md': 'test/real/changes.test.ts',
 };

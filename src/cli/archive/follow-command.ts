@@ -80,7 +80,7 @@ export async function follow(path: string, settings: Settings, io: Io): Promise<
   return ExitCode.Ok;
 }
 
-function keepMsOf(settings: Settings): number {
+export function keepMsOf(settings: Settings): number {
   if (!settings.has('keep')) return Number.POSITIVE_INFINITY;
   const text = settings.text('keep');
   const ms = parseAge(text);

@@ -12,7 +12,7 @@ export function writeMetrics(path: string, archive: string, progress: Progress):
     ],
     ['last_index', 'The last entry in the archive.', last],
     ['restorable', 'Whether the state after the last entry can be restored.', Number(isRestorable)],
-    ['gaps', 'Ranges of entries whose states cannot be restored.', gaps],
+    ['gaps', 'Ranges of entries whose states cannot be restored, except accepted ones.', gaps],
     ['corrupt_files', 'Files that were found to be corrupt.', corruptFiles],
   ];
   const label = archive.replace(/["\\]/g, '\\$&').replaceAll('\n', '\\n');

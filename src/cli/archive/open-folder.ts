@@ -1,4 +1,5 @@
 import { mkdirSync, readdirSync } from 'node:fs';
+import { nodeCompression } from '../../host/compression.ts';
 import { NodeDisk } from '../../host/disk.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { acquireDirectoryLock } from '../../host/lock.ts';
@@ -24,12 +25,30 @@ export async function withFolder<T>(
   let disk: NodeDisk | null = null;
   try {
     disk = new NodeDisk(path, 'read');
-    return await use(new ArchiveFolder(disk, path));
+    return await use(new ArchiveFolder(disk, path, nodeCompression));
   } catch (error) {
     if (!(error instanceof DiskError) || parseFileName(error.file) === null) throw error;
     throw new CliError(ExitCode.Other, `can't read the archive ${path}: ${error.message}`);
   } finally {
     disk?.close();
+  }
+}
+
+/** Opens an archive for changes that are safe without its lock. @throws CliError */
+export async function withSharedFolder(
+  path: string,
+  use: (folder: ArchiveFolder) => Promise<void>,
+): Promise<void> {
+  if (!isArchive(path))
+    throw usageError(
+      `${path} is not an archive`,
+      'name a folder of "dkvs backup --follow", or a copy of one',
+    );
+  try {
+    const disk = new NodeDisk(path);
+    await use(new ArchiveFolder(disk, path, nodeCompression)).finally(() => disk.close());
+  } catch (error) {
+    throw unwritable(path, error);
   }
 }
 
@@ -51,7 +70,7 @@ export async function withLockedFolder(
       );
     }
     const disk = new NodeDisk(path, 'write', () => lock.isHeld());
-    await use(new ArchiveFolder(disk, path)).finally(() => {
+    await use(new ArchiveFolder(disk, path, nodeCompression)).finally(() => {
       disk.close();
       lock.release();
     });

@@ -1,9 +1,12 @@
 import { bytesText, counted } from '../../base/texts.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { installNodeNative } from '../../host/native.ts';
+import { option } from '../../host/settings/options.ts';
 import { configurationOf, readBackup } from '../../recovery/backup/backup-input.ts';
 import { CorruptSnapshot } from '../../recovery/backup/snapshot-stream.ts';
+import { keepMsOf } from '../archive/follow-command.ts';
 import { isArchive } from '../archive/open-folder.ts';
+import { acceptGaps, pruneCopy } from '../archive/tidy.ts';
 import { reportArchive } from '../archive/verify.ts';
 import { actionOf, onlyArgument } from '../arguments/positionals.ts';
 import {
@@ -17,13 +20,13 @@ import { type Io, paint } from '../output/io.ts';
 import { jsonOption, table } from '../output/reply-format.ts';
 import { STANDARD_INPUT, withBackup } from '../sources/backup-file.ts';
 
-const ACTIONS = ['inspect', 'verify'] as const;
+const ACTIONS = ['inspect', 'verify', 'accept', 'prune'] as const;
 
 export const command: CliCommand = {
   name: 'snapshot',
   group: 'tools',
   summary: 'Reads a backup, an archive, or the snapshots in a data directory.',
-  usage: 'inspect FILE|DIR | verify FILE|DIR',
+  usage: 'inspect FILE|DIR | verify FILE|DIR | accept DIR | prune DIR [--keep TIME]',
   description: [
     'inspect prints the log entry, revision and feature level of a snapshot, its cluster, its number of',
     'keys, and how many of them have a TTL ("expiring": null if the file is corrupt).',
@@ -32,15 +35,25 @@ export const command: CliCommand = {
     'For a data directory DIR, both read all its snapshots, newest first. verify - reads a pipe.',
     'For an archive of dkvs backup --follow, both print the spans that it can restore, and exit with 1',
     'if it has a gap. verify also reads every file.',
+    'accept marks the present gaps of an archive as known, so that only new damage fails and alerts.',
+    'prune deletes from a copy of an archive the files that merged ones replace, and with --keep those',
+    'that only older moments need. It verifies the replacements first. Both end like inspect.',
     'With --json, they print one object per line.',
   ],
   examples: [
     'dkvs snapshot inspect monday.backup',
     'dkvs snapshot verify monday.backup',
     'dkvs snapshot verify ./archive',
+    'dkvs snapshot prune /mnt/offsite/a4d202c96d43 --keep 30d',
     'dkvs snapshot verify ./dkvs-data/n1 --json',
   ],
-  options: [jsonOption],
+  options: [
+    {
+      ...option('keep TIME', 'with prune: how far back the copy reaches, such as 30d'),
+      flagOnly: true,
+    },
+    jsonOption,
+  ],
   actions: ACTIONS,
   async run({ settings, positionals }, io) {
     const { action, rest } = actionOf('snapshot', ACTIONS, positionals);
@@ -52,6 +65,9 @@ export const command: CliCommand = {
     if (path === '-' && action === 'inspect') {
       throw usageError('inspect needs a file', 'to check a pipe: dkvs snapshot verify -');
     }
+    if (action === 'prune') await pruneCopy(path, keepMsOf(settings), io);
+    else if (settings.has('keep')) throw usageError('--keep needs "dkvs snapshot prune"');
+    if (action === 'accept') await acceptGaps(path);
     if (isArchive(path)) {
       return (await reportArchive(path, action === 'verify', io, isJson))
         ? ExitCode.Ok

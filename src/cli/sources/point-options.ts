@@ -69,7 +69,7 @@ export function pointOf(settings: Settings, name: string, io: Io): Point {
   const given = `--${name} ${JSON.stringify(text)}`;
   const { timeMs, basis } = timeIn(text, given);
   io.stderr.write(`${given} is ${formatTime(timeMs)}${basis}\n`);
-  return { kind: 'time', timeMs };
+  return { kind: 'time', timeMs, nowMs: Date.now() };
 }
 
 function timeIn(text: string, given: string): { readonly timeMs: number; readonly basis: string } {

@@ -77,6 +77,23 @@ export function gapsOf({ runs }: Catalog): readonly Gap[] {
   });
 }
 
+/** The gaps that may be accepted: those after which the archive can restore again. */
+export function closedGaps(catalog: Catalog): readonly Gap[] {
+  const start = catalog.runs.flatMap(startsOf).at(-1) ?? 0;
+  return gapsOf(catalog).filter(({ last }) => last <= start);
+}
+
+/** Separates the gaps that the operator has accepted from new ones. A gap that has grown is new. */
+export function sortGaps(
+  catalog: Catalog,
+  accepted: readonly Range[],
+): { readonly gaps: readonly Gap[]; readonly acceptedGaps: readonly Gap[] } {
+  const isWithin = (gap: Range, ranges: readonly Range[]) =>
+    ranges.some(({ after, last }) => after <= gap.after && gap.last <= last);
+  const acceptedGaps = closedGaps(catalog).filter((gap) => isWithin(gap, accepted));
+  return { gaps: gapsOf(catalog).filter((gap) => !isWithin(gap, acceptedGaps)), acceptedGaps };
+}
+
 export const describeGap = ({ lacks, after, last }: Gap): string =>
   lacks === 'entries'
     ? `entries ${after + 1} to ${last} are missing`

@@ -18,10 +18,12 @@ const PART = /^unfinished-\d+\.part$/;
 
 export const clusterTag = (clusterId: string): string => clusterId.slice(0, 12);
 
+const rangeName = (after: Index, last: Index): string =>
+  [after, last].map((index) => `${index}`.padStart(16, '0')).join('-');
+
 export function archiveFile(facts: Omit<ArchiveFile, 'name'>): ArchiveFile {
   const { kind, cluster, after, last, timeMs } = facts;
-  const range = [after, last].map((index) => `${index}`.padStart(16, '0')).join('-');
-  return { ...facts, name: `${range}-${timeMs}-${cluster}.${kind}` };
+  return { ...facts, name: `${rangeName(after, last)}-${timeMs}-${cluster}.${kind}` };
 }
 
 /** @returns null if this is not the name of a finished file of an archive */
@@ -35,3 +37,28 @@ export function parseFileName(name: string): ArchiveFile | null {
 
 export const partName = (number: number): string => `unfinished-${number}.part`;
 export const isPartName = (name: string): boolean => PART.test(name);
+
+/**
+ * An empty file, whose name records a fact about the entries `after + 1` to `last`:
+ *
+ * - `accepted`: the operator knows that their states can't be restored;
+ * - `forked`: a cluster with the same id has other entries there.
+ */
+export interface Mark {
+  readonly kind: 'accepted' | 'forked';
+  readonly cluster: string;
+  readonly after: Index;
+  readonly last: Index;
+}
+
+const MARK = /^(\d{16})-(\d{16})-([0-9a-f]{12})\.(accepted|forked)$/;
+
+export const markName = ({ kind, cluster, after, last }: Mark): string =>
+  `${rangeName(after, last)}-${cluster}.${kind}`;
+
+export function parseMarkName(name: string): Mark | null {
+  const match = MARK.exec(name);
+  if (match === null) return null;
+  const [after, last] = match.slice(1, 3).map(Number) as [Index, Index];
+  return { kind: match[4] as Mark['kind'], cluster: match[3]!, after, last };
+}

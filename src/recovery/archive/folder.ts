@@ -1,4 +1,5 @@
 import { listed } from '../../base/texts.ts';
+import type { Compression } from '../../platform/compression.ts';
 import { type Disk, type DiskDone, DiskError, type DiskFile } from '../../platform/disk.ts';
 import { configurationOf, READ_BYTES, readBackup } from '../backup/backup-input.ts';
 import { CorruptSnapshot } from '../backup/snapshot-stream.ts';
@@ -9,7 +10,10 @@ import {
   archiveFile,
   clusterTag,
   isPartName,
+  type Mark,
+  markName,
   parseFileName,
+  parseMarkName,
   partName,
 } from './file-names.ts';
 import {
@@ -32,9 +36,12 @@ export class ArchiveFolder {
   /** What is wrong with each corrupt file that was read, by name. */
   readonly corrupt = new Map<string, string>();
   private readonly disk: Disk;
+  private readonly compression: Compression | null;
   private parts = 0;
 
-  constructor(disk: Disk, path: string) {
+  /** @param compression null in the simulator, whose archives aren't compressed */
+  constructor(disk: Disk, path: string, compression: Compression | null = null) {
+    this.compression = compression;
     this.disk = disk;
     this.path = path;
   }
@@ -77,7 +84,7 @@ export class ArchiveFolder {
     const opened = this.open(file);
     try {
       let isComplete = false;
-      for await (const block of decodeBlocks(rangesOf(opened), file.after)) {
+      for await (const block of decodeBlocks(rangesOf(opened), file.after, this.compression)) {
         if (clusterTag(block.clusterId) !== file.cluster)
           throw new CorruptLog("it is another cluster's");
         isComplete = block.last === file.last && block.untilMs === file.timeMs;
@@ -118,6 +125,15 @@ export class ArchiveFolder {
     }
   }
 
+  /** Verifies a file that others will be deleted for, and syncs it, which rsync doesn't do. */
+  async verifyAndSync(file: ArchiveFile): Promise<boolean> {
+    if (!(await this.verify(file))) return false;
+    const opened = this.open(file);
+    await completed((done) => opened.sync(done)).finally(() => opened.close());
+    await completed((done) => this.disk.syncDirectory(done));
+    return true;
+  }
+
   /** Adds a file. It gets its name, from what `fill` returns, only when it is complete and durable. */
   async add(
     fill: (write: (bytes: Uint8Array) => void) => Promise<Omit<ArchiveFile, 'name'>>,
@@ -153,7 +169,7 @@ export class ArchiveFolder {
       let end: LogBlock | undefined;
       for await (end of blocks) {
         first ??= end;
-        for (const bytes of encodeBlock(end)) write(bytes);
+        for (const bytes of encodeBlock(end, this.compression)) write(bytes);
       }
       const { clusterId, last, untilMs } = end!;
       return {
@@ -168,6 +184,17 @@ export class ArchiveFolder {
 
   remove(files: readonly ArchiveFile[]): void {
     for (const { name } of files) this.disk.removeIfThere(name);
+  }
+
+  marks(kind: Mark['kind']): readonly Mark[] {
+    const marks = this.disk.list().flatMap((name) => parseMarkName(name) ?? []);
+    return marks.filter((mark) => mark.kind === kind);
+  }
+
+  /** Adds a mark, durably. */
+  mark(mark: Mark): void {
+    this.disk.create(markName(mark)).close();
+    this.disk.syncDirectorySync();
   }
 
   /** Removes what a killed process left unfinished, and makes the files that it has named durable. */

@@ -1,5 +1,5 @@
-import { bytesEqual, EMPTY_BYTES } from '../../base/bytes.ts';
-import { type Index, indexPlus } from '../../base/ids.ts';
+import { EMPTY_BYTES } from '../../base/bytes.ts';
+import { INDEX_ZERO, type Index } from '../../base/ids.ts';
 import type { Line } from '../../client/nodes/line.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { LogExtent } from '../../protocol/log-extent.ts';
@@ -7,8 +7,9 @@ import { isNodesFault, NodeFailed } from '../backup/node-replies.ts';
 import { RecoveryError } from '../error.ts';
 import { type ArchiveFile, clusterTag } from './file-names.ts';
 import { UnusableFile } from './folder.ts';
+import { HistoryGuard } from './history-guard.ts';
 import { type ArchiveHealth, ArchiveKeeper, type KeeperOptions } from './keeper.ts';
-import { decodeEntries, type LogBlock } from './log-blocks.ts';
+import type { LogBlock } from './log-blocks.ts';
 import {
   askExtent,
   askOffers,
@@ -47,6 +48,9 @@ export class ArchiveFollower {
   end: ArchiveFile | null = null;
   private readonly options: FollowerOptions;
   private readonly keeper: ArchiveKeeper;
+  private readonly history: HistoryGuard;
+  /** How far the log's time is ahead of this host's clock; 0 if it isn't. */
+  private aheadMs = 0;
   /** The newest block with entries, for the comparison with a node's log. */
   private lastBlock: LogBlock | null = null;
   private readonly sessions = new Set<Line>();
@@ -64,6 +68,7 @@ export class ArchiveFollower {
   constructor(options: FollowerOptions) {
     this.options = options;
     this.keeper = new ArchiveKeeper(options);
+    this.history = new HistoryGuard(options.folder);
   }
 
   /** Runs until `stop`. @throws DiskError, RecoveryError; ReplyError if the user lacks permission */
@@ -136,7 +141,7 @@ export class ArchiveFollower {
 
   /** Prefers a node that leaves no gap, and then the leader, which knows the time of an idle cluster. */
   private async choose(): Promise<Offer> {
-    const { folder, members, timeoutMs } = this.options;
+    const { clock, folder, members, timeoutMs } = this.options;
     const { offers, troubles } = await askOffers(await members(), timeoutMs);
     const cluster = (this.end ?? folder.files()[0])?.cluster ?? '';
     const own = offers.filter(({ extent }) => extent.clusterId.startsWith(cluster));
@@ -147,7 +152,9 @@ export class ArchiveFollower {
         'check --connect; a new or restored cluster needs a new folder',
       );
     }
-    const last = this.end?.last ?? 0;
+    const last = this.end?.last ?? INDEX_ZERO;
+    const extents = own.map(({ extent }) => extent);
+    this.history.checkLengths(extents, last, clock.now());
     const usable = own.filter(({ extent }) => this.whyUseless(extent) === null);
     if (usable.length === 0) {
       const reasons = own.map(({ extent }) => `${extent.node}: ${this.whyUseless(extent)}`);
@@ -176,6 +183,7 @@ export class ArchiveFollower {
       const why =
         extent.clusterId === offered.clusterId ? this.whyUseless(extent) : 'it was replaced';
       if (why !== null) throw new NodeFailed(why);
+      this.aheadMs = Math.max(0, Math.floor(extent.untilMs - clock.wallMs()));
       // A gap is accepted only if the choice has just shown that no node has the entries.
       const mayJump = round === 1 && (this.end === null || offered.base > this.end.last);
       if (round === 1) await this.begin(session, extent);
@@ -191,7 +199,7 @@ export class ArchiveFollower {
   }
 
   private async begin(session: Line, extent: LogExtent): Promise<void> {
-    await this.compareHistory(session, extent);
+    await this.history.compare(session, extent, this.lastBlock);
     // Before the first write, so that a shorter `--keep` makes room on a full disk.
     if (!this.isPruned) await this.keeper.prune();
     this.isPruned = true;
@@ -199,22 +207,6 @@ export class ArchiveFollower {
     if (!this.isNews('entries', message)) return;
     const fields = { source: extent.node, archived: this.end?.last ?? 0, committed: extent.last };
     this.options.log({ level: 'info', event: 'archive-following', message, fields });
-  }
-
-  /** Two clusters have one id if they come from the same backup, or from copies of data directories. */
-  private async compareHistory(session: Line, extent: LogExtent): Promise<void> {
-    if (this.lastBlock === null || this.lastBlock.last <= extent.base) return;
-    const { index, record } = decodeEntries(this.lastBlock).at(-1)!;
-    for await (const block of logBlocks(session, extent, {
-      after: indexPlus(index, -1),
-      last: index,
-    })) {
-      if (bytesEqual(block.records, record)) return;
-      throw new RecoveryError(
-        `entry ${index} of ${extent.node} differs from that in ${this.options.folder.path}`,
-        'the cluster was set back to an earlier state, so it needs a new folder',
-      );
-    }
   }
 
   /** Where a new archive begins, or one that has fallen behind the log goes on. */
@@ -264,7 +256,8 @@ export class ArchiveFollower {
 
   private async write(blocks: readonly LogBlock[]): Promise<void> {
     const isContinued = blocks[0]!.after === this.end?.last;
-    this.end = await this.options.folder.addLog(blocks);
+    const { aheadMs } = this;
+    this.end = await this.options.folder.addLog(blocks.map((block) => ({ ...block, aheadMs })));
     this.lastBlock = blocks.findLast(({ records }) => records.length > 0) ?? this.lastBlock;
     if (!isContinued) this.upkeepAtMs = 0;
     if (this.upkeepAtMs === 0) this.keeper.assess();

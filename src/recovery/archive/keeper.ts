@@ -6,7 +6,7 @@ import type { LogExtent } from '../../protocol/log-extent.ts';
 import { NodeFailed } from '../backup/node-replies.ts';
 import { READ_MS } from '../backup/piece-requests.ts';
 import { SnapshotStream } from '../backup/snapshot-stream.ts';
-import { describeGap, gapsOf, startsOf } from './catalog.ts';
+import { type Catalog, describeGap, type Gap, sortGaps, startsOf } from './catalog.ts';
 import { clusterTag } from './file-names.ts';
 import type { ArchiveFolder } from './folder.ts';
 import { askExtent, existingSnapshot, logBlocks, oldestStart } from './node-log.ts';
@@ -32,6 +32,7 @@ export interface KeeperOptions {
 export interface ArchiveHealth {
   /** Whether the archive has everything that a restore of its last entry needs. */
   readonly isRestorable: boolean;
+  /** Without those that the operator has accepted. */
   readonly gaps: number;
   readonly corruptFiles: number;
 }
@@ -68,9 +69,7 @@ export class ArchiveKeeper {
 
   async prune(): Promise<void> {
     const { clock, folder, keepMs } = this.options;
-    // The window ends at the earlier of the two times, so that one wrong clock deletes nothing.
-    const endMs = Math.min(folder.catalog().runs.at(-1)?.untilMs ?? 0, clock.wallMs());
-    await prune(folder, endMs - keepMs);
+    await prune(folder, keepMs, clock.wallMs());
   }
 
   /** Updates `health` from the folder. */
@@ -78,9 +77,13 @@ export class ArchiveKeeper {
     const run = catalog.runs.at(-1);
     this.health = {
       isRestorable: run !== undefined && startsOf(run).length > 0,
-      gaps: gapsOf(catalog).length,
+      gaps: this.newGaps(catalog).length,
       corruptFiles: this.options.folder.corrupt.size,
     };
+  }
+
+  private newGaps(catalog: Catalog): readonly Gap[] {
+    return sortGaps(catalog, this.options.folder.marks('accepted')).gaps;
   }
 
   /** New entries are useless if the files before them are corrupt, so those are read after a start. */
@@ -174,7 +177,7 @@ export class ArchiveKeeper {
     };
     for (const [name, what] of folder.corrupt)
       report(name, 'archive-corrupt', `${name} is corrupt: ${what}`);
-    for (const gap of gapsOf(catalog))
+    for (const gap of this.newGaps(catalog))
       report(`${gap.lacks} ${gap.after}`, 'archive-gap', describeGap(gap));
     this.reported = current;
   }

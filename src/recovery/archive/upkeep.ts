@@ -34,15 +34,23 @@ export const ARCHIVE_LIMITS: ArchiveLimits = {
 /** A busy cluster's archive has this much log for each byte of snapshots. */
 const LOG_PER_SNAPSHOT = 4;
 
-/** Deletes what no state from `fromMs` on needs: everything before the last snapshot before that time. */
-export async function prune(folder: ArchiveFolder, fromMs: number): Promise<void> {
+/** Replaying an entry takes at least as long as this much log, however well the entry compresses. */
+const ENTRY_BYTES_MIN = 64;
+
+/** Deletes what no state of the last `keepMs` needs: everything before the last snapshot before them. */
+export async function prune(folder: ArchiveFolder, keepMs: number, nowMs: number): Promise<void> {
   const files = folder.files();
-  const snapshots = folder.catalog(files).runs.flatMap((run) => run.snapshots);
+  const { runs } = folder.catalog(files);
+  // The window ends at the earlier of the two times, so that neither one wrong clock nor a stopped
+  // archiver makes it delete more.
+  const endMs = runs.findLast((run) => startsOf(run).length > 0)?.untilMs ?? 0;
+  const fromMs = Math.min(endMs, nowMs) - keepMs;
+  const snapshots = runs.flatMap((run) => run.snapshots);
   for (const kept of snapshots.filter(({ timeMs }) => timeMs <= fromMs).reverse()) {
     // A log file that ends at the snapshot stays, because it may cover idle time after it.
     const old = files.filter(({ last }) => last < kept.last);
     if (old.length === 0) return;
-    if (await folder.verify(kept)) return folder.remove(old);
+    if (await folder.verifyAndSync(kept)) return folder.remove(old);
   }
 }
 
@@ -51,7 +59,7 @@ export async function removeSuperseded(
   { superseded }: Catalog,
 ): Promise<void> {
   for (const [larger, files] of superseded) {
-    if (!files.some(hasEntries) || (await folder.verify(larger))) folder.remove(files);
+    if (!files.some(hasEntries) || (await folder.verifyAndSync(larger))) folder.remove(files);
   }
 }
 
@@ -114,6 +122,7 @@ export function isSnapshotDue(
   const files = latestFiles(run);
   if (run.untilMs - files[0]!.timeMs >= Math.min(limits.snapshotAgeMs, keepMs / 2)) return true;
   const bytes = { log: 0, snapshot: 0 };
-  for (const file of files) bytes[file.kind] += folder.bytesOf(file);
+  for (const file of files)
+    bytes[file.kind] += Math.max(folder.bytesOf(file), ENTRY_BYTES_MIN * (file.last - file.after));
   return bytes.log >= Math.max(limits.snapshotLogBytesMin, LOG_PER_SNAPSHOT * bytes.snapshot);
 }

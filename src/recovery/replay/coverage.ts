@@ -1,9 +1,10 @@
 import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../../base/entry.ts';
 import { findOperation, timeOf } from '../../kv/commands/command.ts';
+import { approximately } from '../../protocol/cluster-time.ts';
 import { RecoveryError } from '../error.ts';
 import { type Monitor, UNMONITORED } from '../monitor.ts';
 import type { Past, Span, Start } from '../sources/past.ts';
-import { formatTime } from '../times.ts';
+import { AHEAD_MS_MAX, formatTime } from '../times.ts';
 import { clockAt } from './load-start.ts';
 import type { Point } from './point.ts';
 
@@ -33,6 +34,20 @@ export async function startBefore(
     else found = starts.splice(0, middle + 1).at(-1);
   }
   return found;
+}
+
+/** Warns if a time selects older data than the operator means, because the cluster's time was ahead. */
+export async function warnIfAhead(past: Past, point: Point, monitor: Monitor): Promise<void> {
+  if (point.kind !== 'time' || point.nowMs === undefined) return;
+  const aheadMs = Math.max(
+    (await past.aheadMs?.(point.timeMs)) ?? 0,
+    (await lastTime(past, past.spans.at(-1)!)) - point.nowMs,
+  );
+  if (aheadMs <= AHEAD_MS_MAX) return;
+  monitor.note(
+    `warning: the cluster's time was ${approximately(aheadMs)} ahead, so the data at ` +
+      `${formatTime(point.timeMs)} can be that much older. Name a log index from "dkvs history" instead`,
+  );
 }
 
 /** The error for a point outside of all spans. */

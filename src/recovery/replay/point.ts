@@ -4,7 +4,8 @@ import { formatTime } from '../times.ts';
 /** A point in a cluster's past. A time stands for the last entry that isn't later. */
 export type Point =
   | { readonly kind: 'index'; readonly index: Index }
-  | { readonly kind: 'time'; readonly timeMs: number }
+  /** `nowMs` is the operator's clock, which shows whether the cluster's time is ahead. */
+  | { readonly kind: 'time'; readonly timeMs: number; readonly nowMs?: number }
   | { readonly kind: 'end' };
 
 export const END: Point = { kind: 'end' };

@@ -3,7 +3,7 @@ import { type Entry, EntryType } from '../../base/entry.ts';
 import { type Monitor, UNMONITORED } from '../monitor.ts';
 import type { Past, Span, Start } from '../sources/past.ts';
 import { formatTime } from '../times.ts';
-import { endNotReached, entryTime, notCovered, startBefore } from './coverage.ts';
+import { endNotReached, entryTime, notCovered, startBefore, warnIfAhead } from './coverage.ts';
 import { EntryApplier } from './entry-applier.ts';
 import { type LoadOptions, loadStart, type PastState } from './load-start.ts';
 import type { Point } from './point.ts';
@@ -36,6 +36,7 @@ export async function locate(
   point: Point,
   monitor: Monitor,
 ): Promise<{ readonly span: Span; readonly starts: readonly Start[] }> {
+  await warnIfAhead(past, point, monitor);
   const start = await startBefore(past, point, monitor);
   const span = past.spans.find(({ starts }) => starts.some((each) => each === start));
   if (span === undefined || (point.kind === 'index' && point.index > span.last))

@@ -3,6 +3,7 @@ import type { Index } from '../../base/ids.ts';
 import { type Catalog, startsOf } from '../archive/catalog.ts';
 import { type ArchiveFolder, UnusableFile } from '../archive/folder.ts';
 import { CorruptLog, entriesBetween } from '../archive/log-blocks.ts';
+import { recordedAheadMs } from '../archive/time-ahead.ts';
 import { RecoveryError } from '../error.ts';
 import type { Past, Span, Start, Stretch } from './past.ts';
 
@@ -37,6 +38,10 @@ export class ArchivePast implements Past {
     this.last = last;
     this.cluster = (logs[0] ?? snapshots[0]!).cluster;
     this.stretches = this.catalog.runs;
+  }
+
+  aheadMs(timeMs: number): Promise<number> {
+    return recordedAheadMs(this.folder, this.catalog, timeMs);
   }
 
   async *snapshot({ index }: Start): AsyncGenerator<Uint8Array> {

@@ -16,6 +16,8 @@ export interface Past {
   readonly spans: readonly Span[];
   /** The newest entry of the source. It lies beyond all spans if a gap without a snapshot precedes it. */
   readonly last?: Index;
+  /** How far the log's time was ahead of real time when it reached `timeMs`, if the source records that. */
+  aheadMs?(timeMs: number): Promise<number>;
   /** All entries of the source, oldest first, if some may lie outside of its spans. */
   readonly stretches?: readonly Stretch[];
   /** The bytes of the snapshot file of a start other than `EMPTY_START`. The reader verifies them. */

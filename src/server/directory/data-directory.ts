@@ -1,6 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { NodeDisk } from '../../host/disk.ts';
 import { acquireDirectoryLock } from '../../host/lock.ts';
+import { systemText } from '../../host/system-error.ts';
 import type { Log } from '../../platform/log.ts';
 import type { Failure } from '../../replica/failure.ts';
 import type { DirectoryClaim } from '../../replica/start/directory-claim.ts';
@@ -57,7 +58,8 @@ const takenOver = (path: string): Failure => ({
 });
 
 function unusable(path: string, error: NodeJS.ErrnoException): Failure {
-  const { code, message } = error;
+  const { code, syscall } = error;
+  const message = syscall === 'symlink' ? systemText(error) : error.message;
   return {
     code: 'directory',
     message: `the data directory ${path} can't be used: ${message}`,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { examine } from '../../../src/cli/archive/verify.ts';
+import { examine } from '../../../src/recovery/archive/examine.ts';
 import { amount, slow } from '../../amount.ts';
 import { add } from '../../replica/world.ts';
 import { FollowedWorld, folderOf, HOST } from './followed-world.ts';

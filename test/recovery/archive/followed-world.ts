@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import type { Index } from '../../../src/base/ids.ts';
-import { type ArchiveReport, examine } from '../../../src/cli/archive/verify.ts';
 import { Client } from '../../../src/client/client.ts';
+import { nodeCompression } from '../../../src/host/compression.ts';
 import type { LogLine } from '../../../src/platform/log.ts';
+import { type ArchiveReport, examine } from '../../../src/recovery/archive/examine.ts';
 import { ArchiveFolder } from '../../../src/recovery/archive/folder.ts';
 import { ArchiveFollower, type Progress } from '../../../src/recovery/archive/follower.ts';
 import type { ArchiveLimits } from '../../../src/recovery/archive/upkeep.ts';
@@ -21,13 +22,14 @@ const limits: ArchiveLimits = {
   roundMs: 100,
   pendingBytesMax: 32 * KIB,
   mergePeriodsMs: [500, 2000],
-  mergedBytesMax: 128 * KIB,
+  // The writes compress to about an eighth.
+  mergedBytesMax: 16 * KIB,
   snapshotAgeMs: 5000,
-  snapshotLogBytesMin: 256 * KIB,
+  snapshotLogBytesMin: 32 * KIB,
 };
 
 export const folderOf = (image: ReadonlyMap<string, Uint8Array>): ArchiveFolder =>
-  new ArchiveFolder(SimDisk.of(image, queueMicrotask), 'archive');
+  new ArchiveFolder(SimDisk.of(image, queueMicrotask), 'archive', nodeCompression);
 
 export async function hashAt(folder: ArchiveFolder, index: number): Promise<number> {
   const until = { kind: 'index', index: index as Index } as const;
@@ -46,6 +48,8 @@ export class FollowedWorld extends World {
   progress: Progress | null = null;
   /** What has ended the archive's process. */
   error: Error | null = null;
+  /** How far the archiver's clock is behind the cluster's. */
+  behindMs = 0;
   private process: SimProcess | null = null;
 
   constructor(seed: number) {
@@ -74,13 +78,15 @@ export class FollowedWorld extends World {
   follow(keepMs = Number.POSITIVE_INFINITY): void {
     const process = new SimProcess(this.scheduler);
     const clock = new SimClock(this.scheduler, process);
+    const exactMs = clock.wallMs.bind(clock);
+    clock.wallMs = () => exactMs() - this.behindMs;
     const network = this.network.attach(HOST, process);
     const client = new Client({ network, clock, random: () => 0.5 }, { nodes: ['n1:7001'] });
     this.process = process;
     this.error = null;
     this.progress = null;
     const follower = new ArchiveFollower({
-      folder: new ArchiveFolder(this.disk, 'archive'),
+      folder: new ArchiveFolder(this.disk, 'archive', nodeCompression),
       clock,
       limits,
       keepMs,

@@ -1,6 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { DiskError } from '../../../src/platform/disk.ts';
+import { ArchiveFolder } from '../../../src/recovery/archive/folder.ts';
+import { ArchivePast } from '../../../src/recovery/sources/archive-past.ts';
 import { slow } from '../../amount.ts';
 import { FollowedWorld, folderOf, HOST } from './followed-world.ts';
 
@@ -77,6 +79,23 @@ describe('following a cluster', { skip: slow }, () => {
     const { gaps, spans } = await world.check();
     assert.deepEqual(gaps, [{ lacks: 'entries', after: spans[0]!.last, last: spans[1]!.first }]);
     assert.deepEqual([world.logged('behind'), world.progress!.gaps], [1, 1]);
+    const { cluster } = filesOf(world)[0]!;
+    new ArchiveFolder(world.disk, '').mark({ ...gaps[0]!, kind: 'accepted', cluster });
+    assert.ok(await world.pass(2000, () => world.progress!.gaps === 0), 'the alert ends');
+  });
+
+  it("records how far the cluster's time is ahead, also through merges", async () => {
+    const world = new FollowedWorld(1);
+    world.behindMs = 3_600_000;
+    world.follow();
+    await world.write(3);
+    const { wallMs } = world.leader!.replica!.view;
+    await world.write(3);
+    world.behindMs = 0;
+    await world.write(25);
+    const past = new ArchivePast(folderOf(world.disk.image()));
+    assert.equal(Math.round((await past.aheadMs(wallMs)) / 1000), 3600);
+    assert.equal(await past.aheadMs(wallMs + 1000), 0);
   });
 
   it('fetches missing and corrupt entries again', async () => {
@@ -115,20 +134,34 @@ describe('following a cluster', { skip: slow }, () => {
     assert.equal((await world.check()).verdict, 'ok');
   });
 
-  for (const [seed, what, message] of [
-    [2, 'another cluster', /is the archive of cluster \w+, but the nodes belong to/],
-    [1, 'the same cluster with another history', /entry \d+ of n\d differs/],
+  for (const [seed, steps, what, message] of [
+    [2, 5, 'another cluster', /is the archive of cluster \w+, but the nodes belong to/],
+    [1, 5, 'the same cluster with another history', /entry \d+ of n\d differs/],
+    [1, 0, 'the same cluster with a shorter history', /leader n\d ends before entry/],
   ] as const) {
-    it(`refuses ${what}`, async () => {
-      const image = (await archived(2)).disk.image();
+    it(`refuses ${what}, also after its log is compacted`, async () => {
+      const first = await archived(2);
+      const image = first.disk.image();
       const world = new FollowedWorld(seed);
+      const refusal = async () => {
+        world.follow(1);
+        assert.ok(await world.pass(4000, () => world.error !== null));
+        world.killFollower(true);
+        const files = [...world.disk.image()].filter(([name]) => !name.endsWith('.forked'));
+        assert.deepEqual(new Map(files), image);
+        return world.error!.message;
+      };
       await world.pass(33);
-      await world.write(5);
+      await world.write(steps);
       world.disk.replace(image);
-      world.follow(1);
-      await world.pass(500);
-      assert.match(world.error!.message, message);
-      assert.deepEqual(world.disk.image(), image);
+      assert.match(await refusal(), message);
+      await world.write(60);
+      assert.match(await refusal(), seed === 1 ? /has met a second history/ : message);
+
+      first.disk.replace(world.disk.image());
+      first.follow();
+      await first.write(2);
+      await first.caughtUp();
     });
   }
 

@@ -3,9 +3,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { examine } from '../../../src/cli/archive/verify.ts';
 import { main } from '../../../src/cli/main.ts';
 import { packageRoot } from '../../../src/host/package-root.ts';
+import { examine } from '../../../src/recovery/archive/examine.ts';
 import { merge } from '../../../src/recovery/archive/upkeep.ts';
 import { ArchivePast } from '../../../src/recovery/sources/archive-past.ts';
 import { FakeIo } from '../../cli/fake-io.ts';
@@ -14,9 +14,9 @@ import { folderOf, hashAt } from './followed-world.ts';
 /** An archive in version 1 of the format. Every later build must read it, so it never changes. */
 const FIXTURE = fileURLToPath(new URL('test/recovery/archive/version-1', packageRoot));
 
-const image = () =>
+const image = (folder = FIXTURE) =>
   new Map(
-    readdirSync(FIXTURE).map((name) => [name, Uint8Array.from(readFileSync(join(FIXTURE, name)))]),
+    readdirSync(folder).map((name) => [name, Uint8Array.from(readFileSync(join(folder, name)))]),
   );
 const [run] = folderOf(image()).catalog().runs;
 const logs = run!.logs.filter(({ after, last }) => last > after);
@@ -41,19 +41,25 @@ describe('the format of an archive', () => {
     assert.equal((await examine(folderOf(new Map()), true)).verdict, 'gap');
   });
 
-  it('notices each changed byte of a log file, and each truncation', async () => {
-    const file = logs[0]!;
-    const bytes = image().get(file.name)!;
-    for (let at = 0; at < bytes.length; at++) {
-      for (const wrong of [bytes.with(at, bytes[at]! ^ 1), bytes.slice(0, at)]) {
-        assert.equal(
-          await folderOf(new Map([[file.name, wrong]])).verify(file),
-          false,
-          `byte ${at}`,
-        );
-      }
-    }
+  it('stays readable in version 2', async () => {
+    const exported = await dkvs('export', '--from', FIXTURE.replace(/1$/, '2'));
+    assert.equal(exported, await dkvs('export', '--from', FIXTURE));
   });
+
+  for (const version of [1, 2]) {
+    it(`notices each changed byte and each truncation in version ${version}`, async () => {
+      const files = image(FIXTURE.replace(/1$/, `${version}`));
+      const file = folderOf(files).catalog().runs[0]!.logs[0]!;
+      const bytes = files.get(file.name)!;
+      assert.equal(bytes[8], version);
+      for (let at = 0; at < bytes.length; at++) {
+        for (const wrong of [bytes.with(at, bytes[at]! ^ 1), bytes.slice(0, at)]) {
+          const folder = folderOf(new Map([[file.name, wrong]]));
+          assert.equal(await folder.verify(file), false, `byte ${at}`);
+        }
+      }
+    });
+  }
 
   it('names the entries of a missing file, and a corrupt file', async () => {
     const { name, after, last } = logs[1]!;

@@ -1,0 +1,6 @@
+/** Brotli (RFC 7932). `host/compression.ts` implements it. */
+export interface Compression {
+  compress(bytes: Uint8Array): Uint8Array;
+  /** @returns new bytes; null if the input is invalid, or doesn't expand to this length */
+  expand(compressed: Uint8Array, length: number): Uint8Array | null;
+}
