@@ -55,7 +55,7 @@ describe('dkvs status while members change', () => {
     assert.match(io.stdout.text, /^n4 .* no vote yet$/m);
     assert.match(
       io.stderr.text,
-      /No leader: 1 of 3 nodes reachable, 2 needed\.\n.*dkvs recover --help\n$/,
+      /No leader: 1 of 3 nodes reachable, 2 needed\.\n.*recovery\.md.*dkvs recover --help\n$/,
     );
   });
 

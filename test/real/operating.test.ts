@@ -1,15 +1,13 @@
 import assert from 'node:assert/strict';
-import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { after, before, describe, it } from 'node:test';
-import { GuidePage, type Step } from './guide-page.ts';
-import { OPERATOR, Site } from './site.ts';
+import { GuidePage } from './guide-page.ts';
+import { Site } from './site.ts';
 
 const page = new GuidePage('docs/operating/cluster.md');
 
 describe('the page "Operating a cluster"', { skip: process.platform === 'win32' }, () => {
   let site: Site;
-  /** How to start the first nodes. */
-  let first: Step;
   let isIntact = true;
 
   /** Each task needs the cluster that the one before it has left. */
@@ -30,8 +28,7 @@ describe('the page "Operating a cluster"', { skip: process.platform === 'win32' 
 
   task('starts a cluster', async () => {
     const [serve, list] = page.stepsOf('Start a cluster', 2);
-    first = serve!;
-    await site.runOnEach(first, 'n1', 'n2', 'n3');
+    await site.runOnEach(serve!, 'n1', 'n2', 'n3');
     await site.run(list!);
     assert.equal((await site.dkvs('set greeting hello')).code, 0);
     assert.equal((await site.dkvs('set farewell bye')).code, 0);
@@ -75,30 +72,6 @@ describe('the page "Operating a cluster"', { skip: process.platform === 'win32' 
   task('chooses the leader', async () => {
     const [transfer] = page.stepsOf('Choose the leader', 1);
     await site.run(transfer!);
-  });
-
-  task('restores a backup', async () => {
-    const [restore] = page.stepsOf('Restore a backup', 1);
-    const machines = ['n1', 'n2', 'n3'];
-    const backup = site.file(OPERATOR, 'monday.backup');
-    assert.equal((await site.dkvs(`backup ${backup}`)).code, 0);
-    await site.lose('n1', 'n2', 'n5');
-    for (const machine of machines) {
-      mkdirSync(site.file(machine), { recursive: true });
-      copyFileSync(backup, site.file(machine, 'monday.backup'));
-    }
-    await site.runOnEach(restore!, ...machines);
-    await site.runOnEach(first, ...machines);
-    assert.equal((await site.dkvs('get greeting')).output, 'hello\n');
-  });
-
-  task('recovers the data that is left without a majority', async () => {
-    const [recover, restart] = page.stepsOf('Recover from a lost majority', 2);
-    await site.lose('n2', 'n3');
-    await site.stop('n1');
-    await site.run(recover!, 'n1');
-    await site.run(restart!);
-    assert.equal((await site.dkvs('get greeting')).output, 'hello\n');
   });
 
   it('starts a cluster with one node, which later starts like the others', async () => {

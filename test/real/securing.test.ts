@@ -1,18 +1,17 @@
 import assert from 'node:assert/strict';
-import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync } from 'node:fs';
 import { after, before, it } from 'node:test';
 import { Cluster, Redis } from 'ioredis';
 import { createClient, createCluster } from 'redis';
-import { page as readPage } from '../structure/documents.ts';
 import { missingTool } from '../tools.ts';
 import { PATIENCE_MS } from '../until.ts';
-import { GuidePage, type Step } from './guide-page.ts';
+import { GuidePage } from './guide-page.ts';
+import { changed, commandOf, onLoopback, setUp } from './production-site.ts';
 import { OPERATOR, Site } from './site.ts';
 
 // Follows the page on production. In the place of systemctl, it runs the commands of the units.
 
-const PATH = 'docs/operating/production.md';
-const page = new GuidePage(PATH);
+const page = new GuidePage('docs/operating/production.md');
 
 const skip = process.platform === 'win32' || missingTool('curl');
 let site: Site;
@@ -20,34 +19,6 @@ before(async () => {
   site = await Site.create(page, { '/var/lib/dkvs': 'data', '/etc/dkvs': 'secrets' });
 });
 after(() => site.close());
-
-/** A line of a unit, as a script. */
-function commandOf(unit: string, key: string): Step {
-  const [, line] = new RegExp(`^${key}=(.*)$`, 'm').exec(readPage(`examples/${unit}`).text)!;
-  const script = line!.replace('/usr/local/bin/', '').replaceAll(/([$%])\1/g, '$1');
-  return { script, shown: null };
-}
-
-const changed = (step: Step, from: RegExp, to: string): Step => ({
-  ...step,
-  script: step.script.replace(from, to),
-});
-
-const onLoopback = (step: Step) => changed(step, /--hosts \S+/, '--hosts 127.0.0.1');
-
-/** Gives a machine the secrets and its configuration file. */
-function setUp(number: number): string {
-  const machine = `n${number}`;
-  cpSync(site.file(OPERATOR, 'secrets'), site.file(machine, 'secrets'), { recursive: true });
-  rmSync(site.file(machine, 'secrets/ca-key.pem'));
-  const { lines } = readPage(PATH).blocks.find(({ language }) => language === 'json')!;
-  const config = lines
-    .join('\n')
-    .replace('"n1"', `"${machine}"`)
-    .replace('0.0.0.0', `10.0.0.${number}`);
-  writeFileSync(site.file(machine, 'secrets.json'), site.toLocal(config, machine));
-  return machine;
-}
 
 async function follow(section: string, count: number): Promise<void> {
   for (const step of page.stepsOf(section, count)) await site.run(step);
@@ -84,7 +55,10 @@ async function readsOf(username: string): Promise<readonly unknown[]> {
 
 it('the page "Production" leads to a secured cluster with a tested backup', { skip }, async () => {
   await site.run(onLoopback(page.stepsOf('Create the secrets', 1)[0]!));
-  await site.runOnEach(commandOf('dkvs.service', 'ExecStart'), ...[1, 2, 3].map(setUp));
+  await site.runOnEach(
+    commandOf('dkvs.service', 'ExecStart'),
+    ...[1, 2, 3].map((number) => setUp(site, number)),
+  );
   const admin = '--user admin --password-file /etc/dkvs/admin-password';
   await follow('Start the nodes', 1);
   await follow('Create users', 2);
@@ -136,6 +110,6 @@ it('the page "Production" leads to a secured cluster with a tested backup', { sk
 
   const [renew, join] = page.stepsOf('Add a node', 2);
   await site.run(onLoopback(renew!));
-  await site.run(join!, setUp(4));
+  await site.run(join!, setUp(site, 4));
   assert.deepEqual(page.left, []);
 });

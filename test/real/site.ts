@@ -88,8 +88,12 @@ export class Site {
    * Runs a script of the page. One that starts a node goes on until the node is `ready`, others until
    * their end.
    * @param machine the name of its node; by default that in the script
+   * @returns its standard output
    */
-  async run({ script, shown }: Step, machine: string = nameIn(script) ?? OPERATOR): Promise<void> {
+  async run(
+    { script, shown }: Step,
+    machine: string = nameIn(script) ?? OPERATOR,
+  ): Promise<string> {
     const named = script.replace(/--name \w+/, `--name ${machine}`);
     // Signals must reach the node, not the shell.
     const local = this.toLocal(named, machine).replace(/^dkvs serve/m, 'exec $&');
@@ -102,9 +106,10 @@ export class Site {
     if (isNode) await shell.prints(/^ready /m);
     else assert.equal(await shell.ended(), 0, `${named}\n${shell.output}`);
     this.exports += local.match(/^export .*\n/gm)?.join('') ?? '';
-    if (shown === null || named !== script) return;
+    if (shown === null || named !== script) return shell.stdout;
     const printed = comparable(this.toPage(shell.stdout, machine));
     assert.equal(printed, comparable(shown), shell.output);
+    return shell.stdout;
   }
 
   /** Runs the same on each machine, with another `--name`. */

@@ -119,7 +119,7 @@ function hintFor(reports: readonly MemberReport[]): string {
   if (reachable.length < reports.length) {
     return (
       'Start the unreachable nodes, or restore the network between them. If too many are lost for good: ' +
-      'dkvs recover --help'
+      'follow docs/operating/recovery.md, or see dkvs recover --help'
     );
   }
   if (hasTooFewVotes(reports)) {
