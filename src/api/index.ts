@@ -23,6 +23,7 @@ import { type Duration, msOf } from '../client/duration.ts';
 import { UsageError } from '../client/errors.ts';
 import { checkedLevel } from '../client/requests/checks.ts';
 import { loginOf, transportFor } from '../host/client-transport.ts';
+import { realTimers } from '../host/real-timers.ts';
 import { SleepingClock } from '../host/sleeping-clock.ts';
 import type { ClientTls } from '../host/tls/settings.ts';
 import { uniqueName } from '../host/unique-name.ts';
@@ -206,8 +207,11 @@ class NodeHost implements DatabaseHost {
   readonly leaseClock: DatabaseHost['leaseClock'] = {
     now: () => this.sleepingClock.now(),
     timer: (atMs, callback) => {
-      const timeout = setTimeout(callback, Math.max(0, atMs - this.sleepingClock.now()));
-      return { cancel: () => clearTimeout(timeout) };
+      const timeout = realTimers().setTimeout(
+        callback,
+        Math.max(0, atMs - this.sleepingClock.now()),
+      );
+      return { cancel: () => realTimers().clearTimeout(timeout) };
     },
   };
 
@@ -221,8 +225,8 @@ class NodeHost implements DatabaseHost {
   }
 
   keepRunning(): () => void {
-    const timer = setInterval(() => {}, TIMER_MS_MAX);
-    return () => clearInterval(timer);
+    const timer = realTimers().setInterval(() => {}, TIMER_MS_MAX);
+    return () => realTimers().clearInterval(timer);
   }
 
   warn(message: string): void {

@@ -2,10 +2,11 @@
 // The line above stays in the declarations: without @types/node, programs need it for `await using`.
 import { readFileSync } from 'node:fs';
 import { hostname, networkInterfaces } from 'node:os';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { performance } from 'node:perf_hooks';
 import type { Database } from '../client/database/database.ts';
 import { type Duration, msOf } from '../client/duration.ts';
 import { UsageError } from '../client/errors.ts';
+import { realTimers } from '../host/real-timers.ts';
 import type { NodeLogLine, NodeSettings, ReadyNode } from './embedded/messages.ts';
 import { NodeProcess } from './embedded/node-process.ts';
 import { type ClientTls, connect, type DatabaseOptions } from './index.ts';
@@ -115,7 +116,7 @@ export class EmbeddedNode {
       const reason = await this.whyNotReady();
       if (reason === null) return;
       if (this.child.hasEnded || performance.now() >= untilMs) throw new NodeError(reason);
-      await sleep(READY_CHECK_MS);
+      await new Promise((resolve) => realTimers().setTimeout(resolve, READY_CHECK_MS));
     }
   }
 

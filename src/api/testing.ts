@@ -1,10 +1,10 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 // The line above stays in the declarations: without @types/node, programs need it for `await using`.
 import { type AddressInfo, createServer, type Socket } from 'node:net';
-import timers from 'node:timers';
 import { reports } from '../host/client-reports.ts';
 import { LoopTurns } from '../host/loop-turns.ts';
 import { installNodeNative } from '../host/native.ts';
+import { realTimers } from '../host/real-timers.ts';
 import {
   type ClusterHost,
   type ClusterOptions,
@@ -103,9 +103,6 @@ export async function testCluster(options: ClusterOptions = {}): Promise<TestClu
   return cluster;
 }
 
-/** The real timer functions are saved now, because tests may install fake timers later. */
-const { clearTimeout: clearRealTimeout, setTimeout: setRealTimeout } = timers;
-
 const HOST: Omit<ClusterHost, 'soon'> = {
   reports,
   newAbort: () => {
@@ -113,8 +110,8 @@ const HOST: Omit<ClusterHost, 'soon'> = {
     return { signal: controller.signal, abort: (reason) => controller.abort(reason) };
   },
   realTimer: (ms, callback) => {
-    const timeout = setRealTimeout(callback, Math.min(ms, 2 ** 31 - 1));
-    return { cancel: () => clearRealTimeout(timeout) };
+    const timeout = realTimers().setTimeout(callback, Math.min(ms, 2 ** 31 - 1));
+    return { cancel: () => realTimers().clearTimeout(timeout) };
   },
   warn: (message) => process.emitWarning(message, 'DkvsWarning'),
 };

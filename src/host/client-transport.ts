@@ -6,6 +6,7 @@ import { NodeClock } from './clock.ts';
 import { SharedLookup } from './lookup.ts';
 import { NodeNetwork } from './network.ts';
 import { idleClock, patientClock } from './patient-clock.ts';
+import { realTimers } from './real-timers.ts';
 import { Credentials } from './tls/credentials.ts';
 import { TlsPolicy } from './tls/policy.ts';
 import type { ClientTls } from './tls/settings.ts';
@@ -28,7 +29,7 @@ export function transportWith(
     clock: patientClock,
     idleClock: keepsRunning ? patientClock : idleClock,
     upkeepClock: new NodeClock(false),
-    atEndOfTurn: (callback) => process.nextTick(callback),
+    atEndOfTurn: (callback) => realTimers().nextTick(callback),
     random: Math.random,
     reports,
     login,

@@ -1,5 +1,6 @@
 import { performance } from 'node:perf_hooks';
 import type { Clock, Timer } from '../platform/clock.ts';
+import { realTimers } from './real-timers.ts';
 
 /** The longest delay that `setTimeout` supports. Node treats a longer delay as 1 ms. */
 const TIMEOUT_MAX_MS = 2 ** 31 - 1;
@@ -35,7 +36,7 @@ export class NodeClock implements Clock {
   }
 
   soon(callback: () => void): void {
-    setImmediate(callback);
+    realTimers().setImmediate(callback);
   }
 }
 
@@ -53,13 +54,13 @@ class NodeTimer implements Timer {
   }
 
   cancel(): void {
-    clearTimeout(this.timeout);
+    realTimers().clearTimeout(this.timeout);
   }
 
   private arm(): NodeJS.Timeout {
     const wholeMs = timeoutMs(this.atMs + ORIGIN_MS, performance.now() + ORIGIN_MS);
     const delayMs = Math.min(Math.max(wholeMs, 0), TIMEOUT_MAX_MS);
-    const timeout = setTimeout(() => this.due(), delayMs);
+    const timeout = realTimers().setTimeout(() => this.due(), delayMs);
     return this.keepsRunning ? timeout : timeout.unref();
   }
 

@@ -14,6 +14,7 @@ import {
 import { NodeListener } from './listener.ts';
 import { SharedLookup } from './lookup.ts';
 import { idleClock, patientClock } from './patient-clock.ts';
+import { realTimers } from './real-timers.ts';
 import type { TlsPolicy } from './tls/policy.ts';
 
 /** Up to this size, pieces written in one turn are joined into one buffer. */
@@ -169,7 +170,7 @@ export class NodeNetwork implements Network {
 
   /** Flushes the stream when the current callback has returned. */
   flushSoon(stream: NodeStream): void {
-    if (this.written.length === 0) process.nextTick(() => this.flush());
+    if (this.written.length === 0) realTimers().nextTick(() => this.flush());
     this.written.push(stream);
   }
 
@@ -323,7 +324,10 @@ export class NodeStream implements Stream {
     this.flush();
     this.ending = true;
     if (!this.isWaiting) this.socket.end();
-    else if (this.opened) setTimeout(() => this.isHeld && this.destroy(), HELD_END_MS).unref();
+    else if (this.opened)
+      realTimers()
+        .setTimeout(() => this.isHeld && this.destroy(), HELD_END_MS)
+        .unref();
   }
 
   /** Resets the connection, so that the other side doesn't mistake the bytes so far for a complete
@@ -367,7 +371,7 @@ export class NodeStream implements Stream {
     // Node emits no drain event if the system has taken all bytes during `write`, so the stream reports
     // the drain itself.
     if (pendingBytes >= socket.writableHighWaterMark && !socket.writableNeedDrain) {
-      process.nextTick(() => this.broken || this.handlers?.onDrain());
+      realTimers().nextTick(() => this.broken || this.handlers?.onDrain());
     }
   }
 

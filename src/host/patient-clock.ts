@@ -1,5 +1,6 @@
 import type { Clock, Timer } from '../platform/clock.ts';
 import { NodeClock } from './clock.ts';
+import { realTimers } from './real-timers.ts';
 
 /**
  * While a timer is pending, the clock checks at this interval whether the process was paused.
@@ -55,7 +56,7 @@ export class PatientClock implements Clock {
     // Before the timer fires, the event loop reads any waiting input, because a reply may cancel the
     // timer.
     const due = () =>
-      setImmediate(() => {
+      realTimers().setImmediate(() => {
         if (!isPending) return;
         // Wait again if a pause has stopped this clock since the timer was armed.
         if (this.now() < atMs) timer = arm();
@@ -80,6 +81,8 @@ export class PatientClock implements Clock {
   }
 
   private lookLater(): void {
+    // A check that never comes would look like a pause, and stop this clock.
+    if (realTimers().areMocked) return;
     this.lookAtMs = this.real.now() + LOOK_MS;
     const look = () => {
       this.heldUpMs += this.delayOf(this.real.now());
@@ -87,7 +90,7 @@ export class PatientClock implements Clock {
       if (this.pending > 0) this.lookLater();
     };
     // The timer that checks for pauses doesn't keep the process running.
-    setTimeout(look, LOOK_MS).unref();
+    realTimers().setTimeout(look, LOOK_MS).unref();
   }
 }
 

@@ -1,4 +1,5 @@
 import { uptime } from 'node:os';
+import { performance } from 'node:perf_hooks';
 
 /** How inexact `uptime` may be, in ms. On some systems it counts whole seconds. */
 const UPTIME_ERROR_MS = process.platform === 'linux' ? 10 : 1000;

@@ -50,9 +50,10 @@ export class OneNode {
   }
 
   /** Starts a program that is connected as `db`. It never closes the client, nor ends itself. */
-  program(body: string): { text: string; exited: Promise<unknown[]> } {
+  program(body: string, beforeImport = ''): { text: string; exited: Promise<unknown[]> } {
     const source = `
-      import { connect } from ${JSON.stringify(library)};
+      ${beforeImport}
+      const { connect } = await import(${JSON.stringify(library)});
       const db = connect(${JSON.stringify(this.address)}, { timeout: '30s' });
       ${body}`;
     const child = spawn(process.execPath, ['--input-type=module', '--eval', source], {
