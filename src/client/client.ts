@@ -292,7 +292,7 @@ export class Client {
       deadlineMs = this.deadlineMs,
       signal: given,
       reads = this.reads,
-      failsInOutage,
+      isWakeUp,
     }: OwnCommandOptions = {},
     only: string | Address | null = null,
   ): Promise<Answer> {
@@ -300,7 +300,7 @@ export class Client {
       const signal = checkedSignal(given);
       if (signal?.aborted) throw signal.reason;
       const answer = new Answer(this, args, signal, resolve);
-      answer.call = this.start(args, only, deadlineMs, reads, answer, failsInOutage);
+      answer.call = this.start(args, only, deadlineMs, reads, answer, isWakeUp);
       this.transport.callsChanged?.(1);
       this.pendingBytes += sizeOf(args);
       if (signal !== undefined && answer.call !== null) this.signals.add(signal, answer.call);
@@ -320,7 +320,7 @@ export class Client {
     deadlineMs: number,
     reads: ReadLevel | undefined,
     recipient: Recipient,
-    failsInOutage = false,
+    isWakeUp = false,
   ): PendingCall | null {
     const name = nameOf(args);
     const kind = kindOf(name);
@@ -343,7 +343,7 @@ export class Client {
     const own = kept(args);
     const waiting = BlockingRequest.of(name, own, this.transport.clock);
     if (waiting !== null) {
-      return this.blocking.begin(waiting, { ...options, deadlineMs, failsInOutage }, recipient);
+      return this.blocking.begin(waiting, { ...options, deadlineMs, isWakeUp }, recipient);
     }
     const level = checkedLevel(reads);
     const { sessions } = this;

@@ -48,7 +48,7 @@ export interface CommandOptions {
   readonly deadlineMs?: number;
   /**
    * Aborting it ends the command: with the signal's reason if nothing was applied, and otherwise with
-   * `UnknownOutcomeError`.
+   * `UnknownOutcomeError`. With a session, a blocking pop that is taking an element still returns it.
    */
   readonly signal?: CancelSignal;
   /** The consistency of this read. It has no effect on writes. */
@@ -57,6 +57,7 @@ export interface CommandOptions {
 
 /** The options of a command that the library itself sends. */
 export interface OwnCommandOptions extends CommandOptions {
-  /** Lets a blocking pop fail in an outage that outlasts the timeout, instead of waiting for its end. */
-  readonly failsInOutage?: boolean;
+  /** Marks a blocking pop whose element doesn't matter. It fails in an outage that outlasts the timeout,
+   *  and its signal ends it at once. */
+  readonly isWakeUp?: boolean;
 }

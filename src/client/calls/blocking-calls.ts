@@ -1,4 +1,4 @@
-import type { Clock } from '../../platform/clock.ts';
+import type { Clock, Timer } from '../../platform/clock.ts';
 import { errorCode } from '../../protocol/errors.ts';
 import type { Address } from '../address.ts';
 import type { Outcome, Recipient } from '../outcome.ts';
@@ -14,11 +14,15 @@ import type { WaitingLines } from './waiting-lines.ts';
 const ASK_AGAIN_MS = 10_000;
 /** The pause after a node has announced an element that wasn't there. It may announce it again. */
 const MISS_MS = 10;
+/** How often an aborted pop checks whether its attempt was refused, and needn't be retried. */
+const SETTLE_CHECK_MS = 20;
+/** Programs catch this outcome, which an aborted pop also has without a session. */
+const ABORTED_WAIT: Outcome = { kind: 'unknown', reason: ABORTED };
 
 interface BlockingOptions extends CallOptions {
   /** The timeout that comes on top of the command's own. */
   readonly deadlineMs: number;
-  readonly failsInOutage: boolean;
+  readonly isWakeUp: boolean;
 }
 
 /**
@@ -64,7 +68,7 @@ export class BlockingCalls {
   }
 
   close(reason: string): void {
-    for (const call of this.pending) call.giveUp(reason);
+    for (const call of this.pending) call.close(reason);
   }
 }
 
@@ -76,7 +80,9 @@ class BlockingCall implements PendingCall {
   private readonly recipient: Recipient;
   /** The current step, or the last one. */
   private step: PendingCall | null = null;
-  private isAttempting = false;
+  /** The current step, if it is an attempt. */
+  private attempting: ReturnType<Calls['begin']> | null = null;
+  private settling: Timer | null = null;
   /** Why no wait may follow the current attempt; null if one may. */
   private endReason: string | null = null;
 
@@ -97,13 +103,26 @@ class BlockingCall implements PendingCall {
     return this.step?.node ?? null;
   }
 
+  /** Called when the signal is aborted. An attempt that may have taken an element gets one timeout to
+   *  settle, so that the element isn't lost. */
   giveUp(reason: string): void {
-    if (this.all.pending.has(this)) this.step!.giveUp(reason);
+    const { clock } = this.all;
+    const untilMs = clock.now() + (this.options.isWakeUp ? 0 : this.options.deadlineMs);
+    const check = () => {
+      if (!this.attempting?.mayBeApplied || clock.now() >= untilMs) this.close(reason);
+      else this.settling = clock.timer(Math.min(untilMs, clock.now() + SETTLE_CHECK_MS), check);
+    };
+    this.endReason = reason;
+    check();
   }
 
   endWait(reason: string): void {
-    if (this.isAttempting) this.endReason = reason;
-    else this.giveUp(reason);
+    if (this.attempting !== null) this.endReason = reason;
+    else this.close(reason);
+  }
+
+  close(reason: string): void {
+    if (this.all.pending.has(this)) this.step!.giveUp(reason);
   }
 
   sendAsGiven(): void {
@@ -114,17 +133,18 @@ class BlockingCall implements PendingCall {
   attempt(sessions: Sessions): void {
     const { all, deadlineAtMs, options, request } = this;
     const isFirst = this.step === null;
-    this.isAttempting = true;
     const ended = (outcome: Outcome) => {
-      this.isAttempting = false;
+      this.attempting = null;
       if (outcome.kind !== 'reply' || outcome.value.kind !== 'null') this.end(outcome);
+      else if (this.endReason === ABORTED) this.end(ABORTED_WAIT);
       else if (this.endReason !== null) this.end({ kind: 'unavailable', reason: this.endReason });
       else if (isFirst) this.wait(sessions, outcome);
       else this.pause(() => this.wait(sessions, outcome));
     };
-    this.step = all.calls.begin(new Write(sessions, request.attempt), options, deadlineAtMs, {
+    this.attempting = all.calls.begin(new Write(sessions, request.attempt), options, deadlineAtMs, {
       ended,
     });
+    this.step = this.attempting;
   }
 
   /** Waits until an attempt is worthwhile. @param nothing the outcome if the time runs out */
@@ -136,14 +156,13 @@ class BlockingCall implements PendingCall {
     }
     const wait = request.withoutTaking();
     const ownDeadlineAtMs = all.clock.now() + wait.waitMs + options.deadlineMs;
-    const deadlineAtMs = options.failsInOutage ? ownDeadlineAtMs : this.deadlineAtMs;
+    const deadlineAtMs = options.isWakeUp ? ownDeadlineAtMs : this.deadlineAtMs;
     this.step = all.lines.begin(wait, options, deadlineAtMs, (outcome) => {
       if (outcome.kind === 'refused' && errorCode(outcome.text) === 'ERR') {
         all.unsupportedUntilMs = all.clock.now() + ASK_AGAIN_MS;
         this.sendAsGiven();
       } else if (outcome.kind === 'unavailable' && outcome.reason === ABORTED) {
-        // Programs catch this outcome, which an aborted pop also has without a session.
-        this.end({ kind: 'unknown', reason: ABORTED });
+        this.end(ABORTED_WAIT);
       } else if (outcome.kind !== 'reply' || outcome.value.kind !== 'integer') this.end(outcome);
       else if (Number(outcome.value.value) === 0) this.wait(sessions, nothing);
       else this.attempt(sessions);
@@ -161,6 +180,7 @@ class BlockingCall implements PendingCall {
   }
 
   private end(outcome: Outcome): void {
+    this.settling?.cancel();
     this.all.pending.delete(this);
     this.recipient.ended(outcome);
   }

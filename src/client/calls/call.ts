@@ -1,10 +1,15 @@
 import { assert } from '../../base/assert.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
-import { sizeOfWords } from '../../protocol/resp/request-writer.ts';
 import { verdictCode } from '../../protocol/verdict.ts';
 import type { Address } from '../address.ts';
-import type { Attempt, AttemptOutcome, Connection } from '../nodes/connection.ts';
+import {
+  type Attempt,
+  type AttemptOutcome,
+  type Connection,
+  isLong,
+  SILENT_MS_MAX,
+} from '../nodes/connection.ts';
 import type { NodeError } from '../nodes/findings.ts';
 import type { KnownNode } from '../nodes/known-node.ts';
 import { ASK_HEALTH, ASK_WAY, hasLeaderIn } from '../nodes/node-state.ts';
@@ -14,11 +19,6 @@ import { OPEN_SESSION, type SessionRefusal, sessionRefusal, Write } from '../req
 import type { CallPlan } from './call-plan.ts';
 import { type CallState, NEXT_STATES, Tries, type Try } from './call-state.ts';
 import { NodeSearch, ROUTING_ERRORS } from './node-search.ts';
-
-/** A write in a session is sent again after this much silence, because a working node would have given
- *  a verdict. A long write isn't: it may still be on its way. */
-const RESEND_MS = 3000;
-const RESEND_BYTES_MAX = 64 * 1024;
 
 /** The attempt that a `DirectCall` has made before it handed its command over. */
 export interface HandedOverAttempt {
@@ -102,7 +102,7 @@ export class Call {
     return 'current' in this.state ? this.state.current : null;
   }
 
-  private get mayBeApplied(): boolean {
+  get mayBeApplied(): boolean {
     return !this.plan.options.isRead && this.tries.mayHaveRun;
   }
 
@@ -283,10 +283,12 @@ export class Call {
   /** Gives up a connection that has broken silently, although no other node may be known to lead. */
   private resendIfSilent(one: Try): void {
     const { position, request } = this.plan;
-    const isShort = request instanceof Write && sizeOfWords(request.args) <= RESEND_BYTES_MAX;
-    if (!isShort || !this.isRepeatable || position?.hasOthers) return;
-    const leftMs = RESEND_MS - one.connection.silentMs();
-    if (leftMs >= 1) this.after(leftMs, () => this.resendIfSilent(one));
+    if (!this.isRepeatable) return;
+    const { connection } = one;
+    // A short command needn't wait for the upload of another, unless it has to stay in order.
+    const isFree = !isLong(request) && !position?.hasOthers;
+    const leftMs = (isFree ? SILENT_MS_MAX : connection.silentMsMax) - connection.silentMs();
+    if (leftMs >= 1) this.after(Math.min(leftMs, SILENT_MS_MAX), () => this.resendIfSilent(one));
     else
       this.conclude(one, { kind: 'lost', reason: "it got the command, but didn't answer in time" });
   }

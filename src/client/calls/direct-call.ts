@@ -55,6 +55,10 @@ export class DirectCall extends Attempt {
     return this.place >= 0 ? this.connection : null;
   }
 
+  get mayBeApplied(): boolean {
+    return this.successor?.mayBeApplied ?? (this.isSent && !this.options.isRead);
+  }
+
   /**
    * Whether the command is unsent and may outlast its deadline while earlier ones of its burst are
    * answered.

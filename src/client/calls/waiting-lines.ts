@@ -79,6 +79,8 @@ export class WaitingLines {
   private release(line: Line): void {
     const { connection } = line;
     this.nodes.watch.remove(connection);
+    // The idle lines may have broken with this one, unnoticed, and each would cost a whole wait.
+    if (connection.isClosed) for (const other of this.idle.splice(0)) other.line.close();
     // A node that still waits could take an element although the caller has given up.
     if (!connection.isOpen || connection.unanswered > 0) line.close();
     else this.idle.push({ line, sinceMs: this.transport.clock.now() });

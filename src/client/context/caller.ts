@@ -51,6 +51,7 @@ export type HostSignal = typeof globalThis extends { AbortSignal: { prototype: i
 
 /** How long the function of an update may block the other updates of its key. */
 const UPDATE_MS_MAX = 1000;
+const INNER_ERRORS_MAX = 10;
 
 export const CLOSED = 'the client is closed';
 
@@ -184,11 +185,20 @@ export class Caller {
     const error = errorFrom(problem);
     const warn = (thrown: unknown) => this.host.warn(`${subject}: ${String(thrown)}`);
     try {
-      if (listener === undefined) warn(error.message);
+      if (listener === undefined) warn(describe(error));
       else catchRejection(listener(error), warn);
     } catch (thrown) {
       warn(thrown);
     }
+  }
+
+  /** Tells a new worker, schedule or election if it will never run. The report comes after the call has
+   *  returned, because a listener may use its result. */
+  reportIfClosed(report: (problem: Error) => void): void {
+    if (!this.activity.ending.aborted) return;
+    void Promise.resolve(new UnavailableError(`it was not started, because ${CLOSED}`)).then(
+      report,
+    );
   }
 
   /** Warns of a mistake in the program, once for each topic. */
@@ -226,6 +236,16 @@ export function errorFrom(thrown: unknown): Error {
   } catch {
     return new Error("a value was thrown that can't be shown as text");
   }
+}
+
+/** The message of an error. An `AggregateError`, as from a refused connection, often has none, so those
+ *  of its errors are added. @param depth limits the nesting, which may be a circle */
+export function describe(error: Error, depth = 3): string {
+  const { errors, message, name } = error as AggregateError;
+  const isAggregate = Array.isArray(errors) && (name === 'AggregateError' || message === '');
+  const inner = isAggregate && depth > 0 ? errors.slice(0, INNER_ERRORS_MAX) : [];
+  const details = inner.map((one) => describe(errorFrom(one), depth - 1)).join('; ');
+  return [message, details].filter(Boolean).join(': ') || String(name ?? 'Error');
 }
 
 /** The reply of a command that returns a number. */

@@ -89,6 +89,7 @@ export class Worker<T = unknown> {
     const report = (problem: unknown) => this.report(problem, null);
     this.trouble = new Trouble(caller, this.leaving, report);
     this.waitTrouble = new Trouble(caller, this.leaving, report);
+    caller.reportIfClosed(report);
     this.ended = caller.inForeground(() => this.run());
   }
 
@@ -169,7 +170,7 @@ export class Worker<T = unknown> {
   private async wait(ms: number): Promise<void> {
     const { caller, leaving, queue } = this;
     try {
-      const options = { signal: leaving, failsInOutage: true };
+      const options = { signal: leaving, isWakeUp: true };
       await caller.command(['BLPOP', queue.key('wake'), String(ms / 1000)], options);
       this.hasWaitFailed = false;
       this.waitTrouble.clear();

@@ -24,6 +24,13 @@ import { isPassingRefusal } from './login.ts';
 
 const FORWARD = encodeRequest(['CLIENT', 'CAPA', 'forward']);
 const REDIRECT = encodeRequest(['CLIENT', 'CAPA', 'redirect']);
+/** Changes nothing. Every node answers it at once, for every user. */
+const ASK_ALIVE = encodeRequest(['CLIENT', 'CAPA', 'results']);
+
+/** A working node gives a verdict within this time after it has got a command. */
+export const SILENT_MS_MAX = 3000;
+/** The slowest link on which an upload isn't taken for silence: 64 kbit/s. */
+const BYTES_PER_MS_MIN = 8;
 
 /** Beyond this many buffered bytes, commands wait in the client. If the connection is lost, they are
  *  known to be unsent. */
@@ -57,6 +64,14 @@ export type AttemptOutcome =
  * write gets its sequence number only after the node has answered the greeting.
  */
 export type ClientRequest = Uint8Array | Write | Read | BlockingRequest;
+
+const sizeOf = (request: ClientRequest): number =>
+  request instanceof Uint8Array ? request.length : sizeOfWords(request.args);
+
+const uploadMsMax = (request: ClientRequest): number => sizeOf(request) / BYTES_PER_MS_MIN;
+
+/** Whether the upload alone could explain the silence of a node. */
+export const isLong = (request: ClientRequest): boolean => uploadMsMax(request) > SILENT_MS_MAX;
 
 const always = (): boolean => true;
 
@@ -159,6 +174,10 @@ export class Connection extends CommandConnection<Attempt> {
 
   /** Sends an attempt that the caller has created. */
   submit(attempt: Attempt): Attempt {
+    // A node is silent during an upload. The reply to a short command before it shows that the connection
+    // still works, which a NAT may have forgotten while it was idle.
+    if (this.unanswered === 0 && this.isOpen && isLong(attempt.request))
+      this.send(ASK_ALIVE, () => {});
     this.wanted++;
     if (this.isClosed) this.endLater([attempt]);
     else this.enqueue(attempt);
@@ -197,6 +216,12 @@ export class Connection extends CommandConnection<Attempt> {
   /** Whether the node has shown that it is alive, and is now checking the password. */
   get isCheckingLogin(): boolean {
     return !this.isClosed && this.setup.isCheckingLogin && super.silentMs() < LOGIN_MS;
+  }
+
+  /** After this much silence, the connection counts as broken. */
+  get silentMsMax(): number {
+    const { oldest } = this;
+    return Math.max(SILENT_MS_MAX, oldest === undefined ? 0 : uploadMsMax(oldest.request));
   }
 
   override silentMs(): number {
@@ -253,7 +278,7 @@ export class Connection extends CommandConnection<Attempt> {
   }
 
   protected override sizeOf({ request }: Attempt): number {
-    return request instanceof Uint8Array ? request.length : sizeOfWords(request.args);
+    return sizeOf(request);
   }
 
   protected override encode(attempts: readonly Attempt[]): Uint8Array {

@@ -64,6 +64,12 @@ const EVENTS: Readonly<Record<string, Event>> = {
     scene.world.network.healAll();
   },
 
+  async 'a NAT forgets all connections'(scene) {
+    scene.forgetConnections();
+    // Only silence shows this event, and a line may be silent for six seconds.
+    await scene.pass(6000 - GOES_ON_MS);
+  },
+
   async 'the link becomes slow'(scene) {
     const { network, nodes } = scene.world;
     const shape = { roundTripMs: 300, megabitsPerSecond: 0.5 };
@@ -114,7 +120,12 @@ describe('everything long-lived goes on within seconds', { skip: slow }, () => {
     });
   }
 
-  const failures = ['the leader is killed', 'the leader hangs', 'all nodes are down for 15 s'];
+  const failures = [
+    'the leader is killed',
+    'the leader hangs',
+    'all nodes are down for 15 s',
+    'a NAT forgets all connections',
+  ];
   for (const name of failures) {
     it(`behind a port-forward to a follower, after ${name}`, () => {
       const scene = new Scene({ follower: 'proxy' });

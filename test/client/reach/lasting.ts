@@ -141,6 +141,16 @@ export const LASTING: Readonly<Record<string, Start>> = {
     };
   },
 
+  async 'idle client with two calls on one key'(db) {
+    await db.set('pair', 0);
+    let sums: number[] = [];
+    const both = () => Promise.all([db.increment('pair'), db.increment('pair')]);
+    return {
+      prod: async () => void watch(both().then((found) => (sums = found))),
+      hasReacted: () => String(sums) === '1,2',
+    };
+  },
+
   async 'idle client'(db) {
     await db.increment('calls');
     let calls = 0;

@@ -55,6 +55,41 @@ describe('a blocking pop', { skip: slow }, () => {
     }
   });
 
+  it('loses no element when it is aborted, at any moment', async () => {
+    const scene = new Scene();
+    const db = scene.connect();
+    await scene.finish(db.call('RPUSH', 'k', ...Array(100).fill('a')));
+    let [taken, takenLate] = [0, 0];
+    for (let ms = 0; ms < 10; ms += 0.5) {
+      const stop = new AbortController();
+      const loop = async () => {
+        for (; ; taken++) {
+          await db.command(['BRPOP', 'k', 0], { signal: stop.signal });
+          if (stop.signal.aborted) takenLate++;
+        }
+      };
+      const ended = assert.rejects(loop(), { name: 'AbortError' });
+      if (ms > 0) await scene.pass(ms);
+      stop.abort();
+      await scene.finish(ended, 100);
+    }
+    assert.equal(await scene.finish(db.call('LLEN', 'k')), 100 - taken);
+    assert.ok(takenLate > 10);
+  });
+
+  it('ends at once if it is aborted while it waits, and after a timeout if its attempt hangs', async () => {
+    for (const hangs of [false, true]) {
+      const scene = new Scene();
+      const [db, stop] = [scene.connect(), new AbortController()];
+      await scene.finish(db.set('session', 'open'));
+      for (const node of hangs ? scene.world.nodes : []) node.process!.pause();
+      const popped = db.command(['BRPOP', 'k', 0], { signal: stop.signal });
+      await scene.pass(100);
+      stop.abort();
+      await assert.rejects(scene.finish(popped, hangs ? 10_001 : 1), UnknownOutcomeError);
+    }
+  });
+
   it('causes no log entries while it waits, and ends on time', async () => {
     const scene = new Scene();
     const { view } = scene.world.leader!.replica!;

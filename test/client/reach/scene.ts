@@ -5,7 +5,7 @@ import { Client, type ClientOptions } from '../../../src/client/client.ts';
 import { clientOptions, Database } from '../../../src/client/database/database.ts';
 import type { Login } from '../../../src/client/transport.ts';
 import { installNodeNative } from '../../../src/host/native.ts';
-import type { Address, Network } from '../../../src/platform/network.ts';
+import type { Address, Network, Stream, StreamHandlers } from '../../../src/platform/network.ts';
 import type { FollowerMode } from '../../../src/service/options.ts';
 import { SimClock } from '../../../src/sim/platform/clock.ts';
 import { SimProcess } from '../../../src/sim/platform/process.ts';
@@ -34,6 +34,10 @@ export class Scene {
   readonly hosts: string[] = [];
   /** Where a connection of a program really leads, as through a port-forward. */
   route: (address: Address) => Address = (address) => address;
+  /** How many bytes the programs have written. */
+  sentBytes = 0;
+  /** How often the NAT has forgotten its connections. */
+  private natResets = 0;
   private readonly databases: Database[] = [];
   private hasProgramRun = false;
 
@@ -69,7 +73,7 @@ export class Scene {
     const own = this.world.network.attach(name, process);
     const network: Network = {
       listen: () => assert.fail('a client listens to nothing'),
-      connect: (address, handlers) => own.connect(this.route(address), handlers),
+      connect: (address, handlers) => this.throughNat(own, this.route(address), handlers),
     };
     const clock = new SimClock(scheduler, process);
     const random = scheduler.random.fork();
@@ -94,6 +98,30 @@ export class Scene {
     this.hosts.push(name);
     this.databases.push(new Database(client, host, TIMEOUT_MS));
     return this.databases.at(-1)!;
+  }
+
+  /** From now on, the open connections of all programs drop their bytes, and no side is told. */
+  forgetConnections(): void {
+    this.natResets++;
+  }
+
+  private throughNat(network: Network, address: Address, handlers: StreamHandlers): Stream {
+    const { natResets } = this;
+    const isKnown = () => natResets === this.natResets;
+    const stream = network.connect(address, {
+      onOpen: () => handlers.onOpen(),
+      onBytes: (chunk) => isKnown() && handlers.onBytes(chunk),
+      onEnd: () => isKnown() && handlers.onEnd(),
+      onDrain: () => handlers.onDrain(),
+      onClose: (...why) => isKnown() && handlers.onClose(...why),
+    });
+    const [write, destroy] = [stream.write.bind(stream), stream.destroy.bind(stream)];
+    stream.write = (bytes) => {
+      this.sentBytes += bytes.length;
+      if (isKnown()) write(bytes);
+    };
+    stream.destroy = () => isKnown() && destroy();
+    return stream;
   }
 
   /** Lets time pass until the condition holds, but at most `ms`. @returns whether it holds */
