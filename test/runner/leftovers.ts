@@ -56,8 +56,8 @@ function globalState(): ReadonlyMap<string, unknown> {
   const state = new Map<string, unknown>([['the current directory', process.cwd()]]);
   for (const [name, object] of Object.entries(GLOBALS)) {
     for (const [key, property] of Object.entries(Object.getOwnPropertyDescriptors(object))) {
-      // Packages keep values of their own here, such as `__zod_globalConfig`.
-      if (key.startsWith('__')) continue;
+      // Packages keep values of their own here, such as `__zod_globalConfig` and `$ark`.
+      if (key.startsWith('__') || key === '$ark') continue;
       state.set(`${name}.${key}`, property.get === undefined ? property.value : LAZY);
     }
   }

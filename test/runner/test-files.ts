@@ -1,8 +1,14 @@
 import { readdirSync } from 'node:fs';
 import { sep } from 'node:path';
 
-/** What needs real processes, browsers or other programs, or a gigabyte of memory. */
-const ONLY_WITH_ALL = ['real/', 'page/browser/', 'kv/long-replies', 'kv/small-heap'];
+/** What needs real processes, browsers, other programs, large packages, or a gigabyte of memory. */
+const ONLY_WITH_ALL = [
+  'real/',
+  'page/browser/',
+  'kv/long-replies',
+  'kv/small-heap',
+  'client/schemas/',
+];
 /** Of those, a few that show the whole. */
 const BASIC = 'real/basic/';
 

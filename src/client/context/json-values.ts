@@ -13,12 +13,14 @@ export interface Write {
 
 /** Converts between the values of a collection or queue and their JSON, and applies the schema. */
 export class JsonValues<T> {
+  private readonly caller: Caller;
   private readonly key: string;
   private readonly subject: string;
   private readonly schema: Schema<T> | undefined;
 
   /** @param subject names the owner of the values in the messages of errors */
   constructor(caller: Caller, key: string, schema: Schema<T> | undefined, subject: string = key) {
+    this.caller = caller;
     this.key = key;
     this.subject = subject;
     const warn = (message: string) => caller.warnOnce(String(schema), `${subject}: ${message}`);
@@ -51,8 +53,8 @@ export class JsonValues<T> {
   }
 
   /** A command that stores values. @throws UsageError if a read would reject one of them */
-  write(values: readonly T[], commandFor: (texts: string[]) => readonly Argument[]): Write {
-    const texts = values.map((value) => jsonOf(value, this.key, this.subject));
+  write(values: readonly unknown[], commandFor: (texts: string[]) => readonly Argument[]): Write {
+    const texts = values.map((value) => checkedJsonOf(this.caller, value, this.key, this.subject));
     const command = commandFor(texts);
     if (this.schema === undefined) return { command };
     const checks: Promise<T>[] = [];
@@ -78,4 +80,27 @@ export function jsonOf(value: unknown, key: string, subject: string): string {
     reason = `: ${String(error)}`;
   }
   throw withKey(key, new UsageError(`the value of ${subject} can't be stored as JSON${reason}`));
+}
+
+/** `jsonOf` with a warning for a Map or a Set, whose entries JSON drops. */
+export function checkedJsonOf(
+  caller: Caller,
+  value: unknown,
+  key: string,
+  subject: string,
+): string {
+  const text = jsonOf(value, key, subject);
+  if (text.includes('{}') && hasEntries(value)) {
+    const problem =
+      'has a Map or a Set, which JSON stores as {}. Convert it to an object or an array.';
+    caller.warnOnce(problem, `the value of ${key} ${problem}`);
+  }
+  return text;
+}
+
+function hasEntries(value: unknown): boolean {
+  if (typeof value !== 'object' || value === null || 'toJSON' in value) return false;
+  return value instanceof Map || value instanceof Set
+    ? value.size > 0
+    : Object.values(value).some(hasEntries);
 }

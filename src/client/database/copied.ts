@@ -2,9 +2,17 @@
 export function copied<T>(value: T): T {
   if (typeof value !== 'object' || value === null) return value;
   if (Array.isArray(value)) return value.map(copied) as T;
-  const prototype: object | null = Object.getPrototypeOf(value);
-  // A plain object may come from another realm, as in Jest.
-  if (prototype !== null && Object.getPrototypeOf(prototype) !== null) return value;
+  if (!isPlain(value)) return value;
   const entries = Object.entries(value).map(([name, field]) => [name, copied(field)]);
-  return Object.setPrototypeOf(Object.fromEntries(entries), prototype);
+  return Object.setPrototypeOf(Object.fromEntries(entries), Object.getPrototypeOf(value));
+}
+
+/** Whether an object belongs to no class. It may come from another realm, as in Jest. */
+export function isPlain(value: object): boolean {
+  const prototype: object | null = Object.getPrototypeOf(value);
+  return (
+    prototype === Object.prototype ||
+    prototype === null ||
+    Object.getPrototypeOf(prototype) === null
+  );
 }

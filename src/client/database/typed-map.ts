@@ -4,7 +4,7 @@ import type { Change } from '../changes.ts';
 import { checkFunction, keyOf, textOf } from '../context/arguments.ts';
 import { type Caller, checkReplies } from '../context/caller.ts';
 import { asText } from '../context/codec.ts';
-import { jsonOf } from '../context/json-values.ts';
+import { checkedJsonOf } from '../context/json-values.ts';
 import { anyValue, type OptionRules } from '../context/option-check.ts';
 import {
   checkUpdatable,
@@ -29,7 +29,7 @@ import { type DeleteOptions, type SetOptions, Values, wordsOf } from '../values/
 import { copied } from './copied.ts';
 import { Feed, type FeedOptions } from './feed.ts';
 import { Mirror, type MirrorOptions } from './mirror.ts';
-import { SchemaUpdate } from './updates/schema-update.ts';
+import { SchemaUpdate, type UpdateTarget } from './updates/schema-update.ts';
 
 export interface MapOptions<T, Input = never> {
   /** Time to live of each value. Default: none. */
@@ -136,6 +136,17 @@ export class TypedMap<T, Input = never> {
    * @throws ConflictError if others write the key all the time; UsageError if the schema rejects the
    *   new value, or would change it again with each update
    */
+  update(
+    key: string,
+    change: (value: T) => T | Promise<T>,
+    options: { readonly initial: T },
+  ): Promise<T>;
+  /** The result is null if the key is missing and there is no `initial`, or if `change` returns null. */
+  update(
+    key: string,
+    change: (value: T) => T | null | Promise<T | null>,
+    options?: UpdateOptions<T>,
+  ): Promise<T | null>;
   async update(
     key: string,
     change: (value: T) => T | null | Promise<T | null>,
@@ -145,6 +156,11 @@ export class TypedMap<T, Input = never> {
     checkFunction(change, 'the change');
     const initial = copied(this.caller.options.check('update', options, UPDATE_OPTIONS).initial);
     const ttlWords = wordsOf(this.caller, this.withTtl({ keepTtl: true }));
+    const target: UpdateTarget = {
+      key: full,
+      parse: (text) => this.parsed(key, text),
+      warn: (topic, message) => this.caller.warnOnce(`${topic} in ${this.prefix}`, message),
+    };
     return await transact(this.caller, {
       keys: [full],
       conflict: `${full}: other clients kept changing it. Nothing was written.`,
@@ -155,16 +171,16 @@ export class TypedMap<T, Input = never> {
         // `change` may modify its argument, and may run again.
         const old = stored === null ? copied(initial!) : await this.parsed(key, stored);
         if (stored !== null) await checkUpdatable(this.options.schema, stored, old, full);
-        const parse = (text: string) => this.parsed(key, text);
-        const update = this.options.schema && new SchemaUpdate(full, parse, stored, old);
-        const value = await change(old);
-        if (value === null) run.write(['DEL', full]);
-        else {
-          const warn = (message: string) =>
-            this.caller.warnOnce(`update of ${this.prefix}`, message);
-          const text = update ? await update.textFor(value, warn) : this.jsonOf(key, value);
-          run.write(['SET', full, text, ...ttlWords]);
+        const update = this.options.schema && (await SchemaUpdate.begin(target, stored, old));
+        const returned = await change(update ? update.argument : old);
+        if (returned === null) {
+          run.write(['DEL', full]);
+          return null;
         }
+        const { text, value } = update
+          ? await update.finish(returned)
+          : { text: this.jsonOf(key, returned), value: returned };
+        run.write(['SET', full, text, ...ttlWords]);
         return value;
       },
     });
@@ -284,7 +300,7 @@ export class TypedMap<T, Input = never> {
   }
 
   private jsonOf(key: string, value: unknown): string {
-    return jsonOf(value, this.fullKey(key), JSON.stringify(key));
+    return checkedJsonOf(this.caller, value, this.fullKey(key), JSON.stringify(key));
   }
 
   private parsed(key: string, text: string): T | Promise<T> {

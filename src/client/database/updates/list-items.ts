@@ -1,57 +1,60 @@
-import { childOf, isFields, isSame, sourceOf, type Tree, textOf } from './tree.ts';
+import { childOf, groupBy, isBranch, isFields, type Tree, textOf } from './tree.ts';
 
-/* Schemas and updates can sort and filter lists, so an item's index doesn't tell where it came from. */
+/* A schema can sort and filter a list, so an item of its output may have another index in its input. */
 
-/** For each item of a list, its index in an earlier list; undefined if it is new. */
-type Origins = (number | undefined)[];
-
-/** What an item is recognised by; undefined if it has no such thing. */
-type Mark = (item: Tree) => unknown;
-
-/** Pairs the items that have the same mark, in their order. Each mark applies to those still unpaired. */
-function paired(items: readonly Tree[], earlier: readonly Tree[], marks: readonly Mark[]): Origins {
-  const origins: Origins = items.map(() => undefined);
-  for (const markOf of marks) {
-    const taken = new Set(origins);
-    const free = new Map<unknown, number[]>();
-    for (let at = earlier.length - 1; at >= 0; at--) {
-      const mark = taken.has(at) ? undefined : markOf(earlier[at]);
-      if (mark === undefined) continue;
-      if (!free.has(mark)) free.set(mark, []);
-      free.get(mark)!.push(at);
-    }
-    for (const [at, item] of items.entries()) origins[at] ??= free.get(markOf(item))?.pop();
-  }
-  return origins;
+export interface Pairing {
+  /** For each item of the output, its index in the input; undefined if that is unknown. */
+  readonly indexes: readonly (number | undefined)[];
+  /** Whether some objects were paired only by their order. */
+  readonly assumesOrder: boolean;
 }
 
-/** Finds the stored item for each item of the schema's output, by the fields that it has left alone. */
-export function storedOrigins(output: readonly Tree[], stored: readonly Tree[]): Origins {
-  const [first] = output;
-  const names = Object.keys(isFields(first) ? first : {}).filter((name) => {
-    const mark: Mark = (item) => textOf(childOf(item, name));
-    return !paired(output, stored, [mark]).includes(undefined);
+/**
+ * Finds the input for each item of a schema's output, by the fields that the schema has left alone.
+ * @param keepsOrder whether items that these fields don't tell apart are paired in their order
+ */
+export function pairItems(output: Tree[], input: Tree[], keepsOrder = true): Pairing {
+  const isWhole = output.length === input.length;
+  const inOrder = output.map((_, at) => at);
+  if (isWhole && output.every((item, at) => isPartOf(item, input[at])))
+    return { indexes: inOrder, assumesOrder: false };
+  const columns = columnsOf(output.find(isBranch));
+  const isKey = (column: Column) =>
+    output.every((item, at) => column(item) === column(input[at])) &&
+    new Set(output.map(column)).size === output.length;
+  if (isWhole && columns.some(isKey)) return { indexes: inOrder, assumesOrder: false };
+
+  const untouched = columns.filter((column) => {
+    const left = groupBy(input, (item) => textOf(column(item)));
+    return output.every((item) => left.get(textOf(column(item)))?.pop() !== undefined);
   });
-  if (names.length === 0 && output.length !== stored.length) return [];
-  return paired(output, stored, [(item) => textOf(names.map((name) => childOf(item, name)))]);
+  const markOf = (item: Tree) => textOf(untouched.map((column) => column(item)));
+  const inputs = groupBy(input.keys(), (at) => markOf(input[at]));
+  const indexes: (number | undefined)[] = output.map(() => undefined);
+  let assumesOrder = false;
+  for (const [mark, group] of groupBy(inOrder, (at) => markOf(output[at]))) {
+    const found = inputs.get(mark) ?? [];
+    if (found.length !== group.length || (group.length > 1 && !keepsOrder)) continue;
+    assumesOrder ||= group.length > 1 && isBranch(output[group[0]!]);
+    for (const [i, at] of group.entries()) indexes[at] = found[i];
+  }
+  return { indexes, assumesOrder };
 }
 
-const idOf = (item: Tree): Tree => childOf(item, 'id');
+/** Reads the same plain value from each item. */
+type Column = (item: Tree) => Tree;
 
-/** Finds the old item for each item that an update has returned: the same object, one with the same `id`
- *  or content, or a similar one at the same index. */
-export function updatedOrigins(items: readonly Tree[], old: readonly Tree[]): Origins {
-  const origins = paired(items, old, [sourceOf, textOf, idOf]);
-  const taken = new Set(origins);
-  return origins.map(
-    (origin, at) => origin ?? (!taken.has(at) && isEdited(items[at], old[at]) ? at : undefined),
+function columnsOf(sample: Tree, parent: Column = (item) => item): Column[] {
+  if (!isFields(sample)) return [parent];
+  return Object.entries(sample).flatMap(([name, field]) =>
+    columnsOf(field, (item) => childOf(parent(item), name)),
   );
 }
 
-/** Whether an item looks like a changed copy of the old one: at least half of the fields are the same. */
-function isEdited(item: Tree, old: Tree): boolean {
-  if (!isFields(item) || !isFields(old)) return old !== undefined;
-  const names = Object.keys(old);
-  const changed = names.filter((name) => !isSame(childOf(item, name), old[name]));
-  return !changed.includes('id') && changed.length <= Math.max(1, names.length / 2);
+/** Whether the output is the input, apart from stripped fields. */
+function isPartOf(output: Tree, input: Tree): boolean {
+  if (!isBranch(output) || !isBranch(input)) return output === input;
+  for (const name in output)
+    if (!isPartOf(output[name as never], input[name as never])) return false;
+  return true;
 }

@@ -1,43 +1,77 @@
-import { storedOrigins, updatedOrigins } from './list-items.ts';
-import { childOf, isFields, isList, isSame, type Tree } from './tree.ts';
-
-type Path = readonly (string | number)[];
+import { pairItems } from './list-items.ts';
+import type { NewValue } from './new-value.ts';
+import type { Place } from './old-value.ts';
+import {
+  childOf,
+  type Fields,
+  isFields,
+  isList,
+  isSame,
+  type Path,
+  type Tree,
+  textOf,
+} from './tree.ts';
 
 /** A field that the function of an update has set, and that reads back as something else. */
 export interface LostChange {
   readonly path: Path;
+  /** An earlier output of this field. */
   readonly old: Tree;
   /** Whether the schema's output has such a field, but nothing in it. */
   readonly readsAsEmpty: boolean;
 }
 
-/** Compares the returned `value` with the `old` output, and with what would be `read` afterwards. */
-export function* lostChanges(
-  value: Tree,
-  old: Tree,
-  read: Tree,
-  parent: Path = [],
-): Generator<LostChange> {
-  if (isList(value) && isList(read)) {
-    const olds = isList(old) ? updatedOrigins(value, old) : [];
-    for (const [place, at] of storedOrigins(read, value).entries()) {
-      if (at !== undefined)
-        yield* lostChanges(value[at], childOf(old, olds[at] ?? -1), read[place], [...parent, at]);
-    }
-  } else if (isFields(value) && isFields(read)) {
-    for (const [name, field] of Object.entries(value)) {
-      const [before, after, path] = [childOf(old, name), childOf(read, name), [...parent, name]];
-      if (field === undefined || isSame(field, before) || isSame(field, after ?? null)) continue;
-      yield { path, old: before, readsAsEmpty: after == null && Object.hasOwn(read, name) };
-      yield* lostChanges(field, before, after, path);
-    }
-  }
-}
+/** Compares the returned value with the old output, and with what would be read afterwards. One item
+ *  stands for its list. */
+export function lostChanges(value: NewValue, root: Place, readBack: Tree): LostChange[] {
+  const { carried, origins } = value;
+  const changes = new Map<string, LostChange>();
+  const outputs = new Map<string, ReadonlySet<string>>();
 
-/** A copy of a tree with another value at one path. */
-export function withPart(tree: Tree, [name, ...rest]: Path, part: Tree): Tree {
-  if (name === undefined) return part;
-  const child = withPart(childOf(tree, name), rest, part);
-  if (isList(tree)) return tree.map((item, at) => (at === name ? child : item));
-  return isFields(tree) ? { ...tree, [name]: child } : tree;
+  /** An object without an origin may be a copy of any old one at its place. */
+  const isUnchanged = (fields: Fields, name: string, place: Place | undefined): boolean => {
+    const origin = origins.get(fields);
+    if (origin !== undefined) return isSame(childOf(origin.output, name), fields[name], carried);
+    if (place === undefined) return false;
+    const textIn = (tree: Tree) => textOf(childOf(tree, name), carried);
+    const key = place.prefix + name;
+    if (!outputs.has(key))
+      outputs.set(key, new Set(place.origins.map(({ output }) => textIn(output))));
+    return outputs.get(key)!.has(textIn(fields));
+  };
+
+  /** Without its origin, an object may have lost the stored field that the schema renames to this one. */
+  const mayBeCutOff = (fields: Fields, field: Place | undefined): boolean =>
+    !origins.has(fields) && field?.isRenamed === true;
+
+  const compareField = (
+    fields: Fields,
+    name: string,
+    read: Fields,
+    place: Place | undefined,
+    parent: Path,
+  ) => {
+    const [field, after, isKnown] = [fields[name], childOf(read, name), Object.hasOwn(read, name)];
+    if (field === undefined || (!isKnown && carried.has(name))) return;
+    if (isSame(after ?? null, field, carried)) return;
+    const readsAsEmpty = after == null && isKnown;
+    if (isUnchanged(fields, name, place) && !mayBeCutOff(fields, place?.find(name))) return;
+    const path = [...parent, name];
+    const key = path.filter((step) => typeof step === 'string').join('.');
+    const old = childOf((origins.get(fields) ?? place?.origins[0])?.output, name);
+    if (!changes.has(key)) changes.set(key, { path, old, readsAsEmpty });
+    compare(field, after, place?.find(name), path);
+  };
+
+  const compare = (tree: Tree, read: Tree, place: Place | undefined, path: Path): void => {
+    if (isList(tree) && isList(read)) {
+      for (const [i, at] of pairItems(read, tree).indexes.entries())
+        if (at !== undefined) compare(tree[at], read[i], place?.find(at), [...path, at]);
+    } else if (isFields(tree) && isFields(read)) {
+      for (const name in tree) compareField(tree, name, read, place, path);
+    }
+  };
+
+  compare(value.tree, readBack, root, []);
+  return [...changes.values()];
 }

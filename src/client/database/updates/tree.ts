@@ -1,18 +1,25 @@
 /** A copy of a value as JSON sees it. `undefined` stands for a missing field. */
-export type Tree = string | number | boolean | null | undefined | Opaque | readonly Tree[] | Fields;
+export type Tree = string | number | boolean | null | undefined | Opaque | Tree[] | Fields;
 
 export interface Fields {
-  readonly [name: string]: Tree;
+  [name: string]: Tree;
 }
 
-/** A value that JSON can't show, such as a bigint or a Set that a schema has made. */
-class Opaque {
+/** The name of a field, or the index of an item. */
+export type Name = string | number;
+export type Path = readonly Name[];
+
+/** A value that JSON can't hold, such as a bigint or a Set that a schema has made. */
+export class Opaque {
+  /** What it is, for messages. */
+  readonly type: string;
   /** What the value has held; undefined if that can't be seen, so that it equals nothing. */
   readonly content: Tree;
   private readonly value: unknown;
 
-  constructor(value: unknown, content: Tree) {
+  constructor(value: unknown, type: string, content: Tree) {
     this.value = value;
+    this.type = type;
     this.content = content;
   }
 
@@ -21,68 +28,122 @@ class Opaque {
   }
 }
 
-/** The object from which each list or object of a tree was copied. */
-const sources = new WeakMap<object, object>();
+export const isList = (tree: Tree): tree is Tree[] => Array.isArray(tree);
 
-export const sourceOf = (tree: Tree): object | undefined => sources.get(tree as object);
+/** Whether it is an object or a list. */
+export const isBranch = (tree: Tree): tree is Fields | Tree[] =>
+  typeof tree === 'object' && tree !== null && !(tree instanceof Opaque);
 
-export const isList = (tree: Tree): tree is readonly Tree[] => Array.isArray(tree);
-
-export const isFields = (tree: Tree): tree is Fields =>
-  typeof tree === 'object' && tree !== null && !isList(tree) && !(tree instanceof Opaque);
+export const isFields = (tree: Tree): tree is Fields => isBranch(tree) && !isList(tree);
 
 /** A field of an object, or an item of a list. */
-export const childOf = (tree: Tree, name: string | number): Tree =>
-  (isFields(tree) || isList(tree)) && Object.hasOwn(tree, name)
-    ? (tree as Fields)[name]
-    : undefined;
+export const childOf = (tree: Tree, name: Name): Tree =>
+  isBranch(tree) && Object.hasOwn(tree, name) ? (tree as Fields)[name] : undefined;
 
-export const mapFields = (fields: Fields, map: (field: Tree, name: string) => Tree): Fields =>
-  Object.fromEntries(Object.entries(fields).map(([name, field]) => [name, map(field, name)]));
-
-/** @param parents the objects that contain this value */
-export function treeOf(given: unknown, parents: Set<object> = new Set()): Tree {
-  const toJson = (given as { toJSON?: unknown } | null | undefined)?.toJSON;
-  const value: unknown = typeof toJson === 'function' ? toJson.call(given) : given;
-  if (typeof value === 'bigint') return new Opaque(value, String(value));
-  if (typeof value === 'function' || typeof value === 'symbol') return undefined;
-  if (typeof value !== 'object' || value === null) return value as Tree;
-  if (parents.has(value)) return new Opaque(value, undefined);
-  parents.add(value);
-  const tree = copyOf(value, (part) => treeOf(part, parents));
-  parents.delete(value);
-  sources.set(tree, value);
-  return tree;
+/** Sets a field, even if it is called `__proto__`. */
+export function put(target: object, name: Name, value: unknown): void {
+  if (name !== '__proto__') (target as Record<Name, unknown>)[name] = value;
+  else Object.defineProperties(target, Object.getOwnPropertyDescriptors({ [name]: value }));
 }
 
-function copyOf(value: object, copy: (part: unknown) => Tree): Tree & object {
-  if (Array.isArray(value)) return Array.from(value, copy);
-  const type = Object.prototype.toString.call(value).slice('[object '.length, -1);
+export function mapFields(fields: Fields, map: (field: Tree, name: string) => Tree): Fields {
+  const copy = { ...fields };
+  for (const name of Object.keys(copy)) copy[name] = map(copy[name], name);
+  return copy;
+}
+
+/** @param onCopy gets each object and list of the value, with its copy */
+export function treeOf(root: unknown, onCopy?: (source: object, copy: Tree) => void): Tree {
+  const parents: object[] = [];
+  const copy = (given: unknown): Tree => {
+    if (typeof given === 'string' || Number.isFinite(given)) return given as Tree;
+    const toJson = (given as { toJSON?: unknown } | null | undefined)?.toJSON;
+    const value: unknown = typeof toJson === 'function' ? toJson.call(given) : given;
+    if (value === null && typeOf(given) === 'Date') return new Opaque(null, 'Invalid Date', null);
+    if (typeof value !== 'object' || value === null) return leafOf(value);
+    if (parents.includes(value)) return new Opaque(value, 'circular reference', undefined);
+    parents.push(value);
+    const tree = copyOf(value, copy);
+    parents.pop();
+    onCopy?.(given as object, tree);
+    return tree;
+  };
+  return copy(root);
+}
+
+const typeOf = (value: unknown): string =>
+  Object.prototype.toString.call(value).slice('[object '.length, -1);
+
+function leafOf(value: unknown): Tree {
+  if (typeof value === 'bigint') return new Opaque(value, 'bigint', String(value));
+  if (typeof value === 'number' && !Number.isFinite(value))
+    return new Opaque(value, String(value), String(value));
+  return typeof value === 'function' || typeof value === 'symbol' ? undefined : (value as Tree);
+}
+
+function copyOf(value: object, copy: (part: unknown) => Tree): Tree {
+  if (Array.isArray(value)) return [...value].map(copy);
+  const type = value.constructor === Object ? 'Object' : typeOf(value);
   if (type === 'Object') return mapFields(value as Fields, copy);
-  if (type === 'RegExp') return new Opaque(value, String(value));
+  if (type === 'RegExp') return new Opaque(value, type, String(value));
   const isCollection = type === 'Set' || type === 'Map' || type.endsWith('Array');
-  return new Opaque(value, isCollection ? Array.from(value as Iterable<unknown>, copy) : undefined);
+  const content = isCollection ? Array.from(value as Iterable<unknown>, copy) : undefined;
+  return new Opaque(value, type, content);
 }
 
-/** The paths at which two trees differ, such as `.items.0.price`. The order of fields doesn't count. */
-export function* differences(a: Tree, b: Tree, path = ''): Generator<string> {
-  if (a === b || Object.is(a, b)) return;
-  if (a instanceof Opaque && b instanceof Opaque) {
-    if (a.content === undefined || !isSame(a.content, b.content)) yield path;
-  } else if ((isFields(a) && isFields(b)) || (isList(a) && isList(b) && a.length === b.length)) {
-    for (const name of new Set([...Object.keys(a), ...Object.keys(b)]))
-      yield* differences(childOf(a, name), childOf(b, name), `${path}.${name}`);
-  } else yield path;
+/**
+ * Whether two trees are equal. The order of fields doesn't count.
+ * @param extra the names of fields that `b` may have although `a` lacks them
+ */
+export function isSame(a: Tree, b: Tree, extra?: ReadonlySet<string>): boolean {
+  if (a === b) return true;
+  if (a instanceof Opaque && b instanceof Opaque)
+    return a.content !== undefined && isSame(a.content, b.content, extra);
+  if (isList(a))
+    return isList(b) && a.length === b.length && a.every((item, at) => isSame(item, b[at], extra));
+  if (!isFields(a) || !isFields(b)) return false;
+  for (const name in a)
+    if (a[name] !== b[name] && !isSame(a[name], childOf(b, name), extra)) return false;
+  for (const name in b)
+    if (!Object.hasOwn(a, name) && b[name] !== undefined && !extra?.has(name)) return false;
+  return true;
 }
 
-export const isSame = (a: Tree, b: Tree): boolean => differences(a, b).next().done === true;
+/** The paths at which two trees differ, such as `.items.0.price`. @param extra as for `isSame` */
+export function differences(a: Tree, b: Tree, extra?: ReadonlySet<string>, path = ''): string[] {
+  if (isSame(a, b, extra)) return [];
+  if (!(isFields(a) && isFields(b)) && !(isList(a) && isList(b) && a.length === b.length))
+    return [path];
+  const added = Object.keys(b).filter((name) => !Object.hasOwn(a, name) && !extra?.has(name));
+  return [...Object.keys(a), ...added].flatMap((name) =>
+    differences(childOf(a, name), childOf(b, name), extra, `${path}.${name}`),
+  );
+}
 
-/** A text for looking up equal trees. */
-export function textOf(tree: Tree): string {
+/** A text for looking up equal trees. @param omitted the names of fields that don't count */
+export function textOf(tree: Tree, omitted?: ReadonlySet<string>): string {
   if (tree instanceof Opaque) return `(${textOf(tree.content)})`;
-  if (isList(tree)) return `[${tree.map(textOf)}]`;
-  if (!isFields(tree)) return String(JSON.stringify(tree));
-  return `{${Object.keys(tree)
-    .sort()
-    .map((name) => textOf([name, tree[name]]))}}`;
+  if (isList(tree)) return `[${tree.map((item) => textOf(item, omitted))}]`;
+  if (!isFields(tree)) return typeof tree === 'string' ? `${tree.length}"${tree}` : String(tree);
+  const names = Object.keys(tree).filter((name) => tree[name] !== undefined && !omitted?.has(name));
+  return `{${names.sort().map((name) => `${textOf(name)}:${textOf(tree[name], omitted)}`)}}`;
+}
+
+/** The parts of a tree that JSON can't hold. */
+export function opaquesIn(tree: Tree, path: Path = []): { path: Path; opaque: Opaque }[] {
+  if (tree instanceof Opaque) return [{ path, opaque: tree }];
+  return Object.entries(isBranch(tree) ? tree : {}).flatMap(([name, child]) =>
+    typeof child === 'object' ? opaquesIn(child, [...path, name]) : [],
+  );
+}
+
+/** Groups items by a key, and leaves out those whose key is undefined. */
+export function groupBy<T>(items: Iterable<T>, keyOf: (item: T) => unknown): Map<unknown, T[]> {
+  const groups = new Map<unknown, T[]>();
+  for (const item of items) {
+    const key = keyOf(item);
+    if (groups.has(key)) groups.get(key)!.push(item);
+    else if (key !== undefined) groups.set(key, [item]);
+  }
+  return groups;
 }

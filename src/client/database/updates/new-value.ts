@@ -1,0 +1,161 @@
+import type { Argument } from './argument.ts';
+import type { OldValue, Origin, Place } from './old-value.ts';
+import {
+  childOf,
+  type Fields,
+  groupBy,
+  isBranch,
+  isFields,
+  isList,
+  isSame,
+  put,
+  type Tree,
+  textOf,
+  treeOf,
+} from './tree.ts';
+
+/**
+ * What the function of an update has returned, and which old object each of its objects is. That is known
+ * for the root, the same object, a spread copy, and a rebuilt object that alone has the same `id` or
+ * content in its field or list. A rebuilt one gets its stripped fields back. Position and similarity
+ * prove nothing.
+ */
+export class NewValue {
+  readonly tree: Tree;
+  readonly origins: Map<Tree, Origin> = new Map();
+  /** The names of the stripped fields, apart from those that the function has changed. */
+  readonly carried: Set<string>;
+  private readonly old: OldValue;
+  /** The objects that have no origin, but may stand for an old object. */
+  private readonly strangers: { readonly fields: Fields; readonly place: Place }[] = [];
+
+  constructor(old: OldValue, argument: Argument, returned: unknown) {
+    this.old = old;
+    this.carried = new Set(old.stripped);
+    this.tree = treeOf(returned, (source, copy) => {
+      const origin = argument.originOf(source);
+      if (origin !== undefined) this.pair(copy, origin, argument.sealed.has(origin));
+    });
+    const { root } = old;
+    if (returned !== argument.value) this.pair(this.tree, root, true);
+    if (root.place.hidesData || old.converted.length > 0) this.search(this.tree, root, root.place);
+  }
+
+  /** The paths of the stripped and caught fields that went with an object which may have been rebuilt. */
+  lostFields(): string[] {
+    const lost = new Set(this.old.unpaired.flatMap(strippedIn));
+    if (this.strangers.length === 0) return [...lost];
+    const paired = new Set(this.origins.values());
+    for (const group of groupBy(this.strangers, ({ place }) => place).values()) {
+      const { place } = group[0]!;
+      const gone = place.origins.filter((origin) => !paired.has(origin));
+      for (const name of lostAt(
+        place,
+        gone,
+        group.map(({ fields }) => fields),
+      ))
+        lost.add(place.prefix + name);
+    }
+    return [...lost];
+  }
+
+  private pair(tree: Tree, origin: Origin, restores: boolean): void {
+    if (!isBranch(tree)) return;
+    this.origins.set(tree, origin);
+    for (const name of isList(tree) ? [] : origin.stripped) {
+      const [field, stored] = [childOf(tree, name), childOf(origin.stored, name)];
+      if (restores && !Object.hasOwn(tree, name)) put(tree, name, stored);
+      else if (field !== undefined && !isSame(stored, field)) this.carried.delete(name);
+    }
+  }
+
+  /** Looks for rebuilt objects below a tree. @param before what was in the same field, if known */
+  private search(tree: Tree, before: Origin | undefined, at: Place | undefined): void {
+    const own = this.origins.get(tree);
+    const [origin, place] = [own ?? before, own?.place ?? at];
+    if (place === undefined) return;
+    if (isList(tree)) {
+      if (origin !== undefined) this.origins.set(tree, origin);
+      if (origin?.parts) this.recognise(tree, [...origin.parts.values()]);
+      for (const item of tree) if (isBranch(item)) this.search(item, undefined, place.find(0));
+    } else if (isFields(tree)) {
+      if (own === undefined && haveOtherIds(tree, before?.output)) return;
+      if (own === undefined && place.hidesData) this.strangers.push({ fields: tree, place });
+      for (const name in tree) {
+        if (!isBranch(tree[name])) continue;
+        const part = origin?.parts?.get(name);
+        if (part !== undefined) this.recognise([tree[name]], [part]);
+        this.search(tree[name], part, place.find(name));
+      }
+    }
+  }
+
+  /** Pairs the new objects of one field or list with the old ones. */
+  private recognise(items: readonly Tree[], olds: readonly Origin[]): void {
+    const { old, origins } = this;
+    const isOpen = (item: Tree) => isBranch(item) && !origins.has(item);
+    const contentOf = (tree: Tree) => textOf(tree, old.stripped);
+    // Without hidden data, the content itself tells what to store.
+    for (const keyOf of olds[0]!.place.hidesData ? [idOf, contentOf] : [idOf]) {
+      if (!items.some(isOpen)) return;
+      const taken = new Set(items.map((item) => origins.get(item)));
+      const candidates = groupBy(olds, ({ output }) => keyOf(output));
+      for (const [key, [item, twin]] of groupBy(items, keyOf)) {
+        const [origin, rival] = candidates.get(key) ?? [];
+        if (!origin || rival || twin || taken.has(origin) || !isOpen(item)) continue;
+        const isEqual = keyOf === idOf || isSame(origin.output, item, old.stripped);
+        if (isEqual && !isCloneOfAnother(item, origin, old.stripped)) this.pair(item, origin, true);
+      }
+    }
+  }
+}
+
+/** A clone of another object may have the same content or id, but its stripped fields tell it apart. */
+function isCloneOfAnother(
+  item: Tree,
+  { output, stored, stripped }: Origin,
+  names: ReadonlySet<string>,
+): boolean {
+  const carried = Object.keys(item as Fields).filter(
+    (name) =>
+      names.has(name) && childOf(item, name) !== undefined && childOf(output, name) === undefined,
+  );
+  const isOwn = (name: string) => isSame(childOf(stored, name), childOf(item, name));
+  return carried.length > 0 && ![...carried, ...stripped].every(isOwn);
+}
+
+function idOf(tree: Tree): string | undefined {
+  const id = childOf(tree, 'id');
+  return id === undefined || id === null ? undefined : textOf(id);
+}
+
+const haveOtherIds = (a: Tree, b: Tree): boolean =>
+  idOf(a) !== undefined && idOf(b) !== undefined && idOf(a) !== idOf(b);
+
+/** The hidden fields of the old objects that are `gone`, if one of the `strangers` may have needed them. */
+function lostAt(place: Place, gone: readonly Origin[], strangers: readonly Fields[]): string[] {
+  const ids = new Set(strangers.map(idOf));
+  const present = new Set(
+    strangers.flatMap((one) => Object.entries(one).map((field) => textOf(field))),
+  );
+  const isPresent = (name: string, tree: Tree) => present.has(textOf([name, childOf(tree, name)]));
+  // A clone has brought its stripped fields along.
+  const isRebuilt = strangers.some((one) =>
+    [...place.stripped].some((name) => !Object.hasOwn(one, name)),
+  );
+  return gone.flatMap(({ output, parts, stored, stripped }) => {
+    if (idOf(output) !== undefined && !ids.has(idOf(output)) && !ids.has(undefined)) return [];
+    const caught = [...(parts?.values() ?? [])].filter(({ keeps }) => keeps === 'caught');
+    return [
+      ...stripped.filter((name) => isRebuilt && !isPresent(name, stored)),
+      ...caught.map(({ name }) => String(name)).filter((name) => isPresent(name, output)),
+    ];
+  });
+}
+
+/** The paths of the fields that the stored items of a list have, but none of its output. */
+function strippedIn({ output, place, stored }: Origin): string[] {
+  const namesIn = (list: Tree) => new Set((list as Tree[]).filter(isFields).flatMap(Object.keys));
+  const known = namesIn(output);
+  return [...namesIn(stored)].filter((name) => !known.has(name)).map((name) => place.prefix + name);
+}
