@@ -50,7 +50,7 @@ class HashReads<T> extends Collection {
     }
   }
 
-  protected setting(entries: readonly (readonly [string, T])[]): Write {
+  protected setting(entries: readonly (readonly [string, unknown])[]): Write {
     return this.json.write(
       entries.map(([, value]) => value),
       (texts) => [
@@ -72,7 +72,7 @@ class HashReads<T> extends Collection {
 }
 
 /** Fields with JSON values, in one key. */
-export class Hash<T> extends HashReads<T> {
+export class Hash<T, Input = never> extends HashReads<T> {
   private readonly caller: Caller;
 
   constructor(caller: Caller, key: string, json: JsonValues<T>) {
@@ -81,13 +81,13 @@ export class Hash<T> extends HashReads<T> {
   }
 
   /** Sets a field. @returns whether it is new */
-  async set(field: string, value: T, ...extra: []): Promise<boolean> {
+  async set(field: string, value: T | Input, ...extra: []): Promise<boolean> {
     this.options.checkNone('set', extra);
     return (await this.caller.write(this.setting([[field, value]]))) === 1;
   }
 
   /** Sets several fields in one step. @returns how many are new */
-  async setMany(values: Pairs<T>, ...extra: []): Promise<number> {
+  async setMany(values: Pairs<T | Input>, ...extra: []): Promise<number> {
     this.options.checkNone('setMany', extra);
     const entries = pairsOf(values, 'the fields');
     return entries.length === 0 ? 0 : await this.caller.write(this.setting(entries));
@@ -105,13 +105,13 @@ export class Hash<T> extends HashReads<T> {
   }
 
   /** @deprecated Internal: use `tx.in`. */
-  viewIn(run: TransactionRun): HashInTransaction<T> {
+  viewIn(run: TransactionRun): HashInTransaction<T, Input> {
     return new HashInTransaction(run, this.key, this.json);
   }
 }
 
-/** A hash within a transaction. Read it before you write it. */
-export class HashInTransaction<T> extends HashReads<T> {
+/** A hash within a transaction. Read a field before you write it. */
+export class HashInTransaction<T, Input = never> extends HashReads<T> {
   private readonly run: TransactionRun;
 
   constructor(run: TransactionRun, key: string, json: JsonValues<T>) {
@@ -119,12 +119,12 @@ export class HashInTransaction<T> extends HashReads<T> {
     this.run = run;
   }
 
-  set(field: string, value: T, ...extra: []): void {
+  set(field: string, value: T | Input, ...extra: []): void {
     this.options.checkNone('set', extra);
     this.run.writeChecked(this.setting([[field, value]]));
   }
 
-  setMany(values: Pairs<T>, ...extra: []): void {
+  setMany(values: Pairs<T | Input>, ...extra: []): void {
     this.options.checkNone('setMany', extra);
     const entries = pairsOf(values, 'the fields');
     if (entries.length > 0) this.run.writeChecked(this.setting(entries));

@@ -44,7 +44,7 @@ class ListReads<T> extends Collection {
     }
   }
 
-  protected adding(name: 'LPUSH' | 'RPUSH', values: readonly T[]): Write {
+  protected adding(name: 'LPUSH' | 'RPUSH', values: readonly unknown[]): Write {
     // LPUSH inserts one value after the other, which would reverse them.
     const inOrder = name === 'LPUSH' ? values.toReversed() : values;
     return this.json.write(inOrder, (texts) => [name, this.key, ...texts]);
@@ -63,7 +63,7 @@ function rangeOf(start: number, end: number | undefined): readonly string[] {
 }
 
 /** A sequence of JSON values, in one key. Its methods are named after those of an array. */
-export class List<T> extends ListReads<T> {
+export class List<T, Input = never> extends ListReads<T> {
   private readonly caller: Caller;
 
   constructor(caller: Caller, key: string, json: JsonValues<T>) {
@@ -72,14 +72,14 @@ export class List<T> extends ListReads<T> {
   }
 
   /** Adds values at the end. @returns the new length */
-  async push(...values: readonly T[]): Promise<number> {
+  async push(...values: readonly (T | Input)[]): Promise<number> {
     return await (values.length === 0
       ? this.size()
       : this.caller.write<number>(this.adding('RPUSH', values)));
   }
 
   /** Adds values at the front. @returns the new length */
-  async unshift(...values: readonly T[]): Promise<number> {
+  async unshift(...values: readonly (T | Input)[]): Promise<number> {
     return await (values.length === 0
       ? this.size()
       : this.caller.write<number>(this.adding('LPUSH', values)));
@@ -103,13 +103,13 @@ export class List<T> extends ListReads<T> {
   }
 
   /** @deprecated Internal: use `tx.in`. */
-  viewIn(run: TransactionRun): ListInTransaction<T> {
+  viewIn(run: TransactionRun): ListInTransaction<T, Input> {
     return new ListInTransaction(run, this.key, this.json);
   }
 }
 
 /** A list within a transaction. Read it before you write it. */
-export class ListInTransaction<T> extends ListReads<T> {
+export class ListInTransaction<T, Input = never> extends ListReads<T> {
   private readonly run: TransactionRun;
 
   constructor(run: TransactionRun, key: string, json: JsonValues<T>) {
@@ -117,11 +117,11 @@ export class ListInTransaction<T> extends ListReads<T> {
     this.run = run;
   }
 
-  push(...values: readonly T[]): void {
+  push(...values: readonly (T | Input)[]): void {
     if (values.length > 0) this.run.writeChecked(this.adding('RPUSH', values));
   }
 
-  unshift(...values: readonly T[]): void {
+  unshift(...values: readonly (T | Input)[]): void {
     if (values.length > 0) this.run.writeChecked(this.adding('LPUSH', values));
   }
 

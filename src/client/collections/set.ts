@@ -51,7 +51,7 @@ export class SetOf<M extends string = string> extends SetReads<M> {
   }
 }
 
-/** A set within a transaction. Read it before you write it. */
+/** A set within a transaction. Read a member before you write it. */
 export class SetInTransaction<M extends string = string> extends SetReads<M> {
   private readonly run: TransactionRun;
 

@@ -107,7 +107,7 @@ export class SortedSet<M extends string = string> extends SortedSetReads<M> {
   }
 }
 
-/** A sorted set within a transaction. Read it before you write it. */
+/** A sorted set within a transaction. Read a member before you write it. */
 export class SortedSetInTransaction<M extends string = string> extends SortedSetReads<M> {
   private readonly run: TransactionRun;
 

@@ -26,6 +26,25 @@ export interface SchemaWithInput<T, Input> {
   };
 }
 
+/**
+ * Options whose types come from a Standard Schema alone. A schema of ArkType is also a function, whose
+ * result includes its errors.
+ * @typeParam Kind what Zod and Valibot call the schema, such as `'pipe'`
+ */
+export type WithSchema<Options, T, Input, Kind = unknown> = Omit<Options, 'schema'> & {
+  readonly schema:
+    | SchemaWithInput<T, Input>
+    | (SchemaWithInput<T, Input> & { readonly type: Kind });
+};
+
+/** What writes accept besides the output. An annotation such as `z.ZodType<T>` leaves both the input and
+ *  the kind open, which must not allow every value. A coercion has a kind, and does take any input. */
+export type KnownInput<Input, Kind = unknown> = unknown extends Input
+  ? 'object' extends Kind
+    ? never
+    : Input
+  : Input;
+
 /** Checks the option `schema`. @throws UsageError */
 export function schemaOf(schema: unknown): unknown {
   if (

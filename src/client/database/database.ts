@@ -12,6 +12,7 @@ import { Caller, CLOSED, type DatabaseHost } from '../context/caller.ts';
 import { asBytes, asText } from '../context/codec.ts';
 import type { OptionRules } from '../context/option-check.ts';
 import { type PlainReply, plainReply } from '../context/plain-reply.ts';
+import type { KnownInput, WithSchema } from '../context/schema.ts';
 import type { Duration } from '../duration.ts';
 import { ReplyError, UnavailableError } from '../errors.ts';
 import type { NextTime } from '../jobs/due-times.ts';
@@ -36,6 +37,9 @@ import { type MapOptions, TypedMap } from './typed-map.ts';
 
 /** The limit on the size of pending commands. It is enough for about 250,000 small ones. */
 const PENDING_BYTES_MAX = 256 * 1024 * 1024;
+/** In `end`, handlers may wait for locks for this share of the timeout. The rest is for giving their jobs
+ *  back. */
+const LOCKS_SHARE = 0.8;
 
 /** How the client of a `Database` differs from the default. */
 export const clientOptions = {
@@ -123,16 +127,31 @@ export class Database extends Values<string> {
   }
 
   /** Returns a map of typed values, stored as JSON in the keys that begin with `prefix`. */
-  map<T, Input = never>(prefix: string, options: MapOptions<T, Input> = {}): TypedMap<T, Input> {
+  map<T, Input, Kind>(
+    prefix: string,
+    options: WithSchema<MapOptions<T>, T, Input, Kind>,
+  ): TypedMap<T, KnownInput<Input, Kind>>;
+  map<T, Input = never>(prefix: string, options?: MapOptions<T, Input>): TypedMap<T, Input>;
+  map<T, Input>(prefix: string, options: MapOptions<T, Input> = {}): TypedMap<T, Input> {
     return new TypedMap(this.caller, prefix, options);
   }
 
   /** Returns the hash at this key. Its values are stored as JSON. */
+  hash<T, Input>(
+    key: string,
+    options: WithSchema<CollectionOptions<T>, T, Input>,
+  ): Hash<T, KnownInput<Input>>;
+  hash<T>(key: string, options?: CollectionOptions<T>): Hash<T>;
   hash<T>(key: string, options: CollectionOptions<T> = {}): Hash<T> {
     return new Hash(this.caller, key, jsonValuesOf(this.caller, 'hash', key, options));
   }
 
   /** Returns the list at this key. Its values are stored as JSON. */
+  list<T, Input>(
+    key: string,
+    options: WithSchema<CollectionOptions<T>, T, Input>,
+  ): List<T, KnownInput<Input>>;
+  list<T>(key: string, options?: CollectionOptions<T>): List<T>;
   list<T>(key: string, options: CollectionOptions<T> = {}): List<T> {
     return new List(this.caller, key, jsonValuesOf(this.caller, 'list', key, options));
   }
@@ -148,6 +167,11 @@ export class Database extends Values<string> {
   }
 
   /** Returns a job queue. Its keys begin with `name`. */
+  queue<T, Input>(
+    name: string,
+    options: WithSchema<QueueOptions<T>, T, Input>,
+  ): Queue<T, KnownInput<Input>>;
+  queue<T>(name: string, options?: QueueOptions<T>): Queue<T>;
   queue<T>(name: string, options: QueueOptions<T> = {}): Queue<T> {
     return new Queue(this.caller, name, options);
   }
@@ -278,7 +302,11 @@ export class Database extends Values<string> {
     if (this.client.isClosed) return;
     const finished = new Promise<void>((resolve) => {
       const timer = caller.timers.forProgram(caller.timeoutMs, () => this.onClosed());
+      const forLocks = caller.timers.forProgram(LOCKS_SHARE * caller.timeoutMs, () =>
+        caller.activity.endLocks(),
+      );
       this.onClosed = () => {
+        forLocks.cancel();
         timer.cancel();
         resolve();
       };
@@ -290,7 +318,7 @@ export class Database extends Values<string> {
   }
 
   private endWaits(): void {
-    this.caller.activity.ending.cancel(new UnavailableError(CLOSED));
+    this.caller.activity.end(new UnavailableError(CLOSED));
     this.client.endWaits();
     this.hub.close();
   }
@@ -302,6 +330,7 @@ export class Database extends Values<string> {
   close(): void {
     this.client.close();
     this.endWaits();
+    this.caller.activity.endLocks();
     this.caller.timers.close();
     this.onClosed();
   }

@@ -218,7 +218,7 @@ export class Attempt {
     const startMs = this.nowMs;
     this.calls++;
     try {
-      await caller.activity.during('holder', () => this.inTime(holding, call));
+      await caller.activity.during('handler', () => this.inTime(holding, call));
     } catch (error) {
       if (isPermanent(error)) this.permanent = error;
       throw error;

@@ -63,13 +63,13 @@ export interface FailedJob<T> {
 }
 
 /** A queue within a transaction. */
-export interface QueueInTransaction<T> {
+export interface QueueInTransaction<T, Input = never> {
   /** Adds a job when the transaction commits, unless one with its id exists then. */
-  add(payload: T, options?: AddOptions): void;
+  add(payload: T | Input, options?: AddOptions): void;
 }
 
 /** Jobs with JSON payloads, which workers start in the order in which they became due. */
-export class Queue<T> {
+export class Queue<T, Input = never> {
   readonly name: string;
   private readonly caller: Caller;
   private readonly settings: QueueSettings<T>;
@@ -86,7 +86,7 @@ export class Queue<T> {
    * @returns the job's id; null if a job with the given id exists, and nothing was added
    * @throws UsageError if the schema rejects the payload
    */
-  async add(payload: T, options: AddOptions = {}): Promise<string | null> {
+  async add(payload: T | Input, options: AddOptions = {}): Promise<string | null> {
     const { id, write } = this.addition(payload, options);
     return (await this.caller.write(write)) === 1 ? id : null;
   }
@@ -174,14 +174,14 @@ export class Queue<T> {
   }
 
   /** @deprecated Internal: use `tx.in`. */
-  viewIn(run: TransactionRun): QueueInTransaction<T> {
+  viewIn(run: TransactionRun): QueueInTransaction<T, Input> {
     return {
       add: (payload, options = {}) => run.writeChecked(this.addition(payload, options).write),
     };
   }
 
   private addition(
-    payload: T,
+    payload: T | Input,
     options: AddOptions,
   ): { readonly id: string; readonly write: Write } {
     const { caller, settings } = this;

@@ -167,6 +167,7 @@ export class Schedule {
     this.leaving = new Cancellation(signal, caller.activity.ending);
     this.report = (problem) => caller.report(`the schedule ${name}`, problem, onProblem);
     this.trouble = new Trouble(caller, this.leaving, this.report);
+    caller.reportIfClosed(this.report);
     this.ended = caller.inForeground(() => this.run());
   }
 

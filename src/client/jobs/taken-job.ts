@@ -1,4 +1,4 @@
-import { errorFrom } from '../context/caller.ts';
+import { describe, errorFrom } from '../context/caller.ts';
 import type { Argument } from '../requests/argument.ts';
 import type { Claim, Ending } from './attempt.ts';
 import { isPermanent } from './handler-errors.ts';
@@ -99,17 +99,18 @@ export class TakenJob<T> {
   }
 }
 
-const messageOf = ({ message }: Error): string => message.slice(0, ERROR_CHARS_MAX);
+const messageOf = (error: Error): string => describe(error).slice(0, ERROR_CHARS_MAX);
 
 /** The stack of an error, followed by those of its causes. */
 function stackOf(error: Error): string | undefined {
   if (typeof error.stack !== 'string') return undefined;
   // A long message would leave no room for the frames.
-  let text = error.stack.replace(error.message, () => messageOf(error));
+  let text = error.stack.replace(error.message, (message) => message.slice(0, ERROR_CHARS_MAX));
   for (let { cause } = error; cause !== undefined && text.length < STACK_CHARS_MAX; ) {
     const inner = errorFrom(cause);
     const hasStack = inner === cause && typeof inner.stack === 'string';
     text += `\nCaused by: ${hasStack ? inner.stack : inner.message}`;
+    if (describe(inner) !== inner.message) text += `\n${messageOf(inner)}`;
     cause = inner.cause;
   }
   return text.slice(0, STACK_CHARS_MAX);

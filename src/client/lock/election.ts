@@ -62,6 +62,7 @@ export class Election {
     this.leaving.addEventListener('abort', () => {
       this.holding?.stop(new LockLostError(`${name}: the candidate has left the election`));
     });
+    caller.reportIfClosed((problem) => this.noteTrouble(problem));
     this.ended = this.run(key, lead);
     // A program that doesn't await `ended` gets a warning instead of an unhandled rejection.
     this.ended.catch((error: unknown) => caller.report(name, error));

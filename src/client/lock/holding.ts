@@ -36,7 +36,9 @@ export class Holding<Key extends Renewable = LockKey> {
   loss: LockLostError | null = null;
   /** Called if `end` has waited in vain for the release. */
   onUnreleased: () => void = () => {};
-  private readonly caller: Caller;
+  readonly caller: Caller;
+  /** Tells that the client ends. A lock that is taken after that may belong to a handler. */
+  private readonly ending: Cancellation;
   private readonly lease: Lease;
   private readonly abort: AbortHandle;
   private readonly checkMs: number;
@@ -70,7 +72,8 @@ export class Holding<Key extends Renewable = LockKey> {
     this.checkMs = Math.min(CHECK_MS, ttlMs / 10);
     this.checkLater();
     activity.begin('lock');
-    activity.ending.addEventListener('abort', this.onEnding);
+    this.ending = activity.ending.aborted ? activity.endingLocks : activity.ending;
+    this.ending.addEventListener('abort', this.onEnding);
   }
 
   /** Tells the holder to stop. The lock is renewed while it does, for one timeout at most. */
@@ -92,7 +95,7 @@ export class Holding<Key extends Renewable = LockKey> {
     if (this.timer === null) return;
     this.timer.cancel();
     this.timer = null;
-    activity.ending.removeEventListener('abort', this.onEnding);
+    this.ending.removeEventListener('abort', this.onEnding);
     this.stop(reason);
     activity.finish('lock');
   }

@@ -59,6 +59,8 @@ export function requirementOf(
   held: Held,
   ended: Promise<void>,
 ): {
+  /** The client that holds the lock. */
+  readonly caller: Caller;
   readonly lost: () => LockLostError;
   readonly command: readonly Argument[];
 } {
@@ -75,7 +77,7 @@ export function requirementOf(
     new LockLostError(
       `${holding.name} is no longer held, so nothing was written${holding.wasKeptInVain ? KEPT_IN_VAIN : ''}`,
     );
-  return { lost, command: REQUIRE.command(() => key, [value], 'EVAL_RO') };
+  return { caller: holding.caller, lost, command: REQUIRE.command(() => key, [value], 'EVAL_RO') };
 }
 
 /** A lock that this process holds, and renews by itself. */
@@ -166,7 +168,7 @@ async function take(caller: Caller, name: string, given: LockOptions): Promise<H
   const options = caller.options.check('lock', given, OPTIONS);
   const ttlMs = msOf(options.ttl ?? DEFAULT_TTL, 'ttl');
   const waitMs = waitOf(options.wait);
-  const signal = new Cancellation(options.signal, caller.activity.ending);
+  const signal = new Cancellation(options.signal, caller.activity.endingLocks);
   try {
     return await caller.whileWaiting(() => acquire(caller, { name, key, ttlMs, waitMs, signal }));
   } finally {

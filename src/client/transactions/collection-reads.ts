@@ -4,7 +4,7 @@ import type { Argument } from '../requests/argument.ts';
 import type { ElementGuard, Guard } from '../requests/transaction.ts';
 
 /** The reads whose arguments after the key are elements, and whose replies depend on nothing else. */
-const ELEMENT_READS: ReadonlySet<Argument> = new Set([
+export const ELEMENT_READS: ReadonlySet<Argument> = new Set([
   'HGET',
   'HMGET',
   'HEXISTS',

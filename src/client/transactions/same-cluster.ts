@@ -9,17 +9,16 @@ const PAUSE_MS = 50;
 const clusterIds = new WeakMap<Caller, string | null>();
 
 /**
- * Checks that a transaction may use a map, collection or queue that another client has made.
+ * Checks that a transaction may use a map, collection, queue or lock of another client.
+ * @param what begins the message of the error
  * @throws UsageError if the two clients are known to have different clusters
  */
-export async function checkSameCluster(own: Caller, other: Caller): Promise<void> {
+export async function checkSameCluster(own: Caller, other: Caller, what: string): Promise<void> {
   const ids = await Promise.all(
     [own, other].map(async (one) => one.host.cluster ?? (await clusterIdOf(one))),
   );
   if (ids[0] === ids[1] || ids.includes(null)) return;
-  throw new UsageError(
-    'tx.in got a map, collection or queue of another cluster, so nothing was written',
-  );
+  throw new UsageError(`${what} of another cluster, so nothing was written`);
 }
 
 /** @returns null if the client is closed or has no permission to ask, or gets no id in time */

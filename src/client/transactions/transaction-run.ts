@@ -18,6 +18,7 @@ import {
 import { KEYS_MAX } from '../values/values.ts';
 import { atomic, belowLevel8 } from './atomic.ts';
 import { CollectionReads } from './collection-reads.ts';
+import { WrittenKeys } from './written-keys.ts';
 
 /** A key as a transaction has found it. */
 export type Found = Guard & ValueAndRevision;
@@ -42,8 +43,7 @@ export class TransactionRun {
   private readonly queried = new CollectionReads();
   /** The reads of collections and the asynchronous schemas, which the commit has to wait for. */
   private readonly pending: Promise<unknown>[] = [];
-  /** The names of the keys that the commands write, apart from those of scripts. */
-  private readonly written = new Set<string>();
+  private readonly written = new WrittenKeys();
   /** The commands that check that a lock or job is still held, each with the error to throw if it is
    *  lost. */
   private readonly fences = new Map<readonly Argument[], () => Error>();
@@ -95,7 +95,7 @@ export class TransactionRun {
 
   /**
    * Reads from a collection. What was read must not change before the commit.
-   * @throws UsageError if this transaction has written the collection, because the read wouldn't see that
+   * @throws UsageError if this transaction has written that part, because the read wouldn't see it
    */
   query<R>(key: string, command: readonly Argument[]): Promise<R> {
     const reading = this.fetchFrom(key, command);
@@ -106,9 +106,10 @@ export class TransactionRun {
   }
 
   private async fetchFrom(key: string, command: readonly Argument[]): Promise<unknown> {
-    const name = nameOf(key);
-    if (this.written.has(name)) {
-      throw new UsageError(`a transaction has to read the collection ${key} before it writes it`);
+    if (this.written.affects(command)) {
+      throw new UsageError(
+        `a transaction has to read the collection ${key} before it writes it: afterwards, it can only read single fields or members that it hasn't written`,
+      );
     }
     const replies = await this.caller.atOnce([['KEYREV', key], command]).catch((error: unknown) => {
       throw withoutDoubt(error);
@@ -123,7 +124,7 @@ export class TransactionRun {
     if (this.isSealed) this.caller.warnOnce(TOO_LATE, TOO_LATE);
     else {
       this.commands.push(command);
-      this.written.add(/^eval/i.test(String(command[0])) ? '' : nameOf(command[1]!));
+      this.written.add(command);
     }
   }
 

@@ -90,10 +90,7 @@ export class TransactionScope {
     }
     // Every target has its client in this field, which is no part of its public type.
     const { caller = this.caller } = target as { readonly caller?: Caller };
-    if (caller.client.database !== this.caller.client.database) {
-      throw new UsageError('tx.in got a map, collection or queue of another database');
-    }
-    if (caller !== this.caller) this.run.checkBeforeCommit(checkSameCluster(this.caller, caller));
+    this.checkOwner(caller, 'tx.in got a map, collection or queue');
     return target.viewIn(this.run, this);
   }
 
@@ -102,8 +99,17 @@ export class TransactionScope {
    * Otherwise it throws `LockLostError`, and its function isn't called again.
    */
   require(lock: Held): void {
-    const { command, lost } = requirementOf(lock, this.run.ended.promise);
+    const { caller, command, lost } = requirementOf(lock, this.run.ended.promise);
     this.run.require(command, lost);
+    this.checkOwner(caller, 'tx.require got a lock');
+  }
+
+  /** Checks that another client has the same keys. @param what begins the message @throws UsageError */
+  private checkOwner(other: Caller, what: string): void {
+    if (other.client.database !== this.caller.client.database)
+      throw new UsageError(`${what} of another database`);
+    if (other !== this.caller)
+      this.run.checkBeforeCommit(checkSameCluster(this.caller, other, what));
   }
 
   /** @deprecated Internal: a transaction commits when its function returns. */

@@ -277,6 +277,26 @@ describe('tx.in', () => {
     assert.deepEqual(sizes, [1, 1]);
   });
 
+  it('reads the elements that it has not written, and guards them', { skip: slow }, async () => {
+    const db = (await start()).cluster.connect();
+    const [stock, seen, sales] = [db.hash<number>('h'), db.setOf('s'), db.sortedSet('z')];
+    await stock.setMany({ a: 5, b: 5 });
+    let runs = 0;
+    await db.transaction(async (tx) => {
+      for (const sku of ['a', 'b']) {
+        tx.in(stock).set(sku, (await tx.in(stock).get(sku))! - 1);
+        if (!(await tx.in(seen).has(sku))) tx.in(seen).add(sku);
+        tx.in(sales).set(sku, ((await tx.in(sales).score(sku)) ?? 0) + 1);
+        tx.expire('h', '1h');
+      }
+      tx.delete('s');
+      for (const read of [tx.in(stock).size(), tx.in(sales).score('b'), tx.in(seen).has('c')])
+        await assert.rejects(read, UsageError);
+      if (++runs === 1) await stock.set('b', 9);
+    });
+    assert.deepEqual([await stock.getMany(['a', 'b']), await sales.size()], [[4, 8], 2]);
+  });
+
   it("refuses a read of a collection that couldn't show the transaction's writes", async () => {
     const db = (await start()).cluster.connect();
     const reading = db.transaction(async (tx) => {
@@ -292,6 +312,21 @@ describe('tx.in', () => {
 });
 
 describe('tx.require', () => {
+  it('refuses a lock of another database or cluster', { skip: slow }, async () => {
+    const { cluster } = await start();
+    const others = {
+      database: cluster.connect({ database: 1 }),
+      cluster: (await start()).cluster.connect(),
+    };
+    for (const [name, other] of Object.entries(others)) {
+      const lock = await other.lock('lock');
+      await assert.rejects(
+        cluster.connect().transaction((tx) => tx.require(lock)),
+        { code: 'USAGE', message: new RegExp(`a lock of another ${name}`) },
+      );
+    }
+  });
+
   it('commits while the lock is held, however often it was renewed', async () => {
     const { cluster } = await start();
     const db = cluster.connect();
