@@ -156,10 +156,12 @@ export interface Limits extends CommandLimits {
   readonly clientOutputBytesMax: number;
   /** A subscriber with more than this many bytes of unread messages and replies is disconnected. */
   readonly subscriberOutputBytesMax: number;
-  /**
-   * The node stops reading from a client that has this many bytes of unread replies.
-   */
+  /** The node runs no commands of a client that has this many bytes of unread replies. It buffers them,
+   *  up to a quarter of the total size for all clients. */
   readonly clientPauseOutputBytes: number;
+  /** A client of which the node can buffer no more commands is disconnected if it reads no reply for
+   *  this time. */
+  readonly clientStuckMs: number;
   /** The node stops reading from a client with this many unanswered commands, so that one client can't
    *  fill the log and delay the others. */
   readonly clientPipelineMax: number;
@@ -232,6 +234,7 @@ export const defaultLimits: Limits = {
   clientOutputBytesMax: 64 * MIB,
   subscriberOutputBytesMax: 32 * MIB,
   clientPauseOutputBytes: 1 * MIB,
+  clientStuckMs: 60_000,
   clientPipelineMax: 1024,
   clientPipelineBytesMax: 1 * MIB,
   peerStrangersMax: 64,

@@ -312,6 +312,11 @@ export class NodeStream implements Stream {
     return this.pendingBytes + this.socket.writableLength;
   }
 
+  get writingBytes(): number {
+    const { _handle } = this.tcp as unknown as { _handle: { writeQueueSize?: number } | null };
+    return _handle?.writeQueueSize ?? 0;
+  }
+
   write(bytes: Uint8Array): void {
     if (this.ending || this.broken || this.isMute || bytes.length === 0) return;
     if (this.pending.length === 0) this.network.flushSoon(this);

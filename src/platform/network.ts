@@ -75,6 +75,8 @@ export type CloseReason = 'closed' | 'reset' | 'refused' | 'unreachable';
 export interface Stream {
   /** Written bytes that the operating system hasn't taken yet. */
   readonly bufferedBytes: number;
+  /** What is left of the write in progress, if `bufferedBytes` falls only when a whole write is done. */
+  readonly writingBytes?: number;
   /** Sends the bytes, which must not change afterwards. Does nothing if the stream is closed. */
   write(bytes: Uint8Array): void;
   /** Sends written bytes now, rather than when the current callback has returned. */

@@ -98,7 +98,7 @@ describe('limits', () => {
     assert.equal(count(client, /^\+OK$/), 60);
   });
 
-  test('a node stops reading from a client that reads no replies, and others are not affected', {
+  test('a node stops running the commands of a client that reads no replies, and others are not affected', {
     skip: slow,
   }, () => {
     const limits = { ...smallLimits, clientPauseOutputBytes: 32 * 1024, clientPipelineMax: 64 };

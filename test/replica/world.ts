@@ -307,6 +307,11 @@ export class SimClient {
     );
   }
 
+  /** What the network hasn't taken yet. */
+  get unsentBytes(): number {
+    return this.stream.bufferedBytes;
+  }
+
   send(...args: readonly (string | Uint8Array)[]): void {
     this.stream.write(encodeRequest(args));
   }

@@ -33,6 +33,7 @@ import type { Clients } from './clients.ts';
 import { type Deferred, isDeferred } from './deferred-reply.ts';
 import { Dispatcher } from './dispatcher.ts';
 import { HEAP } from './heap-use.ts';
+import { InputBacklog } from './input-backlog.ts';
 import { RejectedModes } from './rejected-modes.ts';
 import { ReplyQueue } from './reply-queue.ts';
 
@@ -46,8 +47,8 @@ const SHORT_REPLY_BYTES = 4096;
 
 /**
  * The socket of one client. It parses commands, gives each to its `Dispatcher`, and writes the
- * replies in the order of the commands. It stops reading while the client doesn't read its replies
- * or has too many commands pending.
+ * replies in the order of the commands. It pauses while the client has too many commands pending, or
+ * too many unread replies. In the second case it still reads ahead (read-ahead.ts).
  */
 export class ClientConnection implements StreamHandlers, ListedClient, RequestingClient {
   // The state that the client's commands have set up, such as its login (client.ts).
@@ -91,10 +92,14 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   private readonly stream: Stream;
   private readonly clients: Clients;
   private readonly parser: RespParser;
+  /** The input that follows the parser's; null if there is none. */
+  private backlog: InputBacklog | null = null;
   private chargedBytes = 0;
   private chargedHeapBytes = 0;
   private state: 'open' | 'ending' | 'closed' = 'open';
+  /** Whether the parser takes no more input for now. */
   private paused = false;
+  private isReading = true;
   private flushing = false;
   private waitingForTurn = false;
   private hasSpoken = false;
@@ -148,17 +153,22 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
 
   /** Whether the client has begun no command or transaction that still needs a reply. */
   private get isIdle(): boolean {
-    const { dispatcher, parser, transaction } = this;
+    const { dispatcher, transaction } = this;
     if (this.owesReplies || this.deferred !== null || dispatcher.postponed !== null) return false;
-    return parser.unread === 0 && !transaction.isQueueing && !transaction.isGuarded;
+    return this.unparsedBytes === 0 && !transaction.isQueueing && !transaction.isGuarded;
   }
 
   get unparsedBytes(): number {
-    return this.parser.unread;
+    return this.parser.unread + (this.backlog?.bytes ?? 0);
   }
 
   get unsentBytes(): number {
     return this.output.unsentBytes;
+  }
+
+  /** Whether the client has to read replies before its next command runs. */
+  get isOutputFull(): boolean {
+    return this.unsentBytes > this.clients.fullLimits.clientPauseOutputBytes;
   }
 
   get isWaiting(): boolean {
@@ -178,10 +188,12 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     if (this.state !== 'open') return;
     this.activeMs = this.clients.received(chunk.length);
     this.inputBytes += chunk.length;
-    const hasBacklog = this.parser.unread > 0 || this.dispatcher.postponed !== null;
+    const hasBacklog = this.unparsedBytes > 0 || this.dispatcher.postponed !== null;
     this.window.received(this.activeMs, hasBacklog);
     const { commands } = this;
-    this.parser.feed(chunk);
+    if (this.paused) this.backlog ??= new InputBacklog();
+    if (this.backlog === null) this.parser.feed(chunk);
+    else this.backlog.push(chunk);
     this.process();
     if (this.capabilities.nowait) this.clients.uploads.received(this, this.commands > commands);
     this.parser.keep();
@@ -240,6 +252,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
       const item = this.parser.next();
       if (item === 'again') continue;
       if (item === 'more') {
+        if (this.feedBacklog()) continue;
         if (this.hasInputEnded) this.finish();
         break;
       }
@@ -257,10 +270,23 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
       }
       this.dispatcher.dispatch(item.args, item.inline);
     }
-    const { unread } = this.parser;
+    const unread = this.unparsedBytes;
     if (this.deferred?.endsWithInput === true && unread > 0) this.endWait();
     else if (hasTooMuchInput(this.deferred, unread)) this.endWait(tooMuchInput);
     this.pauseOrResume();
+  }
+
+  /** Gives the parser the next block of the backlog. @returns false if there is none */
+  private feedBacklog(): boolean {
+    if (this.backlog === null) return false;
+    this.parser.feed(this.backlog.shift());
+    if (this.backlog.bytes === 0) this.dropBacklog();
+    return true;
+  }
+
+  private dropBacklog(): void {
+    this.backlog = null;
+    this.clients.readAhead.release(this);
   }
 
   /** Ends the connection after a protocol error. @param protocolError the reply; empty: none is sent */
@@ -334,8 +360,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
       this.clients.ended(this);
       return;
     }
-    const { clientPauseOutputBytes } = this.clients.fullLimits;
-    if (this.paused && this.unsentBytes <= clientPauseOutputBytes) this.replies.widen();
+    if (this.paused && !this.isOutputFull) this.replies.widen();
     if (this.paused || this.dispatcher.postponed?.kind === 'held') this.process();
     this.account();
   }
@@ -344,6 +369,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   finish(): void {
     if (this.state !== 'open') return;
     this.state = 'ending';
+    this.dropBacklog();
     this.pauseOrResume();
     this.flushLater();
   }
@@ -449,7 +475,8 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   account(): void {
     if (this.state === 'closed') return;
     const waitingBytes = (this.dispatcher.postponed?.bytes ?? 0) + (this.deferred?.bytes ?? 0);
-    const commandBytes = this.parser.heldBytes + waitingBytes + this.transaction.heldBytes;
+    const inputBytes = this.parser.heldBytes + (this.backlog?.heldBytes ?? 0);
+    const commandBytes = inputBytes + waitingBytes + this.transaction.heldBytes;
     const bytes = commandBytes + this.subscribed.bytes + this.unsentBytes;
     const charged = this.hasSpoken && bytes < CHARGED_BYTES_MIN ? 0 : bytes;
     const { heapBytes } = this;
@@ -489,14 +516,14 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   }
 
   private isFull(): boolean {
-    return this.unsentBytes > this.clients.fullLimits.clientPauseOutputBytes || this.replies.isFull;
+    return this.isOutputFull || this.replies.isFull;
   }
 
   private pauseOrResume(): void {
     if (this.mustPause()) this.pause();
     else if (this.paused && (!this.waitingForTurn || this.state === 'ending')) {
       this.paused = false;
-      this.stream.resume();
+      this.setReading(true);
     }
   }
 
@@ -505,13 +532,28 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     // resets the connection, and the client may lose its last replies.
     if (this.state === 'ending') return false;
     if (!this.isBlocked) return this.isFull();
-    return mustPauseBlocked(this.deferred, this.parser.unread, this.isFull());
+    return mustPauseBlocked(this.deferred, this.unparsedBytes, this.isFull());
   }
 
   private pause(): void {
-    if (this.paused) return;
     this.paused = true;
-    this.window.paused();
-    this.stream.pause();
+    this.setReading(this.readsAhead());
+  }
+
+  private readsAhead(): boolean {
+    // A follower always reads the replies on its shared connection.
+    if (this.isClosed || this.capabilities.nowait || !this.isOutputFull) return false;
+    if (this.backlog === null || this.hasInputEnded) return true;
+    return this.clients.readAhead.reserve(this, this.backlog.bytes);
+  }
+
+  private setReading(isReading: boolean): void {
+    if (isReading === this.isReading) return;
+    this.isReading = isReading;
+    if (isReading) this.stream.resume();
+    else {
+      this.window.paused();
+      this.stream.pause();
+    }
   }
 }

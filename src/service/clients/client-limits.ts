@@ -63,6 +63,11 @@ export class ClientLimits {
     );
   }
 
+  /** How much of `clientsBytesMax` is in use. */
+  get usedBytes(): number {
+    return this.ofAll.usedBytes;
+  }
+
   /** Whether one more connection may be accepted just to tell the client that there is no room. */
   get mayRefuse(): boolean {
     return this.endings.size < this.limits.clientRefusalsMax;

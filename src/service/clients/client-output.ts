@@ -27,6 +27,11 @@ export class ClientOutput {
     return this.writer.length + this.stream.bufferedBytes;
   }
 
+  /** A number that changes when the client reads some of its unread replies. */
+  get progress(): number {
+    return this.sentBytes - this.stream.bufferedBytes - (this.stream.writingBytes ?? 0);
+  }
+
   /**
    * Writes a reply.
    * @returns how many bytes it has; 0 if it was skipped

@@ -34,6 +34,7 @@ import { ClientLimits } from './client-limits.ts';
 import { type Deferred, DeferredReplies } from './deferred-reply.ts';
 import { ForwardedUploads } from './forwarded-uploads.ts';
 import { LimitNotices } from './limit-notices.ts';
+import { ReadAhead } from './read-ahead.ts';
 
 /** The longest time that one turn spends on commands, so that clients never delay the peers. */
 const TURN_MS = 10;
@@ -59,6 +60,7 @@ export class Clients implements NodeParts {
   readonly backups: Backups;
   readonly logReaders: LogReaders;
   readonly uploads: ForwardedUploads;
+  readonly readAhead: ReadAhead;
   readonly changeReaders: ChangeReaders;
   readonly waiting: WaitingCommands;
   /** The open connections, oldest first. */
@@ -139,6 +141,7 @@ export class Clients implements NodeParts {
     this.backups = new Backups(storage.snapshots, view, snapshotChunkBytesMax, turns);
     this.logReaders = new LogReaders(context);
     this.memory = new ClientLimits(options);
+    this.readAhead = new ReadAhead(options, this.memory);
   }
 
   /** The limits that apply at the cluster's feature level. */
@@ -203,6 +206,7 @@ export class Clients implements NodeParts {
     for (const connection of this.connections) connection.finish();
     this.flush();
     this.memory.close();
+    this.readAhead.close();
     this.sentinel?.close();
     this.otherNodes?.close();
   }
@@ -366,6 +370,7 @@ export class Clients implements NodeParts {
   closed(connection: ClientConnection): void {
     if (this.connections.delete(connection)) this.stats.commandsOfGone += connection.commands;
     this.memory.left(connection);
+    this.readAhead.release(connection);
     this.backups.letGo(connection);
     connection.deferred?.abandon?.();
     this.subscriptions.leave(connection);

@@ -9,6 +9,10 @@ export class MemoryAccount<Connection> {
     this.bytesMax = bytesMax;
   }
 
+  get usedBytes(): number {
+    return this.totalBytes;
+  }
+
   get isExceeded(): boolean {
     return this.totalBytes > this.bytesMax;
   }
