@@ -270,7 +270,7 @@ export class ReplicatedState {
 
   /** Starts an entry. Its changes share one revision. */
   begin(index: Index): void {
-    this.databases.keepCompact();
+    this.databases.keepPace();
     this.appliedIndex = index;
     this.progress.hasChanged = false;
     this.draws = 0;

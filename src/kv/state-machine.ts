@@ -252,6 +252,10 @@ export class StateMachine {
     return new KeySupply(this.state, database, key);
   }
 
+  has(database: number, key: Uint8Array): boolean {
+    return this.state.databases.open(database).hasWithoutCost(key);
+  }
+
   /** Whether the key exists and has a value of another type. */
   hasOtherType(database: number, key: Uint8Array, type: ValueType): boolean {
     return this.state.inDatabase(database, () => this.state.hasOtherType(key, type));

@@ -84,11 +84,6 @@ export class Applier {
     this.commitIndex = commitIndex;
   }
 
-  /** Whether everything that is known to be committed has been applied. */
-  get isIdle(): boolean {
-    return this.commitIndex > 0 && this.machine.lastApplied >= this.commitIndex;
-  }
-
   /** Pauses applying until `release`, while a snapshot replaces the state. Entries that were already read
    *  are dropped, because they belong to the replaced log. */
   hold(): void {

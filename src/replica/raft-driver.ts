@@ -346,8 +346,9 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.applier.run(awaitsDisk ? stableIndex : commitIndex);
     this.service.work(nowMs);
     this.logTime.follow(nowMs);
-    // After a state was restored, its keys are put in order once the log has been replayed.
-    if (this.applier.isIdle && this.context.machine.arrange(ARRANGE_WORK_PER_TURN)) {
+    // The keys of a restored state are sorted once the node has replayed its own log, however busy it is.
+    const hasReplayed = commitIndex > 0 && !this.context.view.isLoading;
+    if (hasReplayed && this.context.machine.arrange(ARRANGE_WORK_PER_TURN)) {
       this.context.turns.soon();
     }
   }

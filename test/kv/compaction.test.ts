@@ -56,7 +56,7 @@ describe('sparse pages', () => {
     const random = new Prng(3);
     const both = [newKv(), newKv()] as const;
     const [moving, resting] = both;
-    keyspaceOf(resting).keepCompact = () => {};
+    keyspaceOf(resting).keepPace = () => {};
     const run = (...words: string[]) => {
       for (const kv of both) kv.clockMs++;
       assert.deepEqual(plain(moving.runWords(words)), plain(resting.runWords(words)));

@@ -18,7 +18,11 @@ import {
   putCell,
   removeCell,
 } from './b-tree-node.ts';
+import type { Slices } from './radix-sort.ts';
 import type { Address } from './slab.ts';
+
+/** The nodes of a tree that is built at once get about this many items, so that new keys find room. */
+const BUILT_NODE_ITEMS = 56;
 
 /**
  * Cells sorted by the bytes of their keys: a B+tree with linked leaves. It stores only addresses
@@ -35,6 +39,34 @@ export class BTree {
 
   constructor(keys: CellKeys) {
     this.keys = keys;
+  }
+
+  /** Builds a tree from the leaves up, without reading a key. */
+  static *ofSorted(keys: CellKeys, addresses: Int32Array): Slices<BTree> {
+    const leaves: Leaf[] = [];
+    for (const [from, to] of nodeRanges(addresses.length)) {
+      const leaf = newLeaf();
+      leaf.cells.set(addresses.subarray(from, to));
+      leaf.count = to - from;
+      if (from > 0) leaves.at(-1)!.next = leaf;
+      leaves.push(leaf);
+      yield 2 * leaf.count;
+    }
+    let level: Node[] = leaves;
+    while (level.length > 1) {
+      const children = level;
+      level = [];
+      for (const [from, to] of nodeRanges(children.length)) {
+        const inner = newInner();
+        for (let at = from; at < to; at++) adopt(inner, at - from, children[at]!);
+        level.push(inner);
+        yield 8 * inner.count;
+      }
+    }
+    const tree = new BTree(keys);
+    tree.root = level[0] ?? tree.root;
+    tree.count = addresses.length;
+    return tree;
   }
 
   get size(): number {
@@ -239,6 +271,13 @@ export class BTree {
     removeCell(parent, leftAt + 1);
     parent.children.splice(leftAt + 1, 1);
   }
+}
+
+/** Divides the items of one level evenly among its nodes. */
+function* nodeRanges(items: number): Generator<readonly [from: number, to: number], void> {
+  const nodes = Math.max(Math.ceil(items / NODE_MAX), Math.floor(items / BUILT_NODE_ITEMS));
+  for (let i = 0; i < nodes; i++)
+    yield [Math.floor((i * items) / nodes), Math.floor(((i + 1) * items) / nodes)];
 }
 
 /** Appends a child to a node that hasn't been searched yet. */

@@ -1,5 +1,6 @@
 import { byteString, copyBytes } from '../../base/bytes.ts';
 import { type Revision, revision } from '../../base/ids.ts';
+import { NumberList } from './number-list.ts';
 import { type Address, pageOf, Slab } from './slab.ts';
 
 // A cell has seven words, then the key, then the value. If the key has a deadline, two more words
@@ -38,6 +39,7 @@ export const NO_DEADLINE = 0;
  */
 export class Cells {
   readonly slab: Slab = new Slab();
+  private deferredFrees: NumberList | null = null;
 
   /** Memory allocated from the host, in bytes. */
   get bytesReserved(): number {
@@ -110,7 +112,20 @@ export class Cells {
   }
 
   free(address: Address): void {
-    this.slab.free(address);
+    if (this.deferredFrees === null) this.slab.free(address);
+    else this.deferredFrees.push(address);
+  }
+
+  /** Keeps freed cells intact until `takeDeferredFrees`. */
+  deferFrees(): void {
+    this.deferredFrees = new NumberList();
+  }
+
+  /** Ends `deferFrees`. @returns the cells that the caller has to free */
+  takeDeferredFrees(): Iterable<Address> {
+    const { values } = this.deferredFrees!;
+    this.deferredFrees = null;
+    return values;
   }
 
   /**
@@ -269,8 +284,10 @@ export class Cells {
    */
   sharedBytes(a: Address, b: Address, from: number, max: number): number {
     const shortest = Math.min(max, this.keyLength(a), this.keyLength(b));
-    const [aBytes, bBytes] = [this.bytes(a), this.bytes(b)];
-    const [aFrom, bFrom] = [this.keyFrom(a), this.keyFrom(b)];
+    const aBytes = this.bytes(a);
+    const bBytes = this.bytes(b);
+    const aFrom = this.keyFrom(a);
+    const bFrom = this.keyFrom(b);
     let shared = from;
     while (shared < shortest && aBytes[aFrom + shared] === bBytes[bFrom + shared]) shared++;
     return shared;
@@ -291,12 +308,6 @@ export class Cells {
       if (difference !== 0) return difference;
     }
     return to - from - length;
-  }
-
-  /** Negative if the key of `a` sorts before that of `b`. */
-  compareKeys(a: Address, b: Address): number {
-    const from = this.keyFrom(a);
-    return this.compare(this.bytes(a), from, from + this.keyLength(a), b);
   }
 
   hasPrefix(address: Address, prefix: Uint8Array): boolean {

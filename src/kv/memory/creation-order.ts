@@ -69,6 +69,10 @@ export class CreationOrder {
     this.numbers = numbers;
   }
 
+  get size(): number {
+    return this.chunks.reduce((sum, { count }) => sum + count, 0);
+  }
+
   /** Appends a cell, whose serial must be higher than all others. */
   append(address: Address): void {
     const last = this.chunks[this.chunks.length - 1]!;

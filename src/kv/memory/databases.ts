@@ -105,9 +105,9 @@ export class Databases {
     return this.all.some((keyspace) => keyspace.arrange(workMax));
   }
 
-  keepCompact(): void {
+  keepPace(): void {
     const { all } = this;
-    for (let i = 0; i < all.length; i++) all[i]!.keepCompact();
+    for (let i = 0; i < all.length; i++) all[i]!.keepPace();
   }
 }
 

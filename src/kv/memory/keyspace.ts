@@ -472,17 +472,20 @@ export class Keyspace {
   }
 
   /** Continues the postponed sorting (`KeyOrder.arrange`), and then the emptying of sparse pages. Like
-   *  `keepCompact`, it may only be called between entries. */
+   *  `keepPace`, it may only be called between entries. */
   arrange(workMax: number): boolean {
     return (
-      this.order.arrange(workMax) || (this.cells.slab.needsCompaction && this.compact(workMax))
+      this.order.arrange(workMax, this.age.work) ||
+      (this.cells.slab.needsCompaction && this.compact(workMax))
     );
   }
 
-  /** Empties sparse pages as fast as new ones are taken, for a node that is too busy for `arrange`. */
-  keepCompact(): void {
+  /** Continues a sort, or empties sparse pages as fast as new ones are taken, for a node that is too busy
+   *  for `arrange`. */
+  keepPace(): void {
     const { owedWork } = this.cells.slab;
-    if (owedWork > 0) this.compact(Math.min(owedWork, ENTRY_COMPACTION_MAX));
+    if (this.order.isSorting) this.order.keepPace(this.age.work);
+    else if (owedWork > 0) this.compact(Math.min(owedWork, ENTRY_COMPACTION_MAX));
   }
 
   private compact(workMax: number): boolean {
@@ -493,16 +496,14 @@ export class Keyspace {
   /** The keys that haven't expired, as byte strings, in the order of their bytes: `start` or the first
    *  key after it, and those that follow. Nothing may change during the iteration. */
   *keysFrom(start: Uint8Array = EMPTY_BYTES): Generator<string, void> {
-    for (const address of this.order.notBelow(start, 0, start.length)) {
-      const item = new Item(this.cells, address);
+    for (const item of this.itemsWithPrefix(EMPTY_BYTES, start))
       if (!this.isDue(item)) yield item.key;
-    }
   }
 
   /** The items whose keys begin with `prefix`, in the order of their keys' bytes. Nothing may change
-   *  during the iteration. */
-  *itemsWithPrefix(prefix: Uint8Array): Generator<Item, void> {
-    for (const address of this.order.withPrefix(prefix, this.age.work))
+   *  during the iteration. @param start the least key; it begins with `prefix` */
+  *itemsWithPrefix(prefix: Uint8Array, start = prefix): Generator<Item, void> {
+    for (const address of this.order.withPrefix(prefix, start, this.age.work))
       yield new Item(this.cells, address);
   }
 

@@ -1,3 +1,4 @@
+import { bytesOf } from '../../base/bytes.ts';
 import { ENTRY_HEADER_BYTES, type Entry } from '../../base/entry.ts';
 import { type Index, indexPlus } from '../../base/ids.ts';
 import type { RecordedChange } from '../../kv/changes/change-recorder.ts';
@@ -121,8 +122,7 @@ class SpanSearch {
         return;
       }
       this.first = entry.index;
-      const [next] = machine.keysFrom(key, database);
-      this.exists = next === key;
+      this.exists = machine.has(database, bytesOf(key));
     }
     applier.recordChanges();
     this.skipper.apply(entry, applier);

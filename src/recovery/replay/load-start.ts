@@ -46,6 +46,7 @@ export async function loadStart(
 ): Promise<PastState> {
   const hashKey = newHashKey(monitor);
   const machine = new StateMachine(hashKey, limits);
+  machine.postponeOrder();
   const adopt = (
     state: RestoredState,
     file: SnapshotVerifier,
