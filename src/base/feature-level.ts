@@ -65,6 +65,8 @@ export const LEVEL_WITH = {
   clockReset: 9,
   /** A cluster can have several databases. */
   databases: 9,
+  /** SCAN has the option SORTED. */
+  sortedScans: 10,
 } as const satisfies Readonly<Record<string, FeatureLevel>>;
 
 /** Whether this rise marks a new cluster, which gets all databases at once. The leader of any other

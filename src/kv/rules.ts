@@ -31,6 +31,8 @@ const rules = {
 
   /** SCAN returns more keys than COUNT while that is cheap. */
   fullScanPages: true,
+  /** SCAN uses the order of the keys: with SORTED, and for a prefix that few keys have. */
+  indexedScans: true,
   /** The expiry time 0 deletes a field, instead of making it permanent. */
   fieldExpiryAtZero: true,
   /** Bits beyond the longest value read as 0, and the error for writing them names the limit. */

@@ -109,6 +109,15 @@ describe('the server of the data page', () => {
     }
   });
 
+  it('reads the keys with a prefix from the ordered index', async () => {
+    const keys = Array.from({ length: 1500 }, (_, i) => `paged:${i}`);
+    await run('MSET', ...keys.flatMap((key) => [key, '1']));
+    const first = await ask('keys', { ...KEYS, pattern: 'paged:*' });
+    const second = await ask('keys', { ...KEYS, pattern: 'paged:*', cursor: first.cursor });
+    assert.deepEqual([...first.keys, ...second.keys, second.cursor], [...keys.sort(), '0']);
+    await run('DEL', ...keys);
+  });
+
   it('refuses requests that another site has caused, and malformed ones', async () => {
     const { Authorization } = basic('all:pw');
     const foreign = [

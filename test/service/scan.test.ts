@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { slow } from '../amount.ts';
 import { type SimClient, World } from '../replica/world.ts';
 
 /** "[$12 [$a $b]]": a page of a SCAN as `show` shows it. */
@@ -47,4 +48,31 @@ test('a SCAN continues after a change of leader, a restart of all nodes, and wri
   }
   assert.ok(steps.size === 2);
   assert.deepEqual(found.sort(), all.sort(), 'each exactly once');
+});
+
+test('the cursor of a sorted SCAN names no hidden key, and survives a failover', {
+  skip: slow,
+}, () => {
+  const world = new World(22, 3);
+  world.startAll();
+  const admin = world.client(world.elect());
+  world.upgraded();
+  const hidden = Array.from({ length: 9000 }, (_, i) => `m${1000 + i}`);
+  for (let i = 0; i < hidden.length; i += 500)
+    admin.ask('MSET', ...hidden.slice(i, i + 500).flatMap((key) => [key, 'v']));
+  admin.ask('MSET', 'a', 'v', 'z', 'v');
+  admin.ask('ACL', 'SETUSER', 'ann', 'on', 'nopass', '~a', '~z', '+scan');
+  const scan = (cursor: string, ...options: string[]) => {
+    const ann = world.client(world.leader!);
+    ann.ask('AUTH', 'ann', 'any');
+    return ann.ask('SCAN', cursor, ...options, 'SORTED');
+  };
+  assert.equal(scan('0', 'MATCH', 'm10*', 'COUNT', '1'), '[$0 []]');
+  assert.equal(scan('0'), '[$9002-4095-61 [$a]]');
+  admin.ask('DEL', hidden[4094]!);
+  assert.equal(scan('9002-4095-61'), '[$9002-4097-61 []]');
+  world.kill(world.leader!);
+  world.elect();
+  assert.equal(scan('9002-4097-61'), '[$9002-8193-61 []]');
+  assert.equal(scan('9002-8193-61'), '[$0 [$z]]');
 });

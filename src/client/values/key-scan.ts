@@ -19,40 +19,50 @@ function patternFor(prefix: Argument): Uint8Array {
   return Uint8Array.from([...escaped, STAR]);
 }
 
-/**
- * The keys with a prefix, in pages. KEYS finds them by an index, but not more than some ten
- * thousand. SCAN looks at all keys, and returns each one that exists during the whole scan once.
- */
-export async function* keysWith(
-  caller: Pick<Caller, 'ask'>,
-  prefix: Argument,
-): AsyncGenerator<Uint8Array[]> {
+type Asker = Pick<Caller, 'ask'>;
+
+interface Page {
+  readonly keys: Uint8Array[];
+  readonly cursor: Uint8Array;
+}
+
+/** The keys with a prefix, in pages. A key that exists during the whole listing is returned once, and one
+ *  that is created during it never. */
+export async function* keysWith(caller: Asker, prefix: Argument): AsyncGenerator<Uint8Array[]> {
   const pattern = patternFor(prefix);
-  const few = await keysLike(caller, pattern).catch((error: unknown) => {
-    // There are too many keys, or the user has no permission for KEYS.
-    if (error instanceof ReplyError) return null;
-    throw error;
-  });
-  if (few !== null) {
-    yield bytesIn(few);
-    return;
+  const unsorted = ['MATCH', pattern, 'COUNT', SCAN_COUNT];
+  let options = [...unsorted, 'SORTED'];
+  let page = await scan(caller, '0', options).catch(nullIfRefused);
+  if (page === null) {
+    // The cluster is below feature level 10, or the user may only run KEYS.
+    const all = await caller.ask(['KEYS', pattern]).catch(nullIfRefused);
+    if (all !== null) {
+      yield bytesIn(listIn(all));
+      return;
+    }
+    options = unsorted;
+    page = await scan(caller, '0', options);
   }
-  let cursor: Argument = '0';
-  do {
-    const args = ['SCAN', cursor, 'MATCH', pattern, 'COUNT', SCAN_COUNT];
-    const [next, keys] = listIn(await caller.ask(args));
-    if (next?.kind !== 'bulk' || keys?.kind !== 'array') throw unexpected(args, { kind: 'null' });
-    yield bytesIn(keys.items);
-    cursor = next.bytes;
-  } while (!isZero(cursor));
+  yield page.keys;
+  while (!isZero(page.cursor)) {
+    page = await scan(caller, page.cursor, options);
+    yield page.keys;
+  }
+}
+
+async function scan(caller: Asker, cursor: Argument, options: readonly Argument[]): Promise<Page> {
+  const args = ['SCAN', cursor, ...options];
+  const [next, keys] = listIn(await caller.ask(args));
+  if (next?.kind !== 'bulk' || keys?.kind !== 'array') throw unexpected(args, { kind: 'null' });
+  return { keys: bytesIn(keys.items), cursor: next.bytes };
+}
+
+function nullIfRefused(error: unknown): null {
+  if (error instanceof ReplyError) return null;
+  throw error;
 }
 
 const bytesIn = (items: readonly RespValue[]): Uint8Array[] =>
   items.flatMap((item) => (item.kind === 'bulk' ? [item.bytes] : []));
-
-const keysLike = async (
-  caller: Pick<Caller, 'ask'>,
-  pattern: Argument,
-): Promise<readonly RespValue[]> => listIn(await caller.ask(['KEYS', pattern]));
 
 const isZero = (cursor: Uint8Array): boolean => cursor.length === 1 && cursor[0] === 0x30;

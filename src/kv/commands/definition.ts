@@ -123,6 +123,7 @@ type Parsed<K, T> =
   | SetExpiring
   | { readonly kind: 'flushdb' }
   | ({ readonly kind: 'copyto'; readonly database: number } & CopyFields)
+  | ({ readonly kind: 'scansorted' } & SortedScan)
   | ({ readonly kind: 'xreadgroupclaim'; readonly minIdleMs: number } & GroupRead)
   | ({ readonly kind: 'settings' } & Settings)
   | ({ readonly kind: 'newersettings' } & SettingsV2)
@@ -137,6 +138,22 @@ export interface CopyFields {
   readonly source: Uint8Array;
   readonly destination: Uint8Array;
   readonly replace: boolean;
+}
+
+/** Where a SCAN … SORTED continues. */
+export interface SortedCursor {
+  /** The serial of the newest key when the scan began; 0 on its first page. */
+  readonly newest: number;
+  /** The serial of the last key visited, if the user may not see it; otherwise 0. */
+  readonly hidden: number;
+  /** The last key visited that the user may see. */
+  readonly after: Uint8Array;
+}
+
+interface SortedScan extends SortedCursor {
+  readonly count: number;
+  readonly pattern: Uint8Array;
+  readonly type: Uint8Array;
 }
 
 export interface SetFields {
@@ -313,6 +330,8 @@ const operationDefaults = {
 /** Defines an operation that only nodes append. Clients can't send it. */
 export const defineOperation = <const K extends string, T>(
   operation: Omit<Operation<K, T>, OperationDefaults> & {
+    readonly isRead?: true;
+    readonly needsEntry?: false;
     readonly changesSettings?: true;
     readonly needsMemory?: true;
     readonly returnsValues?: true;

@@ -25,6 +25,7 @@ import * as keys from './keys/keys.ts';
 import * as search from './keys/search.ts';
 import * as severalKeys from './keys/several-keys.ts';
 import * as sort from './keys/sort.ts';
+import { sortedScan } from './keys/sorted-scan.ts';
 import * as listElements from './lists/elements.ts';
 import * as listEnds from './lists/ends.ts';
 import * as once from './once.ts';
@@ -297,6 +298,7 @@ const internalOperations = [
   databases.select,
   databases.flushDatabase,
   keys.copyTo,
+  sortedScan,
 ] as const;
 
 /** A command of the log. Its byte strings are slices of larger buffers: copy what you keep. */

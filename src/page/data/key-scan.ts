@@ -6,7 +6,7 @@ import type { Bytes, KeysPage } from './messages.ts';
  * SCAN returns the newest keys first. A *pass* scans until it has found enough keys. The first pass runs
  * as fast as the server allows. Later ones take one step at a time, and then drop the keys that they
  * haven't found. Each of their steps also reads the newest keys, so that a new key doesn't wait for the
- * next pass.
+ * next pass. A search for a prefix gets its keys in byte order instead.
  *
  * The memory has a limit, too. Above it, a pass only counts the keys of each top-level folder.
  */

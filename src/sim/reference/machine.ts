@@ -32,7 +32,12 @@ import type { StreamModel } from './streams.ts';
 import { ReferenceUsers } from './users.ts';
 
 /** The reference has its own table, so that it notices a change of a released rule (kv/rules.ts). */
-const FIRST_LEVEL_WITH = { removalRevisions: 2, fullScanPages: 7, risingScriptTime: 8 };
+const FIRST_LEVEL_WITH = {
+  removalRevisions: 2,
+  fullScanPages: 7,
+  risingScriptTime: 8,
+  indexedScans: 10,
+};
 
 /** The reply to a command whose user's permissions have changed. Only the error's code is compared. */
 export const RIGHTS_CHANGED = '-TRYAGAIN';
@@ -265,10 +270,14 @@ export class ReferenceMachine implements Store {
       pattern.test(key) &&
       (type === undefined || type === nameOf(value.collection?.type ?? 'string'));
     const below = Number(words[1]) || Number.POSITIVE_INFINITY;
-    const older = this.searched
+    const count = Number(words[3]);
+    const [prefix = ''] = (option('MATCH') ?? '*').split(/[*?]/);
+    const prefixed = this.searched.filter(([key]) => key.startsWith(prefix));
+    const areFew = prefixed.length <= Math.min(Math.max(count, 1000), 4096);
+    const isIndexed = areFew && this.featureLevel >= FIRST_LEVEL_WITH.indexedScans;
+    const older = (isIndexed ? prefixed : this.searched)
       .filter(([, { serial }]) => serial < below)
       .sort(([, a], [, b]) => b.serial - a.serial);
-    const count = Number(words[3]);
     let page: readonly StoredKey[] = older.slice(0, count);
     if (this.featureLevel >= FIRST_LEVEL_WITH.fullScanPages)
       page = fullPage(older, count, isWanted);

@@ -1,25 +1,35 @@
 import { byteString, bytesOf } from '../../../base/bytes.ts';
 import { Prng } from '../../../base/prng.ts';
-import { array, bulk, NULL, type Reply } from '../../../base/reply.ts';
+import { bulk, NULL, type Reply } from '../../../base/reply.ts';
 import { READ } from '../../access/user.ts';
 import { typeName } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { boundedKeys } from '../../earlier/bounded-reads.ts';
+import { rulesAt } from '../../earlier/levels.ts';
+import type { Item } from '../../memory/item.ts';
 import { patternError } from '../checks.ts';
 import { NO_KEYS } from '../command-info.ts';
 import { defineCommand } from '../definition.ts';
 import { fields } from '../encoding.ts';
+import { invalidCursor } from '../errors.ts';
 import { unlessFound } from '../exit-rules.ts';
 import { Glob } from '../glob.ts';
 import { isWord } from '../keywords.ts';
 import { ReplyList } from '../reply-list.ts';
 import { PATTERN_TOO_COSTLY, parseScanOptions } from '../scan-options.ts';
-
-/** The most keys that one SCAN visits, whatever its COUNT. */
-const SCAN_VISITED_MAX = 4096;
-const SCAN_PAGE_BYTES = 1024 * 1024;
-/** The most steps that one SCAN may take to match its pattern with keys (Glob). */
-const STEPS_MAX = 1_000_000;
+import {
+  ANY_TYPE,
+  maySee,
+  page,
+  SCAN_PAGE_BYTES,
+  SCAN_VISITED_MAX,
+  STEPS_MAX,
+  STEPS_PER_UNIT,
+  VISITED_BYTES_PER_UNIT,
+  VISITS_PER_UNIT,
+  wantedType,
+} from './scan-page.ts';
+import { parseSortedCursor } from './sorted-scan.ts';
 
 /*
  * COUNT is a hint, and each page costs a log entry. So SCAN adds more than COUNT keys to a page, as long
@@ -31,15 +41,9 @@ const FULL_PAGE_BYTES = 1024 * 1024;
 const FULL_PAGE_STEPS = 100_000;
 
 // How much of each operation costs one unit of work (kv/work.ts).
-const VISITS_PER_UNIT = 4;
-const STEPS_PER_UNIT = 200;
 const MEASURED_STEPS_PER_UNIT = 256;
-const VISITED_BYTES_PER_UNIT = 2048;
+const PROBES_PER_UNIT = 32;
 const SKIPPED_KEYS_PER_UNIT = 10_000;
-
-/** Whether the current user may see the name of a key. Keys that the user may not read stay hidden. */
-const maySee = ({ actor }: CommandContext, key: string): boolean =>
-  actor === null || actor.rights.mayAccess(key, READ);
 
 export const keys = defineCommand({
   name: 'keys',
@@ -76,11 +80,7 @@ export const keys = defineCommand({
 });
 
 const COUNT_MAX = 2 ** 32 - 1;
-/**
- * The stored type of a SCAN without TYPE. It is "string" because older builds, which have only strings,
- * store that. A requested type is stored in capitals to tell it apart; older builds ignore the case.
- */
-const ANY_TYPE = bytesOf('string');
+const FIRST_CURSOR = bytesOf('0');
 
 /**
  * Visits the keys from the newest to the oldest. The cursor is the serial of the last key visited, so
@@ -88,7 +88,7 @@ const ANY_TYPE = bytesOf('string');
  */
 export const scan = defineCommand({
   name: 'scan',
-  syntax: 'SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]',
+  syntax: 'SCAN cursor [MATCH pattern] [COUNT count] [TYPE type] [SORTED]',
   summary: 'Returns some keys and the cursor for the next call; 0 at the end.',
   examples: ['scan 0', "scan 0 MATCH 'user:*' COUNT 100"],
   exits: [],
@@ -101,37 +101,49 @@ export const scan = defineCommand({
     'Visits the newest key first. A key that exists during the whole scan is returned exactly ' +
     'once; one that is created during it, never. So every scan ends. Cursors survive ' +
     'a change of leader and a restart. One call visits at most 4096 keys, whatever its COUNT. COUNT is a ' +
-    'minimum: a call returns up to 1000 keys, as long as they and their values are shorter than 1 MiB.',
+    'minimum: a call returns up to 1000 keys, as long as they and their values are shorter than 1 MiB. ' +
+    'If at most 1000 keys begin as the pattern does, it visits no others. With SORTED, which Redis lacks, ' +
+    'it never does: it returns up to COUNT keys in byte order, and its cursor is not a number.',
   featureLevel: 1,
   returnsValues: true,
   opcode: 38,
   encoding: fields({ cursor: 'u64', count: 'u32', pattern: 'bytes', type: 'rest' }),
   parse(args, limits) {
-    let type = ANY_TYPE;
-    const options = parseScanOptions(args, 1, COUNT_MAX, (option, operand) => {
+    let type = bytesOf(ANY_TYPE);
+    const sortedAt = args.findIndex((word, at) => at > 0 && at % 2 === 0 && isWord(word, 'sorted'));
+    const isSorted = sortedAt > 0 && rulesAt(limits.level).indexedScans;
+    const words = isSorted ? args.toSpliced(sortedAt, 1).with(1, FIRST_CURSOR) : args;
+    const options = parseScanOptions(words, 1, COUNT_MAX, (option, operand) => {
       if (!isWord(option, 'type')) return false;
       type = bytesOf(byteString(operand).toUpperCase());
       return true;
     });
     if ('kind' in options) return options;
-    return patternError(options.pattern, limits) ?? { kind: 'scan', ...options, type };
+    const { count, pattern } = options;
+    const wrong = patternError(pattern, limits);
+    if (!isSorted) return wrong ?? { kind: 'scan', ...options, type };
+    const cursor = parseSortedCursor(args[1]!, limits.keyBytesMax);
+    if (cursor === null) return invalidCursor;
+    return wrong ?? { kind: 'scansorted', ...cursor, count, pattern, type };
   },
   apply(state, command) {
     const found: Reply[] = [];
     const { keyspace } = state;
-    const wanted = byteString(command.type);
-    const type = wanted === 'string' ? null : wanted.toLowerCase();
+    const type = wantedType(command.type);
     if (type !== null && type !== 'string' && !keyspace.hasCollections) return page(0, found);
     const glob = new Glob(byteString(command.pattern));
     // A script gets no pages larger than COUNT: they would save no log entry, and would cost it steps.
     const isHint = state.rules.fullScanPages && !state.runsScript;
     const start = command.cursor === 0 ? Number.POSITIVE_INFINITY : command.cursor;
+    // Looking for the prefix would cost more than each of a script's short pages.
+    const mayProbe = isHint || command.cursor === 0 || command.count >= FULL_PAGE_KEYS;
+    const few = mayProbe ? fewWithPrefix(state, glob.prefix, command.count, start) : null;
     let cursor = 0;
     let visited = 0;
     let bytes = 0;
     let valueBytes = 0;
     let isComplete = true;
-    for (const item of state.keyspace.createdBefore(start)) {
+    for (const item of few ?? keyspace.createdBefore(start)) {
       const wasAskedFor = visited < command.count;
       const isFull = wasAskedFor
         ? bytes > SCAN_PAGE_BYTES
@@ -158,8 +170,25 @@ export const scan = defineCommand({
   },
 });
 
-function page(cursor: number, found: readonly Reply[]): Reply {
-  return array([bulk(String(cursor)), array(found)]);
+/** The visible keys with a prefix and a serial below `start`, newest first.
+ *  @returns null if more than a page of keys have the prefix */
+function fewWithPrefix(
+  state: CommandContext,
+  prefix: string,
+  count: number,
+  start: number,
+): readonly Item[] | null {
+  if (prefix === '' || !state.rules.indexedScans) return null;
+  const pageKeys = Math.min(Math.max(count, FULL_PAGE_KEYS), SCAN_VISITED_MAX);
+  const items: Item[] = [];
+  for (const item of state.keyspace.itemsWithPrefix(bytesOf(prefix))) {
+    state.work.measure(1 / PROBES_PER_UNIT + prefix.length / VISITED_BYTES_PER_UNIT);
+    if (items.push(item) > pageKeys) return null;
+  }
+  state.work.measure(items.length / VISITS_PER_UNIT);
+  return items
+    .filter((item) => item.serial < start && maySee(state, item.key))
+    .sort((a, b) => b.serial - a.serial);
 }
 
 /** After drawing this many expired keys, RANDOMKEY returns the newest key that hasn't expired. */

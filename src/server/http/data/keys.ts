@@ -1,16 +1,23 @@
 import type { Bytes, KeyFacts, KeysPage, KeysQuery, KeyType } from '../../../page/data/messages.ts';
 import { dataLimits } from './limits.ts';
-import { type NodeReader, numberOrNull } from './node-reader.ts';
+import { hasCode, type NodeReader, numberOrNull } from './node-reader.ts';
 
-/** One step of a scan. The node leaves out the keys that the user may not read. */
+/** One step of a scan: in byte order if the pattern has a prefix, and otherwise from the newest key. The
+ *  node leaves out the keys that the user may not read. */
 export async function scanKeys(
   reader: NodeReader,
   { cursor: from, pattern, type }: KeysQuery,
 ): Promise<KeysPage> {
   const options = ['MATCH', pattern, 'COUNT', String(dataLimits.scanCount)];
   if (type !== '') options.push('TYPE', type);
+  const scan = (...order: string[]) =>
+    reader.read<[string, Bytes[]]>('SCAN', from, ...options, ...order);
+  const isSorted = from === '0' ? /^[^*?[]/.test(pattern) : from.includes('-');
+  // A cluster below feature level 10 refuses SORTED.
+  const orUnsorted = (error: unknown) =>
+    from === '0' && hasCode(error, 'ERR') ? scan() : Promise.reject(error);
   const [[cursor, keys], total] = await Promise.all([
-    reader.read<[string, Bytes[]]>('SCAN', from, ...options),
+    isSorted ? scan('SORTED').catch(orUnsorted) : scan(),
     reader.optional('DBSIZE'),
   ]);
   return { keys, cursor, total: numberOrNull(total) };

@@ -30,7 +30,11 @@ const object =
 const command = list(bytes, 2, 256);
 
 const FORMS: Record<keyof DataCalls, Test> = {
-  keys: object({ cursor: matching(/^\d{1,20}$/), pattern: bytes, type: matching(/^[a-z]{0,6}$/) }),
+  keys: object({
+    cursor: matching(/^\d{1,20}(-\d+-[0-9a-f]*)?$/),
+    pattern: bytes,
+    type: matching(/^[a-z]{0,6}$/),
+  }),
   facts: object({ keys: list(bytes, 0, dataLimits.factsMax) }),
   value: object({
     key: bytes,

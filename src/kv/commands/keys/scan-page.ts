@@ -1,0 +1,37 @@
+import { byteString } from '../../../base/bytes.ts';
+import { array, bulk, type Reply } from '../../../base/reply.ts';
+import { READ } from '../../access/user.ts';
+import type { CommandContext } from '../../command-context.ts';
+
+// What both orders of SCAN have in common.
+
+/** The most keys that one SCAN visits, whatever its COUNT. */
+export const SCAN_VISITED_MAX = 4096;
+export const SCAN_PAGE_BYTES = 1024 * 1024;
+/** The most steps that one SCAN may take to match its pattern with keys (Glob). */
+export const STEPS_MAX = 1_000_000;
+
+// How much of each operation costs one unit of work (kv/work.ts).
+export const VISITS_PER_UNIT = 4;
+export const STEPS_PER_UNIT = 200;
+export const VISITED_BYTES_PER_UNIT = 2048;
+
+/**
+ * The stored type of a SCAN without TYPE. It is "string" because older builds, which have only strings,
+ * store that. A requested type is stored in capitals to tell it apart; older builds ignore the case.
+ */
+export const ANY_TYPE = 'string';
+
+/** The name of the type that a SCAN asks for; null for any. */
+export function wantedType(stored: Uint8Array): string | null {
+  const wanted = byteString(stored);
+  return wanted === ANY_TYPE ? null : wanted.toLowerCase();
+}
+
+/** Whether the current user may see the name of a key. Keys that the user may not read stay hidden. */
+export const maySee = ({ actor }: CommandContext, key: string): boolean =>
+  actor === null || actor.rights.mayAccess(key, READ);
+
+export function page(cursor: number | string, found: readonly Reply[]): Reply {
+  return array([bulk(String(cursor)), array(found)]);
+}
