@@ -67,6 +67,10 @@ export const LEVEL_WITH = {
   databases: 9,
   /** SCAN has the option SORTED. */
   sortedScans: 10,
+  /** A user can be limited to some databases, with rules such as `+select|1`. */
+  databaseRules: 10,
+  /** Clients are told the addresses of `--announce`. */
+  announcedAddresses: 10,
 } as const satisfies Readonly<Record<string, FeatureLevel>>;
 
 /** Whether this rise marks a new cluster, which gets all databases at once. The leader of any other

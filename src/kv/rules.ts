@@ -17,6 +17,10 @@ const rules = {
   changeFeed: true,
   /** The ACL categories `connection` and `dangerous` contain the same commands as in Redis. */
   completeAclCategories: true,
+  /** ACL SETUSER knows `+select|1`, and says why it refuses a selector. */
+  databaseRules: true,
+  /** A BITFIELD that only reads needs no permission to write its key. */
+  readingBitfields: true,
   /** A session records whether a stored error came from the command itself or from the cluster. */
   markedResults: true,
   /** The session of a follower drops long replies, instead of refusing writes. */

@@ -1,5 +1,6 @@
 import type { FeatureLevel } from '../base/feature-level.ts';
 import type { Index, NodeId, Term } from '../base/ids.ts';
+import type { Announced } from '../protocol/announced.ts';
 import type { Member, Place } from '../raft/configuration.ts';
 import type { Role } from '../raft/trace.ts';
 import type { NodeFigures } from './reports/node-figures.ts';
@@ -69,6 +70,8 @@ export interface NodeView {
   readonly stateAgeMs: number | null;
   /** Whether this node has applied everything that was committed by `timeMs`, a time of its own clock. */
   hasAppliedUntil(timeMs: number): boolean;
+  /** Where clients reach the member; null if this node hasn't heard from it since its start. */
+  announcedBy(member: NodeId): Announced | null;
   /** Whether this node has a connection to the member, or is that member itself. */
   isConnectedTo(member: NodeId): boolean;
   /** Why this node can't connect to the member (protocol/dial-trouble.ts); null: it can, or that

@@ -6,6 +6,7 @@ import type { Disk } from '../platform/disk.ts';
 import type { Log } from '../platform/log.ts';
 import type { Address, Network } from '../platform/network.ts';
 import type { HostFigures } from '../platform/process-figures.ts';
+import type { Announced } from '../protocol/announced.ts';
 import type { PeerAuth } from '../protocol/peer/peer-proof.ts';
 import type { Member, Place } from '../raft/configuration.ts';
 import type { RaftTiming } from '../raft/timing.ts';
@@ -33,6 +34,8 @@ export interface ReplicaOptions {
   /** The address at which other nodes reach this one, if it differs from that in the log; otherwise null
    *  or absent. */
   readonly place?: Place | null;
+  /** Where clients reach this node. Default: where the members do. */
+  readonly announced?: Announced | undefined;
   /** The addresses to listen on; null: the address of the member, to which other nodes connect. */
   readonly listenClients: Address | null;
   readonly listenPeers: Address | null;

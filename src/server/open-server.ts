@@ -46,7 +46,7 @@ const ON_WINDOWS: Failure = {
  */
 type Given = Pick<
   NodeOptions,
-  'name' | 'members' | 'place' | 'listenClients' | 'listenPeers' | 'log'
+  'name' | 'members' | 'place' | 'announced' | 'listenClients' | 'listenPeers' | 'log'
 >;
 type Optional = Pick<
   NodeOptions,

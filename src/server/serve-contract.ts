@@ -1,6 +1,7 @@
 import type { Limits } from '../base/limits.ts';
 import type { Address } from '../client/address.ts';
 import type { Log } from '../platform/log.ts';
+import type { Announced } from '../protocol/announced.ts';
 import type { ReadLevel } from '../protocol/read-level.ts';
 import type { FollowerMode } from '../service/options.ts';
 import type { JoinSettings } from './joining/join-cluster.ts';
@@ -29,6 +30,8 @@ export interface ServeSettings extends PeerSecrets {
   readonly dataDirectory: string;
   readonly listen: Address;
   readonly listenPeers: Address;
+  /** Where clients reach this node. Default: where the members do. */
+  readonly announced?: Announced | undefined;
   /** Where to listen for browsers and monitoring; null: nowhere. */
   readonly http: Address | null;
   /**

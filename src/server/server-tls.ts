@@ -26,12 +26,12 @@ export interface ServerTls {
 
 /**
  * Reads the certificates, and reloads them when their files change.
- * @param host where the others reach this node
+ * @param hosts where members and clients reach this node
  * @throws CliError if they can't be used
  */
 export async function loadServerTls(
   tls: ServerTlsFiles,
-  host: string,
+  hosts: readonly string[],
   log: Log,
 ): Promise<ServerTls> {
   const { mode, files, needsClientCertificate } = tls;
@@ -40,7 +40,7 @@ export async function loadServerTls(
     const credentials = new Credentials(identity);
     const onNotice = (notice: TlsNotice) => log(noticeLine(notice));
     const policy = new TlsPolicy({ mode, credentials, needsClientCertificate, onNotice });
-    const reloader = new CertificateReloader(files, identity, credentials, host, log);
+    const reloader = new CertificateReloader(files, identity, credentials, hosts, log);
     if (mode === 'optional') log(STILL_OPTIONAL);
     const policyWith = (names: ReadonlyMap<string, string>) =>
       new TlsPolicy({ mode, credentials, names, onNotice });

@@ -37,8 +37,9 @@ export const startServer: StartServer<StartedServer> = async (settings) => {
   setFlagsFromString(`--heap-growing-percent=${HEAP_GROWING_PERCENT}`);
   const { administrator, join, members, self, timing, tls: tlsFiles, ...others } = settings;
   const { heartbeatMs, electionTimeoutMs } = timing;
-  const { log } = others;
-  const tls = tlsFiles === null ? null : await loadServerTls(tlsFiles, self.host, log);
+  const { announced, log } = others;
+  const hosts = [self, announced?.client, announced?.sentinel].flatMap((one) => one?.host ?? []);
+  const tls = tlsFiles === null ? null : await loadServerTls(tlsFiles, hosts, log);
   const transport = transportWith(tls?.policy ?? null, administrator);
   const http = await openHttp(settings, tls);
   const server = await openServer({

@@ -137,7 +137,8 @@ export class ClientService implements Service {
   leaderMayHaveChanged(): void {
     this.router.leaderMayHaveChanged();
     this.connections.waiting.leaderMayHaveChanged();
-    this.connections.sentinel?.leaderMayHaveChanged();
+    const searchMs = this.connections.isolation?.leaderMayHaveChanged() ?? 0;
+    this.connections.sentinel?.leaderMayHaveChanged(searchMs);
   }
 
   heard(message: ReceivedMessage, nowMs: number): void {

@@ -9,10 +9,11 @@ import type { Request } from './requests/request.ts';
  * `redirect`: answers with the address of the leader, and forwards only commands without a key.
  * `proxy`: forwards all commands to the leader, for clients that understand neither MOVED nor
  * REDIRECT.
+ * `standalone`: forwards as `proxy` does, and describes itself as a single master.
  * `sentinel`: forwards as `proxy` does, and the node acts as a Redis Sentinel (sentinel/sentinel.ts).
  * Clients that have sent `CLIENT CAPA redirect` are redirected in all modes, until they ask for `forward`.
  */
-export type FollowerMode = 'redirect' | 'proxy' | 'sentinel';
+export type FollowerMode = 'redirect' | 'proxy' | 'standalone' | 'sentinel';
 
 /** How long a request waits at most, in ms. */
 export interface RequestTiming {
@@ -73,5 +74,5 @@ export interface NodeOptions extends ReplicaOptions {
 }
 
 /** Whether a follower forwards commands with keys, too. */
-export const forwardsAll = ({ follower }: NodeOptions): boolean =>
-  follower === 'proxy' || follower === 'sentinel';
+export const forwardsAll = ({ follower = 'redirect' }: NodeOptions): boolean =>
+  follower !== 'redirect';

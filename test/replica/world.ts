@@ -6,6 +6,7 @@ import type { StateMachine } from '../../src/kv/state-machine.ts';
 import type { LogLine } from '../../src/platform/log.ts';
 import type { Stream } from '../../src/platform/network.ts';
 import type { HostFigures } from '../../src/platform/process-figures.ts';
+import type { Announced } from '../../src/protocol/announced.ts';
 import { NONCE_BYTES } from '../../src/protocol/peer/peer-proof.ts';
 import type { ReadLevel } from '../../src/protocol/read-level.ts';
 import { RespReader, type RespValue } from '../../src/protocol/resp/reply-reader.ts';
@@ -57,6 +58,7 @@ export class Node {
   adminUser = 'admin';
   prefersLeader = false;
   sentinelPort = 0;
+  announced: Announced | undefined;
   /** The configuration that has added it to a running cluster. */
   joined: Uint8Array | null = null;
   /** With these, its next start counts as a process of its own. */
@@ -180,6 +182,7 @@ export class World {
       prefersLeader: node.prefersLeader,
       follower: this.follower,
       sentinelPort: node.sentinelPort,
+      announced: node.announced,
       reads: this.reads,
       featureLevel: node.featureLevel,
       ...(node.host === null ? {} : { host: node.host }),

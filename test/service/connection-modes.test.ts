@@ -220,8 +220,8 @@ describe('CLIENT TRACKING', () => {
     assert.deepEqual(heard.slice(1), ['+OK', '+OK', '+OK']);
     const cachedRead = ['CLIENT CACHING YES', 'MULTI', 'PTTL k', 'GET k', 'EXEC'];
     const replies = pipeline(world, client, cachedRead);
-    assert.ok(replies.every((reply) => reply.startsWith('-')));
-    assert.equal(replies[4], ABORTED);
+    for (const reply of replies) assert.match(reply, /^-.*CLIENT CACHING/);
+    assert.match(replies[4]!, /^-EXECABORT .*not supported/);
     assert.equal(client.ask('GET', 'k'), '(nil)');
   });
 });

@@ -207,6 +207,9 @@ class LocalCluster {
         ...NO_OTHER_SECRETS,
         ...tls.flags,
         ...NO_HTTP,
+        // One address from a variable or a file can't be right for all nodes.
+        '--announce=off',
+        '--announce-sentinel=off',
         `--sentinel-port=${sentinelPort === 0 ? 'off' : sentinelPort + members.indexOf(member)}`,
         ...(flags ?? []),
       ],

@@ -25,8 +25,8 @@ interface Defect {
 export class CertificateReloader {
   private readonly files: PemFiles;
   private readonly credentials: Credentials;
-  /** The host name or address at which the other members reach this node. */
-  private readonly host: string;
+  /** The host names or addresses at which members and clients reach this node. */
+  private readonly hosts: readonly string[];
   private readonly log: Log;
   private used: TlsIdentity;
   /** The contents of the files at the last attempt to load them. */
@@ -40,13 +40,13 @@ export class CertificateReloader {
     files: PemFiles,
     loaded: TlsIdentity,
     credentials: Credentials,
-    host: string,
+    hosts: readonly string[],
     log: Log,
     lookMs: number = LOOK_MS,
   ) {
     this.files = files;
     this.credentials = credentials;
-    this.host = host;
+    this.hosts = [...new Set(hosts)];
     this.log = log;
     this.used = loaded;
     this.tried = loaded;
@@ -54,8 +54,9 @@ export class CertificateReloader {
     this.timer = setInterval(() => void this.look(false), lookMs).unref();
     process.on('SIGHUP', this.onSignal);
     this.warnOfExpiry();
-    if (!this.isNamedIn(loaded))
-      this.warn('The TLS certificate', this.wrongHost, 'They refuse to connect');
+    const missing = this.hosts.filter((host) => !isNamedIn(loaded, host));
+    if (missing.length > 0)
+      this.warn('The TLS certificate', wrongHosts(missing), 'They refuse to connect');
   }
 
   stop(): void {
@@ -115,7 +116,8 @@ export class CertificateReloader {
     const { files, used } = this;
     const own = ownIn(found);
     if (own === null || !isValid(ownIn(used))) return null;
-    if (!this.isNamedIn(found) && this.isNamedIn(used)) return this.wrongHost;
+    const lost = this.hosts.filter((host) => !isNamedIn(found, host) && isNamedIn(used, host));
+    if (lost.length > 0) return wrongHosts(lost);
     if (!isValid(own)) {
       const what = `is valid only from ${own.validFrom} until ${own.validTo}`;
       return { what, remedy: "Check this machine's clock, or renew it (dkvs certificates)" };
@@ -126,18 +128,6 @@ export class CertificateReloader {
       what,
       remedy: 'Renew it with the right authority, or add its authority to that file first',
     };
-  }
-
-  private get wrongHost(): Defect {
-    return {
-      what: `doesn't name ${this.host}, where clients and members reach this node`,
-      remedy: 'Replace it by one for that address (dkvs certificates --hosts)',
-    };
-  }
-
-  private isNamedIn(identity: TlsIdentity): boolean {
-    const own = ownIn(identity);
-    return own === null || checkServerIdentity(this.host, own.toLegacyObject()) === undefined;
   }
 
   private warn(subject: string, { remedy, what }: Defect, consequence: string): void {
@@ -156,6 +146,16 @@ export class CertificateReloader {
     const about = 'tls-expiry';
     this.log({ level: 'warn', event: about, message, fields: { days }, news: { about, state } });
   }
+}
+
+const wrongHosts = (hosts: readonly string[]): Defect => ({
+  what: `doesn't name ${hosts.join(' or ')}, where clients and members reach this node`,
+  remedy: 'Replace it by one for that address (dkvs certificates --hosts)',
+});
+
+function isNamedIn(identity: TlsIdentity, host: string): boolean {
+  const own = ownIn(identity);
+  return own === null || checkServerIdentity(host, own.toLegacyObject()) === undefined;
 }
 
 /** Whether one of the node's authorities has signed its chain. True if it has no authorities of its

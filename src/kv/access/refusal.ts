@@ -9,12 +9,13 @@ import { replicatedCommand } from '../commands/registry.ts';
 import { rulesAt } from '../earlier/levels.ts';
 import type { RightsInfo } from './categories.ts';
 import type { Rights } from './rights.ts';
+import { isDatabaseRule } from './rules.ts';
 import { METADATA } from './user.ts';
 import type { Account } from './users.ts';
 
 const noKey = error('NOPERM No permissions to access a key');
 const noChannel = error('NOPERM No permissions to access a channel');
-const noCommand = (user: string, { name }: RightsInfo): ErrorReply =>
+const noCommand = (user: string, { name }: Pick<RightsInfo, 'name'>): ErrorReply =>
   error(`NOPERM User ${user} has no permissions to run the '${name}' command`);
 const NO_COMMAND = /^NOPERM User (\S+) has no permissions to run the '([^']+)' command$/;
 
@@ -26,17 +27,14 @@ export function missingRightIn(
   return user === undefined || command === undefined ? null : { user, command };
 }
 
-/** What decides who may run SELECT. */
-export const SELECT = { name: 'select', group: 'connection', flags: ['fast'] } as const;
-
-/** Checks that a database exists, and that the user may use it. Only database 0 needs no permission. */
+/** Checks that a database exists, and that the user may use it. */
 export function databaseRefusal(
   { actor, databaseCount }: { readonly actor: Account | null; readonly databaseCount: number },
   database: number,
 ): ErrorReply | null {
   if (database < 0 || database >= databaseCount) return databaseOutOfRange;
-  const isAllowed = database === 0 || actor === null || actor.rights.mayRun(SELECT);
-  return isAllowed ? null : noCommand(actor.name, SELECT);
+  const isAllowed = actor === null || actor.rights.maySelect(database);
+  return isAllowed ? null : noCommand(actor.name, { name: 'select' });
 }
 
 /**
@@ -58,10 +56,13 @@ export function refusalOf(
   // INDB, ONCE and READS only wrap another command, which is checked separately.
   if (name === 'indb' || name === 'once' || name === 'reads') return null;
   if (name === 'explain' && !isWord(args[1]!, 'recent')) return null;
-  if (name === 'select' && byteString(args[1]!) === '0') return null;
+  if (name === 'select' && allowsDatabase(rights, byteString(args[1]!))) return null;
   if (!rights.mayRun(info)) return noCommand(user, info);
   return accessRefusal(rights, info, args, level);
 }
+
+const allowsDatabase = (rights: Rights, index: string): boolean =>
+  isDatabaseRule(`+select|${index}`) && rights.maySelect(Number(index));
 
 function accessRefusal(
   rights: Rights,
@@ -81,7 +82,7 @@ function accessRefusal(
   if (typeof access === 'object' && 'allKeys' in access) {
     return rights.mayAccessAllKeys(access.allKeys) ? null : noKey;
   }
-  const wanted = typeof access === 'function' ? access(args) : access;
+  const wanted = typeof access === 'function' ? access(args, level) : access;
   const places = keyPlaces(keys, args, level).filter((place) => place < args.length);
   const mayAccessAll = places.every((place, i) => {
     const own = typeof wanted === 'number' ? wanted : (wanted[i] ?? wanted.at(-1)!);

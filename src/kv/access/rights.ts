@@ -1,11 +1,14 @@
 import { byteString } from '../../base/bytes.ts';
 import type { FeatureLevel } from '../../base/feature-level.ts';
 import { Glob } from '../commands/glob.ts';
+import { rulesAt } from '../earlier/levels.ts';
 import { aclCategories, type RightsInfo } from './categories.ts';
 import { type KeyAccess, READ_WRITE, type User } from './user.ts';
 
 /** The most steps to match one name with one pattern (Glob). A match that takes longer allows nothing. */
 const STEPS_MAX = 100_000;
+
+const SELECT = { name: 'select', group: 'connection', flags: ['fast'] } as const;
 
 interface CompiledPattern {
   readonly glob: Glob;
@@ -61,18 +64,23 @@ export class Rights {
   }
 
   mayRun(info: RightsInfo): boolean {
-    let isAllowed = this.allowed.get(info.name);
-    if (isAllowed === undefined) {
-      isAllowed = this.decide(info);
-      this.allowed.set(info.name, isAllowed);
-    }
-    return isAllowed;
+    return this.allowed.get(info.name) ?? this.decide(info, info.name);
   }
 
-  private decide(info: RightsInfo): boolean {
-    const names = new Set([info.name, info.name.split('|')[0]!, '@all']);
+  /** Whether the user may use a database that exists. Only database 0 needs no permission. */
+  maySelect(database: number): boolean {
+    if (database === 0 || this.mayRun(SELECT)) return true;
+    if (!rulesAt(this.level).databaseRules) return false;
+    const name = `select|${database}`;
+    return this.allowed.get(name) ?? this.decide(SELECT, name);
+  }
+
+  private decide(info: RightsInfo, name: string): boolean {
+    const names = new Set([name, name.split('|')[0]!, '@all']);
     for (const category of aclCategories(info, this.level)) names.add(`@${category}`);
-    return this.user.commands.findLast((rule) => names.has(rule.slice(1)))?.[0] === '+';
+    const isAllowed = this.user.commands.findLast((rule) => names.has(rule.slice(1)))?.[0] === '+';
+    this.allowed.set(name, isAllowed);
+    return isAllowed;
   }
 
   /** Whether a single key pattern of the user allows all of this access to the key. */

@@ -1,3 +1,5 @@
+import { DATABASES } from '../../base/limits.ts';
+import type { Rules } from '../rules.ts';
 import { CATEGORIES } from './categories.ts';
 import { redisNames } from './redis-names.ts';
 import { type KeyAccess, NEW_USER, READ, READ_WRITE, type User, WRITE } from './user.ts';
@@ -16,6 +18,10 @@ export interface WrongRule {
 const wrong = (why: string): WrongRule => ({ why });
 const SYNTAX = wrong('Syntax error');
 const UNKNOWN_NAME = wrong('Unknown command or category name in ACL');
+const NO_SELECTORS = wrong('DKVS has no selectors; create a user for each set of permissions');
+const ONLY_ALLOWING = wrong(
+  `Databases can only be allowed: write -select, and then any of +select|0 to +select|${DATABASES - 1}`,
+);
 const NO_SUCH_PASSWORD = wrong(
   'The password you are trying to remove from the user does not exist',
 );
@@ -157,8 +163,15 @@ export const knownCommands: Set<string> = new Set(redisNames);
 /** Whether the rule is `clearselectors`, which changes nothing because DKVS has no ACL selectors. */
 export const isWithoutEffect = (rule: string): boolean => rule.toLowerCase() === 'clearselectors';
 
-/** Checks that a rule names a known command or category. Null if it does. */
-export function nameMistake(rule: string): WrongRule | null {
+/** Whether the rule allows one database, as `+select|1` does. */
+export const isDatabaseRule = (rule: string): boolean =>
+  Number(/^\+select\|(0|[1-9]\d*)$/i.exec(rule)?.[1]) < DATABASES;
+
+/** Checks that a rule names only commands, categories and features that exist. Null if it does. */
+export function nameMistake(rule: string, { databaseRules }: Rules): WrongRule | null {
+  if (databaseRules && rule.startsWith('(')) return NO_SELECTORS;
+  if (databaseRules && /^[+-]select\|/i.test(rule))
+    return isDatabaseRule(rule) ? null : ONLY_ALLOWING;
   if (!/^[+-]/.test(rule)) return null;
   const name = rule.slice(1).toLowerCase();
   const isKnown = name.startsWith('@')

@@ -45,7 +45,7 @@ export type Access =
   /** The access to the first key, the second, and so on. The last one counts for all further keys. */
   | readonly KeyAccess[]
   /** The access that the command needs to its keys depends on its options. */
-  | ((args: readonly Uint8Array[]) => KeyAccess)
+  | ((args: readonly Uint8Array[], level: FeatureLevel) => KeyAccess)
   /** The command accesses every key in the store, although it names none. */
   | { readonly allKeys: KeyAccess }
   /** The arguments in this range are channels. */

@@ -99,7 +99,7 @@ const scripting = {
   group: 'scripting',
   complexity: 'Depends on the script that is executed.',
 } as const;
-const evalFlags = ['noscript', 'stale', 'movablekeys'] as const;
+const evalFlags = ['noscript', 'stale'] as const;
 const DIFFERENCES =
   'A script that fails or is stopped changes nothing. It is stopped after `script-steps-max` steps, by default a few seconds at most.';
 

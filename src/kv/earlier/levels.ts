@@ -4,7 +4,11 @@ import { ITEM_MEASURE } from './reply-measure.ts';
 
 /** For each feature level, the rules that were different below it. Released rows never change. */
 const BELOW: Readonly<Record<FeatureLevel, Partial<Rules>>> = {
-  10: { indexedScans: false },
+  10: {
+    indexedScans: false,
+    databaseRules: false,
+    readingBitfields: false,
+  },
   9: {
     costs: {
       bytesPerUnit: 256,

@@ -14,6 +14,7 @@ export const aclCommands = defineConnectionCommands([
   {
     ...acl,
     name: 'acl|dryrun',
+    inOrder: true,
     examples: ['acl dryrun app get app:greeting'],
     flags: ['admin', 'noscript'],
     summary: 'Tells whether a user may run a command, without running it.',

@@ -10,7 +10,7 @@ const subscribing = {
 const asking = {
   group: 'pubsub',
   flags: ['pubsub', 'loading', 'stale'],
-  remark: 'With [`--follower sentinel`](../from-redis/sentinel.md), it describes all nodes.',
+  remark: 'With `--follower standalone` or `sentinel`, it describes all nodes.',
 } as const;
 
 /** Subscriptions to the messages of PUBLISH and SPUBLISH, on any node. */

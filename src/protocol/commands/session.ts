@@ -45,6 +45,7 @@ export const sessionCommands = defineConnectionCommands([
   {
     ...session,
     name: 'auth',
+    inOrder: true,
     summary: 'Logs in as a user.',
     syntax: 'AUTH [username] password',
   },

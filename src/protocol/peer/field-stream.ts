@@ -57,6 +57,11 @@ export class FieldStream {
     return this;
   }
 
+  /** Whether the frame has its last, optional fields. @param value what would be written into them */
+  hasOptional(value: object | undefined): boolean {
+    return this.from === null ? value !== undefined : !this.isAtEnd;
+  }
+
   /** The end of the fields that the receiver knows. */
   get writtenEnd(): number {
     return this.sentEnd ?? this.out.length;

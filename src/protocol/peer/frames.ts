@@ -1,6 +1,7 @@
 import type { FeatureLevel } from '../../base/feature-level.ts';
 import type { Incarnation, NodeId } from '../../base/ids.ts';
 import type { Place } from '../../raft/configuration.ts';
+import type { Announced } from '../announced.ts';
 import type { ReceivedMessage } from './member-report.ts';
 
 /**
@@ -101,6 +102,8 @@ export interface Introduction {
    * (docs/internals/admission.md).
    */
   readonly claimsReceiver: boolean;
+  /** Where clients reach the sender. Absent if it announces nothing. */
+  readonly announced?: Announced;
 }
 
 /** The dialer's first message, repeated when its identity changes. */

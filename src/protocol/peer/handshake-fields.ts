@@ -1,5 +1,6 @@
 import { FIRST_FEATURE_LEVEL } from '../../base/feature-level.ts';
 import { historyBytes } from '../../base/start-history.ts';
+import type { Address } from '../../platform/network.ts';
 import type { Place } from '../../raft/configuration.ts';
 import type { FieldStream } from './field-stream.ts';
 import type { Handshake, Introduction } from './frames.ts';
@@ -22,7 +23,7 @@ export function handshakeFields(fields: FieldStream, frame: Handshake): Handshak
   return { kind, introduction: added(), code, text };
 }
 
-type Added = Pick<Introduction, 'featureLevel' | 'place' | 'claimsReceiver'>;
+type Added = Pick<Introduction, 'featureLevel' | 'place' | 'claimsReceiver' | 'announced'>;
 
 function senderFields(fields: FieldStream, its: Introduction): Omit<Introduction, keyof Added> {
   const protocolVersion = fields.u16(its.protocolVersion);
@@ -59,15 +60,21 @@ function addedFields(fields: FieldStream, its: Introduction): Added {
   if (featureLevel < FIRST_FEATURE_LEVEL) fields.reject();
   const place = fields.isAtEnd ? null : placeFields(fields, its.place);
   const claimsReceiver = !fields.isAtEnd && fields.flag(its.claimsReceiver);
-  return { featureLevel, place, claimsReceiver };
+  const added = { featureLevel, place, claimsReceiver };
+  if (!fields.hasOptional(its.announced)) return added;
+  const client = addressFields(fields, its.announced?.client);
+  const sentinel = addressFields(fields, its.announced?.sentinel);
+  return (client ?? sentinel) === null ? added : { ...added, announced: { client, sentinel } };
 }
 
-const NOWHERE: Place = { host: '', port: 0, peerPort: 0 };
+function addressFields(fields: FieldStream, its: Address | null | undefined): Address | null {
+  const host = fields.text(its?.host ?? '');
+  const port = fields.u16(its?.port ?? 0);
+  return host !== '' && port !== 0 ? { host, port } : null;
+}
 
-function placeFields(fields: FieldStream, place: Place | null): Place | null {
-  const its = place ?? NOWHERE;
-  const host = fields.text(its.host);
-  const port = fields.u16(its.port);
-  const peerPort = fields.u16(its.peerPort);
-  return host !== '' && port !== 0 && peerPort !== 0 ? { host, port, peerPort } : null;
+function placeFields(fields: FieldStream, its: Place | null): Place | null {
+  const address = addressFields(fields, its);
+  const peerPort = fields.u16(its?.peerPort ?? 0);
+  return address !== null && peerPort !== 0 ? { ...address, peerPort } : null;
 }

@@ -2,6 +2,7 @@ import { CLUSTER_ID_BYTES, isKnown } from '../../base/cluster-id.ts';
 import type { NodeId } from '../../base/ids.ts';
 import { native } from '../../base/native.ts';
 import { formatAddress } from '../../platform/network.ts';
+import type { Announced } from '../../protocol/announced.ts';
 import { decodeConfiguration, encodeConfiguration, type Member } from '../../raft/configuration.ts';
 import type { Binding } from '../../storage/state/hard-state.ts';
 import type { Storage } from '../../storage/storage.ts';
@@ -53,7 +54,11 @@ function hasAddressesOf(known: readonly Member[], given: readonly Member[]): boo
 type IdentityView = Pick<
   NodeView,
   'clusterLevel' | 'featureLevel' | 'isCurrent' | 'members' | 'place'
-> & { readonly lastMemberId: NodeId; readonly newestMemberId: NodeId };
+> & {
+  readonly lastMemberId: NodeId;
+  readonly newestMemberId: NodeId;
+  readonly announced?: Announced | undefined;
+};
 
 /** Stores this node's identity and those of its peers in the hard state. */
 export class DurableIdentityStore implements IdentityStore {
@@ -132,6 +137,7 @@ export class DurableIdentityStore implements IdentityStore {
       membersCrc: this.membersCrc,
       featureLevel: this.view.featureLevel,
       place: this.view.place,
+      announced: this.view.announced,
       clusterLevel: this.view.clusterLevel,
       isCurrent: this.view.isCurrent,
       isAlone: this.beganAlone && this.view.newestMemberId === nodeId,

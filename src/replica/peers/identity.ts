@@ -4,6 +4,7 @@ import { isKnown } from '../../base/cluster-id.ts';
 import type { FeatureLevel } from '../../base/feature-level.ts';
 import type { Incarnation, NodeId } from '../../base/ids.ts';
 import { startAgo } from '../../base/start-history.ts';
+import type { Announced } from '../../protocol/announced.ts';
 import { type Introduction, PROTOCOL_VERSION } from '../../protocol/peer/frames.ts';
 import type { Member, Place } from '../../raft/configuration.ts';
 import type { Binding } from '../../storage/state/hard-state.ts';
@@ -34,6 +35,7 @@ export interface SelfIdentity {
   readonly featureLevel: FeatureLevel;
   /** The address of this node. */
   readonly place: Place;
+  readonly announced?: Announced | undefined;
   /** The cluster's feature level in this node's log. Members that announce less are refused. Peers
    *  aren't told. */
   readonly clusterLevel: FeatureLevel;
@@ -335,5 +337,6 @@ export function introduce(
     featureLevel: self.featureLevel,
     place: self.place,
     claimsReceiver: knowsReceiver && self.isCurrent,
+    ...(self.announced && { announced: self.announced }),
   };
 }

@@ -2,6 +2,7 @@ import { LEVEL_WITH } from '../../base/feature-level.ts';
 import { NOBODY } from '../../base/ids.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 import type { Stream, StreamHandlers } from '../../platform/network.ts';
+import { NOTHING_ANNOUNCED } from '../../protocol/announced.ts';
 import { MEMBERS_ONLY } from '../../protocol/errors.ts';
 import {
   BUSY,
@@ -251,6 +252,7 @@ export class PeerAcceptor implements StreamHandlers {
     } else {
       this.peer = peer;
       this.said = introduction;
+      context.announced.set(peer.id, introduction.announced ?? NOTHING_ANNOUNCED);
       this.peers.greetedBy(this, peer, introduction.place);
       this.settle();
     }

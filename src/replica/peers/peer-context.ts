@@ -4,6 +4,7 @@ import type { Limits } from '../../base/limits.ts';
 import type { Prng } from '../../base/prng.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Address, Network } from '../../platform/network.ts';
+import type { Announced } from '../../protocol/announced.ts';
 import type { DialTrouble } from '../../protocol/dial-trouble.ts';
 import type { ReceivedMessage } from '../../protocol/peer/member-report.ts';
 import type { PeerAuth } from '../../protocol/peer/peer-proof.ts';
@@ -71,6 +72,8 @@ export interface PeersOptions {
 /** The state and services that all peer connections of one node share. */
 export interface PeerContext extends Omit<PeersOptions, 'members'> {
   readonly bindings: Bindings;
+  /** What each peer has announced in its latest accepted handshake, in either direction. */
+  readonly announced: Map<NodeId, Announced>;
   /** All members but this node. `Peers.setMembers` changes them. */
   members: readonly Member[];
 }

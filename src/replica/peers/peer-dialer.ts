@@ -9,6 +9,7 @@ import type {
   StreamHandlers,
   TlsTrouble,
 } from '../../platform/network.ts';
+import { NOTHING_ANNOUNCED } from '../../protocol/announced.ts';
 import type { DialTrouble } from '../../protocol/dial-trouble.ts';
 import { CERTIFICATE_NEEDED } from '../../protocol/errors.ts';
 import { encodeChallenge, encodeHandshake, PING } from '../../protocol/peer/frame-encoder.ts';
@@ -325,7 +326,7 @@ export class PeerLink {
     });
   }
 
-  private opened({ incarnation, featureLevel }: Introduction): void {
+  private opened({ announced = NOTHING_ANNOUNCED, incarnation, featureLevel }: Introduction): void {
     const { clock, events } = this.context;
     this.current = 'open';
     this.openedAtMs = clock.now();
@@ -334,6 +335,7 @@ export class PeerLink {
     this.hasChangedSecret = false;
     this.lastRefusal = '';
     this.lastTrouble = null;
+    this.context.announced.set(this.peer.id, announced);
     events.onConnected(this.peer.id, incarnation, featureLevel);
   }
 

@@ -1,6 +1,7 @@
 import type { NodeId } from '../../base/ids.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { Address, Listener, Stream, StreamHandlers } from '../../platform/network.ts';
+import type { Announced } from '../../protocol/announced.ts';
 import type { DialTrouble } from '../../protocol/dial-trouble.ts';
 import { FrameEncoder } from '../../protocol/peer/frame-encoder.ts';
 import type { Introduction } from '../../protocol/peer/frames.ts';
@@ -40,7 +41,7 @@ export class Peers {
   constructor(options: PeersOptions) {
     const bindings = new Bindings(options.identity);
     const random = options.random.fork();
-    this.context = { ...options, random, bindings };
+    this.context = { ...options, random, bindings, announced: new Map() };
     this.setMembers(options.members);
   }
 
@@ -62,6 +63,11 @@ export class Peers {
   located(id: NodeId): Member | null {
     const member = this.greeted.has(id) ? this.memberOf(id) : null;
     return member === null ? null : { ...member, ...this.places.get(id) };
+  }
+
+  /** Where clients reach the peer; null if it hasn't introduced itself since this node's start. */
+  announcedBy(id: NodeId): Announced | null {
+    return this.context.announced.get(id) ?? null;
   }
 
   /**

@@ -1,8 +1,9 @@
 import { hex } from '../../base/bytes.ts';
-import type { FeatureLevel, LevelHistory } from '../../base/feature-level.ts';
+import { type FeatureLevel, LEVEL_WITH, type LevelHistory } from '../../base/feature-level.ts';
 import { INDEX_ZERO, type Index, NOBODY, type NodeId, nodeId, type Term } from '../../base/ids.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Clock } from '../../platform/clock.ts';
+import { type Announced, NOTHING_ANNOUNCED } from '../../protocol/announced.ts';
 import type { Member, Place } from '../../raft/configuration.ts';
 import { whole } from '../../raft/configuration-change.ts';
 import { isVoter } from '../../raft/membership.ts';
@@ -41,6 +42,8 @@ export class ReplicaView implements NodeView {
   readonly featureLevel: FeatureLevel;
   readonly elections: ElectionCounts;
   readonly figures: NodeFigures;
+  /** What this node announces in its handshakes. */
+  readonly announced: Announced | undefined;
   /** The cluster's feature level that this start found on the disk. */
   private readonly recoveredLevel: LevelHistory;
   /** This node and the initial members, which apply until the log has a configuration. */
@@ -63,6 +66,7 @@ export class ReplicaView implements NodeView {
   ) {
     const { clock } = options;
     this.featureLevel = featureLevelOf(options);
+    this.announced = options.announced;
     this.givenPlace = options.place ?? null;
     this.recoveredLevel = recoveredLevel;
     this.firstSelf = self;
@@ -123,6 +127,13 @@ export class ReplicaView implements NodeView {
     return leaderId === NOBODY
       ? null
       : (this.parts?.peers.located(leaderId) ?? this.memberOf(leaderId));
+  }
+
+  announcedBy(member: NodeId): Announced | null {
+    // An older build names the member addresses, and clients must get the same from all nodes.
+    if (this.clusterLevel < LEVEL_WITH.announcedAddresses) return NOTHING_ANNOUNCED;
+    if (member === this.firstSelf.id) return this.announced ?? NOTHING_ANNOUNCED;
+    return this.parts?.peers.announcedBy(member) ?? null;
   }
 
   isConnectedTo(member: NodeId): boolean {

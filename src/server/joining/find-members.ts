@@ -8,7 +8,7 @@ const ATTEMPT_MS = 1000;
 const PAUSE_MS = 1000;
 /** Matches the line in which a node describes itself in `CLUSTER NODES`. The node's name there ends with
  *  its member id. */
-const MYSELF = /^[\da-f]{32}([\da-f]{8}) (\S+):(\d+)@(\d+) (?:\S*,)?myself\b/m;
+const MYSELF = /^[\da-f]{32}([\da-f]{8}) (\S+):(\d+)@(\d+)\S* (?:\S*,)?myself\b/m;
 
 /**
  * Looks for the members at the addresses after `--join` while there is no leader: perhaps all members

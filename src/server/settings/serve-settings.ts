@@ -19,6 +19,7 @@ import { LOG_LEVELS } from '../log-output.ts';
 import type { ServeSettings } from '../serve-contract.ts';
 import type { ServerTlsFiles } from '../server-tls.ts';
 import { administratorOf, adminPasswordOption, adminUserOption } from './admin-password.ts';
+import { announcedOf, announceOptions } from './announce.ts';
 import { flushableDatabasesOf, flushOptions } from './flush-settings.ts';
 import {
   type Endpoint,
@@ -34,12 +35,17 @@ import { peerSecretOptions, peerSecretsOf } from './peer-secret.ts';
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-const FOLLOWER_MODES = ['redirect', 'proxy', 'sentinel'] as const satisfies readonly FollowerMode[];
+const FOLLOWER_MODES = [
+  'redirect',
+  'proxy',
+  'standalone',
+  'sentinel',
+] as const satisfies readonly FollowerMode[];
 
 /** The option `--follower`, for `dkvs serve` and for all nodes of `dkvs cluster`. */
 export const followerOption: OptionSpec = option(
   `follower ${FOLLOWER_MODES.join('|')}`,
-  'redirect clients to the leader, forward their commands, or forward and act as a Redis Sentinel',
+  'redirect clients to the leader, or forward their commands: as a replica, as a single master, or as a Redis Sentinel',
   'redirect',
 );
 
@@ -82,6 +88,7 @@ export const serveOptions: readonly OptionSpec[] = [
     'sentinel-port PORT',
     'with --follower sentinel: a second port that is only a Sentinel; the client port then describes itself as a standalone Redis',
   ),
+  ...announceOptions,
   readsOption,
   ...peerSecretOptions,
   adminPasswordOption,
@@ -204,6 +211,7 @@ export function serveSettings(settings: Settings, log: Log, env: Environment): S
     dataDirectory,
     listen: { host: endpoint.host, port: endpoint.port },
     listenPeers: { host: endpoint.host, port: endpoint.peerPort },
+    announced: announcedOf(settings, self),
     http,
     ...secrets,
     administrator,

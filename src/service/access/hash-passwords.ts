@@ -1,14 +1,15 @@
 import { byteString, bytesOf } from '../../base/bytes.ts';
-import { FEATURE_LEVEL } from '../../base/feature-level.ts';
+import { FEATURE_LEVEL, LEVEL_WITH } from '../../base/feature-level.ts';
 import { type ErrorReply, error } from '../../base/reply.ts';
 import { sha256 } from '../../base/sha256.ts';
-import { holdsPassword } from '../../kv/access/rules.ts';
+import { holdsPassword, isDatabaseRule } from '../../kv/access/rules.ts';
 import { ruleError } from '../../kv/access/users.ts';
 import { guardsIn } from '../../kv/commands/guards.ts';
 import { isWord } from '../../kv/commands/keywords.ts';
 import type { Passwords } from '../../platform/passwords.ts';
 import type { CommandSpec } from '../../protocol/commands/command-table.ts';
 import type { Services } from '../clients/client.ts';
+import { needsUpgrade } from '../requests/refusals.ts';
 import { saltsOf } from './logins.ts';
 
 const PASSWORDS_MAX = 16;
@@ -34,15 +35,30 @@ const MAY_SET_USERS: ReadonlySet<string> = new Set([
 const rulesAt = (args: readonly Uint8Array[], { from, to }: Place): readonly string[] =>
   args.slice(from, to).map((arg) => byteString(arg));
 
-const secretsIn = (args: readonly Uint8Array[]): readonly string[] =>
-  placesIn(args, 0, args.length).flatMap((place) => rulesAt(args, place).filter(holdsPassword));
+const rulesIn = (args: readonly Uint8Array[]): readonly string[] =>
+  placesIn(args, 0, args.length).flatMap((place) => rulesAt(args, place));
 
-/** Whether a request sets passwords: an ACL SETUSER, which may follow INDB, ONCE or EXPLAIN, or be in a
- *  TRANSACTION. */
-export const hasPasswords = ({ name }: CommandSpec, args: readonly Uint8Array[]): boolean =>
-  MAY_SET_USERS.has(name) &&
-  args.some((arg) => isWord(arg, 'setuser')) &&
-  secretsIn(args).length > 0;
+const secretsIn = (args: readonly Uint8Array[]): readonly string[] =>
+  rulesIn(args).filter(holdsPassword);
+
+/** Whether a request may have an ACL SETUSER, also after INDB, ONCE or EXPLAIN, or in a TRANSACTION. */
+const maySetUsers = ({ name }: CommandSpec, args: readonly Uint8Array[]): boolean =>
+  MAY_SET_USERS.has(name) && args.some((arg) => isWord(arg, 'setuser'));
+
+export const hasPasswords = (spec: CommandSpec, args: readonly Uint8Array[]): boolean =>
+  maySetUsers(spec, args) && secretsIn(args).length > 0;
+
+/** Refuses a rule that the cluster would store, but ignore until it is upgraded. */
+export function refusalOfNewRules(
+  { view }: Services,
+  spec: CommandSpec,
+  args: readonly Uint8Array[],
+): ErrorReply | null {
+  const level = LEVEL_WITH.databaseRules;
+  if (view.clusterLevel >= level || !maySetUsers(spec, args)) return null;
+  const rule = rulesIn(args).find(isDatabaseRule);
+  return rule === undefined ? null : needsUpgrade(rule, level, view);
+}
 
 /**
  * Replaces the passwords in a request by their hashes, because they must not get into the log.

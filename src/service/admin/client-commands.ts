@@ -36,7 +36,10 @@ export const capa: ConnectionHandler<never, ConnectedClient> = (connection, _ser
       connection.capabilities.forward = false;
     }
     if (isWord(word, 'forward')) connection.capabilities.forward = true;
-    if (isWord(word, 'details')) connection.output.writer.hasDetails = true;
+    if (isWord(word, 'details')) {
+      connection.output.writer.hasDetails = true;
+      connection.capabilities.memberAddresses = true;
+    }
     if (isWord(word, 'results')) connection.output.marksResults = true;
     if (isWord(word, 'ordered')) connection.capabilities.ordered = true;
     if (isWord(word, 'pairs')) connection.output.writer.keepsPairs = true;

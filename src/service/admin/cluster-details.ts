@@ -1,8 +1,12 @@
 import { majorityOf } from '../../base/majority.ts';
 import { array, bulk, integer, map, type Reply, verbatim } from '../../base/reply.ts';
 import { SLOTS } from '../../kv/hash-slot.ts';
+import { formatAddress } from '../../platform/network.ts';
+import { ANNOUNCED_FIELD } from '../../protocol/announced.ts';
 import type { Member } from '../../raft/configuration.ts';
 import { isSilent, type NodeView } from '../../replica/node-view.ts';
+import type { Client } from '../clients/client.ts';
+import { asToldTo, hasKnownAddress } from './client-addresses.ts';
 
 /**
  * The cluster in the form that clients of Redis Cluster expect: one shard that owns every slot. The
@@ -13,8 +17,8 @@ import { isSilent, type NodeView } from '../../replica/node-view.ts';
  * But a majority is always named. Then a client that knows only these nodes can reach every later
  * majority.
  */
-export function clusterSlots(view: NodeView): Reply {
-  const nodes = inOrder(view)
+export function clusterSlots(view: NodeView, client: Client): Reply {
+  const nodes = inOrder(view, client)
     .filter((member) => isReplica(view, member) && !isDown(view, member))
     .map((member) =>
       array([bulk(member.host), integer(member.port), bulk(nodeName(view, member)), array([])]),
@@ -22,8 +26,8 @@ export function clusterSlots(view: NodeView): Reply {
   return array([array([integer(0), integer(SLOTS - 1), ...nodes])]);
 }
 
-export function clusterShards(view: NodeView): Reply {
-  const nodes = inOrder(view).map((member) =>
+export function clusterShards(view: NodeView, client: Client): Reply {
+  const nodes = inOrder(view, client).map((member) =>
     named([
       ['id', bulk(nodeName(view, member))],
       ['port', integer(member.port)],
@@ -43,12 +47,14 @@ export function clusterShards(view: NodeView): Reply {
 }
 
 /** One line for each node, in the format of Redis Cluster's nodes.conf. */
-export function clusterNodes(view: NodeView): Reply {
+export function clusterNodes(view: NodeView, client: Client): Reply {
   const owner = ownerOf(view);
-  const lines = inOrder(view).map((member) => {
+  const lines = inOrder(view, client).map((member) => {
     const myself = member.id === view.self.id ? 'myself,' : '';
     const primary = member.id === owner.id;
-    const start = `${nodeName(view, member)} ${member.host}:${member.port}@${member.peerPort} ${myself}`;
+    const announced = client.capabilities.memberAddresses && view.announcedBy(member.id)?.client;
+    const more = announced ? ANNOUNCED_FIELD + formatAddress(announced) : '';
+    const start = `${nodeName(view, member)} ${member.host}:${member.port}@${member.peerPort}${more} ${myself}`;
     // Clients ignore a node that isn't a part of the cluster yet.
     if (!isReplica(view, member)) return `${start}handshake - 0 0 ${view.term} connected\n`;
     if (primary) return `${start}master - 0 0 ${view.term} connected 0-${SLOTS - 1}\n`;
@@ -92,14 +98,19 @@ const isOwner = (view: NodeView, { id }: Member): boolean => id === ownerOf(view
 
 /** The members, with the owner of the slots first, because clients take the first node of a slot range
  *  for its primary. */
-function inOrder(view: NodeView): readonly Member[] {
-  const members = [ownerOf(view), ...view.members.filter((member) => !isOwner(view, member))];
+function inOrder(view: NodeView, client: Client): readonly Member[] {
+  const isListed = (member: Member) =>
+    client.capabilities.memberAddresses || hasKnownAddress(view, member);
+  const others = view.members.filter((member) => !isOwner(view, member) && isListed(member));
   // This node reports its own current address, which may be newer than the one in the log.
-  return members.map((member) => {
-    if (member.id !== view.self.id) return member;
-    const { host, port, peerPort } = view.place;
-    return { ...member, host, port, peerPort };
-  });
+  const { host, port, peerPort } = view.place;
+  return [ownerOf(view), ...others].map((member) =>
+    asToldTo(
+      client,
+      view,
+      member.id === view.self.id ? { ...member, host, port, peerPort } : member,
+    ),
+  );
 }
 
 /** How far this node has applied the log, or how far a follower is known to have it; absent if this

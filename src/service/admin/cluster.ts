@@ -5,7 +5,7 @@ import { keySlot, SLOTS } from '../../kv/hash-slot.ts';
 import { invalidSlot, notAnInteger } from '../../protocol/errors.ts';
 import type { NodeView } from '../../replica/node-view.ts';
 import { AwaitedReply, inSlices } from '../clients/awaited-reply.ts';
-import type { ConnectionHandler } from '../clients/client.ts';
+import type { Client, ConnectionHandler } from '../clients/client.ts';
 import { nobodyToName } from '../requests/refusals.ts';
 import * as view from './cluster-details.ts';
 
@@ -24,16 +24,18 @@ export const slots: ConnectionHandler<'router'> = whoLeads(view.clusterSlots);
  * Clients of DKVS never forget a node. They get the members at once, because they look for members
  * that have moved even while there is no leader.
  */
-function whoLeads(describe: (view: NodeView) => Reply): ConnectionHandler<'router'> {
-  return ({ capabilities }, services) => {
+function whoLeads(
+  describe: (view: NodeView, client: Client) => Reply,
+): ConnectionHandler<'router'> {
+  return (client, services) => {
     const { router, view } = services;
-    if (view.leader !== null || capabilities.redirect) return describe(view);
+    if (view.leader !== null || client.capabilities.redirect) return describe(view, client);
     // The command waits for a leader as long as other commands do.
     const untilMs = services.now() + router.timing.electionWaitMs;
     return new AwaitedReply(
       () => Math.min(untilMs, view.hopefulUntilMs),
       (_nowMs, isLate) => {
-        if (view.leader !== null) return describe(view);
+        if (view.leader !== null) return describe(view, client);
         return isLate ? nobodyToName(view) : null;
       },
     );

@@ -71,10 +71,12 @@ export function infoOf(entry: CommandEntry | undefined): Reply {
 }
 
 /** The flags of a command. Connection commands get Redis's flags `loading` and `stale`, because any node
- *  runs them at any time. */
+ *  runs them at any time. `movablekeys` tells clients that first, last and step don't find all keys. */
 function flagsOf(spec: CommandSpec | null): readonly string[] {
   if (spec === null) return [];
-  return spec.where === 'connection' ? [...spec.flags, 'loading', 'stale'] : spec.flags;
+  const { flags, keys, where } = spec;
+  if (where === 'connection') return [...flags, 'loading', 'stale'];
+  return (keys.countAt ?? keys.after) === undefined ? flags : [...flags, 'movablekeys'];
 }
 
 /** The ACL categories of a command, for COMMAND INFO and COMMAND LIST. */

@@ -4,6 +4,7 @@ import { bulk, map, type Reply } from '../../base/reply.ts';
 import { formatKeyEvents } from '../../kv/changes/key-events.ts';
 import { tooLong } from '../../protocol/errors.ts';
 import type { ConnectionHandler, Services } from '../clients/client.ts';
+import type { ServerMode } from '../sentinel/server-mode.ts';
 import { NamePattern, PATTERN_BYTES_MAX } from './name-pattern.ts';
 
 /**
@@ -11,14 +12,14 @@ import { NamePattern, PATTERN_BYTES_MAX } from './name-pattern.ts';
  * tools read them first. It also returns the read level, and the node's limits at the cluster's feature
  * level (base/limits.ts).
  */
-export const get: ConnectionHandler<'router' | 'sentinel'> = (_connection, services, args) => {
+export const get: ConnectionHandler<'router' | 'sentinel'> = ({ mode }, services, args) => {
   const patterns: NamePattern[] = [];
   for (const arg of args.slice(2)) {
     if (arg.length > PATTERN_BYTES_MAX) return tooLong('pattern', arg.length, PATTERN_BYTES_MAX);
     patterns.push(new NamePattern(byteString(arg)));
   }
   const found: [Reply, Reply][] = [];
-  for (const [name, value] of settings(services)) {
+  for (const [name, value] of settings(services, mode)) {
     const match = patterns.find((pattern) => pattern.matches(name));
     // A name without wildcards is returned in the case in which it was sent.
     const isName = match?.text.toLowerCase() === name;
@@ -27,13 +28,10 @@ export const get: ConnectionHandler<'router' | 'sentinel'> = (_connection, servi
   return map(found);
 };
 
-function settings({
-  limits,
-  machine,
-  router,
-  sentinel,
-  view,
-}: Services<'router' | 'sentinel'>): readonly (readonly [string, string])[] {
+function settings(
+  { limits, machine, router, sentinel, view }: Services<'router' | 'sentinel'>,
+  mode: ServerMode,
+): readonly (readonly [string, string])[] {
   const redis: (readonly [string, string])[] = [
     ['client-output-buffer-limit', outputLimits(limits)],
     ['maxclients', String(limits.clientsMax)],
@@ -43,9 +41,8 @@ function settings({
     ['proto-max-bulk-len', String(limits.valueBytesMax)],
     ...machine.shownSettings,
   ];
-  if (sentinel !== null && sentinel.port !== 0) {
-    redis.push(['cluster-enabled', 'no'], ['sentinel-port', String(sentinel.port)]);
-  }
+  if (mode !== 'cluster') redis.push(['cluster-enabled', 'no']);
+  if (sentinel?.port) redis.push(['sentinel-port', String(sentinel.port)]);
   const { flushableDatabases, ...others } = limits;
   const allowFlushdb = [...Array(DATABASES).keys()]
     .filter((n) => (flushableDatabases >> n) & 1)

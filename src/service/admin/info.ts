@@ -3,15 +3,16 @@ import { OK, verbatim } from '../../base/reply.ts';
 import { REDIS_VERSION, VERSION } from '../../base/version.ts';
 import { formatAddress } from '../../platform/network.ts';
 import { isSilent, type NodeView } from '../../replica/node-view.ts';
-import type { ConnectionHandler, Services } from '../clients/client.ts';
-import type { ServerMode } from '../sentinel/server-mode.ts';
+import type { Client, ConnectionHandler, Services } from '../clients/client.ts';
+import { redisModeOf } from '../sentinel/server-mode.ts';
+import { asAnnounced, asToldTo } from './client-addresses.ts';
 
 /** The parts of the node whose figures INFO shows. */
 type Counted = 'connections' | 'runId' | 'sentinel' | 'stats' | 'subscriptions' | 'waiting';
 /** The "name:value" lines of one section. Unknown values are left out. */
 type Fields = readonly (readonly [string, string | number])[];
 
-type Section = readonly [string, (services: Services<Counted>, mode: ServerMode) => Fields];
+type Section = readonly [string, (services: Services<Counted>, client: Client) => Fields];
 
 /** The sections in their order. Fields that Redis has, too, have the same names and meanings; a
  *  replication offset is an index of the log. */
@@ -24,7 +25,7 @@ const sections: readonly Section[] = [
   ['Replication', replicationFields],
   ['CPU', cpuFields],
   ['Commandstats', ({ stats }) => stats.commands.fields],
-  ['Cluster', (_services, mode) => [['cluster_enabled', mode === 'cluster' ? 1 : 0]]],
+  ['Cluster', (_services, { mode }) => [['cluster_enabled', mode === 'cluster' ? 1 : 0]]],
   ['Raft', raftFields],
   ['Keyspace', keyspaceFields],
 ];
@@ -46,7 +47,8 @@ const ABOUT_ALL_KEYS =
   /^(used_memory|mem_|log_bytes_|snapshot_bytes|total_net_|expired_keys|keyspace_|db\d)/;
 
 /** INFO [section …]: as in Redis, each section appears once, in the standard order. */
-export const info: ConnectionHandler<Counted> = ({ mode, rights }, services, args) => {
+export const info: ConnectionHandler<Counted> = (client, services, args) => {
+  const { mode, rights } = client;
   const asked = new Set(args.slice(1).map((arg) => byteString(arg).toLowerCase()));
   const all = asked.has('all') || asked.has('everything');
   const isDefault = asked.size === 0 || asked.has('default');
@@ -57,7 +59,7 @@ export const info: ConnectionHandler<Counted> = ({ mode, rights }, services, arg
       ([name]) => all || asked.has(name.toLowerCase()) || (isDefault && name !== NOT_BY_DEFAULT),
     )
     .map(([name, fields]) => {
-      const lines = fields(services, mode)
+      const lines = fields(services, client)
         .filter(isVisible)
         .map(([field, value]) => `${field}:${value}\r\n`);
       return `# ${name}\r\n${lines.join('')}`;
@@ -65,14 +67,16 @@ export const info: ConnectionHandler<Counted> = ({ mode, rights }, services, arg
   return verbatim(texts.join('\r\n'));
 };
 
-function serverFields({ runId, sentinel, view }: Services<Counted>, mode: ServerMode): Fields {
+function serverFields({ runId, sentinel, view }: Services<Counted>, { mode }: Client): Fields {
   const seconds = Math.floor(view.figures.uptimeMs / 1000);
   const { host } = view.figures;
   return [
     ['redis_version', REDIS_VERSION],
     ['server_name', 'dkvs'],
     ['dkvs_version', VERSION],
-    ['redis_mode', mode],
+    ['redis_mode', redisModeOf(mode)],
+    // Clients take this for the width of integers and offsets, which is the same on every host.
+    ['arch_bits', 64],
     ...(host === null
       ? []
       : ([
@@ -192,12 +196,14 @@ function statsFields(services: Services<Counted>): Fields {
   ];
 }
 
-function replicationFields({ view }: Services): Fields {
-  const { leader } = view;
-  if (view.role === 'leader') {
-    const heard = view.followers.filter((follower) => !isSilent(follower));
+function replicationFields({ view }: Services, client: Client): Fields {
+  const leader = view.leader && asToldTo(client, view, view.leader);
+  const isSingle = client.mode === 'single';
+  if (isSingle || view.role === 'leader') {
+    const heard = isSingle ? [] : view.followers.filter((follower) => !isSilent(follower));
     const followers = heard.map(({ id, matchIndex, lastHeardMs }, i) => {
-      const { host, port } = view.members.find((member) => member.id === id)!;
+      const member = view.members.find((other) => other.id === id)!;
+      const { host, port } = asToldTo(client, view, member);
       const lag = Math.floor((lastHeardMs ?? 0) / 1000);
       // As in Redis, `send_bulk` is a replica that is still getting the data.
       const state = view.voters.some((voter) => voter.id === id) ? 'online' : 'send_bulk';
@@ -233,7 +239,8 @@ function replicationFields({ view }: Services): Fields {
 function sentinelFields({ sentinel, view }: Services<'sentinel'>): Fields {
   const { leader, members, voters } = view;
   const { masterNames } = sentinel!;
-  const status = leader === null ? 'sdown' : `ok,address=${formatAddress(leader)}`;
+  const status =
+    leader === null ? 'sdown' : `ok,address=${formatAddress(asAnnounced(view, leader))}`;
   const text = `status=${status},slaves=${voters.length - 1},sentinels=${members.length}`;
   return [
     ['sentinel_masters', masterNames.length],

@@ -19,6 +19,7 @@ import type { NewMember } from '../../raft/configuration-change.ts';
 import { type NodeView, SILENT_AFTER_MS } from '../../replica/node-view.ts';
 import { AwaitedReply } from '../clients/awaited-reply.ts';
 import type { Client, ConnectionHandler, Services } from '../clients/client.ts';
+import { redirectFormOf } from '../requests/redirects.ts';
 import { needsUpgrade, noLeader } from '../requests/refusals.ts';
 import type { Members, Plan } from './member-changes.ts';
 
@@ -160,7 +161,7 @@ function memberOf(nameBytes: Uint8Array, address: Uint8Array): NewMember | Error
  */
 function refusalOf(connection: Client, { router, view }: Services<'router'>): ErrorReply | null {
   if (view.role === 'leader') return null;
-  return router.redirectTo(connection.capabilities.redirect) ?? noLeader(view);
+  return router.redirectTo(redirectFormOf(connection)) ?? noLeader(view);
 }
 
 /** Appends the change, and waits until it is committed. */

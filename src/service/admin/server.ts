@@ -7,6 +7,7 @@ import { notAnInteger } from '../../protocol/errors.ts';
 import { isSilent, type NodeView } from '../../replica/node-view.ts';
 import { statusJson } from '../../replica/reports/status-json.ts';
 import type { ConnectionHandler } from '../clients/client.ts';
+import { asToldTo } from './client-addresses.ts';
 
 // The handlers of small commands that describe this node, such as ROLE. INFO is in info.ts.
 
@@ -21,7 +22,9 @@ export const time: ConnectionHandler = (_connection, { view }) => {
 };
 
 /** ROLE. Its replication offsets are log indexes, where Redis counts bytes. */
-export const role: ConnectionHandler<'sentinel'> = ({ mode }, { sentinel, view }): Reply => {
+export const role: ConnectionHandler<'sentinel'> = (client, { sentinel, view }): Reply => {
+  const { mode } = client;
+  if (mode === 'single') return array([bulk('master'), integer(view.lastIndex), array([])]);
   if (mode === 'sentinel') {
     return array([bulk('sentinel'), array(sentinel!.masterNames.map((name) => bulk(name)))]);
   }
@@ -30,12 +33,13 @@ export const role: ConnectionHandler<'sentinel'> = ({ mode }, { sentinel, view }
       (follower) => !isSilent(follower) && view.voters.some(({ id }) => id === follower.id),
     );
     const replicas = heard.map(({ id, matchIndex }) => {
-      const { host, port } = view.members.find((member) => member.id === id)!;
+      const member = view.members.find((other) => other.id === id)!;
+      const { host, port } = asToldTo(client, view, member);
       return array([bulk(host), bulk(String(port)), bulk(String(matchIndex))]);
     });
     return array([bulk('master'), integer(view.lastIndex), array(replicas)]);
   }
-  const { leader } = view;
+  const leader = view.leader && asToldTo(client, view, view.leader);
   return array([
     bulk('slave'),
     bulk(leader?.host ?? ''),

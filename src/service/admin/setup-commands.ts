@@ -24,6 +24,7 @@ import {
 } from '../clients/client.ts';
 import { isInSubscribedMode } from '../messages/subscribed-mode.ts';
 import { catchingUp } from '../requests/refusals.ts';
+import { redisModeOf } from '../sentinel/server-mode.ts';
 
 // The commands that set up a connection.
 
@@ -77,6 +78,7 @@ export const reset: ConnectionHandler<'subscriptions', ConnectedClient> = (
   connection.capabilities.forward = false;
   connection.capabilities.ordered = false;
   connection.capabilities.local = false;
+  connection.capabilities.memberAddresses = false;
   connection.rejectedModes.clear();
   connection.transaction.end();
   services.subscriptions.leave(connection);
@@ -91,11 +93,11 @@ export const auth: ConnectionHandler<'logins' | 'sentinel', ListedClient> = (
   if (args.length > 3) return syntaxError;
   const { users } = services.machine;
   if (args.length === 2 && users.default.rights.user.needsNoPassword) {
-    // A node that has just restarted may not have applied the entry with the password yet. In Sentinel
-    // mode it reports that it is catching up, because Sentinel clients log in at every node, and would
-    // exit after "no password is set".
+    // A node that has just restarted may not have applied the entry with the password yet. The clients
+    // of a Sentinel or a load balancer log in at any node, and would exit after "no password is set".
     const { sentinel, view } = services;
-    return sentinel !== null && view.stateAgeMs === null ? catchingUp(view) : noPassword;
+    const isAnyNode = sentinel !== null || connection.mode === 'single';
+    return isAnyNode && view.stateAgeMs === null ? catchingUp(view) : noPassword;
   }
   const name = args.length === 2 ? DEFAULT_NAME : byteString(args[1]!);
   return services.logins.logIn(
@@ -130,16 +132,19 @@ export const hello: ConnectionHandler<'logins', ListedClient> = (connection, ser
   });
 };
 
+const isMaster = ({ mode }: ConnectedClient, { view }: Services): boolean =>
+  mode === 'single' || view.role === 'leader';
+
 const greeting = (connection: ConnectedClient, services: Services): Reply =>
   map([
     [bulk('server'), bulk('dkvs')],
     [bulk('version'), bulk(REDIS_VERSION)],
     [bulk('proto'), integer(connection.protocol)],
     [bulk('id'), integer(connection.id)],
-    [bulk('mode'), bulk(connection.mode)],
+    [bulk('mode'), bulk(redisModeOf(connection.mode))],
     ...(connection.mode === 'sentinel'
       ? []
-      : [[bulk('role'), bulk(services.view.role === 'leader' ? 'master' : 'replica')] as const]),
+      : [[bulk('role'), bulk(isMaster(connection, services) ? 'master' : 'replica')] as const]),
     [bulk('modules'), array([])],
   ]);
 

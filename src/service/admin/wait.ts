@@ -11,14 +11,20 @@ import {
 import { AwaitedReply } from '../clients/awaited-reply.ts';
 import type { ConnectionHandler, RequestingClient } from '../clients/client.ts';
 import { ELSEWHERE } from '../requests/request.ts';
+import { WaitAtAnyNode } from './wait-at-any-node.ts';
 
 /**
  * WAIT numreplicas timeout: returns how many *other* members are known to have all of this connection's
  * writes on disk. A write is acknowledged once a majority has it. So with three members, the reply is at
  * least 1 at once, and waiting for more means waiting for the slowest.
  */
-export const wait: ConnectionHandler<never, RequestingClient> = (connection, services, args) => {
-  if (services.view.role !== 'leader') return waitOnReplica;
+export const wait: ConnectionHandler<'otherNodes' | 'router', RequestingClient> = (
+  connection,
+  services,
+  args,
+) => {
+  const isSingle = connection.mode === 'single';
+  if (!isSingle && services.view.role !== 'leader') return waitOnReplica;
   const wanted = parseInt64(byteString(args[1]!));
   if (wanted === null) return notAnInteger;
   const timeoutMs = parseInt64(byteString(args[2]!));
@@ -26,6 +32,7 @@ export const wait: ConnectionHandler<never, RequestingClient> = (connection, ser
   if (timeoutMs < 0) return negativeTimeout;
   const nowMs = services.now();
   const untilMs = timeoutMs === 0 ? Number.POSITIVE_INFINITY : nowMs + Number(timeoutMs);
+  if (isSingle) return new WaitAtAnyNode(services, connection.lastIndex, Number(wanted), untilMs);
   // The index of a forwarded command is not known here. The command was committed, so this node's last
   // index covers it.
   const index = connection.lastIndex < ELSEWHERE ? connection.lastIndex : services.view.lastIndex;

@@ -13,9 +13,11 @@ import {
 import { oversizedError } from '../../protocol/resp/oversized-error.ts';
 import type { ProtocolVersion } from '../../protocol/resp/reply-writer.ts';
 import { RespParser, requestLimits } from '../../protocol/resp/request-parser.ts';
+import { verdictCode } from '../../protocol/verdict.ts';
 import { Identity } from '../access/identity.ts';
 import { Subscribed } from '../messages/subscribed.ts';
 import { Detour } from '../requests/detour.ts';
+import { MEMBER_LIBRARY } from '../requests/member-connection.ts';
 import { RefusalWindow } from '../requests/refusal-window.ts';
 import type { Origin, Request } from '../requests/request.ts';
 import type { ServerMode } from '../sentinel/server-mode.ts';
@@ -60,6 +62,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
     ordered: false,
     nowait: false,
     local: false,
+    memberAddresses: false,
   };
   readonly rejectedModes = new RejectedModes();
   readonly transaction = new Transaction();
@@ -68,7 +71,6 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   // The facts about the connection that CLIENT LIST shows.
   readonly id: number;
   readonly remote: Address;
-  readonly mode: ServerMode;
   readonly connectedMs: number;
   activeMs: number;
   lastCommand: CommandSpec | null = null;
@@ -89,6 +91,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   // The socket and its state.
   readonly output: ClientOutput;
   hasInputEnded = false;
+  private readonly portMode: ServerMode;
   private readonly stream: Stream;
   private readonly clients: Clients;
   private readonly parser: RespParser;
@@ -106,13 +109,15 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
   /** Whether the connection is ending in place of an error reply. No later reply may be sent, because it
    *  would be taken for the missing one. */
   private hasHungUp = false;
+  /** Whether the last reply has said that this node reaches no leader. */
+  private wasRefused = false;
 
   constructor(stream: Stream, clients: Clients, id: number, remote: Address, mode: ServerMode) {
     this.stream = stream;
     this.clients = clients;
     this.id = id;
     this.remote = remote;
-    this.mode = mode;
+    this.portMode = mode;
     this.connectedMs = clients.now();
     this.activeMs = this.connectedMs;
     this.identity = new Identity(clients.machine, clients.firstAdministrator);
@@ -140,9 +145,23 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
 
   /** Whether this is DKVS's own client or another member, which find the leader without a Sentinel. */
   get isOwnClient(): boolean {
-    const { capabilities, identity } = this;
-    const isMember = identity.isMember || identity.challenge !== null;
+    const { capabilities, identity, profile } = this;
+    const isMember =
+      identity.isMember ||
+      identity.challenge !== null ||
+      profile.libraryName.startsWith(MEMBER_LIBRARY);
     return capabilities.redirect || capabilities.ordered || isMember;
+  }
+
+  get mode(): ServerMode {
+    return this.portMode === 'single' && this.isOwnClient ? 'cluster' : this.portMode;
+  }
+
+  /** Whether a Redis client should connect again, to reach another node or to learn this one's role. */
+  private get isDismissed(): boolean {
+    const { isolation, sentinel } = this.clients;
+    if (sentinel !== null) return sentinel.dismisses(this);
+    return isolation?.isCutOff === true && (this.wasRefused || !this.subscribed.isEmpty);
   }
 
   get origin(): Origin {
@@ -351,7 +370,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
 
   /** Sends what this turn has produced, in one write. */
   flush(): void {
-    if (this.clients.sentinel?.dismisses(this) && !this.isOwnClient && this.isIdle) this.finish();
+    if (this.isDismissed && !this.isOwnClient && this.isIdle) this.finish();
     this.flushing = false;
     if (this.state === 'closed') return;
     this.output.send();
@@ -448,6 +467,7 @@ export class ClientConnection implements StreamHandlers, ListedClient, Requestin
    *  earlier ones. So only the memory limit of all clients can disconnect it (client-limits.ts). */
   private write(reply: Reply): void {
     if (this.state === 'closed') return;
+    this.wasRefused = reply.kind === 'error' && verdictCode(reply) === 'CLUSTERDOWN';
     this.clients.limitNotices.note(reply);
     this.window.wrote(reply, this.owesReplies, this.clients.now());
     const { clientOutputBytesMax, clientPauseOutputBytes } = this.clients.fullLimits;

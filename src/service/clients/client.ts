@@ -33,6 +33,7 @@ import type { Transaction } from '../transactions/transaction.ts';
 import type { WaitingCommands } from '../waiting/waiting-commands.ts';
 import type { ClientOutput } from './client-output.ts';
 import type { Deferred } from './deferred-reply.ts';
+import type { Isolation } from './isolation.ts';
 import type { RejectedModes } from './rejected-modes.ts';
 
 /** The settings of a connection that CLIENT LIST shows. */
@@ -81,6 +82,9 @@ export interface Capabilities {
   /** The client asks all nodes and adds up their PUBSUB replies itself, so this node counts only its own
    *  subscribers (messages/pubsub-counts.ts). */
   local: boolean;
+  /** The client is DKVS's library, which is told both addresses of a member. It shows that by asking for
+   *  `details`; Valkey's clients send `redirect` too. */
+  memberAddresses: boolean;
 }
 
 /**
@@ -90,7 +94,7 @@ export interface Capabilities {
 export interface Client {
   /** The connection's id. Ids start at 1 at every start of the node. */
   readonly id: number;
-  /** The kind of Redis that the connection's port describes itself as. */
+  /** The kind of Redis that the node describes itself as on this connection. */
   readonly mode: ServerMode;
   readonly identity: Identity;
   /** The permissions of the client's user; null if the client has to log in. */
@@ -214,7 +218,9 @@ export interface NodeParts {
   readonly subscriptions: Subscriptions;
   /** Makes the node act as a Redis Sentinel; null unless it runs with `--follower sentinel`. */
   readonly sentinel: Sentinel | null;
-  /** Asks for the subscribers of the other members; null if PUBSUB describes only this node. */
+  /** Null unless Redis clients take the cluster for one server, and stay with one node. */
+  readonly isolation: Isolation | null;
+  /** Asks the other members, for replies about the whole cluster. Null as `isolation` is. */
   readonly otherNodes: OtherNodes | null;
   readonly logins: Logins;
   readonly traces: Traces;

@@ -21,7 +21,7 @@ import { OtherNodes } from '../messages/other-nodes.ts';
 import type { Subscriptions } from '../messages/subscriptions.ts';
 import type { Router } from '../requests/router.ts';
 import { Sentinel } from '../sentinel/sentinel.ts';
-import type { ServerMode } from '../sentinel/server-mode.ts';
+import { modeOfClientPort, type ServerMode } from '../sentinel/server-mode.ts';
 import type { ServiceContext } from '../service-context.ts';
 import { CommandRate } from '../timing/command-rate.ts';
 import { CommandStats } from '../timing/command-stats.ts';
@@ -33,6 +33,7 @@ import { ClientConnection } from './client-connection.ts';
 import { ClientLimits } from './client-limits.ts';
 import { type Deferred, DeferredReplies } from './deferred-reply.ts';
 import { ForwardedUploads } from './forwarded-uploads.ts';
+import { Isolation } from './isolation.ts';
 import { LimitNotices } from './limit-notices.ts';
 import { ReadAhead } from './read-ahead.ts';
 
@@ -79,6 +80,7 @@ export class Clients implements NodeParts {
   readonly machine: StateMachine;
   readonly subscriptions: Subscriptions;
   readonly sentinel: Sentinel | null;
+  readonly isolation: Isolation | null;
   readonly otherNodes: OtherNodes | null;
   readonly random: Prng;
   readonly passwords: Passwords;
@@ -116,8 +118,13 @@ export class Clients implements NodeParts {
     this.changeReaders = new ChangeReaders(context.machine);
     this.waiting = new WaitingCommands(context);
     this.subscriptions = context.subscriptions;
-    this.otherNodes = options.follower === 'sentinel' ? new OtherNodes(context) : null;
-    this.sentinel = this.otherNodes && new Sentinel(context, this, this.otherNodes);
+    const isOneServer = options.follower === 'sentinel' || options.follower === 'standalone';
+    this.isolation = isOneServer ? new Isolation(context, () => this.flushAll()) : null;
+    this.otherNodes = isOneServer ? new OtherNodes(context) : null;
+    this.sentinel =
+      options.follower === 'sentinel'
+        ? new Sentinel(context, this, this.otherNodes!, this.isolation!)
+        : null;
     this.random = options.random;
     this.passwords = options.passwords;
     this.peerAuth = options.peerAuth;
@@ -164,8 +171,9 @@ export class Clients implements NodeParts {
 
   listen(address: Address, done: Listening): void {
     const port = this.sentinel?.port ?? 0;
+    this.isolation?.leaderMayHaveChanged();
     this.sentinel?.watch();
-    this.listenAs(port === 0 ? 'cluster' : 'standalone', address, (error) => {
+    this.listenAs(modeOfClientPort(this.context.options), address, (error) => {
       if (error !== null || port === 0) done(error, address);
       else this.listenAs('sentinel', { host: address.host, port }, done);
     });
@@ -207,6 +215,7 @@ export class Clients implements NodeParts {
     this.flush();
     this.memory.close();
     this.readAhead.close();
+    this.isolation?.close();
     this.sentinel?.close();
     this.otherNodes?.close();
   }

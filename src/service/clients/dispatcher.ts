@@ -5,9 +5,10 @@ import { type CommandSpec, hasKey, resolveCommand } from '../../protocol/command
 import type { ConnectionCommand } from '../../protocol/commands/connection.ts';
 import { type ErrorReply, wrongArity } from '../../protocol/errors.ts';
 import type { ReadLevel } from '../../protocol/read-level.ts';
-import { hashPasswords, hasPasswords } from '../access/hash-passwords.ts';
+import { hashPasswords, hasPasswords, refusalOfNewRules } from '../access/hash-passwords.ts';
 import { refusalInSubscribedMode } from '../messages/subscribed-mode.ts';
 import { newRequest } from '../requests/new-request.ts';
+import { redirectFormOf } from '../requests/redirects.ts';
 import type { Request } from '../requests/request.ts';
 import { routeOf } from '../requests/route.ts';
 import { refusalInMode } from '../sentinel/server-mode.ts';
@@ -20,6 +21,7 @@ import { delayOf, makesRequest } from './command-delay.ts';
 import { connectionHandlers } from './connection-handlers.ts';
 import { type Deferred, isDeferred } from './deferred-reply.ts';
 import { HEAP } from './heap-use.ts';
+import { catchUpWith, changesChecks, readsState } from './own-writes.ts';
 
 /** The extra cost of a slow command in the budget of a turn, where every command costs 1. A slow command
  *  takes about a hundred microseconds, and most commands take one. */
@@ -58,6 +60,10 @@ export class Dispatcher implements RequestEntrance {
   /** The latest unanswered command without a key that this follower has forwarded to the leader; null if
    *  there is none. */
   private keyless: Request | null = null;
+  /** An earlier command may change the users or the databases, so the next one can't be checked yet. */
+  private hasChangedChecks = false;
+  /** The current command has waited for the client's forwarded writes, perhaps in vain. */
+  private hasAwaitedWrites = false;
   /** The number of arguments of the command that was dispatched last. */
   private lastArguments = 0;
   /** The sum of `heapBytes` of the unanswered requests. */
@@ -84,10 +90,11 @@ export class Dispatcher implements RequestEntrance {
   dispatch(args: Args, inline: boolean): void {
     this.current = args;
     this.lastArguments = args.length;
-    const spec = this.check(args);
+    const spec = this.hasChangedChecks && this.awaitsChange(args) ? null : this.check(args);
     if (spec !== null && this.order(spec, args) && this.prepare(spec, args)) {
       this.route(spec, args, inline);
     }
+    if (this.postponed === null) this.hasAwaitedWrites = false;
     this.current = null;
   }
 
@@ -101,6 +108,15 @@ export class Dispatcher implements RequestEntrance {
   }
 
   // Stage 1: check that the command exists and is allowed.
+
+  /** Holds the command until this node has applied the change. @returns false if it needn't wait */
+  private awaitsChange(args: Args): boolean {
+    const { capabilities, transaction } = this.connection;
+    // A queued change takes effect with EXEC, and a follower holds the commands of its clients itself.
+    if (transaction.isQueueing || capabilities.nowait) return false;
+    this.hasChangedChecks = this.hold(args) || this.awaitsWrites(args);
+    return this.hasChangedChecks;
+  }
 
   /**
    * Finds the command and checks that the client may use it.
@@ -123,7 +139,9 @@ export class Dispatcher implements RequestEntrance {
       return null;
     }
     const refusal =
-      refusalInMode(connection, spec, args) ?? refusalInSubscribedMode(connection, spec);
+      refusalInMode(connection, spec, args) ??
+      refusalInSubscribedMode(connection, spec) ??
+      refusalOfNewRules(this.clients, spec, args);
     if (refusal !== null) {
       connection.reply(connection.transaction.reject(args[0]!, refusal));
       return null;
@@ -168,9 +186,18 @@ export class Dispatcher implements RequestEntrance {
   private order(spec: CommandSpec, args: Args): boolean {
     const { clients, connection } = this;
     if (connection.owesReplies && this.mustRunAlone(spec, args) && this.hold(args)) return false;
+    if (readsState(spec) && !connection.owesReplies && this.awaitsWrites(args)) return false;
     const mustWait = delayOf(clients, spec, args, connection.activeMs);
     if (mustWait !== null) this.delay(args, mustWait);
     return mustWait === null;
+  }
+
+  /** Delays the command until this node has applied the client's writes. @returns false if it has */
+  private awaitsWrites(args: Args): boolean {
+    const catchUp = this.hasAwaitedWrites ? null : catchUpWith(this.connection, this.clients);
+    this.hasAwaitedWrites = true;
+    if (catchUp !== null) this.delay(args, catchUp.mustWait);
+    return catchUp !== null;
   }
 
   /** Dispatches the command again when its wait is over. */
@@ -240,9 +267,7 @@ export class Dispatcher implements RequestEntrance {
     const name = args[0]!.slice();
     const route = routeOf(connection, clients, () => spec.where !== 'connection');
     const mayRedirect = route === 'redirect' && !connection.transaction.isQueueing;
-    const elsewhere = mayRedirect
-      ? clients.router.redirectTo(connection.capabilities.redirect)
-      : null;
+    const elsewhere = mayRedirect ? clients.router.redirectTo(redirectFormOf(connection)) : null;
     this.postponed = { kind: 'waiting', bytes: 0 };
     const wrong =
       elsewhere ??
@@ -266,6 +291,7 @@ export class Dispatcher implements RequestEntrance {
       this.rejectRequest(args, elsewhere);
       return true;
     }
+    this.hasChangedChecks ||= changesChecks(spec);
     const answer = connection.transaction.add(spec, args, clients);
     if (answer?.kind === 'error') clients.stats.commands.rejected(spec);
     else if (answer !== null && spec.where !== 'connection') clients.stats.commands.called(spec);
@@ -338,6 +364,7 @@ export class Dispatcher implements RequestEntrance {
       return;
     }
     this.readsLevel = request.level;
+    this.hasChangedChecks ||= changesChecks(spec);
     // WATCH and EXEC go through the log as other commands (KEYREV and TRANSACTION), but the statistics
     // count them under their own names.
     const sent = connection.lastCommand;

@@ -1,7 +1,13 @@
-import { OK, type Reply } from '../../base/reply.ts';
+import { error, OK, type Reply } from '../../base/reply.ts';
 import { isExecOnce } from '../../protocol/commands/once.ts';
 import { isWord } from '../../protocol/commands/word-hash.ts';
 import { type ErrorReply, errorCode, notRun, transactionAborted } from '../../protocol/errors.ts';
+
+const afterCaching = notRun('CLIENT CACHING', 'disable client-side caching');
+/** Some clients wrap a cached read in a transaction, and report only the reply to its EXEC. */
+const abortedByCaching = error(
+  'EXECABORT Transaction discarded because of: CLIENT CACHING is not supported by DKVS: disable client-side caching',
+);
 
 /**
  * Some commands change what later ones mean: MULTI queues them, CLIENT CACHING YES asks to be told
@@ -57,12 +63,9 @@ export class RejectedModes {
     this.update();
     if (isWord(name, 'reset') || isWord(name, 'quit')) return null;
     if (this.transaction !== null) return this.answerInTransaction(args, this.transaction);
-    if (caching) {
-      const why = notRun('CLIENT CACHING', 'disable client-side caching');
-      this.add(args, why);
-      return why;
-    }
-    return null;
+    if (!caching) return null;
+    this.add(args, afterCaching);
+    return afterCaching;
   }
 
   private answerInTransaction(args: readonly Uint8Array[], why: ErrorReply): Reply {
@@ -75,7 +78,8 @@ export class RejectedModes {
     // With ONCE, an earlier copy of the transaction may have been applied. So the reply is the original
     // error, which is only about this copy, and not EXECABORT.
     if (isOnce) return why;
-    return isExec ? transactionAborted : OK;
+    if (!isExec) return OK;
+    return why === afterCaching ? abortedByCaching : transactionAborted;
   }
 
   private update(): void {
@@ -86,6 +90,6 @@ export class RejectedModes {
 /** After a redirected MULTI, each command gets the same redirect, because cluster clients repeat a
  *  transaction at the other node only if all its errors are equal. */
 const answerAfter = (why: ErrorReply): ErrorReply =>
-  ['MOVED', 'REDIRECT'].includes(errorCode(why.text))
+  why === afterCaching || ['MOVED', 'REDIRECT'].includes(errorCode(why.text))
     ? why
     : notRun('MULTI', 'send EXEC or DISCARD to end the transaction');

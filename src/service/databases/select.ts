@@ -31,17 +31,17 @@ export const mayLackDatabases = ({ machine, view }: Services): boolean =>
 
 /** The database that SELECT chooses with this argument, or why it can't. */
 export function chosenDatabase(
-  { machine, sentinel }: Services<'sentinel'>,
+  { isolation, machine }: Services<'isolation'>,
   word: Uint8Array,
 ): number | ErrorReply {
   const index = parseInt64(byteString(word));
   if (index === null) return notAnInteger;
   if (index >= 0 && index < machine.databaseCount) return Number(index);
   if (machine.databaseCount > 1) return databaseOutOfRange;
-  return sentinel === null ? otherDatabase : onlyDatabase;
+  return isolation === null ? otherDatabase : onlyDatabase;
 }
 
-export const select: ConnectionHandler<'sentinel', ConnectedClient> = (client, services, args) => {
+export const select: ConnectionHandler<'isolation', ConnectedClient> = (client, services, args) => {
   const database = chosenDatabase(services, args[1]!);
   if (typeof database === 'number') {
     client.profile.database = database;

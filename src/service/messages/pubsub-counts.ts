@@ -6,9 +6,9 @@ import type { Deferred } from '../clients/deferred-reply.ts';
 import { ChannelPattern } from './channel-pattern.ts';
 
 // The subcommands of PUBSUB describe the subscribers of this node, because cluster clients ask every node
-// and add up the replies. Sentinel clients ask one, so with `--follower sentinel` all nodes are counted.
+// and add up the replies. The clients of `--follower standalone` and `sentinel` ask one, which counts all.
 
-type Parts = 'otherNodes' | 'peerAuth' | 'subscriptions';
+type Parts = 'otherNodes' | 'peerAuth' | 'sentinel' | 'subscriptions';
 type Handler = ConnectionHandler<Parts>;
 
 const needsSecret = error(
@@ -21,12 +21,13 @@ const needsSecret = error(
  *   counts
  */
 function withOtherNodes(
-  { capabilities, identity }: Client,
-  { otherNodes, peerAuth }: Services<Parts>,
+  { capabilities, identity, mode }: Client,
+  { otherNodes, peerAuth, sentinel }: Services<Parts>,
   args: readonly Uint8Array[],
   combine: (others: readonly Reply[]) => Reply,
 ): Reply | Deferred {
-  if (otherNodes === null || capabilities.local) return combine([]);
+  const countsAll = (sentinel !== null || mode === 'single') && !capabilities.local;
+  if (otherNodes === null || !countsAll) return combine([]);
   if (identity.forEntry !== null && peerAuth === null) return needsSecret;
   return otherNodes.ask(args, combine);
 }

@@ -19,16 +19,16 @@ function countOf({ subscribed }: ConnectedClient, kind: SubscriptionKind): Reply
  * other commands do. After that it accepts the subscription, as Redis does without a master, and
  * disconnects the client once there is a leader, because messages may have been missed.
  *
- * A Sentinel that is cut off disconnects its subscribers. New ones wait too, or they would reconnect in
- * a tight loop.
+ * A node that is cut off may disconnect its subscribers (clients/isolation.ts). New ones wait too, or
+ * they would reconnect in a tight loop.
  */
 const subscribing =
   (
     word: string,
     kind: SubscriptionKind,
-  ): ConnectionHandler<'router' | 'sentinel' | 'subscriptions', ConnectedClient> =>
+  ): ConnectionHandler<'isolation' | 'router' | 'subscriptions', ConnectedClient> =>
   (connection, services, args) => {
-    const { router, sentinel, subscriptions } = services;
+    const { isolation, router, subscriptions } = services;
     const names = args.slice(1).map((name) => byteString(name));
     const subscribe = () => {
       const replies: Reply[][] = [];
@@ -41,7 +41,7 @@ const subscribing =
       }
       return push(replies);
     };
-    const canDeliver = () => subscriptions.start.isKnown && sentinel?.isCutOff !== true;
+    const canDeliver = () => subscriptions.start.isKnown && isolation?.isCutOff !== true;
     if (canDeliver()) return subscribe();
     const kept = args.map((arg) => arg.slice()); // the input buffer will be reused
     // Permissions are checked again after the wait. The user may have lost them while there was no

@@ -1,5 +1,7 @@
-import { type ErrorReply, moved } from '../../protocol/errors.ts';
+import type { ErrorReply } from '../../protocol/errors.ts';
 import type { NodeView } from '../../replica/node-view.ts';
+import { hasKnownAddress } from '../admin/client-addresses.ts';
+import { redirectError } from './redirects.ts';
 import type { Request } from './request.ts';
 
 /** A client is sent to another voter at most once in this time, which is long enough to try all nodes. */
@@ -42,9 +44,9 @@ export class Detour {
 
 /** A MOVED to another voter, preferably a connected one; null if there is no other voter. */
 function detour(hashSlot: number, view: NodeView, turn: number): ErrorReply | null {
-  const others = view.voters.filter(({ id }) => id !== view.self.id);
+  const others = view.voters.filter((one) => one.id !== view.self.id && hasKnownAddress(view, one));
   const connected = others.filter(({ id }) => view.isConnectedTo(id));
   const among = connected.length === 0 ? others : connected;
   const voter = among[turn % among.length];
-  return voter === undefined ? null : moved(hashSlot, voter.host, voter.port);
+  return voter === undefined ? null : redirectError(view, voter, 'moved', hashSlot);
 }

@@ -8,7 +8,6 @@ import {
   clusterDown,
   type ErrorReply,
   isDroppedReply,
-  moved,
   NOT_APPLIED_CODES,
   unknownOutcome,
 } from '../../protocol/errors.ts';
@@ -22,6 +21,7 @@ import { LeaderConnection } from './leader-connection.ts';
 import type { LocalReads } from './local-reads.ts';
 import { OwnResults } from './own-results.ts';
 import type { Proposals } from './proposals.ts';
+import { redirectError } from './redirects.ts';
 import { ELSEWHERE, type Request } from './request.ts';
 import { ForwardingSessions } from './session-slot.ts';
 
@@ -393,7 +393,7 @@ export class Forwarder {
     if (leader === null || leader.id === self.id) return this.proposals.refusal();
     // If the leader doesn't answer, the client is redirected to it, because the client may be able to
     // reach a leader that this node can't.
-    if (!forwardsAll(this.options)) return moved(hashSlot, leader.host, leader.port);
+    if (!forwardsAll(this.options)) return redirectError(this.view, leader, 'moved', hashSlot);
     return clusterDown(`${self.name} got no answer from the leader, ${leader.name}`);
   }
 }

@@ -72,9 +72,7 @@ export class LocalReads {
    * @returns false if this node can't start such a round
    */
   private awaitRound(request: Request): boolean {
-    const raft = this.context.view.log?.raft;
-    if (raft === undefined || raft.status.log.clusterLevel < LEVEL_WITH.readIndex) return false;
-    const round = raft.beginRead();
+    const round = this.beginRound();
     if (round === null) return false;
     const last = this.batches.length === 0 ? null : this.batches.at(this.batches.length - 1);
     if (last?.round === round) last.requests.push(request);
@@ -84,6 +82,28 @@ export class LocalReads {
       this.batches.push({ round, index: null, requests });
     }
     return true;
+  }
+
+  /** Returns a function that tells whether this node has applied all that is committed now; null if the
+   *  node can't find that out. */
+  beginCatchUp(): (() => boolean) | null {
+    const { turns, view } = this.context;
+    const round = this.beginRound();
+    if (round === null) return null;
+    turns.soon();
+    let index: Index | null = null;
+    return () => {
+      const { reads } = view.log!.raft.status;
+      if (reads.confirmed < round) return false;
+      index ??= reads.index;
+      return view.lastApplied >= index;
+    };
+  }
+
+  private beginRound(): number | null {
+    const raft = this.context.view.log?.raft;
+    if (raft === undefined || raft.status.log.clusterLevel < LEVEL_WITH.readIndex) return null;
+    return raft.beginRead();
   }
 
   /** Whether a turn could answer a read. */

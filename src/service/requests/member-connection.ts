@@ -98,7 +98,8 @@ export abstract class MemberConnection<Command extends PipelinedCommand> extends
   }
 }
 
-export const libraryNameOf = (member: string): string => `dkvs-follower-${member}`;
+export const MEMBER_LIBRARY = 'dkvs-follower-';
+export const libraryNameOf = (member: string): string => MEMBER_LIBRARY + member;
 
 const settingsOf = (name: string, capabilities: readonly string[]): readonly Uint8Array[] => [
   // The connection uses RESP3, so that replies keep their types for clients that speak RESP3.

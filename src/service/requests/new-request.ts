@@ -19,6 +19,7 @@ import type {
   Services,
 } from '../clients/client.ts';
 import { readLevelOf, usualLevelOf } from './read-level.ts';
+import { redirectFormOf } from './redirects.ts';
 import { needsLargerLimits, needsUpgrade } from './refusals.ts';
 import { Request, type Requester } from './request.ts';
 import { routeOf, routingOf } from './route.ts';
@@ -39,7 +40,7 @@ export function newRequest(
   outer: OuterCommand | null = null,
   requester: Requester = connection,
 ): Request | ErrorReply {
-  const { capabilities, profile } = connection;
+  const { profile } = connection;
   const { isSelectRefused } = connection.rejectedModes;
   let command = spec.parse(args, services.limits, profile.database, isSelectRefused);
   if (command.kind === 'error') {
@@ -66,7 +67,7 @@ export function newRequest(
     requester,
     record,
     spec.isRead,
-    inline || capabilities.redirect ? 'redirect' : 'moved',
+    redirectFormOf(connection, inline),
     services.now(),
     routingOf(route, connection, record, () => outer?.args ?? args),
   );

@@ -6,15 +6,10 @@ import { Queue } from '../../base/queue.ts';
 import type { Reply } from '../../base/reply.ts';
 import type { LogPoint } from '../../base/snapshot.ts';
 import { encodeCommand, sessionOf, userOf } from '../../kv/commands/command.ts';
-import {
-  type ErrorReply,
-  moved,
-  notApplied,
-  tooLong,
-  unknownOutcome,
-} from '../../protocol/errors.ts';
+import { type ErrorReply, notApplied, tooLong, unknownOutcome } from '../../protocol/errors.ts';
 import type { ReplicaView } from '../../replica/reports/replica-view.ts';
 import type { RequestTiming } from '../options.ts';
+import { redirectError } from './redirects.ts';
 import { deletesOnly, diskLow, levelFell, logFull, noLeader } from './refusals.ts';
 import { isCancellation, type Request } from './request.ts';
 
@@ -149,7 +144,7 @@ export class Proposals {
     const { leader, self } = this.view;
     const isRedirected = redirectForm === 'moved' && route === 'redirect';
     if (!isRedirected || leader === null || leader.id === self.id) return notApplied();
-    return moved(hashSlot, leader.host, leader.port);
+    return redirectError(this.view, leader, 'moved', hashSlot);
   }
 
   /** Called when a snapshot has replaced the state: the outcome of requests up to `point` is unknown.

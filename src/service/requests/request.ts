@@ -19,15 +19,16 @@ import type { SessionSlot } from './session-slot.ts';
 
 /**
  * The form in which the client wants to be redirected to the leader (docs/from-redis/clients.md).
+ * `member` is a REDIRECT for DKVS's own clients, with both addresses of the leader (redirects.ts).
  */
-export type RedirectForm = 'redirect' | 'moved';
+export type RedirectForm = 'redirect' | 'moved' | 'member';
 
 /**
  * How a command reaches the leader if this node doesn't lead. `routeOf` (route.ts) decides it once
  * for each request. On the leader, every route ends in its own log.
  *
  * - `redirect`: the client is told the leader's address.
- * - `proxy`: this node forwards the command (`--follower proxy` or `sentinel`), and never redirects.
+ * - `proxy`: this node forwards the command (`forwardsAll`), and never redirects.
  * - `keyless`: this node forwards the command, although it redirects the client's commands with keys.
  *   Redis runs commands without a key at every node, so cluster clients send them to any node, or to all.
  */

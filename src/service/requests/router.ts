@@ -4,7 +4,7 @@ import { Queue } from '../../base/queue.ts';
 import { NULL } from '../../base/reply.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { type CommandSpec, commandSlot } from '../../protocol/commands/command-table.ts';
-import { clusterDown, type ErrorReply, moved, redirect, tryAgain } from '../../protocol/errors.ts';
+import { clusterDown, type ErrorReply, tryAgain } from '../../protocol/errors.ts';
 import type { ReadLevel } from '../../protocol/read-level.ts';
 import { verdictCode } from '../../protocol/verdict.ts';
 import type { NodeView } from '../../replica/node-view.ts';
@@ -15,7 +15,8 @@ import type { Traces } from '../timing/traces.ts';
 import { Forwarder } from './forwarder.ts';
 import { LocalReads } from './local-reads.ts';
 import type { Proposals } from './proposals.ts';
-import type { Request } from './request.ts';
+import { redirectError } from './redirects.ts';
+import type { RedirectForm, Request } from './request.ts';
 
 const earlierRefused = tryAgain('an earlier command of this connection was refused');
 
@@ -44,7 +45,7 @@ export class Router {
   readonly readLevel: ReadLevel;
   readonly reads: LocalReads;
   readonly forwarder: Forwarder;
-  /** The node runs with `--follower proxy` or `sentinel` (route.ts). */
+  /** As a follower, the node forwards commands with keys too (route.ts). */
   readonly isProxy: boolean;
   /** The requests that wait for a leader or for room in its log, oldest first. */
   private readonly waiting = new Queue<Request>();
@@ -115,11 +116,10 @@ export class Router {
   }
 
   /** The error that sends a client to the leader; null if no other node is known to lead. */
-  redirectTo(understandsRedirect: boolean, slot = 0): ErrorReply | null {
+  redirectTo(form: RedirectForm, slot = 0): ErrorReply | null {
     const { leader, self } = this.view;
     if (leader === null || leader.id === self.id) return null;
-    const { host, port } = leader;
-    return understandsRedirect ? redirect(host, port) : moved(slot, host, port);
+    return redirectError(this.view, leader, form, slot);
   }
 
   /** Sends a read to the log, because this node can't answer it without an entry. */
@@ -202,12 +202,9 @@ export class Router {
    * @returns false if no other node is known to lead.
    */
   private redirect(request: Request): boolean {
-    const { leader, self } = this.view;
-    if (leader === null || leader.id === self.id) return false;
-    const { host, port } = leader;
-    const isMoved = request.redirectForm === 'moved';
-    request.answer(isMoved ? moved(request.hashSlot, host, port) : redirect(host, port));
-    return true;
+    const elsewhere = this.redirectTo(request.redirectForm, request.hashSlot);
+    if (elsewhere !== null) request.answer(elsewhere);
+    return elsewhere !== null;
   }
 
   /** When `expire` has something to do next. */

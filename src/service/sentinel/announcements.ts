@@ -34,6 +34,8 @@ export interface Instance extends Address {
   readonly name: string;
   readonly runId: string;
   readonly isDown: boolean;
+  /** How long the instance has been down. */
+  readonly downMs: number;
 }
 
 const addressOf = ({ host, port }: Address): string => `${host} ${port}`;

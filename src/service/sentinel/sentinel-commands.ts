@@ -3,6 +3,7 @@ import { majorityOf } from '../../base/majority.ts';
 import { array, bulk, error, map, type Reply, simple } from '../../base/reply.ts';
 import type { Member } from '../../raft/configuration.ts';
 import type { NodeView } from '../../replica/node-view.ts';
+import { asAnnounced } from '../admin/client-addresses.ts';
 import { nodeName } from '../admin/cluster-details.ts';
 import { AwaitedReply } from '../clients/awaited-reply.ts';
 import type { ConnectionHandler, Services } from '../clients/client.ts';
@@ -50,7 +51,8 @@ const aboutLeader = (answer: (leader: Member, query: Query) => Reply): Handler =
   subcommand((query, services) => {
     const { sentinel, view } = query;
     const hasLeader = () => view.leader !== null && view.isConnectedTo(view.leader.id);
-    const reply = () => (view.leader === null ? noLeader(view) : answer(view.leader, query));
+    const reply = () =>
+      view.leader === null ? noLeader(view) : answer(asAnnounced(view, view.leader), query);
     if (hasLeader() || sentinel.isCutOff) return reply();
     const untilMs = services.now() + services.router.timing.electionWaitMs;
     return new AwaitedReply(
@@ -74,7 +76,8 @@ export const replicas: Handler = aboutLeader((leader, { sentinel }) =>
     sentinel.replicasOf(leader).map((replica) =>
       describe(replica, {
         'role-reported': 'slave',
-        'master-link-status': 'ok',
+        'master-link-down-time': replica.downMs,
+        'master-link-status': replica.isDown ? 'err' : 'ok',
         'master-host': leader.host,
         'master-port': leader.port,
         'slave-priority': 100,
@@ -109,8 +112,11 @@ function describeMaster(leader: Member, { name, sentinel, view }: Query): Reply 
 
 /** Describes an instance as Redis Sentinel does: the name and the address come first, and numbers are
  *  sent as text. */
-function describe({ host, isDown, name, port, role, runId }: Instance, others: Fields): Reply {
+function describe(instance: Instance, others: Fields): Reply {
+  const { downMs, host, isDown, name, port, role, runId } = instance;
   const flags = isDown ? `${role},s_down,disconnected` : role;
-  const fields = { name, ip: host, port, runid: runId, flags, ...others };
+  // rueidis ignores the flags, and looks whether this field exists.
+  const down = isDown ? { 's-down-time': downMs } : {};
+  const fields = { name, ip: host, port, runid: runId, flags, ...down, ...others };
   return map(Object.entries(fields).map(([field, value]) => [bulk(field), bulk(String(value))]));
 }

@@ -1,8 +1,11 @@
+import type { NodeId } from '../../base/ids.ts';
 import type { ErrorReply } from '../../base/reply.ts';
 import type { Timer } from '../../platform/clock.ts';
 import { verdictCode } from '../../protocol/verdict.ts';
 import type { Member } from '../../raft/configuration.ts';
+import { asAnnounced, hasKnownAddress } from '../admin/client-addresses.ts';
 import { nodeName } from '../admin/cluster-details.ts';
+import type { Isolation } from '../clients/isolation.ts';
 import type { OtherNodes } from '../messages/other-nodes.ts';
 import type { Subscribed } from '../messages/subscribed.ts';
 import type { ServiceContext } from '../service-context.ts';
@@ -59,20 +62,24 @@ export class Sentinel {
   /** The value of `--sentinel-port`; 0: there is none. */
   readonly port: number;
   readonly announcements: Announcements;
-  /** This node has known no leader for longer than commands wait for one. Other nodes may have one. */
-  isCutOff = false;
   /** The leader that this node has known last; null: none since its start. */
   private lastLeader: Member | null = null;
-  /** Since when this node has known no leader; null while it knows one. */
-  private lostAtMs: number | null;
-  /** The connections up to this id were opened before another node replaced this one as the leader. */
-  private lastIdAsMaster = 0;
+  /** The connections up to this id were opened before this node became the leader, or was replaced. */
+  private lastIdInOldRole = 0;
+  /** Since when this node has had no connection to each of the members that are down. */
+  private downSinceMs: ReadonlyMap<NodeId, number> = new Map();
+  private readonly isolation: Isolation;
   private timer: Timer | null = null;
   private readonly otherPorts: SentinelPorts;
   private readonly context: ServiceContext;
   private readonly connections: Connections;
 
-  constructor(context: ServiceContext, connections: Connections, otherNodes: OtherNodes) {
+  constructor(
+    context: ServiceContext,
+    connections: Connections,
+    otherNodes: OtherNodes,
+    isolation: Isolation,
+  ) {
     const { options, subscriptions, view } = context;
     this.context = context;
     this.connections = connections;
@@ -80,42 +87,41 @@ export class Sentinel {
     this.port = options.sentinelPort ?? 0;
     this.announcements = new Announcements(subscriptions, options.clock, this.masterNames);
     this.otherPorts = new SentinelPorts(view, otherNodes);
-    this.lostAtMs = options.clock.now();
+    this.isolation = isolation;
+  }
+
+  get isCutOff(): boolean {
+    return this.isolation.isCutOff;
   }
 
   /** Checks the members now, and regularly until `close`. */
   watch(): void {
-    const { clock, requestTiming } = this.context.options;
+    const { options, view } = this.context;
+    const { clock } = options;
     const nowMs = clock.now();
-    if (!this.isCutOff && nowMs - (this.lostAtMs ?? nowMs) >= requestTiming.electionWaitMs) {
-      this.isCutOff = true;
-      this.connections.flushAll();
-    }
-    if (this.port !== 0 && this.lostAtMs === null) this.otherPorts.refresh(nowMs);
+    const down = view.members.filter(({ id }) => !view.isConnectedTo(id));
+    this.downSinceMs = new Map(down.map(({ id }) => [id, this.downSinceMs.get(id) ?? nowMs]));
+    if (this.port !== 0 && view.leader !== null) this.otherPorts.refresh(nowMs);
     this.announceChanges();
     this.timer = clock.timer(nowMs + CHECK_MS, () => this.watch());
   }
 
-  leaderMayHaveChanged(): void {
+  /** @param searchMs how long this node has been without a leader */
+  leaderMayHaveChanged(searchMs: number): void {
     const { leader, self } = this.context.view;
-    const nowMs = this.context.options.clock.now();
     // The failure of a master is announced before its successor.
     this.announceChanges();
     if (leader === null) {
-      this.lostAtMs ??= nowMs;
       this.announcements.cancelSwitch();
       return;
     }
-    if (leader.id === self.id) this.lastIdAsMaster = 0;
-    else if (this.lastLeader?.id === self.id) {
-      this.lastIdAsMaster = this.connections.lastId;
+    if ((leader.id === self.id) !== (this.lastLeader?.id === self.id)) {
+      this.lastIdInOldRole = this.connections.lastId;
       this.connections.flushAll();
     }
     this.lastLeader = leader;
-    this.isCutOff = false;
     this.announceChanges();
-    this.announcements.scheduleSwitch(nowMs - (this.lostAtMs ?? nowMs));
-    this.lostAtMs = null;
+    this.announcements.scheduleSwitch(searchMs);
   }
 
   close(): void {
@@ -138,37 +144,43 @@ export class Sentinel {
   }
 
   replicasOf(leader: Member): readonly Instance[] {
-    return this.context.view.voters
-      .filter(({ id }) => id !== leader.id)
-      .map((member) => this.instanceOf(member, 'slave', `${member.host}:${member.port}`));
+    const { view } = this.context;
+    return view.voters
+      .filter((member) => member.id !== leader.id && hasKnownAddress(view, member))
+      .map((member) => this.instanceOf(member, 'slave', ''))
+      .map((replica) => ({ ...replica, name: `${replica.host}:${replica.port}` }));
   }
 
   /** @param atSentinelPorts false: at their client ports */
   otherSentinels(atSentinelPorts: boolean): readonly Instance[] {
     const { view } = this.context;
+    const atSentinelPort = ({ id }: Member) =>
+      view.announcedBy(id)?.sentinel ?? { port: this.otherPorts.of(id) };
     return view.members
-      .filter(({ id }) => id !== view.self.id)
+      .filter((member) => member.id !== view.self.id && hasKnownAddress(view, member))
       .map((member) => ({
         ...this.instanceOf(member, 'sentinel', nodeName(view, member)),
-        port: atSentinelPorts ? this.otherPorts.of(member.id) : member.port,
+        ...(atSentinelPorts && atSentinelPort(member)),
       }))
       .filter(({ port }) => port !== 0);
   }
 
   private instanceOf(member: Member, role: Instance['role'], name: string): Instance {
-    const { view } = this.context;
-    const { host, id, port } = member;
+    const { options, view } = this.context;
+    const { host, id, port } = asAnnounced(view, member);
     const isDown = !view.isConnectedTo(id);
-    return { role, name, host, port, runId: nodeName(view, member), isDown };
+    const nowMs = options.clock.now();
+    const downMs = isDown ? Math.round(nowMs - (this.downSinceMs.get(id) ?? nowMs)) : 0;
+    return { role, name, host, port, runId: nodeName(view, member), isDown, downMs };
   }
 
   /**
-   * Whether a Redis client has to look for the master again: it has connected to a leader that was then
-   * replaced, or it waits for messages that can't reach this node. A client that uses this node as its
-   * Sentinel stays.
+   * Whether a Redis client has to look for the master again: this node's role has changed since it has
+   * connected, or it waits for messages that can't reach this node. StackExchange.Redis keeps connections to
+   * replicas, and reads a role when it connects. A client that uses this node as its Sentinel stays.
    */
   dismisses({ id, lastCommand, mode, subscribed }: Connection): boolean {
-    if (id > this.lastIdAsMaster && !(this.isCutOff && !subscribed.isEmpty)) return false;
+    if (id > this.lastIdInOldRole && !(this.isCutOff && !subscribed.isEmpty)) return false;
     // Before its first command, a connection may turn out to be anything.
     if (mode === 'sentinel' || lastCommand === null) return false;
     return !lastCommand.name.startsWith('sentinel|') && !wantsAnnouncements(subscribed);

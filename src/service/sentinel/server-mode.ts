@@ -1,13 +1,26 @@
 import { type ErrorReply, error } from '../../base/reply.ts';
 import type { CommandSpec } from '../../protocol/commands/command-table.ts';
 import { unknownCommand } from '../../protocol/errors.ts';
+import type { NodeOptions } from '../options.ts';
 
 /**
- * The kind of Redis that a port describes itself as, in INFO and HELLO. The client port is a `cluster`.
- * With `--sentinel-port` it is `standalone`, and that port is a `sentinel`. Some clients refuse a Sentinel
- * that describes itself otherwise, or refuse commands with several keys in a cluster.
+ * The kind of Redis that a node describes itself as. Clients act on that: some refuse to write to a
+ * replica, or to send a command with several keys to a cluster.
+ *
+ * - `cluster`: a node of a Redis Cluster with one shard. This is the usual client port.
+ * - `single`: a master without replicas, whichever node leads (`--follower standalone`).
+ * - `standalone`: a master or one of its replicas. This is the client port with `--sentinel-port`.
+ * - `sentinel`: the port of `--sentinel-port`.
  */
-export type ServerMode = 'cluster' | 'standalone' | 'sentinel';
+export type ServerMode = 'cluster' | 'single' | 'standalone' | 'sentinel';
+
+export function modeOfClientPort({ follower, sentinelPort = 0 }: NodeOptions): ServerMode {
+  if (follower === 'standalone') return 'single';
+  return follower === 'sentinel' && sentinelPort !== 0 ? 'standalone' : 'cluster';
+}
+
+/** Redis's word for a mode, in INFO and HELLO. */
+export const redisModeOf = (mode: ServerMode): string => (mode === 'single' ? 'standalone' : mode);
 
 const OF_SENTINELS =
   /^(?:(?:sentinel|client)\|.*|acl\|whoami|p?(?:un)?subscribe|auth|hello|info|ping|quit|role)$/;
@@ -15,9 +28,9 @@ const OF_SENTINELS =
 /** StackExchange.Redis takes any server that answers CLUSTER NODES for a cluster. CLUSTER SLOTS stays,
  *  because DKVS's clients find the members with it. */
 const OF_CLUSTERS = /^cluster\|(?!slots$)/;
-const noCluster = error(
-  'ERR This instance has cluster support disabled: it runs with --sentinel-port',
-);
+/** Some programs compare the whole text with Redis's. */
+const noCluster = error('ERR This instance has cluster support disabled');
+const hasSentinelPort = error(`${noCluster.text}: it runs with --sentinel-port`);
 
 /** The error for a command that this kind of server doesn't have; null if it has it. */
 export function refusalInMode(
@@ -28,5 +41,6 @@ export function refusalInMode(
   const { mode } = client;
   if (mode === 'sentinel') return OF_SENTINELS.test(spec.name) ? null : unknownCommand(args);
   if (mode === 'cluster' || spec.where !== 'connection' || client.isOwnClient) return null;
-  return OF_CLUSTERS.test(spec.name) ? noCluster : null;
+  if (mode === 'single') return spec.name.startsWith('cluster|') ? noCluster : null;
+  return OF_CLUSTERS.test(spec.name) ? hasSentinelPort : null;
 }

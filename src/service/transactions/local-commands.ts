@@ -1,6 +1,7 @@
 import { array, error, type Reply } from '../../base/reply.ts';
-import type { RequestingClient } from '../clients/client.ts';
+import type { RequestingClient, Services } from '../clients/client.ts';
 import { type Deferred, isDeferred } from '../clients/deferred-reply.ts';
+import { type CatchUp, catchUpWith, readsState } from '../clients/own-writes.ts';
 import type { Request } from '../requests/request.ts';
 import type { LocalCommand, Queued } from './transaction.ts';
 
@@ -19,6 +20,7 @@ const LOCAL_PER_TURN = 16;
 export class LocalCommands implements Deferred {
   readonly heapBytes: number;
   private readonly connection: RequestingClient;
+  private readonly services: Services<'router'>;
   private readonly queue: readonly Queued[];
   /** The request for the replicated commands; null if there are none. */
   private readonly request: Request | null;
@@ -26,26 +28,31 @@ export class LocalCommands implements Deferred {
   private applied = 0;
   /** The running command, if its reply takes several turns; otherwise null. */
   private current: Deferred | null = null;
+  /** The wait until this node has applied the replicated commands; undefined before, and null after. */
+  private catchUp: CatchUp | null | undefined;
 
   constructor(
     connection: RequestingClient,
+    services: Services<'router'>,
     queue: readonly Queued[],
     heapBytes: number,
     request: Request | null,
   ) {
     this.heapBytes = heapBytes;
     this.connection = connection;
+    this.services = services;
     this.queue = queue;
     this.request = request;
   }
 
   get isWork(): boolean {
     if (this.request !== null && this.request.reply === null) return false;
+    if (this.catchUp) return false;
     return this.current === null || this.current.isWork;
   }
 
   get wakeAtMs(): number {
-    return this.current?.wakeAtMs ?? Number.POSITIVE_INFINITY;
+    return this.catchUp?.untilMs ?? this.current?.wakeAtMs ?? Number.POSITIVE_INFINITY;
   }
 
   endWait(): void {
@@ -59,6 +66,7 @@ export class LocalCommands implements Deferred {
   proceed(nowMs: number): Reply | null {
     const applied = this.request === null ? array([]) : this.request.reply;
     if (applied?.kind !== 'array') return applied;
+    if (this.awaitsWrites(nowMs)) return null;
     for (let runs = 0; this.replies.length < this.queue.length; ) {
       const queued = this.queue[this.replies.length]!;
       let reply: Reply | null;
@@ -71,6 +79,15 @@ export class LocalCommands implements Deferred {
       this.replies.push(reply);
     }
     return array(this.replies);
+  }
+
+  private awaitsWrites(nowMs: number): boolean {
+    if (this.catchUp === undefined) {
+      const isNeeded = this.queue.some((queued) => 'spec' in queued && readsState(queued.spec));
+      this.catchUp = isNeeded ? catchUpWith(this.connection, this.services) : null;
+    }
+    if (!this.catchUp?.mustWait(nowMs)) this.catchUp = null;
+    return this.catchUp !== null;
   }
 
   private run({ spec, args, refusal }: LocalCommand, nowMs: number): Reply | null {

@@ -32,6 +32,7 @@ import type {
 import type { Deferred } from '../clients/deferred-reply.ts';
 import { HEAP } from '../clients/heap-use.ts';
 import { recordOf } from '../requests/new-request.ts';
+import { redirectFormOf } from '../requests/redirects.ts';
 import { DISK_CODE, needsUpgrade } from '../requests/refusals.ts';
 import { type RedirectForm, Request, type Route } from '../requests/request.ts';
 import { routeOf, routingOf } from '../requests/route.ts';
@@ -58,7 +59,7 @@ function convertedRequest(
   route: Route,
   words: () => RequestWords,
   convert: (reply: Reply) => Reply,
-  form: RedirectForm = connection.capabilities.redirect ? 'redirect' : 'moved',
+  form: RedirectForm = redirectFormOf(connection),
   followsRefusedSelect = false,
 ): Request {
   const record = recordOf(
@@ -83,7 +84,7 @@ export const multi: ConnectionHandler<'router'> = (connection, services) => {
     return needsUpgrade('multi', LEVEL_WITH.transactions, view);
   }
   if (connection.capabilities.redirect && !transaction.isGuarded) {
-    const elsewhere = services.router.redirectTo(true);
+    const elsewhere = services.router.redirectTo(redirectFormOf(connection));
     if (elsewhere !== null) return elsewhere;
   }
   transaction.isQueueing = true;
@@ -110,7 +111,7 @@ export function redirectWhileQueueing(
   // A transaction with watched keys isn't redirected, because another node would run its EXEC without
   // them.
   if (transaction.isGuarded || routeOf(connection, services) === 'proxy') return null;
-  transaction.elsewhere ??= services.router.redirectTo(false, commandSlot(spec, args));
+  transaction.elsewhere ??= services.router.redirectTo('moved', commandSlot(spec, args));
   return transaction.elsewhere;
 }
 
@@ -218,7 +219,7 @@ export function execute(
   const operations = queue.filter((queued) => 'operation' in queued);
   if (operations.length === 0 && guards.length === 0 && session === null) {
     return hasLocal
-      ? new LocalCommands(connection, queue, heapBytes, null)
+      ? new LocalCommands(connection, services, queue, heapBytes, null)
       : array(queue as Reply[]);
   }
   const fields = { guards, operations: operations.map(({ operation }) => operation) };
@@ -237,7 +238,7 @@ export function execute(
     words,
     (reply) => resultOf(reply, hasLocal ? null : queue, guards.length > 0),
     // A transaction with watched keys never gets MOVED: the client would retry it without them.
-    guards.length > 0 ? 'redirect' : undefined,
+    guards.length > 0 ? redirectFormOf(connection, true) : undefined,
     hasScriptAfterRefusal,
   );
   request.hashSlot = slot ?? 0;
@@ -247,7 +248,7 @@ export function execute(
     return null;
   }
   services.router.submit(request, command, args);
-  return new LocalCommands(connection, queue, heapBytes, request);
+  return new LocalCommands(connection, services, queue, heapBytes, request);
 }
 
 /** Submits a query for the outcome of a transaction that can't run now. An earlier copy may have been

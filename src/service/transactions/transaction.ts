@@ -173,7 +173,7 @@ export class Transaction {
   add(
     spec: CommandSpec,
     args: readonly Uint8Array[],
-    services: Services<'sentinel'>,
+    services: Services<'isolation'>,
   ): Reply | null {
     if (ENDING.has(spec.name) || isExecOnce(args)) return null;
     if (spec.name === 'multi' || spec.name === 'watch') return null; // they answer with an error
@@ -211,7 +211,7 @@ export class Transaction {
     return QUEUED;
   }
 
-  private addSelect(local: LocalCommand, services: Services<'sentinel'>): Reply {
+  private addSelect(local: LocalCommand, services: Services<'isolation'>): Reply {
     const database = chosenDatabase(services, local.args[1]!);
     this.isSelectRefused = typeof database !== 'number';
     if (typeof database !== 'number') {

@@ -13,6 +13,7 @@ import type { Deferred } from '../clients/deferred-reply.ts';
 import { HEAP } from '../clients/heap-use.ts';
 import { newRequest } from '../requests/new-request.ts';
 import { readLevelOf } from '../requests/read-level.ts';
+import { redirectFormOf } from '../requests/redirects.ts';
 import { noLeader } from '../requests/refusals.ts';
 import type { Request, Requester } from '../requests/request.ts';
 import { routeOf } from '../requests/route.ts';
@@ -258,10 +259,7 @@ export class WaitingCommand implements Deferred, Requester {
     // A read that needs no log entry isn't redirected, because this node answers it whichever node leads.
     if (command.spec.isRead && readLevelOf(client, services, null) !== 'log') return;
     const slot = commandSlot(command.spec, command.args);
-    const elsewhere = services.router.redirectTo(
-      command.inline || client.capabilities.redirect,
-      slot,
-    );
+    const elsewhere = services.router.redirectTo(redirectFormOf(client, command.inline), slot);
     if (elsewhere !== null) this.end(elsewhere);
   }
 

@@ -26,7 +26,7 @@ describe('TLS: certificates that change while a node runs', () => {
     writeFileSync(join(directory, 'key.pem'), key);
     writeFileSync(join(directory, 'cert.pem'), cert);
   };
-  const start = async (lookMs: number) => {
+  const start = async (lookMs: number, hosts = ['n1']) => {
     const [ca, cert, key] = ['ca', 'cert', 'key'].map((name) => join(directory, `${name}.pem`));
     const files = { ca: ca!, cert: cert!, key: key! };
     const identity = await readPemFiles(files);
@@ -38,7 +38,7 @@ describe('TLS: certificates that change while a node runs', () => {
       files,
       identity,
       credentials,
-      'n1',
+      hosts,
       (line) => lines.push(line),
       lookMs,
     );
@@ -116,6 +116,17 @@ describe('TLS: certificates that change while a node runs', () => {
     t.mock.method(Date, 'now', () => performance.timeOrigin + performance.now() + 2 * DAY_MS);
     await reloader.look(true);
     assert.equal(used, other.cert);
+  });
+
+  it('must name the announced host too', async () => {
+    await start(NEVER_MS, ['n1', 'outside']);
+    assert.match(logged('tls-certificates')[0]!.message, /doesn't name outside,/);
+    const both = issue(authority, 'n1', 'outside');
+    for (const next of [both, issue(authority, 'n1')]) {
+      write(next);
+      await reloader.look(true);
+      assert.equal(used, both.cert);
+    }
   });
 
   it('stay in use if the new one has expired, or is from an authority that the node lacks', async () => {

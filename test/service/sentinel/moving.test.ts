@@ -20,7 +20,7 @@ describe('a former leader', () => {
     const staying = [
       ...['CLIENT CAPA redirect', 'CLIENT CAPA ordered', 'SENTINEL MASTERS'].map(after),
       ...['SUBSCRIBE +switch-master', 'PSUBSCRIBE switch-master +slave'].map(after),
-      ...followers.map((node) => clientAfter(world, node, 'GET a')),
+      clientAfter(world, followers[1], 'GET a'),
     ];
     const greetingLate = world.client(leader);
     transfer(world, followers[0]);
@@ -53,20 +53,45 @@ describe('a former leader', () => {
     );
   });
 
-  test('keeps the remaining clients if it leads again', { skip: slow }, () => {
-    const { world, leader, followers } = started(3);
-    const client = clientAfter(world, leader, 'MULTI');
-    transfer(world, followers[0]);
-    transfer(world, leader);
-    assert.deepEqual([client.ask('DISCARD'), client.ask('PING')], ['+OK', '+PONG']);
-  });
-
   test('keeps its clients with --follower proxy', { skip: slow }, () => {
     const { world, leader, followers } = started(4, (world) => (world.follower = 'proxy'));
     const client = clientAfter(world, leader);
     transfer(world, followers[0]);
     assert.equal(client.ask('INCR', 'n'), ':1');
   });
+});
+
+test('a new leader ends the connections of Redis clients, after their replies', {
+  skip: slow,
+}, () => {
+  const { world, leader, followers } = started(3);
+  const after = (line: string) => clientAfter(world, followers[0], line);
+  const [idle, waiting, queueing] = [after('ROLE'), after('ROLE'), after('MULTI')];
+  const staying = ['CLIENT CAPA ordered', 'SENTINEL MASTERS', 'SUBSCRIBE +sdown'].map(after);
+  waiting.send('BRPOP', 'q', '0');
+  transfer(world, followers[0]);
+  staying.push(after('ROLE'));
+  assert.deepEqual(closedOf([idle, waiting, queueing]), [true, false, false]);
+  world.client(leader).ask('LPUSH', 'q', 'job');
+  assert.deepEqual([queueing.ask('INCR', 'n'), queueing.ask('EXEC')], ['+QUEUED', '[:1]']);
+  world.until(() => waiting.closed && queueing.closed);
+  assert.deepEqual(shown(waiting), ['[$q $job]']);
+  assert.equal(closedOf(staying).indexOf(true), -1);
+});
+
+test('a replica that is down says since when, until it is back', { skip: slow }, () => {
+  const { world, leader, followers } = started(6);
+  const replicas = () =>
+    [leader, followers[1]].map((node) => world.client(node).ask('SENTINEL', 'REPLICAS', 'm'));
+  world.kill(followers[0]);
+  world.run(1500);
+  for (const text of replicas()) {
+    assert.match(text, /s_down,disconnected \$s-down-time \$1\d{3} [^\]]*link-status \$err/);
+    assert.match(text, /\$flags \$slave \$role-reported[^\]]*link-status \$ok/);
+  }
+  world.start(followers[0]);
+  world.run(1000);
+  assert.doesNotMatch(replicas().join(), /s-down-time|\$err/);
 });
 
 describe('a subscriber', { skip: slow }, () => {
@@ -76,7 +101,7 @@ describe('a subscriber', { skip: slow }, () => {
       const node = role === 'leader' ? leader : followers[0];
       const subscriber = clientAfter(world, node, 'SUBSCRIBE news');
       const own = clientAfter(world, node, 'CLIENT CAPA redirect', 'SUBSCRIBE news');
-      const elsewhere = clientAfter(world, followers[1], 'SUBSCRIBE news');
+      const others = followers.map((other) => clientAfter(world, other, 'SUBSCRIBE news'));
       cutOff(world, node);
       world.until(() => subscriber.closed, 2000);
       const again = world.client(node);
@@ -87,6 +112,7 @@ describe('a subscriber', { skip: slow }, () => {
       world.until(() => node.replica!.view.isCurrent);
       const later = clientAfter(world, node, 'SUBSCRIBE news');
       world.run(500);
+      const elsewhere = others[followers.findLastIndex((other) => other !== world.leader)]!;
       assert.deepEqual(closedOf([own, elsewhere, later]), [false, false, false]);
     });
   }

@@ -21,6 +21,7 @@ import {
 import { USER_NAME_MAX } from '../../access/user.ts';
 import { ruleError, SETTING_USERS, type Users } from '../../access/users.ts';
 import type { CommandContext } from '../../command-context.ts';
+import { rulesAt } from '../../earlier/levels.ts';
 import { NO_KEYS } from '../command-info.ts';
 import { defineCommand } from '../definition.ts';
 import { fields } from '../encoding.ts';
@@ -65,14 +66,14 @@ export const setUser = defineCommand({
     'users keeps that right.',
   opcode: 130,
   encoding: fields({ name: 'bytes', rules: 'keys' }),
-  parse(args) {
+  parse(args, limits) {
     const [, , name, ...words] = args as [Uint8Array, Uint8Array, Uint8Array];
     const rules = words.filter((rule: Uint8Array) => !isWithoutEffect(byteString(rule)));
     const wrongName = nameError(byteString(name));
     if (wrongName !== null) return wrongName;
     for (const text of rules.map((rule: Uint8Array) => byteString(rule))) {
       if (holdsPassword(text)) return plainPassword;
-      const mistake = nameMistake(text);
+      const mistake = nameMistake(text, rulesAt(limits.level));
       if (mistake !== null) return ruleError(text, mistake.why);
     }
     return { kind: 'acl|setuser', name, rules };

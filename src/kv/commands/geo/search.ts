@@ -228,7 +228,7 @@ const keysWithStore = (name: SearchName, from: number): KeyPositions => ({
   },
 });
 
-const mayStore = { access: [READ, WRITE], flags: ['write', 'movablekeys'] } as const;
+const mayStore = { access: [READ, WRITE], flags: ['write'] } as const;
 
 export const georadius = defineAlias(geosearchstore, {
   ...mayStore,

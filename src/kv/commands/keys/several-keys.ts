@@ -129,7 +129,7 @@ export const msetex = defineCommand({
   examples: ['msetex 2 a 1 b 2 EX 3600'],
   notes: ['NX: only if none of the keys exists. XX: only if all of them exist.'],
   exits: [UNLESS_DONE],
-  flags: ['write', 'movablekeys'],
+  flags: ['write'],
   keys: { ...NO_KEYS, countAt: 1, countedStep: 2 },
   featureLevel: 8,
   remark: `${AT_ONCE} A time that has passed deletes the keys at once.`,

@@ -294,7 +294,7 @@ export const sortReadOnly = defineCommand({
   summary: 'Sorts a list, set or sorted set, and returns the result.',
   examples: ['sort_ro ages DESC'],
   access: READ,
-  flags: ['readonly'],
+  flags: ['readonly', 'movablekeys'],
   opcode: 68,
   parse(args, limits) {
     const [, key, ...words] = args as [Uint8Array, Uint8Array, ...Uint8Array[]];

@@ -55,7 +55,7 @@ export const xreadgroup = defineCommand({
   examples: ["xreadgroup GROUP workers w1 COUNT 10 STREAMS events '>'"],
   notes: ['CLAIM: first takes over entries that have been pending for this long.'],
   exits: [unlessFound(null, 'Exits with 3 if there are none.')],
-  flags: ['write', 'blocking', 'movablekeys'],
+  flags: ['write', 'blocking'],
   keys: streamKeys(4),
   needsMemory: false,
   complexity: 'O(N log M + K log M) for K returned entries of N streams with M entries.',

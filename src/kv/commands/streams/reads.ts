@@ -33,7 +33,7 @@ export const xread = defineCommand({
   summary: 'Returns the entries of streams that come after these IDs, or waits for one.',
   examples: ['xread COUNT 100 STREAMS events 0'],
   exits: [unlessFound(null, 'Exits with 3 if there are none.')],
-  flags: ['readonly', 'blocking', 'movablekeys'],
+  flags: ['readonly', 'blocking'],
   keys: streamKeys(1),
   complexity: 'O(N log M + K) for K returned entries of N streams with M entries.',
   remark:

@@ -143,6 +143,8 @@ function runSteps(state: CommandContext, key: Uint8Array, steps: readonly Step[]
   return array(replies);
 }
 
+const isWriting = (word: Uint8Array): boolean => isWord(word, 'set') || isWord(word, 'incrby');
+
 const bitFields = { group: 'bitmap', featureLevel: 7, exits: [] } as const;
 const encoding = fields({ valueBytesMax: 'u32', key: 'bytes', steps: 'keys' });
 
@@ -154,7 +156,9 @@ export const bitfield = defineCommand({
     '<SET encoding offset value | INCRBY encoding offset increment> ...]',
   summary: 'Reads and changes integers of any width that are stored in the bits of a value.',
   examples: ['bitfield counters INCRBY u8 0 1'],
-  access: READ_WRITE,
+  access: (args, level) =>
+    rulesAt(level).readingBitfields && !args.slice(2).some(isWriting) ? READ : READ_WRITE,
+  returnsValues: true,
   flags: ['write'],
   complexity: 'O(1) for each subcommand. A change stores the whole value again, in O(N).',
   remark: 'Limited to --value-bytes-max.',
