@@ -15,6 +15,17 @@ spec:
     - { name: members, port: 17001 }
     - { name: http, port: 7100 }
 ---
+# One address for clients, in any namespace. It leads only to pods that are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: dkvs-clients
+  labels: { app: dkvs }
+spec:
+  selector: { app: dkvs }
+  ports:
+    - { name: clients, port: 6379, targetPort: clients }
+---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -69,6 +80,8 @@ spec:
             # - --replace=$(POD_NAME)
             - --data=/data/dkvs
             - --listen=0.0.0.0:7001
+            - --follower=standalone
+            - --announce=$(POD_NAME).dkvs.$(POD_NAMESPACE).svc:7001
             - --http=0.0.0.0:7100
             - --tls-ca=/secrets/ca.pem
             - --tls-cert=/secrets/node.pem
@@ -78,6 +91,8 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - name: POD_NAMESPACE
+              valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
           ports:
             - { name: clients, containerPort: 7001 }
             - { name: members, containerPort: 17001 }

@@ -8,6 +8,7 @@ import {
   databaseInOptions,
   databaseNumber,
   parseTarget,
+  securityOfUrl,
 } from '../client/cluster-url.ts';
 import { listOf, textOf } from '../client/context/arguments.ts';
 import type { DatabaseHost } from '../client/context/caller.ts';
@@ -172,7 +173,11 @@ export function connect(
   const { database: chosen, reads = 'index', timeout = TIMEOUT, ...security } = checked;
   const database = chosen ?? target.database ?? (where === undefined ? databaseIn(env) : 0);
   const fromEnvironment = where === undefined ? securityIn(env) : {};
-  const { password, tls = false, user } = { ...fromEnvironment, ...target.security, ...security };
+  const inUrl = securityOfUrl(
+    target,
+    (security.password ?? fromEnvironment.password) !== undefined,
+  );
+  const { password, tls = false, user } = { ...fromEnvironment, ...inUrl, ...security };
   const deadlineMs = msOf(timeout, 'timeout');
   const login = loginOf(user, password instanceof Uint8Array ? new Uint8Array(password) : password);
   const client = new Client(

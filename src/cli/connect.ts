@@ -76,12 +76,13 @@ export interface Security {
 
 /** Combines the flags for TLS and the login with what a URL in --connect says. @throws CliError */
 export async function securityOf(settings: Settings, io: Io): Promise<Security> {
-  const { security: inUrl } = parseTarget(settings.text('connect'));
+  const target = parseTarget(settings.text('connect'));
+  const inUrl = target.security;
   const tls = await clientTls(settings);
   if (inUrl.tls && tls === false && settings.isTyped('tls')) {
     throw usageError('the URL in --connect asks for TLS, but --tls turns it off');
   }
-  return { tls: inUrl.tls ? requiredTls(tls) : tls, login: await loginOf(settings, io, inUrl) };
+  return { tls: inUrl.tls ? requiredTls(tls) : tls, login: await loginOf(settings, io, target) };
 }
 
 /** The same certificates, without a fallback to plain text. */

@@ -1,5 +1,7 @@
 import { DATABASES } from '../base/limits.ts';
 import { UsageError } from './errors.ts';
+import { REDIS_PORT, splitUrl, unescaped } from './url.ts';
+import { checkParameter } from './url-parameters.ts';
 
 /** What a list of nodes or a URL says about a cluster. */
 export interface ClusterTarget {
@@ -8,40 +10,55 @@ export interface ClusterTarget {
   readonly database?: number;
   /** Has only the fields that a URL gives. */
   readonly security: { readonly tls?: true; readonly user?: string; readonly password?: string };
+  /** The login of `redis://word@host`. It is the user if a password comes from elsewhere, and otherwise
+   *  the password, as for redis-cli. No message may show it. */
+  readonly loneWord?: string;
 }
 
-const URL_FORM =
-  /^(dkvs|redis)(s?):\/\/(?:([^:@/]*)(?::([^/]*))?@)?([^@/?#]+)(?:\/(\d*))?(?:\?db=(\d+))?$/i;
-
-/** The port that a `redis://` URL without one means. */
-const REDIS_PORT = 6379;
-
 /**
- * Parses `host:port,host:port`, or a URL with the scheme `dkvs`, `dkvss`, `redis` or `rediss`.
+ * Parses `host:port,host:port`, or a URL with the scheme `dkvs`, `redis` or `valkey`. An `s` after
+ * the scheme asks for TLS.
  * @throws UsageError, which never quotes a URL, because that may contain a password
  */
 export function parseTarget(text: string): ClusterTarget {
   if (!text.includes('://')) return { nodes: nodesIn(text), security: {} };
-  const [, scheme, secure, user, password, hosts, ...databases] = URL_FORM.exec(text.trim()) ?? [];
-  if (scheme === undefined || hosts === undefined) {
+  const url = splitUrl(text);
+  // An @ among the parameters may end a password that contains a slash.
+  if (url === null || url.parameters.join().includes('@')) {
     throw new UsageError(
-      'the URL must be dkvs://[user:password@]host:port, or the same with dkvss, redis or rediss',
+      'the URL must be dkvs://[user:password@]host:port[/database], or the same with dkvss, redis, ' +
+        'rediss, valkey or valkeys; in a password, write / as %2F',
     );
+  }
+  const { hosts, isRedis, isTls, password, user } = url;
+  const databases = [url.database];
+  for (const [name, value] of url.parameters) {
+    if (name.toLowerCase() === 'db') databases.push(value);
+    else checkParameter(name, value, isTls);
   }
   const [database, other] = new Set(databases.filter(Boolean).map(databaseNumber));
   if (other !== undefined) throw new UsageError('the URL names two databases');
-  const isRedis = scheme.toLowerCase() === 'redis';
   return {
     nodes: nodesIn(hosts).map((node) =>
       isRedis && /^[^:]*$|\]$/.test(node) ? `${node}:${REDIS_PORT}` : node,
     ),
     ...(database === undefined ? {} : { database }),
+    ...(user !== '' && password === null ? { loneWord: decoded(user) } : {}),
     security: {
-      ...(secure === '' ? {} : { tls: true }),
-      ...(user ? { user: decoded(user) } : {}),
+      ...(isTls ? { tls: true } : {}),
+      ...(user && password !== null ? { user: decoded(user) } : {}),
       ...(password ? { password: decoded(password) } : {}),
     },
   };
+}
+
+/** What a URL says about security. @param hasPassword whether a password comes from elsewhere */
+export function securityOfUrl(
+  { loneWord, security }: ClusterTarget,
+  hasPassword: boolean,
+): ClusterTarget['security'] {
+  if (loneWord === undefined) return security;
+  return hasPassword ? { ...security, user: loneWord } : { ...security, password: loneWord };
 }
 
 /** Checks the number of a database, which may be text. @throws UsageError */
@@ -65,9 +82,7 @@ export function databaseInOptions(
 const nodesIn = (list: string): string[] => list.split(/[\s,]+/).filter((node) => node !== '');
 
 function decoded(part: string): string {
-  try {
-    return decodeURIComponent(part);
-  } catch {
-    throw new UsageError('the login in the URL has an invalid escape: write % as %25');
-  }
+  const text = unescaped(part);
+  if (text !== null) return text;
+  throw new UsageError('the login in the URL has an invalid escape: write % as %25');
 }

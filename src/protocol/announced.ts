@@ -26,3 +26,10 @@ export interface RedirectDetails {
   /** The member address of the node that redirects. */
   readonly from: string;
 }
+
+/** The details of a REDIRECT; null if it has none. */
+export function redirectDetailsIn(reply: { readonly details?: object }): RedirectDetails | null {
+  const details = (reply.details ?? {}) as RedirectDetails;
+  const { announced, from, id } = details;
+  return [announced, from, id].every((field) => typeof field === 'string') ? details : null;
+}

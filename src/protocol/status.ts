@@ -55,6 +55,8 @@ export interface Status {
 export interface ListedMember {
   readonly name: string;
   readonly address: string;
+  /** The member's `--announce`; absent if it has none, or this node doesn't know it. */
+  readonly announced?: string;
   readonly vote: boolean;
 }
 

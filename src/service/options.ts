@@ -4,6 +4,7 @@ import type { ReadLevel } from '../protocol/read-level.ts';
 import type { ReplicaOptions } from '../replica/options.ts';
 import type { Probe } from '../replica/probe.ts';
 import type { Request } from './requests/request.ts';
+import type { ServerMode } from './sentinel/server-mode.ts';
 
 /**
  * `redirect`: answers with the address of the leader, and forwards only commands without a key.
@@ -76,3 +77,8 @@ export interface NodeOptions extends ReplicaOptions {
 /** Whether a follower forwards commands with keys, too. */
 export const forwardsAll = ({ follower = 'redirect' }: NodeOptions): boolean =>
   follower !== 'redirect';
+
+export function modeOfClientPort({ follower, sentinelPort = 0 }: NodeOptions): ServerMode {
+  if (follower === 'standalone') return 'single';
+  return follower === 'sentinel' && sentinelPort !== 0 ? 'standalone' : 'cluster';
+}

@@ -5,7 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, afterEach, beforeEach, describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { connect } from '../../src/api/index.ts';
 import { main } from '../../src/cli/main.ts';
+import { mayHoldSecret } from '../../src/cli/prompt/secrets.ts';
 import { until } from '../until.ts';
 import { FakeIo } from './fake-io.ts';
 import { type Answer, bulk, FakeServer, keyspace } from './fake-server.ts';
@@ -62,8 +64,43 @@ describe('dkvs with a URL', () => {
       ['app', 'redis://app@NODE', { DKVS_PASSWORD: password }],
       ['default', 'redis://app:x@NODE', { DKVS_PASSWORD: password }, '--user=default'],
       ['app', 'redis://app:x@NODE', {}, file],
+      ['default', 'redis://%20pw%20@NODE', {}],
+      ['app', 'redis://%20pw%20@NODE', {}, '--user=app'],
+      ['app', 'valkey://app:%20pw%20@NODE/?family=0&protocol=3&ssl_cert_reqs=required&db=0', {}],
     ] as const) {
       assert.deepEqual(await set(url, env, ...flags), [0, ''], url);
+      assert.equal(logins().at(-1), `AUTH,${user}, pw `);
+    }
+  });
+
+  it('asks on a terminal whether a lone word is a user, and never shows it', async () => {
+    for (const [word, typed, user] of [
+      ['app', password, 'app'],
+      ['%20pw%20', '', 'default'],
+    ]) {
+      const io = new FakeIo().terminal();
+      const ended = main(['set', 'a', '1', '--connect', `redis://${word}@${server.address}`], io);
+      await until(
+        () => io.stderr.text !== '',
+        () => 'a question',
+      );
+      io.keyboard.write(`${typed}\r`);
+      assert.equal(await ended, 0);
+      assert.equal(logins().at(-1), `AUTH,${user}, pw `);
+      assert.equal(io.stderr.text, 'Password (Enter if the URL has it): \n');
+    }
+    const [code, text] = await set('redis://s3cret@NODE');
+    assert.deepEqual([code, text.includes('s3cret')], [7, false]);
+    assert.ok(mayHoldSecret('.connect redis://s3cret@host'));
+  });
+
+  it('reads a lone word as the library does', async () => {
+    for (const [word, options, user] of [
+      ['app', { password }, 'app'],
+      ['%20pw%20', {}, 'default'],
+    ] as const) {
+      const db = connect(`redis://${word}@${server.address}`, { ...options, reads: 'log' });
+      await db.get('a').finally(() => db.close());
       assert.equal(logins().at(-1), `AUTH,${user}, pw `);
     }
   });
@@ -72,7 +109,12 @@ describe('dkvs with a URL', () => {
     for (const [expected, url, ...flags] of [
       [/from 0 to 15, not 16/, 'redis://:secret@NODE/16'],
       [/names two databases/, 'redis://:secret@NODE/2?db=3'],
-      [/the URL must be/, 'redis://:secret@NODE?ssl=true'],
+      [/"ssl" in the URL: rediss:/, 'redis://:secret@NODE?ssl=true'],
+      [/"ssl_cert_reqs" .*always verifies/, 'rediss://secret@NODE?ssl_cert_reqs=none'],
+      [/"keyPrefix" .*no such parameter/, 'redis://secret@NODE?family=0&keyPrefix=a'],
+      [/"password" in the URL/, 'redis://NODE?password=secret'],
+      [/the URL must be/, 'redis://a/?secret@NODE'],
+      [/not a node's host:port/, 'secret@NODE'],
       [/the URL must be/, 'redis://:secret/x@NODE'],
       [/the URL must be/, 'http://:secret@NODE'],
       [/write % as %25/, 'redis://:secret%@NODE'],

@@ -346,10 +346,40 @@ describe('dkvs serve', () => {
     }
   });
 
+  it('passes on the announced addresses, and refuses those that no client could use', async () => {
+    const wrong = [
+      '7001',
+      'host',
+      '0.0.0.0:1',
+      '[::]:1',
+      'a b:1',
+      'a:0',
+      'a:1@2',
+      'ü:1',
+      `${'a'.repeat(256)}:1`,
+    ];
+    for (const flag of [...wrong.map((text) => `--announce=${text}`), '--announce-sentinel=1']) {
+      const { io, code } = serve(...LINE, flag);
+      assert.equal(await code, 2, flag);
+      assert.match(io.stderr.text, /--announce must be|needs --sentinel-port/);
+    }
+    const flags =
+      '--follower=sentinel --sentinel-port=26379 --announce=[::1]:1 --announce-sentinel=2';
+    const { io, replica, code } = serve(...LINE, ...flags.split(' '));
+    await isReady(io);
+    assert.deepEqual(replica.settings!.announced, {
+      client: { host: '::1', port: 1 },
+      sentinel: { host: '::1', port: 2 },
+    });
+    replica.fail(new Error('over'));
+    await code;
+  });
+
   it('passes on whether followers redirect or forward', async () => {
     for (const [flags, expected] of [
       [[], 'redirect'],
       [['--follower', 'proxy'], 'proxy'],
+      [['--follower', 'standalone'], 'standalone'],
       [['--follower', 'sentinel'], 'sentinel'],
     ] as const) {
       const { io, replica, code } = serve(...LINE, ...flags);

@@ -45,6 +45,7 @@ describe('the example for Kubernetes', () => {
     const start = (pod: number, isFirstStart: boolean) => {
       const flags = argumentsOf(manifest, isFirstStart).map((flag) =>
         flag
+          .replace('.$(POD_NAMESPACE).svc', '')
           .replace('$(POD_NAME)', `dkvs-${pod}`)
           .replace(/dkvs-(\d)\.dkvs:7001/g, (_, other) => operator.address(Number(other)))
           .replace('0.0.0.0:7001', operator.address(pod))

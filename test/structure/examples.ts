@@ -26,6 +26,7 @@ export const OWN_TESTS: Readonly<Record<string, string>> = {
   'docs/from-redis/frameworks.md': 'test/real/redis/sentinel/frameworks.test.ts',
   'docs/from-redis/job-queues.md': 'test/real/redis/job-queue-page.test.ts',
   'docs/from-redis/migrating.md': 'test/real/redis/migrating.test.ts',
+  'docs/from-redis/one-address.md': 'test/real/redis/load-balancer.test.ts',
   'docs/from-redis/packages.md': 'test/structure/package-table.test.ts',
   'docs/operating/archive.md': 'test/real/archive.test.ts',
   'docs/operating/beyond-one-cluster.md': 'test/real/redis/sharding.test.ts',
@@ -39,8 +40,8 @@ export const OWN_TESTS: Readonly<Record<string, string>> = {
 
 const OWN_LANGUAGES = ['sh', 'mjs', 'json', 'python', 'ruby', 'php', 'haproxy', 'yaml'];
 
-/** Commands that change the machine or the checkout, take hours, or need Kubernetes. */
-const NOT_RUN = /^\s*(npm|git|systemctl|kubectl|dkvs sim .*--minutes)\b/m;
+/** Commands that change the machine or the checkout, take hours, or need containers. */
+const NOT_RUN = /^\s*(npm|git|systemctl|kubectl|docker|dkvs sim .*--minutes)\b/m;
 
 /** Whether a test can run the script. The others are only checked (docs.test.ts). */
 export const canRun = (script: string): boolean => !NOT_RUN.test(script);

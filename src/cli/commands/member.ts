@@ -1,6 +1,6 @@
 import { linesText } from '../../base/texts.ts';
 import type { Client } from '../../client/client.ts';
-import { parseTarget } from '../../client/cluster-url.ts';
+import { parseTarget, securityOfUrl } from '../../client/cluster-url.ts';
 import { UnavailableError } from '../../client/errors.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { flag } from '../../host/settings/options.ts';
@@ -110,7 +110,7 @@ async function currentOrKnown(client: Client, io: Io): Promise<readonly ListedMe
 
 /** Tells the operator how to start the member that was just added. */
 function howToStart(self: MemberAddress, settings: Settings): string {
-  const { tls, user, password } = parseTarget(settings.text('connect')).security;
+  const { tls, user, password } = securityOfUrl(parseTarget(settings.text('connect')), false);
   const hasTls = tls === true || tlsFilesOf(settings) !== null;
   const hasUsers =
     (user ?? password) !== undefined || settings.has('user') || settings.has('password-file');

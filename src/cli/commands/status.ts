@@ -37,7 +37,7 @@ export const command: CliCommand = {
     '--json prints one object per member and line. Unknown values are null. The fields are:',
     '  name, address, version, term, leader, phase, storage, commitIndex, lastApplied, lastIndex',
     '  role             "leader", "follower", "candidate" or "unreachable"',
-    "  answersAt        where it has answered, if it doesn't answer at its address",
+    '  answersAt        where it has answered, if not at its address; for example at the announced one',
     '  vote             false until a new member has the data',
     '  suspect          true while its corrupt log is being repaired; it has no vote meanwhile',
     '  differs          true if its data differs from that of the other members',

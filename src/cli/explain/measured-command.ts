@@ -1,7 +1,8 @@
 import type { Argument, Client, RespValue } from '../../api/client.ts';
 import { ReplyError, UnavailableError } from '../../api/client.ts';
 import { byteString } from '../../base/bytes.ts';
-import { parseAddress } from '../../client/address.ts';
+import { formatAddress } from '../../client/address.ts';
+import { listedMembers } from '../../client/nodes/node-state.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
 import { isUnknownCommand } from '../../protocol/errors.ts';
 import type { ExplainedReply, Explanation } from '../../protocol/explain.ts';
@@ -60,12 +61,17 @@ export async function recentCommands(
 
 /** The address of the leader, as `host:port`; null if no leader is known. */
 async function findLeader(client: Client): Promise<string | null> {
-  const lines = textOf(await client.command(['CLUSTER', 'NODES'])).split('\n');
-  const nodes = lines.map((line) => line.split(' '));
-  const leader = nodes.find(([, , flags = '']) => flags.split(',').includes('master'));
-  const address = parseAddress(leader?.[1]?.replace(/@.*/, '') ?? '');
+  const leader = listedMembers(await client.command(['CLUSTER', 'NODES'])).find(
+    ({ isLeader }) => isLeader,
+  );
+  if (leader === undefined) return null;
   // As a discovered node, it has to show the id of this cluster.
-  return address && (client.nodes.discover(address)?.name ?? null);
+  if (leader.announced === null) return client.nodes.discover(leader.address)?.name ?? null;
+  const answers = [leader.address, leader.announced].map(formatAddress).map(async (address) => {
+    if (textOf(await client.commandTo(address, ['CLUSTER', 'MYID'])) === leader.id) return address;
+    throw new Error(`another node answers at ${address}`);
+  });
+  return await Promise.any(answers).catch(() => null);
 }
 
 /** Measures the median latency of several PINGs, each with a reply about as long as that of EXPLAIN. The

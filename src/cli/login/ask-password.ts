@@ -5,8 +5,8 @@ import { harmless } from '../../host/quoting.ts';
 import type { Io } from '../output/io.ts';
 
 /** Asks for a password on the terminal, and doesn't show it. @throws CliError after Ctrl-C or Ctrl-D */
-export async function askPassword(user: string, io: Io): Promise<string> {
-  io.stderr.write(`Password of ${harmless(user)}: `);
+export async function askPassword(question: string, io: Io): Promise<string> {
+  io.stderr.write(`${harmless(question)}: `);
   const readline = createInterface({
     input: io.tty.input,
     output: new Writable({ write: (_chunk, _encoding, done) => done() }),

@@ -1,4 +1,4 @@
-import type { ClusterTarget } from '../../client/cluster-url.ts';
+import { type ClusterTarget, securityOfUrl } from '../../client/cluster-url.ts';
 import { DEFAULT_USER, givenLogin, SecretLogin } from '../../client/nodes/login.ts';
 import type { Login } from '../../client/transport.ts';
 import { usageError } from '../../host/exit.ts';
@@ -22,14 +22,15 @@ const VARIABLE = 'DKVS_PASSWORD';
 
 /**
  * The user and the password; null if there is no login. On a terminal, it prompts for a missing password.
- * @param inUrl the login in a URL. It overrides variables and files; flags override it.
+ * @param target its login overrides variables and files; flags override it.
  * @throws CliError
  */
 export async function loginOf(
   settings: Settings,
   io: Io,
-  inUrl: ClusterTarget['security'] = {},
+  target: ClusterTarget = { nodes: [], security: {} },
 ): Promise<Login | null> {
+  const inUrl = securityOfUrl(target, true);
   const named = settings.has('user') ? settings.text('user') : '';
   const user = settings.isTyped('user') ? named : (inUrl.user ?? named);
   const isOtherUser = inUrl.user !== undefined && inUrl.user !== user;
@@ -39,10 +40,18 @@ export async function loginOf(
   const password = passwordOf(settings, 'password-file', io.env, VARIABLE);
   if (password !== null) return givenLogin(user === '' ? DEFAULT_USER : user, password);
   if (user === '') return null;
+  const { loneWord } = target;
+  const asPassword =
+    loneWord === undefined ? null : new SecretLogin(named || DEFAULT_USER, loneWord);
   if (io.input.isTty && io.stderr.isTty) {
     const { askPassword } = await import('./ask-password.ts');
-    return new SecretLogin(user, await askPassword(user, io));
+    const question =
+      asPassword === null ? `Password of ${user}` : 'Password (Enter if the URL has it)';
+    const typed = await askPassword(question, io);
+    // A user with `nopass` presses Enter too.
+    return new SecretLogin(user, typed, typed === '' ? asPassword : null);
   }
+  if (asPassword !== null) return asPassword;
   throw usageError(
     `the password of the user ${JSON.stringify(user)} is missing`,
     `name a file with --password-file, or set ${VARIABLE}`,

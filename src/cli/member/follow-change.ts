@@ -61,7 +61,9 @@ async function progressOf(
   if (members.length === 0) return 'Waiting for a leader';
   if (joins === null) return 'The members are changing';
   const addresses = members.map(({ address }) => address.replace(/@\d+$/, ''));
-  const reports = await askAll(client, addresses, ASK_MS);
+  // Behind a NAT, only the addresses that the client has found lead to the members.
+  const reached = client.nodes.all.filter(({ wasReached }) => wasReached).map(({ name }) => name);
+  const reports = await askAll(client, [...new Set([...addresses, ...reached])], ASK_MS);
   const joined = reports.find(({ status }) => status.name === joins.name)?.status;
   if (joined?.lastApplied == null) return `Waiting for ${joins.name} to start`;
   const all = leaderAmong(reports)?.lastIndex ?? '?';

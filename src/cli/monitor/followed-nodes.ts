@@ -1,5 +1,5 @@
 import type { Client } from '../../client/client.ts';
-import { askAll, type MemberReport } from '../../client/members/member-reports.ts';
+import { askAll, type MemberReport, reachedAt } from '../../client/members/member-reports.ts';
 
 /** Polls the members for their status. It follows membership changes, so it keeps working even after all
  *  nodes that the user named have been replaced. */
@@ -15,7 +15,7 @@ export class FollowedNodes {
     const addresses = [...new Set([...this.seeds, ...this.members])];
     const reports = await askAll(client, addresses, timeoutMs);
     const answered = reports.some(({ status }) => status.role !== 'unreachable');
-    if (answered) this.members = reports.map(({ status }) => status.address);
+    if (answered) this.members = reports.map(({ status }) => reachedAt(status));
     return reports;
   }
 }

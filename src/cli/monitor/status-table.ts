@@ -1,7 +1,8 @@
-import type {
-  MemberFacts,
-  MemberReport,
-  MemberStatus,
+import {
+  isMisplaced,
+  type MemberFacts,
+  type MemberReport,
+  type MemberStatus,
 } from '../../client/members/member-reports.ts';
 import { isAccessError } from '../../protocol/access-errors.ts';
 import { accessProblem } from '../output/access-problem.ts';
@@ -21,10 +22,11 @@ export interface TableOptions {
 }
 
 /** Columns that are left out, in this order, if the table is too wide. */
-const DISPENSABLE = ['VERIFIED', 'VERSION', 'LAST', 'APPLIED', 'ADDRESS', 'COMMIT'];
+const DISPENSABLE = ['VERIFIED', 'VERSION', 'LAST', 'APPLIED', 'ANNOUNCED', 'ADDRESS', 'COMMIT'];
 const TEXTS: ReadonlySet<string> = new Set([
   'NAME',
   'ADDRESS',
+  'ANNOUNCED',
   'ROLE',
   'VERSION',
   'VERIFIED',
@@ -58,6 +60,7 @@ function columnsOf(reports: readonly MemberReport[]): readonly Column[] {
   return [
     { head: 'NAME', cell: ({ status }) => status.name ?? '-' },
     { head: 'ADDRESS', cell: ({ status }) => status.address },
+    ...(reports.some(({ facts }) => facts?.announced !== undefined) ? [ANNOUNCED] : []),
     // A node that refuses the request isn't unreachable, but its role is unknown.
     {
       head: 'ROLE',
@@ -72,6 +75,8 @@ function columnsOf(reports: readonly MemberReport[]): readonly Column[] {
     ...(reports.some(({ status }) => status.diskCheckedAtMs !== null) ? [VERIFIED] : []),
   ];
 }
+
+const ANNOUNCED: Column = { head: 'ANNOUNCED', cell: ({ facts }) => facts?.announced ?? '-' };
 
 const MINUTE_MS = 60_000;
 
@@ -107,11 +112,12 @@ export function lagBehind(
 }
 
 /** `ok`, or what is wrong with the member. */
-function healthOf({ facts, status, trouble }: MemberReport): string {
+function healthOf(report: MemberReport): string {
+  const { facts, status, trouble } = report;
   const { differs, diskSpeed, role, phase, storage, suspect, vote } = status;
   if (role === 'unreachable') return accessProblem(trouble ?? 'no answer');
   if (differs === true) return 'other data';
-  if (status.answersAt !== null) return 'address unreachable';
+  if (isMisplaced(report)) return 'address unreachable';
   if (suspect === true) return 'suspect';
   if (storage === 'full') return 'disk full';
   if (diskSpeed === 'stalled') return 'disk stalled';

@@ -13,7 +13,7 @@ export function mayHoldSecret(text: string): boolean {
     .filter((word) => word !== '')
     .map((word) => word.toLowerCase());
   if (words.some((word, i) => word === 'setuser' && words[i - 1] === 'acl')) return true;
-  if (words.some((word) => /:\/\/[^/]*:.*@/.test(word))) return true;
+  if (words.some((word) => /:\/\/([^/]*(:.*)?@|.*[?&]password=)/.test(word))) return true;
   const [name, ...rest] = words;
   switch (name) {
     case 'auth':

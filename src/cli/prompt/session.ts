@@ -1,7 +1,7 @@
 import { byteString } from '../../base/bytes.ts';
 import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
 import type { Argument, Client, CommandOptions } from '../../client/client.ts';
-import type { ClusterTarget } from '../../client/cluster-url.ts';
+import { type ClusterTarget, securityOfUrl } from '../../client/cluster-url.ts';
 import { ReplyError } from '../../client/errors.ts';
 import { DEFAULT_USER, SecretLogin } from '../../client/nodes/login.ts';
 import { asCliError } from '../../host/client-errors.ts';
@@ -48,7 +48,9 @@ export class Session {
 
   /** Connects to another cluster, with the present login and database unless a URL has them.
    *  @throws UsageError or CliError, and keeps the present connection. */
-  connectTo({ nodes, database, security: { tls, user, password } }: ClusterTarget): void {
+  connectTo(target: ClusterTarget): void {
+    const { database, nodes } = target;
+    const { password, tls, user } = securityOfUrl(target, false);
     if (user !== undefined && password === undefined) {
       throw usageError('the URL has a user but no password', 'add it, or log in with AUTH');
     }

@@ -1,6 +1,5 @@
-import { errorCode, leaderIn } from '../../protocol/errors.ts';
+import { errorCode } from '../../protocol/errors.ts';
 import { sizeOfWords } from '../../protocol/resp/request-writer.ts';
-import { parseAddress } from '../address.ts';
 import { type NodeError, whySilent, whyUnavailable } from '../nodes/findings.ts';
 import type { KnownNode } from '../nodes/known-node.ts';
 import { isPassingRefusal } from '../nodes/login.ts';
@@ -144,9 +143,10 @@ export class NodeSearch {
     this.scouted.delete(node);
     // The node can't answer reads of this level, as during an upgrade.
     if (this.isForAnyNode) node.avoid();
-    const address = parseAddress(leaderIn(reply.text));
-    const leader = address && nodes.discover(address);
+    const leader = nodes.leaderIn(reply, node);
     if (leader === null) return 'pause';
+    // An explanation must name the address that was tried, which may be the announced one.
+    this.routingReply = { ...reply, text: `REDIRECT ${leader.name}` };
     this.leaderless.delete(leader.address);
     if (!nodes.redirected(node, connection, leader)) return leader;
     this.tried.delete(node.name);

@@ -21,7 +21,7 @@ export const ASK_MS = 500;
 /** A member as `dkvs status` shows it. Unknown values are null. */
 export interface MemberStatus {
   readonly name: string | null;
-  /** The address to which the cluster sends clients. */
+  /** The member's address in the cluster's configuration. */
   readonly address: string;
   readonly role: 'leader' | 'follower' | 'candidate' | 'unreachable';
   readonly term: number | null;
@@ -56,7 +56,7 @@ export interface MemberStatus {
   readonly time: TimeReport | null;
   /** The version of DKVS. For builds before 0.8.0, it is derived from their feature level. */
   readonly version: string | null;
-  /** Where the member has answered, if it doesn't answer at `address`; otherwise null. */
+  /** Where the member has answered, if not at `address`; otherwise null. */
   readonly answersAt: string | null;
   /** Whether the member lacks entries that were committed a second or megabytes ago. */
   readonly behind: boolean | null;
@@ -77,6 +77,8 @@ export interface MemberFacts {
   /** How long the leader waited for the votes in its election; null unless that took unusually long. */
   readonly slowVotesMs?: number | null;
   readonly peerPort: number | null;
+  /** The address that clients are told, if the member announces one. */
+  readonly announced?: string | undefined;
   /** Whether the member was started as a one-node cluster, although the cluster has other members. */
   readonly startsAlone: boolean;
   /** What a leader says about its followers. */
@@ -155,9 +157,12 @@ export async function askAll(
         return;
       }
       asked.set(next[i]!, reply);
-      for (const member of reply.members) members.set(member.address, member);
+      for (const member of reply.members)
+        members.set(member.address, { ...members.get(member.address), ...member });
     });
-    next = [...members.keys()].filter((address) => !isKnown(asked, address));
+    next = [
+      ...new Set([...members.values()].flatMap((member) => nextAddress(asked, member) ?? [])),
+    ];
   }
   // A distant node needs about as long again as it has needed for its first answer.
   const checkMs = Math.max(ASK_MS, timeoutMs / 2, 2 * (client.transport.clock.now() - startMs));
@@ -187,8 +192,8 @@ function withProgress(reports: readonly MemberReport[]): readonly MemberReport[]
 
 /**
  * A node reports the address that the cluster has for it, which can differ from where it was asked: it
- * may be another name of the same place, or wrong. So each such node is also asked at that address, and
- * its report gets `answersAt` unless it answers there.
+ * may be another name of the same place, or wrong. So each such node is also asked at its announced
+ * address, and else at that one. Its report gets `answersAt` unless it has answered at the latter.
  */
 async function checkAddresses(
   client: Client,
@@ -198,13 +203,24 @@ async function checkAddresses(
   const checks = [...asked].map(async ([answersAt, report]) => {
     const { address, name } = report.status;
     if (address === answersAt) return;
-    const there = asked.get(address) ?? (await ask(client, address, deadlineMs));
-    const isOurs = typeof there !== 'string' && there.facts !== null && !isForeign(there, [report]);
-    if (isOurs && there.status.name === name) return;
-    asked.set(answersAt, { ...report, status: { ...report.status, answersAt } });
+    const isAt = async (place: string) => {
+      const there = asked.get(place) ?? (await ask(client, place, deadlineMs));
+      const isOurs =
+        typeof there !== 'string' && there.facts !== null && !isForeign(there, [report]);
+      return isOurs && there.status.name === name;
+    };
+    const announced = report.facts?.announced;
+    const isAnnounced = announced !== undefined && (await isAt(announced));
+    if (!isAnnounced && (await isAt(address))) return;
+    const status = { ...report.status, answersAt: isAnnounced ? announced : answersAt };
+    asked.set(answersAt, { ...report, status });
   });
   await Promise.all(checks);
 }
+
+/** Whether a member has answered, but at neither of the addresses that clients are told. */
+export const isMisplaced = ({ facts, status }: MemberReport): boolean =>
+  status.answersAt !== null && status.answersAt !== facts?.announced;
 
 /** The address at which a member has answered. */
 export const reachedAt = ({ address, answersAt }: MemberStatus): string => answersAt ?? address;
@@ -324,9 +340,15 @@ export function latest(statuses: readonly MemberStatus[]): MemberStatus | null {
   return first;
 }
 
-/** Whether a member was already asked, perhaps under another name of its host (localhost, 127.0.0.1). */
-function isKnown(asked: ReadonlyMap<string, MemberReport>, address: string): boolean {
-  return asked.has(address) || [...asked.values()].some(({ status }) => status.address === address);
+/** Where to ask a member next; undefined if it has answered, or all its addresses were tried. */
+function nextAddress(
+  asked: ReadonlyMap<string, MemberReport>,
+  { address, announced = address }: NamedMember,
+): string | undefined {
+  const answers = [...asked].filter(([, { facts }]) => facts !== null);
+  if (answers.some(([, { status }]) => status.address === address)) return undefined;
+  const isInside = answers.some(([at, { status }]) => at === status.address);
+  return (isInside ? [address, announced] : [announced, address]).find((one) => !asked.has(one));
 }
 
 /** The members according to the node with the latest data; null if no node has answered. */
@@ -344,7 +366,11 @@ function orderly(
   members: ReadonlyMap<string, NamedMember>,
 ): readonly MemberReport[] {
   const byAddress = new Map<string, MemberReport>();
-  for (const { status, facts, trouble = null } of asked.values()) {
+  for (const { status: given, facts, trouble = null } of asked.values()) {
+    const isOther = facts === null && !members.has(given.address);
+    const owner =
+      isOther && [...members.values()].find(({ announced }) => announced === given.address);
+    const status = owner ? { ...given, address: owner.address } : given;
     if (status.role === 'unreachable' && byAddress.has(status.address)) continue;
     const member = members.get(status.address);
     if (member === undefined && members.size > 0 && status.role === 'unreachable') continue;
@@ -367,6 +393,7 @@ function orderly(
 /** Parses the status of a node. @param asked the address that was asked, used if the node reports none */
 function statusIn(asked: string, fields: NodeStatus): StatusReply {
   const role = fields.text('role');
+  const members = membersIn(fields);
   const count = (name: FieldOf<Status, number>) => fields.count(name);
   return {
     status: {
@@ -403,9 +430,10 @@ function statusIn(asked: string, fields: NodeStatus): StatusReply {
       growthBytes: count('growthBytes'),
       slowVotesMs: count('slowVotesMs'),
       peerPort: count('peerPort'),
+      announced: members.find(({ name }) => name === fields.text('name'))?.announced,
       startsAlone: fields.flag('startsAlone') === true,
       followers: fields.list('followers'),
     },
-    members: membersIn(fields),
+    members,
   };
 }

@@ -111,7 +111,7 @@ function textBytes(value: RespValue): number {
 /** The node to which a connection leads. */
 export interface ConnectionOwner extends ClusterCheck {
   readonly address: Address;
-  opened(): void;
+  opened(nodeId: string | null): void;
   /** Called once, when the connection takes no more commands. @param trouble null: this side ended it */
   closed(connection: Connection, trouble: ConnectionTrouble | null): void;
 }
@@ -230,7 +230,7 @@ export class Connection extends CommandConnection<Attempt> {
 
   protected override opened(): void {
     this.wasOpen = true;
-    this.owner.opened();
+    this.owner.opened(this.nodeId);
     this.report('open', '');
   }
 

@@ -73,6 +73,8 @@ export class KnownNode implements ConnectionOwner {
   probedAtMs = Number.NEGATIVE_INFINITY;
   /** Whether any connection to this address has ever opened. */
   wasReached = false;
+  /** The id of the node that the last connection has reached; null if it is unknown. */
+  nodeId: string | null = null;
   private readonly context: NodeContext;
   private clusterId: string | null = null;
   /** Since when the client has dialled without success; infinite if the last connection has opened. */
@@ -184,9 +186,13 @@ export class KnownNode implements ConnectionOwner {
     return self === undefined ? this.name : formatAddress(self.address);
   }
 
-  /** Whether the cluster knows the node by another address. */
+  /** Whether this address is neither the node's member address, nor one that it alone announces. */
   get isAlias(): boolean {
-    return this.memberName !== this.name;
+    if (this.memberName === this.name) return false;
+    const owners = this.state.members.filter(
+      ({ announced }) => announced !== null && formatAddress(announced) === this.name,
+    );
+    return owners.length !== 1 || !owners[0]!.isSelf;
   }
 
   /** Whether attempts to connect fail. @param roundTripMs how far away the cluster is */
@@ -226,7 +232,8 @@ export class KnownNode implements ConnectionOwner {
     return true;
   }
 
-  opened(): void {
+  opened(nodeId: string | null): void {
+    this.nodeId = nodeId;
     this.wasReached = true;
     this.dialledAtMs = Number.POSITIVE_INFINITY;
   }

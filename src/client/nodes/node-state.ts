@@ -1,5 +1,6 @@
 import { byteString } from '../../base/bytes.ts';
 import { clusterIdOf } from '../../base/cluster-id.ts';
+import { ANNOUNCED_FIELD } from '../../protocol/announced.ts';
 import { errorCode } from '../../protocol/errors.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
@@ -36,6 +37,8 @@ export interface NodeState {
 export interface ListedMember {
   readonly id: string;
   readonly address: Address;
+  /** The address of its `--announce`; null if it has none, or the node doesn't know it. */
+  readonly announced: Address | null;
   readonly clusterId: string | null;
   /** Whether this is the node that has answered. */
   readonly isSelf: boolean;
@@ -57,8 +60,16 @@ export function hasLeaderIn(reply: RespValue): boolean | null {
 /** Parses the replies to `ASK_HEALTH` and `ASK_MEMBERS`. */
 export function stateIn(health: RespValue, members: RespValue | null): NodeState {
   const hasLeader = hasLeaderIn(health);
+  return { hasLeader, members: listedMembers(members, hasLeader) };
+}
+
+/** Parses the reply to `ASK_MEMBERS`. */
+export function listedMembers(
+  reply: RespValue | null,
+  hasLeader: boolean | null = null,
+): readonly ListedMember[] {
   // Each line has an id, `host:port@peerPort`, and flags such as `myself,master`.
-  const listed = textOf(members)
+  return textOf(reply)
     .split('\n')
     .flatMap((line) => {
       const [id = '', place = '', words = ''] = line.split(' ');
@@ -68,6 +79,7 @@ export function stateIn(health: RespValue, members: RespValue | null): NodeState
       return {
         id,
         address,
+        announced: parseAddress(place.split(ANNOUNCED_FIELD)[1] ?? ''),
         clusterId: clusterIdOf(id),
         isSelf: flags.includes('myself'),
         // A node without a leader lists itself as the master.
@@ -76,7 +88,6 @@ export function stateIn(health: RespValue, members: RespValue | null): NodeState
         isServing: !flags.includes('fail') && !flags.includes('handshake'),
       };
     });
-  return { hasLeader, members: listed };
 }
 
 /** Parses the reply to `ASK_ID`. @returns null if the node didn't say, or its cluster has no id yet */

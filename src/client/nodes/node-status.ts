@@ -66,6 +66,7 @@ export class NodeStatus<Shape = Status> {
 export interface NamedMember {
   readonly name: string;
   readonly address: string;
+  readonly announced?: string;
   /** Whether the member is a voter; null for older builds, which don't report it. */
   readonly vote: boolean | null;
 }
@@ -73,7 +74,9 @@ export interface NamedMember {
 export const membersIn = (status: NodeStatus): readonly NamedMember[] =>
   status.list('members').flatMap((member) => {
     const [name, address] = [member.text('name'), member.text('address')];
-    return name === null || address === null ? [] : { name, address, vote: member.flag('vote') };
+    if (name === null || address === null) return [];
+    const announced = member.text('announced');
+    return { name, address, vote: member.flag('vote'), ...(announced !== null && { announced }) };
   });
 
 /** The time of the cluster in a reply to STATUS; null from followers and from builds before 0.9. */

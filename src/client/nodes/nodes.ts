@@ -1,13 +1,16 @@
 import type { Timer } from '../../platform/clock.ts';
-import { type Address, formatAddress } from '../address.ts';
+import { redirectDetailsIn } from '../../protocol/announced.ts';
+import { leaderIn } from '../../protocol/errors.ts';
+import { type Address, formatAddress, parseAddress } from '../address.ts';
 import type { Sessions } from '../requests/write.ts';
 import { inBackground, type Transport } from '../transport.ts';
 import type { Connection } from './connection.ts';
-import type { Finding } from './findings.ts';
+import type { Finding, NodeError } from './findings.ts';
 import { KnownNode, type NodeContext, type Origin } from './known-node.ts';
 import { NodeWatch } from './node-watch.ts';
 import { Readers } from './readers.ts';
 import { SuccessorSearch } from './successor.ts';
+import { TwoAddresses } from './two-addresses.ts';
 
 /** The most nodes that the client remembers, which limits what redirects can add. No cluster has this
  *  many. */
@@ -27,6 +30,7 @@ export class Nodes {
   private readonly transport: Transport;
   private readonly context: NodeContext;
   private readonly byName = new Map<string, KnownNode>();
+  private readonly addresses = new TwoAddresses(this.byName);
   /** Where commands for the leader go: the leader itself, or a node that forwards them. */
   private leader: KnownNode | null = null;
   /** The leader that was last reported to diagnostics listeners. */
@@ -77,8 +81,30 @@ export class Nodes {
     return this.add(address, 'addressed');
   }
 
-  /** The node at an address that another node has named; null if the client knows too many. */
-  discover(address: Address): KnownNode | null {
+  /** The node that a redirect names; null if it names none, or the client knows too many. */
+  leaderIn(redirect: NodeError, from: KnownNode): KnownNode | null {
+    const address = parseAddress(leaderIn(redirect.text));
+    if (address === null) return null;
+    const details = redirectDetailsIn(redirect);
+    if (details !== null) {
+      this.addresses.answered(from, details.from);
+      this.addresses.learn({ id: details.id, address, announced: parseAddress(details.announced) });
+    }
+    return this.discover(address, from);
+  }
+
+  /**
+   * The member that another node has named, at the better of its addresses; null if the client knows too
+   * many nodes.
+   * @param other a node that is known to be another member
+   */
+  discover(memberAddress: Address, other: KnownNode | null = null): KnownNode | null {
+    return this.discoverAt(
+      this.addresses.best(formatAddress(memberAddress), other) ?? memberAddress,
+    );
+  }
+
+  private discoverAt(address: Address): KnownNode | null {
     const known = this.byName.get(formatAddress(address));
     known?.discovered();
     return known ?? (this.makeRoom() ? this.add(address, 'discovered') : null);
@@ -93,9 +119,15 @@ export class Nodes {
   }
 
   /** Whether a node serves. Another address of a member counts while its own isn't connected. */
-  isMember({ memberName, name }: KnownNode): boolean {
+  isMember({ memberName, name, wasReached }: KnownNode): boolean {
     if (this.members.size === 0 || this.members.has(name)) return true;
-    return this.members.has(memberName) && !this.byName.get(memberName)?.connection?.isOpen;
+    const own = this.bestName(memberName);
+    return wasReached && this.members.has(own) && !this.byName.get(own)?.connection?.isOpen;
+  }
+
+  private bestName(memberName: string): string {
+    const best = this.addresses.best(memberName);
+    return best === null ? memberName : formatAddress(best);
   }
 
   /** The connection for commands to the leader, if it is known and answers. */
@@ -184,8 +216,18 @@ export class Nodes {
   findings(): readonly Finding[] {
     const { all } = this;
     const aliases = all.filter((node) => node.isAlias && node.finding.state === 'answers');
-    const isListed = ({ name, origin }: KnownNode) =>
-      origin === 'given' || !aliases.some(({ memberName }) => memberName === name);
+    // Of a member's two addresses, the one that was reached counts, or else the one that was tried first.
+    const isSecond = (node: KnownNode) => {
+      const twin = all.find(({ name }) => name === this.addresses.twinOf(node.name));
+      if (twin === undefined || twin.isAlias) return false;
+      return twin.wasReached === node.wasReached
+        ? all.indexOf(twin) < all.indexOf(node)
+        : twin.wasReached;
+    };
+    const hasAlias = ({ name }: KnownNode) =>
+      aliases.some(({ memberName }) => [name, this.addresses.twinOf(name)].includes(memberName));
+    const isListed = (node: KnownNode) =>
+      node.origin === 'given' || !(hasAlias(node) || isSecond(node));
     return all.filter(isListed).map(({ finding }) => finding);
   }
 
@@ -196,12 +238,20 @@ export class Nodes {
 
   private probed(node: KnownNode): void {
     const { hasLeader, members } = node.state;
+    for (const member of members) {
+      if (member.isSelf) this.addresses.answered(node, node.memberName);
+      // A node that has restarted doesn't know what the members announce that it hasn't heard from.
+      if (member.announced !== null || (hasLeader && member.isServing))
+        this.addresses.learn(member);
+    }
     // A node without a leader may have been removed long ago, so its list only adds addresses.
     if (members.length > 0 && (hasLeader !== false || this.members.size === 0)) {
       const serving = members.filter(({ isServing }) => isServing);
-      this.members = new Set(serving.map(({ address }) => formatAddress(address)));
+      this.members = new Set(serving.map(({ address }) => this.bestName(formatAddress(address))));
     }
     for (const { address } of members) this.discover(address);
+    // The node that names the members may die before the client has found out where it reaches them.
+    for (const address of this.addresses.fallbacks()) this.discoverAt(address);
     if (node.leads) this.endForwarding(node);
     if (members.length > 0) this.planUpkeep(UPKEEP_MS);
     for (const search of this.searches.values()) search.probed(node);

@@ -84,6 +84,8 @@ export function refusalOf(
 /** Parses the address of a node. @throws UsageError if it isn't `host:port` */
 export function addressOf(node: string | Address): Address {
   const address = parseAddress(typeof node === 'string' ? node : formatAddress(node));
-  if (address === null) throw new UsageError(`not a node's host:port: ${JSON.stringify(node)}`);
-  return address;
+  if (address !== null) return address;
+  // After an @ comes a peer port, or before it a login.
+  const shown = typeof node === 'string' ? node.replace(/^.*@(?!\d+$)/s, '(hidden)@') : node;
+  throw new UsageError(`not a node's host:port: ${JSON.stringify(shown)}`);
 }

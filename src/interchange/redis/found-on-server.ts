@@ -9,6 +9,7 @@ import type { Found, Source } from '../import/found.ts';
 import type { SizeLimits } from '../import/size-limits.ts';
 import { MalformedInput, MORE, type Reading, type ReadingEach } from './byte-input.ts';
 import { accepted, Conversation } from './conversation.ts';
+import { ServerError } from './replies.ts';
 import type { ServerAddress } from './server-address.ts';
 import { ServerKeys } from './server-keys.ts';
 import { checkSlots, leftBehind, type Survey, survey } from './server-survey.ts';
@@ -87,9 +88,12 @@ function connectTo({ host, port, tls }: ServerAddress): Socket {
   return connectTls({ host, port, secureContext: tls, ...name });
 }
 
-function* logIn(talk: Conversation, { user, password }: ServerAddress): Reading<void> {
+function* logIn(talk: Conversation, server: ServerAddress): Reading<void> {
+  const { isLoginOptional, password, user } = server;
   if (password.length === 0) return;
-  accepted(yield* talk.ask('AUTH', ...(user === '' ? [] : [user]), password));
+  const reply = yield* talk.ask('AUTH', ...(user === '' ? [] : [user]), password);
+  if (!isLoginOptional || (reply instanceof ServerError && reply.text.startsWith('WRONGPASS')))
+    accepted(reply);
 }
 
 /**

@@ -1,4 +1,6 @@
 import type { SecureContext } from 'node:tls';
+import { parseAddress } from '../../client/address.ts';
+import { REDIS_PORT, splitUrl, unescaped } from '../../client/url.ts';
 import { usageError } from '../../host/exit.ts';
 import type { Environment } from '../../host/settings/environment.ts';
 import { type OptionSpec, option } from '../../host/settings/options.ts';
@@ -17,6 +19,8 @@ export interface ServerAddress {
   readonly user: string;
   /** The password; empty if there is no login. */
   readonly password: Uint8Array | string;
+  /** The password is from `redis://word@host`, and may be the name of a user on a server without logins. */
+  readonly isLoginOptional?: boolean;
   /** The database number in the address; null if it has none, which means database 0. */
   readonly database: number | null;
 }
@@ -24,9 +28,7 @@ export interface ServerAddress {
 const FORM = 'redis://USER:PASSWORD@HOST:PORT/DATABASE';
 /** The environment variable from which redis-cli reads the password. */
 const VARIABLE = 'REDISCLI_AUTH';
-const USUAL_PORT = 6379;
 
-const SCHEME = /^(?:redis|valkey)(s?):$/;
 const PEM_FILES = ['ca', 'cert', 'key'] as const;
 
 export const serverOptions: readonly OptionSpec[] = [
@@ -44,23 +46,23 @@ export async function serverAddressOf(
   settings: Settings,
   env: Environment,
 ): Promise<ServerAddress> {
-  const text = settings.text('from');
-  const url = URL.canParse(text) ? new URL(text) : null;
-  const scheme = SCHEME.exec(url?.protocol ?? '');
-  const path = /^\/?(\d{0,9})\/?$/.exec(url?.pathname ?? '-');
-  if (url === null || scheme === null || path === null || url.hostname === '') {
+  const url = splitUrl(normalized(settings.text('from')));
+  const address = url && (parseAddress(url.hosts) ?? parseAddress(`${url.hosts}:${REDIS_PORT}`));
+  if (!url?.isRedis || address === null) {
     throw usageError(`--from must be like ${FORM}`, 'rediss:// connects with TLS');
   }
-  // Some client libraries take the database from the query.
-  const database = path[1] || (url.searchParams.get('db') ?? '');
+  // Some client libraries take the database from the query. Its other parameters are ignored.
+  const database =
+    url.database || decoded(url.parameters.find(([name]) => decoded(name) === 'db')?.[1] ?? '');
   if (!/^\d{0,9}$/.test(database)) throw usageError('the database in --from must be a number');
-  const [user, password] = [url.username, url.password].map(decoded) as [string, string];
+  const user = decoded(url.user);
+  const password = decoded(url.password ?? '') || (inVariable(VARIABLE, env) ?? '');
   return {
-    host: url.hostname.replace(/^\[(.*)\]$/, '$1'),
-    port: url.port === '' ? USUAL_PORT : Number(url.port),
-    tls: await tlsOf(settings, scheme[1] === 's'),
-    user,
-    password: password === '' ? (inVariable(VARIABLE, env) ?? '') : password,
+    ...address,
+    tls: await tlsOf(settings, url.isTls),
+    ...(password.length > 0
+      ? { user, password }
+      : { user: '', password: user, isLoginOptional: true }),
     database: database === '' ? null : Number(database),
   };
 }
@@ -79,10 +81,13 @@ async function tlsOf(settings: Settings, isTls: boolean): Promise<SecureContext 
   }
 }
 
-function decoded(part: string): string {
-  try {
-    return decodeURIComponent(part);
-  } catch {
-    return part;
-  }
-}
+/** Removes what `URL` tolerates, such as a fragment or an empty port. Empty if the text is no URL. */
+const normalized = (text: string): string => {
+  if (!URL.canParse(text)) return '';
+  const url = new URL(text);
+  url.hash = '';
+  url.pathname ||= '/';
+  return url.href;
+};
+
+const decoded = (part: string): string => unescaped(part) ?? part;

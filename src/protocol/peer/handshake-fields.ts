@@ -1,4 +1,4 @@
-import { FIRST_FEATURE_LEVEL } from '../../base/feature-level.ts';
+import { FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../../base/feature-level.ts';
 import { historyBytes } from '../../base/start-history.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Place } from '../../raft/configuration.ts';
@@ -61,7 +61,8 @@ function addedFields(fields: FieldStream, its: Introduction): Added {
   const place = fields.isAtEnd ? null : placeFields(fields, its.place);
   const claimsReceiver = !fields.isAtEnd && fields.flag(its.claimsReceiver);
   const added = { featureLevel, place, claimsReceiver };
-  if (!fields.hasOptional(its.announced)) return added;
+  if (featureLevel < LEVEL_WITH.announcedAddresses || !fields.hasOptional(its.announced))
+    return added;
   const client = addressFields(fields, its.announced?.client);
   const sentinel = addressFields(fields, its.announced?.sentinel);
   return (client ?? sentinel) === null ? added : { ...added, announced: { client, sentinel } };

@@ -12,6 +12,10 @@ export function statusJson(view: NodeView): string {
   const { figures } = view;
   const { syncs, syncMs } = figures.storageStats;
   const nameOf = (id: NodeId) => view.members.find((member) => member.id === id)?.name ?? '?';
+  const announcedBy = (id: NodeId) => {
+    const address = view.announcedBy(id)?.client;
+    return address && { announced: formatAddress(address) };
+  };
   return JSON.stringify({
     name: view.self.name,
     address: formatAddress(view.self),
@@ -48,6 +52,7 @@ export function statusJson(view: NodeView): string {
     members: view.members.map((member) => ({
       name: member.name,
       address: formatAddress(member),
+      ...announcedBy(member.id),
       vote: view.voters.includes(member),
     })),
     followers: view.followers.map((follower) => ({

@@ -1,6 +1,6 @@
 import type { Member } from '../../raft/configuration.ts';
 import type { NodeView } from '../../replica/node-view.ts';
-import type { Client } from '../clients/client.ts';
+import type { CapableClient } from '../clients/capabilities.ts';
 
 // Which address of a member a client is told (protocol/announced.ts).
 
@@ -11,8 +11,11 @@ export const asAnnounced = (view: NodeView, member: Member): Member => ({
 });
 
 /** A member at the address that this client is told. */
-export const asToldTo = ({ capabilities }: Client, view: NodeView, member: Member): Member =>
-  capabilities.memberAddresses ? member : asAnnounced(view, member);
+export const asToldTo = (
+  { capabilities }: CapableClient,
+  view: NodeView,
+  member: Member,
+): Member => (capabilities.memberAddresses ? member : asAnnounced(view, member));
 
 /** False for a member that has been down since this node's start, if this node announces an address. That
  *  member probably does too, so Redis clients would only get an address that they can't reach. */

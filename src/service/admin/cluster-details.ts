@@ -5,7 +5,7 @@ import { formatAddress } from '../../platform/network.ts';
 import { ANNOUNCED_FIELD } from '../../protocol/announced.ts';
 import type { Member } from '../../raft/configuration.ts';
 import { isSilent, type NodeView } from '../../replica/node-view.ts';
-import type { Client } from '../clients/client.ts';
+import type { CapableClient } from '../clients/capabilities.ts';
 import { asToldTo, hasKnownAddress } from './client-addresses.ts';
 
 /**
@@ -17,7 +17,7 @@ import { asToldTo, hasKnownAddress } from './client-addresses.ts';
  * But a majority is always named. Then a client that knows only these nodes can reach every later
  * majority.
  */
-export function clusterSlots(view: NodeView, client: Client): Reply {
+export function clusterSlots(view: NodeView, client: CapableClient): Reply {
   const nodes = inOrder(view, client)
     .filter((member) => isReplica(view, member) && !isDown(view, member))
     .map((member) =>
@@ -26,7 +26,7 @@ export function clusterSlots(view: NodeView, client: Client): Reply {
   return array([array([integer(0), integer(SLOTS - 1), ...nodes])]);
 }
 
-export function clusterShards(view: NodeView, client: Client): Reply {
+export function clusterShards(view: NodeView, client: CapableClient): Reply {
   const nodes = inOrder(view, client).map((member) =>
     named([
       ['id', bulk(nodeName(view, member))],
@@ -47,7 +47,7 @@ export function clusterShards(view: NodeView, client: Client): Reply {
 }
 
 /** One line for each node, in the format of Redis Cluster's nodes.conf. */
-export function clusterNodes(view: NodeView, client: Client): Reply {
+export function clusterNodes(view: NodeView, client: CapableClient): Reply {
   const owner = ownerOf(view);
   const lines = inOrder(view, client).map((member) => {
     const myself = member.id === view.self.id ? 'myself,' : '';
@@ -98,7 +98,7 @@ const isOwner = (view: NodeView, { id }: Member): boolean => id === ownerOf(view
 
 /** The members, with the owner of the slots first, because clients take the first node of a slot range
  *  for its primary. */
-function inOrder(view: NodeView, client: Client): readonly Member[] {
+function inOrder(view: NodeView, client: CapableClient): readonly Member[] {
   const isListed = (member: Member) =>
     client.capabilities.memberAddresses || hasKnownAddress(view, member);
   const others = view.members.filter((member) => !isOwner(view, member) && isListed(member));

@@ -23,8 +23,8 @@ import type { Origin, Request } from '../requests/request.ts';
 import type { ServerMode } from '../sentinel/server-mode.ts';
 import { Transaction } from '../transactions/transaction.ts';
 import { hasTooMuchInput, mustPauseBlocked, tooMuchInput } from './blocked-input.ts';
+import type { Capabilities } from './capabilities.ts';
 import {
-  type Capabilities,
   type ClientProfile,
   type ListedClient,
   newProfile,

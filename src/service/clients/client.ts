@@ -31,6 +31,7 @@ import type { SlowLog } from '../timing/slow-log.ts';
 import type { Traces } from '../timing/traces.ts';
 import type { Transaction } from '../transactions/transaction.ts';
 import type { WaitingCommands } from '../waiting/waiting-commands.ts';
+import type { Capabilities } from './capabilities.ts';
 import type { ClientOutput } from './client-output.ts';
 import type { Deferred } from './deferred-reply.ts';
 import type { Isolation } from './isolation.ts';
@@ -63,29 +64,6 @@ export const newProfile = (): ClientProfile => ({
   reads: null,
   tracking: false,
 });
-
-/** What a client has declared with CLIENT CAPA. The capabilities that change how replies are written are
- *  in `ClientOutput`. */
-export interface Capabilities {
-  /** The client understands REDIRECT, so its commands aren't forwarded. */
-  redirect: boolean;
-  /** The client can't reach the leader. In spite of `redirect`, a node that forwards all commands of other
-   *  clients forwards its commands too. */
-  forward: boolean;
-  /** The client keeps its commands in order, so it can retry one only if no later one was applied. */
-  ordered: boolean;
-  /**
-   * Many clients share the connection, as those of a follower do: no blocking command waits on it,
-   * and no long reply closes it.
-   */
-  nowait: boolean;
-  /** The client asks all nodes and adds up their PUBSUB replies itself, so this node counts only its own
-   *  subscribers (messages/pubsub-counts.ts). */
-  local: boolean;
-  /** The client is DKVS's library, which is told both addresses of a member. It shows that by asking for
-   *  `details`; Valkey's clients send `redirect` too. */
-  memberAddresses: boolean;
-}
 
 /**
  * A client connection, as every command handler sees it. A handler that needs more names one of the

@@ -4,11 +4,11 @@ import { type ErrorReply, moved, redirect } from '../../protocol/errors.ts';
 import type { Member } from '../../raft/configuration.ts';
 import type { NodeView } from '../../replica/node-view.ts';
 import { nodeName } from '../admin/cluster-details.ts';
-import type { Client } from '../clients/client.ts';
+import type { CapableClient } from '../clients/capabilities.ts';
 import type { RedirectForm } from './request.ts';
 
 /** @param avoidsMoved the client may be a person, or must not repeat the command elsewhere by itself */
-export function redirectFormOf({ capabilities }: Client, avoidsMoved = false): RedirectForm {
+export function redirectFormOf({ capabilities }: CapableClient, avoidsMoved = false): RedirectForm {
   if (!capabilities.redirect && !avoidsMoved) return 'moved';
   return capabilities.memberAddresses ? 'member' : 'redirect';
 }

@@ -1,7 +1,6 @@
 import { type ErrorReply, error } from '../../base/reply.ts';
 import type { CommandSpec } from '../../protocol/commands/command-table.ts';
 import { unknownCommand } from '../../protocol/errors.ts';
-import type { NodeOptions } from '../options.ts';
 
 /**
  * The kind of Redis that a node describes itself as. Clients act on that: some refuse to write to a
@@ -13,11 +12,6 @@ import type { NodeOptions } from '../options.ts';
  * - `sentinel`: the port of `--sentinel-port`.
  */
 export type ServerMode = 'cluster' | 'single' | 'standalone' | 'sentinel';
-
-export function modeOfClientPort({ follower, sentinelPort = 0 }: NodeOptions): ServerMode {
-  if (follower === 'standalone') return 'single';
-  return follower === 'sentinel' && sentinelPort !== 0 ? 'standalone' : 'cluster';
-}
 
 /** Redis's word for a mode, in INFO and HELLO. */
 export const redisModeOf = (mode: ServerMode): string => (mode === 'single' ? 'standalone' : mode);

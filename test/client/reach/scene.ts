@@ -9,7 +9,7 @@ import type { Address, Network, Stream, StreamHandlers } from '../../../src/plat
 import type { FollowerMode } from '../../../src/service/options.ts';
 import { SimClock } from '../../../src/sim/platform/clock.ts';
 import { SimProcess } from '../../../src/sim/platform/process.ts';
-import { smallLimits, World } from '../../replica/world.ts';
+import { type Node, smallLimits, World } from '../../replica/world.ts';
 import { watch } from '../test-world.ts';
 
 const TIMEOUT_MS = 10_000;
@@ -25,6 +25,8 @@ interface SceneOptions {
   readonly follower?: FollowerMode;
   readonly limits?: Limits;
   readonly featureLevel?: number;
+  /** Changes each node before its start. */
+  readonly prepare?: (node: Node) => void;
 }
 
 /** Three simulated nodes with the timing of real ones, and programs that use the library. */
@@ -41,12 +43,18 @@ export class Scene {
   private readonly databases: Database[] = [];
   private hasProgramRun = false;
 
-  constructor({ featureLevel, follower = 'redirect', limits = smallLimits }: SceneOptions = {}) {
+  constructor({
+    featureLevel,
+    follower = 'redirect',
+    limits = smallLimits,
+    prepare,
+  }: SceneOptions = {}) {
     installNodeNative();
     const world = new World(1, 3, limits);
     world.follower = follower;
     world.secret = new Uint8Array(32).fill(7);
     for (const node of world.nodes) node.featureLevel = featureLevel ?? node.featureLevel;
+    for (const node of world.nodes) prepare?.(node);
     world.startAll();
     world.elect();
     world.upgraded();

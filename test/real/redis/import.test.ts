@@ -83,6 +83,23 @@ describe('dkvs import --from a running Redis', { skip: missingTool('redis-server
     assert.ok(!refused.err.includes('copier:wrong'));
   });
 
+  it('takes a lone word for the password, unless the server needs none', async () => {
+    for (const end of ['/3/', '?db=3&any=a@b', '/3?db=1#part'])
+      assert.match((await copy(newKv(), ['100%@', end])).err, /^1 key set$/m, end);
+    await redis.ask([['CONFIG', 'SET', 'requirepass', 's3cret']]);
+    const [right, wrong] = [
+      await copy(newKv(), ['s3cret@', '/3']),
+      await copy(newKv(), ['s3cre@', '/3']),
+    ];
+    await redis.ask([
+      ['AUTH', 's3cret'],
+      ['CONFIG', 'SET', 'requirepass', ''],
+    ]);
+    assert.equal(right.code, 0, right.err);
+    assert.match(wrong.err, /WRONGPASS/);
+    assert.doesNotMatch(wrong.err, /s3cre/);
+  });
+
   it('tells beforehand, without a cluster', async () => {
     const io = new FakeIo();
     const from = `valkey://127.0.0.1:${ports.first}/0`;
