@@ -36,6 +36,31 @@ tests:
               summary: 10.0.0.1:7100 does not answer.
               description: The cluster continues without it, but tolerates fewer other failures.
 
+  # Commits wait for a member that can't store its snapshot.
+  - interval: 15s
+    input_series:
+      - series: 'dkvs_commits_late_seconds{job="dkvs", node="n1", cause="snapshot"}'
+        values: "0 5x8"
+      - series: 'dkvs_commits_late_seconds{job="dkvs", node="n1", cause="links"}'
+        values: "0x9"
+      - series: 'dkvs_snapshot_not_stored{job="dkvs", node="n2"}'
+        values: "0 1x8"
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: DkvsCommitsLate
+        exp_alerts:
+          - exp_labels: { job: dkvs, cause: snapshot, severity: critical }
+            exp_annotations:
+              summary: "Commits are 5 s late. Likely cause: snapshot."
+              description: "`dkvs status` names the members that they wait for."
+      - eval_time: 1m
+        alertname: DkvsSnapshotNotStored
+        exp_alerts:
+          - exp_labels: { job: dkvs, node: n2, severity: critical }
+            exp_annotations:
+              summary: n2 can't store the snapshot that it needs to catch up.
+              description: Its disk is probably full. Free space. The node continues by itself.
+
   # Only the leader can't be scraped.
   - interval: 15s
     input_series:

@@ -34,6 +34,22 @@ groups:
           summary: "{{ $labels.member }} lacks {{ $value }} log entries."
           description: Its disk or its network may be too slow.
 
+      - alert: DkvsCommitsLate
+        expr: max by (job, cause) (dkvs_commits_late_seconds) > 0
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "Commits are {{ $value }} s late. Likely cause: {{ $labels.cause }}."
+          description: "`dkvs status` names the members that they wait for."
+
+      - alert: DkvsSnapshotNotStored
+        expr: dkvs_snapshot_not_stored == 1
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.node }} can't store the snapshot that it needs to catch up."
+          description: Its disk is probably full. Free space. The node continues by itself.
+
       - alert: DkvsDiskFull
         expr: dkvs_disk_full == 1
         labels: { severity: critical }

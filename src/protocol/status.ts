@@ -1,4 +1,5 @@
 import type { TimeReport } from './cluster-time.ts';
+import type { LateCommits } from './late-commits.ts';
 
 /**
  * The reply to STATUS, as JSON. docs/operating/monitoring.md explains the fields, and
@@ -48,6 +49,9 @@ export interface Status {
   readonly diskSpeed: 'ok' | 'slow' | 'stalled';
   readonly recentFsyncMs: number;
   readonly slowVotesMs: number | null;
+  readonly lateCommits: LateCommits | null;
+  readonly snapshotError: string | null;
+  readonly unreachedVoters: readonly string[];
   readonly time: TimeReport | null;
   readonly events: readonly RecentEvent[];
 }

@@ -152,6 +152,8 @@ export interface PartialMessage {
   readonly term: Term;
   /** The message continues the log after this entry; 0 for a snapshot. */
   readonly prevLogIndex: Index;
+  /** The offset in the snapshot's file up to which the piece has arrived; null for entries. */
+  readonly snapshotOffset: number | null;
 }
 
 /** Tells the leader that bytes of a `PartialMessage` keep arriving (replication/receiving.ts). It

@@ -17,7 +17,7 @@ import { peerConnected, peerProcessGone } from './connections.ts';
 import type { Effects, FreeMessage, ReadEntries, ReadSnapshot, ReceivedChunk } from './effects.ts';
 import { countOwnVote, electionTimeout } from './election/election.ts';
 import { LeaderSearch } from './election/leader-search.ts';
-import { startTransfer } from './election/leadership-transfer.ts';
+import { startTransfer, yieldLeadership } from './election/leadership-transfer.ts';
 import { type LevelBlocker, levelBlockers, raiseFeatureLevel } from './feature-level.ts';
 import { checkState } from './invariants.ts';
 import { appendEntry, hasRoomFor, leaderTick } from './leader.ts';
@@ -323,6 +323,12 @@ export class Raft {
     isUnfit: (follower: NodeId) => boolean = () => false,
   ): boolean {
     return startTransfer(this.changing, nowMs, to, isUnfit);
+  }
+
+  /** Makes this leader step down, and lets the others campaign first. */
+  yieldLeadership(nowMs: number): void {
+    yieldLeadership(this.changing, nowMs);
+    this.search.update(nowMs);
   }
 
   /** The host's state machine has applied all entries up to `index`, so they may be evicted from

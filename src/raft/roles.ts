@@ -102,6 +102,7 @@ function enterTerm(state: RaftState, newTerm: Term): void {
   state.leaderProcessGone = false;
   state.earlyPreVote = null;
   state.patience.termBegan();
+  state.receiving.resetSnapshotMark();
   state.trace?.({ kind: 'term', node: state.id, term: newTerm });
 }
 

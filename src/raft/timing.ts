@@ -36,6 +36,19 @@ export const defaultTiming: RaftTiming = {
  */
 export const slowMsOf = (timing: RaftTiming): number => timing.electionTimeoutMinMs / 3;
 
+/** How long a leader that has yielded leaves the election to the others: enough for split votes. */
+export const standAsideMsOf = (timing: RaftTiming): number => 5 * timing.electionTimeoutMaxMs;
+
+/** The timing of a node with these values of `--heartbeat` and `--election-timeout`. */
+export const timingFor = (heartbeatMs: number, electionTimeoutMs: number): RaftTiming => ({
+  heartbeatMs,
+  electionTimeoutMinMs: electionTimeoutMs,
+  electionTimeoutMaxMs: 2 * electionTimeoutMs,
+  processGoneDelayMaxMs: Math.min(defaultTiming.processGoneDelayMaxMs, heartbeatMs - 1),
+  lateTickMs: Math.min(defaultTiming.lateTickMs, electionTimeoutMs / 2),
+  storageStallMs: Math.max(defaultTiming.storageStallMs, 2 * electionTimeoutMs),
+});
+
 /** @throws AssertionError that names the violated relation. */
 export function checkTiming(timing: RaftTiming): void {
   const holds = (ok: boolean, relation: string) => assert(ok, () => `timing: ${relation}`);

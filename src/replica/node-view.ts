@@ -2,6 +2,7 @@ import type { FeatureLevel } from '../base/feature-level.ts';
 import type { Index, NodeId, Term } from '../base/ids.ts';
 import type { Announced } from '../protocol/announced.ts';
 import type { Member, Place } from '../raft/configuration.ts';
+import type { RaftTiming } from '../raft/timing.ts';
 import type { Role } from '../raft/trace.ts';
 import type { NodeFigures } from './reports/node-figures.ts';
 
@@ -74,6 +75,8 @@ export interface NodeView {
   announcedBy(member: NodeId): Announced | null;
   /** Whether this node has a connection to the member, or is that member itself. */
   isConnectedTo(member: NodeId): boolean;
+  /** The other voters to which or from which this node has no connection. */
+  readonly unreachedVoters: readonly Member[];
   /** Why this node can't connect to the member (protocol/dial-trouble.ts); null: it can, or that
    *  isn't known. */
   troubleWith(member: NodeId): string | null;
@@ -121,6 +124,10 @@ export interface LevelBlocker {
 /** A follower counts as silent after this time. It exceeds the longest election timeout, within which a
  *  running follower replies to a heartbeat. */
 export const SILENT_AFTER_MS = 1000;
+
+/** The same for a node whose heartbeats may be rarer. */
+export const silenceMaxMs = ({ electionTimeoutMinMs }: RaftTiming): number =>
+  Math.max(SILENT_AFTER_MS, electionTimeoutMinMs);
 
 /** Whether the follower seems to be down or unreachable. */
 export const isSilent = ({ lastHeardMs }: FollowerView): boolean =>

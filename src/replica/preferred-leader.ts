@@ -1,7 +1,8 @@
 import { type Incarnation, NOBODY, type NodeId } from '../base/ids.ts';
+import type { MemberReport } from '../protocol/peer/member-report.ts';
 import type { AppendEntriesResponse } from '../raft/messages.ts';
 import type { Raft } from '../raft/raft.ts';
-import { SILENT_AFTER_MS } from './node-view.ts';
+import { silenceMaxMs } from './node-view.ts';
 import type { ReplicaContext } from './replica-context.ts';
 
 /** How long a member must be healthy and caught up before it gets the leadership. */
@@ -20,7 +21,8 @@ interface Applicant {
 
 /**
  * Implements `--prefer-leader`. Elections ignore it. A healthy follower with the flag asks to lead in its
- * acknowledgements, and after a wait, a leader without the flag transfers the leadership to it.
+ * acknowledgements, and after a wait, a leader without the flag transfers the leadership to it. The
+ * follower must reach every voter that the leader reaches, or that voter would lose its leader.
  *
  * A *setback* is a lost leadership or a failed transfer. Each node counts those of the others, because a
  * node that crashes would forget its own, and any of them may be the next leader.
@@ -54,15 +56,23 @@ export class PreferredLeader {
     );
   }
 
+  /** For this node's `MemberReport`. */
+  get unreachedVoters(): number {
+    const { voters } = this.raft.status.membership;
+    const unreached = this.context.view.unreachedVoters.map(({ id }) => id);
+    return voters.reduce((bits, id, at) => (unreached.includes(id) ? bits | (1 << at) : bits), 0);
+  }
+
   /** Called with each acknowledgement, after the core has handled it. */
-  heard({ from, incarnation }: AppendEntriesResponse, asksToLead: boolean, nowMs: number): void {
-    if (!asksToLead || this.context.options.prefersLeader === true || !this.isCaughtUp(from)) {
+  heard({ from, incarnation }: AppendEntriesResponse, report: MemberReport, nowMs: number): void {
+    const isWanted = report.asksToLead && this.context.options.prefersLeader !== true;
+    if (!isWanted || !this.isCaughtUp(from) || this.hearsAnyOf(report.unreachedVoters, nowMs)) {
       this.applicants.delete(from);
       return;
     }
     const known = this.applicants.get(from);
-    const silenceMaxMs = Math.max(SILENT_AFTER_MS, this.raft.status.timing.electionTimeoutMinMs);
-    if (known?.incarnation !== incarnation || nowMs - known.heardMs > silenceMaxMs) {
+    const { timing } = this.raft.status;
+    if (known?.incarnation !== incarnation || nowMs - known.heardMs > silenceMaxMs(timing)) {
       this.applicants.set(from, { incarnation, sinceMs: nowMs, heardMs: nowMs });
       return;
     }
@@ -88,6 +98,14 @@ export class PreferredLeader {
     const { status } = this.raft;
     const progress = status.role === 'leader' ? status.progressOf(follower) : null;
     return progress?.state === 'replicate' && progress.lag.ms < status.timing.electionTimeoutMinMs;
+  }
+
+  /** @param voters as bits, like `MemberReport.unreachedVoters` */
+  private hearsAnyOf(voters: number, nowMs: number): boolean {
+    const { status } = this.raft;
+    const hears = (id: NodeId) =>
+      nowMs - (status.progressOf(id)?.lastHeardMs ?? nowMs) <= silenceMaxMs(status.timing);
+    return status.membership.voters.some((id, at) => (voters & (1 << at)) !== 0 && hears(id));
   }
 
   private transferTo(member: NodeId, nowMs: number): void {

@@ -24,6 +24,7 @@ import { DiskCheck } from './checks/disk-check.ts';
 import { StateChecks } from './checks/state-checks.ts';
 import { DeadlinePause, LONG_WORK_MS } from './deadline-pause.ts';
 import { unreadable } from './failure.ts';
+import { CommitWatch } from './lateness/commit-watch.ts';
 import { ConnectedMembers } from './peers/connected-members.ts';
 import type { Peers } from './peers/peers.ts';
 import { PreferredLeader } from './preferred-leader.ts';
@@ -60,6 +61,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   readonly growth: GrowthLimit;
   readonly currentState: CurrentState;
   readonly deadlinePause: DeadlinePause;
+  readonly commits: CommitWatch;
   private readonly context: ReplicaContext;
   private readonly clock: Clock;
   private readonly probe: Probe | null;
@@ -97,6 +99,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     context.syncs.onSynced = (isInOrder) => this.synced(isInOrder);
     this.currentState = new CurrentState(this.raft);
     this.deadlinePause = new DeadlinePause(this.raft.status, peers);
+    this.commits = new CommitWatch(context, this.raft, peers);
     this.knownLevel = this.raft.status.log.clusterLevel;
     this.knownConfiguration = this.raft.status.configuration;
     this.promises = new PromisedMessages((message, sinceMs) => {
@@ -116,7 +119,9 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
       context.fatalEntries?.busy();
       this.showLife();
       const nowMs = this.clock.now();
-      if (nowMs > this.workingSinceMs + LONG_WORK_MS) this.deadlinePause.worked(nowMs);
+      if (nowMs <= this.workingSinceMs + LONG_WORK_MS) return;
+      this.deadlinePause.worked(nowMs);
+      this.commits.commandIsLong();
     };
   }
 
@@ -147,6 +152,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.growth.stampCeiling(record, nowMs);
     const outcome = raft.propose(EntryType.Command, record);
     if (outcome === 'overloaded') this.probe?.logFull();
+    if (typeof outcome === 'number') this.commits.appended(record.length);
     return outcome;
   }
 
@@ -165,9 +171,10 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.raft.step(nowMs, message);
     this.service.heard(message, nowMs);
     this.probe?.heard(message);
+    this.commits.heard(message, nowMs);
     if (message.kind === 'AppendEntriesResponse') {
       this.growth.heard(message.from, message.report.diskBytes, nowMs);
-      this.preferred.heard(message, message.report.asksToLead, nowMs);
+      this.preferred.heard(message, message.report, nowMs);
       this.checks.heard(message.from, message.report, nowMs);
     }
     if (message.kind === 'ReceiveProgress') {
@@ -221,14 +228,19 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
       if (this.raft.status.role === 'leader') this.logTime.tick(nowMs);
       else this.context.operatorLog.diskSpeed(this.diskSpeed);
     }
+    this.commits.run(nowMs);
     if (this.expiryTicks.nextMs <= nowMs) this.expiryTicks.append(nowMs);
     if (this.checks.nextDeadlineMs <= nowMs) this.checks.run(nowMs);
     if (this.diskCheck.nextDeadlineMs <= nowMs) this.diskCheck.run(nowMs);
   }
 
   get nextDeadlineMs(): number {
-    const { checks, diskCheck, expiryTicks, raft, snapshots } = this;
-    const checkMs = Math.min(checks.nextDeadlineMs, diskCheck.nextDeadlineMs);
+    const { checks, commits, diskCheck, expiryTicks, raft, snapshots } = this;
+    const checkMs = Math.min(
+      checks.nextDeadlineMs,
+      diskCheck.nextDeadlineMs,
+      commits.nextDeadlineMs,
+    );
     return Math.min(raft.nextTickMs, expiryTicks.nextMs, checkMs, snapshots.nextDeadlineMs);
   }
 
@@ -251,6 +263,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     }
     this.knownLeader = leaderId;
     this.preferred.leaderChanged(leaderId, this.clock.now());
+    this.commits.leaderChanged(this.clock.now());
     const { slowVotesMs } = this;
     if (slowVotesMs !== null) this.context.operatorLog.slowVotes(slowVotesMs);
     this.service.leaderMayHaveChanged();
@@ -323,6 +336,9 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
 
   private report(heldUs: number): MemberReport {
     const { room, storage } = this.context;
+    const { yields } = this.commits;
+    const nowMs = this.clock.now();
+    const asksToLead = this.preferred.asksToLead && yields.allowsPreference(nowMs);
     return {
       clockMs: Math.floor(this.clock.wallMs()),
       diskBytes: room.usableBytes,
@@ -330,7 +346,9 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
       syncUs: Math.min(Math.round(storage.lastSyncMs * 1000), heldUs),
       checkIndex: this.checks.reportedIndex,
       checkHash: this.checks.reportedHash,
-      asksToLead: this.preferred.asksToLead,
+      asksToLead,
+      unreachedVoters: asksToLead ? this.preferred.unreachedVoters : 0,
+      yields: yields.report(nowMs),
     };
   }
 

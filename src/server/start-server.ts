@@ -2,7 +2,7 @@ import { setFlagsFromString } from 'node:v8';
 import { formatAddress } from '../client/address.ts';
 import type { Transport } from '../client/transport.ts';
 import { transportWith } from '../host/client-transport.ts';
-import { defaultTiming } from '../raft/timing.ts';
+import { timingFor } from '../raft/timing.ts';
 import { openHttp } from './http/open-http.ts';
 import { announceAddress } from './joining/announce-address.ts';
 import { awaitLeader } from './joining/await-leader.ts';
@@ -56,15 +56,7 @@ export const startServer: StartServer<StartedServer> = async (settings) => {
     expectsUsers: settings.isExposed || administrator !== null,
     ...(tls === null ? {} : { tls: tls.policy }),
     canBeCutOff: settings.isSupervised,
-    raftTiming: {
-      ...defaultTiming,
-      heartbeatMs,
-      electionTimeoutMinMs: electionTimeoutMs,
-      electionTimeoutMaxMs: 2 * electionTimeoutMs,
-      processGoneDelayMaxMs: Math.min(defaultTiming.processGoneDelayMaxMs, heartbeatMs - 1),
-      lateTickMs: Math.min(defaultTiming.lateTickMs, electionTimeoutMs / 2),
-      storageStallMs: Math.max(defaultTiming.storageStallMs, 2 * electionTimeoutMs),
-    },
+    raftTiming: timingFor(heartbeatMs, electionTimeoutMs),
   }).catch((error) => {
     http.close();
     throw error;

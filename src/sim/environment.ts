@@ -1,6 +1,6 @@
 import { defaultLimits, type Limits } from '../base/limits.ts';
 import type { Prng } from '../base/prng.ts';
-import { defaultTiming, type RaftTiming } from '../raft/timing.ts';
+import { defaultTiming, type RaftTiming, timingFor } from '../raft/timing.ts';
 import { pick } from './pick.ts';
 import { defaultPipeOptions } from './platform/network.ts';
 import type { PipeOptions } from './platform/pipe.ts';
@@ -98,6 +98,14 @@ export function drawTiming(random: Prng, isFast: boolean): RaftTiming {
     electionTimeoutMaxMs: electionTimeoutMinMs * pick(random, [1.25, 2]),
     storageStallMs: pick(random, [2000, 3000]),
   };
+}
+
+/** Draws `--election-timeout` from a range, and any `--heartbeat` from 30 ms up that is legal with it. */
+export function drawOperatorTiming(random: Prng, leastMs: number, mostMs: number): RaftTiming {
+  const between = (least: number, most: number) =>
+    Math.floor(least * (most / least) ** random.float());
+  const electionTimeoutMs = between(leastMs, mostMs);
+  return timingFor(between(30, electionTimeoutMs / 3), electionTimeoutMs);
 }
 
 export function drawPipe(random: Prng): PipeOptions {

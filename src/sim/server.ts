@@ -83,6 +83,8 @@ export class SimServer implements SimNode, ProcessHost {
   /** The time at which all disk operations that have begun will have ended. */
   diskBusyUntilMs = 0;
   clockRate: number;
+  /** Whether the next process gets `--prefer-leader`. */
+  prefersLeader = false;
   /** The level of the build that the latest process runs. */
   featureLevel: FeatureLevel;
   private readonly world: ServerWorld;
@@ -294,6 +296,7 @@ export class SimServer implements SimNode, ProcessHost {
       network: network.attach(host, process),
       limits: plan.limits,
       raftTiming: plan.raftTiming,
+      prefersLeader: this.prefersLeader,
       requestTiming: plan.requestTiming,
       follower: plan.follower,
       reads: plan.reads?.nodeLevel ?? 'log',

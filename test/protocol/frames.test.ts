@@ -341,6 +341,7 @@ describe('frames: fields that later versions add', () => {
     ['how long the sender had the entries', 5, { heldUs: 2 ** 32 - 1, syncUs: 4_000_000_000 }],
     ['the hash of the state after a check', 7, { checkIndex: index(2 ** 40 + 1), checkHash: -2 }],
     ['the wish to lead', 9, { asksToLead: true }],
+    ['the reach and the yields', 10, { unreachedVoters: 5, yields: 2 }],
   ];
   for (const [name, level, fields] of reported) {
     it(`report ${name}, from level ${level} on`, () => {

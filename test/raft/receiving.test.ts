@@ -8,7 +8,13 @@ import { FrameReader } from '../../src/protocol/peer/frame-reader.ts';
 import { entryOf, Harness } from './harness.ts';
 import { describe as say } from './say.ts';
 
-const partial = { from: nodeId(1), to: nodeId(2), term: term(1), prevLogIndex: index(1) };
+const partial = {
+  from: nodeId(1),
+  to: nodeId(2),
+  term: term(1),
+  prevLogIndex: index(1),
+  snapshotOffset: null,
+};
 
 /** Node 2 has heard nothing from its leader, node 1, for almost its election timeout. */
 function waiting(leaderLevel = FEATURE_LEVEL) {
@@ -71,4 +77,38 @@ test('a message counts as partial from the checksum of its fields to its last by
   assert.deepEqual(seen(), Array(entry.record.length).fill(partial));
   frame[20]! ^= 2;
   assert.deepEqual(seen(), []);
+});
+
+test('L16: only bytes beyond the furthest point of any snapshot in this term are progress', () => {
+  const { harness, raft } = waiting();
+  const isProgress = (snapshotOffset: number, ofTerm = 1) => {
+    harness.nowMs += 100;
+    const piece = { ...partial, term: term(ofTerm), prevLogIndex: index(0), snapshotOffset };
+    harness.act(2, () => raft.receiving(harness.nowMs, piece));
+    return harness.messages.splice(0).some(({ kind }) => kind === 'ReceiveProgress');
+  };
+  assert.deepEqual(
+    [100, 200, 100, 200, 201].map((at) => isProgress(at)),
+    [true, true, false, false, true],
+  );
+  const held = { index: index(1), term: term(1), id: 1, bytes: 300 };
+  raft.snapshotReceived(harness.nowMs, held, new Uint8Array(0));
+  assert.equal(isProgress(100), true, 'a complete snapshot resets the mark');
+  isProgress(10, 2);
+  harness.settle();
+  assert.equal(isProgress(20, 2), true, 'so does a new term');
+});
+
+test('a partial piece of a snapshot tells how far the file has arrived', () => {
+  const snapshot = { index: index(9), term: term(1), id: 7, bytes: 5000 };
+  const piece = { snapshot, offset: 1000, bytes: new Uint8Array(100) };
+  const frame = new FrameEncoder().encode(
+    { kind: 'InstallSnapshot', ...partial, ...piece },
+    FEATURE_LEVEL,
+  );
+  const reader = new FrameReader(defaultLimits);
+  reader.allowMessages();
+  reader.feed(frame.subarray(0, -30));
+  reader.next();
+  assert.equal(reader.partialMessage?.snapshotOffset, 1070);
 });

@@ -3,6 +3,9 @@ import { defaultLimits } from '../../src/base/limits.ts';
 import { FrameReader } from '../../src/protocol/peer/frame-reader.ts';
 import { resetSocket } from '../reset-socket.ts';
 
+/** A narrow link forwards this many ms of its bandwidth at a time. */
+const PACKET_MS = 20;
+
 /** Listens at one address for the peers of a node, and connects them to its real port. */
 export interface ProxiedPort {
   /** The node's id in peer messages. */
@@ -12,15 +15,15 @@ export interface ProxiedPort {
 }
 
 /**
- * Connects the nodes of a cluster and can cut single links in either direction. It learns the
- * sender from the first frame, a Hello. A cut closes nothing: bytes in flight are held and
+ * Connects the nodes of a cluster and can cut or narrow single links in either direction. It learns
+ * the sender from the first frame, a Hello. A cut closes nothing: bytes in flight are held and
  * delivered after the link is restored, as TCP would retransmit them.
  */
 export class LinkProxy {
   private readonly servers: Server[] = [];
   private readonly streams = new Set<ProxiedStream>();
-  /** Cut directions, as `from>to`. */
-  private readonly cuts = new Set<string>();
+  /** The bytes per ms of impaired directions, by `from>to`; 0 for a cut. */
+  private readonly rates = new Map<string, number>();
 
   static async listen(ports: readonly ProxiedPort[]): Promise<LinkProxy> {
     const proxy = new LinkProxy();
@@ -36,13 +39,18 @@ export class LinkProxy {
 
   /** Cuts one direction. */
   cutOneWay(from: number, to: number): void {
-    this.cuts.add(`${from}>${to}`);
+    this.narrow(from, to, 0);
+  }
+
+  /** Limits the bandwidth of each connection in one direction. */
+  narrow(from: number, to: number, megabitsPerSecond: number): void {
+    this.rates.set(`${from}>${to}`, megabitsPerSecond * 125);
     this.changed();
   }
 
   /** Restores all links. */
   heal(): void {
-    this.cuts.clear();
+    this.rates.clear();
     this.changed();
   }
 
@@ -58,7 +66,7 @@ export class LinkProxy {
 
   private serve({ node, listen, target }: ProxiedPort): Promise<void> {
     const server = createServer((socket) => {
-      const stream = new ProxiedStream(socket, node, target, this.cuts);
+      const stream = new ProxiedStream(socket, node, target, this.rates);
       this.streams.add(stream);
       stream.onGone = () => this.streams.delete(stream);
     });
@@ -70,7 +78,7 @@ export class LinkProxy {
   }
 
   private changed(): void {
-    for (const stream of this.streams) stream.cutsChanged();
+    for (const stream of this.streams) stream.ratesChanged();
   }
 }
 
@@ -81,16 +89,16 @@ class ProxiedStream {
   readonly to: number;
   onGone: () => void = () => {};
   private readonly targetPort: number;
-  private readonly cuts: ReadonlySet<string>;
+  private readonly rates: ReadonlyMap<string, number>;
   private readonly dialer: Socket;
   private there: Half | null = null;
   private back: Half | null = null;
 
-  constructor(dialer: Socket, to: number, targetPort: number, cuts: ReadonlySet<string>) {
+  constructor(dialer: Socket, to: number, targetPort: number, rates: ReadonlyMap<string, number>) {
     this.dialer = dialer.setNoDelay(true);
     this.to = to;
     this.targetPort = targetPort;
-    this.cuts = cuts;
+    this.rates = rates;
     dialer.on('error', () => {});
     dialer.on('close', () => {
       if (this.there === null) this.onGone();
@@ -98,9 +106,9 @@ class ProxiedStream {
     this.awaitHello();
   }
 
-  cutsChanged(): void {
-    this.there?.setCut(this.cuts.has(`${this.from}>${this.to}`));
-    this.back?.setCut(this.cuts.has(`${this.to}>${this.from}`));
+  ratesChanged(): void {
+    this.there?.setRate(this.rates.get(`${this.from}>${this.to}`));
+    this.back?.setRate(this.rates.get(`${this.to}>${this.from}`));
   }
 
   destroy(): void {
@@ -138,7 +146,7 @@ class ProxiedStream {
         if (--open === 0) this.onGone();
       });
     }
-    this.cutsChanged();
+    this.ratesChanged();
   }
 }
 
@@ -147,7 +155,9 @@ class Half {
   readonly from: Socket;
   readonly to: Socket;
   private held: readonly Buffer[];
-  private isCut = false;
+  private bytesPerMs = Number.POSITIVE_INFINITY;
+  /** Whether the last packet is still crossing a narrow link. */
+  private isBusy = false;
   private isFull = false;
   /** The sender has closed the connection, but the cut hides that from the receiver. */
   private ending: 'end' | 'reset' | null = null;
@@ -158,8 +168,11 @@ class Half {
     this.held = held;
     from.pause();
     from.on('data', (chunk: Buffer) => {
-      this.isFull = !to.write(chunk);
+      const packet = chunk.subarray(0, PACKET_MS * this.bytesPerMs);
+      this.isFull = !to.write(packet);
+      if (Number.isFinite(this.bytesPerMs)) this.rest(packet.length / this.bytesPerMs);
       this.flow();
+      if (packet.length < chunk.length) from.unshift(chunk.subarray(packet.length));
     });
     to.on('drain', () => {
       this.isFull = false;
@@ -169,9 +182,13 @@ class Half {
     from.on('close', (hadError) => this.end(hadError ? 'reset' : 'end'));
   }
 
-  setCut(isCut: boolean): void {
-    this.isCut = isCut;
-    if (!isCut) {
+  private get isCut(): boolean {
+    return this.bytesPerMs === 0;
+  }
+
+  setRate(bytesPerMs = Number.POSITIVE_INFINITY): void {
+    this.bytesPerMs = bytesPerMs;
+    if (!this.isCut) {
       for (const chunk of this.held) this.to.write(chunk);
       this.held = [];
       if (this.ending !== null) this.end(this.ending);
@@ -179,8 +196,16 @@ class Half {
     this.flow();
   }
 
+  private rest(ms: number): void {
+    this.isBusy = true;
+    setTimeout(() => {
+      this.isBusy = false;
+      this.flow();
+    }, ms).unref();
+  }
+
   private flow(): void {
-    if (this.isCut || this.isFull) this.from.pause();
+    if (this.isCut || this.isBusy || this.isFull) this.from.pause();
     else this.from.resume();
   }
 

@@ -106,6 +106,7 @@ export class World {
   /** Of the nodes that are started from now on. */
   follower: FollowerMode = 'redirect';
   reads: ReadLevel = 'log';
+  timing = defaultTiming;
   /** What the members prove to each other; null: nothing. */
   secret: Uint8Array | null = null;
   /** The secret before a change. */
@@ -178,7 +179,7 @@ export class World {
         nonce: () => this.scheduler.random.bytes(NONCE_BYTES),
       },
       limits: this.limits,
-      raftTiming: defaultTiming,
+      raftTiming: this.timing,
       prefersLeader: node.prefersLeader,
       follower: this.follower,
       sentinelPort: node.sentinelPort,

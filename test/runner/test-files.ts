@@ -33,6 +33,7 @@ export function needOf(files: readonly string[]): Need | null {
 const ALONE = [
   'real/attacks',
   'real/explain',
+  'real/half-working',
   'real/long-script',
   'real/redis/sentinel/clients',
   'real/redis/tools',

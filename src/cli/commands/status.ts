@@ -18,6 +18,7 @@ import { nodeOptions, nodesOf, withClient } from '../connect.ts';
 import { addressHints } from '../monitor/address-hint.ts';
 import { joinHints } from '../monitor/join-hint.ts';
 import type { View } from '../monitor/observer.ts';
+import { preferenceHints } from '../monitor/preference-hints.ts';
 import { slownessHints } from '../monitor/slowness.ts';
 import { statusTable } from '../monitor/status-table.ts';
 import { timeHints } from '../monitor/time-hints.ts';
@@ -43,6 +44,9 @@ export const command: CliCommand = {
     '  differs          true if its data differs from that of the other members',
     '  diskSpeed        "ok", "slow" or "stalled"',
     '  recentFsyncMs    how long an fsync takes at present',
+    '  lateCommits      on a leader whose commits are seconds late: ms, cause and members',
+    "  snapshotError    why it can't store the snapshot that it needs",
+    '  prefersLeader    true if it runs with --prefer-leader',
     '  dataBytes        the size of the data',
     '  dataBytesMax     the limit of that size (dkvs config set maxmemory)',
     '  diskCheckedAtMs  when it last verified all of its files, in ms since 1970',
@@ -88,7 +92,7 @@ export const command: CliCommand = {
         return ExitCode.Ok;
       }
       if (!settings.flag('json')) {
-        const hints = [addressHints, slownessHints, joinHints].flatMap((hintsOf) =>
+        const hints = [addressHints, slownessHints, preferenceHints, joinHints].flatMap((hintsOf) =>
           hintsOf(reports),
         );
         io.stderr.write(linesText([...hints, ...timeHints(leaderAmong(reports)?.time ?? null)]));

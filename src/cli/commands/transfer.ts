@@ -13,7 +13,8 @@ export const command: CliCommand = {
   description: [
     'Without NAME, the member with the longest log takes over. Clients notice a short delay. Before a',
     'planned stop this is not necessary: a leader that gets SIGTERM does the same.',
-    'It lasts until the next election, or until a node with --prefer-leader takes the leadership back.',
+    'If the links of the leader are too slow for its writes, it steps down, and any other member may win.',
+    'A transfer lasts until the next election, or until a node with --prefer-leader takes over.',
   ],
   examples: ['dkvs transfer', 'dkvs transfer n2'],
   options: nodeOptions,

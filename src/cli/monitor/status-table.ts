@@ -121,6 +121,8 @@ function healthOf(report: MemberReport): string {
   if (suspect === true) return 'suspect';
   if (storage === 'full') return 'disk full';
   if (diskSpeed === 'stalled') return 'disk stalled';
+  if (status.snapshotError !== null) return 'snapshot not stored';
+  if (status.lateCommits !== null) return 'commits late';
   const time = status.time?.condition ?? 'ok';
   if (time !== 'ok') return `time ${time}`;
   if (isDiskLow(status, facts)) return 'disk low';

@@ -2,6 +2,7 @@ import { majorityOf } from '../../base/majority.ts';
 import { listed } from '../../base/texts.ts';
 import { isAccessError } from '../../protocol/access-errors.ts';
 import type { TimeReport } from '../../protocol/cluster-time.ts';
+import type { LateCommits } from '../../protocol/late-commits.ts';
 import { reachableText } from '../../protocol/no-leader.ts';
 import type { FollowerStatus, Status } from '../../protocol/status.ts';
 import type { Client } from '../client.ts';
@@ -9,6 +10,7 @@ import { DkvsError, ReplyError, UnavailableError } from '../errors.ts';
 import { OTHER_CLUSTER, troubleText } from '../nodes/findings.ts';
 import {
   type FieldOf,
+  lateCommitsIn,
   membersIn,
   type NamedMember,
   NodeStatus,
@@ -62,6 +64,12 @@ export interface MemberStatus {
   readonly behind: boolean | null;
   /** How much of a snapshot the member has received, from 0 to 100; null unless it is receiving one. */
   readonly snapshotPercent: number | null;
+  /** Why the member can't store the snapshot that it needs; otherwise null. */
+  readonly snapshotError: string | null;
+  /** Null unless the member leads, and its commits are seconds late. */
+  readonly lateCommits: LateCommits | null;
+  /** Whether the member runs with `--prefer-leader`. */
+  readonly prefersLeader: boolean | null;
 }
 
 /** More facts about a member. Unknown values are null. */
@@ -76,6 +84,8 @@ export interface MemberFacts {
   readonly growthBytes?: number | null;
   /** How long the leader waited for the votes in its election; null unless that took unusually long. */
   readonly slowVotesMs?: number | null;
+  /** The names of the voters to which or from which the member has no connection. */
+  readonly unreachedVoters?: readonly string[] | null;
   readonly peerPort: number | null;
   /** The address that clients are told, if the member announces one. */
   readonly announced?: string | undefined;
@@ -420,6 +430,9 @@ function statusIn(asked: string, fields: NodeStatus): StatusReply {
       answersAt: null,
       behind: null,
       snapshotPercent: null,
+      snapshotError: fields.text('snapshotError'),
+      lateCommits: lateCommitsIn(fields),
+      prefersLeader: fields.flag('prefersLeader'),
     },
     facts: {
       clusterId: fields.text('clusterId')?.replace(/^0+$/, '') || null,
@@ -429,6 +442,7 @@ function statusIn(asked: string, fields: NodeStatus): StatusReply {
       memoryBytes: count('memoryBytes'),
       growthBytes: count('growthBytes'),
       slowVotesMs: count('slowVotesMs'),
+      unreachedVoters: fields.texts('unreachedVoters'),
       peerPort: count('peerPort'),
       announced: members.find(({ name }) => name === fields.text('name'))?.announced,
       startsAlone: fields.flag('startsAlone') === true,

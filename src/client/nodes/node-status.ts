@@ -1,5 +1,6 @@
 import { utf8Decode } from '../../base/utf8.ts';
 import type { TimeReport } from '../../protocol/cluster-time.ts';
+import type { LateCommits } from '../../protocol/late-commits.ts';
 import type { Status } from '../../protocol/status.ts';
 
 /** The names of the fields of `Shape` that hold a `Value` or null. */
@@ -90,5 +91,17 @@ export function timeReportIn(status: NodeStatus): TimeReport | null {
     clocks: time
       .list('clocks')
       .map((clock) => ({ name: clock.text('name') ?? '?', aheadMs: clock.count('aheadMs') })),
+  };
+}
+
+/** Null unless the node leads, and its commits are seconds late. */
+export function lateCommitsIn(status: NodeStatus): LateCommits | null {
+  const late = status.object('lateCommits');
+  if (late === null) return null;
+  const cause = late.text('cause');
+  return {
+    ms: late.count('ms') ?? 0,
+    cause: cause === 'links' || cause === 'snapshot' ? cause : 'members',
+    members: late.texts('members') ?? [],
   };
 }

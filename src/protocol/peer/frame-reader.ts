@@ -20,7 +20,7 @@ import {
   type Unproven,
 } from './frames.ts';
 import { handshakeFields } from './handshake-fields.ts';
-import { type FixedFrame, fieldBytes, readFields } from './message-fields.ts';
+import { type FixedFrame, fieldBytes, readFields, readPieceOffset } from './message-fields.ts';
 import { type PeerProof, PROOF_BYTES } from './peer-proof.ts';
 
 const PING: Frame = { kind: 'Ping' };
@@ -80,13 +80,16 @@ export class FrameReader {
     if (this.failed || partialBytes < FRAME_HEADER_BYTES) return null;
     const type = partial[8]!;
     if (type !== FrameType.AppendEntries && type !== FrameType.InstallSnapshot) return null;
-    if (partialBytes < FRAME_HEADER_BYTES + fieldBytes.get(type)! + partial[10]!) return null;
+    const bodyBytes = partialBytes - (FRAME_HEADER_BYTES + fieldBytes.get(type)! + partial[10]!);
+    if (bodyBytes < 0) return null;
+    const hasEntries = type === FrameType.AppendEntries;
     const read = new ByteReader(partial, FRAME_HEADER_BYTES, partialBytes);
     const message = {
       from: read.u32() as NodeId,
       to: read.u32() as NodeId,
       term: read.u64() as Term,
-      prevLogIndex: type === FrameType.AppendEntries ? (read.u64() as Index) : INDEX_ZERO,
+      prevLogIndex: hasEntries ? (read.u64() as Index) : INDEX_ZERO,
+      snapshotOffset: hasEntries ? null : readPieceOffset(read) + bodyBytes,
     };
     return read.ok ? message : null;
   }

@@ -20,6 +20,12 @@ export interface MemberReport {
   readonly checkHash: number;
   /** Whether the sender has `--prefer-leader` and is healthy (replica/preferred-leader.ts). */
   readonly asksToLead: boolean;
+  /** With `asksToLead`: a bit for each voter that the sender can't exchange messages with, in the order
+   *  of the configuration. */
+  readonly unreachedVoters: number;
+  /** How many leaders in a row had yielded when the sender last did, itself included
+   *  (replica/lateness/yield-series.ts); 0 if that was long ago. */
+  readonly yields: number;
 }
 
 /** The report of a build that knows none of the fields. */
@@ -31,6 +37,8 @@ export const NO_REPORT: MemberReport = {
   checkIndex: INDEX_ZERO,
   checkHash: 0,
   asksToLead: false,
+  unreachedVoters: 0,
+  yields: 0,
 };
 
 type ReportCarrier = AppendEntriesResponse | RequestVoteResponse;

@@ -105,7 +105,19 @@ const fieldsOf: {
     const checkIndex = fields.u64(report.checkIndex);
     const checkHash = fields.u32(report.checkHash) | 0;
     const asksToLead = fields.since(9).flag(report.asksToLead);
-    read.report = { clockMs, diskBytes, heldUs, syncUs, checkIndex, checkHash, asksToLead };
+    const unreachedVoters = fields.since(10).u8(report.unreachedVoters);
+    const yields = fields.u8(report.yields);
+    read.report = {
+      clockMs,
+      diskBytes,
+      heldUs,
+      syncUs,
+      checkIndex,
+      checkHash,
+      asksToLead,
+      unreachedVoters,
+      yields,
+    };
     return read;
   },
   TimeoutNow: addressed,
@@ -192,6 +204,13 @@ const snapshot = (fields: FieldStream, { index, term, id, bytes }: SnapshotInfo)
   id: fields.u64(id),
   bytes: fields.u64(bytes),
 });
+
+/** Reads the offset of an incomplete InstallSnapshot, whose fields up to the term were read. */
+export function readPieceOffset(read: ByteReader): number {
+  // The four fields of `snapshot` come first.
+  read.slice(4 * 8);
+  return read.u64();
+}
 
 /** Writes or verifies the checksum of a snapshot piece, which is one of the frame's fields. */
 function checkedPiece(fields: FieldStream, bytes: Uint8Array): Uint8Array {

@@ -1,7 +1,10 @@
+import { assert } from '../../base/assert.ts';
 import { NOBODY, type NodeId } from '../../base/ids.ts';
 import type { TimeoutNow } from '../messages.ts';
 import type { Progress } from '../progress.ts';
+import { becomeFollower } from '../roles.ts';
 import type { RaftState } from '../state.ts';
+import { standAsideMsOf } from '../timing.ts';
 import { startElection } from './election.ts';
 
 // Leadership transfer (dissertation §3.10). The leader stops accepting proposals, sends the target
@@ -94,4 +97,14 @@ export function handleTimeoutNow(state: RaftState, nowMs: number, request: Timeo
   // Ignore the message if a node other than its sender leads this term.
   if (state.leaderOfTerm !== NOBODY && state.leaderOfTerm !== request.from) return;
   startElection(state, nowMs, true);
+}
+
+/**
+ * Steps down without a successor, because a transfer would have to send the whole log first. With the
+ * longest log this node would win again, so it campaigns only after the others have had their chance.
+ */
+export function yieldLeadership(state: RaftState, nowMs: number): void {
+  assert(state.role === 'leader', () => `node ${state.id} yields as a ${state.role}`);
+  becomeFollower(state, nowMs, state.currentTerm, 'its links are too slow');
+  state.armElectionTimer(nowMs + standAsideMsOf(state.timing));
 }

@@ -10,11 +10,18 @@ import { isOfThisLife } from './replicate.ts';
 // Bytes from the leader postpone a follower's election, and the follower's reports of them postpone the
 // leader's step-down. Neither commits an entry, confirms a read or makes a state count as fresh.
 
+// The deadlines of requests don't grow with the election timeout, so these two limits don't either.
+
+/** The longest time between two reports while bytes arrive. */
+const REPORT_EVERY_MAX_MS = 50;
+/** Deadlines begin to pause when a commit has taken this long. The shortest of them is 800 ms. */
+const PAUSE_AFTER_MS = 300;
+
 /** More bytes of an AppendEntries or InstallSnapshot have arrived, but not the last ones. */
 export function handlePartialMessage(
   state: RaftState,
   nowMs: number,
-  { from: leader, term, prevLogIndex }: PartialMessage,
+  { from: leader, term, prevLogIndex, snapshotOffset }: PartialMessage,
 ): void {
   const { id: from, incarnation, outbox, receiving } = state;
   if (term < state.currentTerm) return;
@@ -23,11 +30,15 @@ export function handlePartialMessage(
   if (state.leaderProcessGone) return;
   followLeader(state, nowMs, leader);
 
-  const isDue = nowMs >= receiving.reportedMs + state.timing.heartbeatMs / 2;
+  // A snapshot that starts over, as on a full disk, may never end. Its bytes only show that both sides
+  // are alive.
+  const isProgress = snapshotOffset === null || receiving.advanceSnapshotMark(snapshotOffset);
+  const everyMs = Math.min(state.timing.heartbeatMs / 2, REPORT_EVERY_MAX_MS);
+  const isDue = nowMs >= receiving.reportedMs + everyMs;
   if (!isDue || !state.durability.isTermDurable(term)) return;
   receiving.reportedMs = nowMs;
   // A node that joins doesn't know its leader's level before it has a configuration with that leader.
-  if ((state.peer(leader)?.featureLevel ?? 0) >= LEVEL_WITH.progressReports) {
+  if (isProgress && (state.peer(leader)?.featureLevel ?? 0) >= LEVEL_WITH.progressReports) {
     outbox.send({ kind: 'ReceiveProgress', from, to: leader, term, incarnation, prevLogIndex });
   } else {
     for (const message of stillFollowing(state)) outbox.send(message);
@@ -44,13 +55,14 @@ export function handleReceiveProgress(
   if (progress === null || !isOfThisLife(state, progress, report)) return;
   progress.lastHeardMs = nowMs;
 
-  const { commitIndex, quorum, receiving, termStart, timing } = state;
+  const { commitIndex, log, quorum, receiving, termStart } = state;
   // Bytes after the entry that commits next don't explain why it is late: it waits for a disk.
   const awaited = Math.max(commitIndex + 1, termStart);
   const hasCommitted = commitIndex > receiving.commitIndex;
   receiving.commitIndex = commitIndex;
   if (report.prevLogIndex < awaited) progress.receivingMs = nowMs;
-  if (receiving.commitLag.ms < timing.electionTimeoutMinMs) return;
+  receiving.commitLag.sample(nowMs, commitIndex, log.lastIndex);
+  if (receiving.commitLag.ms < PAUSE_AFTER_MS) return;
   const majorityMs = hasCommitted
     ? nowMs
     : quorum.reached(nowMs, (one) => (one.countedIndex >= awaited ? nowMs : one.receivingMs));

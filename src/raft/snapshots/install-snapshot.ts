@@ -22,6 +22,7 @@ export function handleInstallSnapshot(
     commitHeld(state, snapshot);
     acknowledge(state, from, snapshot.index, false);
   } else {
+    state.receiving.advanceSnapshotMark(offset + bytes.length);
     state.outbox.chunks.push({ from, snapshot, offset, bytes });
   }
 }
@@ -64,6 +65,7 @@ export function snapshotReceived(
   snapshot: SnapshotInfo,
   configuration: Uint8Array,
 ): 'installed' | 'dropped' {
+  state.receiving.resetSnapshotMark();
   const isDropped = isHeld(state, snapshot);
   if (isDropped) {
     // A leader commits entries only by counting replicas (§5.4.2), never because of a snapshot.

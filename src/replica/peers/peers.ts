@@ -148,10 +148,11 @@ export class Peers {
   }
 
   /** Discards the unsent data of a leader that has stepped down. While it arrived, followers would elect
-   *  no other leader, and this node's votes would queue after it. */
-  dropBacklogs(): void {
+   *  no other leader, and this node's votes would queue after it.
+   *  @param bytesMin links with less in this process's buffer stay open */
+  dropBacklogs(bytesMin = BACKLOG_BYTES): void {
     for (const link of this.links.values()) {
-      if (link.bufferedBytes > BACKLOG_BYTES)
+      if (link.isOpen && link.bufferedBytes >= bytesMin)
         link.fail('this node stopped leading during a transfer');
     }
   }

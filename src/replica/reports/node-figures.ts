@@ -4,6 +4,7 @@ import type { ExpiryFigures, StateMachine } from '../../kv/state-machine.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { HostFigures } from '../../platform/process-figures.ts';
 import type { TimeReport } from '../../protocol/cluster-time.ts';
+import type { LateCommits } from '../../protocol/late-commits.ts';
 import type { Member } from '../../raft/configuration.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Storage, StorageStats } from '../../storage/storage.ts';
@@ -24,7 +25,11 @@ export interface DiskSpeed {
 /** The statistics that exist only once the consensus core runs. */
 export interface LogFigures {
   readonly raft: Raft;
-  readonly snapshots: { readonly isTaking: boolean };
+  readonly snapshots: {
+    readonly isTaking: boolean;
+    readonly transfers: { readonly error: string | null };
+  };
+  readonly commits: { readonly late: LateCommits | null };
   readonly checks: CheckFigures;
   readonly diskCheck: { readonly finishedAtMs: number | null };
   readonly logTime: { report(nowMs: number): TimeReport | null };
@@ -133,6 +138,16 @@ export class NodeFigures {
   /** How long this leader had to wait for its votes; null if that was quick, or it doesn't lead. */
   get slowVotesMs(): number | null {
     return this.view.log?.slowVotesMs ?? null;
+  }
+
+  /** Null while commits are on time, or this node doesn't lead. */
+  get lateCommits(): LateCommits | null {
+    return this.view.log?.commits.late ?? null;
+  }
+
+  /** Why this node can't store the snapshot that it needs; otherwise null. */
+  get snapshotError(): string | null {
+    return this.view.log?.snapshots.transfers.error ?? null;
   }
 
   /** The time of the cluster and the members' clocks; null unless this node leads. */

@@ -4,6 +4,7 @@ import type { SnapshotInfo } from '../../base/snapshot.ts';
 import type { Log, LogLevel, LogLine, News } from '../../platform/log.ts';
 import { type Address, formatAddress } from '../../platform/network.ts';
 import { DIAL_TROUBLES, type DialTrouble } from '../../protocol/dial-trouble.ts';
+import { type LateCommits, lateCommitsText } from '../../protocol/late-commits.ts';
 import { reachableText } from '../../protocol/no-leader.ts';
 import type { Member } from '../../raft/configuration.ts';
 import type { Trace, TraceEvent } from '../../raft/trace.ts';
@@ -133,6 +134,15 @@ export class OperatorLog {
     this.log({ level: 'error', event: 'snapshot-refused', message, fields: { index }, news });
   }
 
+  snapshotNotStored({ bytes, index }: SnapshotInfo, error: string): void {
+    const message =
+      `This node can't store the leader's snapshot of ${megabytes(bytes, Math.ceil)}: ${error}. It can't ` +
+      'catch up without it, and keeps trying. If the data disk is full, free some space';
+    const news = { about: 'received snapshot', state: 'not stored' };
+    const fields = { index, bytes, error };
+    this.log({ level: 'error', event: 'snapshot-not-stored', message, fields, news });
+  }
+
   private stateReplaced(kept: readonly string[]): void {
     const copies = kept.length === 0 ? '' : `, which are kept as ${kept.join(', ')}`;
     const message =
@@ -196,6 +206,26 @@ export class OperatorLog {
     const message = `The votes took ${tookMs} ms to arrive: the other members are distant, or their disks are slow`;
     const news = { about: 'votes', state: 'slow' };
     this.log({ level: 'warn', event: 'slow-votes', message, fields: { tookMs }, news });
+  }
+
+  /** @param late null if the commits of this leader are on time again, or it has stepped down */
+  lateCommits(leader: string, late: LateCommits | null): void {
+    const news = { about: 'commits', state: late?.cause ?? 'on time' };
+    if (late === null) {
+      const message = 'This node has no late commits any more';
+      this.log({ level: 'info', event: 'commits-on-time', message, fields: {}, news });
+      return;
+    }
+    const message = lateCommitsText(leader, late);
+    const fields = { lateMs: late.ms, cause: late.cause, members: late.members.join(',') };
+    this.log({ level: 'warn', event: 'commits-late', message, fields, news });
+  }
+
+  yielded(): void {
+    const message =
+      'This node yields its leadership, because its links to the other members are too slow for the ' +
+      'writes. Check its network';
+    this.log({ level: 'warn', event: 'leader-yields', message, fields: {} });
   }
 
   preferredLeader(member: NodeId): void {

@@ -140,6 +140,12 @@ export class ReplicaView implements NodeView {
     return member === this.firstSelf.id || this.parts?.peers.isOpen(member) === true;
   }
 
+  get unreachedVoters(): readonly Member[] {
+    const isReached = (id: NodeId) =>
+      this.isConnectedTo(id) && this.parts!.peers.located(id) !== null;
+    return this.voters.filter(({ id }) => id !== this.firstSelf.id && !isReached(id));
+  }
+
   troubleWith(member: NodeId): string | null {
     return this.parts?.peers.troubleWith(member) ?? null;
   }

@@ -74,6 +74,9 @@ export function statusJson(view: NodeView): string {
     diskSpeed: figures.diskSpeed.condition,
     recentFsyncMs: Math.round(figures.diskSpeed.syncMs),
     slowVotesMs: figures.slowVotesMs,
+    lateCommits: figures.lateCommits,
+    snapshotError: figures.snapshotError,
+    unreachedVoters: view.unreachedVoters.map(({ name }) => name),
     time: figures.time,
     events: figures.events.all,
   } satisfies Status);

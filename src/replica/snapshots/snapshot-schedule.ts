@@ -17,7 +17,7 @@ export class SnapshotSchedule implements CompactionHost {
   private readonly context: ReplicaContext;
   private readonly driver: RaftDriver;
   private readonly taker: SnapshotTaker;
-  private readonly transfers: SnapshotTransfers;
+  readonly transfers: SnapshotTransfers;
   private readonly installer: SnapshotInstaller;
   private readonly earlyCompaction: EarlyCompaction;
   /** Snapshots that are being sent. They are kept, together with the log that follows them. */

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../base/ids.ts';
+import type { Index, NodeId } from '../../base/ids.ts';
 import { isSameSnapshot, type SnapshotInfo } from '../../base/snapshot.ts';
 import { StateVerifier } from '../../kv/snapshot/state-verifier.ts';
 import type { Clock } from '../../platform/clock.ts';
@@ -28,6 +28,8 @@ export class SnapshotTransfers {
   private contents = new StateVerifier();
   /** The snapshot that was last sent completely to each follower. */
   private readonly sent = new Map<NodeId, number>();
+  /** The last snapshot that this node failed to store. */
+  private failed: { readonly index: Index; readonly error: string } | null = null;
 
   constructor(context: ReplicaContext, raft: Raft, snapshots: SnapshotSchedule) {
     const { options, storage, turns } = context;
@@ -37,6 +39,12 @@ export class SnapshotTransfers {
     this.clock = options.clock;
     this.turns = turns;
     this.snapshots = snapshots;
+  }
+
+  /** Why this node can't store the snapshot that it needs; null once it has caught up. */
+  get error(): string | null {
+    const { failed } = this;
+    return failed !== null && failed.index > this.raft.status.commitIndex ? failed.error : null;
   }
 
   /** Reads the next chunk for a follower. */
@@ -84,6 +92,8 @@ export class SnapshotTransfers {
     receiver.add(chunk.offset, chunk.bytes, (result) => {
       if (this.receiver !== receiver) return;
       if (result !== true) {
+        this.failed = { index: chunk.snapshot.index, error: result };
+        this.context.operatorLog.snapshotNotStored(chunk.snapshot, result);
         this.drop();
         this.answer(chunk, 0);
         return;

@@ -2,6 +2,7 @@ import { utf8Decode } from '../../base/utf8.ts';
 import type { Client } from '../../client/client.ts';
 import type { FieldOf, NodeStatus } from '../../client/nodes/node-status.ts';
 import type { TimeCondition } from '../../protocol/cluster-time.ts';
+import { LATE_CAUSES } from '../../protocol/late-commits.ts';
 import type { FollowerStatus, LatencyFigures, Status } from '../../protocol/status.ts';
 import { SILENT_AFTER_MS } from '../../replica/node-view.ts';
 import { httpLimits } from './limits.ts';
@@ -149,6 +150,22 @@ export const metrics: readonly Metric[] = [
         { member: clock.text('name') ?? '' },
         seconds(clock.count('aheadMs')),
       ]),
+  ),
+  gauge(
+    'dkvs_commits_late_seconds',
+    'How long commits take at the leader, by likely cause; 0 unless they are seconds late.',
+    ({ status }) => {
+      const late = status.object('lateCommits');
+      return LATE_CAUSES.map((cause) => [
+        { cause },
+        late?.text('cause') === cause ? seconds(late.count('ms')) : 0,
+      ]);
+    },
+  ),
+  gauge(
+    'dkvs_snapshot_not_stored',
+    "1 while the node can't store the snapshot that it needs.",
+    ({ status }) => Number(status.text('snapshotError') !== null),
   ),
   gauge('dkvs_disk_full', '1 while the disk of the node is full.', ({ status }) =>
     Number(status.text('storage') === 'full'),

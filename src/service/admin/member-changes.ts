@@ -13,6 +13,7 @@ import {
 } from '../../raft/configuration-change.ts';
 import type { Membership } from '../../raft/membership.ts';
 import type { Raft } from '../../raft/raft.ts';
+import { standAsideMsOf } from '../../raft/timing.ts';
 import { type FollowerView, isSilent } from '../../replica/node-view.ts';
 import type { ReplicaView } from '../../replica/reports/replica-view.ts';
 
@@ -148,12 +149,12 @@ export class Members {
   }
 
   /**
-   * Starts a leadership transfer.
+   * Starts a leadership transfer. A leader whose links are too slow for that yields instead.
    * @param name of the next leader; null: any voter
    */
   transfer(name: string | null, nowMs: number): ErrorReply | null {
     const { log, members } = this.view;
-    const { growth, raft } = log!;
+    const { commits, growth, raft } = log!;
     const to = name === null ? undefined : members.find((member) => member.name === name);
     if (name !== null && to === undefined) return noSuchMember(name, { members });
     if (to !== undefined) {
@@ -164,11 +165,18 @@ export class Members {
       if (raft.status.peer(to.id)?.isLoading === true)
         return tryAgain(`${to.name} is loading its data, and can't lead before that`);
     }
+    if (commits.yieldIfLinksAreSlow(nowMs)) return null;
     const isFull = (id: NodeId) => growth.isFull(id);
     if (raft.transferLeadership(nowMs, to?.id ?? null, isFull)) return null;
     return tryAgain(
       to === undefined ? 'no other member can take over now' : `${to.name} can't take over now`,
     );
+  }
+
+  /** After `transfer`: how long the others may need for an election, if this node has yielded. */
+  get electionMs(): number {
+    const { role, timing } = this.view.raft!.status;
+    return role === 'leader' ? 0 : standAsideMsOf(timing);
   }
 
   /** Why the leader would refuse this change now; null: it would make it. */

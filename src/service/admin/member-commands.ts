@@ -223,7 +223,7 @@ export const transfer: ConnectionHandler<'members' | 'router'> = (connection, se
   if (to === view.self.name) return OK;
   const refusal = members.transfer(to, services.now());
   if (refusal !== null) return refusal;
-  return new AwaitedReply(services.now() + TRANSFER_MS, (_nowMs, isLate) => {
+  return new AwaitedReply(services.now() + TRANSFER_MS + members.electionMs, (_nowMs, isLate) => {
     const { leader, self } = view;
     if (leader !== null && leader.id !== self.id) return bulk(leader.name);
     return isLate ? tryAgain('no other member has taken over') : null;

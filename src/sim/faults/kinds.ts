@@ -5,6 +5,7 @@ import { DISK_SCENARIOS } from './disk-scenarios.ts';
 import { ELECTION_SCENARIOS } from './election-scenarios.ts';
 import type { Fault } from './fault.ts';
 import { HIDDEN_SCENARIOS } from './hidden-scenarios.ts';
+import { LASTING_SCENARIOS } from './lasting-scenarios.ts';
 import { LINK_FAULTS, LINK_SCENARIOS } from './link-scenarios.ts';
 import { NETWORK_FAULTS } from './network-faults.ts';
 import { PROCESS_FAULTS, UPGRADE_FAULTS } from './process-faults.ts';
@@ -37,6 +38,7 @@ const SCENARIOS = {
   ...LOADING_SCENARIOS,
   ...READ_SCENARIOS,
   ...LINK_SCENARIOS,
+  ...LASTING_SCENARIOS,
   ...SPACE_SCENARIOS,
   ...HIDDEN_SCENARIOS,
   ...CLOCK_SCENARIOS,

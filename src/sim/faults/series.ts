@@ -1,7 +1,9 @@
 import { defaultLimits } from '../../base/limits.ts';
 import { majorityOf } from '../../base/majority.ts';
 import { defaultTiming } from '../../raft/timing.ts';
+import { drawOperatorTiming } from '../environment.ts';
 import type { Plan } from '../plan.ts';
+import { randomStream } from '../random-stream.ts';
 import {
   CLOCK_SCENARIO_KINDS,
   DISK_SCENARIO_KINDS,
@@ -14,6 +16,7 @@ import {
   SNAPSHOT_SOURCE_SCENARIO_KINDS,
   SPACE_SCENARIO_KINDS,
 } from './kinds.ts';
+import { LASTING_SCENARIO_MAX_MS } from './lasting-scenarios.ts';
 import { LARGE_VALUE_BYTES, LINK_SCENARIO_MAX_MS } from './link-scenarios.ts';
 import { SLOW_SCENARIO_MAX_MS } from './slow-scenarios.ts';
 
@@ -120,6 +123,26 @@ export const SERIES: Readonly<Record<string, ScenarioSeries>> = {
     kinds: SLOW_SCENARIO_KINDS,
     environment: withUsualWrites,
   },
+  halfWorking: {
+    runs: 2,
+    everyMs: LASTING_SCENARIO_MAX_MS,
+    kinds: ['slow-uplink', 'lasting-fault', 'preferred-without-link'],
+    environment: (plan) => withElectionTimeout(plan, 200, 1000),
+  },
+  longTimeouts: {
+    runs: 1,
+    everyMs: LINK_SCENARIO_MAX_MS,
+    kinds: ['large-write'],
+    // These are longer than the deadlines of requests.
+    environment: (plan) => withElectionTimeout(plan, 2000, 5000),
+  },
+  endlessSnapshots: {
+    runs: 1,
+    sizes: [3],
+    everyMs: 12_000,
+    kinds: ['endless-snapshot'],
+    environment: withLongPieces,
+  },
 };
 
 /**
@@ -179,6 +202,20 @@ function withLargeValues(plan: Plan): Partial<Plan> {
       snapshotLogBytesMin: 512 * KIB,
     },
   };
+}
+
+function withElectionTimeout(plan: Plan, leastMs: number, mostMs: number): Partial<Plan> {
+  const raftTiming = drawOperatorTiming(randomStream(plan.seed, 'timing'), leastMs, mostMs);
+  return { ...withLargeValues(plan), raftTiming };
+}
+
+/** Adjusts a plan so that followers soon need a snapshot, whose pieces take several packets. */
+function withLongPieces(plan: Plan): Partial<Plan> {
+  const short = { ...plan, ...withShortLogs(plan) };
+  // The deadline of a request begins only once the node has room for it.
+  const { pendingRequestsMax } = defaultLimits;
+  const limits = { ...short.limits, pendingRequestsMax, snapshotChunkBytesMax: 16 * KIB };
+  return { ...short, limits, raftTiming: defaultTiming };
 }
 
 /** Adjusts a plan so that as many clocks as possible are wrong, and many keys have a TTL. */

@@ -24,7 +24,7 @@ import {
 // Scenarios around snapshots: something happens while a follower receives or installs one.
 
 /** How long a follower is isolated: enough for the leader to take two snapshots and truncate its log. */
-const AWAY_MS = 3000;
+export const AWAY_MS = 3000;
 /** A shorter time of isolation. It often makes a follower need a snapshot too, and ends while clients
  *  still wait for their replies. */
 const SHORTLY_AWAY_MS = 1300;
@@ -103,7 +103,7 @@ const syncsHardState: OperationTest = (operation, file) =>
   operation === 'sync' && SLOT_NAMES.some((name) => name === file);
 const syncsReceived: OperationTest = (operation, file) =>
   operation === 'sync' && isSnapshotLeftover(file) && file !== SNAPSHOT_NEXT_NAME;
-const writesReceived: OperationTest = (operation, file) =>
+export const writesReceived: OperationTest = (operation, file) =>
   operation === 'write' && isSnapshotLeftover(file) && file !== SNAPSHOT_NEXT_NAME;
 
 /** Delays the matching disk operations that begin in the next `forMs` until that time is over. */
