@@ -135,3 +135,24 @@ describe('the exit code of dkvs sim', () => {
     assert.match(out, /^never happened: .*corrupt log of a suspect/m);
   });
 });
+
+describe('dkvs sim --explore', () => {
+  test('names the bounds that it has searched completely', { skip: slow }, async () => {
+    const { code, out } = await sim('--explore', '--profile', 'votes');
+    assert.equal(code, 0);
+    assert.match(out, /^# votes: nodes=3 .*\n# {3}complete, no violation: [\d,]+ states.*\n$/);
+  });
+
+  test('refuses unknown profiles, and the options of other modes', async () => {
+    for (const [argv, error] of [
+      ['--explore --profile constructor', /--profile .*votes.*figure-8/],
+      ['--explore --seed 1', /--explore takes no --seed/],
+      ['--explore --core', /--explore takes no --core/],
+      ['--deep', /--deep needs --explore/],
+    ] as const) {
+      const { code, err } = await sim(...argv.split(' '));
+      assert.equal(code, 2);
+      assert.match(err, error);
+    }
+  });
+});

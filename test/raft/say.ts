@@ -3,7 +3,6 @@ import { incarnation, index, nodeId, term } from '../../src/base/ids.ts';
 import type {
   AppendEntries,
   AppendEntriesResponse,
-  Message,
   PreVote,
   PreVoteResponse,
   Reinstate,
@@ -160,57 +159,4 @@ export function reinstate(
   };
 }
 
-/** One line that a reader of a golden understands. */
-export function describe(message: Message): string {
-  const head = `${message.from}->${message.to} ${message.kind} term=${message.term}`;
-  switch (message.kind) {
-    case 'PreVote':
-      return `${head} last=${message.lastLogIndex}/${message.lastLogTerm}`;
-    case 'RequestVote': {
-      const transfer = message.leadershipTransfer ? ' transfer' : '';
-      return `${head} last=${message.lastLogIndex}/${message.lastLogTerm}${transfer}`;
-    }
-    case 'PreVoteResponse':
-    case 'RequestVoteResponse':
-      return `${head} ${message.voteGranted ? 'granted' : 'refused'}`;
-    case 'AppendEntries': {
-      const prev = `prev=${message.prevLogIndex}/${message.prevLogTerm}`;
-      const entries = message.entries.map((entry) => `${entry.index}/${entry.term}`).join(',');
-      return `${head} ${prev} commit=${message.leaderCommit} entries=(${entries})`;
-    }
-    case 'AppendEntriesResponse':
-      return message.success
-        ? `${head} match=${message.matchIndex}`
-        : `${head} refused=${message.matchIndex} hint=${message.hintIndex}/${message.hintTerm}`;
-    case 'TimeoutNow':
-      return head;
-    case 'SuspectResponse': {
-      const life = `${head} life=${message.incarnation}`;
-      return message.success
-        ? `${life} match=${message.matchIndex}`
-        : `${life} refused=${message.matchIndex} hint=${message.hintIndex}/${message.hintTerm}`;
-    }
-    case 'InstallSnapshot': {
-      const { snapshot, offset, bytes } = message;
-      const what = bytes.length === 0 ? `asks at=${offset}` : `at=${offset} bytes=${bytes.length}`;
-      return `${head} ${sayWhich(snapshot.index, snapshot.id)} ${what}`;
-    }
-    case 'InstallSnapshotResponse': {
-      const which = sayWhich(message.snapshotIndex, message.snapshotId);
-      return `${head} ${which} has=${message.offset} of=${message.sentOffset}`;
-    }
-    case 'ReceiveProgress':
-      return `${head} prev=${message.prevLogIndex}`;
-    case 'ReadRound':
-    case 'ReadRoundResponse':
-      return `${head} round=${message.round}`;
-    case 'ReadIndex':
-      return `${head} life=${message.incarnation} round=${message.round}`;
-    case 'ReadIndexResponse':
-      return `${head} life=${message.incarnation} round=${message.round} index=${message.index}`;
-    case 'Reinstate':
-      return `${head} life=${message.incarnation} whole=${message.wholeIndex}`;
-  }
-}
-
-const sayWhich = (index: number, id: number): string => `snapshot=${index}#${id}`;
+export { describe } from '../../src/sim/core/notation.ts';

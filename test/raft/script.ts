@@ -3,36 +3,22 @@ import { bytesOf } from '../../src/base/bytes.ts';
 import { EntryType, unsealedRecord } from '../../src/base/entry.ts';
 import { nodeId } from '../../src/base/ids.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
-import type { Persist } from '../../src/base/persist.ts';
 import type { Message } from '../../src/raft/messages.ts';
-import type { TraceEvent } from '../../src/raft/trace.ts';
 import type { CoreNode } from '../../src/sim/core/core-node.ts';
+import {
+  type Directive,
+  nodeLine,
+  numbers,
+  parse,
+  traceLine,
+  waitingLines,
+} from '../../src/sim/core/notation.ts';
+import { ModelScript } from '../../src/sim/explore/model-script.ts';
 import { entryOf, Harness, imageOf } from './harness.ts';
 import { appendEntries, describe } from './say.ts';
 
-/** One directive of a golden: `name 1 2 key=value key=(1,2)`. */
-interface Directive {
-  readonly name: string;
-  readonly words: readonly string[];
-  readonly settings: ReadonlyMap<string, string>;
-}
-
-function parse(line: string): Directive {
-  const [name = '', ...rest] = line.trim().split(/\s+/);
-  const words: string[] = [];
-  const settings = new Map<string, string>();
-  for (const part of rest) {
-    const [key = '', value] = part.split('=');
-    if (value === undefined) words.push(key);
-    else settings.set(key, value.replace(/^\((.*)\)$/, '$1'));
-  }
-  return { name, words, settings };
-}
-
-const numbers = (list: string): number[] => (list === '' ? [] : list.split(',').map(Number));
-
 /** A cluster on a table that obeys the directives of a golden and says what it sees. */
-export class Script {
+class Script {
   private harness = new Harness();
   private out: string[] = [];
   /** Whether messages and requests to disks are worth a line. */
@@ -48,7 +34,8 @@ export class Script {
       this.harness.nodes.map((node) => [node, node.persists.at(-1)?.sequence]),
     );
     perform(directive);
-    for (const node of this.harness.nodes) this.sayWaiting(node, before.get(node) ?? 0);
+    for (const node of this.harness.nodes)
+      this.out.push(...waitingLines(node, before.get(node) ?? 0));
     return this.out.length === 0 ? ['ok'] : this.out;
   }
 
@@ -218,31 +205,6 @@ export class Script {
     this.out.push(`  ${describe(message)}${lost}`);
   }
 
-  /** What a node has newly handed to its disk, and what must wait for that. */
-  private sayWaiting(node: CoreNode, after: number): void {
-    if (node.raft === null) return;
-    for (const persist of node.persists) {
-      if (persist.sequence > after) this.out.push(`  disk ${node.id} ${diskLine(persist)}`);
-    }
-    for (const promise of node.promises) {
-      if (promise.after > after) {
-        this.out.push(`  held until #${promise.after}: ${describe(promise.message)}`);
-      }
-    }
-    for (const { follower, from, to } of node.reads) {
-      this.out.push(`  read ${node.id} for ${follower}: ${from}..${to}`);
-    }
-    for (const { follower, snapshot, offset } of node.snapshotReads) {
-      const which = `snapshot=${snapshot.index}#${snapshot.id}`;
-      this.out.push(`  slice ${node.id} for ${follower}: ${which} at=${offset}`);
-    }
-    for (const { snapshot, offset, bytes } of node.chunks) {
-      const which = `snapshot=${snapshot.index}#${snapshot.id}`;
-      this.out.push(`  take ${node.id}: ${which} at=${offset} bytes=${bytes.length}`);
-    }
-    if (node.install !== null) this.out.push(`  install ${node.id}: ${node.install.index}`);
-  }
-
   private matcher(settings: ReadonlyMap<string, string>): (message: Message) => boolean {
     let left = Number(settings.get('count') ?? Number.POSITIVE_INFINITY);
     const chosen = new Map<Message, boolean>();
@@ -267,56 +229,23 @@ export class Script {
   }
 
   private showLogs(): void {
-    for (const { id, raft } of this.harness.nodes) {
-      if (raft === null) {
-        this.out.push(`${id} down`);
-        continue;
-      }
-      const terms = this.harness.terms(id).join(',');
-      const { index, term } = raft.status.log.base;
-      const base = index === 0 ? '' : `base=${index}/${term} `;
-      this.out.push(
-        `${id} ${raft.status.isSuspect ? 'suspect ' : ''}${raft.status.role} term=${raft.status.currentTerm} ${base}log=(${terms}) ` +
-          `stable=${raft.status.stableIndex} commit=${raft.status.commitIndex}`,
-      );
-    }
+    this.out.push(...this.harness.nodes.map(nodeLine));
   }
 }
 
-function traceLine(event: TraceEvent): string {
-  switch (event.kind) {
-    case 'role':
-      return `${event.node} becomes ${event.role} in term ${event.term}: ${event.reason}`;
-    case 'term':
-      return `${event.node} enters term ${event.term}`;
-    case 'vote':
-      return `${event.node} votes for ${event.candidate} in term ${event.term}`;
-    case 'leader':
-      return `${event.node} follows ${event.leader} in term ${event.term}`;
-    case 'append':
-      return `${event.node} appends ${event.from}..${event.to}`;
-    case 'truncate':
-      return `${event.node} cuts from ${event.from} on`;
-    case 'commit':
-      return `${event.node} commits up to ${event.commitIndex}`;
-    case 'snapshot':
-      return `${event.node} resets its log to ${event.index}/${event.snapshotTerm}`;
-    case 'compact':
-      return `${event.node} compacts up to ${event.index}`;
-    case 'reinstated':
-      return `${event.node} is reinstated in term ${event.term}`;
+/** The file as it should read: comments and directives as they are, the rest made anew. */
+export function replay(source: string): string {
+  // A transcript of `dkvs sim --explore` begins with `model`, and has the steps of that model.
+  const script = /^model /m.test(source) ? new ModelScript() : new Script();
+  const lines: string[] = [];
+  let expected = false;
+  for (const line of source.trimEnd().split('\n')) {
+    if (line === '') expected = false;
+    if (expected || line === '----') continue;
+    lines.push(line);
+    if (line === '' || line.startsWith('#')) continue;
+    lines.push('----', ...script.run(line));
+    expected = true;
   }
-}
-
-function diskLine(persist: Persist): string {
-  const parts = [`#${persist.sequence}`];
-  if (persist.hardState !== null) {
-    parts.push(`term=${persist.hardState.currentTerm} vote=${persist.hardState.votedFor}`);
-    if (persist.hardState.suspect) parts.push('suspect');
-  }
-  if (persist.reset !== null) parts.push(`reset=${persist.reset.index}/${persist.reset.term}`);
-  if (persist.truncateFrom !== 0) parts.push(`cut=${persist.truncateFrom}`);
-  const entries = persist.entries.map((entry) => `${entry.index}/${entry.term}`).join(',');
-  if (entries !== '') parts.push(`entries=(${entries})`);
-  return parts.join(' ');
+  return `${lines.join('\n')}\n`;
 }

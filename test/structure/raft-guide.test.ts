@@ -30,6 +30,11 @@ describe('the guide to the core', () => {
     }
   });
 
+  it('passes every rule on its route', () => {
+    const route = text.split('\n## ').find((section) => section.startsWith('A route'))!;
+    for (const { link } of codeIn(figure2)) assert.ok(route.includes(link), link);
+  });
+
   it('names scenes of the playground', () => {
     const titles: readonly string[] = Object.values(SCENES).map(({ title }) => title);
     const named = [...figure2.matchAll(/\.ts\).*\| ([^|\n]+) \|$/gm)];

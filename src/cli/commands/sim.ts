@@ -2,6 +2,7 @@ import { flag, option } from '../../host/settings/options.ts';
 import type { CliCommand } from '../command.ts';
 import { clusterMode, clusterOptions } from '../sim/clusters.ts';
 import { checkCoreSettings, coreMode } from '../sim/cores.ts';
+import { checkExploreSettings, exploreOptions, runSearches } from '../sim/explore.ts';
 import { prepareForRuns } from '../sim/fast-runs.ts';
 import { runSeeds } from '../sim/seeds.ts';
 
@@ -9,7 +10,8 @@ export const command: CliCommand = {
   name: 'sim',
   group: 'tools',
   summary: 'Tests whole clusters under simulated faults.',
-  usage: '[--core] [--seed N | --seeds A..B | --minutes M] [--seconds S] [--nodes N] [--trace]',
+  usage:
+    '[--core | --explore] [--seed N | --seeds A..B | --minutes M] [--seconds S] [--nodes N] [--trace]',
   description: [
     'Runs real replicas, connections, codecs and clients in one process, on a simulated disk, network',
     'and clock. The seed determines the faults: crashes, power failures, partitions, slow links, wrong',
@@ -20,23 +22,29 @@ export const command: CliCommand = {
     'required situation. A failure is printed with the events before it and a smaller run that fails too.',
     'With --core, only the consensus cores run, 2000 steps per seed, while messages are lost, duplicated',
     'and reordered.',
+    'With --explore, the cores go through every order of messages, timers, syncs and crashes within small',
+    'bounds. A violation is printed with the shortest trace that leads to it.',
   ],
   examples: [
     'dkvs sim --seed 7',
     'dkvs sim --seed 7 --trace',
     'dkvs sim --seeds 1..1000',
     'dkvs sim --core --minutes 5',
+    'dkvs sim --explore --profile figure-8',
   ],
   options: [
     option('seed N', 'run this seed (default: a random one)'),
     option('seeds A..B', 'run all of these seeds, in parallel'),
     option('minutes M', 'run new seeds for this long'),
     flag('core', 'test only the consensus cores'),
+    ...exploreOptions,
     ...clusterOptions,
     flag('trace', 'print every event of the run'),
     option('threads N', 'number of threads (default: one per processor core)'),
   ],
   async run({ settings }, io) {
+    checkExploreSettings(settings, command.options);
+    if (settings.flag('explore')) return await runSearches(settings, io);
     prepareForRuns();
     if (!settings.flag('core')) return await runSeeds(clusterMode(settings), settings, io);
     checkCoreSettings(settings);

@@ -147,7 +147,7 @@ async function printFailure<Result extends SeedResult>(
   for (const line of await mode.smaller(result)) say(line);
 }
 
-function exitCodeOf({ kind }: RunFailure): number {
+export function exitCodeOf({ kind }: RunFailure): number {
   const { Correctness, Liveness, Crash } = SimExitCode;
   return { correctness: Correctness, liveness: Liveness, crash: Crash }[kind];
 }

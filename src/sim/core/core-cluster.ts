@@ -25,6 +25,8 @@ export interface CoreClusterOptions {
   readonly limits?: Partial<Limits>;
   readonly timing?: Partial<RaftTiming>;
   readonly firstConfiguration?: Uint8Array | null;
+  /** Skips `checkTransition`, so that a broken rule is reported only when it has done harm. */
+  readonly isLenient?: boolean;
 }
 
 /**
@@ -44,6 +46,7 @@ export class CoreCluster {
   readonly limits: Limits;
   readonly timing: RaftTiming;
   readonly snapshots = new CoreSnapshots(this);
+  private readonly isLenient: boolean;
   private readonly random: Prng;
   private readonly firstConfiguration: Uint8Array | null;
   private readonly firstVoters: readonly NodeId[];
@@ -51,6 +54,7 @@ export class CoreCluster {
   constructor(options: CoreClusterOptions = {}) {
     this.limits = { ...defaultLimits, ...options.limits };
     this.timing = { ...defaultTiming, ...options.timing };
+    this.isLenient = options.isLenient ?? false;
     this.random = new Prng(options.seed ?? 1);
     this.firstConfiguration = options.firstConfiguration ?? null;
     for (let id = 1; id <= (options.nodes ?? 3); id++) this.nodes.push(new CoreNode(nodeId(id)));
@@ -164,7 +168,7 @@ export class CoreCluster {
       );
       checkState(state);
       checkWindow(state);
-      checkTransition(before, observe(state));
+      if (!this.isLenient) checkTransition(before, observe(state));
     });
     for (const witness of this.witnesses) witness.stepped?.(node);
   }
@@ -339,6 +343,15 @@ export class CoreCluster {
     return result;
   }
 
+  /** Begins a linearizable read that needs no log entry. */
+  beginRead(id: number): void {
+    this.act(id, (raft) => {
+      const round = raft.beginRead();
+      if (round === null) return;
+      for (const witness of this.witnesses) witness.readBegan?.(this.node(id), round);
+    });
+  }
+
   /** Cuts the link between two nodes in both directions. */
   cut(a: number, b: number): void {
     this.cutLinks.add(`${a}>${b}`).add(`${b}>${a}`);
@@ -375,6 +388,7 @@ function withViolations(act: () => void): void {
   } catch (thrown) {
     const text = thrown instanceof AssertionError ? thrown.message : '';
     const [, invariant] = /\b([SDL]\d{1,2})\b/.exec(text) ?? [];
-    throw invariant === undefined ? thrown : new Violation(invariant, text);
+    if (invariant === undefined) throw thrown;
+    throw Object.assign(new Violation(invariant, text), { cause: thrown });
   }
 }

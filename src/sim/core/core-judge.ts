@@ -1,3 +1,4 @@
+import { bytesEqual } from '../../base/bytes.ts';
 import { EntryType } from '../../base/entry.ts';
 import { type Index, index, type NodeId, type Term } from '../../base/ids.ts';
 import { majorityOf } from '../../base/majority.ts';
@@ -5,71 +6,49 @@ import { native } from '../../base/native.ts';
 import type { SnapshotInfo } from '../../base/snapshot.ts';
 import type { RaftLog } from '../../raft/log.ts';
 import type { InstallSnapshot, Message } from '../../raft/messages.ts';
-import type { Progress } from '../../raft/progress.ts';
-import type { RaftState } from '../../raft/state.ts';
 import type { TraceEvent } from '../../raft/trace.ts';
 import { wrongStep } from '../configuration-step.ts';
 import { Violation } from '../observer.ts';
-import type { CoreCluster } from './core-cluster.ts';
-import type { CoreNode } from './core-node.ts';
 import { type DurableImage, lastIndexOf, termIn } from './durable-image.ts';
+import {
+  History,
+  type JudgedCluster,
+  type JudgedNode,
+  type JudgedPeer,
+  type JudgedState,
+} from './evidence.ts';
 import type { Witness } from './witness.ts';
-
-interface Committed {
-  readonly term: Term;
-  /** The term of the leader that committed the entry. */
-  readonly inTerm: Term;
-  /** The sets of voters that had to agree. The commit needed a majority of each set. */
-  readonly voters: readonly (readonly NodeId[])[];
-  /** A hash of all entries up to this one, which equals the state of a machine that has applied them. NaN
-   *  if the judge missed an append. */
-  readonly hash: number;
-}
-
-type Judged = Pick<
-  Witness,
-  'started' | 'sent' | 'traced' | 'durable' | 'stepped' | 'applied' | 'snapshotTaken'
->;
 
 /**
  * Checks the invariants of SPEC.md that concern several cores, or a core and its disk. The evidence
  * is what no single node sees: all durable images, all messages as they leave, and the history.
  * Invariants within one core are checked by `raft/invariants.ts` after each of its turns.
  */
-export class CoreJudge implements Judged {
-  /** The ledger: for each index, the entry that was committed there first. ledger[0] is index 1. */
-  readonly ledger: Committed[] = [];
-  private readonly cluster: CoreCluster;
-  private readonly leaders = new Map<Term, NodeId>();
-  /** By node and term: the candidate that the node has voted for. */
-  private readonly grants = new Map<string, NodeId>();
-  /** For each index and term, the entry's content and the previous entry's term. If all logs agree on
-   *  these, they agree on whole prefixes, by induction. */
-  private readonly entries = new Map<string, string>();
-  /** By index and term: the entry's record. */
-  private readonly records = new Map<string, Uint8Array>();
-  /** The highest term that each node has announced. */
-  private readonly sentTerm = new Map<NodeId, Term>();
+export class CoreJudge implements Partial<Witness> {
+  readonly history: History;
+  private readonly cluster: JudgedCluster;
 
-  constructor(cluster: CoreCluster) {
+  constructor(cluster: JudgedCluster, history = new History()) {
     this.cluster = cluster;
+    this.history = history;
   }
 
   /** D2: after a restart, the node still knows the term and the vote that it has announced. */
-  started({ id, name, image }: CoreNode): void {
-    const sent = this.sentTerm.get(id) ?? 0;
+  started({ id, name, image }: JudgedNode): void {
+    this.history.reads.set(id, []);
+    const sent = this.history.sentTerm.get(id) ?? 0;
     const { currentTerm, votedFor } = image.hardState;
     must(
       currentTerm >= sent,
       'D2',
       () => `${name} has forgotten term ${sent}, which it had announced`,
     );
-    const granted = this.grants.get(voteKey(name, currentTerm));
+    const granted = this.history.grants.get(voteKey(name, currentTerm));
     const remembers = granted === undefined || granted === votedFor;
     must(remembers, 'D2', () => `${name} has forgotten its vote for n${granted}`);
   }
 
-  traced(node: CoreNode, event: TraceEvent): void {
+  traced(node: JudgedNode, event: TraceEvent): void {
     if (event.kind === 'role' && event.role === 'leader') this.judgeElection(node, event.term);
     if (event.kind === 'append') this.judgeAppend(node, event.from, event.to);
     if (event.kind === 'commit') this.judgeCommit(node, event.term, event.commitIndex);
@@ -77,9 +56,9 @@ export class CoreJudge implements Judged {
 
   /** S13: committed entries stay on a majority of the disks. */
   durable(): void {
-    const last = this.ledger.at(-1);
+    const length = this.history.ledger.size;
+    const last = this.history.ledger.get(length);
     if (last === undefined) return;
-    const { length } = this.ledger;
     const copies = this.durableCopies(length, last.term);
     must(
       areMajorities(copies, last.voters),
@@ -89,14 +68,14 @@ export class CoreJudge implements Judged {
   }
 
   /** S7, S9: the node's state is the state after a prefix of the ledger. */
-  applied({ name, machine }: CoreNode): void {
+  applied({ name, machine }: JudgedNode): void {
     this.judgeState(name, machine.index, machine.hash);
   }
 
   /** S21: the state in a snapshot is the state after a prefix of the ledger. */
-  snapshotTaken({ name }: CoreNode, snapshot: SnapshotInfo): void {
+  snapshotTaken({ name }: JudgedNode, snapshot: SnapshotInfo): void {
     const { index, term } = snapshot;
-    const isThere = this.ledger[index - 1]?.term === term;
+    const isThere = this.history.ledger.get(index)?.term === term;
     must(
       isThere,
       'S21',
@@ -106,7 +85,7 @@ export class CoreJudge implements Judged {
   }
 
   private judgeState(name: string, index: number, hash: number): void {
-    const expected = index === 0 ? 0 : this.ledger[index - 1]?.hash;
+    const expected = index === 0 ? 0 : this.history.ledger.get(index)?.hash;
     must(
       expected !== undefined,
       'S21',
@@ -120,9 +99,34 @@ export class CoreJudge implements Judged {
     );
   }
 
+  readBegan({ id }: JudgedNode, round: number): void {
+    const { ledger, reads } = this.history;
+    reads.set(id, [...(reads.get(id) ?? []), { round, floor: ledger.size }]);
+  }
+
+  /** R2: the index of a confirmed read covers everything that was committed when the read began. */
+  private judgeReads({ id, reads: { confirmed, index } }: JudgedState): void {
+    const pending = this.history.reads.get(id) ?? [];
+    if (pending.length === 0 || pending[0]!.round > confirmed) return;
+    for (const { round, floor } of pending) {
+      must(
+        round > confirmed || index >= floor,
+        'R2',
+        () =>
+          `n${id} would answer a read of round ${round} from a state at ${index}, though ${floor} ` +
+          'entries were committed when it began',
+      );
+    }
+    this.history.reads.set(
+      id,
+      pending.filter(({ round }) => round > confirmed),
+    );
+  }
+
   /** Checks S19 for every pair of nodes that includes this one, and S15 if this node is a leader. */
-  stepped(node: CoreNode): void {
-    const { state } = node.up;
+  stepped(node: JudgedNode): void {
+    const { state } = node.raft!;
+    this.judgeReads(state);
     if (state.role === 'leader') for (const known of state.peers) this.judgeMatch(state, known);
     for (const { raft } of this.cluster.nodes) {
       if (raft === null || raft.state === state) continue;
@@ -137,9 +141,9 @@ export class CoreJudge implements Judged {
    * that committed the entry: before that, as in Figure 8, a committed entry of an earlier term may
    * still lose.
    */
-  private judgePair(winner: RaftState, other: RaftState): void {
+  private judgePair(winner: JudgedState, other: JudgedState): void {
     const { commitIndex, log } = other;
-    const committed = this.ledger[commitIndex - 1];
+    const committed = this.history.ledger.get(commitIndex);
     if (committed === undefined || log.lastTerm < committed.inTerm) return;
     const { lastTerm, lastIndex } = winner.log;
     const wins =
@@ -159,8 +163,8 @@ export class CoreJudge implements Judged {
    * follower has lost entries to corruption, its leader need not know that before it has heard from the
    * follower's new process.
    */
-  private judgeMatch(leader: RaftState, { peer, matchIndex, incarnation }: Progress): void {
-    const { image, incarnation: life, name, raft } = this.cluster.node(peer);
+  private judgeMatch(leader: JudgedState, { peer, matchIndex, incarnation }: JudgedPeer): void {
+    const { image, incarnation: life, name, raft } = this.cluster.nodes[peer - 1]!;
     const { currentTerm, suspect } = image.hardState;
     if (matchIndex === 0 || currentTerm !== leader.currentTerm) return;
     if (suspect && (raft === null || incarnation !== life)) return;
@@ -173,51 +177,55 @@ export class CoreJudge implements Judged {
     );
   }
 
-  private judgeElection(node: CoreNode, term: Term): void {
+  private judgeElection(node: JudgedNode, term: Term): void {
     const { name } = node;
-    const other = this.leaders.get(term) ?? node.id;
+    const other = this.history.leaders.get(term) ?? node.id;
     must(other === node.id, 'S1', () => `n${other} and ${name} both lead term ${term}`);
-    this.leaders.set(term, node.id);
-    const { log } = node.up.state;
-    for (const [i, committed] of this.ledger.entries()) {
-      const holds = log.matches(index(i + 1), committed.term) || committed.inTerm >= term;
-      must(holds, 'S6', () => `${name} leads term ${term}, but lacks committed entry ${i + 1}`);
+    this.history.leaders.set(term, node.id);
+    const { log } = node.raft!.state;
+    for (let at = 1; at <= this.history.ledger.size; at++) {
+      const committed = this.history.ledger.get(at)!;
+      const holds = log.matches(index(at), committed.term) || committed.inTerm >= term;
+      must(holds, 'S6', () => `${name} leads term ${term}, but lacks committed entry ${at}`);
     }
   }
 
-  private judgeAppend(node: CoreNode, from: Index, to: Index): void {
-    const { log } = node.up.state;
+  private judgeAppend(node: JudgedNode, from: Index, to: Index): void {
+    const { log } = node.raft!.state;
     for (let at: number = from; at <= to; at++) {
       const entry = log.entryAt(index(at));
       const key = `${at} of term ${entry.term}`;
-      const content = `${log.termAt(index(at - 1))} ${entry.record.join()}`;
-      const isSame = (this.entries.get(key) ?? content) === content;
+      const { record } = entry;
+      const previousTerm = log.termAt(index(at - 1));
+      const known = this.history.entries.get(key);
+      if (known === undefined) this.history.entries.set(key, { record, previousTerm });
+      const isSame =
+        known === undefined ||
+        (known.previousTerm === previousTerm && bytesEqual(known.record, record));
       must(
         isSame,
         'S5',
         () => `entry ${key} in the log of ${node.name} differs from another log's`,
       );
-      this.entries.set(key, content);
-      this.records.set(key, entry.record);
-      if (entry.type === EntryType.Configuration && node.up.status.role === 'leader') {
-        const wrong = wrongStep(log, node.up.state.commitIndex);
+      if (entry.type === EntryType.Configuration && node.raft!.state.role === 'leader') {
+        const wrong = wrongStep(log, node.raft!.state.commitIndex);
         must(wrong === null, 'S20', () => `${node.name} ${wrong}`);
       }
     }
   }
 
-  private judgeCommit(node: CoreNode, inTerm: Term, commitIndex: Index): void {
-    const { log, quorum } = node.up.state;
+  private judgeCommit(node: JudgedNode, inTerm: Term, commitIndex: Index): void {
+    const { log, quorum } = node.raft!.state;
     const voters = quorum.sets.map((set) => set.voters);
     const first = Math.max(1, log.base.index);
     must(
-      first <= this.ledger.length + 1,
+      first <= this.history.ledger.size + 1,
       'S21',
       () => `the log of ${node.name} starts after entry ${first}, which isn't committed`,
     );
     for (let at = first; at <= commitIndex; at++) {
       const term = log.termAt(index(at));
-      const known = this.ledger[at - 1];
+      const known = this.history.ledger.get(at);
       if (known !== undefined) {
         must(
           term === known.term,
@@ -226,7 +234,7 @@ export class CoreJudge implements Judged {
         );
         continue;
       }
-      this.ledger.push({ term, inTerm, voters, hash: this.hashOf(at, term) });
+      this.history.ledger.set(at, { term, inTerm, voters, hash: this.hashOf(at, term) });
       const copies = this.durableCopies(at, term);
       must(
         areMajorities(copies, voters),
@@ -238,8 +246,8 @@ export class CoreJudge implements Judged {
   }
 
   private hashOf(at: number, term: Term): number {
-    const before = at === 1 ? 0 : this.ledger[at - 2]!.hash;
-    const record = this.records.get(`${at} of term ${term}`);
+    const before = at === 1 ? 0 : this.history.ledger.get(at - 1)!.hash;
+    const record = this.history.entries.get(`${at} of term ${term}`)?.record;
     if (record === undefined || Number.isNaN(before)) return Number.NaN;
     return native.crc32(record, 0, record.length, before);
   }
@@ -247,12 +255,12 @@ export class CoreJudge implements Judged {
   /** S6 again: after a commit in this term, leaders of later terms must already have the entry. */
   private judgeLaterLeaders(at: number, term: Term, inTerm: Term): void {
     for (const { name, raft } of this.cluster.nodes) {
-      if (raft?.status.role !== 'leader' || raft.status.currentTerm <= inTerm) continue;
+      if (raft?.state.role !== 'leader' || raft.state.currentTerm <= inTerm) continue;
       const holds = raft.state.log.matches(index(at), term);
       must(
         holds,
         'S6',
-        () => `${name} leads term ${raft.status.currentTerm}, but lacks committed entry ${at}`,
+        () => `${name} leads term ${raft.state.currentTerm}, but lacks committed entry ${at}`,
       );
     }
   }
@@ -271,7 +279,7 @@ export class CoreJudge implements Judged {
     return new Set(holders.map(({ id }) => id));
   }
 
-  sent(node: CoreNode, message: Message): void {
+  sent(node: JudgedNode, message: Message): void {
     const { kind, term } = message;
     const { hardState } = node.image;
     const promisesNothing = kind === 'SuspectResponse' || kind === 'InstallSnapshotResponse';
@@ -294,40 +302,39 @@ export class CoreJudge implements Judged {
   }
 
   /** Checks D4: a piece that is sent really is part of the snapshot that the message names. */
-  private judgePiece({ name }: CoreNode, { snapshot, offset, bytes }: InstallSnapshot): void {
+  private judgePiece({ name }: JudgedNode, { snapshot, offset, bytes }: InstallSnapshot): void {
     const file = this.cluster.snapshots.fileOf(snapshot).bytes;
     const isTrue = bytes.every((byte, i) => byte === file[offset + i]);
     must(isTrue, 'D4', () => `${name} sends bytes that are not in snapshot ${snapshot.id}`);
   }
 
-  private judgeTerm({ id, name, image }: CoreNode, { kind, term }: Message): void {
+  private judgeTerm({ id, name, image }: JudgedNode, { kind, term }: Message): void {
     const isDurable = term <= image.hardState.currentTerm;
     must(isDurable, 'S3', () => `${name} sends ${kind} of term ${term}, which is not durable`);
-    const sent = this.sentTerm.get(id);
-    if (sent === undefined || sent < term) this.sentTerm.set(id, term);
+    const sent = this.history.sentTerm.get(id);
+    if (sent === undefined || sent < term) this.history.sentTerm.set(id, term);
   }
 
-  private judgeVote(node: CoreNode, term: Term, candidate: NodeId, binding: boolean): void {
+  private judgeVote(node: JudgedNode, term: Term, candidate: NodeId, binding: boolean): void {
     const { name, image } = node;
     const key = voteKey(name, term);
-    const other = this.grants.get(key) ?? candidate;
+    const other = this.history.grants.get(key) ?? candidate;
     must(
       other === candidate,
       'S2',
       () => `${key} votes twice: for n${other} and for n${candidate}`,
     );
-    this.grants.set(key, candidate);
+    this.history.grants.set(key, candidate);
     const isDurable = !binding || image.hardState.votedFor === candidate;
     must(isDurable, 'D1', () => `${key} votes for n${candidate} before the vote is durable`);
   }
 
-  private judgeAcknowledgement(node: CoreNode, to: NodeId, term: Term, upTo: Index): void {
+  private judgeAcknowledgement(node: JudgedNode, to: NodeId, term: Term, upTo: Index): void {
     const { name, image } = node;
     const isDurable = upTo <= lastIndexOf(image);
     must(isDurable, 'D1', () => `${name} acknowledges entry ${upTo}, which is not durable`);
-    const leader = this.cluster.node(to).raft;
-    if (upTo === 0 || leader?.status.role !== 'leader' || leader.status.currentTerm !== term)
-      return;
+    const leader = this.cluster.nodes[to - 1]!.raft;
+    if (upTo === 0 || leader?.state.role !== 'leader' || leader.state.currentTerm !== term) return;
     const isEqual = this.isSameAt(upTo, image, leader.state.log);
     must(isEqual, 'S15', () => `${name} acknowledges entry ${upTo}, but has another entry there`);
   }
@@ -335,7 +342,7 @@ export class CoreJudge implements Judged {
   /** Whether the disk image and the log have the same entry at this index. Entries before a log's base
    *  are committed, so their terms come from the ledger. */
   private isSameAt(at: Index, image: DurableImage, log: RaftLog): boolean {
-    const committed = this.ledger[at - 1]?.term;
+    const committed = this.history.ledger.get(at)?.term;
     const own = at < image.base.index ? committed : termIn(image, at);
     return own === (at < log.base.index ? committed : log.termAt(at));
   }

@@ -82,14 +82,14 @@ export class CoreSnapshots {
   /**
    * Writes a snapshot file of this size, with the applied state. It is published once the log is
    * durable up to it.
+   * @param file the id of the snapshot
    */
-  write(id: number, bytes: number): void {
+  write(id: number, bytes: number, file = this.files.size + 1): void {
     const node = this.cluster.node(id);
     const { machine, image } = node;
     const newest = image.snapshots.at(-1)?.index ?? 0;
     if (node.install !== null || node.unpublished !== null || machine.index <= newest) return;
     const { index, hash } = machine;
-    const file = this.files.size + 1;
     const configuration = node.up.state.log.configurations.payloadAt(index);
     this.files.set(file, { bytes: new Prng(file).bytes(bytes), hash, configuration });
     node.unpublished = { index, term: node.up.status.log.termAt(index), id: file, bytes };

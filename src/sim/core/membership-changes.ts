@@ -17,7 +17,7 @@ import type { CoreNode } from './core-node.ts';
 /** The share of runs that change the members. */
 const CHANCE = 0.4;
 
-const memberOf = (id: NodeId): Member => ({
+export const memberOf = (id: NodeId): Member => ({
   id,
   name: `n${id}`,
   host: '127.0.0.1',

@@ -63,8 +63,8 @@ export class Torture {
     this.log = new CoreLog(this.cluster, log);
     const remember = { sent: (node: CoreNode, message: Message) => this.remember(node, message) };
     const judge = new CoreJudge(this.cluster);
-    this.reads = new CoreReads(seed, this.cluster, judge.ledger);
-    this.cluster.witnesses.push(this.log, this.coverage, judge, this.reads, remember);
+    this.reads = new CoreReads(seed, this.cluster, judge.history);
+    this.cluster.witnesses.push(this.log, this.coverage, judge, remember);
     this.reorders = this.random.chance(0.5);
     this.snapshotEvery = this.pick([5, 5, 10, 20, 40, 100]);
     this.burst = this.pick([3, 10, 20]);

@@ -38,6 +38,8 @@ export interface Witness {
   durable(node: CoreNode): void;
   /** The disk has returned this many log entries; 0 means that the read failed. */
   read(node: CoreNode, entries: number): void;
+  /** A client's read has begun, and waits for this round (raft/reads.ts). */
+  readBegan(node: CoreNode, round: number): void;
   /** The node's state machine has applied an entry or installed a snapshot. */
   applied(node: CoreNode): void;
   /** The node has published a snapshot that it has taken itself. */

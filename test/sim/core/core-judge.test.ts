@@ -15,7 +15,7 @@ function led(): { readonly harness: Harness; readonly judge: CoreJudge } {
   harness.elect(1);
   harness.propose(1, 'an entry');
   harness.settle();
-  assert.equal(judge.ledger.length, 2);
+  assert.equal(judge.history.ledger.size, 2);
   return { harness, judge };
 }
 

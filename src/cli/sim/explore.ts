@@ -1,0 +1,62 @@
+import { ExitCode, usageError } from '../../host/exit.ts';
+import { installNodeNative } from '../../host/native.ts';
+import { flag, type OptionSpec, option } from '../../host/settings/options.ts';
+import type { Settings } from '../../host/settings/settings.ts';
+import { describeBounds } from '../../sim/explore/bounds.ts';
+import { PROFILES } from '../../sim/explore/profiles.ts';
+import { explore } from '../../sim/explore/search.ts';
+import type { Io } from '../output/io.ts';
+import { ProgressLine } from '../output/progress-line.ts';
+import { exitCodeOf, SimExitCode } from './seeds.ts';
+import { whole } from './tally.ts';
+
+export const exploreOptions: readonly OptionSpec[] = [
+  flag('explore', 'try every order of events in the cores, within bounds'),
+  option('profile NAME', 'with --explore: only this profile (default: all)'),
+  flag('deep', 'with --explore: wider bounds, which take minutes'),
+];
+
+/** @throws CliError if options of the search are mixed with those of seeded runs. */
+export function checkExploreSettings(settings: Settings, options: readonly OptionSpec[]): void {
+  const explores = settings.flag('explore');
+  for (const spec of options) {
+    const { name } = spec;
+    if (name === 'explore' || !settings.isTyped(name) || exploreOptions.includes(spec) === explores)
+      continue;
+    throw usageError(explores ? `--explore takes no --${name}` : `--${name} needs --explore`);
+  }
+}
+
+/**
+ * Searches the profiles until one fails. All output but the trace is a comment, so the whole output can
+ * be saved as a golden.
+ * @returns the exit code.
+ */
+export async function runSearches(settings: Settings, io: Io): Promise<number> {
+  installNodeNative();
+  const all = Object.keys(PROFILES);
+  const names = settings.has('profile') ? [settings.word('profile', all)] : all;
+  const progress = new ProgressLine(io, { plainMs: 15_000 });
+  for (const name of names) {
+    const bounds = PROFILES[name]![settings.flag('deep') ? 'deep' : 'usual'];
+    io.stdout.write(`# ${name}: ${describeBounds(bounds).replaceAll('`', '')}\n`);
+    await io.stdout.flushed();
+    const onProgress = (states: number) => progress.show(`${name}: ${whole(states)} states`);
+    const { states, depth, isComplete, trace } = explore(bounds, { onProgress });
+    progress.clear();
+    const size = `${whole(states)} states, up to ${depth} steps deep`;
+    if (trace !== null) {
+      io.stdout.write(`#   violation of ${trace.failure.invariant} after ${size}\n\n${trace.text}`);
+      if (trace.failure.kind === 'crash') io.stderr.write(`${trace.failure.stack}\n`);
+      return exitCodeOf(trace.failure);
+    }
+    if (!isComplete) {
+      io.stdout.write(
+        `#   incomplete: stopped after ${size}. See docs/internals/exhaustive-search.md\n`,
+      );
+      return SimExitCode.Coverage;
+    }
+    io.stdout.write(`#   complete, no violation: ${size}\n`);
+  }
+  return ExitCode.Ok;
+}
