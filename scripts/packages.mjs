@@ -1,17 +1,14 @@
 // `npm run packages [NAMES] [--kills N]`: runs the quick starts of popular npm packages against a
 // real cluster, kills its leader, and writes the table of docs/from-redis/packages.md.
 
-import { spawnSync } from 'node:child_process';
-import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import process from 'node:process';
 import { parseArgs } from 'node:util';
-import { checkout, needsInstall } from './freshness.mjs';
+import { installExtraTools } from './extra-tools.mjs';
+import { checkout } from './freshness.mjs';
 import { RESULTS, writePackageTable } from './package-table.mjs';
 import { tryPackages } from './package-trial.mjs';
 
-/** The quick starts, and a lockfile of their own. */
-const SOURCE = join(checkout, 'test', 'packages');
 /** Where the packages are installed. */
 const FOLDER = join(checkout, 'build', 'packages');
 const HELP = `npm run packages [-- NAMES] [OPTIONS]
@@ -44,7 +41,7 @@ export async function runPackages(args) {
     console.error('--kills must be a positive integer');
     return 2;
   }
-  install();
+  installExtraTools('packages');
   if (values.install) return 0;
   const { clients, packages } = await import('../test/packages/list.mjs');
   const wanted = ({ name }) =>
@@ -77,19 +74,6 @@ export async function runPackages(args) {
   writeFileSync(RESULTS, `[\n${results.map((result) => JSON.stringify(result)).join(',\n')}\n]\n`);
   writePackageTable();
   return code;
-}
-
-function install() {
-  cpSync(SOURCE, FOLDER, { recursive: true });
-  if (!needsInstall(FOLDER)) return;
-  const flags = ['ci', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'];
-  const isWindows = process.platform === 'win32';
-  const npm = spawnSync(isWindows ? 'npm.cmd' : 'npm', flags, {
-    cwd: FOLDER,
-    stdio: 'inherit',
-    shell: isWindows,
-  });
-  if (npm.status !== 0) throw new Error(`npm ci failed in ${FOLDER}`);
 }
 
 function versionOf(name) {

@@ -27,6 +27,7 @@ const tasks = {
   build: [[...MODULES, ...PACKAGE], () => {}],
   docs: [MODULES, docs],
   mutants: [MODULES, mutants],
+  mutation: [MODULES, mutation],
   packages: [[...MODULES, ...PRODUCT], packages],
   branch: [PACKAGE, branch],
 };
@@ -136,6 +137,12 @@ async function docs() {
 async function mutants() {
   const { runMutants } = await import('./mutants.mjs');
   process.exitCode = await runMutants(extra);
+}
+
+/** Measures how many mechanical changes of the source the quick tests notice. */
+async function mutation() {
+  const { runMutation } = await import('./mutation/main.mjs');
+  await runMutation(extra).catch((error) => fail(2, [error.message]));
 }
 
 /** Runs the quick starts of popular npm packages, and documents which of them work. */
