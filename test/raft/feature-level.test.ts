@@ -1,9 +1,16 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { EntryType, sealEntry, unsealedRecord } from '../../src/base/entry.ts';
-import { encodeFeatureLevel, LevelHistory } from '../../src/base/feature-level.ts';
+import {
+  decodeFeatureLevel,
+  encodeFeatureLevel,
+  FEATURE_LEVEL,
+  LEVEL_WITH,
+  LevelHistory,
+} from '../../src/base/feature-level.ts';
 import { index, nodeId, term } from '../../src/base/ids.ts';
 import { Harness, imageOf } from './harness.ts';
+import { Solo, snapshotOf } from './solo.ts';
 
 /** A cluster whose nodes run builds of these levels, with n1 as the leader. */
 function clusterOf(...levels: number[]): Harness {
@@ -131,5 +138,45 @@ describe('the history of levels', () => {
     assert.equal(levels.current, 2);
     levels.truncate(index(5));
     assert.equal(levels.current, 1);
+  });
+});
+
+describe('a leader that raises the first feature level', () => {
+  /** The levels that it appends when node 2 supports `level`, and node 3 is about to leave. */
+  function raisedBy(node: Solo, level = FEATURE_LEVEL): (number | null)[] {
+    node.raft.peerSupports(nodeId(2), level);
+    node.turn((raft) => raft.raiseFeatureLevelWithout(nodeId(3)));
+    return node.effects?.persist?.entries.map(({ payload }) => decodeFeatureLevel(payload)) ?? [];
+  }
+  const IN_TWO_STEPS = [LEVEL_WITH.databases - 1, FEATURE_LEVEL];
+
+  it('takes one step in a new cluster, and two if earlier leaders have appended commands', () => {
+    assert.deepEqual(raisedBy(Solo.follower([1, 1, 2, 3]).elect()), [FEATURE_LEVEL]);
+    assert.deepEqual(raisedBy(Solo.follower([1, 1, 1]).elect()), IN_TWO_STEPS);
+    assert.deepEqual(raisedBy(Solo.follower([1, 1, 2, 2]).elect()), IN_TWO_STEPS);
+    assert.deepEqual(raisedBy(Solo.follower([1, 1, 1]).elect(), 5), [5]);
+  });
+
+  it('assumes such commands in a snapshot, unless it is the first leader', () => {
+    for (const [node, levels] of [
+      [new Solo(), [FEATURE_LEVEL]],
+      [Solo.follower(), IN_TWO_STEPS],
+    ] as const) {
+      node.elect().acknowledge(2, 3);
+      node.apply();
+      node.compact(1);
+      assert.deepEqual(raisedBy(node), levels);
+    }
+  });
+
+  it('must lead, and must know the level of the snapshot that it has received', () => {
+    const node = Solo.follower();
+    assert.deepEqual(raisedBy(node), []);
+    node.turn((raft) => raft.snapshotReceived(0, snapshotOf(5), new Uint8Array(0)));
+    // It lets the others campaign first.
+    node.timeout();
+    assert.deepEqual(raisedBy(node.elect()), []);
+    node.raft.snapshotRestored(index(5), 3);
+    assert.deepEqual(raisedBy(node), [FEATURE_LEVEL]);
   });
 });

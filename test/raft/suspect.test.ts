@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { nodeId, term } from '../../src/base/ids.ts';
+import { NOBODY, nodeId, term } from '../../src/base/ids.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import { Harness } from './harness.ts';
 import {
@@ -13,6 +13,7 @@ import {
   suspectResponse,
   timeoutNow,
 } from './say.ts';
+import { Solo } from './solo.ts';
 
 // A node with a corrupt log has no vote until the leader has repaired it. See
 // docs/internals/suspect-mode.md.
@@ -258,4 +259,28 @@ test('a suspect that is the only voter waits', () => {
     [harness.raft(1).status.role, harness.raft(1).status.isSuspect],
     ['follower', true],
   );
+});
+
+test('a late answer from before its reinstatement does not make a follower a suspect again', () => {
+  const node = Solo.leader();
+  assert.deepEqual(node.hear(suspectResponse(2, 1, 1, 1, 1), suspectResponse(2, 1, 0, 1, 1)), []);
+  assert.equal(node.raft.status.isPeerSuspect(nodeId(2)), false);
+});
+
+test('a peer counts as a suspect across connections, but not across a restart', () => {
+  const node = Solo.follower();
+  node.hear(suspectResponse(3, 1, 1, 0, 1));
+  const isSuspectAs = (life: number) => {
+    node.connected(3, life);
+    return node.raft.status.isPeerSuspect(nodeId(3));
+  };
+  assert.deepEqual([isSuspectAs(1), isSuspectAs(2)], [true, false]);
+  node.hear(suspectResponse(3, 1, 1, 0, 1));
+  assert.equal(isSuspectAs(2), false);
+});
+
+test('S3: a suspect names a new term only once that is durable', () => {
+  const node = new Solo({ hardState: { currentTerm: term(1), votedFor: NOBODY, suspect: true } });
+  assert.match(node.hear(requestVote(2, 1, 0, [0, 0])).join(), /^2 SuspectResponse term=1/);
+  assert.match(node.hear(requestVote(2, 1, 2, [0, 0])).join(), /^later 2 SuspectResponse term=2/);
 });

@@ -1,6 +1,12 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { nodeId } from '../../src/base/ids.ts';
+import type { MemberReport } from '../../src/protocol/peer/member-report.ts';
+import { PreferredLeader } from '../../src/replica/preferred-leader.ts';
+import type { ReplicaContext } from '../../src/replica/replica-context.ts';
 import { slow } from '../amount.ts';
+import { acknowledgement, appendEntries } from '../raft/say.ts';
+import { configurationOf, Solo } from '../raft/solo.ts';
 import { DistantWorld, link } from './distant-world.ts';
 import { type Node, World } from './world.ts';
 
@@ -102,5 +108,147 @@ describe('a node with --prefer-leader', { skip: slow }, () => {
       applied.map((_, i) => `:${i + 1}`),
     );
     assert.equal(client.ask('GET', 'n'), `$${applied.length}`);
+  });
+});
+
+const HOUR_MS = 3_600_000;
+
+/** The preference on node 1, which leads. Its transfers begin, but the test decides how they end. */
+class Preference {
+  readonly node = Solo.leader();
+  readonly context = {
+    options: { prefersLeader: false },
+    room: { growthBytes: 1 },
+    operatorLog: { preferredLeader: () => this.transfers++ },
+    view: {
+      self: { name: 'n1' },
+      phase: 'running',
+      isCurrent: true,
+      storageSpace: 'ok',
+      unreachedVoters: [] as { id: number }[],
+      figures: { diskSpeed: { condition: 'ok' }, checks: { differing: ['n3'] } },
+    },
+  };
+  readonly preferred = new PreferredLeader(
+    this.context as unknown as ReplicaContext,
+    this.node.raft,
+  );
+  transfers = 0;
+
+  /** Node 2 answers after this time. */
+  answer(afterMs: number, report: object = {}, life = 1): void {
+    this.node.nowMs += afterMs;
+    const whole = { asksToLead: true, unreachedVoters: 0, ...report } as MemberReport;
+    this.preferred.heard(acknowledgement(2, 1, 1, 0, life), whole, this.node.nowMs);
+  }
+
+  /** For how many seconds node 2 has to ask until a transfer begins; null: more than `most`. */
+  waitSeconds(most = 100, report: object = {}): number | null {
+    const { transfers } = this;
+    for (let seconds = 0; seconds <= most; seconds++) {
+      this.answer(seconds === 0 ? 0 : 1000, report);
+      if (this.transfers === transfers) continue;
+      this.node.raft.state.transfer = null;
+      return seconds;
+    }
+    return null;
+  }
+
+  /** @param leaders one after the other; 0: none is known */
+  led(...leaders: number[]): void {
+    for (const leader of leaders) this.preferred.leaderChanged(nodeId(leader), this.node.nowMs);
+  }
+}
+
+describe('a node with the flag does not ask to lead', () => {
+  const reasons: Record<string, (context: Preference['context']) => unknown> = {
+    'once the flag is gone': ({ options }) => (options.prefersLeader = false),
+    'while it stops': ({ view }) => (view.phase = 'stopping'),
+    'while its state is not current': ({ view }) => (view.isCurrent = false),
+    'with a full disk': ({ view }) => (view.storageSpace = 'full'),
+    'without room for more data': ({ room }) => (room.growthBytes = 0),
+    'with a slow disk': ({ view }) => (view.figures.diskSpeed.condition = 'slow'),
+    'if its state differs from the others': ({ view }) => view.figures.checks.differing.push('n1'),
+  };
+  for (const [reason, change] of Object.entries(reasons)) {
+    it(reason, () => {
+      const { context, preferred } = new Preference();
+      context.options.prefersLeader = true;
+      assert.equal(preferred.asksToLead, true);
+      change(context);
+      assert.equal(preferred.asksToLead, false);
+    });
+  }
+});
+
+describe('the wait of a preferred node', () => {
+  const breaks: Record<string, (stage: Preference) => unknown> = {
+    'it has stopped asking': (stage) => stage.answer(0, { asksToLead: false }),
+    'another of its processes has asked': (stage) => stage.answer(0, {}, 2),
+    'it was silent for over a second': (stage) => stage.answer(1001),
+    'the leader was in doubt': (stage) => stage.led(0),
+  };
+  for (const [what, interrupt] of Object.entries(breaks)) {
+    it(`begins again after ${what}`, () => {
+      const stage = new Preference();
+      assert.equal(stage.waitSeconds(4), null);
+      interrupt(stage);
+      assert.equal(stage.waitSeconds(), 5);
+    });
+  }
+
+  const obstacles: Record<string, (stage: Preference) => unknown> = {
+    'the leader has the flag too': ({ context }) => (context.options.prefersLeader = true),
+    'it lags by an election timeout': ({ node }) => (node.progress(2).lag.ms = 300),
+    'the leader probes its log': ({ node }) => node.connected(2),
+    'it loads its data': ({ node }) => (node.progress(2).isLoading = true),
+    'the members change': ({ node }) => node.raft.changeMembers(configurationOf([1, 2, 3], [4])),
+    'another node leads': ({ node }) => node.hear(appendEntries(3, 1, 2, [0, 0])),
+  };
+  for (const [what, obstruct] of Object.entries(obstacles)) {
+    it(`does not end while ${what}`, () => {
+      const stage = new Preference();
+      obstruct(stage);
+      assert.equal(stage.waitSeconds(), null);
+    });
+  }
+
+  it('does not begin while it misses a voter that the leader hears', () => {
+    const stage = new Preference();
+    stage.context.view.unreachedVoters = [{ id: 3 }];
+    const { unreachedVoters } = stage.preferred;
+    assert.equal(unreachedVoters, 0b100);
+    // Node 3 counts as silent for the leader too after more than a second.
+    assert.equal(stage.waitSeconds(100, { unreachedVoters }), 2 + 5);
+    assert.equal(stage.waitSeconds(100, { unreachedVoters: 0b001 }), null);
+  });
+
+  it('doubles with each failed transfer, until a day has passed without one', () => {
+    const stage = new Preference();
+    assert.deepEqual([stage.waitSeconds(), stage.waitSeconds()], [5, 10]);
+    stage.node.nowMs += 23 * HOUR_MS;
+    assert.equal(stage.waitSeconds(), 20);
+    stage.node.nowMs += 24 * HOUR_MS - 5000;
+    assert.equal(stage.waitSeconds(), 5);
+  });
+
+  it('doubles once with each lost leadership, up to an hour', () => {
+    const stage = new Preference();
+    stage.node.nowMs += HOUR_MS;
+    stage.waitSeconds();
+    stage.led(2, 0, 2, 2, 1);
+    assert.equal(stage.waitSeconds(), 10);
+    stage.led(2, 1, 2, 1);
+    assert.equal(stage.waitSeconds(), 40);
+    for (let i = 0; i < 10; i++) stage.led(2, 1);
+    assert.equal(stage.waitSeconds(4000), 3600);
+  });
+
+  it('is short again after it has led for an hour', () => {
+    const stage = new Preference();
+    stage.led(2, 1, 2);
+    stage.node.nowMs += HOUR_MS;
+    stage.led(1);
+    assert.equal(stage.waitSeconds(), 5);
   });
 });

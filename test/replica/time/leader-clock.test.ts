@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { nodeId } from '../../src/base/ids.ts';
-import { reachedByMajority } from '../../src/raft/quorum.ts';
-import { LeaderClock } from '../../src/replica/time/leader-clock.ts';
-import { MemberClocks } from '../../src/replica/time/member-clocks.ts';
-import { fc } from '../properties.ts';
+import { nodeId } from '../../../src/base/ids.ts';
+import { reachedByMajority } from '../../../src/raft/quorum.ts';
+import { LeaderClock } from '../../../src/replica/time/leader-clock.ts';
+import { MemberClocks } from '../../../src/replica/time/member-clocks.ts';
+import { fc } from '../../properties.ts';
 
 const HOUR = 3_600_000;
 /** True time when the monotonic clock shows 0. */

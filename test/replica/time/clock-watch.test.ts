@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { slow } from '../amount.ts';
-import { World } from './world.ts';
+import { slow } from '../../amount.ts';
+import { World } from '../world.ts';
 
 const HOUR_MS = 3_600_000;
 const YEAR_MS = 365 * 24 * HOUR_MS;

@@ -1,0 +1,295 @@
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { writeTime } from '../../../src/base/command-time.ts';
+import { ENTRY_HEADER_BYTES, EntryType, sealEntry } from '../../../src/base/entry.ts';
+import { LEVEL_WITH } from '../../../src/base/feature-level.ts';
+import { index, nodeId, term } from '../../../src/base/ids.ts';
+import { decodeCommand, encodeCommand } from '../../../src/kv/commands/command.ts';
+import type { LogLine } from '../../../src/platform/log.ts';
+import type { Raft } from '../../../src/raft/raft.ts';
+import { defaultTiming } from '../../../src/raft/timing.ts';
+import type { ReplicaContext } from '../../../src/replica/replica-context.ts';
+import { LogTime } from '../../../src/replica/time/log-time.ts';
+import type { Refusal } from '../../../src/replica/time/time-entries.ts';
+import { Solo } from '../../raft/solo.ts';
+
+const HOUR = 3_600_000;
+/** True time when the monotonic clock shows 0. The tests give all times relative to it. */
+const BEGAN_MS = 1_790_000_000_000;
+
+/** The time of node 1 of three, which leads. The test plays its log and the clocks. */
+class Stage {
+  nowMs = 0;
+  /** What the log answers to the next entries instead of appending them; null: it appends. */
+  readonly refusals: (Refusal | null)[] = [];
+  readonly logs: LogLine[] = [];
+  readonly machine = { clockMs: 0, lastApplied: 0, isTimeSettled: true };
+  readonly status;
+  readonly time: LogTime;
+  private readonly entries: string[] = [];
+
+  /** @param recoveredMs the latest time in the log at the start */
+  constructor(recoveredMs = -HOUR, timing = defaultTiming) {
+    const { id, log, quorum } = new Solo().raft.state;
+    log.restoreClusterLevel(index(0), LEVEL_WITH.unsettledTime);
+    const leader = { role: 'leader', currentTerm: 1, appliedIndex: 1, termStart: 1 };
+    this.status = { id, log, quorum, timing, ...leader };
+    const context = {
+      machine: this.machine,
+      storage: { recovered: { latestTimeMs: BEGAN_MS + recoveredMs } },
+      view: { members: [1, 2, 3].map((at) => ({ id: at, name: `n${at}` })) },
+      options: {
+        log: (line: LogLine) => this.logs.push(line),
+        clock: { now: () => this.nowMs, wallMs: () => BEGAN_MS + this.nowMs },
+      },
+    } as unknown as ReplicaContext;
+    const raft = { status: this.status } as unknown as Raft;
+    this.time = new LogTime(context, raft, (record, timeMs) => {
+      const fields = Object.values(decodeCommand(record, ENTRY_HEADER_BYTES)).join(' ');
+      return this.refusals.shift() ?? index(this.entries.push(`${fields} at ${timeMs - BEGAN_MS}`));
+    });
+  }
+
+  get currentMs(): number {
+    return this.time.current(this.nowMs) - BEGAN_MS;
+  }
+
+  hear(member: number, aheadMs = 0): void {
+    this.time.heard(nodeId(member), BEGAN_MS + this.nowMs + aheadMs, this.nowMs);
+  }
+
+  applied(timeMs: number): void {
+    this.machine.clockMs = BEGAN_MS + timeMs;
+    this.time.follow(this.nowMs);
+  }
+
+  /** Appends a command. @returns the entries that this adds, and then the refusal if there is one */
+  append(): string[] {
+    const outcome = this.time.appendTimed(
+      encodeCommand({ kind: 'tick' }, undefined, 2),
+      this.nowMs,
+    );
+    return [...this.entries.splice(0), ...(typeof outcome === 'string' ? [outcome] : [])];
+  }
+
+  /** A heartbeat after this time, with these errors of the clocks of n2 and n3. @returns its entries */
+  heartbeat(ms: number, ...errorsMs: number[]): string[] {
+    this.nowMs += ms;
+    for (const [i, errorMs] of errorsMs.entries()) this.hear(i + 2, errorMs);
+    this.time.tick(this.nowMs);
+    return this.entries.splice(0);
+  }
+
+  takeLogs(): string[] {
+    return this.logs.splice(0).map(({ level, event, message }) => `${level} ${event}: ${message}`);
+  }
+}
+
+describe('the time of a new leader', () => {
+  test('continues from the last applied entry, as it did on the follower', () => {
+    const stage = new Stage();
+    stage.status.role = 'follower';
+    stage.nowMs = 100;
+    stage.applied(-5000);
+    stage.nowMs = 400.5;
+    stage.applied(-5000);
+    assert.equal(stage.currentMs, -4700);
+    stage.status.role = 'leader';
+    assert.equal(stage.currentMs, -4700);
+    assert.equal(Math.round(stage.time.whenMs(BEGAN_MS - 4000)), 1100);
+  });
+
+  test('R8: is not before any command in its log, applied or not', () => {
+    const stage = new Stage(500);
+    assert.equal(stage.currentMs, 500);
+    const entries = [
+      [EntryType.Command, 700],
+      [EntryType.Command, 900],
+      [EntryType.Noop, 5000],
+    ] as const;
+    for (const [i, [type, timeMs]] of entries.entries()) {
+      const record = encodeCommand({ kind: 'tick' }, undefined, 2);
+      writeTime(record, ENTRY_HEADER_BYTES, BEGAN_MS + timeMs);
+      stage.status.log.append(sealEntry(record, type, term(1), index(i + 1)));
+    }
+    stage.status.log.evict(index(1), 0);
+    stage.status.currentTerm++;
+    assert.equal(stage.currentMs, 900);
+  });
+
+  test('makes up even a small lag at once, without an entry', () => {
+    const stage = new Stage();
+    Object.assign(stage.status, { role: 'follower', appliedIndex: 0 });
+    stage.hear(2);
+    stage.applied(-30);
+    assert.equal(stage.currentMs, -30);
+    stage.status.role = 'leader';
+    assert.deepEqual(stage.append(), ['tick at 0']);
+  });
+
+  test('overrules a clock behind the log only after a start', () => {
+    for (const [appliedMs, expectedMs] of [
+      [-HOUR, 0],
+      [1 - HOUR, 1 - HOUR],
+    ] as const) {
+      const stage = new Stage(-HOUR);
+      stage.applied(appliedMs);
+      stage.hear(2, -2 * HOUR);
+      assert.equal(stage.currentMs, expectedMs);
+    }
+  });
+
+  test('no longer overrules such a clock once it has been settled', () => {
+    const stage = new Stage();
+    stage.heartbeat(0, 0, 0);
+    stage.heartbeat(0, -2 * HOUR, HOUR);
+    assert.equal(stage.currentMs, 0);
+  });
+});
+
+describe('a step of the time', () => {
+  function unsettled(lagMs = 5000): Stage {
+    const stage = new Stage(-lagMs);
+    assert.deepEqual(stage.append(), [`timesettled false at -${lagMs}`, `tick at -${lagMs}`]);
+    stage.applied(-lagMs);
+    stage.machine.isTimeSettled = false;
+    return stage;
+  }
+  const STEP = ['timestep 5000 at -5000', 'timesettled true at 0'];
+
+  test('extends the TTLs of an unsettled span once, before any command or read sees it', () => {
+    const stage = unsettled();
+    assert.deepEqual(stage.append(), ['tick at -5000']);
+    stage.hear(2);
+    assert.equal(stage.currentMs, -5000);
+    assert.deepEqual(stage.append(), [...STEP, 'tick at 0']);
+    assert.deepEqual(stage.append(), ['tick at 0']);
+  });
+
+  test('is the sum of the steps since the last entry', () => {
+    const stage = unsettled();
+    stage.hear(2, -2000);
+    stage.hear(3);
+    assert.deepEqual(stage.append(), [...STEP, 'tick at 0']);
+  });
+
+  test('enters the log even if the time stays unsettled', () => {
+    const stage = unsettled();
+    assert.deepEqual(stage.heartbeat(0, HOUR), [STEP[0], 'timesettled false at 0']);
+    assert.deepEqual(stage.heartbeat(0, HOUR), []);
+  });
+
+  test('is replaced by running faster up to half a second', () => {
+    assert.deepEqual(unsettled(500).heartbeat(0, 0), ['timesettled true at -500']);
+    assert.equal(unsettled(501).heartbeat(0, 0)[0], 'timestep 501 at -501');
+  });
+
+  test('holds commands back while the log refuses its entries, and repeats none', () => {
+    const stage = unsettled();
+    stage.hear(2);
+    stage.refusals.push('overloaded', null, 'overloaded');
+    assert.deepEqual(stage.append(), ['overloaded']);
+    assert.deepEqual(stage.append(), [STEP[0], 'overloaded']);
+    assert.deepEqual(stage.append(), [STEP[1], 'tick at 0']);
+  });
+
+  test('needs no entry after a settled time, unless unapplied entries may have unsettled it', () => {
+    for (const [appliedIndex, before] of [
+      [1, []],
+      [0, STEP],
+    ] as const) {
+      const stage = new Stage(-5000);
+      stage.status.appliedIndex = appliedIndex;
+      stage.hear(2);
+      assert.deepEqual(stage.append(), [...before, 'tick at 0']);
+    }
+  });
+
+  test('gets no entry in an older cluster, also not after the upgrade', () => {
+    const stage = new Stage(-5000);
+    stage.status.appliedIndex = 0;
+    stage.hear(2);
+    for (const level of [LEVEL_WITH.unsettledTime - 1, LEVEL_WITH.unsettledTime]) {
+      stage.status.log.restoreClusterLevel(index(0), level);
+      assert.deepEqual(stage.append(), ['tick at 0']);
+    }
+  });
+});
+
+test('a time that is ahead of all clocks is unsettled, but an idle cluster gets no entry for that', () => {
+  const stage = new Stage(60_001);
+  assert.deepEqual(stage.heartbeat(0, 0, 0), []);
+  assert.deepEqual(stage.append(), ['timesettled false at 60001', 'tick at 60001']);
+  const close = new Stage(60_000);
+  close.heartbeat(0, 0, 0);
+  assert.deepEqual(close.append(), ['tick at 60000']);
+});
+
+test('a leader ends the unsettled span that its predecessor has left', () => {
+  const stage = new Stage(0);
+  stage.machine.isTimeSettled = false;
+  assert.deepEqual(stage.heartbeat(0, 0), ['timesettled true at 0']);
+});
+
+describe('the report of the clocks', () => {
+  test('comes only from a leader that writes the time into its entries', () => {
+    const { status, time } = new Stage(0);
+    status.log.restoreClusterLevel(index(0), LEVEL_WITH.logTime - 1);
+    assert.equal(time.report(0), null);
+    time.tick(0);
+    time.tick(1000);
+    status.log.restoreClusterLevel(index(0), LEVEL_WITH.logTime);
+    assert.equal(time.report(1000)?.nowMs, BEGAN_MS + 1000);
+    status.role = 'follower';
+    assert.equal(time.report(1000), null);
+  });
+
+  test('forgets a silent member after two seconds or an election timeout, and keeps its verdict', () => {
+    for (const [electionTimeoutMaxMs, knownMs] of [
+      [600, 2000],
+      [4000, 4000],
+    ] as const) {
+      const stage = new Stage(0, { ...defaultTiming, electionTimeoutMaxMs });
+      stage.hear(2, 70);
+      // An older build reports no clock.
+      stage.time.heard(nodeId(3), 0, 0);
+      const after = (ms: number) => {
+        stage.heartbeat(ms);
+        const { condition, clocks } = stage.time.report(stage.nowMs)!;
+        return [condition, ...clocks.map(({ aheadMs }) => aheadMs)];
+      };
+      assert.deepEqual(after(knownMs), ['ok', 0, 70, null]);
+      assert.deepEqual(after(1), ['ok', 0, null, null]);
+    }
+  });
+});
+
+describe('the operator is told', () => {
+  test('once of each condition that has lasted a second, and of no clock before it is settled', () => {
+    const stage = new Stage(0);
+    for (const [errorsMs, line] of [
+      [[HOUR], /^warn cluster-time: .* is unsettled.*$/],
+      [[0, 0], /^info cluster-time: The clocks of a majority agree.*$/],
+      [[-HOUR, -HOUR], /^error cluster-time: .* is ahead of the clocks.*$/],
+    ] as const) {
+      stage.heartbeat(500, ...errorsMs);
+      stage.heartbeat(999, ...errorsMs);
+      assert.equal(stage.logs.length, 0);
+      stage.heartbeat(1, ...errorsMs);
+      const { condition, nowMs } = stage.time.report(stage.nowMs)!;
+      assert.deepEqual(stage.logs[0]?.fields, { condition, clusterTimeMs: nowMs });
+      stage.heartbeat(1000, ...errorsMs);
+      assert.match(stage.takeLogs().join('\n'), line);
+    }
+  });
+
+  test('once that a clock is wrong, and that it is right only when it has been heard', () => {
+    const stage = new Stage(0);
+    for (let i = 0; i < 3; i++) stage.heartbeat(1000, 0, HOUR);
+    stage.heartbeat(3000, 0);
+    assert.deepEqual(stage.logs[0]?.fields, { member: 'n3', aheadMs: HOUR });
+    assert.match(stage.takeLogs().join('\n'), /^warn clock: The clock of n3 is 1 hour ahead.*$/);
+    for (let i = 0; i < 2; i++) stage.heartbeat(1000, 0, 0);
+    assert.deepEqual(stage.takeLogs(), ['info clock: The clock of n3 is right']);
+  });
+});

@@ -1,0 +1,260 @@
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { index } from '../../../src/base/ids.ts';
+import { error, OK } from '../../../src/base/reply.ts';
+import { newSessionId } from '../../../src/kv/sessions/session-id.ts';
+import { defaultRequestTiming, type NodeOptions } from '../../../src/service/options.ts';
+import { Detour } from '../../../src/service/requests/detour.ts';
+import { RefusalWindow } from '../../../src/service/requests/refusal-window.ts';
+import type { Request } from '../../../src/service/requests/request.ts';
+import { entryOf } from '../../raft/harness.ts';
+import { limited, member, Stage, textOf } from './stage.ts';
+
+const { electionWaitMs, outcomeWaitMs, deposedWaitMs } = defaultRequestTiming;
+
+function ledBy(leader: number | null, settings: Partial<NodeOptions> = {}): Stage {
+  const stage = new Stage({ follower: 'redirect', ...settings });
+  stage.elect(leader);
+  return stage;
+}
+
+describe('a command that waits for a leader', () => {
+  test('is redirected in the form that its client understands, unless it was withdrawn', () => {
+    const stage = ledBy(null);
+    const modern = stage.newClient({ capabilities: { redirect: true } });
+    const requests = [
+      stage.submit('INCR a'),
+      stage.submit('INCR a', modern),
+      stage.submit('LPOP a'),
+    ];
+    requests[2]!.isWithdrawn = true;
+    assert.equal(stage.router.isWaiting, true);
+    stage.elect(3);
+    assert.deepEqual(requests.map(textOf), ['MOVED 15495 n3:7001', 'REDIRECT n3:7001', 'null']);
+    assert.equal(stage.router.isWaiting, false);
+  });
+
+  const failures: readonly [view: object, ms: number, reply: RegExp][] = [
+    [{}, electionWaitMs, /n2 knows of no leader in term 1; nothing was applied$/],
+    [{ hopefulUntilMs: 200, storageSpace: 'full' }, 200, /the disk of n2 is full/],
+    [{ progressAtMs: 300, suspects: [member(3)] }, 1300, /corruption was found in the log of n3/],
+    [{ phase: 'joining' }, electionWaitMs, /first start: waiting for the other members/],
+  ];
+  for (const [view, ms, reply] of failures) {
+    test(`is refused after ${ms} ms: ${reply.source}`, () => {
+      const stage = ledBy(null);
+      Object.assign(stage.view, view);
+      const request = stage.submit('INCR a');
+      stage.expectAnswersAfter(ms, 'INCR a: CLUSTERDOWN');
+      assert.match(textOf(request), reply);
+    });
+  }
+
+  test('is refused when the node stops, and only a cluster client is sent to another node', () => {
+    const stage = ledBy(null);
+    const detourOf = () => error('MOVED 0 n3:7001');
+    stage.submit('INCR a', stage.newClient({ detourOf }));
+    stage.submit('INCR b', stage.newClient({ detourOf, capabilities: { redirect: true } }));
+    stage.router.refuseWaiting('stopping');
+    stage.expectAnswers('INCR a: MOVED', 'INCR b: CLUSTERDOWN');
+  });
+});
+
+describe('a leader', () => {
+  test('lets no command overtake those that wait for room in its log', () => {
+    const stage = ledBy(2);
+    stage.logRefusal = 'overloaded';
+    const refused = stage.submit('INCR a');
+    stage.expectAnswersAfter(electionWaitMs, 'INCR a: TRYAGAIN');
+    assert.match(textOf(refused), /log is full.*waited 1000 ms/);
+    const first = stage.submit('INCR b');
+    stage.logRefusal = null;
+    const second = stage.submit('INCR c');
+    stage.router.retry();
+    assert.deepEqual(stage.appended, [first.record, second.record]);
+    assert.equal(stage.client.lastIndex, second.index);
+  });
+
+  /** The reply to a command that must neither be appended nor wait. */
+  function refusalBy(stage: Stage): string {
+    const request = stage.submit('INCR a');
+    assert.deepEqual([stage.appended, stage.router.isWaiting], [[], false]);
+    return textOf(request);
+  }
+
+  test('refuses a command that is too long for an entry', () => {
+    const stage = ledBy(2);
+    stage.logRefusal = 'too-long';
+    assert.match(refusalBy(stage), /^ERR .*command/);
+  });
+
+  test('names the members whose disks have no room for a command', () => {
+    const stage = ledBy(2);
+    stage.view.log.growth.lackSpaceFor = () => [3];
+    assert.match(refusalBy(stage), /^MISCONF the disk of n3 is almost full.*nothing was applied$/);
+    stage.view.log.growth.lackSpaceFor = () => [1, 3];
+    assert.match(refusalBy(stage), /^MISCONF the disks of n1, n3 are almost full/);
+  });
+
+  test('keeps the end of a log that cannot be compacted for deletes', () => {
+    const stage = ledBy(2);
+    stage.view.log.growth.sparesLogFrom = () => true;
+    assert.match(refusalBy(stage), /^TRYAGAIN .* kept for deletes.*READS INDEX/);
+  });
+
+  test('with full disks asks the log whether an earlier copy of a write was applied', () => {
+    for (const wasApplied of [false, true]) {
+      const stage = ledBy(2);
+      const session = { id: newSessionId(0, index(1), [1, 2]), sequence: 1, acknowledged: 0 };
+      const outer = { session, level: null, args: [] };
+      if (wasApplied) stage.apply((stage.parse('INCR a', stage.client, outer) as Request).record);
+      stage.view.log.growth.lackSpaceFor = () => [1, 2];
+      const retry = stage.submit('INCR a', stage.client, outer);
+      stage.proposals.applied(entryOf(retry.index, 1), stage.apply(stage.appended[0]!));
+      stage.expectAnswers(wasApplied ? 'INCR a: 1' : 'INCR a: MISCONF');
+    }
+  });
+
+  test('needs the reply to an entry only if that entry decides a request', () => {
+    const stage = ledBy(2);
+    const { proposals } = stage;
+    assert.deepEqual(
+      [proposals.awaits(entryOf(2, 1)), proposals.requestOf(entryOf(2, 1))],
+      [false, null],
+    );
+    const request = stage.submit('GET a');
+    const entries = [entryOf(1, 1), entryOf(2, 1), entryOf(1, 2), entryOf(2, 2)];
+    assert.deepEqual(
+      entries.map((entry) => proposals.awaits(entry)),
+      [false, true, true, true],
+    );
+    assert.deepEqual(
+      entries.map((entry) => proposals.requestOf(entry)),
+      [null, request, null, null],
+    );
+  });
+
+  test('says why an outcome is unknown', () => {
+    const stage = ledBy(2);
+    const skipped = stage.submit('INCR a');
+    stage.proposals.jumped(skipped);
+    stage.expectAnswers('INCR a: UNKNOWN');
+    assert.match(textOf(skipped), /a snapshot replaced its log entry/);
+    const late = stage.submit('INCR b');
+    stage.view.progressAtMs = 100;
+    stage.expectAnswersAfter(100 + outcomeWaitMs, 'INCR b: UNKNOWN');
+    assert.match(textOf(late), /not committed and applied within 1800 ms/);
+    const orphan = stage.submit('INCR c');
+    stage.view.deposedAtMs = stage.nowMs;
+    stage.elect(1);
+    stage.expectAnswersAfter(deposedWaitMs, 'INCR c: UNKNOWN');
+    assert.match(textOf(orphan), /before n2 stopped leading/);
+  });
+
+  test('that was deposed redirects no client of a proxy, and none without a successor', () => {
+    for (const [follower, next] of [
+      ['proxy', 1],
+      ['redirect', null],
+    ] as const) {
+      const stage = ledBy(2, { follower });
+      stage.submit('INCR a');
+      stage.elect(next);
+      stage.proposals.applied(entryOf(2, 2), OK);
+      stage.expectAnswers('INCR a: NOTAPPLIED');
+    }
+  });
+});
+
+describe('the budget for pending requests', () => {
+  const { record } = new Stage().parse('GET a') as Request;
+  // The forwarded form of `GET a` has 20 bytes.
+  for (const limit of [{ pendingRequestsMax: 4 }, { pendingBytesMax: 4 * (record.length + 20) }]) {
+    test(`is crowded at half of ${Object.keys(limit)}, and full at all of it`, () => {
+      const stage = new Stage(limited(limit));
+      const { router } = stage;
+      const state = () => (router.isFull ? 'full' : router.isCrowded ? 'crowded' : 'free');
+      for (const expected of ['free', 'crowded', 'crowded', 'full']) {
+        stage.forward('GET a');
+        assert.equal(state(), expected);
+      }
+      const reader = stage.newClient();
+      reader.profile.reads = 'stale';
+      assert.match(textOf(stage.submit('GET b', reader)), /^TRYAGAIN too many requests/);
+      assert.deepEqual(reader.counts, { entries: 0, reads: 0 });
+      // Only a result shows that a crowded node makes progress.
+      for (const reply of ['+result', '-TRYAGAIN', '-TRYAGAIN', '+result']) {
+        stage.pass(10);
+        stage.replies(reply);
+      }
+      assert.deepEqual([state(), router.unanswered, router.resultAtMs], ['free', 0, 10]);
+    });
+  }
+});
+
+test("a broken invariant of one client's requests is reported to its connection", () => {
+  const stage = ledBy(2, { reads: 'index' });
+  const read = stage.submit('GET a');
+  const write = stage.submit('INCR a');
+  stage.expectAnswers('a command would enter the log before earlier reads are answered');
+  for (const [request, command] of [
+    [read, 'GET a'],
+    [write, 'INCR a'],
+  ] as const) {
+    Object.assign(stage.client.counts, { entries: 0, reads: 0 });
+    request.answer(OK);
+    stage.expectAnswers(`${command}: OK`, 'more of its requests were answered than submitted');
+  }
+  write.answer(OK);
+  stage.expectAnswers('a request was answered twice');
+});
+
+describe('a node without a leader sends a cluster client', () => {
+  const refusal = error('CLUSTERDOWN');
+  const request = { hashSlot: 7 } as Request;
+
+  test('to another voter, a connected one if there is any', () => {
+    const { services, view } = new Stage();
+    const targets = () =>
+      [0, 1].map((turn) => new Detour(services.view, turn).replyTo(request, refusal, 0, 0).text);
+    view.isConnectedTo = (id) => id !== 1;
+    assert.deepEqual(targets(), ['MOVED 7 n3:7001', 'MOVED 7 n3:7001']);
+    view.isConnectedTo = () => false;
+    assert.deepEqual(targets(), ['MOVED 7 n1:7001', 'MOVED 7 n3:7001']);
+    view.voters = [view.self];
+    assert.deepEqual(targets(), ['CLUSTERDOWN', 'CLUSTERDOWN']);
+  });
+
+  test('away with its whole pipeline, and only once in three seconds', () => {
+    const detour = new Detour(new Stage().services.view, 0);
+    const isSent = (nowMs: number, sentMs: number) =>
+      detour.replyTo(request, refusal, nowMs, sentMs) !== refusal;
+    assert.deepEqual(
+      [isSent(0, 0), isSent(5, 0), isSent(2999, 1), isSent(3000, 1)],
+      [true, true, false, true],
+    );
+  });
+});
+
+describe('the window after a refusal', () => {
+  test('dates input from before a pause or a backlog', () => {
+    const window = new RefusalWindow();
+    window.received(10, false);
+    window.received(20, true);
+    window.paused();
+    window.received(30, false);
+    assert.equal(window.inputSinceMs, 10);
+    window.received(40, false);
+    assert.equal(window.inputSinceMs, 40);
+  });
+
+  test('ends 20 ms after the refusal itself was written', () => {
+    const window = new RefusalWindow();
+    const reply = error('TRYAGAIN');
+    window.refusing({ reply });
+    window.wrote(OK, true, 0);
+    assert.equal(window.covers(1000), true);
+    window.wrote(reply, true, 100);
+    window.wrote(OK, false, 110);
+    assert.deepEqual([window.covers(119), window.covers(120)], [true, false]);
+  });
+});
