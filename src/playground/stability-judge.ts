@@ -40,7 +40,7 @@ export class StabilityJudge extends Observer {
     if (event.kind !== 'role') return;
     if (event.role === 'candidate' && event.reason !== 'leadership transfer') {
       const agreed = this.preVotes.get(`${node.id} ${event.term}`) ?? new Set([node.id]);
-      if (!node.raftState!.quorum.hasAll(agreed)) this.uninvited.add(event.term);
+      if (!node.raftState!.quorum.isMajority(agreed)) this.uninvited.add(event.term);
     }
     const led = this.led.get(node.id);
     const { nodes, nowMs } = this.world!;

@@ -79,7 +79,8 @@ export class Quorum {
     return this.sets.some(({ voters }) => voters.includes(node));
   }
 
-  hasAll(nodes: ReadonlySet<NodeId>): boolean {
+  /** Whether these nodes are a majority of the voters, in each configuration. */
+  isMajority(nodes: ReadonlySet<NodeId>): boolean {
     return this.sets.every((set) => set.isMajority(nodes));
   }
 }

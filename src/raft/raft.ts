@@ -73,7 +73,7 @@ export class Raft {
     this.status = this.state;
     this.state.armElectionTimer(options.nowMs);
     // A node that is the only voter needs no election timeout, because no other node could lead.
-    if (this.state.quorum.hasAll(new Set([options.id]))) {
+    if (this.state.quorum.isMajority(new Set([options.id]))) {
       this.state.electionDeadlineMs = options.nowMs + options.onlyVoterDelayMs;
     }
     this.search = new LeaderSearch(this.state, options.nowMs);

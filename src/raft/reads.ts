@@ -246,7 +246,7 @@ export function handleReadIndex(state: RaftState, { from, incarnation, round }: 
   const { asked } = progress;
   const latest = asked.length === 0 ? null : asked.at(asked.length - 1);
   if (latest?.round === round && latest.incarnation === incarnation) return;
-  if (mayGiveIndex(state) && state.quorum.hasAll(new Set([state.id, from]))) {
+  if (mayGiveIndex(state) && state.quorum.isMajority(new Set([state.id, from]))) {
     giveIndex(state, from, { incarnation, round });
   } else if (asked.length < ASKED_MAX) {
     asked.push({ incarnation, round, confirmedBy: state.reads.want() });

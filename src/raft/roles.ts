@@ -3,8 +3,8 @@ import { NO_INCARNATION, NOBODY, type Term, term } from '../base/ids.ts';
 import type { RaftState } from './state.ts';
 import type { Role } from './trace.ts';
 
-/** The transitions of Figure 4, with the pre-vote before the election (dissertation §9.6). A
- *  follower becomes a candidate directly only if its leader asks it to (§3.10). A pre-candidate
+/** The transitions of Figure 4, with the pre-vote before the election (dissertation §9.6). A follower
+ *  becomes a candidate directly only if its leader asks it to (dissertation §3.10). A pre-candidate
  *  leads only if it was a candidate in this term, and its votes have arrived late. */
 const legalEdges: Record<Role, Record<Role, boolean>> = {
   follower: { follower: true, precandidate: true, candidate: true, leader: false },

@@ -299,7 +299,7 @@ export class RaftState {
 
   /** Whether this node is the only voter, so that no other node can lead. */
   get isOnlyVoter(): boolean {
-    return this.quorum.hasAll(new Set([this.id]));
+    return this.quorum.isMajority(new Set([this.id]));
   }
 
   /** Whether the disk has stopped completing syncs. Then a leader steps down, and other nodes don't

@@ -3,17 +3,17 @@ import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { SCENES } from '../../src/playground/scenes/scenes.ts';
 import { page } from './documents.ts';
+import { sourcesBelow } from './sources.ts';
 
 const { text } = page('src/raft/README.md');
 const figure2 = text.split('\n## ').find((section) => section.startsWith('Figure 2'))!;
 
-/** The links to code, each with the source before its declaration; null if there is no declaration. */
+/** The links to code, and whether the linked file declares the name. */
 function codeIn(section: string) {
   return [...section.matchAll(/\[`(\w+)`\]\((\S+?\.ts)\)/g)].map(([link, name, file]) => {
     const source = page(join('src/raft', file!)).text;
     const declared = `^(export )?(function|class|interface) ${name}\\b|^  ${name}\\((.*\\{)?$`;
-    const at = source.search(new RegExp(declared, 'm'));
-    return { link, before: at < 0 ? null : source.slice(0, at) };
+    return { link, isDeclared: new RegExp(declared, 'm').test(source) };
   });
 }
 
@@ -21,13 +21,13 @@ function codeIn(section: string) {
 describe('the guide to the core', () => {
   it('links each name to the file that declares it', () => {
     assert.ok(codeIn(text).length > 40);
-    for (const { link, before } of codeIn(text)) assert.notEqual(before, null, link);
+    for (const { link, isDeclared } of codeIn(text)) assert.ok(isDeclared, link);
   });
 
-  it("finds the paper's rules before the refinements", () => {
-    for (const { link, before } of codeIn(figure2)) {
-      assert.ok(!before?.includes('// Beyond Figure 2'), link);
-    }
+  it('can say that a bare § is a section of the paper', () => {
+    // In the paper, only section 5 has subsections that the core cites.
+    const bare = /(?<![Dd]issertation )§(?!5\.)\d+\.\d/;
+    for (const { path, text } of sourcesBelow('src/raft')) assert.ok(!bare.test(text), path);
   });
 
   it('passes every rule on its route', () => {

@@ -81,7 +81,7 @@ export function electionTimeout(state: RaftState, nowMs: number): void {
 /**
  * §5.2: "To begin an election, a follower increments its current term and transitions to candidate
  * state."
- * @param leadershipTransfer the leader has asked for this election (§3.10).
+ * @param leadershipTransfer the leader has asked for this election (dissertation §3.10).
  */
 export function startElection(state: RaftState, nowMs: number, leadershipTransfer: boolean): void {
   becomeCandidate(state, nowMs, leadershipTransfer ? 'leadership transfer' : 'won the pre-vote');
@@ -120,15 +120,15 @@ export function countOwnVote(state: RaftState, nowMs: number): void {
 
 /** §5.2: the votes of a majority make a candidate the leader. */
 function becomeLeaderIfWon(state: RaftState, nowMs: number): void {
-  if (!state.quorum.hasAll(state.votes)) return;
+  if (!state.quorum.isMajority(state.votes)) return;
   becomeLeader(state, nowMs);
   startTerm(state);
 }
 
-// Beyond Figure 2: the pre-vote, so that a node that returns can't depose a healthy leader.
+// The pre-vote, which comes before `startElection`.
 
-/** §9.6: a higher term would depose a healthy leader, so the node first asks whether it could win
- *  an election. A pre-vote changes no state, so it needs no disk and can be repeated. */
+/** Dissertation §9.6: a higher term would depose a healthy leader, so the node first asks whether it
+ *  could win an election. A pre-vote changes no state, so it needs no disk and can be repeated. */
 function startPreVote(state: RaftState, nowMs: number, reason: string): void {
   becomePreCandidate(state, nowMs, reason);
   if (state.leaderProcessGone) {
@@ -138,7 +138,7 @@ function startPreVote(state: RaftState, nowMs: number, reason: string): void {
   }
   state.preVotes.add(state.id);
   for (const progress of state.peers) sendPreVote(state, progress.peer);
-  if (state.quorum.hasAll(state.preVotes)) startElection(state, nowMs, false);
+  if (state.quorum.isMajority(state.preVotes)) startElection(state, nowMs, false);
 }
 
 function sendPreVote(state: RaftState, to: NodeId): void {
@@ -165,7 +165,8 @@ export function handlePreVote(state: RaftState, nowMs: number, request: PreVote)
     state.outbox.send(preVoteResponse(state, request, state.durability.durable.currentTerm, false));
     return;
   }
-  // §9.6: grant the pre-vote only if there was no heartbeat "for at least a baseline election timeout".
+  // Dissertation §9.6: grant the pre-vote only if there was no heartbeat "for at least a baseline
+  // election timeout".
   const isLoyal = state.isLoyal(nowMs);
   if (isLoyal && state.role !== 'leader') state.earlyPreVote = { request, atMs: nowMs };
   const granted =
@@ -212,7 +213,7 @@ export function handlePreVoteResponse(
   if (state.role !== 'precandidate' || response.term !== state.currentTerm + 1) return;
 
   state.preVotes.add(response.from);
-  if (state.quorum.hasAll(state.preVotes)) startElection(state, nowMs, false);
+  if (state.quorum.isMajority(state.preVotes)) startElection(state, nowMs, false);
 }
 
 /** §6, dissertation §4.2.3: a node that has just heard the leader disregards a campaign, unless the
@@ -221,7 +222,7 @@ export function ignoresCampaign(state: RaftState, nowMs: number, request: Reques
   return !request.leadershipTransfer && state.isLoyal(nowMs);
 }
 
-// Beyond Figure 2: shorter failovers. These decide when a node wins, not whether it may.
+// Shorter failovers. These decide when a node wins, not whether it may.
 
 /** The leader's process has ended. The node no longer refuses its vote to others (§6), and starts its
  *  campaign before the election timeout. */

@@ -120,7 +120,7 @@ export class LeaderSearch {
 
   private takeAnswer(from: NodeId): void {
     this.answered.add(from);
-    if (!this.state.quorum.hasAll(new Set([...this.answered, this.state.id]))) return;
+    if (!this.state.quorum.isMajority(new Set([...this.answered, this.state.id]))) return;
     this.unansweredSinceMs = Number.POSITIVE_INFINITY;
   }
 

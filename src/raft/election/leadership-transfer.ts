@@ -84,7 +84,7 @@ export function continueTransfer(state: RaftState): void {
   });
 }
 
-/** §3.10: the leader asks this node to start an election. step.ts has checked the term. */
+/** Dissertation §3.10: the leader asks this node to start an election. step.ts has checked the term. */
 export function handleTimeoutNow(state: RaftState, nowMs: number, request: TimeoutNow): void {
   // A suspect must not campaign. The leader sent this request before this node restarted with a corrupt
   // log.

@@ -12,10 +12,9 @@ import {
 } from '../../base/ids.ts';
 import { commitTo } from '../commit.ts';
 import type { FreeMessage } from '../effects.ts';
-import type { AppendEntries } from '../messages.ts';
+import type { AppendEntries, AppendEntriesResponse, SuspectResponse } from '../messages.ts';
 import { becomeFollower } from '../roles.ts';
 import type { RaftState } from '../state.ts';
-import { appendEntriesResponse } from '../suspects/suspect.ts';
 
 // What a follower does with AppendEntries (§5.3, and "Receiver implementation" in Figure 2).
 
@@ -136,6 +135,44 @@ export function refuse(state: RaftState, to: NodeId, prevLogIndex: Index, prevLo
   else state.outbox.promise(response);
 }
 
+/** Builds the answer to AppendEntries. A suspect answers with a SuspectResponse, which doesn't count
+ *  towards a commit. */
+export function appendEntriesResponse(
+  state: RaftState,
+  to: NodeId,
+  success: boolean,
+  matchIndex: Index,
+  hintIndex: Index,
+  hintTerm: Term,
+): AppendEntriesResponse | SuspectResponse {
+  const { id: from, currentTerm: term, incarnation } = state;
+  if (!state.isSuspect) {
+    return {
+      kind: 'AppendEntriesResponse',
+      from,
+      to,
+      term,
+      incarnation,
+      success,
+      matchIndex,
+      hintIndex,
+      hintTerm,
+      isLoading: state.loading.isActive,
+    };
+  }
+  return {
+    kind: 'SuspectResponse',
+    from,
+    to,
+    term,
+    incarnation,
+    success,
+    matchIndex,
+    hintIndex,
+    hintTerm,
+  };
+}
+
 /** Asserts that the request's entries follow prevLogIndex without a gap. The log checks their terms
  *  (S18). */
 function assertContiguous(state: RaftState, request: AppendEntries, lastNewIndex: Index): void {
@@ -150,8 +187,6 @@ function assertContiguous(state: RaftState, request: AppendEntries, lastNewIndex
     () => `AppendEntries after ${request.prevLogIndex} contains ${first.index}..${last.index}`,
   );
 }
-
-// Beyond Figure 2.
 
 /** The message that a follower sends while it is too busy to read heartbeats, so that the leader keeps
  *  its quorum. It acknowledges no entry, so only its term must be durable (S3). */

@@ -139,7 +139,7 @@ function sendAppendEntries(state: RaftState, progress: Progress, entries: readon
   state.outbox.send(appendEntries(state, progress, entries));
 }
 
-// Beyond Figure 2: probing, pipelining and batching (dissertation §10.2.2).
+// What `replicate` sends to one follower: probing, pipelining and batching (dissertation §10.2.2).
 
 /**
  * Looks for the index where the logs agree: sends one AppendEntries, and repeats it with each heartbeat.
@@ -230,7 +230,7 @@ class Batches {
   }
 }
 
-// Beyond Figure 2: followers that are far behind, or have restarted.
+// Followers that are far behind, or have restarted.
 
 /** Handling a large message would delay other followers and clients, so a follower that is catching
  *  up gets small ones. */

@@ -1,49 +1,12 @@
 import { assert } from '../../base/assert.ts';
-import { INDEX_ZERO, type Index, type NodeId, TERM_ZERO, type Term } from '../../base/ids.ts';
-import type { AppendEntriesResponse, Message, Reinstate, SuspectResponse } from '../messages.ts';
+import { INDEX_ZERO, type NodeId, TERM_ZERO } from '../../base/ids.ts';
+import type { Message, Reinstate } from '../messages.ts';
+import { appendEntriesResponse } from '../replication/append-entries.ts';
 import type { RaftState } from '../state.ts';
 
 // A node whose log was corrupt is a suspect. Its log may lack entries that it has acknowledged, so
 // it doesn't vote, lead or count towards a majority until a leader has repaired the log.
 // docs/internals/suspect-mode.md explains why this is safe.
-
-/** Builds the answer to AppendEntries. A suspect answers with a SuspectResponse, which doesn't count
- *  towards a commit. */
-export function appendEntriesResponse(
-  state: RaftState,
-  to: NodeId,
-  success: boolean,
-  matchIndex: Index,
-  hintIndex: Index,
-  hintTerm: Term,
-): AppendEntriesResponse | SuspectResponse {
-  const { id: from, currentTerm: term, incarnation } = state;
-  if (!state.isSuspect) {
-    return {
-      kind: 'AppendEntriesResponse',
-      from,
-      to,
-      term,
-      incarnation,
-      success,
-      matchIndex,
-      hintIndex,
-      hintTerm,
-      isLoading: state.loading.isActive,
-    };
-  }
-  return {
-    kind: 'SuspectResponse',
-    from,
-    to,
-    term,
-    incarnation,
-    success,
-    matchIndex,
-    hintIndex,
-    hintTerm,
-  };
-}
 
 /** Answers a request for a vote or pre-vote by saying that this node is a suspect, and so has no vote. */
 export function answerAsSuspect(state: RaftState, to: NodeId): void {

@@ -151,7 +151,7 @@ export class CommitWatch {
       cause,
       members: ids.map((id) => this.context.view.memberOf(id)?.name ?? `member ${id}`),
     });
-    if (!status.quorum.hasAll(new Set([status.id, ...voters.ready]))) {
+    if (!status.quorum.isMajority(new Set([status.id, ...voters.ready]))) {
       if (voters['slow link'].length > 0) return blame('links', voters['slow link']);
       if (voters.snapshot.length > 0) return blame('snapshot', voters.snapshot);
     }
@@ -165,7 +165,7 @@ export class CommitWatch {
 
   /** The others need a majority of their own, because this node's longer log keeps it from voting. */
   private canDoWithoutLeader(voters: Record<Condition, NodeId[]>): boolean {
-    return this.raft.status.quorum.hasAll(new Set([...voters.ready, ...voters['slow link']]));
+    return this.raft.status.quorum.isMajority(new Set([...voters.ready, ...voters['slow link']]));
   }
 
   private linkTo(id: NodeId): LinkWatch {
