@@ -3,6 +3,7 @@ import { byteString } from '../../base/bytes.ts';
 import { Entry } from '../../base/entry.ts';
 import { Queue } from '../../base/queue.ts';
 import { LeaderSearch } from '../../raft/election/leader-search.ts';
+import { Progress } from '../../raft/progress.ts';
 import { VoterSet } from '../../raft/quorum.ts';
 import { Raft } from '../../raft/raft.ts';
 import { Pace } from '../../raft/replication/catch-up.ts';
@@ -55,13 +56,16 @@ export const IGNORED: ReadonlyMap<unknown, ReadonlySet<string>> = new Map<unknow
   [Inflights, new Set(['lastIndexes', 'sizes', 'head'])],
 ]);
 
-/** The numbers of disk requests grow for ever. Only their distance from the last durable one matters. */
-const SEQUENCES = new Set([
-  'sequence',
-  'lastSequence',
-  'resetSequence',
-  'durableSequence',
-  'after',
+/**
+ * The numbers of disk requests grow for ever. Only their distance from the last durable one matters.
+ * They are listed by the field that holds their object, so that a namesake elsewhere is compared in full.
+ */
+const SEQUENCES: ReadonlyMap<string, readonly string[]> = new Map([
+  ['the node', ['durableSequence']],
+  ['durability', ['lastSequence', 'resetSequence']],
+  ['pending', ['sequence']],
+  ['persists', ['sequence']],
+  ['promises', ['after']],
 ]);
 
 const Mark = { Open: 0, Close: 1, Seen: 2, Wide: 3, False: 4, True: 5, Null: 6, Zero: 7 } as const;
@@ -89,7 +93,7 @@ export class Fingerprints {
     this.codes = [];
     this.path = [];
     this.node = node;
-    this.add(value, 'the value');
+    this.add(value, node === null ? 'the value' : 'the node');
     return String.fromCharCode.apply(null, this.codes);
   }
 
@@ -125,7 +129,7 @@ export class Fingerprints {
   private addObject(value: object, name: string): void {
     const type = value.constructor;
     if (type === Array) for (const item of value as unknown[]) this.add(item, name);
-    else if (type === Object) this.addFields(value, undefined, true);
+    else if (type === Object) this.addFields(value, name);
     else if (type === Entry) this.addEntry(value as Entry);
     else if (type === Queue) {
       const queue = value as Queue<unknown>;
@@ -145,7 +149,7 @@ export class Fingerprints {
     const type = value.constructor;
     this.path.push(value);
     // An object without visible fields, such as a WeakMap or a Date, hides its state.
-    if (this.addFields(value, IGNORED.get(type), false) === 0) refuse(name);
+    if (this.addFields(value, name) === 0) refuse(name);
     this.path.pop();
     if (type !== Inflights) return;
     const ring = value as Inflights;
@@ -156,22 +160,21 @@ export class Fingerprints {
   }
 
   /** @returns the number of fields */
-  private addFields(
-    value: object,
-    ignored: ReadonlySet<string> | undefined,
-    withNames: boolean,
-  ): number {
+  private addFields(value: object, holder: string): number {
     const { node } = this;
+    const type = value.constructor;
+    const ignored = IGNORED.get(type);
+    const sequences = SEQUENCES.get(holder);
     let count = 0;
     for (const name in value) {
       const field = (value as Record<string, unknown>)[name];
       count++;
       if (ignored?.has(name)) continue;
       // A node that doesn't lead uses a peer's standing only to explain why there is no leader.
-      if (name === 'standing' && node?.up.state.role !== 'leader') continue;
-      if (withNames) this.addWord(name);
+      if (type === Progress && name === 'standing' && node?.up.state.role !== 'leader') continue;
+      if (type === Object) this.addWord(name);
       const isSequence =
-        typeof field === 'number' && field > 0 && node !== null && SEQUENCES.has(name);
+        typeof field === 'number' && field > 0 && node !== null && sequences?.includes(name);
       this.add(isSequence ? Math.max(0, field - node.durableSequence) : field, name);
     }
     return count;

@@ -50,14 +50,10 @@ const STEPS: Readonly<Record<string, Step>> = {
       }),
   },
   heartbeat: { isPossible: leads, take: heartbeat },
-  // resign 1: the leader steps down, for any of its reasons.
+  // resign 1: the leader yields. Its other reasons to step down differ only in the next timer.
   resign: {
     isPossible: leads,
-    take: (cluster, { id }) =>
-      cluster.act(id, (raft) => {
-        becomeFollower(raft.state, NOW_MS, raft.state.currentTerm, 'resigns');
-        raft.tick(NOW_MS);
-      }),
+    take: (cluster, { id }) => cluster.act(id, (raft) => raft.yieldLeadership(NOW_MS)),
   },
   propose: {
     isPossible: (node) => leads(node) && node.up.state.transfer === null,

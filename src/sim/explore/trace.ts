@@ -28,7 +28,7 @@ export function replayInputs(
   return { script, text: blocks.join('\n') };
 }
 
-/** Confirms a violation without any shortcut of the search, and leaves out the inputs that it doesn't need. */
+/** Confirms a violation without the search's shortcuts, and leaves out the inputs that it doesn't need. */
 export function traceOf(
   opening: readonly string[],
   path: readonly Input[],

@@ -1,8 +1,9 @@
 import type { Message } from '../../raft/messages.ts';
+import type { TraceEvent } from '../../raft/trace.ts';
 import type { CoreJudge } from '../core/core-judge.ts';
 import type { CoreNode } from '../core/core-node.ts';
 import type { JudgedNode } from '../core/evidence.ts';
-import { parse } from '../core/notation.ts';
+import { describe, parse, traceLine } from '../core/notation.ts';
 import type { Witness } from '../core/witness.ts';
 import { type Bounds, isWithin } from './bounds.ts';
 import { type Checkpoint, Checkpoints, copyOf } from './checkpoint.ts';
@@ -47,13 +48,13 @@ export interface Transition {
 }
 
 /**
- * What each input does to each state of a node. A core is deterministic and sees nothing of the others, so
- * the real code runs once for each such pair, however many states of the cluster contain it.
+ * What each input does to each state of a node. A core is deterministic and sees nothing of the others,
+ * so the real code runs once for each such pair, however many states of the cluster contain it.
  */
 export class Transitions {
   readonly inputs: Input[] = [];
   readonly states: NodeState[] = [];
-  /** The kinds of messages that were sent, the events that cores have traced, and the steps taken. */
+  /** The steps, messages and events of all transitions, as lines of a transcript. */
   readonly happened = new Set<string>();
   private readonly model: Model;
   private readonly bounds: Bounds;
@@ -138,10 +139,10 @@ export class Transitions {
     if (!isWithin(this.bounds, node.up.state, from.view.raft!.state.currentTerm)) return null;
     const to = this.stateOf(node);
     if (to === from && this.events.length === 0) return null;
-    if (step !== null) this.happened.add(step.name);
+    if (step !== null) this.happened.add(line);
     for (const { name, detail } of this.events) {
-      if (name === 'sent' || name === 'traced')
-        this.happened.add((detail as { kind: string }).kind);
+      if (name === 'traced') this.happened.add(traceLine(detail as TraceEvent));
+      if (name === 'sent') this.happened.add(describe(detail as Message));
     }
     return { to, sent, events: this.events.slice(), thrown: null };
   }

@@ -27,8 +27,8 @@ export const NONE = 0;
  * The states that a search has reached, in that order, so this is also its queue. A state is a key of a
  * fixed length and a set of messages. Millions of them fit, because they are records in one array.
  *
- * No message has to arrive. So a state *covers* another one with the same key and a subset of its messages:
- * it can do everything that the other can. Covered states aren't searched.
+ * No message has to arrive. So a state *covers* another one with the same key and a subset of its
+ * messages: it can do everything that the other can. Covered states aren't searched.
  */
 export class Visited {
   count = 0;
