@@ -96,7 +96,7 @@ function usageLines(usage: string): readonly string[] {
   return lines.map((line, row) => (row === 0 ? start : ' '.repeat(start.length)) + line);
 }
 
-/** Lists the flags with their summaries, wrapped to fit a terminal. */
+/** Lists the flags with their summaries, wrapped to fit a terminal. A long flag gets a line of its own. */
 function flagLines(options: readonly OptionSpec[]): readonly string[] {
   const flags = options.map((option) => {
     const { name, placeholder } = option;
@@ -104,12 +104,12 @@ function flagLines(options: readonly OptionSpec[]): readonly string[] {
       ? `  --${name}[=${placeholder}]`
       : `  --${name} ${placeholder}`.trimEnd();
   });
-  const indent = Math.max(...flags.map((flag) => flag.length)) + 2;
+  const isShort = (flag: string) => flag.length < COLUMNS / 2;
+  const indent = Math.max(0, ...flags.filter(isShort).map((flag) => flag.length)) + 2;
   return options.flatMap(({ summary, fallback }, i) => {
     const text = fallback === undefined ? summary : `${summary} (default ${fallback})`;
-    return wrap(text, COLUMNS - indent).map((line, row) => {
-      return (row === 0 ? flags[i]! : '').padEnd(indent) + line;
-    });
+    const lines = [...(isShort(flags[i]!) ? [] : ['']), ...wrap(text, COLUMNS - indent)];
+    return lines.map((line, row) => ((row === 0 ? flags[i]! : '').padEnd(indent) + line).trimEnd());
   });
 }
 

@@ -86,7 +86,7 @@ const clusterCommand: CliCommand = {
   group: 'cluster',
   summary: 'Runs a local cluster in one terminal, with one process per node.',
   usage:
-    '[--nodes 1|3|5|7] [--port PORT] [--data DIR] [--follower redirect|proxy|sentinel] [--reads log|index|stale] [--tls] [--http]',
+    '[--nodes 1|3|5|7] [--port PORT] [--data DIR] [--follower redirect|proxy|standalone|sentinel] [--reads log|index|stale] [--tls] [--http]',
   description: [
     'Starts the nodes on loopback, prints commands to try, and shows the state of each node. If a node',
     'ends, the others continue. Ctrl-C stops all nodes and keeps the data.',
