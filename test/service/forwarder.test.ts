@@ -54,6 +54,7 @@ class Stage {
     const view = {
       self: member(2),
       clusterId: CLUSTER_ID,
+      announcedBy: () => null,
       elections: { campaigns: 0, won: 0, leaders: 1 },
       get leader() {
         return self.leader;

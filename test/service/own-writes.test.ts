@@ -38,3 +38,15 @@ describe("a command that a node answers itself sees the client's earlier writes"
     });
   }
 });
+
+it('a typed command that has waited for a change is still redirected as one', {
+  skip: slow,
+}, () => {
+  const { world, followers } = started(1, (world) => (world.follower = 'redirect'));
+  const client = world.client(followers[0]);
+  assert.equal(client.ask('CONFIG', 'SET', 'maxmemory', '123456789'), '+OK');
+  client.replies.length = 0;
+  client.type('GET a');
+  world.until(() => client.replies.length > 0);
+  assert.match(shown(client)[0]!, /^-REDIRECT/);
+});

@@ -21,6 +21,7 @@ let proposals: Proposals;
 let view: {
   log: object | null;
   latencies: object;
+  announcedBy: () => null;
   deposedAtMs: number;
   progressAtMs: number;
   hopefulUntilMs: number;
@@ -43,6 +44,7 @@ beforeEach(() => {
   view = {
     log: null,
     latencies: { answered() {} },
+    announcedBy: () => null,
     deposedAtMs: Number.POSITIVE_INFINITY,
     progressAtMs: Number.NEGATIVE_INFINITY,
     hopefulUntilMs: Number.POSITIVE_INFINITY,

@@ -60,7 +60,7 @@ export async function serverAddressOf(
   return {
     ...address,
     tls: await tlsOf(settings, url.isTls),
-    ...(password.length > 0
+    ...(password.length > 0 || url.password !== null
       ? { user, password }
       : { user: '', password: user, isLoginOptional: true }),
     database: database === '' ? null : Number(database),

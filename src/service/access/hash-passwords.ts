@@ -42,20 +42,18 @@ const secretsIn = (args: readonly Uint8Array[]): readonly string[] =>
   rulesIn(args).filter(holdsPassword);
 
 /** Whether a request may have an ACL SETUSER, also after INDB, ONCE or EXPLAIN, or in a TRANSACTION. */
-const maySetUsers = ({ name }: CommandSpec, args: readonly Uint8Array[]): boolean =>
+export const maySetUsers = ({ name }: CommandSpec, args: readonly Uint8Array[]): boolean =>
   MAY_SET_USERS.has(name) && args.some((arg) => isWord(arg, 'setuser'));
 
-export const hasPasswords = (spec: CommandSpec, args: readonly Uint8Array[]): boolean =>
-  maySetUsers(spec, args) && secretsIn(args).length > 0;
+export const hasPasswords = (args: readonly Uint8Array[]): boolean => secretsIn(args).length > 0;
 
 /** Refuses a rule that the cluster would store, but ignore until it is upgraded. */
 export function refusalOfNewRules(
   { view }: Services,
-  spec: CommandSpec,
   args: readonly Uint8Array[],
 ): ErrorReply | null {
   const level = LEVEL_WITH.databaseRules;
-  if (view.clusterLevel >= level || !maySetUsers(spec, args)) return null;
+  if (view.clusterLevel >= level) return null;
   const rule = rulesIn(args).find(isDatabaseRule);
   return rule === undefined ? null : needsUpgrade(rule, level, view);
 }

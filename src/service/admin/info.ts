@@ -196,7 +196,8 @@ function statsFields(services: Services<Counted>): Fields {
   ];
 }
 
-function replicationFields({ view }: Services, client: Client): Fields {
+function replicationFields({ sentinel, view }: Services<'sentinel'>, client: Client): Fields {
+  sentinel?.toldRole(client);
   const leader = view.leader && asToldTo(client, view, view.leader);
   const isSingle = client.mode === 'single';
   if (isSingle || view.role === 'leader') {

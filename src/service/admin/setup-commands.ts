@@ -112,7 +112,11 @@ export const auth: ConnectionHandler<'logins' | 'sentinel', ListedClient> = (
   );
 };
 
-export const hello: ConnectionHandler<'logins', ListedClient> = (connection, services, args) => {
+export const hello: ConnectionHandler<'logins' | 'sentinel', ListedClient> = (
+  connection,
+  services,
+  args,
+) => {
   const version = args.length === 1 ? connection.protocol : parseInt64(byteString(args[1]!));
   if (version === null) return notAProtocol;
   if (version !== 2 && version !== 3) return unsupportedProtocol;
@@ -132,10 +136,12 @@ export const hello: ConnectionHandler<'logins', ListedClient> = (connection, ser
   });
 };
 
-const isMaster = ({ mode }: ConnectedClient, { view }: Services): boolean =>
-  mode === 'single' || view.role === 'leader';
+function tellRole(client: ConnectedClient, { sentinel, view }: Services<'sentinel'>): Reply {
+  sentinel?.toldRole(client);
+  return bulk(client.mode === 'single' || view.role === 'leader' ? 'master' : 'replica');
+}
 
-const greeting = (connection: ConnectedClient, services: Services): Reply =>
+const greeting = (connection: ConnectedClient, services: Services<'sentinel'>): Reply =>
   map([
     [bulk('server'), bulk('dkvs')],
     [bulk('version'), bulk(REDIS_VERSION)],
@@ -144,7 +150,7 @@ const greeting = (connection: ConnectedClient, services: Services): Reply =>
     [bulk('mode'), bulk(redisModeOf(connection.mode))],
     ...(connection.mode === 'sentinel'
       ? []
-      : [[bulk('role'), bulk(isMaster(connection, services) ? 'master' : 'replica')] as const]),
+      : [[bulk('role'), tellRole(connection, services)] as const]),
     [bulk('modules'), array([])],
   ]);
 

@@ -5,7 +5,12 @@ import { type CommandSpec, hasKey, resolveCommand } from '../../protocol/command
 import type { ConnectionCommand } from '../../protocol/commands/connection.ts';
 import { type ErrorReply, wrongArity } from '../../protocol/errors.ts';
 import type { ReadLevel } from '../../protocol/read-level.ts';
-import { hashPasswords, hasPasswords, refusalOfNewRules } from '../access/hash-passwords.ts';
+import {
+  hashPasswords,
+  hasPasswords,
+  maySetUsers,
+  refusalOfNewRules,
+} from '../access/hash-passwords.ts';
 import { refusalInSubscribedMode } from '../messages/subscribed-mode.ts';
 import { newRequest } from '../requests/new-request.ts';
 import { redirectFormOf } from '../requests/redirects.ts';
@@ -66,6 +71,8 @@ export class Dispatcher implements RequestEntrance {
   private hasAwaitedWrites = false;
   /** The number of arguments of the command that was dispatched last. */
   private lastArguments = 0;
+  /** Whether that command was typed as a line. */
+  private wasInline = false;
   /** The sum of `heapBytes` of the unanswered requests. */
   private requestsHeapBytes = 0;
 
@@ -89,6 +96,7 @@ export class Dispatcher implements RequestEntrance {
    */
   dispatch(args: Args, inline: boolean): void {
     this.current = args;
+    this.wasInline = inline;
     this.lastArguments = args.length;
     const spec = this.hasChangedChecks && this.awaitsChange(args) ? null : this.check(args);
     if (spec !== null && this.order(spec, args) && this.prepare(spec, args)) {
@@ -103,7 +111,7 @@ export class Dispatcher implements RequestEntrance {
     const { postponed } = this;
     if (postponed?.kind !== 'held') return false;
     this.postponed = null;
-    this.dispatch(postponed.args, false);
+    this.dispatch(postponed.args, this.wasInline);
     return true;
   }
 
@@ -139,9 +147,7 @@ export class Dispatcher implements RequestEntrance {
       return null;
     }
     const refusal =
-      refusalInMode(connection, spec, args) ??
-      refusalInSubscribedMode(connection, spec) ??
-      refusalOfNewRules(this.clients, spec, args);
+      refusalInMode(connection, spec, args) ?? refusalInSubscribedMode(connection, spec);
     if (refusal !== null) {
       connection.reply(connection.transaction.reject(args[0]!, refusal));
       return null;
@@ -254,9 +260,16 @@ export class Dispatcher implements RequestEntrance {
    * @returns false if the command is queued, rejected, or waits for its hashes
    */
   private prepare(spec: CommandSpec, args: Args): boolean {
-    if (!hasPasswords(spec, args))
-      return !(this.connection.transaction.isQueueing && this.queue(spec, args));
-    this.hashPasswords(spec, args);
+    if (maySetUsers(spec, args) && !this.prepareRules(spec, args)) return false;
+    return !(this.connection.transaction.isQueueing && this.queue(spec, args));
+  }
+
+  /** Prepares the rules of an ACL SETUSER. @returns false if it is rejected, or waits for its hashes */
+  private prepareRules(spec: CommandSpec, args: Args): boolean {
+    const refusal = refusalOfNewRules(this.clients, args);
+    if (refusal !== null) this.rejectRequest(args, refusal);
+    else if (hasPasswords(args)) this.hashPasswords(spec, args);
+    else return true;
     return false;
   }
 

@@ -66,6 +66,8 @@ export class Sentinel {
   private lastLeader: Member | null = null;
   /** The connections up to this id were opened before this node became the leader, or was replaced. */
   private lastIdInOldRole = 0;
+  /** The connections that have read this node's role before it knew its first leader. */
+  private readonly askedEarly = new WeakSet<object>();
   /** Since when this node has had no connection to each of the members that are down. */
   private downSinceMs: ReadonlyMap<NodeId, number> = new Map();
   private readonly isolation: Isolation;
@@ -116,12 +118,23 @@ export class Sentinel {
       return;
     }
     if ((leader.id === self.id) !== (this.lastLeader?.id === self.id)) {
-      this.lastIdInOldRole = this.connections.lastId;
+      // The first election after a start is no failover, so most clients have nothing to learn.
+      if (this.lastLeader !== null) this.lastIdInOldRole = this.connections.lastId;
       this.connections.flushAll();
     }
     this.lastLeader = leader;
     this.announceChanges();
     this.announcements.scheduleSwitch(searchMs);
+  }
+
+  /** Must be called for each reply that shows this node's role. */
+  toldRole(connection: object): void {
+    if (this.lastLeader === null) this.askedEarly.add(connection);
+  }
+
+  private hasOldRole(connection: Connection): boolean {
+    if (connection.id <= this.lastIdInOldRole) return true;
+    return this.askedEarly.has(connection) && this.context.view.role === 'leader';
   }
 
   close(): void {
@@ -179,8 +192,9 @@ export class Sentinel {
    * connected, or it waits for messages that can't reach this node. StackExchange.Redis keeps connections to
    * replicas, and reads a role when it connects. A client that uses this node as its Sentinel stays.
    */
-  dismisses({ id, lastCommand, mode, subscribed }: Connection): boolean {
-    if (id > this.lastIdInOldRole && !(this.isCutOff && !subscribed.isEmpty)) return false;
+  dismisses(connection: Connection): boolean {
+    const { lastCommand, mode, subscribed } = connection;
+    if (!this.hasOldRole(connection) && !(this.isCutOff && !subscribed.isEmpty)) return false;
     // Before its first command, a connection may turn out to be anything.
     if (mode === 'sentinel' || lastCommand === null) return false;
     return !lastCommand.name.startsWith('sentinel|') && !wantsAnnouncements(subscribed);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes.ts';
 import { slow } from '../../amount.ts';
-import type { Node, SimClient, World } from '../../replica/world.ts';
+import { type Node, type SimClient, World } from '../../replica/world.ts';
 import { clientAfter, cutOff, shown, started } from './cluster.ts';
 
 function transfer(world: World, to: Node): void {
@@ -77,6 +77,22 @@ test('a new leader ends the connections of Redis clients, after their replies', 
   world.until(() => waiting.closed && queueing.closed);
   assert.deepEqual(shown(waiting), ['[$q $job]']);
   assert.equal(closedOf(staying).indexOf(true), -1);
+});
+
+test('the first leader after a start disconnects only the clients that took it for a replica', () => {
+  const world = new World(1, 3);
+  world.follower = 'sentinel';
+  world.startAll();
+  world.run(20);
+  const lines = ['PING', 'ROLE', 'INFO', 'HELLO'];
+  const clients = world.nodes.map((node) => lines.map((line) => clientAfter(world, node, line)));
+  assert.ok(world.nodes.every((node) => node !== world.leader));
+  world.elect();
+  world.run(100);
+  assert.deepEqual(
+    clients.map(closedOf),
+    world.nodes.map((node) => lines.map((line) => node === world.leader && line !== 'PING')),
+  );
 });
 
 test('a replica that is down says since when, until it is back', { skip: slow }, () => {
