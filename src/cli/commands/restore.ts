@@ -46,7 +46,7 @@ export const command: CliCommand = {
   usage: 'SOURCE… --data DIR [--until POINT] [--skip INDEX] [--name NAME --cluster MEMBERS]',
   description: [
     'A SOURCE is a backup, an archive, or the data directory of a stopped member. Several are joined, and',
-    'restored up to their end or --until. A backup may be in gzip format, a pipe, or - for standard input.',
+    'restored up to their end or --until. A backup may be a gzip file, a pipe, or - for standard input.',
     'With --name and --cluster, the command creates the data directory of one member. Run it on every',
     'host with the same backup and --cluster, then start each node with the same --name, --cluster and',
     "--data. Restore all members: an empty one can't join them.",
