@@ -321,9 +321,12 @@ describe('a forwarder', () => {
     const id = formatSessionId(newSessionId(0, INDEX_ZERO, [1, 2]));
     const writes = (['a', 'b'] as const).map((name) => {
       const write = request(name, 'write');
-      write.record = encodeCommand({ kind: 'incrby', key: bytesOf('n'), delta: 1 }, undefined, 7);
-      write.sessionSlot = new SessionSlot(new Session(id, 0));
-      write.isDoubtful = name === 'b';
+      write.replaceRecord(
+        encodeCommand({ kind: 'incrby', key: bytesOf('n'), delta: 1 }, undefined, 7),
+      );
+      write.joinSession(new SessionSlot(new Session(id, 0)));
+      write.copyWas('forwarded');
+      write.copyWas(name === 'b' ? 'lost' : 'refused');
       return write;
     });
     stage.leader = member(2);

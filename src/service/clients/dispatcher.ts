@@ -381,9 +381,9 @@ export class Dispatcher implements RequestEntrance {
     // WATCH and EXEC go through the log as other commands (KEYREV and TRANSACTION), but the statistics
     // count them under their own names.
     const sent = connection.lastCommand;
-    request.countedAs = sent?.name === 'watch' || sent?.name === 'exec' ? sent : spec;
+    request.countAs(sent?.name === 'watch' || sent?.name === 'exec' ? sent : spec);
     if (request.route === 'keyless') this.keyless = request;
-    this.requestsHeapBytes += request.heapBytes;
+    this.requestsHeapBytes += request.traits.heapBytes;
     connection.expect(request);
     this.clients.router.submit(request, spec, args);
   }
@@ -391,7 +391,7 @@ export class Dispatcher implements RequestEntrance {
   /** Called when a request has its reply. */
   answered(request: Request): void {
     if (this.keyless === request) this.keyless = null;
-    this.requestsHeapBytes -= request.heapBytes;
+    this.requestsHeapBytes -= request.traits.heapBytes;
     const { countedAs, reply, arrivedMs } = request;
     if (countedAs !== null) this.clients.stats.commands.answered(countedAs, reply!, arrivedMs);
   }

@@ -8,8 +8,10 @@ export interface PendingReply {
   reply: Reply | null;
   /** The memory that the command uses until it is answered. */
   readonly bytes: number;
-  /** Set when the reply is no longer wanted. The command must not be appended after that. */
-  isWithdrawn?: boolean;
+  /** Called when the reply is no longer wanted. The command must not be appended after that. */
+  withdraw?(): void;
+  /** Called when the reply has been taken for writing. */
+  written?(): void;
 }
 
 const FIRST_WINDOW = 8;
@@ -66,8 +68,7 @@ export class ReplyQueue {
     this.pending.shift();
     this.pendingBytes -= head.bytes;
     const { reply } = head;
-    // A forwarded request stays in memory until the leader has answered it too.
-    if (reply.kind !== 'error') head.reply = null;
+    head.written?.();
     return reply;
   }
 
@@ -75,7 +76,7 @@ export class ReplyQueue {
    *  reply must be in the queue. */
   withdrawFrom(first: PendingReply): void {
     for (let last = this.pending.pop(); last !== undefined; last = this.pending.pop()) {
-      last.isWithdrawn = true;
+      last.withdraw?.();
       this.pendingBytes -= last.bytes;
       if (last === first) return;
     }

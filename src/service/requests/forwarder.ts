@@ -100,7 +100,7 @@ export class Forwarder {
 
   submit(request: Request): void {
     assert(request.route !== 'redirect', () => 'a request that is redirected was forwarded');
-    this.ownResults.submitted(request);
+    request.followReads();
     if (this.waiting.length > 0 || !this.route(request)) this.waiting.push(request);
   }
 
@@ -222,7 +222,7 @@ export class Forwarder {
       // takes effect once. Other writes are appended without a session, which could be refused.
       const { isDoubtful, sessionSlot, record } = request;
       if (isDoubtful && sessionSlot !== null && !hasSession(request)) {
-        request.record = sessionSlot.addToRecord(record, this.view.clusterLevel);
+        request.replaceRecord(sessionSlot.addToRecord(record, this.view.clusterLevel));
       }
       return this.proposals.propose(request);
     }
@@ -230,6 +230,7 @@ export class Forwarder {
     this.link ??= new LeaderConnection({ options: this.options, view: this.view }, leader, this);
     if (!this.link.isOpen || !this.fits(this.link, request)) return false;
     if (this.needsSlot(request) && !this.sessions.place(request)) return false;
+    request.copyWas('forwarded');
     this.link.send(request);
     return true;
   }
@@ -272,13 +273,13 @@ export class Forwarder {
     const { connection, isRead, sessionSlot } = request;
     const lacksResult = sessionSlot !== null && (code === 'REPLYTOOLONG' || isDroppedReply(reply));
     if (!lacksResult && this.mustRepeat(request, code)) {
-      held.add(request);
+      this.hold(request, code === 'UNKNOWN');
       if (!SESSION_REFUSED.has(code)) this.pause();
     } else if (NOT_APPLIED_CODES.has(code)) {
       request.answer(reply);
     } else if (isRead && held.hasAnyOf(connection)) {
       // The read has overtaken an earlier command, but has had no effect. So both are sent again.
-      held.add(request);
+      this.hold(request, true);
     } else {
       const isInLog = lacksResult || (sessionSlot !== null && code === '');
       const reads = isInLog ? request.unansweredReads() : [];
@@ -286,7 +287,7 @@ export class Forwarder {
       held.refuse(connection);
       connection.lastIndex = ELSEWHERE;
       if (lacksResult || reads.length > 0) this.ownResults.await(request, reply, reads);
-      else if (request.isStale && reply.kind !== 'error')
+      else if (request.traits.isStale && reply.kind !== 'error')
         this.reads.answerOnceCaughtUp(request, reply);
       else request.answer(reply);
     }
@@ -296,10 +297,7 @@ export class Forwarder {
    *  outcome. */
   private mustRepeat(request: Request, code: string): boolean {
     if (LEADS_ELSEWHERE.has(code)) return true;
-    if (code === 'UNKNOWN' && isRepeatable(request)) {
-      this.doubt(request);
-      return true;
-    }
+    if (code === 'UNKNOWN') return isRepeatable(request);
     const { sessionSlot } = request;
     if (sessionSlot === null) return false;
     if (code === 'NOTAPPLIED') return true;
@@ -309,9 +307,7 @@ export class Forwarder {
     // An earlier copy of the write may still take effect, so a retry is safe only with the same session
     // and sequence number.
     if (request.isDoubtful) return code === 'ONCEFULL' && sessionSlot.acknowledgesMore;
-    sessionSlot.end();
-    request.sessionSlot = null;
-    request.mayUseSession = false;
+    request.leaveSession();
     return true;
   }
 
@@ -323,10 +319,9 @@ export class Forwarder {
     this.doubtedAtMs = Number.POSITIVE_INFINITY;
     for (const request of requests) {
       if (request.isAnswered) {
-        this.doubt(request);
+        if (!request.isRead) this.held.refuse(request.connection, true);
       } else if (!request.isSent || isRepeatable(request)) {
-        if (request.isSent) this.doubt(request);
-        this.held.add(request);
+        this.hold(request, request.isSent);
       } else {
         this.held.refuse(request.connection);
         request.answer(unknownOutcome(reason));
@@ -371,14 +366,15 @@ export class Forwarder {
   }
 
   /**
-   * Marks a sent write as having an unknown outcome. The client's earlier commands that await a retry
-   * then fail, because they could see this write's effect. Earlier writes whose outcome is also unknown
-   * are still retried.
+   * Holds a request for a retry. If it is a write with an unknown outcome, the client's earlier commands
+   * that await a retry fail, because they could see this write's effect. Earlier writes whose outcome is
+   * also unknown are still retried.
    */
-  private doubt(request: Request): void {
-    if (request.isRead) return;
-    request.isDoubtful = true;
-    this.held.refuse(request.connection, true);
+  private hold(request: Request, mayHaveRun: boolean): void {
+    const mayHaveEffect = mayHaveRun && !request.isRead;
+    request.copyWas(mayHaveEffect ? 'lost' : 'refused');
+    if (mayHaveEffect) this.held.refuse(request.connection, true);
+    this.held.add(request);
   }
 
   private expireWaiting(nowMs: number): void {

@@ -32,6 +32,8 @@ export class LocalReads {
   /** The batches of waiting reads, oldest first. */
   private readonly batches = new Queue<Batch>();
   private readonly stale = new Queue<Request>();
+  /** The leader's replies to the waiting reads of level `log` (`answerOnceCaughtUp`). */
+  private readonly heldReplies = new WeakMap<Request, Reply>();
 
   constructor(context: ServiceContext, toLog: (request: Request) => void) {
     this.context = context;
@@ -61,7 +63,7 @@ export class LocalReads {
    */
   answerOnceCaughtUp(request: Request, reply: Reply): void {
     const { view } = this.context;
-    request.heldReply = reply;
+    this.heldReplies.set(request, reply);
     // A stopping node won't answer the client's next read itself, so the reply needn't be held back.
     if (view.phase === 'stopping') request.answer(reply);
     else if (!this.awaitRound(request)) request.answer(catchingUp(view));
@@ -128,8 +130,8 @@ export class LocalReads {
         return;
       }
       const request = queue.shift()!;
-      if (request.heldReply !== null) {
-        request.answer(request.heldReply);
+      if (request.level === 'log') {
+        request.answer(this.heldReplies.get(request)!);
         continue;
       }
       // If an earlier read of this client has gone to the log after all, this read must follow it there

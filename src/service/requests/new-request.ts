@@ -21,7 +21,7 @@ import type {
 import { readLevelOf, usualLevelOf } from './read-level.ts';
 import { redirectFormOf } from './redirects.ts';
 import { needsLargerLimits, needsUpgrade } from './refusals.ts';
-import { Request, type Requester } from './request.ts';
+import { ORDINARY, Request, type Requester, type RequestTraits } from './request.ts';
 import { routeOf, routingOf } from './route.ts';
 
 /**
@@ -70,14 +70,25 @@ export function newRequest(
     redirectFormOf(connection, inline),
     services.now(),
     routingOf(route, connection, record, () => outer?.args ?? args),
+    needsEntry
+      ? ORDINARY
+      : traitsOfRead(connection, services, outer, spec.isRead && isSkippable(opcode)),
   );
-  if (outer !== null) request.mayUseSession = false;
-  if (needsEntry) return request;
-  const asked = outer?.level ?? null;
-  request.level = readLevelOf(connection, services, asked);
-  request.isStale = usualLevelOf(connection, services, asked) === 'stale';
-  request.isPlainRead = spec.isRead && outer === null && !request.isStale && isSkippable(opcode);
+  if (outer !== null) request.leaveSession();
   return request;
+}
+
+function traitsOfRead(
+  connection: RequestingClient,
+  services: Services<RequestParts>,
+  outer: OuterCommand | null,
+  runsAnywhere: boolean,
+): RequestTraits {
+  const asked = outer?.level ?? null;
+  const level = readLevelOf(connection, services, asked);
+  const isStale = usualLevelOf(connection, services, asked) === 'stale';
+  const isPlainRead = runsAnywhere && outer === null && !isStale;
+  return { level, isStale, isPlainRead, hashSlot: 0, heapBytes: 0 };
 }
 
 /** Encodes a client's command for the log, with its user and database. */

@@ -50,13 +50,6 @@ export class OwnResults {
     this.sessions = sessions;
   }
 
-  /** Must be called for each request, in the order of its client. */
-  submitted(request: Request): void {
-    const { connection } = request;
-    request.readBefore = connection.lastRead ?? null;
-    connection.lastRead = request.isPlainRead ? request : null;
-  }
-
   /** Called before this node applies a command. */
   applying(record: Uint8Array): void {
     const write = this.sessions.requestOf(record);

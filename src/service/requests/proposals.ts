@@ -68,9 +68,7 @@ export class Proposals {
       last === null || term > last.term || (term === last.term && index > last.index),
       () => `entry (${term}, ${index}) proposed after (${last?.term}, ${last?.index})`,
     );
-    request.index = index;
-    request.term = term;
-    request.connection.lastIndex = index;
+    request.appended(index, term);
     request.trace?.appended(log!.now(), request);
     this.queue.push(request);
     return true;
@@ -91,12 +89,10 @@ export class Proposals {
     }
     const user = userOf(request.record, ENTRY_HEADER_BYTES);
     const { clusterLevel } = this.view;
-    request.record = encodeCommand({ kind: 'outcome' }, undefined, clusterLevel, session, user);
-    const { convert } = request;
-    request.convert = (reply) => {
-      const truth = isCancellation(reply) ? refusal : reply;
-      return convert === null ? truth : convert(truth);
-    };
+    request.replaceRecord(
+      encodeCommand({ kind: 'outcome' }, undefined, clusterLevel, session, user),
+    );
+    request.addConversion((reply) => (isCancellation(reply) ? refusal : reply));
     return true;
   }
 

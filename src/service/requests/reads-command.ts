@@ -36,7 +36,7 @@ export const reads: RequestHandler = (connection, services, args) => {
     args: forwardedRead(connection, services, command),
   });
   if ('kind' in request) return request;
-  if (level === 'stale') request.convert = (reply) => withAge(reply, services.view);
+  if (level === 'stale') request.addConversion((reply) => withAge(reply, services.view));
   connection.dispatcher.submit(request, spec, command);
   return null;
 };

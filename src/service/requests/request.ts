@@ -1,8 +1,9 @@
+import { assert } from '../../base/assert.ts';
 import { INDEX_ZERO, type Index, index, TERM_ZERO, type Term } from '../../base/ids.ts';
 import type { Reply } from '../../base/reply.ts';
 import { isCancelled } from '../../kv/commands/once.ts';
 import type { Address } from '../../platform/network.ts';
-import type { CommandSpec } from '../../protocol/commands/command-table.ts';
+import { type CommandSpec, commandSlot } from '../../protocol/commands/command-table.ts';
 import {
   type ErrorReply,
   NOT_APPLIED_CODES,
@@ -15,6 +16,7 @@ import type { PipelinedCommand } from '../../protocol/resp/command-connection.ts
 import { verdictCode } from '../../protocol/verdict.ts';
 import type { CommandTrace } from '../timing/command-trace.ts';
 import type { RefusalWindow } from './refusal-window.ts';
+import { type CopyEvent, isInDoubt, type RequestState, stateAfter } from './request-state.ts';
 import type { SessionSlot } from './session-slot.ts';
 
 /**
@@ -97,17 +99,41 @@ export interface Requester {
   violated(invariant: string): void;
 }
 
+/** What sets a request apart from an ordinary write. */
+export interface RequestTraits {
+  /** How a read is to be answered. Only `log` makes an entry. */
+  readonly level: ReadLevel;
+  /** The client reads at level `stale`, even if this read has to go through the log. */
+  readonly isStale: boolean;
+  /** The command is a read that any node can answer from its state, with no command around it. */
+  readonly isPlainRead: boolean;
+  /** The hash slot for a MOVED reply, if the command's own arguments don't show it; otherwise 0. */
+  readonly hashSlot: number;
+  /** What the conversion of its reply keeps on the JavaScript heap (clients/heap-use.ts). */
+  readonly heapBytes: number;
+}
+
+export const ORDINARY: RequestTraits = {
+  level: 'log',
+  isStale: false,
+  isPlainRead: false,
+  hashSlot: 0,
+  heapBytes: 0,
+};
+
 /**
  * One replicated command of a client, from its arrival until it is answered. It also holds the
  * place of its reply, because the replies of a connection leave in the order of its commands.
+ *
+ * Only its own methods change it. request-state.ts says when it may have been applied.
  */
-export class Request implements PipelinedCommand {
+export interface Request extends Readonly<MutableRequest> {}
+
+class MutableRequest implements PipelinedCommand {
   readonly connection: Requester;
-  /** The encoded command, with room for an entry's header (base/entry.ts). Appending it fills in the
-   *  header, and the bytes must not change afterwards. */
-  record: Uint8Array;
   /** The command changes nothing, so it may be sent again. */
   readonly isRead: boolean;
+  readonly traits: RequestTraits;
   readonly redirectForm: RedirectForm;
   readonly arrivedMs: number;
   /** The earliest time at which the command may have reached this node; null if the client has no
@@ -118,44 +144,37 @@ export class Request implements PipelinedCommand {
   readonly forwardedBytes: Uint8Array | null;
   /** The memory that the request uses. */
   readonly bytes: number;
-  /** The hash slot of the first key, for a MOVED reply. It is computed only for a request that may be
-   *  redirected, and is 0 without a key. */
-  hashSlot = 0;
+
+  private state: RequestState = 'waiting';
+  /** The encoded command, with room for an entry's header (base/entry.ts). Appending it fills in the
+   *  header, and the bytes must not change afterwards. */
+  record: Uint8Array;
+  /** The level of its traits, until it turns out to need an entry. */
+  level: ReadLevel;
+  /** The hash slot of the first key, once `findSlot` was called; 0 without a key. */
+  hashSlot: number;
   /** The entry that this node appended for the request; 0: none. */
   index: Index = INDEX_ZERO;
   term: Term = TERM_ZERO;
+  /** The client is gone, or may be, so the command must not be appended any more. */
+  isWithdrawn = false;
+
   /** Whether the forwarder may send the command in a session of this node. */
   mayUseSession = true;
   /** The session and sequence number of a forwarded write, from when it is first sent; otherwise null. */
   sessionSlot: SessionSlot | null = null;
-  /** The command is a read that any node can answer from its state, with no command around it. */
-  isPlainRead = false;
   /** The client's previous command, if that was a forwarded plain read without a reply. */
   readBefore: Request | null = null;
-  /** A copy of the command was sent, and its outcome is unknown. */
-  isDoubtful = false;
-  /** The client is gone, or may be, so the command must not be appended any more. */
-  isWithdrawn = false;
-  /** Whether the forwarded request was sent. The connection to the leader sets it. */
+  /** This field belongs to the connection to the leader (`PipelinedCommand`). */
   isSent = false;
-  /** How a read is answered. Only `log` makes an entry. */
-  level: ReadLevel = 'log';
-  /** The client reads at level `stale`, even if this read has to go through the log. */
-  isStale = false;
-  /** The leader's reply to a stale read, held back until this node has caught up. */
-  heldReply: Reply | null = null;
+
   /** The command under which INFO counts this request; null if no client has sent it. */
   countedAs: CommandSpec | null = null;
   /** The trace that times the command; null if it isn't traced. */
   trace: CommandTrace | null = null;
-  /** Converts the command's reply to the one that the client expects; null if no conversion is needed. */
-  convert: ((reply: Reply) => Reply) | null = null;
-  /** What `convert` keeps on the JavaScript heap (clients/heap-use.ts). */
-  heapBytes = 0;
+  private convert: ((reply: Reply) => Reply) | null = null;
   /** The reply; null until the request is answered, and again once a result has been written. */
   reply: Reply | null = null;
-  /** Set by `answer`. */
-  isAnswered = false;
 
   constructor(
     connection: Requester,
@@ -164,16 +183,93 @@ export class Request implements PipelinedCommand {
     redirectForm: RedirectForm,
     arrivedMs: number,
     { route, forwardedBytes }: Routing,
+    traits: RequestTraits = ORDINARY,
   ) {
     this.connection = connection;
     this.record = record;
     this.isRead = isRead;
+    this.traits = traits;
+    this.level = traits.level;
+    this.hashSlot = traits.hashSlot;
     this.redirectForm = redirectForm;
     this.arrivedMs = arrivedMs;
     this.receivedMs = connection.refusalWindow?.inputSinceMs ?? null;
     this.route = route;
     this.forwardedBytes = forwardedBytes;
     this.bytes = record.length + (forwardedBytes?.length ?? 0);
+  }
+
+  get isAnswered(): boolean {
+    return this.state === 'answered';
+  }
+
+  /** Whether a copy of the unanswered command was sent, and its outcome is unknown. */
+  get isDoubtful(): boolean {
+    return isInDoubt(this.state);
+  }
+
+  /** Records what has happened to a copy for the leader. */
+  copyWas(event: Exclude<CopyEvent, 'appended'>): void {
+    this.state = stateAfter(this.state, event);
+  }
+
+  appended(index: Index, term: Term): void {
+    this.state = stateAfter(this.state, 'appended');
+    this.index = index;
+    this.term = term;
+    this.connection.lastIndex = index;
+  }
+
+  replaceRecord(record: Uint8Array): void {
+    assert(this.index === INDEX_ZERO, () => 'the record of an appended request was replaced');
+    this.record = record;
+  }
+
+  joinSession(slot: SessionSlot): void {
+    assert(this.state === 'waiting', () => `a request that is ${this.state} joined a session`);
+    this.sessionSlot = slot;
+  }
+
+  /** Later copies go without a session of this node. */
+  leaveSession(): void {
+    assert(!this.isDoubtful, () => 'a write that may have been applied left its session');
+    this.sessionSlot?.end();
+    this.sessionSlot = null;
+    this.mayUseSession = false;
+  }
+
+  requireEntry(): void {
+    this.level = 'log';
+  }
+
+  withdraw(): void {
+    this.isWithdrawn = true;
+  }
+
+  /** Computes `hashSlot`, which only a request that may be redirected needs. */
+  findSlot(spec: CommandSpec, args: readonly Uint8Array[]): void {
+    this.hashSlot ||= commandSlot(spec, args);
+  }
+
+  countAs(spec: CommandSpec): void {
+    this.countedAs = spec;
+  }
+
+  traceWith(trace: CommandTrace | null): void {
+    this.trace = trace;
+  }
+
+  /** Converts the reply before the conversions that were added earlier get it. */
+  addConversion(first: (reply: Reply) => Reply): void {
+    const { convert } = this;
+    this.convert = convert === null ? first : (reply) => convert(first(reply));
+  }
+
+  /** Must be called for each request that may be forwarded, in the order of its client. */
+  followReads(): void {
+    const { connection } = this;
+    this.readBefore = connection.lastRead ?? null;
+    connection.lastRead = this.traits.isPlainRead ? this : null;
   }
 
   /** The plain reads directly before this command that have no reply yet, latest first. */
@@ -190,11 +286,11 @@ export class Request implements PipelinedCommand {
       this.connection.violated('a request was answered twice');
       return;
     }
-    this.isAnswered = true;
+    const outcome = this.outcomeOf(given);
+    this.state = 'answered';
     this.sessionSlot?.end();
     this.readBefore = null;
     if (this.connection.lastRead === this) this.connection.lastRead = null;
-    const outcome = this.outcomeOf(given);
     const told = this.isLeaderless(outcome) ? this.connection.detourOf(this, outcome) : outcome;
     const reply = this.convert === null ? told : this.convert(told);
     if (this.trace === null || !this.trace.answered(this, reply)) this.finish(reply);
@@ -224,4 +320,12 @@ export class Request implements PipelinedCommand {
     this.reply = reply;
     this.connection.answered(this);
   }
+
+  /** Frees a result, because a forwarded request stays in memory until the leader has answered it too. */
+  written(): void {
+    if (this.reply?.kind !== 'error') this.reply = null;
+  }
 }
+
+export const Request: new (...args: ConstructorParameters<typeof MutableRequest>) => Request =
+  MutableRequest;

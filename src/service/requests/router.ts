@@ -3,7 +3,7 @@ import type { Limits } from '../../base/limits.ts';
 import { Queue } from '../../base/queue.ts';
 import { NULL } from '../../base/reply.ts';
 import type { Clock } from '../../platform/clock.ts';
-import { type CommandSpec, commandSlot } from '../../protocol/commands/command-table.ts';
+import type { CommandSpec } from '../../protocol/commands/command-table.ts';
 import { clusterDown, type ErrorReply, tryAgain } from '../../protocol/errors.ts';
 import type { ReadLevel } from '../../protocol/read-level.ts';
 import { verdictCode } from '../../protocol/verdict.ts';
@@ -82,7 +82,7 @@ export class Router {
     this.pendingBytes += request.bytes;
     if (isFull) {
       request.connection.counts.entries++;
-      request.level = 'log';
+      request.requireEntry();
       request.answer(tryAgain('too many requests are pending on this node'));
       return;
     }
@@ -93,25 +93,25 @@ export class Router {
       );
     }
     if (request.level !== 'log') {
-      request.hashSlot ||= commandSlot(spec, args);
+      request.findSlot(spec, args);
       if (this.reads.take(request)) {
         counts.reads++;
         return;
       }
     }
-    request.level = 'log';
+    request.requireEntry();
     counts.entries++;
     if (request.arrivedMs >= this.traces.nextSampleMs && request.trace === null) {
-      request.trace = this.traces.sample(spec.name, request.arrivedMs);
+      request.traceWith(this.traces.sample(spec.name, request.arrivedMs));
     }
     if (request.route !== 'redirect') {
-      request.hashSlot ||= commandSlot(spec, args);
+      request.findSlot(spec, args);
       this.forwarder.submit(request);
       return;
     }
     const isFirst = this.waiting.length === 0 && !isBehindRefusal(request);
     if (isFirst && this.proposals.propose(request)) return;
-    request.hashSlot ||= commandSlot(spec, args);
+    request.findSlot(spec, args);
     if (!isFirst || !this.redirect(request)) this.waiting.push(request);
   }
 
@@ -127,7 +127,7 @@ export class Router {
     const { counts } = request.connection;
     counts.reads--;
     counts.entries++;
-    request.level = 'log';
+    request.requireEntry();
     if (request.route !== 'redirect') this.forwarder.submit(request);
     else if (this.waiting.length > 0 || !this.proposals.propose(request)) {
       this.waiting.push(request);

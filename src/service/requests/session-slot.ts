@@ -159,8 +159,9 @@ export class ForwardingSessions {
     if (session === null) return true;
     if (session.unacknowledged >= followerWritesMax(this.context.options.limits.sessions))
       return false;
-    request.sessionSlot = new SessionSlot(session, this.pending);
-    this.pending.set(request.sessionSlot.name, request);
+    const slot = new SessionSlot(session, this.pending);
+    request.joinSession(slot);
+    this.pending.set(slot.name, request);
     return true;
   }
 

@@ -28,7 +28,7 @@ export const explain: RequestHandler<'traces'> = (connection, services, args) =>
   const outer = { session: null, level: 'log', args } as const;
   const request = newRequest(connection, services, spec, command, false, outer);
   if ('kind' in request) return request;
-  request.trace = services.traces.explain(spec.name, request.arrivedMs);
+  request.traceWith(services.traces.explain(spec.name, request.arrivedMs));
   if (request.trace === null) return tryAgain('too many commands are being explained');
   connection.dispatcher.submit(request, spec, command);
   return null;

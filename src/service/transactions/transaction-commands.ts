@@ -34,7 +34,13 @@ import { HEAP } from '../clients/heap-use.ts';
 import { recordOf } from '../requests/new-request.ts';
 import { redirectFormOf } from '../requests/redirects.ts';
 import { DISK_CODE, needsUpgrade } from '../requests/refusals.ts';
-import { type RedirectForm, Request, type Route } from '../requests/request.ts';
+import {
+  ORDINARY,
+  type RedirectForm,
+  Request,
+  type RequestTraits,
+  type Route,
+} from '../requests/request.ts';
 import { routeOf, routingOf } from '../requests/route.ts';
 import { LocalCommands } from './local-commands.ts';
 import type { Queued } from './transaction.ts';
@@ -59,6 +65,7 @@ function convertedRequest(
   route: Route,
   words: () => RequestWords,
   convert: (reply: Reply) => Reply,
+  traits: RequestTraits,
   form: RedirectForm = redirectFormOf(connection),
   followsRefusedSelect = false,
 ): Request {
@@ -71,8 +78,8 @@ function convertedRequest(
   );
   const routing = routingOf(route, connection, record, words);
   const isRead = command.kind === 'keyrev';
-  const request = new Request(connection, record, isRead, form, services.now(), routing);
-  request.convert = convert;
+  const request = new Request(connection, record, isRead, form, services.now(), routing, traits);
+  request.addConversion(convert);
   return request;
 }
 
@@ -166,8 +173,8 @@ export const watch: RequestHandler = (connection, services, args) => {
       }
       return OK;
     },
+    { ...ORDINARY, heapBytes: 2 * keys.length * HEAP.argument }, // the arguments, and their copies
   );
-  request.heapBytes = 2 * keys.length * HEAP.argument; // the arguments, and their copies
   connection.dispatcher.submit(request, keyrev, args);
   return null;
 };
@@ -237,13 +244,12 @@ export function execute(
     route,
     words,
     (reply) => resultOf(reply, hasLocal ? null : queue, guards.length > 0),
+    { ...ORDINARY, hashSlot: slot ?? 0, heapBytes: hasLocal ? 0 : heapBytes },
     // A transaction with watched keys never gets MOVED: the client would retry it without them.
     guards.length > 0 ? redirectFormOf(connection, true) : undefined,
     hasScriptAfterRefusal,
   );
-  request.hashSlot = slot ?? 0;
   if (!hasLocal) {
-    request.heapBytes = heapBytes;
     connection.dispatcher.submit(request, command, args);
     return null;
   }
@@ -267,6 +273,7 @@ function askForOutcome(
     routeOf(connection, services),
     () => args.slice(0, -1),
     (reply) => resultOf(reply, null, false),
+    ORDINARY,
   );
   connection.dispatcher.submit(request, outcome, args);
 }

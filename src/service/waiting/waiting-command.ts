@@ -291,14 +291,14 @@ export class WaitingCommand implements Deferred, Requester {
   endInput(): void {
     this.ending = 'input-ended';
     if (this.attempt === null) this.end(this.nothing);
-    else this.attempt.isWithdrawn = true;
+    else this.attempt.withdraw();
   }
 
   /** The connection is closed, so no element may be taken for this command. */
   abandon(): void {
     if (this.isOver) return;
     this.state = 'over';
-    if (this.attempt !== null) this.attempt.isWithdrawn = true;
+    this.attempt?.withdraw();
     this.others.left(this);
   }
 

@@ -82,7 +82,7 @@ describe('with --reads stale, the level of a read', () => {
 test('a follower answers no read beside a write if it is wrapped, or of a client that reads stale', () => {
   const stage = new Stage();
   const isPlain = (outer: OuterCommand | null) =>
-    (stage.parse('GET a', stage.client, outer) as Request).isPlainRead;
+    (stage.parse('GET a', stage.client, outer) as Request).traits.isPlainRead;
   assert.deepEqual(
     [isPlain(null), isPlain({ session: null, level: null, args: [] })],
     [true, false],

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { writeTime } from '../../../src/base/command-time.ts';
 import { ENTRY_HEADER_BYTES } from '../../../src/base/entry.ts';
-import { index } from '../../../src/base/ids.ts';
+import { index, term } from '../../../src/base/ids.ts';
 import { error } from '../../../src/base/reply.ts';
 import { droppedReply } from '../../../src/protocol/errors.ts';
 import { defaultRequestTiming } from '../../../src/service/options.ts';
@@ -96,7 +96,7 @@ describe('a follower that applies a write that it has forwarded', () => {
   test('answers no read if an earlier copy of the write may be in the state', () => {
     const stage = new Stage();
     const [, write] = stage.forward('GET a', 'INCR a');
-    write!.isDoubtful = true;
+    write!.copyWas('lost');
     stage.apply(stage.copyOf(write!));
     stage.expectAnswers('INCR a: 1');
   });
@@ -104,7 +104,8 @@ describe('a follower that applies a write that it has forwarded', () => {
   test('answers no read that it has appended to its own log meanwhile', () => {
     const stage = new Stage();
     const [read, write] = stage.forward('GET a', 'INCR a');
-    read!.index = index(9);
+    read!.copyWas('refused');
+    read!.appended(index(9), term(1));
     stage.apply(stage.copyOf(write!));
     stage.expectAnswers('INCR a: 1');
   });

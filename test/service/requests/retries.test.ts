@@ -82,7 +82,7 @@ describe('a forwarded write in a session', () => {
   test('is not retried once its client has withdrawn it', () => {
     const stage = new Stage();
     const requests = [...stage.forward('LPOP a'), stage.submit('LPOP b')];
-    for (const request of requests) request.isWithdrawn = true;
+    for (const request of requests) request.withdraw();
     stage.reconnect();
     stage.expectAnswers('LPOP a: UNKNOWN', 'LPOP b: null');
     assert.match(textOf(requests[0]!), /the connection to the leader was lost/);

@@ -27,7 +27,7 @@ describe('a command that waits for a leader', () => {
       stage.submit('INCR a', modern),
       stage.submit('LPOP a'),
     ];
-    requests[2]!.isWithdrawn = true;
+    requests[2]!.withdraw();
     assert.equal(stage.router.isWaiting, true);
     stage.elect(3);
     assert.deepEqual(requests.map(textOf), ['MOVED 15495 n3:7001', 'REDIRECT n3:7001', 'null']);

@@ -39,7 +39,7 @@ export const wordsOf = (command: string): Uint8Array[] => command.split(' ').map
 
 /** A reply, or that of a request, in one line. */
 export function textOf(subject: Request | Reply): string {
-  const reply = subject instanceof Request ? subject.reply : subject;
+  const reply = 'kind' in subject ? subject : subject.reply;
   if (reply === null) return 'unanswered';
   if ('text' in reply) return reply.text;
   if (reply.kind === 'array') return reply.items.map(textOf).join();
