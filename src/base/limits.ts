@@ -109,8 +109,8 @@ export interface Limits extends CommandLimits {
    *  nodes. */
   readonly historyBytesMax: number;
   readonly sessions: SessionLimits;
-  /** How much of a snapshot is written in one turn of the event loop. This takes much less than a
-   *  millisecond. */
+  /** How much of a snapshot is written in one turn of the event loop. A busy node writes more, to
+   *  keep pace with its log. */
   readonly snapshotSliceBytes: number;
   /** The part of a snapshot that is read and sent to a follower at once. */
   readonly snapshotChunkBytesMax: number;

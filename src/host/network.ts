@@ -1,4 +1,5 @@
 import * as net from 'node:net';
+import { CLOSES_PER_PASS, HANDSHAKES_PER_PASS } from '../base/shares.ts';
 import type { Timer } from '../platform/clock.ts';
 import {
   type Accept,
@@ -11,6 +12,8 @@ import {
   type StreamHandlers,
   type TlsTrouble,
 } from '../platform/network.ts';
+import { NodeClock } from './clock.ts';
+import { ConnectionWork, type Pacer } from './connection-work.ts';
 import { NodeListener } from './listener.ts';
 import { SharedLookup } from './lookup.ts';
 import { idleClock, patientClock } from './patient-clock.ts';
@@ -54,6 +57,7 @@ const sharesMemory = process.platform !== 'win32';
 /** TCP with Node's sockets, and TLS over it. Everything that is written in one callback is sent in one
  *  system call. */
 export class NodeNetwork implements Network {
+  readonly connectionWork: ConnectionWork = new ConnectionWork(new NodeClock());
   private readonly onListenerError: (error: Error) => void;
   private readonly names: SharedLookup;
   /** How connections use TLS; null if none does. */
@@ -85,14 +89,21 @@ export class NodeNetwork implements Network {
 
   private makeServer(accept: Accept): net.Server {
     const options = { ...socketOptions, pauseOnConnect: true };
+    const { connectionWork } = this;
+    const handshakes = connectionWork.pacer(HANDSHAKES_PER_PASS);
+    const closes = connectionWork.pacer(CLOSES_PER_PASS);
     const server = net.createServer(options, (accepted) => {
+      connectionWork.note();
       const remote = { host: accepted.remoteAddress ?? '', port: accepted.remotePort ?? 0 };
-      const stream = new NodeStream(this, true);
+      const stream = new NodeStream(this, true, closes);
       if (this.tls === null) {
         stream.attach(this.withSharedMemory(accepted, stream));
       } else {
         stream.hold(accepted);
-        this.tls.admit(accepted, (socket) => stream.attach(socket, accepted));
+        this.tls.admit(accepted, handshakes, (socket) => {
+          connectionWork.note();
+          stream.attach(socket, accepted);
+        });
       }
       stream.handlers = accept(stream, remote);
     });
@@ -186,6 +197,8 @@ export class NodeStream implements Stream {
   /** Receives the stream's events. The network sets it before the first event. */
   handlers: StreamHandlers | null = null;
   private readonly network: NodeNetwork;
+  /** Spreads the closing of accepted connections over time; null for a dialed one. */
+  private readonly closes: Pacer | null;
   /** Why the network could not secure the connection. */
   tlsTrouble: TlsTrouble | null = null;
   /**
@@ -216,7 +229,8 @@ export class NodeStream implements Stream {
    *  progress. */
   private isNameUnknown = false;
 
-  constructor(network: NodeNetwork, opened: boolean) {
+  constructor(network: NodeNetwork, opened: boolean, closes: Pacer | null = null) {
+    this.closes = closes;
     this.network = network;
     this.opened = opened;
   }
@@ -243,6 +257,7 @@ export class NodeStream implements Stream {
     this.socket = socket;
     this.tcp = socket;
     this.isHeld = true;
+    this.paceReset(socket);
     this.letEnd();
     socket.on('error', (error) => this.isHeld && this.onError(error));
     socket.on('close', () => this.isHeld && this.onClose());
@@ -263,7 +278,9 @@ export class NodeStream implements Stream {
     const mine = () => this.socket === socket;
     socket.on(tcp === socket ? 'connect' : 'secureConnect', () => mine() && this.onConnect());
     socket.on('data', (chunk) => this.onData(chunk));
-    socket.on('end', () => mine() && this.onEnd());
+    const end = () => mine() && this.onEnd();
+    socket.on('end', () => (this.closes === null ? end() : this.closes(end)));
+    this.paceReset(socket);
     socket.on('drain', () => this.handlers?.onDrain());
     socket.on('error', (error) => mine() && this.onError(error));
     socket.on('close', () => mine() && this.onClose());
@@ -272,6 +289,19 @@ export class NodeStream implements Stream {
     if (this.isPaused) socket.pause();
     else socket.resume();
     this.release();
+  }
+
+  /** Node destroys a socket as soon as it sees an error, which is most of the cost of a reset. */
+  private paceReset(socket: net.Socket): void {
+    const { closes } = this;
+    if (closes === null) return;
+    socket.destroy = (error) => {
+      const destroy = () => net.Socket.prototype.destroy.call(socket, error);
+      if (!error) return destroy();
+      this.broken = true;
+      closes(destroy);
+      return socket;
+    };
   }
 
   /** Unrefs the socket, unless connections are meant to keep the process running. */

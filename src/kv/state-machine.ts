@@ -15,7 +15,7 @@ import type { Users } from './access/users.ts';
 import { belowCeiling, mayOutgrow } from './ceiling.ts';
 import type { AwaitedKeys } from './changes/awaited-keys.ts';
 import { ChangeRecorder } from './changes/change-recorder.ts';
-import type { Changes, KeyVisitor } from './changes/history.ts';
+import type { Changes, KeyVisitor, Visit } from './changes/history.ts';
 import { PLAIN_EVENTS } from './changes/key-events.ts';
 import type { Publications } from './changes/publications.ts';
 import type { ValueType } from './collections/value-type.ts';
@@ -274,12 +274,13 @@ export class StateMachine {
     return history.read(prefix, from, revision, countMax, bytesMax, scanBytesMax, database);
   }
 
-  /**
-   * Visits the key of every change since a revision.
-   * @returns false if the history no longer reaches back to that revision
-   */
-  visitChangedKeys(from: number, visit: KeyVisitor): boolean {
-    return this.state.history.visitKeys(from, visit);
+  /** Visits the key of every change since a revision (`History.visitKeys`). */
+  visitChangedKeys(
+    from: number,
+    visit: KeyVisitor,
+    bytesMax: number = Number.POSITIVE_INFINITY,
+  ): Visit {
+    return this.state.history.visitKeys(from, this.revision, visit, bytesMax);
   }
 
   /** Postpones sorting the keys until `arrange`, which speeds up the replay of a log. */

@@ -3,6 +3,7 @@ import type { Entry } from '../base/entry.ts';
 import { INDEX_ZERO, type Index, indexPlus } from '../base/ids.ts';
 import { defaultLimits } from '../base/limits.ts';
 import type { Reply } from '../base/reply.ts';
+import { REPLY_BYTES_PER_TURN, WORK_PER_TURN } from '../base/shares.ts';
 import { roughReplyBytes } from '../kv/commands/reply-size.ts';
 import type { StateMachine } from '../kv/state-machine.ts';
 import type { FatalEntries } from './fatal-entries.ts';
@@ -27,14 +28,6 @@ export interface CommittedLog {
   applied(entry: Entry, reply: Reply): void;
 }
 
-/**
- * The most reply bytes that one turn produces. A turn applies only a part of a long backlog, so that
- * heartbeats are not delayed. Replies are limited because a short GET may return a megabyte. Separate
- * limits cover the bytes of commands (`applyBytesPerTurnMax`) and the work of the state machine
- * (`Data.work`).
- */
-const REPLY_BYTES_PER_TURN = 8 * 1024 * 1024;
-const WORK_PER_TURN = 10_000;
 /** The size of one read from memory or from disk. */
 const READ_BYTES = 1024 * 1024;
 

@@ -4,6 +4,7 @@ import { type Entry, EntryType } from '../base/entry.ts';
 import { FEATURE_LEVEL, type FeatureLevel } from '../base/feature-level.ts';
 import { type Index, NOBODY, type NodeId, TERM_ZERO, type WalSequence } from '../base/ids.ts';
 import type { Reply } from '../base/reply.ts';
+import { ARRANGE_WORK_PER_TURN, BUSY_HEARTBEAT_MS } from '../base/shares.ts';
 import type { SnapshotInfo } from '../base/snapshot.ts';
 import { levelOf, stampTime } from '../kv/commands/command.ts';
 import type { Clock } from '../platform/clock.ts';
@@ -42,11 +43,6 @@ import { CurrentState } from './time/current-state.ts';
 import { ExpiryTicks } from './time/expiry-ticks.ts';
 import { LogTime } from './time/log-time.ts';
 
-/** The most keys that one turn examines while it sorts the keys of a restored state. That takes one or
- *  two milliseconds. */
-const ARRANGE_WORK_PER_TURN = 20_000;
-/** While a command takes long, a node sends heartbeats this often. */
-const BUSY_HEARTBEAT_MS = 50;
 /** The longest duration that a follower reports to the leader for EXPLAIN. In µs, it still fits into 32
  *  bits. */
 const REPORTED_MS_MAX = 4_000_000;
@@ -428,6 +424,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     if (entry.type === EntryType.Configuration) this.onConfiguration(entry.index, entry.payload);
     this.service.applied(entry, reply);
     if (entry.type === EntryType.Command) this.checks.applied(entry);
+    this.snapshots.applied(entry);
     this.raft.applied(entry.index);
   }
 

@@ -180,7 +180,7 @@ export class Replica {
 
   /** Sends heartbeats out of turn, from which followers learn the commit index. */
   showLife(): void {
-    this.driver?.showLife();
+    if (!this.closed) this.driver?.showLife();
   }
 
   /** Hands over the leadership, answers what is pending, and closes everything. Calls back once. */

@@ -8,7 +8,6 @@ import { Prng } from '../base/prng.ts';
 import { settlable } from '../base/settlable.ts';
 import { START_ID_BYTES } from '../base/start-history.ts';
 import { utf8Encode } from '../base/utf8.ts';
-import { NodeClock } from '../host/clock.ts';
 import { CutOffNetwork } from '../host/cut-off-network.ts';
 import { SharedLookup } from '../host/lookup.ts';
 import { installNodeNative } from '../host/native.ts';
@@ -17,7 +16,7 @@ import { NodePasswords } from '../host/passwords.ts';
 import { NodeHost } from '../host/process-figures.ts';
 import type { TlsPolicy } from '../host/tls/policy.ts';
 import type { Log } from '../platform/log.ts';
-import type { Address, Network } from '../platform/network.ts';
+import type { Address } from '../platform/network.ts';
 import { NONCE_BYTES, type PeerAuth } from '../protocol/peer/peer-proof.ts';
 import type { Member, Place } from '../raft/configuration.ts';
 import { defaultTiming } from '../raft/timing.ts';
@@ -147,6 +146,7 @@ export async function openServer(settings: ServerSettings): Promise<RunningServe
   const cutOff = peerPort === undefined ? null : new CutOffNetwork(peerPort, ...options);
   const network = cutOff ?? new NodeNetwork(...options);
   const replica = openReplica(settings, configuration, directory, network, established, failed);
+  network.connectionWork.whileBusy = () => replica.showLife();
   const stop = () =>
     new Promise<void>((resolve) => {
       replica.stop(resolve);
@@ -221,7 +221,7 @@ function openReplica(
   settings: ServerSettings,
   joined: Uint8Array | null,
   { disk, claim, release }: OpenDirectory,
-  network: Network,
+  network: NodeNetwork,
   onEstablished: () => void,
   onFatal: (reason: Failure) => void,
 ): Replica {
@@ -238,7 +238,7 @@ function openReplica(
     disk,
     claim,
     network,
-    clock: new NodeClock(),
+    clock: network.connectionWork.clock,
     host: new NodeHost(),
     random: new Prng(readU32(seed, 0) + (readU32(seed, 4) & 0x1fffff) * 2 ** 32),
     freshDirectoryId: randomBytes(CLUSTER_ID_BYTES),

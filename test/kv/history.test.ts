@@ -76,9 +76,11 @@ describe('the history of changes', () => {
     for (const line of ['SET a 1', 'MSET b 2 c 3', 'DEL a', 'FLUSHALL']) kv.run(line);
     const keysFrom = (from: number) => {
       const keys: string[] = [];
-      const isComplete = kv.machine.visitChangedKeys(from, (part, keyFrom, keyTo) => {
-        keys.push(byteString(part, keyFrom, keyTo));
-      });
+      const isComplete =
+        'next' in
+        kv.machine.visitChangedKeys(from, (part, keyFrom, keyTo) => {
+          keys.push(byteString(part, keyFrom, keyTo));
+        });
       return isComplete ? keys : null;
     };
     assert.deepEqual(keysFrom(0), null);

@@ -105,7 +105,7 @@ describe('CHANGES', () => {
     assert.match(client.ask('CHANGES', 'none', 'FROM', String(Number(begin) - 1)), /^-TOOOLD /);
   });
 
-  it('searches a long history in slices, and replies after the first one with a change', {
+  it('needs one round trip for rare changes in a long history', {
     skip: slow,
   }, () => {
     const { world, leader } = started(5, defaultLimits);
@@ -114,8 +114,7 @@ describe('CHANGES', () => {
     for (let i = 0; i < 20; i++) client.ask('SET', 'k', 'v'.repeat(100 * KIB));
     client.ask('SET', 'rare', '2');
     const answer = client.ask('CHANGES', 'rare', 'FROM', '1');
-    const [, next] = /^\[:(\d+) \[\[:1 \$set \$rare \$1\]\]\]$/.exec(answer)!;
-    assert.ok(Number(next) < 15, next);
+    assert.equal(answer, '[:23 [[:1 $set $rare $1] [:22 $set $rare $2]]]');
     assert.equal(client.ask('CHANGES', 'rare', 'FROM', '2'), '[:23 [[:22 $set $rare $2]]]');
     assert.equal(client.ask('CHANGES', 'none', 'FROM', '1'), '[:23 []]');
   });

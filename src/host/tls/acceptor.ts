@@ -1,12 +1,15 @@
 import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { CERTIFICATE_NEEDED, TLS_NEEDED } from '../../protocol/errors.ts';
+import type { Pacer } from '../connection-work.ts';
 import type { Credentials } from './credentials.ts';
 import type { TlsMode, TlsNotice } from './settings.ts';
 import { tlsDetail } from './trouble.ts';
 
 /** A refused client gets this long to read the reason before its connection is closed. */
 const REFUSED_MS = 1000;
+const RECORD_HEADER_BYTES = 5;
+const RECORD_BYTES_MAX = 16_384;
 
 export interface TlsPolicyOptions {
   readonly mode: TlsMode;
@@ -51,28 +54,32 @@ export class TlsAcceptor {
    * @param socket a new connection, paused.
    * @param ready called once with the socket to use, unless the connection is refused or ends first
    */
-  admit(socket: Socket, ready: (socket: Socket) => void): void {
-    this.look(socket, Buffer.alloc(0), ready);
+  admit(socket: Socket, handshakes: Pacer, ready: (socket: Socket) => void): void {
+    this.look(socket, Buffer.alloc(0), handshakes, ready);
   }
 
-  private look(socket: Socket, before: Buffer, ready: (socket: Socket) => void): void {
+  private look(
+    socket: Socket,
+    before: Buffer,
+    handshakes: Pacer,
+    ready: (socket: Socket) => void,
+  ): void {
     socket.once('readable', () => {
       const more: Buffer | null = socket.read();
       const first = more === null ? before : Buffer.concat([before, more]);
       const isTls = startsWithTls(first);
-      if (isTls === null && more !== null) {
-        this.look(socket, first, ready);
+      if (more !== null && (isTls === null || (isTls && isPartOfRecord(first)))) {
+        this.look(socket, first, handshakes, ready);
+        return;
+      }
+      if (isTls) {
+        // A client that hangs up before the end of the handshake must not leave a half-open connection.
+        socket.allowHalfOpen = false;
+        handshakes(() => this.beginHandshake(socket, first, ready));
         return;
       }
       if (first.length > 0) socket.unshift(first);
-      if (isTls) {
-        const key = endsOf(socket);
-        this.pending.set(key, ready);
-        socket.once('close', () => this.pending.delete(key));
-        // A client that hangs up during the handshake must not leave a half-open connection.
-        socket.allowHalfOpen = false;
-        this.server.emit('connection', socket);
-      } else if (first.length === 0 || this.options.mode === 'optional') {
+      if (first.length === 0 || this.options.mode === 'optional') {
         // `ready` is deferred, because Node resumes the socket later in this tick, after its `readable`
         // listener was removed.
         process.nextTick(ready, socket);
@@ -81,6 +88,16 @@ export class TlsAcceptor {
         refuse(socket, isText(first) ? TLS_NEEDED : null);
       }
     });
+  }
+
+  private beginHandshake(socket: Socket, first: Buffer, ready: (socket: Socket) => void): void {
+    // The client may have given up while it waited.
+    if (!socket.readable) return;
+    socket.unshift(first);
+    const key = endsOf(socket);
+    this.pending.set(key, ready);
+    socket.once('close', () => this.pending.delete(key));
+    this.server.emit('connection', socket);
   }
 
   private secured(socket: TLSSocket): void {
@@ -118,6 +135,12 @@ const endsOf = ({ remoteAddress, remotePort, localAddress, localPort }: Socket):
 function startsWithTls(bytes: Uint8Array): boolean | null {
   if (bytes.length > 0 && bytes[0] !== 0x16) return false;
   return bytes.length < 10 ? null : bytes[1] === 3 && bytes[9] === 3;
+}
+
+/** Whether the first TLS record is incomplete. The costly step of a handshake comes at its end. */
+function isPartOfRecord(bytes: Buffer): boolean {
+  const length = bytes.readUInt16BE(3);
+  return length <= RECORD_BYTES_MAX && bytes.length < RECORD_HEADER_BYTES + length;
 }
 
 /** Whether a connection begins with text, such as a client's `*1` or `PING`. A member's frame doesn't,

@@ -1,6 +1,7 @@
 import { isIP, type Socket } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
 import type { Address, TlsTrouble } from '../../platform/network.ts';
+import type { Pacer } from '../connection-work.ts';
 import { TlsAcceptor, type TlsPolicyOptions } from './acceptor.ts';
 import { tlsDetail, tlsTroubleOf } from './trouble.ts';
 
@@ -18,9 +19,9 @@ export class TlsPolicy {
   }
 
   /** Accepts an incoming connection, with or without TLS (`TlsAcceptor.admit`). */
-  admit(socket: Socket, ready: (socket: Socket) => void): void {
+  admit(socket: Socket, handshakes: Pacer, ready: (socket: Socket) => void): void {
     this.acceptor ??= new TlsAcceptor(this.options);
-    this.acceptor.admit(socket, ready);
+    this.acceptor.admit(socket, handshakes, ready);
   }
 
   /**

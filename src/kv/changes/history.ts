@@ -1,4 +1,12 @@
-import { byteString, copyBytes, readU32, readU64, viewOf, writeU64 } from '../../base/bytes.ts';
+import {
+  byteString,
+  copyBytes,
+  EMPTY_BYTES,
+  readU32,
+  readU64,
+  viewOf,
+  writeU64,
+} from '../../base/bytes.ts';
 import { type Revision, revision } from '../../base/ids.ts';
 import { defaultLimits } from '../../base/limits.ts';
 import type { Reread, RereadFindings } from '../memory/reread.ts';
@@ -38,7 +46,24 @@ export interface Change {
 }
 
 /** A callback that receives a key as a range of `bytes`. */
-export type KeyVisitor = (bytes: Uint8Array, keyFrom: number, keyTo: number) => void;
+export type KeyVisitor = (
+  bytes: Uint8Array,
+  keyFrom: number,
+  keyTo: number,
+  revision: number,
+) => void;
+
+/** Where a visit of keys has ended and how many bytes it has passed, or the oldest revision that is left. */
+export type Visit = { readonly next: number; readonly bytes: number } | { readonly begin: number };
+
+/** Reads more of the change whose key a `KeyVisitor` has got. */
+export const visited = {
+  change: (bytes: Uint8Array, keyFrom: number): Change => changeAt(bytes, keyFrom - HEAD_BYTES),
+  database: (bytes: Uint8Array, keyFrom: number): number =>
+    bytes[keyFrom - HEAD_BYTES + KIND_AT]! >> DATABASE_SHIFT,
+  affects: (bytes: Uint8Array, keyFrom: number, database: number): boolean =>
+    matches(bytes, keyFrom - HEAD_BYTES, EMPTY_BYTES, database),
+};
 
 /** The result of a read: the next changes, or the oldest revision that is left if the requested one was
  *  dropped. */
@@ -317,19 +342,26 @@ export class History {
   /**
    * Visits the key of every change since a revision. The key is a part of `bytes`; it is empty if the
    * change is about all keys.
-   * @returns false if the history no longer reaches back to that revision
+   * @param last the revision of the state
+   * @param bytesMax the visit ends with the revision in which it has passed this many bytes
    */
-  visitKeys(from: number, visit: KeyVisitor): boolean {
-    if (!this.isRecording || from < this.beginning) return false;
+  visitKeys(from: number, last: Revision, visit: KeyVisitor, bytesMax: number): Visit {
+    if (from < this.beginning) return { begin: this.isRecording ? this.beginning : last + 1 };
+    let passed = 0;
+    let previous = from;
     for (let b = this.blockOf(from); b < this.blocks.length; b++) {
       const { bytes, end } = this.blocks[b]!;
       for (let at = b === 0 ? this.startAt : 0; at < end; at += recordBytes(bytes, at)) {
-        if (readU64(bytes, at) < from) continue;
+        const own = readU64(bytes, at);
+        if (own < from) continue;
+        if (own > previous && passed >= bytesMax) return { next: own, bytes: passed };
+        previous = own;
+        passed += recordBytes(bytes, at);
         const keyFrom = at + HEAD_BYTES;
-        visit(bytes, keyFrom, keyFrom + readU32(bytes, at + KEY_LENGTH_AT));
+        visit(bytes, keyFrom, keyFrom + readU32(bytes, at + KEY_LENGTH_AT), own);
       }
     }
-    return true;
+    return { next: last + 1, bytes: passed };
   }
 
   /** Hashes all records again. It finds memory corruption in records that an earlier call has hashed. */

@@ -1,3 +1,4 @@
+import { SORT_UNITS_PER_ENTRY } from '../../base/shares.ts';
 import type { Work } from '../work.ts';
 import { BTree } from './b-tree.ts';
 import type { Cells } from './cells.ts';
@@ -12,8 +13,6 @@ const FREE_UNITS = 8;
 /** How many of these units make one of kv/work.ts, and one of `arrange`. */
 const UNITS_PER_WORK = 128;
 const UNITS_PER_CELL = 4;
-/** Each entry advances a sort by this much, which takes about as long as a SET. */
-const ENTRY_UNITS = 128;
 const COLLECTED_PER_SLICE = 256;
 
 /**
@@ -24,9 +23,9 @@ const COLLECTED_PER_SLICE = 256;
  * entries. A command that needs the order finishes the sort first. That isn't counted as its work, so its
  * reply is the same on all nodes.
  *
- * Keys change during the sort. Those changes are recorded, and repeated in the tree at the end. Until then
- * no cell is freed, so that the sort can read every key. Each change pays for more work than it causes,
- * and for the memory that it holds, so the sort ends under any load.
+ * Keys change during the sort. Those changes are recorded, and repeated in the tree at the end. Until
+ * then no cell is freed, so that the sort can read every key. Each change pays for more work than it
+ * causes, and for the memory that it holds, so the sort ends under any load.
  */
 export class KeyOrder {
   private readonly cells: Cells;
@@ -97,7 +96,7 @@ export class KeyOrder {
 
   /** Does an entry's share of the sort in progress. */
   keepPace(work: Work): void {
-    this.owedUnits += ENTRY_UNITS;
+    this.owedUnits += SORT_UNITS_PER_ENTRY;
     this.owedUnits -= this.advance(this.owedUnits, work);
   }
 

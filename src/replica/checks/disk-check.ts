@@ -1,14 +1,11 @@
+import { DISK_CHECK_BUSY_PAUSE_MS, DISK_CHECK_IDLE_PAUSE_MS } from '../../base/shares.ts';
 import type { SnapshotInfo } from '../../base/snapshot.ts';
 import { StateVerifier } from '../../kv/snapshot/state-verifier.ts';
 import type { FoundCorruption } from '../../storage/recovery/log-check.ts';
 import type { ReplicaContext } from '../replica-context.ts';
 import type { SnapshotSchedule } from '../snapshots/snapshot-schedule.ts';
 
-/** The pause between two reads while the node is idle. */
-const IDLE_PAUSE_MS = 100;
-/** The pause between two reads while the node is busy, that is, applies more than
- *  IDLE_ENTRIES_PER_SECOND. */
-const BUSY_PAUSE_MS = 1000;
+/** A node that applies more entries than this is busy. */
 const IDLE_ENTRIES_PER_SECOND = 100;
 /** The first pass begins after this fraction of the interval between two passes. */
 const FIRST_PASS = 1 / 5;
@@ -116,7 +113,7 @@ export class DiskCheck {
     this.seenApplied = machine.lastApplied;
     this.seenAtMs = nowMs;
     this.readNext = readMore;
-    this.resumeMs = nowMs + (isIdle ? IDLE_PAUSE_MS : BUSY_PAUSE_MS);
+    this.resumeMs = nowMs + (isIdle ? DISK_CHECK_IDLE_PAUSE_MS : DISK_CHECK_BUSY_PAUSE_MS);
     turns.soon();
   };
 }

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts';
+import type { Entry } from '../../base/entry.ts';
 import { INDEX_ZERO, type Index, indexPlus } from '../../base/ids.ts';
 import type { SnapshotInfo } from '../../base/snapshot.ts';
 import type { Effects } from '../../raft/effects.ts';
@@ -63,6 +64,10 @@ export class SnapshotSchedule implements CompactionHost {
   /** Requests a snapshot that covers everything up to `index`, even if none is due. */
   want(index: Index): void {
     this.taker.want(index);
+  }
+
+  applied(entry: Entry): void {
+    this.taker.applied(entry.record.length);
   }
 
   wantNone(): void {

@@ -2,6 +2,7 @@ import { assert } from '../../base/assert.ts';
 import type { Index } from '../../base/ids.ts';
 import type { Limits } from '../../base/limits.ts';
 import type { Prng } from '../../base/prng.ts';
+import { SNAPSHOT_BYTES_PER_TURN_MAX, SNAPSHOT_PACE } from '../../base/shares.ts';
 import type { StateSnapshot } from '../../kv/snapshot/state-snapshot.ts';
 import { StateVerifier } from '../../kv/snapshot/state-verifier.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
@@ -13,6 +14,8 @@ import type { SnapshotSchedule } from './snapshot-schedule.ts';
 
 /** Encoding the state pauses while more than this many bytes wait to be written. */
 const PENDING_BYTES_MAX = 1024 * 1024;
+/** The same while the snapshot is behind its pace. A write and its sync take several turns. */
+const LATE_PENDING_BYTES_MAX = 6 * SNAPSHOT_BYTES_PER_TURN_MAX;
 /** All nodes apply the same log, so they would take snapshots at the same time. To avoid that, each node
  *  raises its threshold by a random fraction of up to this much. */
 const SPREAD = 0.25;
@@ -39,6 +42,10 @@ interface Taking {
   readonly begunMs: number;
   /** The value of `StateMachine.work` when the snapshot began. */
   readonly work: number;
+  /** The size of the entries that were applied since then. */
+  appliedBytes: number;
+  /** The total size of the slices so far. */
+  walkedBytes: number;
   phase: 'walking' | 'waiting' | 'finishing';
 }
 
@@ -104,6 +111,11 @@ export class SnapshotTaker {
   /** Cancels all requests that were made with `want`. */
   wantNone(): void {
     this.wantedIndex = 0;
+  }
+
+  /** Called for each applied entry, with which a snapshot has to keep pace. */
+  applied(bytes: number): void {
+    if (this.taking !== null) this.taking.appliedBytes += bytes;
   }
 
   /** Does this turn's share of writing a snapshot, or begins one if it is due. */
@@ -206,6 +218,8 @@ export class SnapshotTaker {
       verifier,
       begunMs: nowMs,
       work,
+      appliedBytes: 0,
+      walkedBytes: 0,
       phase: 'walking',
     };
     writer.onDrain = () => this.context.turns.soon();
@@ -229,9 +243,20 @@ export class SnapshotTaker {
     this.storage.retryAllocation();
   }
 
+  /** Writes one slice, and more while the snapshot is behind its pace (base/shares.ts). */
   private walk(taking: Taking, nowMs: number): void {
+    const { appliedBytes, walkedBytes, work, writer } = taking;
+    const grownBytes = Math.max(appliedBytes, (this.machine.work - work) / WORK_PER_BYTE);
+    const goal = Math.min(SNAPSHOT_PACE * grownBytes, walkedBytes + SNAPSHOT_BYTES_PER_TURN_MAX);
+    if (writer.pendingBytes >= (walkedBytes < goal ? LATE_PENDING_BYTES_MAX : PENDING_BYTES_MAX))
+      return;
+    do this.writeSlice(taking, nowMs);
+    while (this.taking === taking && taking.phase === 'walking' && taking.walkedBytes < goal);
+  }
+
+  private writeSlice(taking: Taking, nowMs: number): void {
     const { state, verifier, writer } = taking;
-    if (writer.pendingBytes >= PENDING_BYTES_MAX) return;
+    taking.walkedBytes += this.limits.snapshotSliceBytes;
     const bytes = state.next(this.limits.snapshotSliceBytes);
     if (bytes !== null) verifier.add(bytes);
     const defect = bytes === null || verifier.hasFailed ? verifier.defect : null;

@@ -1,5 +1,6 @@
 import { bytesOf } from '../../base/bytes.ts';
 import { array, bulk, type ErrorReply, integer, NULL, type Reply } from '../../base/reply.ts';
+import { FEED_BYTES_PER_TURN } from '../../base/shares.ts';
 import { databaseRefusal } from '../../kv/access/refusal.ts';
 import { READ } from '../../kv/access/user.ts';
 import type { Change } from '../../kv/changes/history.ts';
@@ -11,10 +12,7 @@ import type { Deferred } from '../clients/deferred-reply.ts';
 import type { ChangeReaders } from './change-readers.ts';
 
 /** Once a CHANGES reply has reached this size, no further revision is added to it. */
-const PAGE_BYTES = 1024 * 1024;
-/** How many bytes of the change history are searched in one slice. With the shortest keys and values,
- *  that takes a millisecond. */
-export const SLICE_BYTES = 256 * 1024;
+export const PAGE_BYTES: number = 1024 * 1024;
 /** The size of a reply, and of each change in it, without keys and values. */
 const OVERHEAD_BYTES = 64;
 const NAME = bytesOf('changes');
@@ -28,24 +26,34 @@ interface Reader {
 }
 
 /**
- * One pending CHANGES command. It searches the history in slices. At the end of the history, it
- * waits for a change if it has the option BLOCK.
+ * - `alone`: unless the command has changes to reply with, it reads a slice of the history itself
+ * - `shared`: it needs a shared search (change-readers.ts)
+ * - `complete`: its search has reached the end of the history
+ */
+export type SearchState = 'alone' | 'shared' | 'complete';
+
+/**
+ * One pending CHANGES command. It collects changes until its page is full or the history ends, so that
+ * changes of other keys cost its client no round trips. If it has found none, it waits for one if it has
+ * the option BLOCK.
  */
 export class ChangeWait implements Deferred {
   readonly connection: Reader;
   readonly prefix: Uint8Array;
+  readonly database: number;
   /** Everything before this revision has been searched. */
   from: number;
   countMax = 1;
   /** When the command stops waiting for a change; -Infinity if it doesn't block. */
   wakeAtMs = Number.NEGATIVE_INFINITY;
-  /** Whether the search has reached the end of this node's history. */
-  isAtEnd = false;
   /** An estimate of the work of the last `proceed`, in bytes searched. */
   lastBytes = 0;
   readonly isWork = false;
   readonly isBlocking = true;
   readonly endsWithInput = true;
+  private state: SearchState;
+  private found: Change[] = [];
+  private foundBytes = 0;
   private instead: ErrorReply | null = null;
   private readonly machine: StateMachine;
   private readonly readers: ChangeReaders;
@@ -61,34 +69,73 @@ export class ChangeWait implements Deferred {
     this.machine = machine;
     this.readers = readers;
     this.prefix = prefix;
+    this.database = connection.profile.database;
     this.from = from;
+    this.state = readers.isWalkPlanned && from <= machine.revision ? 'shared' : 'alone';
+  }
+
+  /** Takes the next change from a shared search. @returns false if the command must leave that search */
+  collect(change: Change, pageBytes: number): boolean {
+    const { found } = this;
+    if (change.revision < this.from || this.foundBytes >= pageBytes) return false;
+    if (found.length >= this.countMax && change.revision > found.at(-1)!.revision) return false;
+    found.push(change);
+    this.foundBytes += sizeOf(change);
+    return true;
+  }
+
+  /** Called when the command leaves a shared search, which has covered the revisions before `next`. */
+  searchedTo(next: number, state: SearchState): void {
+    this.from = Math.max(this.from, next);
+    this.state = state;
+    // A reply never has a part of a revision.
+    while ((this.found.at(-1)?.revision ?? 0) >= this.from) this.found.pop();
   }
 
   proceed(nowMs: number): Reply | null {
-    const { countMax, from, isAtEnd: isSearched, machine, prefix } = this;
+    const { database, machine, prefix } = this;
+    const { identity } = this.connection;
     // The user may have lost the permission during the wait.
-    const {
-      identity,
-      profile: { database },
-    } = this.connection;
     const refusal =
       identity.refusalTo(findCommand(NAME)!, [NAME, prefix]) ??
       databaseRefusal({ actor: identity.account, databaseCount: machine.databaseCount }, database);
     if (refusal !== null) return refusal;
-    const found = machine.changesFrom(prefix, from, countMax, PAGE_BYTES, SLICE_BYTES, database);
-    if ('begin' in found) return tooOldRevision(found.begin);
+    this.lastBytes = OVERHEAD_BYTES;
+    const tooOld = this.state === 'alone' && this.found.length === 0 ? this.readSlice() : null;
+    if (tooOld !== null || this.state === 'shared') return tooOld;
     const rights = identity.rights!;
     const isVisible = ({ key }: Change) => key === '' || rights.mayAccess(key, READ);
-    const { next } = found;
-    const changes = rights.areFull ? found.changes : found.changes.filter(isVisible);
-    this.from = next;
-    this.isAtEnd = next > machine.revision;
-    this.lastBytes = isSearched ? OVERHEAD_BYTES : SLICE_BYTES;
-    for (const change of changes) this.lastBytes += sizeOf(change);
-    const isOver = changes.length > 0 || (this.isAtEnd && nowMs >= this.wakeAtMs);
+    const changes = rights.areFull ? this.found : this.found.filter(isVisible);
+    this.lastBytes += this.foundBytes;
+    this.found = [];
+    this.foundBytes = 0;
+    const isOver = changes.length > 0 || (this.state === 'complete' && nowMs >= this.wakeAtMs);
     if (!isOver) return null;
     if (changes.length === 0 && this.instead !== null) return this.instead;
-    return array([integer(next), array(changes.map(replyOf))]);
+    return array([integer(this.from), array(changes.map(replyOf))]);
+  }
+
+  private readSlice(): ErrorReply | null {
+    const { countMax, database, from, machine, prefix } = this;
+    const read = machine.changesFrom(
+      prefix,
+      from,
+      countMax,
+      PAGE_BYTES,
+      FEED_BYTES_PER_TURN,
+      database,
+    );
+    if ('begin' in read) return tooOldRevision(read.begin);
+    this.from = read.next;
+    this.found = [...read.changes];
+    this.foundBytes = read.changes.reduce((sum, change) => sum + sizeOf(change), 0);
+    if (read.next > machine.revision) this.state = 'complete';
+    else {
+      this.lastBytes += FEED_BYTES_PER_TURN;
+      const isFull = this.found.length >= countMax || this.foundBytes >= this.readers.pageBytes;
+      if (!isFull) this.state = 'shared';
+    }
+    return null;
   }
 
   schedule(): void {

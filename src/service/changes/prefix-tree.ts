@@ -13,11 +13,6 @@ class Node<T> {
 /** Finds the items whose prefix a key begins with, at a cost that hardly depends on their number. */
 export class PrefixTree<T extends Prefixed> {
   private root = new Node<T>();
-  private count = 0;
-
-  get size(): number {
-    return this.count;
-  }
 
   add(item: T): void {
     let node = this.root;
@@ -26,7 +21,6 @@ export class PrefixTree<T extends Prefixed> {
       if (next === undefined) node.next.set(byte, (next = new Node()));
       node = next;
     }
-    if (!node.items.has(item)) this.count++;
     node.items.add(item);
   }
 
@@ -42,7 +36,6 @@ export class PrefixTree<T extends Prefixed> {
       path.push(next);
     }
     if (!path.at(-1)!.items.delete(item)) return false;
-    this.count--;
     for (let depth = path.length - 1; depth > 0; depth--) {
       const { items, next } = path[depth]!;
       if (items.size + next.size > 0) break;

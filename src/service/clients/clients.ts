@@ -4,6 +4,7 @@ import { FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../../base/feature-level.ts';
 import { type Limits, limitsAt } from '../../base/limits.ts';
 import type { Prng } from '../../base/prng.ts';
 import { sha1Hex } from '../../base/sha1.ts';
+import { COMMANDS_MS_PER_TURN } from '../../base/shares.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Address, Listener, Stream } from '../../platform/network.ts';
@@ -38,8 +39,6 @@ import { Isolation } from './isolation.ts';
 import { LimitNotices } from './limit-notices.ts';
 import { ReadAhead } from './read-ahead.ts';
 
-/** The longest time that one turn spends on commands, so that clients never delay the peers. */
-const TURN_MS = 10;
 /** The time limit of a turn is checked once per this many commands, to save reading the clock. */
 const COMMANDS_PER_CHECK = 32;
 const NEVER = Number.NEGATIVE_INFINITY;
@@ -334,7 +333,7 @@ export class Clients implements NodeParts {
       // The turn's time limit is measured from the first check, because the turn may have begun long
       // before its first command.
       if (this.spendingSinceMs === NEVER) this.spendingSinceMs = nowMs;
-      else if (nowMs - this.spendingSinceMs > TURN_MS) this.budget = 0;
+      else if (nowMs - this.spendingSinceMs > COMMANDS_MS_PER_TURN) this.budget = 0;
     }
     return true;
   }

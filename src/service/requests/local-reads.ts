@@ -2,15 +2,12 @@ import { LEVEL_WITH } from '../../base/feature-level.ts';
 import type { Index } from '../../base/ids.ts';
 import { Queue } from '../../base/queue.ts';
 import type { Reply } from '../../base/reply.ts';
+import { REPLY_BYTES_PER_TURN, WORK_PER_TURN } from '../../base/shares.ts';
 import { roughReplyBytes } from '../../kv/commands/reply-size.ts';
 import { clusterDown } from '../../protocol/errors.ts';
 import type { ServiceContext } from '../service-context.ts';
 import { catchingUp, noLeader } from './refusals.ts';
 import type { Request } from './request.ts';
-
-/** The limits of one turn for reads, like those for applying entries (applier.ts). */
-const REPLY_BYTES_PER_TURN = 8 * 1024 * 1024;
-const WORK_PER_TURN = 10_000;
 
 /** The reads that one ReadIndex round confirms together. */
 interface Batch {

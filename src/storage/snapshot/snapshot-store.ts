@@ -164,7 +164,8 @@ export class SnapshotStore {
     });
   }
 
-  /** Reads and verifies a whole snapshot (`readSnapshot`). */
+  /** Reads and verifies a whole snapshot (`readSnapshot`). It fails if the snapshot is removed
+   *  meanwhile, because an open file would keep its space. */
   readAll(
     info: SnapshotInfo,
     onBlock: OnBlock,
@@ -176,8 +177,15 @@ export class SnapshotStore {
       done(corruptSnapshot(info, 'it is gone'));
       return;
     }
-    const isWanted = () => !this.ended;
-    readSnapshot(this.disk, kept, onBlock, between, isWanted, (error) => {
+    let isGone = false;
+    const isWanted = () => !this.ended && !isGone;
+    const pause = (readMore: () => void) =>
+      between(() => {
+        isGone = this.find(info) === null;
+        readMore();
+        if (isGone && !this.ended) done(corruptSnapshot(info, 'it is gone'));
+      });
+    readSnapshot(this.disk, kept, onBlock, pause, isWanted, (error) => {
       if (error !== null) this.noteDamage(kept, error);
       done(error);
     });

@@ -13,8 +13,7 @@ import {
   snapshotName,
 } from './snapshot-file.ts';
 
-/** The length of one write: long enough for few system calls, and short enough not to block for
- *  long. */
+/** The least length of one write. Only one ends in each turn, so the next takes all that has waited. */
 const PIECE_BYTES = 256 * 1024;
 
 /** The callbacks by which a snapshot writer reports that it has finished, failed or stopped. */
@@ -43,6 +42,7 @@ export class SnapshotWriter {
   private building = new ByteWriter(4096);
   /** A buffer that can be reused. */
   private spare = new ByteWriter(4096);
+  private isWriting = false;
   private finished = false;
   private over = false;
 
@@ -121,7 +121,11 @@ export class SnapshotWriter {
   private collect(encoded: Uint8Array): void {
     if (this.over) return;
     this.building.raw(encoded);
-    if (this.building.length >= PIECE_BYTES && !this.finished) this.handOver();
+    this.handOverIfDue();
+  }
+
+  private handOverIfDue(): void {
+    if (this.building.length >= PIECE_BYTES && !this.isWriting && !this.finished) this.handOver();
   }
 
   private handOver(): void {
@@ -130,11 +134,14 @@ export class SnapshotWriter {
     this.building.clear();
     this.spare = new ByteWriter(0);
     const bytes = piece.view();
+    this.isWriting = true;
     this.file.append(bytes, () => {
+      this.isWriting = false;
       this.pendingBytes = Math.max(0, this.pendingBytes - bytes.length);
       piece.clear();
       this.spare = piece;
-      if (!this.finished) this.onDrain();
+      this.handOverIfDue();
+      if (!this.finished && !this.over) this.onDrain();
     });
   }
 }
