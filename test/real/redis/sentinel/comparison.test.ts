@@ -135,7 +135,8 @@ async function startDkvs(): Promise<System> {
 }
 
 /** The fields that clients read in the descriptions of servers. */
-const FIELDS = /\$(?:name|ip|port|flags|num-slaves|num-other-sentinels|quorum) \$[^\s\]]+/g;
+const FIELDS =
+  /\$(?:name|ip|port|flags|num-slaves|num-other-sentinels|quorum) \$[^\s\]]+|\$s-down-time/g;
 
 /** Runs the events, and returns what clients have seen of each. */
 async function observe(system: System): Promise<Record<string, readonly string[]>> {
@@ -214,18 +215,22 @@ async function observe(system: System): Promise<Record<string, readonly string[]
   await record('it returns');
 
   const lines = ['SET a 1', 'SUBSCRIBE news'];
-  const clients = await Promise.all(lines.map((line) => Connection.open(firstPort, line)));
+  const clients = await Promise.all(
+    [firstPort, firstPort + 1].flatMap((port) => lines.map((line) => Connection.open(port, line))),
+  );
   await system.handOverToB();
   await announced('+switch-master');
   await until(
     () => clients.every(({ socket }) => socket.closed),
-    () => 'the former master to disconnect its clients',
+    () => 'the former and the new master to disconnect their clients',
   );
   await isHealthy();
   await record('a planned failover');
 
   await system.kill('B');
   await announced('+switch-master', '+sdown $slave', '+sdown $sentinel');
+  // Redis Sentinel remembers for some seconds that another one has found the old master down.
+  await answers(sentinel, 'SENTINEL SENTINELS mymaster', /^(?!.*master_down)/);
   // Either of the others may win.
   if ((await ask(firstPort, 'ROLE')).includes('slave')) names = MACHINES.toReversed();
   await record('the master fails');
