@@ -2,9 +2,10 @@ import assert from 'node:assert/strict';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, afterEach, describe, it, mock } from 'node:test';
+import { after, afterEach, describe, it } from 'node:test';
 import { main } from '../../src/cli/main.ts';
 import { type MemberStatus, unreachable } from '../../src/client/members/member-reports.ts';
+import { NodeClock } from '../../src/host/clock.ts';
 import { chooseNode } from '../../src/recovery/backup/fetch.ts';
 import { slow } from '../amount.ts';
 import { FakeIo } from '../cli/fake-io.ts';
@@ -252,34 +253,40 @@ describe('dkvs backup', () => {
     assert.equal((await backup('-', '--json', await cluster(first))).code, 2);
   });
 
-  it('makes the node keep the snapshot while the reader is slow', async () => {
-    mock.timers.enable({ apis: ['setInterval'] });
-    try {
-      const io = new FakeIo();
-      let taken = () => {};
-      io.stdout.flushed = () =>
-        new Promise((resolve) => {
-          taken = resolve;
-        });
-      const running = main(['backup', '-', await cluster(first)], io);
+  it('makes the node keep the snapshot while the reader is slow', async (t) => {
+    const timers = t.mock.method(NodeClock.prototype, 'timer').mock;
+    const io = new FakeIo();
+    let taken = () => {};
+    /** The number of the timer for the next read. */
+    let next = 0;
+    io.stdout.flushed = () =>
+      new Promise((resolve) => {
+        taken = resolve;
+        next = timers.callCount();
+      });
+    const running = main(['backup', '-', await cluster(first)], io);
+    await until(
+      () => io.stdout.bytes.length > 0,
+      () => 'the first piece',
+    );
+    assert.deepEqual(reads, ['101 0']);
+    for (const count of [2, 3]) {
+      const timer = timers.calls[next]!;
+      const [atMs, fire] = timer.arguments;
+      assert.ok(atMs - performance.now() <= 20_000);
+      next = timers.callCount();
+      timer.result!.cancel();
+      fire();
       await until(
-        () => io.stdout.bytes.length > 0,
-        () => 'the first piece',
-      );
-      assert.deepEqual(reads, ['101 0']);
-      mock.timers.tick(45_000);
-      await until(
-        () => reads.length === 3,
+        () => reads.length === count,
         () => reads.join(),
       );
-      assert.deepEqual(reads, ['101 0', '101 0', '101 0']);
-      io.stdout.flushed = async () => {};
-      taken();
-      assert.equal(await running, 0);
-      assert.deepEqual(Buffer.compare(io.stdout.bytes, files[0]!), 0);
-    } finally {
-      mock.timers.reset();
     }
+    assert.deepEqual(reads, ['101 0', '101 0', '101 0']);
+    io.stdout.flushed = async () => {};
+    taken();
+    assert.equal(await running, 0);
+    assert.deepEqual(Buffer.compare(io.stdout.bytes, files[0]!), 0);
   });
 
   it('needs a leader, and says how many nodes are missing', async () => {

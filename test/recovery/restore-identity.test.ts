@@ -154,7 +154,7 @@ describe('a restored cluster', { skip: slow }, () => {
       );
       await using _node = await startNode({ name: 'n1', cluster: { n1: address }, data, log() {} });
       const { out, err } = await dkvs('acl', 'list', ...login);
-      assert.match(out, /user admin on .*~\* &\* \+@all/, err);
+      assert.match(out, /user admin on .*~\* resetchannels &\* \+@all/, err);
       await dkvs('del', 'a', ...login);
       const [deletion] = (await dkvs('history', 'a', ...login)).out.split(' ');
       const revived = await dkvs('export', `--skip=${deletion}`, ...login);

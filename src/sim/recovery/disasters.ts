@@ -7,7 +7,7 @@ import { Observer, type SimNode, type SimWorldView } from '../observer.ts';
 import { pick } from '../pick.ts';
 import type { World } from '../world.ts';
 
-/** How many disasters a run has at random times, and how many at most while logs contradict each other. */
+/** How many disasters a run has at random times, and at most while logs contradict each other. */
 const TIMED = 2;
 const IN_CONFLICT_MAX = 3;
 
