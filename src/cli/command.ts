@@ -37,9 +37,9 @@ export interface CommandArguments {
   readonly allCommands: () => Promise<readonly CliCommand[]>;
 }
 
-/** Whether the command's syntax has a FILE or a DIR other than as the value of a flag. */
+/** Whether the command's syntax has a FILE, DIR or SOURCE other than as the value of a flag. */
 export function takesPaths({ group, usage }: CliCommand): boolean {
-  return group !== 'data' && /(?<!--[a-z-]+ )\b(FILE|DIR)\b/.test(usage);
+  return group !== 'data' && /(?<!--[a-z-]+ )\b(FILE|DIR|SOURCE)\b/.test(usage);
 }
 
 /** The argument syntax of a command that the cluster runs; empty for any other command. */

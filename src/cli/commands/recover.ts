@@ -25,6 +25,7 @@ const RISK = [
 ];
 const ADD_ARCHIVE =
   'An archive (dkvs backup --follow) may have more. If there is one, run this again with its folder too.';
+const GUIDE = 'docs/operating/recovery.md has all steps for a production cluster.';
 const NO_RISK = [
   'This is a majority, so every acknowledged write is there. It could also continue by itself.',
 ];
@@ -43,6 +44,7 @@ export const command: CliCommand = {
     'from which "dkvs restore" creates a new cluster, and changes no source.',
     ...RISK,
     'With --skip, later entries keep their revisions, and the output names those whose outcome changes.',
+    GUIDE,
   ],
   examples: [
     'dkvs recover /var/lib/dkvs --to rescued.backup',
@@ -82,7 +84,11 @@ export const command: CliCommand = {
       });
       const { state } = await withMonitor(io, (monitor) => writeBackup(result, target, monitor));
       await target.publish();
-      const advice = [...verdict(data, result, settings.has('until')), nextStep(file, data.choice)];
+      const advice = [
+        ...verdict(data, result, settings.has('until')),
+        GUIDE,
+        nextStep(file, data.choice),
+      ];
       io.stdout.write(
         linesText([
           ...sourceLines(data),

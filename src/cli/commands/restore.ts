@@ -90,8 +90,6 @@ export const command: CliCommand = {
     const [file] = positionals;
     if (file === undefined)
       throw usageError('name one backup, an archive or data directories', usage);
-    if (positionals.includes(''))
-      throw usageError('a source must name a file or a directory', usage);
     const plan = planOf(settings);
     for (const { directory } of plan.restored) checkIsFree(directory);
     if (plan.isLocal) checkHasNoMembers(settings.text('data'));

@@ -43,6 +43,8 @@ export async function joinedPast(pasts: readonly Past[]): Promise<Past> {
       return starts.length === 0 ? [] : { starts, last, untilMs };
     }),
     last: stretches.at(-1)!.last,
+    aheadMs: async (timeMs) =>
+      Math.max(...(await Promise.all(pasts.map((past) => past.aheadMs?.(timeMs) ?? 0)))),
     snapshot: (start) => owners.get(start)!.snapshot(start),
     entries: (after, last) => entriesOf(pasts, after, last),
   };

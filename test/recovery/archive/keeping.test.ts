@@ -138,6 +138,8 @@ describe('keeping an archive', { skip: slow }, () => {
       );
       assert.match(await warning(timeAt(9)), /warning: the cluster's time was \d hours ahead/);
       assert.doesNotMatch(await warning('9'), /ahead/);
+      const joined = ['--from', path, '--data', logOf().archive([0, 5])];
+      assert.match((await dkvs('export', ...joined, '--until', timeAt(9))).err, /hours ahead/);
     }
   });
 
