@@ -1,7 +1,7 @@
 import { createHash, randomBytes } from 'node:crypto';
 import fs from 'node:fs';
 import { hostname } from 'node:os';
-import { basename, sep } from 'node:path';
+import { basename, dirname, sep } from 'node:path';
 import { bootId, processNamespace } from './lock/process-identity.ts';
 
 /*
@@ -120,6 +120,14 @@ export function syncDirectory(directory: string): void {
     if (!['EACCES', 'EINVAL', 'EISDIR', 'ENOTSUP', 'EPERM'].includes(code)) throw error;
   } finally {
     if (descriptor !== null) fs.closeSync(descriptor);
+  }
+}
+
+/** Makes the path to a directory durable. Each part may be new, even if another command created it. */
+export function syncPath(directory: string): void {
+  for (let at = fs.realpathSync(directory); at !== dirname(at); at = dirname(at)) {
+    if (fs.statSync(at).dev !== fs.statSync(dirname(at)).dev) break;
+    syncDirectory(dirname(at));
   }
 }
 

@@ -2,10 +2,13 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
+import { index } from '../../src/base/ids.ts';
 import { Prng } from '../../src/base/prng.ts';
+import { withLockedFolder } from '../../src/cli/archive/open-folder.ts';
 import { UNMONITORED } from '../../src/recovery/monitor.ts';
 import { unchangedInput } from '../../src/recovery/restore/identity.ts';
 import { prepareRestore, restoreMembers } from '../../src/recovery/restore/restore.ts';
+import { openDataDirectory } from '../../src/server/directory/data-directory.ts';
 import { isRefusal } from '../../src/storage/recovery/refusal.ts';
 import { snapshotName } from '../../src/storage/snapshot/snapshot-file.ts';
 import { RESTORED_MARK } from '../../src/storage/state/restored-mark.ts';
@@ -128,6 +131,28 @@ describe('a power cut at each operation on real files', { skip: slow }, () => {
       }
     });
   }
+
+  it('takes neither the path to a new archive, nor its record of a second history', async (t) => {
+    const root = newFolder();
+    const tree = new SyncedTree(root, t);
+    await withLockedFolder(join(root, 'new', 'path'), assert.fail, async (folder) =>
+      folder.mark({ kind: 'forked', cluster: 'a'.repeat(12), after: index(1), last: index(2) }),
+    );
+    assert.match([...tree.afterCut('lost').keys()].join(), /^new.path.*\.forked$/);
+  });
+
+  it("doesn't take the path to a directory that a node has created", async (t) => {
+    const root = newFolder();
+    const tree = new SyncedTree(root, t);
+    const ignore = () => {};
+    const opened = await openDataDirectory(join(root, 'new', 'path'), ignore, ignore);
+    assert.ok('disk' in opened);
+    opened.disk.create('file').close();
+    opened.disk.syncDirectorySync();
+    opened.disk.close();
+    opened.release();
+    assert.deepEqual([...tree.afterCut('lost').keys()], [join('new', 'path', 'file')]);
+  });
 
   it('takes nothing from a finished restore, nor the path to it', async (t) => {
     const [source, root] = [archive(), newFolder()];

@@ -3,6 +3,7 @@ import { nodeCompression } from '../../host/compression.ts';
 import { NodeDisk } from '../../host/disk.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { acquireDirectoryLock } from '../../host/lock.ts';
+import { syncPath } from '../../host/pending-file.ts';
 import { systemText } from '../../host/system-error.ts';
 import { DiskError } from '../../platform/disk.ts';
 import { isPartName, parseFileName } from '../../recovery/archive/file-names.ts';
@@ -61,6 +62,7 @@ export async function withLockedFolder(
   try {
     mkdirSync(path, { recursive: true, mode: 0o700 });
     refuseOtherContents(path);
+    syncPath(path);
     const lock = await acquireDirectoryLock(path, { onWait: warn });
     if ('heldBy' in lock) {
       throw new CliError(

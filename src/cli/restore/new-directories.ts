@@ -1,18 +1,10 @@
-import {
-  existsSync,
-  mkdirSync,
-  readdirSync,
-  realpathSync,
-  rmdirSync,
-  rmSync,
-  statSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmdirSync, rmSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { NodeDisk } from '../../host/disk.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { type DirectoryLock, isLockFile } from '../../host/lock/directory-lock.ts';
 import { acquireDirectoryLock } from '../../host/lock.ts';
-import { syncDirectory } from '../../host/pending-file.ts';
+import { syncPath } from '../../host/pending-file.ts';
 import type { DiskFile } from '../../platform/disk.ts';
 import { DiskError } from '../../platform/disk.ts';
 import { guaranteed } from '../output/clean-up.ts';
@@ -91,11 +83,7 @@ export class NewDirectories {
 function makeDirectory(directory: string): string | null {
   try {
     const first = mkdirSync(directory, { recursive: true });
-    // Each directory of the path may be new, even one that another command has created.
-    for (let at = realpathSync(directory); at !== dirname(at); at = dirname(at)) {
-      if (statSync(at).dev !== statSync(dirname(at)).dev) break;
-      syncDirectory(dirname(at));
-    }
+    syncPath(directory);
     return first === undefined ? null : resolve(first);
   } catch (error) {
     throw usageError(`can't create ${directory}: ${(error as Error).message}`);

@@ -1,6 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { NodeDisk } from '../../host/disk.ts';
 import { acquireDirectoryLock } from '../../host/lock.ts';
+import { syncPath } from '../../host/pending-file.ts';
 import { systemText } from '../../host/system-error.ts';
 import type { Log } from '../../platform/log.ts';
 import type { Failure } from '../../replica/failure.ts';
@@ -25,7 +26,7 @@ export async function openDataDirectory(
   onLost: (failure: Failure) => void,
 ): Promise<OpenDirectory | Failure> {
   try {
-    mkdirSync(path, { recursive: true });
+    if (mkdirSync(path, { recursive: true }) !== undefined) syncPath(path);
     const onWait = (message: string) => log({ level: 'warn', event: 'lock', message, fields: {} });
     const lock = await acquireDirectoryLock(path, { onWait });
     if ('heldBy' in lock) return { code: 'locked', message: lock.heldBy, remedy: lock.remedy };
