@@ -66,7 +66,6 @@ export function commonJs(root) {
   return bundle(root, {
     ...COMMON_JS,
     entryPoints: LIBRARY,
-    sourcemap: false,
     banner: { js: URL_OF_FILE },
   });
 }

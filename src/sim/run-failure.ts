@@ -26,3 +26,7 @@ export function failureOf(thrown: unknown, last: readonly string[], atMs: number
     atMs,
   };
 }
+
+/** Whether the stack leads to the failing code. The stack of a judge's verdict shows only the judge. */
+export const hasUsefulStack = ({ kind, stack }: RunFailure): boolean =>
+  kind === 'crash' || /^AssertionError: /m.test(stack);

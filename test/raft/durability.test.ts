@@ -102,7 +102,7 @@ test('completing a request that was never made fails an assertion', () => {
   );
 });
 
-test('B17: the completion of a first write does not count for a second write of the same entries', () => {
+test('the completion of a first write does not count for a second write of the same entries', () => {
   const harness = Harness.withLogs([[1], [1], [1], [1], [1]]);
   const mine = [entryOf(2, 2), entryOf(3, 2), entryOf(4, 2)];
   harness.deliver(appendEntries(2, 1, 2, [1, 1], mine));

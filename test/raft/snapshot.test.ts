@@ -166,7 +166,7 @@ describe('a leader that sends a snapshot', () => {
 });
 
 describe('a follower that receives a snapshot', () => {
-  test('F2: acknowledges an older snapshot without installing it', () => {
+  test('acknowledges an older snapshot without installing it', () => {
     const harness = behind();
     const old = harness.node(1).image.snapshots.at(-1)!;
     harness.snapshots.areSlow = false;
@@ -226,7 +226,7 @@ describe('a follower that receives a snapshot', () => {
     assert.deepEqual(harness.raft(3).status.log.base, { index: 4, term: 1 });
     assert.equal(harness.raft(3).status.commitIndex, 4);
     harness.run(100);
-    assert.equal(stateOf(harness), 'replicate', 'B8: the next entry needs no snapshot');
+    assert.equal(stateOf(harness), 'replicate', 'the next entry needs no snapshot');
   });
 
   test('keeps a limited part of the log in memory while it installs, and applies the rest from disk', () => {

@@ -27,7 +27,7 @@ test('random faults never break safety, and the cluster converges after they sto
     report.add(result);
     const { failure } = result;
     if (failure === null) continue;
-    assert.fail(`${coreMode.commandOf(result.settings)}: ${failure.invariant}, ${failure.text}`);
+    assert.fail(`${coreMode.commandOf(result.settings)}: ${failure.stack}`);
   }
   for (const line of report.summary) t.diagnostic(line);
   if (seeds < 200) return;

@@ -167,6 +167,23 @@ describe('DKVS, installed in an empty project,', () => {
     assert.equal(run(packed, process.execPath, 'main.js', address), 'hello\n');
   });
 
+  it('names source files in stack traces', () => {
+    const fails = (place: RegExp, ...args: string[]) =>
+      assert.throws(() => run(packed, process.execPath, ...args), { stderr: place });
+    const command = `import('./node_modules/dkvs/bin/program.mjs')
+      .then(({ loadProgram }) => loadProgram().runProcess(null))`;
+    fails(/\(src\/cli\/main\.ts:\d+/, '--eval', command);
+    const embedded = `require('node:child_process')
+      .fork('node_modules/dkvs/build/bundles/node-main.js', { execArgv: [] })
+      .on('exit', () => process.exit(1))
+      .send(null)`;
+    fails(/\(src\/api\/embedded\/node-main\.ts:\d+/, '--eval', embedded);
+    for (const load of ["import('dkvs')", "Promise.resolve(require('dkvs'))"]) {
+      const library = `${load}.then(({ connect }) => connect([]))`;
+      fails(/dkvs\/src\/[\w/-]+\.ts:\d+/, '--enable-source-maps', '--eval', library);
+    }
+  });
+
   it('satisfies publint, and Are the Types Wrong in every kind of project', () => {
     const tool = (name: string) => join(ROOT, 'node_modules', '.bin', name);
     run(scratch, tool('publint'), 'run', '--strict', packedFile);

@@ -29,6 +29,7 @@ Runs the tests. FILES are parts of paths below test/, such as raft or raft/elect
   --all          runs every test, and some for longer: test/README.md
   --release      like --all, with as many seeds as a release needs
   --name TEXT    runs only tests whose names contain this text
+  --inspect      waits for a debugger on 127.0.0.1:9229, and runs one file at a time
   --stalls       holds up real nodes now and then, as a busy machine does
   --times        prints the costliest files and tests; build/test-costs.json has all
 
@@ -60,6 +61,7 @@ export async function runTests(
       all: { type: 'boolean', default: false },
       release: { type: 'boolean', default: false },
       name: { type: 'string' },
+      inspect: { type: 'boolean', default: false },
       stalls: { type: 'boolean', default: false },
       times: { type: 'boolean', default: false },
       help: { type: 'boolean', short: 'h', default: false },
@@ -93,7 +95,8 @@ export async function runTests(
     [SKIPS_SLOW_SETTING]: runsAll || positionals.length > 0 ? '0' : '1',
     ...(values.stalls ? { NODE_OPTIONS: `--import=${STALLS}` } : {}),
   };
-  return await runFiles(files, { flags, env }, report);
+  const debugOutput = values.inspect ? process.stderr : undefined;
+  return await runFiles(files, { flags, env, debugOutput }, report);
 }
 
 async function runFiles(
@@ -130,9 +133,10 @@ async function runFiles(
     }
     worker?.finish();
   };
-  const together = new FileQueue(files.filter((file) => !runsAlone(file)));
+  const isAlone = (file: string) => options.debugOutput !== undefined || runsAlone(file);
+  const together = new FileQueue(files.filter((file) => !isAlone(file)));
   await Promise.all(Array.from({ length: workerCount() }, () => work(together)));
-  await work(new FileQueue(files.filter(runsAlone)));
+  await work(new FileQueue(files.filter(isAlone)));
 
   for (const signal of Object.keys(SIGNALS)) process.off(signal, interrupt);
   await rm(temporary, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 });

@@ -4,6 +4,10 @@
 import { installNodeNative } from '../../src/host/native.ts';
 import { runNextFile } from './file-sequence.ts';
 
+// Not `node --inspect-brk`: the threads and processes that tests start would inherit it, and wait too.
+if (process.argv[2] === 'inspect') {
+  process.getBuiltinModule('node:inspector').open(process.debugPort, '127.0.0.1', true);
+}
 // As in a node. test/base/native.test.ts compares these functions with the portable ones.
 installNodeNative();
 runNextFile();

@@ -1,9 +1,12 @@
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { mkdtempSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { slow } from '../amount.ts';
+import { until } from '../until.ts';
 import type { TestResult } from './messages.ts';
 import { type FileEnd, Worker } from './worker.ts';
 
@@ -37,6 +40,32 @@ describe('a process for several test files', () => {
     assert.equal(second.problem, null);
     assert.ok(!worker.hasEnded);
     worker.finish();
+  });
+
+  it('waits for a debugger, which can stop in a test', { skip: slow }, async (t) => {
+    let printed = '';
+    const write = (text: string) => {
+      printed += text;
+    };
+    const prints = (text: RegExp) =>
+      until(
+        () => text.exec(printed),
+        () => `${text} in ${printed}`,
+      );
+    const worker = new Worker({
+      flags: ['--inspect-port=0'],
+      env: process.env,
+      debugOutput: { write },
+    });
+    t.after(() => worker.kill());
+    const ran = run(worker, 'debugged', "it('one', () => { debugger; });");
+    const [address] = await prints(/127\.0\.0\.1:\d+(?=\/)/);
+    const client = spawn(process.execPath, ['inspect', address]);
+    const closed = once(client, 'close');
+    client.stdout.on('data', write);
+    await prints(/break in .*debugged\.mjs:2/).finally(() => client.kill());
+    await closed;
+    assert.deepEqual((await ran).tests, { one: 'passed' });
   });
 
   const disturbing: readonly (readonly [title: string, code: string, problem: RegExp])[] = [

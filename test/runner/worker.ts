@@ -16,6 +16,8 @@ export interface WorkerOptions {
   /** For `node`. */
   readonly flags: readonly string[];
   readonly env: NodeJS.ProcessEnv;
+  /** If given, the process waits for a debugger, prints here, and may be silent for any time. */
+  readonly debugOutput?: { write(text: string): unknown } | undefined;
 }
 
 export interface FileEnd extends Omit<FileResult, 'kind'> {
@@ -44,12 +46,15 @@ export class Worker {
   hasEnded = false;
   private readonly child: ChildProcess;
   private readonly channel: Duplex;
+  private readonly isDebugged: boolean;
   private running: Running | null = null;
   private silence: NodeJS.Timeout | undefined;
 
-  constructor({ flags, env }: WorkerOptions) {
+  constructor({ flags, env, debugOutput }: WorkerOptions) {
+    this.isDebugged = debugOutput !== undefined;
+    const script = this.isDebugged ? [PROCESS, 'inspect'] : [PROCESS];
     const reporter = [`--test-reporter=${REPORTER}`, '--test-reporter-destination=stdout'];
-    this.child = spawn(process.execPath, [...flags, ...reporter, PROCESS], {
+    this.child = spawn(process.execPath, [...flags, ...reporter, ...script], {
       env,
       stdio: ['ignore', 'pipe', 'pipe', 'pipe'],
       // With a process group of its own, everything that it has started can be ended.
@@ -57,6 +62,7 @@ export class Worker {
     });
     for (const stream of [this.child.stdout!, this.child.stderr!]) {
       stream.setEncoding('utf8').on('data', (text: string) => {
+        debugOutput?.write(text);
         const { running } = this;
         if (running !== null) running.output = (running.output + text).slice(-OUTPUT_MAX);
       });
@@ -106,6 +112,7 @@ export class Worker {
   }
 
   private heard(): void {
+    if (this.isDebugged) return;
     clearTimeout(this.silence);
     this.silence = setTimeout(() => {
       const minutes = SILENT_MS_MAX / 60_000;

@@ -245,7 +245,7 @@ describe('a module', () => {
   });
 
   it('fits a reader', () => {
-    // The aim is 400 lines, tests 800, of 100 columns (STYLE). These are its ratchet: what has
+    // The aim is 400 lines, tests 800, of 100 columns. These are its ratchet: what has
     // grown beyond them has to be split. They may be lowered, and never raised.
     const linesMax = (path: string) => (path.startsWith('test/') ? 800 : 600);
     const columnsMax = 106;

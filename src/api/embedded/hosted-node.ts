@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import { settlable } from '../../base/settlable.ts';
 import { formatAddress } from '../../client/address.ts';
+import { withSourceLines } from '../../host/source-lines.ts';
 import type { LogLine } from '../../platform/log.ts';
 import { markAsLeft } from '../../server/directory/left-mark.ts';
 import { unlistedMembers } from '../../server/joining/join-advice.ts';
@@ -40,7 +41,10 @@ export class HostedNode {
   async run(settings: NodeSettings): Promise<void> {
     const ending = await this.serveUntilStopped(settings).then(
       (): FromNode => ({ kind: 'stopped', hasLeft: this.hasLeft }),
-      (error: Error): FromNode => ({ kind: 'failed', reason: failureText(error, this.serve) }),
+      (error: Error): FromNode => ({
+        kind: 'failed',
+        reason: withSourceLines(failureText(error, this.serve)),
+      }),
     );
     await new Promise<void>((sent) => this.send(ending, sent));
   }

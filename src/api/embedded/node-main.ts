@@ -1,4 +1,5 @@
 import { Worker } from 'node:worker_threads';
+import { mapUncaughtErrors } from '../../host/source-lines.ts';
 import { HostedNode } from './hosted-node.ts';
 import type { ToNode } from './messages.ts';
 
@@ -13,6 +14,7 @@ const WATCHDOG = `
   input.on('error', () => {}).on('close', () => process.kill(process.pid, 'SIGKILL')).resume();
 `;
 
+mapUncaughtErrors();
 // Terminals and supervisors signal all processes of a service. The program needs its node until it has
 // finished its own work.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGUSR2'] as const)

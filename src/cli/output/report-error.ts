@@ -1,7 +1,7 @@
 import { CliError, ExitCode, OutputLost } from '../../host/exit.ts';
+import { withSourceLines } from '../../host/source-lines.ts';
 import type { Io } from './io.ts';
 import { paint } from './paint.ts';
-import { withSourceLines } from './source-lines.ts';
 
 /**
  * Reports an error on standard error: what happened and what to do, or a JSON object with `--json`.

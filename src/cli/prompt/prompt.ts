@@ -2,8 +2,8 @@ import { createInterface, emitKeypressEvents, type Interface } from 'node:readli
 import { byteString } from '../../base/bytes.ts';
 import { asCliError } from '../../host/client-errors.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
+import { withSourceLines } from '../../host/source-lines.ts';
 import { type Io, isColoured, paint } from '../output/io.ts';
-import { withSourceLines } from '../output/source-lines.ts';
 import { answerTo } from './answer.ts';
 import { complete, hintFor } from './completion.ts';
 import {

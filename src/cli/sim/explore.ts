@@ -2,9 +2,11 @@ import { ExitCode, usageError } from '../../host/exit.ts';
 import { installNodeNative } from '../../host/native.ts';
 import { flag, type OptionSpec, option } from '../../host/settings/options.ts';
 import type { Settings } from '../../host/settings/settings.ts';
+import { withSourceLines } from '../../host/source-lines.ts';
 import { describeBounds } from '../../sim/explore/bounds.ts';
 import { PROFILES } from '../../sim/explore/profiles.ts';
 import { explore } from '../../sim/explore/search.ts';
+import { hasUsefulStack } from '../../sim/run-failure.ts';
 import type { Io } from '../output/io.ts';
 import { ProgressLine } from '../output/progress-line.ts';
 import { exitCodeOf, SimExitCode } from './seeds.ts';
@@ -47,7 +49,8 @@ export async function runSearches(settings: Settings, io: Io): Promise<number> {
     const size = `${whole(states)} states, up to ${depth} steps deep`;
     if (trace !== null) {
       io.stdout.write(`#   violation of ${trace.failure.invariant} after ${size}\n\n${trace.text}`);
-      if (trace.failure.kind === 'crash') io.stderr.write(`${trace.failure.stack}\n`);
+      if (hasUsefulStack(trace.failure))
+        io.stderr.write(`${withSourceLines(trace.failure.stack)}\n`);
       return exitCodeOf(trace.failure);
     }
     if (!isComplete) {

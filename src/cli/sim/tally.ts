@@ -1,5 +1,5 @@
-import type { RunFailure } from '../../sim/run-failure.ts';
-import { withSourceLines } from '../output/source-lines.ts';
+import { withSourceLines } from '../../host/source-lines.ts';
+import { hasUsefulStack, type RunFailure } from '../../sim/run-failure.ts';
 
 /** A set of at least this many seeds must cover every required situation. */
 const COVERAGE_SEEDS_MIN = 200;
@@ -91,7 +91,7 @@ export function describeFailure({ settings, failure }: SeedResult): readonly str
   const at = `${(atMs / 1000).toFixed(3)} s`;
   return [
     `seed ${settings.seed} ${words} ${invariant} at ${at}: ${text}`,
-    ...(kind === 'crash' ? [withSourceLines(stack)] : []),
+    ...(hasUsefulStack(failure!) ? [withSourceLines(stack)] : []),
     'the last events before:',
     ...last.map((line) => `  ${line}`),
   ];

@@ -381,14 +381,15 @@ export class CoreCluster {
   }
 }
 
-/** Turns a failed assertion that names an invariant into a violation of it. */
+/** Turns a failed assertion that names an invariant into a violation of it, with the same stack. */
 function withViolations(act: () => void): void {
   try {
     act();
   } catch (thrown) {
-    const text = thrown instanceof AssertionError ? thrown.message : '';
+    if (!(thrown instanceof AssertionError)) throw thrown;
+    const { message: text, stack } = thrown;
     const [, invariant] = /\b([SDL]\d{1,2})\b/.exec(text) ?? [];
     if (invariant === undefined) throw thrown;
-    throw Object.assign(new Violation(invariant, text), { cause: thrown });
+    throw Object.assign(new Violation(invariant, text), { stack });
   }
 }

@@ -4,6 +4,7 @@ import { incarnation, index, nodeId, term } from '../../../src/base/ids.ts';
 import type { TraceEvent } from '../../../src/raft/trace.ts';
 import { CoreJudge } from '../../../src/sim/core/core-judge.ts';
 import { Violation } from '../../../src/sim/observer.ts';
+import { failureOf, hasUsefulStack } from '../../../src/sim/run-failure.ts';
 import { entryOf, Harness } from '../../raft/harness.ts';
 import { acknowledgement, preVote, requestVote, requestVoteResponse } from '../../raft/say.ts';
 
@@ -278,4 +279,17 @@ test('an assertion of the core that names an invariant becomes a violation of it
     state.commitIndex = index(9);
   };
   catches('S10', () => harness.act(3, tamper), /S10: applied <= commit <= last/);
+});
+
+test('a failed assertion of the core is a violation that keeps its stack', () => {
+  const { harness } = led();
+  assert.throws(
+    () => harness.act(1, (raft) => raft.applied(index(9))),
+    (error: Violation) => {
+      assert.equal(error.invariant, 'S10');
+      assert.match(error.stack!, /at Raft\.applied/);
+      return hasUsefulStack(failureOf(error, [], 0));
+    },
+  );
+  assert.ok(!hasUsefulStack(failureOf(new Violation('S1', 'two leaders'), [], 0)));
 });
