@@ -28,8 +28,9 @@ export class Histories {
       tables.push(table);
       return table;
     });
-    // The votes and terms that were sent don't tell states apart. Each was on its node's disk when it left
-    // (D1, S3), so a node can contradict it only by changing that disk, which `checkTransition` notices.
+    // The votes and terms that were sent don't tell states apart. Each was on its node's disk when it
+    // left (D1, S3), so a node can contradict it only by taking back its term or vote, which
+    // `checkTransition` notices.
     const { grants, sentTerm } = this.history;
     this.isCompared = tables.map((table) => table !== grants && table !== sentTerm);
     this.current = this.versionOf(tables.map(() => new Map()));

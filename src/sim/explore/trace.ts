@@ -9,7 +9,7 @@ export interface Trace {
   readonly text: string;
 }
 
-/** Runs the inputs on fresh cores up to the first violation. Null if one is a message that wasn't sent. */
+/** Runs the inputs on fresh cores up to the first violation. Null if a message wasn't sent. */
 export function replayInputs(
   opening: readonly string[],
   inputs: readonly Input[],
@@ -28,7 +28,7 @@ export function replayInputs(
   return { script, text: blocks.join('\n') };
 }
 
-/** Confirms a violation without the search's shortcuts, and leaves out the inputs that it doesn't need. */
+/** Confirms a violation without the search's shortcuts, and leaves out needless inputs. */
 export function traceOf(
   opening: readonly string[],
   path: readonly Input[],

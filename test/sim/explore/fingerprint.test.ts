@@ -31,6 +31,25 @@ describe('the comparison of states', () => {
     }
   });
 
+  it('sees a new field that is named like one with special treatment', () => {
+    const { node, print } = leader();
+    node.up.yieldLeadership(0);
+    assert.ok(node.durableSequence >= 2);
+    for (const name of ['sequence', 'after', 'standing', 'head']) {
+      const [one, two] = [1, 2].map(
+        (n) => Object.assign(node.up.state.reads, { [name]: n }) && print(),
+      );
+      assert.ok(one !== two, name);
+    }
+  });
+
+  it("sees how far a follower's snapshot has got", () => {
+    const { node, print } = leader();
+    const before = print();
+    node.up.state.receiving.advanceSnapshotMark(1);
+    assert.ok(print() !== before);
+  });
+
   it('sees and takes back changes inside each kind of container', () => {
     const { node, checkpoints, print } = leader();
     const added = {
@@ -78,6 +97,9 @@ describe('the comparison of states', () => {
 
   it('can reach all state: the core has no #fields, static fields or variables of modules', () => {
     const hidden = /\bthis\.#|^ +(private )?static (readonly )?\w+ *[:=]|^(export )?(let|var) /m;
-    for (const { path, text } of sourcesBelow('src/raft')) assert.ok(!hidden.test(text), path);
+    const container = /^(export )?const \w+(?!: [Rr]eadonly)(: [^=]+)? = (new |\[)/m;
+    for (const { path, text } of sourcesBelow('src/raft')) {
+      assert.ok(!hidden.test(text) && !container.test(text), path);
+    }
   });
 });

@@ -53,6 +53,8 @@ const BUGS = [
   ['any-log-wins', 'logs', 'S6'],
   ['commit-earlier-term', 'figure-8', 'S6'],
   ['read-round-of-earlier-process', 'restarts', 'R2'],
+  ['index-read-unconfirmed', 'reads', 'R2'],
+  ['late-read-index-counts', 'follower-reads', 'R2'],
   ['ack-own-last-index', 'logs', 'S15'],
   ['leader-counts-memory', 'disks', 'S12'],
   ['new-majority-alone', 'five-members', 'S12'],

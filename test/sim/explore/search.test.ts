@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { Prng } from '../../../src/base/prng.ts';
 import type { CoreNode } from '../../../src/sim/core/core-node.ts';
-import { describeBounds } from '../../../src/sim/explore/bounds.ts';
+import { describeBounds, lineOf } from '../../../src/sim/explore/bounds.ts';
 import { Checkpoints } from '../../../src/sim/explore/checkpoint.ts';
 import { Fingerprints } from '../../../src/sim/explore/fingerprint.ts';
 import { PROFILES } from '../../../src/sim/explore/profiles.ts';
@@ -16,25 +16,34 @@ import { page } from '../../structure/documents.ts';
 
 const size = amount('DKVS_EXPLORE_DEEP', 0, 0, 1) === 1 ? 'deep' : 'usual';
 
-/** What a profile is for. Bounds that are too narrow would find nothing, and prove nothing. */
+/**
+ * What a profile is for, as parts of lines of a transcript that must occur after its opening. Bounds
+ * that are too narrow would find nothing, and prove nothing.
+ */
 const MUST_HAPPEN: Record<string, readonly string[]> = {
-  votes: ['persist', 'append'],
-  'figure-8': ['truncate', 'commit'],
-  logs: ['truncate', 'commit'],
-  terms: ['truncate', 'commit'],
-  disks: ['persist', 'truncate', 'commit'],
-  'pre-votes': ['PreVoteResponse', 'commit'],
-  transfers: ['TimeoutNow', 'leader'],
-  reads: ['ReadRoundResponse', 'ReadIndexResponse', 'commit'],
-  'follower-reads': ['ReadIndexResponse', 'commit'],
-  restarts: ['ReadRoundResponse', 'commit'],
-  members: ['truncate', 'commit'],
-  snapshots: ['compact', 'InstallSnapshotResponse'],
-  installs: ['persist', 'InstallSnapshotResponse', 'commit'],
-  suspects: ['reinstated'],
-  five: ['truncate', 'commit'],
-  'five-members': ['truncate', 'commit'],
-  'five-reads': ['ReadIndex', 'ReadRound'],
+  votes: ['persist', 'RequestVoteResponse term=1 refused'],
+  // A majority has the old entry in term 3, and loses it in term 4.
+  'figure-8': ['2->1 AppendEntriesResponse term=3 match=2', '2 cuts from 2', '3 commits up to 3'],
+  logs: ['cuts from 2', 'AppendEntriesResponse term=2 refused=2', '2 commits up to 3'],
+  terms: ['1 cuts from 2', '2 cuts from 2', '3 commits up to 4'],
+  disks: ['persist 1', 'persist 2', '1 cuts from 2', '3 commits up to 3'],
+  'pre-votes': ['PreVoteResponse term=1 refused', 'won the pre-vote'],
+  transfers: ['2 becomes leader in term 2', '3 becomes leader in term 2'],
+  reads: [
+    'ReadRoundResponse term=1 round=2',
+    'ReadRoundResponse term=2',
+    'ReadIndexResponse term=2',
+  ],
+  'follower-reads': ['life=1 round=2 index=2', 'life=2 round=1 index=2'],
+  restarts: ['ReadRoundResponse term=1 round=1', 'ReadRound term=2 round=1', '2 commits up to 3'],
+  // Entry 3 is the joint configuration, and entry 4 the final one.
+  members: ['cuts from 3', '1 commits up to 4', '3 becomes leader'],
+  snapshots: ['3 resets its log to 2/1', 'InstallSnapshot term=2'],
+  installs: ['persist 1', '1 resets its log to 2/2', '1 appends 3..3'],
+  suspects: ['2 is reinstated in term 1', '2 is reinstated in term 2'],
+  five: ['1 commits up to 2', 'cuts from 2', '5 commits up to 3'],
+  'five-members': ['cuts from 3', '1 commits up to 4', '2 commits up to 5'],
+  'five-reads': ['2->1 ReadIndex term=1', 'ReadRound term=1 round=2'],
 };
 
 describe('every order of events', { skip: slow }, () => {
@@ -48,8 +57,16 @@ describe('every order of events', { skip: slow }, () => {
         isComplete,
         'too many states: after a new field, see src/sim/explore/fingerprint.ts',
       );
-      const steps = Object.keys(bounds.steps).map((step) => step.split(' ')[0]!);
-      for (const what of [...MUST_HAPPEN[name]!, ...steps]) assert.ok(happened.has(what), what);
+      const lines = [...happened].join('\n');
+      const occurs = (text: string | null) => text !== null && lines.includes(text);
+      const leaders = Object.keys(bounds.candidates).map(
+        (term) => `becomes leader in term ${term}`,
+      );
+      const missing = [...MUST_HAPPEN[name]!, ...leaders].filter((text) => !occurs(text));
+      const unused = Object.keys(bounds.steps).filter(
+        (step) => ![1, 2, 3, 4, 5].some((id) => occurs(lineOf(step, id))),
+      );
+      assert.deepEqual([...missing, ...unused], []);
     });
   }
 });
