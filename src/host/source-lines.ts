@@ -2,6 +2,9 @@ import { readFileSync } from 'node:fs';
 import Module, { type SourceMap } from 'node:module';
 import { fileURLToPath } from 'node:url';
 
+/** A frame in a bundle. It may name any folder: cached code keeps the path at which it was compiled. */
+const FRAME = /^( +at (?:async )?(?:.*? \()?).*[\\/]bundles[\\/]([\w.-]+):(\d+):(\d+)/gm;
+
 /**
  * Maps a stack trace from lines of the bundles to lines of the source, such as `src/raft/raft.ts:120:5`.
  *
@@ -9,19 +12,18 @@ import { fileURLToPath } from 'node:url';
  * It must not be a hook for all stacks: Node.js makes one whenever a write finds its connection reset.
  */
 export function withSourceLines(stack: string): string {
-  const folder = new URL('.', import.meta.url);
-  // A frame names an ES module by its URL, and CommonJS by its path.
-  const prefixes = [folder.href, fileURLToPath(folder)].map((text) => text.replace(/\W/g, '\\$&'));
-  const places = new RegExp(`(?:${prefixes.join('|')})([\\w.-]+):(\\d+):(\\d+)`, 'g');
   const maps = new Map<string, SourceMap | null>();
-  return stack.replace(places, (place, bundle: string, line: string, column: string) => {
-    if (!maps.has(bundle)) maps.set(bundle, readMap(new URL(`${bundle}.map`, folder)));
-    const entry = maps.get(bundle)?.findEntry(Number(line) - 1, Number(column) - 1);
-    if (entry === undefined || !('originalSource' in entry)) return place;
-    // The source map's paths are relative to its own folder, so their leading `../` is removed.
-    const file = entry.originalSource.replace(/^(\.\.\/)+/, '');
-    return `${file}:${entry.originalLine + 1}:${entry.originalColumn + 1}`;
-  });
+  return stack.replace(
+    FRAME,
+    (frame, start: string, bundle: string, line: string, column: string) => {
+      if (!maps.has(bundle)) maps.set(bundle, readMap(new URL(`${bundle}.map`, import.meta.url)));
+      const entry = maps.get(bundle)?.findEntry(Number(line) - 1, Number(column) - 1);
+      if (entry === undefined || !('originalSource' in entry)) return frame;
+      // The source map's paths are relative to its own folder, so their leading `../` is removed.
+      const file = entry.originalSource.replace(/^(\.\.\/)+/, '');
+      return `${start}${file}:${entry.originalLine + 1}:${entry.originalColumn + 1}`;
+    },
+  );
 }
 
 /** Maps the stacks of uncaught errors, before Node.js prints them. Only for processes of DKVS itself. */

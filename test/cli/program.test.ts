@@ -7,6 +7,7 @@ import {
   mkdtempSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmSync,
   statSync,
   writeFileSync,
@@ -66,6 +67,14 @@ describe('the installed program', () => {
     assert.deepEqual([name, file], ['runTyped', 'src/cli/main.ts']);
     const source = readFileSync(join(ROOT, file!), 'utf8').split('\n')[Number(line) - 1]!;
     assert.match(source, /argv\.includes/);
+  });
+
+  it('names them also after it was moved with its compiled code', { skip: slow }, () => {
+    version();
+    renameSync(root, `${root} (moved)`);
+    root += ' (moved)';
+    const { stderr } = withProgram('await program.runProcess(null);');
+    assert.match(stderr, /runTyped \(src\/cli\/main\.ts:/);
   });
 
   it('keeps its compiled code for the next start', { skip: slow || !hasOwners }, () => {
