@@ -1,6 +1,5 @@
 import { readFileSync } from 'node:fs';
 import Module, { type SourceMap } from 'node:module';
-import { fileURLToPath } from 'node:url';
 
 /** A frame in a bundle. It may name any folder: cached code keeps the path at which it was compiled. */
 const FRAME = /^( +at (?:async )?(?:.*? \()?).*[\\/]bundles[\\/]([\w.-]+):(\d+):(\d+)/gm;

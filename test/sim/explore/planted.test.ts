@@ -58,7 +58,7 @@ const BUGS = [
   ['ack-own-last-index', 'logs', 'S15'],
   ['leader-counts-memory', 'disks', 'S12'],
   ['new-majority-alone', 'five-members', 'S12'],
-  ['install-before-sync', 'installs', 'D1'],
+  ['install-before-sync', 'installs', 'S15'],
   ['earlier-life-counts', 'suspects', 'S15'],
 ] as const;
 

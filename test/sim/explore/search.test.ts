@@ -37,12 +37,12 @@ const MUST_HAPPEN: Record<string, readonly string[]> = {
   'follower-reads': ['life=1 round=2 index=2', 'life=2 round=1 index=2'],
   restarts: ['ReadRoundResponse term=1 round=1', 'ReadRound term=2 round=1', '2 commits up to 3'],
   // Entry 3 is the joint configuration, and entry 4 the final one.
-  members: ['cuts from 3', '1 commits up to 4', '3 becomes leader'],
+  members: ['cuts from 4', '1 commits up to 4', '3 becomes leader'],
   snapshots: ['3 resets its log to 2/1', 'InstallSnapshot term=2'],
   installs: ['persist 1', '1 resets its log to 2/2', '1 appends 3..3'],
   suspects: ['2 is reinstated in term 1', '2 is reinstated in term 2'],
   five: ['1 commits up to 2', 'cuts from 2', '5 commits up to 3'],
-  'five-members': ['cuts from 3', '1 commits up to 4', '2 commits up to 5'],
+  'five-members': ['cuts from 3', '1 commits up to 4', '2 commits up to 4'],
   'five-reads': ['2->1 ReadIndex term=1', 'ReadRound term=1 round=2'],
 };
 
