@@ -12,9 +12,10 @@ import {
 } from '../../base/ids.ts';
 import { commitTo } from '../commit.ts';
 import type { FreeMessage } from '../effects.ts';
-import type { AppendEntries, AppendEntriesResponse, SuspectResponse } from '../messages.ts';
+import type { AppendEntries } from '../messages.ts';
 import { becomeFollower } from '../roles.ts';
 import type { RaftState } from '../state.ts';
+import { appendEntriesResponse } from './append-response.ts';
 
 // What a follower does with AppendEntries (§5.3, and "Receiver implementation" in Figure 2).
 
@@ -133,44 +134,6 @@ export function refuse(state: RaftState, to: NodeId, prevLogIndex: Index, prevLo
   // A refusal promises nothing but its term, so only the term must be durable before it is sent.
   if (state.durability.isTermDurable(state.currentTerm)) state.outbox.send(response);
   else state.outbox.promise(response);
-}
-
-/** Builds the answer to AppendEntries. A suspect answers with a SuspectResponse, which doesn't count
- *  towards a commit. */
-export function appendEntriesResponse(
-  state: RaftState,
-  to: NodeId,
-  success: boolean,
-  matchIndex: Index,
-  hintIndex: Index,
-  hintTerm: Term,
-): AppendEntriesResponse | SuspectResponse {
-  const { id: from, currentTerm: term, incarnation } = state;
-  if (!state.isSuspect) {
-    return {
-      kind: 'AppendEntriesResponse',
-      from,
-      to,
-      term,
-      incarnation,
-      success,
-      matchIndex,
-      hintIndex,
-      hintTerm,
-      isLoading: state.loading.isActive,
-    };
-  }
-  return {
-    kind: 'SuspectResponse',
-    from,
-    to,
-    term,
-    incarnation,
-    success,
-    matchIndex,
-    hintIndex,
-    hintTerm,
-  };
 }
 
 /** Asserts that the request's entries follow prevLogIndex without a gap. The log checks their terms

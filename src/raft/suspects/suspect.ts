@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import { INDEX_ZERO, type NodeId, TERM_ZERO } from '../../base/ids.ts';
 import type { Message, Reinstate } from '../messages.ts';
-import { appendEntriesResponse } from '../replication/append-entries.ts';
+import { appendEntriesResponse } from '../replication/append-response.ts';
 import type { RaftState } from '../state.ts';
 
 // A node whose log was corrupt is a suspect. Its log may lack entries that it has acknowledged, so
