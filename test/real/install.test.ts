@@ -170,7 +170,8 @@ describe('DKVS, installed in an empty project,', () => {
   it('names source files in stack traces', () => {
     const fails = (place: RegExp, ...args: string[]) =>
       assert.throws(() => run(packed, process.execPath, ...args), { stderr: place });
-    const command = `import('./node_modules/dkvs/bin/program.mjs')
+    const loader = JSON.stringify('./node_modules/dkvs/bin/program.mjs');
+    const command = `import(${loader})
       .then(({ loadProgram }) => loadProgram().runProcess(null))`;
     fails(/\(src\/cli\/main\.ts:\d+/, '--eval', command);
     const embedded = `require('node:child_process')

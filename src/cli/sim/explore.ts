@@ -38,9 +38,10 @@ export async function runSearches(settings: Settings, io: Io): Promise<number> {
   installNodeNative();
   const all = Object.keys(PROFILES);
   const names = settings.has('profile') ? [settings.word('profile', all)] : all;
+  const isDeep = settings.flag('deep');
   const progress = new ProgressLine(io, { plainMs: 15_000 });
   for (const name of names) {
-    const bounds = PROFILES[name]![settings.flag('deep') ? 'deep' : 'usual'];
+    const bounds = PROFILES[name]![isDeep ? 'deep' : 'usual'];
     io.stdout.write(`# ${name}: ${describeBounds(bounds).replaceAll('`', '')}\n`);
     await io.stdout.flushed();
     const onProgress = (states: number) => progress.show(`${name}: ${whole(states)} states`);
@@ -53,13 +54,11 @@ export async function runSearches(settings: Settings, io: Io): Promise<number> {
         io.stderr.write(`${withSourceLines(trace.failure.stack)}\n`);
       return exitCodeOf(trace.failure);
     }
-    if (!isComplete) {
-      io.stdout.write(
-        `#   incomplete: stopped after ${size}. See docs/internals/exhaustive-search.md\n`,
-      );
+    io.stdout.write(`#   ${isComplete ? 'complete' : 'incomplete'}, no violation: ${size}\n`);
+    if (!isComplete && !isDeep) {
+      io.stderr.write('dkvs: too many states: see docs/internals/exhaustive-search.md\n');
       return SimExitCode.Coverage;
     }
-    io.stdout.write(`#   complete, no violation: ${size}\n`);
   }
   return ExitCode.Ok;
 }

@@ -5,9 +5,9 @@ import { ANY, type Bounds } from './bounds.ts';
 // (docs/internals/exhaustive-search.md), and a test compares them.
 
 export interface Profile {
-  /** For CI: seconds. */
+  /** For CI, which demands a complete search. */
   readonly usual: Bounds;
-  /** For a release: up to about a minute. */
+  /** For a release. The search may reach its limit of states first. */
   readonly deep: Bounds;
 }
 

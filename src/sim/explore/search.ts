@@ -10,9 +10,9 @@ import { NONE, Visited } from './visited.ts';
 // and transitions.ts remembers what the real core did then. state-space.ts combines the nodes, the
 // network and the judge. This file walks over those states breadth first.
 
-/** A search gives up beyond these, before it runs out of memory. */
-const STATES_MAX = 5_000_000;
-const NODE_STATES_MAX = 100_000;
+/** A search stops beyond these, which limits its time and memory. */
+const STATES_MAX = 1_000_000;
+const NODE_STATES_MAX = 20_000;
 
 export interface SearchOptions {
   readonly statesMax?: number;
@@ -22,7 +22,7 @@ export interface SearchOptions {
 export interface SearchResult {
   readonly states: number;
   readonly nodeStates: number;
-  /** The most moves from the first state to one that was searched. */
+  /** The most moves from the first state to one that was searched. All shorter orders were tried. */
   readonly depth: number;
   /** Whether every state within the bounds was searched. */
   readonly isComplete: boolean;

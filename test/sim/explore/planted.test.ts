@@ -55,6 +55,7 @@ const BUGS = [
   ['read-round-of-earlier-process', 'restarts', 'R2'],
   ['index-read-unconfirmed', 'reads', 'R2'],
   ['late-read-index-counts', 'follower-reads', 'R2'],
+  ['follower-answered-by-earlier-round', 'five-reads', 'R2'],
   ['ack-own-last-index', 'logs', 'S15'],
   ['leader-counts-memory', 'disks', 'S12'],
   ['new-majority-alone', 'five-members', 'S12'],

@@ -14,7 +14,7 @@ import { NONE, Visited } from '../../../src/sim/explore/visited.ts';
 import { amount, slow } from '../../amount.ts';
 import { page } from '../../structure/documents.ts';
 
-const size = amount('DKVS_EXPLORE_DEEP', 0, 0, 1) === 1 ? 'deep' : 'usual';
+const isDeep = amount('DKVS_EXPLORE_DEEP', 0, 0, 1) === 1;
 
 /**
  * What a profile is for, as parts of lines of a transcript that must occur after its opening. Bounds
@@ -36,8 +36,8 @@ const MUST_HAPPEN: Record<string, readonly string[]> = {
   ],
   'follower-reads': ['life=1 round=2 index=2', 'life=2 round=1 index=2'],
   restarts: ['ReadRoundResponse term=1 round=1', 'ReadRound term=2 round=1', '2 commits up to 3'],
-  // Entry 3 is the joint configuration, and entry 4 the final one.
-  members: ['cuts from 4', '1 commits up to 4', '3 becomes leader'],
+  // Entry 3 is the joint configuration, and 4 the final one. Only `five-members` can lose one of them.
+  members: ['1 commits up to 4', '1 commits up to 6', '3 becomes leader'],
   snapshots: ['3 resets its log to 2/1', 'InstallSnapshot term=2'],
   installs: ['persist 1', '1 resets its log to 2/2', '1 appends 3..3'],
   suspects: ['2 is reinstated in term 1', '2 is reinstated in term 2'],
@@ -47,7 +47,7 @@ const MUST_HAPPEN: Record<string, readonly string[]> = {
 };
 
 describe('every order of events', { skip: slow }, () => {
-  for (const [name, { [size]: bounds }] of Object.entries(PROFILES)) {
+  for (const [name, { usual: bounds, deep }] of Object.entries(PROFILES)) {
     it(`keeps the invariants in the profile ${name}`, async () => {
       // A search blocks the process, so the runner first gets the last result.
       await setImmediate();
@@ -68,6 +68,14 @@ describe('every order of events', { skip: slow }, () => {
       );
       assert.deepEqual([...missing, ...unused], []);
     });
+
+    it(`keeps them in the deep bounds of ${name}`, {
+      skip: !isDeep && 'only with --release',
+    }, async () => {
+      await setImmediate();
+      const { trace } = explore(deep);
+      assert.ok(trace === null, trace?.text);
+    });
   }
 });
 
@@ -84,7 +92,7 @@ describe('the search', () => {
     for (const [name, { deep }] of Object.entries(PROFILES)) {
       const space = open(deep);
       assert.ok(space instanceof StateSpace);
-      for (let walk = 0; walk < (size === 'deep' ? 100 : 10); walk++) {
+      for (let walk = 0; walk < (isDeep ? 100 : 10); walk++) {
         let state = space.first();
         const moves: number[] = [];
         for (let tries = 0; tries < 200; tries++) {
