@@ -35,12 +35,12 @@ function writeLarge(world: FaultWorld, at: SimServer, done: (outcome: Outcome) =
 }
 
 /** L16: a large write succeeds, and the leader stays. */
-function largeWrite(world: FaultWorld, random: Prng): void {
+function largeWrite(world: FaultWorld, random: Prng, megabits: number): void {
   const { leader, servers } = world;
   if (leader === null) return;
   const term = leader.raftState!.currentTerm;
   world.coverage.count('large write on a slow link');
-  shapeLinks(world, random, pick(random, MEGABITS));
+  shapeLinks(world, random, megabits);
   const judge = (outcome: Outcome) => {
     world.network.unshape();
     if (world.leader !== leader || leader.raftState!.currentTerm !== term) {
@@ -82,6 +82,9 @@ function narrowLinks(world: FaultWorld, random: Prng): void {
 
 export const LINK_FAULTS = { 'narrow-links': narrowLinks } satisfies Record<string, Fault>;
 export const LINK_SCENARIOS = {
-  'large-write': largeWrite,
+  'large-write': (world: FaultWorld, random: Prng): void =>
+    largeWrite(world, random, pick(random, MEGABITS)),
+  'slowest-write': (world: FaultWorld, random: Prng): void =>
+    largeWrite(world, random, MEGABITS[0]),
   'large-write-cut-short': largeWriteCutShort,
 } satisfies Record<string, Fault>;

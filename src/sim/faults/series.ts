@@ -132,7 +132,7 @@ export const SERIES: Readonly<Record<string, ScenarioSeries>> = {
   longTimeouts: {
     runs: 1,
     everyMs: LINK_SCENARIO_MAX_MS,
-    kinds: ['large-write'],
+    kinds: ['slowest-write'],
     // These are longer than the deadlines of requests.
     environment: (plan) => withElectionTimeout(plan, 2000, 5000),
   },
