@@ -11,7 +11,7 @@ import type { Listening, ReplicaLog, Service } from '../replica/service.ts';
 import { FirstAdministrator } from './access/first-administrator.ts';
 import { LostPermissionsNotice } from './access/lost-permissions-notice.ts';
 import { OpenClusterNotice } from './access/open-cluster-notice.ts';
-import { Clients } from './clients/clients.ts';
+import { NodeServices } from './clients/node-services.ts';
 import { Subscriptions } from './messages/subscriptions.ts';
 import type { NodeOptions } from './options.ts';
 import { Proposals } from './requests/proposals.ts';
@@ -25,14 +25,14 @@ const LONG_TURN_MS = 200;
 
 /**
  * Serves the clients of one node. The replica calls it in each turn and for each event of the log
- * (replica/service.ts). It passes those calls on to the connections (`Clients`), to the `Router` of
+ * (replica/service.ts). It passes those calls on to the parts in `NodeServices`, to the `Router` of
  * requests, and to the `Proposals` that wait for their entries.
  */
 export class ClientService implements Service {
   private readonly context: ServiceContext;
   private readonly proposals: Proposals;
   private readonly router: Router;
-  private readonly connections: Clients;
+  private readonly node: NodeServices;
   private readonly openClusterNotice: OpenClusterNotice;
   private readonly lostPermissionsNotice: LostPermissionsNotice;
   /** The value of `Users.changes` when the permissions of all connections were last checked. */
@@ -51,25 +51,27 @@ export class ClientService implements Service {
     };
     this.proposals = new Proposals(view, options.requestTiming);
     this.router = new Router(this.context, this.proposals);
-    this.connections = new Clients(this.context, this.router);
+    this.node = new NodeServices(this.context, this.router);
     this.openClusterNotice = new OpenClusterNotice(this.context);
     this.lostPermissionsNotice = new LostPermissionsNotice(this.context);
   }
 
   get address(): Address {
-    return this.connections.address;
+    return this.node.address;
   }
 
   get clients(): number {
-    return this.connections.connections.size;
+    return this.node.connections.size;
   }
 
   listen(address: Address, done: Listening): void {
-    this.connections.listen(address, done);
+    this.node.isolation?.leaderMayHaveChanged();
+    this.node.sentinel?.watch();
+    this.node.clients.listen(address, done);
   }
 
   stopListening(): void {
-    this.connections.stopListening();
+    this.node.clients.stopListening();
   }
 
   started(): void {
@@ -81,14 +83,22 @@ export class ClientService implements Service {
   close(): void {
     this.openClusterNotice.close();
     this.lostPermissionsNotice.close();
-    this.connections.close();
+    const { clients, isolation, otherNodes, sentinel } = this.node;
+    clients.stopListening();
+    clients.finishAll();
+    this.sendReplies();
+    for (const part of [clients, isolation, sentinel, otherNodes]) part?.close();
     this.router.close();
   }
 
   // The replica calls these methods in each turn, which is one pass of its event loop.
 
   beginTurn(): void {
-    this.connections.beginTurn();
+    const { backups, limits, stats, turns } = this.node;
+    const nowMs = turns.readClock();
+    backups.expire(nowMs);
+    stats.rate.sample(nowMs);
+    turns.begin(limits.commandsPerTurnMax);
   }
 
   expire(nowMs: number): void {
@@ -106,8 +116,8 @@ export class ClientService implements Service {
 
   wakeWaiters(): void {
     const nowMs = this.context.options.clock.now();
-    if (nowMs - this.connections.now() > LONG_TURN_MS) this.router.forwarder.stalled(nowMs);
-    this.connections.waiting.run(this.connections.now());
+    if (nowMs - this.node.now() > LONG_TURN_MS) this.router.forwarder.stalled(nowMs);
+    this.node.waiting.run(this.node.now());
     if (this.router.isWaiting) this.router.retry();
   }
 
@@ -115,17 +125,30 @@ export class ClientService implements Service {
     const { traces, view } = this.context;
     if (traces.isActive) traces.endTurn();
     view.latencies.endTurn();
-    this.connections.flush();
+    this.sendReplies();
+  }
+
+  /** Continues the commands that wait, and sends what the turn has produced. */
+  private sendReplies(): void {
+    const { changeReaders, clock, machine, stats, turns, waiting } = this.node;
+    stats.commands.endTurn(clock);
+    stats.dataBytesPeak = Math.max(stats.dataBytesPeak, machine.dataBytes);
+    turns.continueDeferred();
+    if (changeReaders.proceed(turns.now())) this.context.turns.soon();
+    waiting.answer(turns.now());
+    turns.flush();
   }
 
   get nextDeadlineMs(): number {
-    const { connections, proposals, router } = this;
+    const { proposals, router } = this;
+    const { backups, changeReaders, turns, waiting } = this.node;
+    const waitsMs = Math.min(turns.wakeAtMs, changeReaders.wakeAtMs, waiting.nextDeadlineMs);
     const requestsMs = Math.min(proposals.nextDeadlineMs, router.nextDeadlineMs);
-    return Math.min(requestsMs, router.reads.nextDeadlineMs, connections.nextDeadlineMs);
+    return Math.min(requestsMs, router.reads.nextDeadlineMs, waitsMs, backups.nextDeadlineMs);
   }
 
   get wantsTurn(): boolean {
-    return this.connections.hasDeferred || this.router.isWaiting || this.router.reads.isReady;
+    return this.node.turns.hasDeferred || this.router.isWaiting || this.router.reads.isReady;
   }
 
   // The replica calls these methods on events of the Raft log and on changes of leader.
@@ -136,9 +159,9 @@ export class ClientService implements Service {
 
   leaderMayHaveChanged(): void {
     this.router.leaderMayHaveChanged();
-    this.connections.waiting.leaderMayHaveChanged();
-    const searchMs = this.connections.isolation?.leaderMayHaveChanged() ?? 0;
-    this.connections.sentinel?.leaderMayHaveChanged(searchMs);
+    this.node.waiting.leaderMayHaveChanged();
+    const searchMs = this.node.isolation?.leaderMayHaveChanged() ?? 0;
+    this.node.sentinel?.leaderMayHaveChanged(searchMs);
   }
 
   heard(message: ReceivedMessage, nowMs: number): void {
@@ -204,7 +227,7 @@ export class ClientService implements Service {
 
   installed(info: SnapshotInfo): void {
     const { firstAdministrator, subscriptions } = this.context;
-    this.connections.waiting.stateReplaced();
+    this.node.waiting.stateReplaced();
     this.router.forwarder.ownResults.installed();
     firstAdministrator.hasCommands();
     this.proposals.jumped(info);
@@ -217,7 +240,7 @@ export class ClientService implements Service {
     const { databaseCount } = this.context.machine;
     if (databaseCount === this.databaseCount) return;
     this.databaseCount = databaseCount;
-    this.connections.databasesAdded();
+    this.node.clients.databasesAdded();
   }
 
   /** Disconnects the clients that a change of the users concerns, even if they send nothing. */
@@ -225,7 +248,7 @@ export class ClientService implements Service {
     const { machine, subscriptions } = this.context;
     if (machine.users.changes === this.usersChanges) return;
     this.usersChanges = machine.users.changes;
-    this.connections.reviewLogins(hasSkipped);
+    this.node.clients.reviewLogins(hasSkipped);
     subscriptions.dropForbidden();
   }
 

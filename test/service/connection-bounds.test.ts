@@ -1,12 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { StateMachine } from '../../src/kv/state-machine.ts';
-import type { Stream } from '../../src/platform/network.ts';
 import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
-import { ClientConnection } from '../../src/service/clients/client-connection.ts';
-import type { Clients } from '../../src/service/clients/clients.ts';
-import { CommandStats } from '../../src/service/timing/command-stats.ts';
-import { smallLimits, World } from '../replica/world.ts';
+import { World } from '../replica/world.ts';
+import { LoneConnection } from './lone-connection.ts';
 
 test('the work of one request is limited', () => {
   const world = new World(1, 1);
@@ -38,35 +34,11 @@ test('a slow command takes more from the budget of a turn', () => {
   const world = new World(2, 1);
   world.startAll();
   const { view } = world.elect().replica!;
-  let spent = 0;
-  const spend = (commands: number) => {
-    spent += commands;
-    return true;
-  };
-  const clients = {
-    machine: new StateMachine(),
-    firstAdministrator: { isAwaited: false },
-    limits: smallLimits,
-    fullLimits: smallLimits,
-    limitNotices: { note() {} },
-    view,
-    stats: { commands: new CommandStats() },
-    spend,
-    now: () => 0,
-    received: () => 0,
-  };
-  const stream = { bufferedBytes: 0, pause() {}, resume() {} };
-  const connection = new ClientConnection(
-    stream as unknown as Stream,
-    { ...clients, flushLater() {}, spoke() {}, charge() {} } as unknown as Clients,
-    1,
-    { host: 'h', port: 1 },
-    'cluster',
-  );
+  const lone = new LoneConnection(view);
   const cost = (line: string) => {
-    const before = spent;
-    connection.onBytes(encodeRequest(line.split(' ')));
-    return spent - before;
+    lone.share = 100;
+    lone.connection.socket.onBytes(encodeRequest(line.split(' ')));
+    return 100 - lone.share;
   };
   // One more each time, to find that there is no further command.
   assert.deepEqual([cost('PING'), cost('CLUSTER INFO'), cost('TIME')], [2, 17, 2]);

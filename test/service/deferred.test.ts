@@ -4,8 +4,8 @@ import { bytesOf } from '../../src/base/bytes.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
 import { OK, type Reply } from '../../src/base/reply.ts';
 import { list } from '../../src/service/admin/client-commands.ts';
+import type { NodeParts } from '../../src/service/clients/client.ts';
 import type { ClientConnection } from '../../src/service/clients/client-connection.ts';
-import type { Clients } from '../../src/service/clients/clients.ts';
 import {
   type Deferred,
   DeferredReplies,
@@ -69,7 +69,8 @@ test('CLIENT LIST makes some hundred lines in each turn', () => {
     output: { sentBytes: 0 },
     remote: { host: 'h', port: 1 },
     protocol: 2,
-    connectedMs: 0,
+    activity: { connectedMs: 0 },
+    socket: {},
   };
   const connections = new Set(
     Array.from({ length: 1100 }, (_, id) => ({ ...client, id }) as unknown as ClientConnection),
@@ -78,7 +79,7 @@ test('CLIENT LIST makes some hundred lines in each turn', () => {
   const clients = { connections, address, now: () => 0, limits: defaultLimits };
   const words = ['CLIENT', 'LIST'].map(bytesOf);
   const [first] = connections;
-  const answer = list(first!, clients as unknown as Clients, words);
+  const answer = list(first!, clients as unknown as NodeParts, words);
   assert.ok(isDeferred(answer));
   assert.equal(answer.proceed(1), null, 'the first slice was done at once, this is the second');
   connections.delete([...connections][1050]!); // a client that leaves meanwhile isn't listed

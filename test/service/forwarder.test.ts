@@ -17,7 +17,7 @@ import type { Member } from '../../src/raft/configuration.ts';
 import { defaultTiming } from '../../src/raft/timing.ts';
 import type { NodeView } from '../../src/replica/node-view.ts';
 import type { Turns } from '../../src/replica/turns.ts';
-import type { ClientConnection } from '../../src/service/clients/client-connection.ts';
+import type { ClientRequester } from '../../src/service/clients/client-requester.ts';
 import type { FollowerMode, NodeOptions } from '../../src/service/options.ts';
 import { defaultRequestTiming } from '../../src/service/options.ts';
 import { Forwarder } from '../../src/service/requests/forwarder.ts';
@@ -54,7 +54,7 @@ class Stage {
     const view = {
       self: member(2),
       clusterId: CLUSTER_ID,
-      announcedBy: () => null,
+      announcedBy: (_member) => null,
       elections: { campaigns: 0, won: 0, leaders: 1 },
       get leader() {
         return self.leader;
@@ -156,8 +156,8 @@ const CLIENTS = [1, 2].map(() => {
   const answered = (request: Request) => {
     stage.outcomes.push(`${nameOf(request)}: ${shown(request.reply!)}`);
   };
-  const detourOf: ClientConnection['detourOf'] = (_request, refusal) => refusal;
-  return { answered, detourOf } as Partial<ClientConnection> as ClientConnection;
+  const detourOf: ClientRequester['detourOf'] = (_request, refusal) => refusal;
+  return { answered, detourOf } as Partial<ClientRequester> as ClientRequester;
 });
 
 function request(name: string, kind: 'read' | 'write', client = CLIENTS[0]!, arrivedMs = 0) {

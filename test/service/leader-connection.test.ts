@@ -7,7 +7,7 @@ import type { Network, Stream } from '../../src/platform/network.ts';
 import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
 import { defaultTiming } from '../../src/raft/timing.ts';
 import type { NodeView } from '../../src/replica/node-view.ts';
-import type { ClientConnection } from '../../src/service/clients/client-connection.ts';
+import type { ClientRequester } from '../../src/service/clients/client-requester.ts';
 import type { NodeOptions } from '../../src/service/options.ts';
 import type { Forwarder } from '../../src/service/requests/forwarder.ts';
 import { LeaderConnection } from '../../src/service/requests/leader-connection.ts';
@@ -74,7 +74,7 @@ function connect(): {
 
 function request(name: string): Request {
   const forwardedBytes = encodeRequest(['GET', name]);
-  return new Request({} as ClientConnection, EMPTY_BYTES, true, 'moved', 0, {
+  return new Request({} as ClientRequester, EMPTY_BYTES, true, 'moved', 0, {
     route: 'proxy',
     forwardedBytes,
   });

@@ -7,7 +7,7 @@ import type { LogPoint } from '../../src/base/snapshot.ts';
 import { errorCode } from '../../src/protocol/errors.ts';
 import type { Member } from '../../src/raft/configuration.ts';
 import type { ReplicaView } from '../../src/replica/reports/replica-view.ts';
-import type { ClientConnection } from '../../src/service/clients/client-connection.ts';
+import type { ClientRequester } from '../../src/service/clients/client-requester.ts';
 import { defaultRequestTiming } from '../../src/service/options.ts';
 import { Proposals } from '../../src/service/requests/proposals.ts';
 import { REDIRECTED, type RedirectForm, Request } from '../../src/service/requests/request.ts';
@@ -66,7 +66,7 @@ function propose(at: number, ofTerm: number, form: RedirectForm = 'redirect'): b
     },
   };
   const request = new Request(
-    connection as unknown as ClientConnection,
+    connection as unknown as ClientRequester,
     EMPTY_BYTES,
     false,
     form,
@@ -101,7 +101,7 @@ test('after a snapshot of a later term, later requests of earlier terms are not 
 
 test('a request that the core refuses is not among them', () => {
   view.log = { ...idle, propose: () => 'not-leader' };
-  const connection = {} as ClientConnection;
+  const connection = {} as ClientRequester;
   const request = new Request(connection, EMPTY_BYTES, false, 'moved', 0, REDIRECTED);
   assert.equal(proposals.propose(request), false);
   assert.equal(proposals.nextDeadlineMs, Number.POSITIVE_INFINITY);
@@ -112,7 +112,7 @@ test('a request for a feature level that the log has lost was not applied', () =
   const connection = {
     answered: ({ reply }: Request) =>
       replies.push(String(reply !== null && 'text' in reply && reply.text)),
-  } as unknown as ClientConnection;
+  } as unknown as ClientRequester;
   const request = new Request(connection, EMPTY_BYTES, false, 'moved', 0, REDIRECTED);
   assert.equal(proposals.propose(request), true);
   assert.match(replies[0]!, /^TRYAGAIN .*feature level.*; nothing was applied$/);

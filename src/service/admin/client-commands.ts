@@ -145,6 +145,7 @@ export const list: ConnectionHandler<'address' | 'connections'> = (_connection, 
  * fields that DKVS doesn't measure are 0, not left out.
  */
 function clientLine(client: ListedClient, services: Services<'address'>): string {
+  const { activity } = client;
   const { profile, subscribed, transaction } = client;
   const queued = transaction.isQueueing ? transaction.queue.length : -1;
   const nowMs = services.now();
@@ -152,25 +153,25 @@ function clientLine(client: ListedClient, services: Services<'address'>): string
   return (
     `id=${client.id} addr=${formatAddress(client.remote)} ` +
     `laddr=${formatAddress(services.address)} fd=0 name=${profile.name} ` +
-    `age=${seconds(client.connectedMs)} idle=${seconds(client.activeMs)} ` +
+    `age=${seconds(activity.connectedMs)} idle=${seconds(activity.activeMs)} ` +
     `flags=${flagsOf(client)} db=${client.profile.database} ` +
     `sub=${subscribed.count('channel')} psub=${subscribed.count('pattern')} ` +
     `ssub=${subscribed.count('shard')} ` +
     `multi=${queued} watch=${transaction.guards.size} ` +
-    `qbuf=${client.unparsedBytes} qbuf-free=0 argv-mem=0 ` +
+    `qbuf=${client.socket.unparsedBytes} qbuf-free=0 argv-mem=0 ` +
     `multi-mem=${transaction.queuedBytes} rbs=0 rbp=0 ` +
-    `obl=${client.unsentBytes} oll=0 omem=0 tot-mem=0 events=r ` +
-    `cmd=${client.lastCommand?.name ?? 'NULL'} user=${client.identity.name} redir=${profile.tracking ? 0 : -1} ` +
+    `obl=${client.output.unsentBytes} oll=0 omem=0 tot-mem=0 events=r ` +
+    `cmd=${activity.lastCommand?.name ?? 'NULL'} user=${client.identity.name} redir=${profile.tracking ? 0 : -1} ` +
     `resp=${client.protocol} ` +
     `lib-name=${profile.libraryName} lib-ver=${profile.libraryVersion} ` +
-    `tot-net-in=${client.inputBytes} tot-net-out=${client.output.sentBytes} tot-cmds=${client.commands}`
+    `tot-net-in=${activity.inputBytes} tot-net-out=${client.output.sentBytes} tot-cmds=${activity.commands}`
   );
 }
 
-function flagsOf({ isWaiting, profile, subscribed }: ListedClient): string {
+function flagsOf({ profile, socket, subscribed }: ListedClient): string {
   const flags =
     (subscribed.isEmpty ? '' : 'P') +
-    (isWaiting ? 'b' : '') +
+    (socket.isWaiting ? 'b' : '') +
     (profile.readonly ? 'r' : '') +
     (profile.tracking ? 't' : '') +
     (profile.noEvict ? 'e' : '') +
@@ -185,7 +186,7 @@ export const unblock: ConnectionHandler<'connections'> = (_connection, services,
   const wanted = parseInt64(byteString(idText));
   if (wanted === null) return notAnInteger;
   for (const client of services.connections) {
-    if (client.id === wanted) return integer(client.unblock(isError) ? 1 : 0);
+    if (client.id === wanted) return integer(client.socket.unblock(isError) ? 1 : 0);
   }
   return integer(0);
 };
@@ -206,7 +207,7 @@ export const kill: ConnectionHandler<'address' | 'connections', ListedClient> = 
     if (client === connection && filter.skipMe) continue;
     if (!fits(filter, client, services)) continue;
     killed++;
-    if (client === connection) client.finish();
+    if (client === connection) client.socket.finish();
     else client.shed();
   }
   if (args.length > 3) return integer(killed);

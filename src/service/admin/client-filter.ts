@@ -52,7 +52,7 @@ export function fits(
   if (filter.user !== null && filter.user !== client.identity.name) return false;
   const { localAddress } = filter;
   if (localAddress !== null && localAddress !== formatAddress(services.address)) return false;
-  return services.now() - client.connectedMs >= filter.ageMin * 1000;
+  return services.now() - client.activity.connectedMs >= filter.ageMin * 1000;
 }
 
 /** Parses the arguments of CLIENT LIST [TYPE type] | [ID id …]. */

@@ -99,7 +99,7 @@ function clientFields({
   waiting,
 }: Services<'connections' | 'waiting'>): Fields {
   let blocked = 0;
-  for (const connection of connections) if (connection.isWaiting) blocked++;
+  for (const connection of connections) if (connection.socket.isWaiting) blocked++;
   return [
     ['connected_clients', view.figures.clients],
     ['maxclients', limits.clientsMax],

@@ -43,7 +43,7 @@ export const ping: ConnectionHandler<never, ConnectedClient> = (connection, _ser
 export const echo: ConnectionHandler = (_connection, _services, args) => bulk(byteString(args[1]!));
 
 export const quit: ConnectionHandler<never, ConnectedClient> = (connection) => {
-  connection.finish();
+  connection.socket.finish();
   return OK;
 };
 

@@ -32,10 +32,11 @@ export const wait: ConnectionHandler<'otherNodes' | 'router', RequestingClient> 
   if (timeoutMs < 0) return negativeTimeout;
   const nowMs = services.now();
   const untilMs = timeoutMs === 0 ? Number.POSITIVE_INFINITY : nowMs + Number(timeoutMs);
-  if (isSingle) return new WaitAtAnyNode(services, connection.lastIndex, Number(wanted), untilMs);
+  const { lastIndex } = connection.requester;
+  if (isSingle) return new WaitAtAnyNode(services, lastIndex, Number(wanted), untilMs);
   // The index of a forwarded command is not known here. The command was committed, so this node's last
   // index covers it.
-  const index = connection.lastIndex < ELSEWHERE ? connection.lastIndex : services.view.lastIndex;
+  const index = lastIndex < ELSEWHERE ? lastIndex : services.view.lastIndex;
   const waiting = new AwaitedReply(
     untilMs,
     (_nowMs, isLate) => {

@@ -59,7 +59,7 @@ export const end: ConnectionHandler<'backups'> = (connection, services, args) =>
  * if there is none. If that command was answered, every write that was acknowledged before it was
  * sent has a lower index. So a snapshot that covers this index covers all of them.
  */
-export const point: ConnectionHandler<never, RequestingClient> = ({ lastIndex }) =>
+export const point: ConnectionHandler<never, RequestingClient> = ({ requester: { lastIndex } }) =>
   lastIndex === ELSEWHERE ? pointElsewhere : integer(lastIndex);
 
 /** Parses `[AFTER index]` at the end of a command. */

@@ -21,6 +21,15 @@ export interface Capabilities {
   memberAddresses: boolean;
 }
 
+export const noCapabilities = (): Capabilities => ({
+  redirect: false,
+  forward: false,
+  ordered: false,
+  nowait: false,
+  local: false,
+  memberAddresses: false,
+});
+
 /** A client, for code that only depends on what it understands. */
 export interface CapableClient {
   readonly capabilities: Capabilities;

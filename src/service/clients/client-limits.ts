@@ -100,7 +100,7 @@ export class ClientLimits {
   ended(connection: ClientConnection): void {
     this.endings.set(connection, {
       seenMs: this.clock.now(),
-      unsentBytes: connection.unsentBytes,
+      unsentBytes: connection.output.unsentBytes,
     });
     this.lookLater();
   }
@@ -160,12 +160,13 @@ export class ClientLimits {
   private look(): void {
     const nowMs = this.clock.now();
     for (const [connection, stranger] of this.strangers) {
-      if (connection.inputBytes === 0 && connection.rights !== null) stranger.sinceMs = nowMs;
+      if (connection.activity.inputBytes === 0 && connection.rights !== null)
+        stranger.sinceMs = nowMs;
       else if (nowMs - stranger.sinceMs > this.limits.clientStrangerMs) connection.shed();
     }
     for (const [connection, ending] of this.endings) {
       if (nowMs - ending.seenMs <= this.limits.clientLingerMs) continue;
-      const { unsentBytes } = connection;
+      const { unsentBytes } = connection.output;
       // The client is still reading its last replies, so it gets more time.
       if (unsentBytes < ending.unsentBytes) {
         ending.seenMs = nowMs;

@@ -8,7 +8,6 @@ import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Passwords } from '../../platform/passwords.ts';
-import type { CommandSpec } from '../../protocol/commands/command-table.ts';
 import type { ConnectionCommand } from '../../protocol/commands/connection.ts';
 import type { PeerAuth } from '../../protocol/peer/peer-proof.ts';
 import type { ReadLevel } from '../../protocol/read-level.ts';
@@ -32,6 +31,7 @@ import type { Traces } from '../timing/traces.ts';
 import type { Transaction } from '../transactions/transaction.ts';
 import type { WaitingCommands } from '../waiting/waiting-commands.ts';
 import type { Capabilities } from './capabilities.ts';
+import type { ClientActivity } from './client-activity.ts';
 import type { ClientOutput } from './client-output.ts';
 import type { Deferred } from './deferred-reply.ts';
 import type { Isolation } from './isolation.ts';
@@ -88,24 +88,17 @@ export interface Client {
 export interface ConnectedClient extends Client, Subscriber {
   /** The client's output, whose settings determine how the next replies are written. */
   readonly output: ClientOutput;
+  readonly socket: SocketControl;
+}
+
+/** What handlers may do with the socket of a client. */
+export interface SocketControl {
   readonly isClosed: boolean;
+  readonly unparsedBytes: number;
   /** Charges the connection's memory against the limits for all clients. May disconnect the client. */
   account(): void;
   /** Reads no more commands, answers those that were read, and then ends the connection. */
   finish(): void;
-}
-
-/** A client connection, as seen by handlers that look at other clients: CLIENT LIST, KILL and UNBLOCK. */
-export interface ListedClient extends ConnectedClient {
-  readonly remote: Address;
-  readonly connectedMs: number;
-  /** When the client last sent something. */
-  readonly activeMs: number;
-  readonly lastCommand: CommandSpec | null;
-  readonly commands: number;
-  readonly inputBytes: number;
-  readonly unparsedBytes: number;
-  readonly unsentBytes: number;
   /** Whether the client is waiting for the reply to a command. */
   readonly isWaiting: boolean;
   /**
@@ -116,9 +109,16 @@ export interface ListedClient extends ConnectedClient {
   unblock(withError: boolean): boolean;
 }
 
+/** A client connection, as seen by handlers that look at other clients: CLIENT LIST, KILL and UNBLOCK. */
+export interface ListedClient extends ConnectedClient {
+  readonly remote: Address;
+  readonly activity: Readonly<ClientActivity>;
+}
+
 /** A client connection, as seen by handlers that make requests for the log or wait for it, such as ONCE,
  *  EXEC and WAIT. */
-export interface RequestingClient extends Client, Requester {
+export interface RequestingClient extends Client {
+  readonly requester: Requester;
   readonly dispatcher: RequestEntrance;
   /** Continues the deferred reply. @returns true if it was written, or the connection is closed */
   proceed(nowMs: number): boolean;
@@ -161,8 +161,6 @@ export interface OuterCommand {
 export interface ClientStats {
   accepted: number;
   refused: number;
-  /** The number of commands that closed connections have run. Open connections count their own. */
-  commandsOfGone: number;
   inputBytes: number;
   outputBytes: number;
   /** The counters in INFO at the last CONFIG RESETSTAT, by name. */

@@ -3,7 +3,7 @@ import { newestOperation } from '../../kv/commands/command.ts';
 import { isWord } from '../../kv/commands/keywords.ts';
 import type { CommandSpec } from '../../protocol/commands/command-table.ts';
 import { mayLackDatabases } from '../databases/select.ts';
-import type { Clients } from './clients.ts';
+import type { Services } from './client.ts';
 
 /*
  * A healthy node sometimes can't take a command yet: a new cluster gets its feature level a moment after
@@ -39,52 +39,64 @@ export const makesRequest = ({ name, where }: CommandSpec): boolean =>
  * @returns null if it needn't; otherwise a function that tells whether it still has to at a later time
  */
 export function delayOf(
-  clients: Clients,
+  services: Services<'router'>,
   spec: CommandSpec,
   args: readonly Uint8Array[],
   arrivedMs: number,
 ): MustWait | null {
-  if (spec.name === 'select') return delayOfSelect(clients, args[1]!, arrivedMs);
+  if (spec.name === 'select') return delayOfSelect(services, args[1]!, arrivedMs);
   if (!makesRequest(spec) && !LEVELS.has(spec.name)) return null;
-  const { router, view } = clients;
+  const { router, view } = services;
   const isNew = view.clusterLevel === FIRST_FEATURE_LEVEL;
   if (!isNew && !router.isFull) return null;
-  const level = isNew ? levelOf(clients, spec, args) : FIRST_FEATURE_LEVEL;
+  const level = isNew ? levelOf(services, spec, args) : FIRST_FEATURE_LEVEL;
   const { electionWaitMs } = router.timing;
   const mustWait = (nowMs: number) => {
     if (level > view.clusterLevel) {
-      return nowMs < arrivedMs + electionWaitMs && isLevelNear(clients, level, nowMs);
+      return nowMs < arrivedMs + electionWaitMs && isLevelNear(services, level, nowMs);
     }
     const untilMs = Math.max(arrivedMs, router.resultAtMs, view.progressAtMs) + electionWaitMs;
     return router.isFull && makesRequest(spec) && nowMs < Math.min(untilMs, view.hopefulUntilMs);
   };
-  return mustWait(clients.now()) ? mustWait : null;
+  return mustWait(services.now()) ? mustWait : null;
 }
 
 /** SELECT waits until this node knows how many databases the cluster has. */
-function delayOfSelect(clients: Clients, index: Uint8Array, arrivedMs: number): MustWait | null {
-  if (clients.machine.databaseCount > 1 || isWord(index, '0')) return null;
-  const { router, view } = clients;
+function delayOfSelect(
+  services: Services<'router'>,
+  index: Uint8Array,
+  arrivedMs: number,
+): MustWait | null {
+  if (services.machine.databaseCount > 1 || isWord(index, '0')) return null;
+  const { router, view } = services;
   const isForming = (nowMs: number) =>
-    view.clusterLevel === FIRST_FEATURE_LEVEL && isLevelNear(clients, LEVEL_WITH.databases, nowMs);
+    view.clusterLevel === FIRST_FEATURE_LEVEL && isLevelNear(services, LEVEL_WITH.databases, nowMs);
   const mustWait = (nowMs: number) =>
     nowMs < arrivedMs + router.timing.electionWaitMs &&
-    (mayLackDatabases(clients) || isForming(nowMs));
-  return mustWait(clients.now()) ? mustWait : null;
+    (mayLackDatabases(services) || isForming(nowMs));
+  return mustWait(services.now()) ? mustWait : null;
 }
 
 /** The feature level that a command needs, by its name, options and size. */
-function levelOf(clients: Clients, spec: CommandSpec, args: readonly Uint8Array[]): FeatureLevel {
+function levelOf(
+  services: Services<'router'>,
+  spec: CommandSpec,
+  args: readonly Uint8Array[],
+): FeatureLevel {
   if (spec.where === 'connection') return LEVELS.get(spec.name) ?? FIRST_FEATURE_LEVEL;
-  const command = spec.parse(args, clients.limits);
+  const command = spec.parse(args, services.limits);
   if (command.kind !== 'error') return newestOperation(command).featureLevel;
-  const fitsLater = spec.parse(args, clients.fullLimits).kind !== 'error';
+  const fitsLater = spec.parse(args, services.fullLimits).kind !== 'error';
   return fitsLater ? LEVEL_WITH.largerCommands : FIRST_FEATURE_LEVEL;
 }
 
 /** Whether the cluster can be expected to get this level without an operator. Right after an election,
  *  members may still be connecting. */
-function isLevelNear({ router, view }: Clients, level: FeatureLevel, nowMs: number): boolean {
+function isLevelNear(
+  { router, view }: Services<'router'>,
+  level: FeatureLevel,
+  nowMs: number,
+): boolean {
   const isForming =
     view.elections.leaders === 0 || nowMs < view.leaderFoundAtMs + router.timing.electionWaitMs;
   return view.levelBlockers(level).every(({ featureLevel }) => featureLevel === null && isForming);

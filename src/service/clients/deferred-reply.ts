@@ -45,7 +45,7 @@ export interface Deferred {
 export const isDeferred = (answer: Reply | Deferred | null): answer is Deferred =>
   answer !== null && 'proceed' in answer;
 
-interface DeferredConnection {
+export interface DeferredConnection {
   /**
    * Continues the deferred reply.
    * @returns true if it was written, or the connection is closed

@@ -21,11 +21,11 @@ import { redirectWhileQueueing } from '../transactions/transaction-commands.ts';
 import { deferUntilAclApplied } from './await-acl.ts';
 import type { OuterCommand, RequestEntrance } from './client.ts';
 import type { ClientConnection } from './client-connection.ts';
-import type { Clients } from './clients.ts';
 import { delayOf, makesRequest } from './command-delay.ts';
 import { connectionHandlers } from './connection-handlers.ts';
 import { type Deferred, isDeferred } from './deferred-reply.ts';
 import { HEAP } from './heap-use.ts';
+import type { NodeServices } from './node-services.ts';
 import { catchUpWith, changesChecks, readsState } from './own-writes.ts';
 
 /** The extra cost of a slow command in the budget of a turn, where every command costs 1. A slow command
@@ -57,7 +57,7 @@ type Postponed =
 export class Dispatcher implements RequestEntrance {
   postponed: Postponed | null = null;
   private readonly connection: ClientConnection;
-  private readonly clients: Clients;
+  private readonly node: NodeServices;
   /** The command that is being dispatched, as the client has sent it; null between two commands. */
   private current: Args | null = null;
   /** The read level of the unanswered reads that need no log entry. They all have the same level. */
@@ -76,15 +76,15 @@ export class Dispatcher implements RequestEntrance {
   /** The sum of `heapBytes` of the unanswered requests. */
   private requestsHeapBytes = 0;
 
-  constructor(connection: ClientConnection, clients: Clients) {
+  constructor(connection: ClientConnection, node: NodeServices) {
     this.connection = connection;
-    this.clients = clients;
+    this.node = node;
   }
 
   /** What the unanswered commands keep on the JavaScript heap. Only the last one can be postponed or
    *  deferred, and then it may keep its arguments. */
   get heapBytes(): number {
-    const { deferred } = this.connection;
+    const { deferred } = this.connection.socket;
     if (deferred === null && this.postponed === null) return this.requestsHeapBytes;
     return this.requestsHeapBytes + this.lastArguments * HEAP.argument + (deferred?.heapBytes ?? 0);
   }
@@ -142,17 +142,17 @@ export class Dispatcher implements RequestEntrance {
     if (forbidden !== null) {
       // An earlier command may still grant the permission.
       if (this.hold(args)) return null;
-      this.clients.stats.commands.rejected(spec);
+      this.node.stats.commands.rejected(spec);
       this.rejectRequest(args, forbidden);
       return null;
     }
     const refusal =
       refusalInMode(connection, spec, args) ?? refusalInSubscribedMode(connection, spec);
     if (refusal !== null) {
-      connection.reply(connection.transaction.reject(args[0]!, refusal));
+      connection.requester.reply(connection.transaction.reject(args[0]!, refusal));
       return null;
     }
-    connection.lastCommand = spec;
+    connection.activity.accepted(spec);
     return spec;
   }
 
@@ -167,7 +167,7 @@ export class Dispatcher implements RequestEntrance {
     if (answer === null) return false;
     if (transaction.isQueueing) transaction.abort();
     else if (wasInTransaction && !rejectedModes.isInTransaction) transaction.end();
-    this.connection.reply(answer);
+    this.connection.requester.reply(answer);
     return true;
   }
 
@@ -180,7 +180,7 @@ export class Dispatcher implements RequestEntrance {
   private reject(args: Args, why: ErrorReply): void {
     const { connection } = this;
     if (!connection.transaction.isQueueing) connection.rejectedModes.add(args, why);
-    connection.reply(why);
+    connection.requester.reply(why);
   }
 
   // Stage 2: keep the client's commands in order.
@@ -190,17 +190,21 @@ export class Dispatcher implements RequestEntrance {
    * @returns false if the command is held
    */
   private order(spec: CommandSpec, args: Args): boolean {
-    const { clients, connection } = this;
-    if (connection.owesReplies && this.mustRunAlone(spec, args) && this.hold(args)) return false;
-    if (readsState(spec) && !connection.owesReplies && this.awaitsWrites(args)) return false;
-    const mustWait = delayOf(clients, spec, args, connection.activeMs);
+    const { connection, node } = this;
+    if (connection.requester.owesReplies && this.mustRunAlone(spec, args) && this.hold(args))
+      return false;
+    if (readsState(spec) && !connection.requester.owesReplies && this.awaitsWrites(args))
+      return false;
+    const mustWait = delayOf(node, spec, args, connection.activity.activeMs);
     if (mustWait !== null) this.delay(args, mustWait);
     return mustWait === null;
   }
 
   /** Delays the command until this node has applied the client's writes. @returns false if it has */
   private awaitsWrites(args: Args): boolean {
-    const catchUp = this.hasAwaitedWrites ? null : catchUpWith(this.connection, this.clients);
+    const catchUp = this.hasAwaitedWrites
+      ? null
+      : catchUpWith(this.connection.requester, this.node);
     this.hasAwaitedWrites = true;
     if (catchUp !== null) this.delay(args, catchUp.mustWait);
     return catchUp !== null;
@@ -208,20 +212,20 @@ export class Dispatcher implements RequestEntrance {
 
   /** Dispatches the command again when its wait is over. */
   private delay(args: Args, mustWait: (nowMs: number) => boolean): void {
-    const { clients, connection } = this;
+    const { connection, node } = this;
     this.keep(args.map((arg) => arg.slice()));
     const held = this.postponed!;
     this.postponed = { kind: 'waiting', bytes: held.bytes };
     const check = () => {
-      if (connection.isClosed) return;
-      const nowMs = clients.clock.now();
-      if (mustWait(nowMs)) clients.clock.timer(nowMs + DELAY_CHECK_MS, check);
+      if (connection.socket.isClosed) return;
+      const nowMs = node.clock.now();
+      if (mustWait(nowMs)) node.clock.timer(nowMs + DELAY_CHECK_MS, check);
       else {
         this.postponed = held;
-        clients.processLater(connection);
+        node.turns.resumeLater(connection.socket);
       }
     };
-    clients.clock.timer(clients.now() + DELAY_CHECK_MS, check);
+    node.clock.timer(node.now() + DELAY_CHECK_MS, check);
   }
 
   /**
@@ -229,26 +233,27 @@ export class Dispatcher implements RequestEntrance {
    * only in stage 4: a read of another level (`submit`), and some forms of EXEC.
    */
   private mustRunAlone(spec: CommandSpec, args: Args): boolean {
-    const { clients, connection } = this;
+    const { connection, node } = this;
     // A write must not take effect before earlier reads, which are answered from a later state.
-    if (connection.counts.reads > 0 && !spec.isRead) return true;
+    if (connection.requester.counts.reads > 0 && !spec.isRead) return true;
     // A forwarded command is pending. This command would take another route, and could overtake it.
     if (this.keyless !== null) return true;
-    if (clients.router.isCrowded && makesRequest(spec)) return true;
+    if (node.router.isCrowded && makesRequest(spec)) return true;
     if (spec.where === 'connection') return spec.inOrder && !hasTooMany(spec, args.length);
     if (connection.transaction.isQueueing) return false;
     if (this.blocks(spec, args)) return true;
-    return routeOf(connection, clients, () => !hasKey(spec, args)) === 'keyless';
+    return routeOf(connection, node, () => !hasKey(spec, args)) === 'keyless';
   }
 
   hold(args: Args): boolean {
-    if (!this.connection.owesReplies) return false;
+    if (!this.connection.requester.owesReplies) return false;
     this.keep(args.map((arg) => arg.slice())); // the input buffer will be reused
     return true;
   }
 
   private keep(args: Args): void {
-    if (this.postponed !== null) this.connection.violated('two commands are held at once');
+    if (this.postponed !== null)
+      this.connection.requester.violated('two commands are held at once');
     const bytes = args.reduce((sum, { length }) => sum + length, 0);
     this.postponed = { kind: 'held', args, bytes };
   }
@@ -266,7 +271,7 @@ export class Dispatcher implements RequestEntrance {
 
   /** Prepares the rules of an ACL SETUSER. @returns false if it is rejected, or waits for its hashes */
   private prepareRules(spec: CommandSpec, args: Args): boolean {
-    const refusal = refusalOfNewRules(this.clients, args);
+    const refusal = refusalOfNewRules(this.node, args);
     if (refusal !== null) this.rejectRequest(args, refusal);
     else if (hasPasswords(args)) this.hashPasswords(spec, args);
     else return true;
@@ -276,20 +281,20 @@ export class Dispatcher implements RequestEntrance {
   /** Hashes the passwords in a command, which is then dispatched again. A node that would redirect the
    *  command skips the hashing. */
   private hashPasswords(spec: CommandSpec, args: Args): void {
-    const { clients, connection } = this;
+    const { connection, node } = this;
     const name = args[0]!.slice();
-    const route = routeOf(connection, clients, () => spec.where !== 'connection');
+    const route = routeOf(connection, node, () => spec.where !== 'connection');
     const mayRedirect = route === 'redirect' && !connection.transaction.isQueueing;
-    const elsewhere = mayRedirect ? clients.router.redirectTo(redirectFormOf(connection)) : null;
+    const elsewhere = mayRedirect ? node.router.redirectTo(redirectFormOf(connection)) : null;
     this.postponed = { kind: 'waiting', bytes: 0 };
     const wrong =
       elsewhere ??
-      hashPasswords(clients, args, (hashed) => {
+      hashPasswords(node, args, (hashed) => {
         this.postponed = null;
-        if (connection.isClosed) return;
+        if (connection.socket.isClosed) return;
         if ('kind' in hashed) this.rejectRequest([name], hashed);
         else this.keep(hashed);
-        clients.processLater(connection);
+        node.turns.resumeLater(connection.socket);
       });
     if (wrong === null) return;
     this.postponed = null;
@@ -298,37 +303,37 @@ export class Dispatcher implements RequestEntrance {
 
   /** Takes a command after MULTI. @returns false if it runs at once, as EXEC does */
   private queue(spec: CommandSpec, args: Args): boolean {
-    const { clients, connection } = this;
-    const elsewhere = redirectWhileQueueing(connection, clients, spec, args);
+    const { connection, node } = this;
+    const elsewhere = redirectWhileQueueing(connection, node, spec, args);
     if (elsewhere !== null) {
       this.rejectRequest(args, elsewhere);
       return true;
     }
     this.hasChangedChecks ||= changesChecks(spec);
-    const answer = connection.transaction.add(spec, args, clients);
-    if (answer?.kind === 'error') clients.stats.commands.rejected(spec);
-    else if (answer !== null && spec.where !== 'connection') clients.stats.commands.called(spec);
-    if (answer !== null) connection.reply(answer);
+    const answer = connection.transaction.add(spec, args, node);
+    if (answer?.kind === 'error') node.stats.commands.rejected(spec);
+    else if (answer !== null && spec.where !== 'connection') node.stats.commands.called(spec);
+    if (answer !== null) connection.requester.reply(answer);
     return answer !== null;
   }
 
   // Stage 4: run the command here, or route it to the log.
 
   private route(spec: CommandSpec, args: Args, inline: boolean): void {
-    const { clients, connection } = this;
-    connection.spoke();
+    const { connection, node } = this;
+    connection.socket.charge.spoke();
     if (spec.where === 'connection') {
       const answer = this.run(spec, args);
       if (answer === null) return;
       if (!isDeferred(answer) && answer.kind === 'error') this.reject(args, answer);
-      else connection.answerWith(answer);
+      else connection.socket.answerWith(answer);
       return;
     }
-    connection.commands++;
+    connection.activity.countCommand();
     if (this.blocks(spec, args)) {
-      clients.stats.commands.called(spec);
-      connection.answerWith(clients.waiting.begin(connection, clients, spec, args, inline));
-      if (connection.hasInputEnded) connection.deferred?.endInput?.();
+      node.stats.commands.called(spec);
+      connection.socket.answerWith(node.waiting.begin(connection, node, spec, args, inline));
+      if (connection.socket.hasInputEnded) connection.socket.deferred?.endInput?.();
     } else this.replicate(spec, args, inline, null);
   }
 
@@ -339,19 +344,19 @@ export class Dispatcher implements RequestEntrance {
   }
 
   run(spec: ConnectionCommand, args: Args): Reply | Deferred | null {
-    const { clients, connection } = this;
-    connection.commands++;
+    const { connection, node } = this;
+    connection.activity.countCommand();
     if (hasTooMany(spec, args.length)) return wrongArity(spec.name);
-    const waits = deferUntilAclApplied(spec, clients, args, (kept) => {
+    const waits = deferUntilAclApplied(spec, node, args, (kept) => {
       const refusal = connection.identity.refusalTo(spec, kept);
-      return refusal ?? connectionHandlers[spec.name](connection, clients, kept);
+      return refusal ?? connectionHandlers[spec.name](connection, node, kept);
     });
     if (waits !== null) return waits;
-    if (!spec.flags.includes('fast')) clients.spend(SLOW_COMMAND_COST);
-    const answer = connectionHandlers[spec.name](connection, clients, args);
+    if (!spec.flags.includes('fast')) node.turns.budget.spend(SLOW_COMMAND_COST);
+    const answer = connectionHandlers[spec.name](connection, node, args);
     if (answer === null) return null;
-    if (isDeferred(answer)) clients.stats.commands.called(spec);
-    else clients.stats.commands.answered(spec, answer, clients.now());
+    if (isDeferred(answer)) node.stats.commands.called(spec);
+    else node.stats.commands.answered(spec, answer, node.now());
     return answer;
   }
 
@@ -361,31 +366,31 @@ export class Dispatcher implements RequestEntrance {
     inline: boolean,
     outer: OuterCommand | null,
   ): void {
-    const request = newRequest(this.connection, this.clients, spec, args, inline, outer);
+    const request = newRequest(this.connection, this.node, spec, args, inline, outer);
     if ('kind' in request) {
-      this.clients.stats.commands.answered(spec, request, this.clients.now());
-      this.connection.reply(request);
+      this.node.stats.commands.answered(spec, request, this.node.now());
+      this.connection.requester.reply(request);
     } else this.submit(request, spec, args);
   }
 
   submit(request: Request, spec: ReplicatedCommand, args: Args): void {
     const { connection } = this;
     // Each read level has its own queue, so a read could overtake one of another level.
-    const mayOvertake = connection.counts.reads > 0 && request.level !== this.readsLevel;
+    const mayOvertake = connection.requester.counts.reads > 0 && request.level !== this.readsLevel;
     if (mayOvertake && this.hold(this.current!)) {
-      connection.commands--;
+      connection.activity.uncountCommand();
       return;
     }
     this.readsLevel = request.level;
     this.hasChangedChecks ||= changesChecks(spec);
     // WATCH and EXEC go through the log as other commands (KEYREV and TRANSACTION), but the statistics
     // count them under their own names.
-    const sent = connection.lastCommand;
+    const sent = connection.activity.lastCommand;
     request.countAs(sent?.name === 'watch' || sent?.name === 'exec' ? sent : spec);
     if (request.route === 'keyless') this.keyless = request;
     this.requestsHeapBytes += request.traits.heapBytes;
-    connection.expect(request);
-    this.clients.router.submit(request, spec, args);
+    connection.requester.expect(request);
+    this.node.router.submit(request, spec, args);
   }
 
   /** Called when a request has its reply. */
@@ -393,6 +398,6 @@ export class Dispatcher implements RequestEntrance {
     if (this.keyless === request) this.keyless = null;
     this.requestsHeapBytes -= request.traits.heapBytes;
     const { countedAs, reply, arrivedMs } = request;
-    if (countedAs !== null) this.clients.stats.commands.answered(countedAs, reply!, arrivedMs);
+    if (countedAs !== null) this.node.stats.commands.answered(countedAs, reply!, arrivedMs);
   }
 }

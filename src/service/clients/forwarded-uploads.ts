@@ -16,7 +16,8 @@ export class ForwardedUploads {
 
   /** Called for each chunk from a follower. @param hasCommand whether it has completed a command */
   received(connection: ListedClient, hasCommand: boolean): void {
-    const { activeMs, profile } = connection;
+    const { profile } = connection;
+    const { activeMs } = connection.activity;
     const sinceMs = this.sinceMs.get(connection);
     if (hasCommand) this.sinceMs.delete(connection);
     else if (sinceMs === undefined) this.sinceMs.set(connection, activeMs);

@@ -102,8 +102,8 @@ export class ReadAhead {
     const { clock, limits } = this.options;
     const stalled = [...this.stalls.keys()].sort((a, b) => this.reservedBy(b) - this.reservedBy(a));
     for (const connection of stalled) {
-      if (!connection.isOutputFull) this.stalls.delete(connection);
-      if (this.hasRoomFor(connection)) connection.resume();
+      if (!connection.socket.isOutputFull) this.stalls.delete(connection);
+      if (this.hasRoomFor(connection)) connection.socket.resume();
       const stall = this.stalls.get(connection);
       if (stall === undefined) continue;
       if (connection.output.progress !== stall.progress) this.beginStall(connection);
@@ -112,7 +112,8 @@ export class ReadAhead {
   }
 
   private disconnect(connection: ClientConnection): void {
-    const { id, remote, unparsedBytes } = connection;
+    const { id, remote } = connection;
+    const { unparsedBytes } = connection.socket;
     const { limits, log } = this.options;
     log({
       level: 'warn',

@@ -49,7 +49,7 @@ export const select: ConnectionHandler<'isolation', ConnectedClient> = (client, 
     return OK;
   }
   if (database === notAnInteger || !mayLackDatabases(services)) return database;
-  client.finish();
+  client.socket.finish();
   return catchingUp(services.view);
 };
 

@@ -36,8 +36,8 @@ const subscribing =
         subscriptions.subscribe(connection, kind, name);
         replies.push([bulk(word), bulk(name), countOf(connection, kind)]);
         // One command can have enough names to fill the heap.
-        connection.account();
-        if (connection.isClosed) break;
+        connection.socket.account();
+        if (connection.socket.isClosed) break;
       }
       return push(replies);
     };

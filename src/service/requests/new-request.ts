@@ -38,7 +38,7 @@ export function newRequest(
   args: readonly Uint8Array[],
   inline = false,
   outer: OuterCommand | null = null,
-  requester: Requester = connection,
+  requester: Requester = connection.requester,
 ): Request | ErrorReply {
   const { profile } = connection;
   const { isSelectRefused } = connection.rejectedModes;

@@ -24,7 +24,7 @@ export function readLevelOf(
   asked: ReadLevel | null,
 ): ReadLevel {
   // The read follows commands that are on their way to the log, so it must go through the log too.
-  if (client.counts.entries > 0) return 'log';
+  if (client.requester.counts.entries > 0) return 'log';
   const { phase, role } = services.view;
   if (role !== 'leader' && phase !== 'running') return 'log';
   const level = usualLevelOf(client, services, asked);

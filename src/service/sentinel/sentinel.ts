@@ -52,7 +52,7 @@ interface Connection {
   readonly id: number;
   readonly mode: ServerMode;
   readonly subscribed: Subscribed;
-  readonly lastCommand: { readonly name: string } | null;
+  readonly activity: { readonly lastCommand: { readonly name: string } | null };
 }
 
 /** What one node does as a Sentinel, apart from answering the command SENTINEL. */
@@ -193,7 +193,8 @@ export class Sentinel {
    * replicas, and reads a role when it connects. A client that uses this node as its Sentinel stays.
    */
   dismisses(connection: Connection): boolean {
-    const { lastCommand, mode, subscribed } = connection;
+    const { mode, subscribed } = connection;
+    const { lastCommand } = connection.activity;
     if (!this.hasOldRole(connection) && !(this.isCutOff && !subscribed.isEmpty)) return false;
     // Before its first command, a connection may turn out to be anything.
     if (mode === 'sentinel' || lastCommand === null) return false;

@@ -84,7 +84,7 @@ export class LocalCommands implements Deferred {
   private awaitsWrites(nowMs: number): boolean {
     if (this.catchUp === undefined) {
       const isNeeded = this.queue.some((queued) => 'spec' in queued && readsState(queued.spec));
-      this.catchUp = isNeeded ? catchUpWith(this.connection, this.services) : null;
+      this.catchUp = isNeeded ? catchUpWith(this.connection.requester, this.services) : null;
     }
     if (!this.catchUp?.mustWait(nowMs)) this.catchUp = null;
     return this.catchUp !== null;

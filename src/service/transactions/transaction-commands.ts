@@ -78,7 +78,8 @@ function convertedRequest(
   );
   const routing = routingOf(route, connection, record, words);
   const isRead = command.kind === 'keyrev';
-  const request = new Request(connection, record, isRead, form, services.now(), routing, traits);
+  const { requester } = connection;
+  const request = new Request(requester, record, isRead, form, services.now(), routing, traits);
   request.addConversion(convert);
   return request;
 }

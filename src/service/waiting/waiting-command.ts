@@ -305,26 +305,26 @@ export class WaitingCommand implements Deferred, Requester {
   // The methods of `Requester`, which this command's attempts call.
 
   get lastIndex(): Index {
-    return this.client.lastIndex;
+    return this.client.requester.lastIndex;
   }
 
   set lastIndex(index: Index) {
-    this.client.lastIndex = index;
+    this.client.requester.lastIndex = index;
   }
 
   get origin(): Requester['origin'] {
-    return this.client.origin;
+    return this.client.requester.origin;
   }
 
   get counts(): Requester['counts'] {
-    return this.client.counts;
+    return this.client.requester.counts;
   }
 
   violated(invariant: string): void {
-    this.client.violated(invariant);
+    this.client.requester.violated(invariant);
   }
 
   detourOf(request: Request, refusal: ErrorReply): ErrorReply {
-    return this.client.detourOf(request, refusal);
+    return this.client.requester.detourOf(request, refusal);
   }
 }

@@ -22,7 +22,7 @@ import {
 import { defaultRequestTiming, type NodeOptions } from '../../../src/service/options.ts';
 import { newRequest } from '../../../src/service/requests/new-request.ts';
 import { Proposals } from '../../../src/service/requests/proposals.ts';
-import { Request } from '../../../src/service/requests/request.ts';
+import { Request, type Requester } from '../../../src/service/requests/request.ts';
 import { Router } from '../../../src/service/requests/router.ts';
 import type { ServiceContext } from '../../../src/service/service-context.ts';
 
@@ -144,8 +144,11 @@ export class Stage {
   }
 
   /** @param fields replace those of a client that has just connected */
-  newClient(fields: object = {}): RequestingClient {
+  newClient(fields: object = {}): RequestingClient & Requester {
     return {
+      get requester() {
+        return this;
+      },
       profile: newProfile(),
       capabilities: { redirect: false, forward: false },
       identity: { forEntry: null, refusalTo: () => null },
@@ -160,7 +163,7 @@ export class Stage {
         this.router.answered(request);
       },
       ...fields,
-    } as unknown as RequestingClient;
+    } as unknown as RequestingClient & Requester;
   }
 
   /** Makes the request for a command, without submitting it. */

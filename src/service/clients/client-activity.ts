@@ -1,0 +1,36 @@
+import type { CommandSpec } from '../../protocol/commands/command-table.ts';
+
+/** What a client has done so far, as CLIENT LIST shows it. Only its methods change it. */
+export class ClientActivity {
+  readonly connectedMs: number;
+  /** When the client last sent something. */
+  activeMs: number;
+  inputBytes = 0;
+  /** The last command that has passed the checks; it may not have run yet. */
+  lastCommand: CommandSpec | null = null;
+  /** The number of commands that have run. */
+  commands = 0;
+
+  constructor(nowMs: number) {
+    this.connectedMs = nowMs;
+    this.activeMs = nowMs;
+  }
+
+  received(bytes: number, nowMs: number): void {
+    this.inputBytes += bytes;
+    this.activeMs = nowMs;
+  }
+
+  accepted(spec: CommandSpec): void {
+    this.lastCommand = spec;
+  }
+
+  countCommand(): void {
+    this.commands++;
+  }
+
+  /** Takes back the count of a command that will be dispatched again. */
+  uncountCommand(): void {
+    this.commands--;
+  }
+}

@@ -1,0 +1,379 @@
+import { assert } from '../../base/assert.ts';
+import { error, type Reply } from '../../base/reply.ts';
+import type { Stream, StreamHandlers } from '../../platform/network.ts';
+import { type ErrorReply, TOO_MANY_CLIENTS, unblockedByClient } from '../../protocol/errors.ts';
+import { oversizedError } from '../../protocol/resp/oversized-error.ts';
+import { hasTooMuchInput, mustPauseBlocked, tooMuchInput } from './blocked-input.ts';
+import type { SocketControl } from './client.ts';
+import type { ClientConnection } from './client-connection.ts';
+import { ClientInput } from './client-input.ts';
+import { type Deferred, isDeferred } from './deferred-reply.ts';
+import { MemoryCharge } from './memory-charge.ts';
+import type { NodeServices } from './node-services.ts';
+
+/** In the budget of a turn, this many arguments cost as much as one more command. */
+const ARGUMENTS_PER_COMMAND = 16;
+
+type State =
+  /** Commands run. */
+  | 'open'
+  /** No more commands run. The socket ends after the replies to the earlier ones. */
+  | 'ending'
+  /** It is ending in place of an error. A later reply would be taken for the missing one. */
+  | 'hungUp'
+  /** Nothing is read or written any more. */
+  | 'closed';
+
+const NEXT_STATES: Readonly<Record<State, readonly State[]>> = {
+  open: ['ending', 'closed'],
+  ending: ['hungUp', 'closed'],
+  hungUp: ['closed'],
+  closed: [],
+};
+
+/**
+ * Decides when the commands of one client run, and when its connection ends. It gives each parsed command
+ * to the `Dispatcher`. It pauses while the client has too many commands pending, or too many unread
+ * replies. In the second case it still reads ahead (read-ahead.ts).
+ */
+export class ClientSocket implements StreamHandlers, SocketControl {
+  readonly charge: MemoryCharge;
+  private readonly connection: ClientConnection;
+  private readonly node: NodeServices;
+  private readonly stream: Stream;
+  private readonly input: ClientInput;
+  /** Only `enter` changes it. */
+  private state: State = 'open';
+  private awaited: Deferred | null = null;
+  /** Whether the budget of the turn has run out before the input. */
+  private awaitsTurn = false;
+  private awaitsFlush = false;
+
+  constructor(connection: ClientConnection, node: NodeServices, stream: Stream) {
+    this.charge = new MemoryCharge(connection, node.clients.limits);
+    this.connection = connection;
+    this.node = node;
+    this.stream = stream;
+    // The connection may outlast an upgrade, so its parser accepts the largest requests that any feature
+    // level allows.
+    this.input = new ClientInput(stream, node.fullLimits, connection.requester.window);
+  }
+
+  // The events of the network.
+
+  onOpen(): void {}
+
+  onBytes(chunk: Uint8Array): void {
+    if (this.state !== 'open') return;
+    const { connection, input, node } = this;
+    const { activity, capabilities, dispatcher } = connection;
+    const { commands } = activity;
+    const nowMs = node.turns.readClock();
+    node.stats.inputBytes += chunk.length;
+    activity.received(chunk.length, nowMs);
+    input.push(chunk, nowMs, dispatcher.postponed !== null);
+    this.process();
+    if (capabilities.nowait) node.uploads.received(connection, activity.commands > commands);
+    input.keep();
+    this.account();
+  }
+
+  /** The client will send no more. It still gets its replies before the connection ends. */
+  onEnd(): void {
+    this.input.end();
+    if (this.awaited?.endInput === undefined) this.endWait();
+    else this.awaited.endInput();
+    this.process();
+  }
+
+  onDrain(): void {
+    this.resume();
+  }
+
+  onClose(): void {
+    if (this.isClosed) return;
+    this.enter('closed');
+    this.node.clients.closed(this.connection);
+  }
+
+  // Running commands.
+
+  get unparsedBytes(): number {
+    return this.input.unparsedBytes;
+  }
+
+  get hasInputEnded(): boolean {
+    return this.input.hasEnded;
+  }
+
+  /** Continues with the input that has waited. */
+  resume(): void {
+    this.process();
+    this.account();
+  }
+
+  /** Runs the commands that have arrived, as far as the limits allow. */
+  private process(): void {
+    this.awaitsTurn = false;
+    const { input, node } = this;
+    const { dispatcher, transaction } = this.connection;
+    const { budget } = node.turns;
+    while (this.state === 'open' && !this.isFull && !this.isBlocked) {
+      if (!budget.spend(1)) {
+        this.waitForTurn();
+        return;
+      }
+      if (dispatcher.resume()) continue;
+      const item = input.next();
+      if (item === 'again') continue;
+      if (item === 'more') {
+        if (this.feedBacklog()) continue;
+        if (input.hasEnded) this.finish();
+        break;
+      }
+      if ('args' in item) {
+        const { args } = item;
+        transaction.arrived(args[0]!);
+        if (args.length > ARGUMENTS_PER_COMMAND) {
+          budget.spend(Math.floor(args.length / ARGUMENTS_PER_COMMAND));
+        }
+        dispatcher.dispatch(args, item.inline);
+      } else if ('protocolError' in item) this.leave(item.protocolError);
+      else {
+        transaction.arrived(item.name);
+        dispatcher.rejectRequest([item.name], oversizedError(item, node.limits));
+      }
+    }
+    const unread = input.unparsedBytes;
+    if (this.awaited?.endsWithInput === true && unread > 0) this.endWait();
+    else if (hasTooMuchInput(this.awaited, unread)) this.endWait(tooMuchInput);
+    this.pauseOrResume();
+  }
+
+  private feedBacklog(): boolean {
+    if (!this.input.feedBacklog()) return false;
+    if (!this.input.hasBacklog) this.node.clients.readAhead.release(this.connection);
+    return true;
+  }
+
+  account(): void {
+    if (this.state !== 'closed') this.charge.update(this.input);
+  }
+
+  // Waiting for a reply that takes several turns.
+
+  /** That reply; null if there is none. */
+  get deferred(): Deferred | null {
+    return this.awaited;
+  }
+
+  get isWaiting(): boolean {
+    return this.isBlocked && this.awaited?.isFirstTry !== true;
+  }
+
+  answerWith(answer: Reply | Deferred): void {
+    const { requester } = this.connection;
+    if (!isDeferred(answer)) {
+      requester.reply(answer);
+      return;
+    }
+    if (this.awaited !== null) requester.violated('a command ran while a reply was deferred');
+    if (!this.takesReplies) {
+      answer.abandon?.();
+      return;
+    }
+    this.awaited = answer;
+    this.node.turns.defer(this, answer);
+  }
+
+  /** Continues the deferred reply. @returns true if it was written, or the connection is closed */
+  proceed(nowMs: number): boolean {
+    if (this.isClosed || this.awaited === null) return true;
+    const reply = this.awaited.proceed(nowMs);
+    if (reply === null) {
+      if (this.input.isPaused) this.pauseOrResume();
+      return false;
+    }
+    this.awaited = null;
+    this.connection.requester.reply(reply);
+    this.process();
+    return true;
+  }
+
+  unblock(withError: boolean): boolean {
+    if (this.awaited?.isBlocking !== true) return false;
+    this.endWait(withError ? unblockedByClient : undefined);
+    return true;
+  }
+
+  private endWait(instead?: ErrorReply): void {
+    if (this.awaited === null) return;
+    this.awaited.endWait(instead);
+    this.flushLater();
+  }
+
+  // Pausing.
+
+  /** Whether the client has to read replies before its next command runs. */
+  get isOutputFull(): boolean {
+    return this.connection.output.unsentBytes > this.node.fullLimits.clientPauseOutputBytes;
+  }
+
+  private get isFull(): boolean {
+    return this.isOutputFull || this.connection.requester.isFull;
+  }
+
+  /** Whether the next command has to wait for a reply. */
+  private get isBlocked(): boolean {
+    const { postponed } = this.connection.dispatcher;
+    if (this.awaited !== null || postponed?.kind === 'waiting') return true;
+    return postponed !== null && this.connection.requester.owesReplies;
+  }
+
+  private waitForTurn(): void {
+    if (this.awaitsTurn) return;
+    this.awaitsTurn = true;
+    this.pause();
+    this.node.turns.resumeLater(this);
+  }
+
+  private pauseOrResume(): void {
+    if (this.state !== 'open') return;
+    const { awaited, input, isFull } = this;
+    if (this.isBlocked ? mustPauseBlocked(awaited, input.unparsedBytes, isFull) : isFull)
+      this.pause();
+    else if (!this.awaitsTurn) input.enter('parsing');
+  }
+
+  private pause(): void {
+    this.input.enter(this.readsAhead() ? 'buffering' : 'stopped');
+  }
+
+  private readsAhead(): boolean {
+    const { connection, input } = this;
+    // A follower always reads the replies on its shared connection.
+    if (connection.capabilities.nowait || !this.isOutputFull) return false;
+    if (!input.hasBacklog || input.hasEnded) return true;
+    return this.node.clients.readAhead.reserve(connection, input.backlogBytes);
+  }
+
+  // Sending.
+
+  /** Writes pub/sub messages at once, without waiting for pending replies. A subscriber that reads them
+   *  too slowly is disconnected. */
+  deliver(messages: Uint8Array): void {
+    if (this.state !== 'open') return;
+    const { output } = this.connection;
+    output.writer.writeEncoded(messages);
+    if (output.unsentBytes > this.node.limits.subscriberOutputBytesMax) this.shed();
+    else this.flushLater();
+  }
+
+  flushLater(): void {
+    if (this.awaitsFlush || this.state === 'closed') return;
+    this.awaitsFlush = true;
+    this.node.turns.flushLater(this);
+  }
+
+  /** Sends what this turn has produced, in one write. */
+  flush(): void {
+    const { connection, input } = this;
+    const { dispatcher, output, requester } = connection;
+    if (this.isDismissed && !connection.isOwnClient && this.isIdle) this.finish();
+    this.awaitsFlush = false;
+    if (this.state === 'closed') return;
+    output.send();
+    if ((this.state === 'ending' || this.state === 'hungUp') && !requester.owesReplies) {
+      this.stream.end();
+      this.node.clients.limits.ended(connection);
+      return;
+    }
+    if (input.isPaused && !this.isOutputFull) requester.widen();
+    if (input.isPaused || dispatcher.postponed?.kind === 'held') this.process();
+    this.account();
+  }
+
+  // Ending.
+
+  get isClosed(): boolean {
+    return this.state === 'closed';
+  }
+
+  /** Whether the reply to a further command may be sent. */
+  get takesReplies(): boolean {
+    return this.state === 'open' || this.state === 'ending';
+  }
+
+  /** Whether a Redis client should connect again, to reach another node or to learn this one's role. */
+  private get isDismissed(): boolean {
+    const { isolation, sentinel } = this.node;
+    if (sentinel !== null) return sentinel.dismisses(this.connection);
+    if (isolation?.isCutOff !== true) return false;
+    return this.connection.requester.wasRefused || !this.connection.subscribed.isEmpty;
+  }
+
+  /** Whether the client has begun no command or transaction that still needs a reply. */
+  private get isIdle(): boolean {
+    const { dispatcher, requester, transaction } = this.connection;
+    if (requester.owesReplies || this.awaited !== null || dispatcher.postponed !== null)
+      return false;
+    return this.unparsedBytes === 0 && !transaction.isQueueing && !transaction.isGuarded;
+  }
+
+  private enter(next: State): void {
+    const { state } = this;
+    assert(
+      NEXT_STATES[state].includes(next),
+      () => `a client's socket went from ${state} to ${next}`,
+    );
+    this.state = next;
+  }
+
+  finish(): void {
+    if (this.state !== 'open') return;
+    this.enter('ending');
+    this.input.dropBacklog();
+    this.node.clients.readAhead.release(this.connection);
+    // Input is still read, and dropped. Closing a socket with unread bytes resets the connection, and the
+    // client may lose its last replies.
+    this.input.enter('parsing');
+    this.flushLater();
+  }
+
+  /** Ends the connection with an error, because there are too many clients. */
+  refuse(): void {
+    this.connection.output.write(error(TOO_MANY_CLIENTS));
+    this.finish();
+  }
+
+  /** Ends the connection after a protocol error. @param protocolError the reply; empty: none is sent */
+  private leave(protocolError: string): void {
+    if (protocolError === '') {
+      this.shed();
+      return;
+    }
+    this.connection.requester.reply(error(protocolError));
+    this.finish();
+  }
+
+  /** Ends the connection in place of an error. Earlier commands get their replies; later ones get none,
+   *  and don't run unless they are in the log already. */
+  hangUp(instead: ErrorReply): void {
+    this.finish();
+    this.flushLater();
+    if (this.state !== 'ending') return;
+    this.enter('hungUp');
+    this.node.sentinel!.connectionEnded(instead);
+    this.awaited?.abandon?.();
+    this.awaited = null;
+  }
+
+  /** Closes the connection at once: replies that the client hasn't read are lost. */
+  shed(): void {
+    if (this.isClosed) return;
+    this.enter('closed');
+    this.connection.output.discard();
+    this.stream.destroy();
+    this.node.clients.closed(this.connection);
+  }
+}

@@ -1,0 +1,133 @@
+import { Arena } from '../../base/arena.ts';
+import { FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../../base/feature-level.ts';
+import { type Limits, limitsAt } from '../../base/limits.ts';
+import type { Prng } from '../../base/prng.ts';
+import { sha1Hex } from '../../base/sha1.ts';
+import type { StateMachine } from '../../kv/state-machine.ts';
+import type { Clock } from '../../platform/clock.ts';
+import type { Address } from '../../platform/network.ts';
+import type { Passwords } from '../../platform/passwords.ts';
+import type { PeerAuth } from '../../protocol/peer/peer-proof.ts';
+import type { NodeView } from '../../replica/node-view.ts';
+import type { FirstAdministrator } from '../access/first-administrator.ts';
+import { Logins } from '../access/logins.ts';
+import { Members } from '../admin/member-changes.ts';
+import { Backups } from '../backups/backups.ts';
+import { LogReaders } from '../backups/log-readers.ts';
+import { ChangeReaders } from '../changes/change-readers.ts';
+import { OtherNodes } from '../messages/other-nodes.ts';
+import type { Subscriptions } from '../messages/subscriptions.ts';
+import type { Router } from '../requests/router.ts';
+import { Sentinel } from '../sentinel/sentinel.ts';
+import type { ServiceContext } from '../service-context.ts';
+import { CommandRate } from '../timing/command-rate.ts';
+import { CommandStats } from '../timing/command-stats.ts';
+import type { SlowLog } from '../timing/slow-log.ts';
+import type { Traces } from '../timing/traces.ts';
+import { WaitingCommands } from '../waiting/waiting-commands.ts';
+import type { ClientStats, ListedClient, NodeParts } from './client.ts';
+import { ClientTurns } from './client-turns.ts';
+import { Clients } from './clients.ts';
+import { ForwardedUploads } from './forwarded-uploads.ts';
+import { Isolation } from './isolation.ts';
+import { LimitNotices } from './limit-notices.ts';
+
+/** Creates and names the parts of a node that serve clients. It has no state of its own. */
+export class NodeServices implements NodeParts {
+  // For the handlers of commands, as described in `NodeParts`.
+  readonly fullLimits: Limits;
+  readonly view: NodeView;
+  readonly machine: StateMachine;
+  readonly members: Members;
+  readonly records = new Arena();
+  readonly router: Router;
+  readonly backups: Backups;
+  readonly logReaders: LogReaders;
+  readonly changeReaders: ChangeReaders;
+  readonly waiting: WaitingCommands;
+  readonly subscriptions: Subscriptions;
+  readonly sentinel: Sentinel | null;
+  readonly isolation: Isolation | null;
+  readonly otherNodes: OtherNodes | null;
+  readonly logins: Logins;
+  readonly traces: Traces;
+  readonly slowLog: SlowLog;
+  readonly runId: string;
+  readonly random: Prng;
+  readonly passwords: Passwords;
+  readonly peerAuth: PeerAuth | null;
+  readonly stats: ClientStats = {
+    accepted: 0,
+    refused: 0,
+    inputBytes: 0,
+    outputBytes: 0,
+    atReset: new Map(),
+    commands: new CommandStats(),
+    rate: new CommandRate(() => this.clients.commandCount),
+    dataBytesPeak: 0,
+  };
+
+  // Only for the parts of a connection.
+  readonly clients: Clients;
+  readonly turns: ClientTurns;
+  readonly clock: Clock;
+  readonly firstAdministrator: FirstAdministrator;
+  readonly limitNotices: LimitNotices;
+  readonly uploads: ForwardedUploads;
+  private readonly earlierLimits: Limits;
+
+  constructor(context: ServiceContext, router: Router) {
+    const { machine, options, storage, turns, view } = context;
+    const { follower, limits } = options;
+    const clients = new Clients(options, this);
+    this.fullLimits = limits;
+    this.view = view;
+    this.machine = machine;
+    this.members = new Members(view);
+    this.router = router;
+    this.backups = new Backups(storage.snapshots, view, limits.snapshotChunkBytesMax, turns);
+    this.logReaders = new LogReaders(context);
+    this.changeReaders = new ChangeReaders(machine);
+    this.waiting = new WaitingCommands(context);
+    this.subscriptions = context.subscriptions;
+    const isOneServer = follower === 'sentinel' || follower === 'standalone';
+    this.isolation = isOneServer ? new Isolation(context, () => clients.flushAll()) : null;
+    this.otherNodes = isOneServer ? new OtherNodes(context) : null;
+    this.sentinel =
+      follower === 'sentinel'
+        ? new Sentinel(context, clients, this.otherNodes!, this.isolation!)
+        : null;
+    this.logins = new Logins(context, () => turns.soon());
+    this.traces = context.traces;
+    this.slowLog = context.slowLog;
+    this.runId = sha1Hex(options.freshStartId);
+    this.random = options.random;
+    this.passwords = options.passwords;
+    this.peerAuth = options.peerAuth;
+    this.clients = clients;
+    this.turns = new ClientTurns(context);
+    this.clock = options.clock;
+    this.firstAdministrator = context.firstAdministrator;
+    this.limitNotices = new LimitNotices(view, options.log);
+    this.uploads = new ForwardedUploads(view);
+    this.earlierLimits = limitsAt(limits, FIRST_FEATURE_LEVEL);
+  }
+
+  get limits(): Limits {
+    return this.view.clusterLevel < LEVEL_WITH.largerCommands
+      ? this.earlierLimits
+      : this.fullLimits;
+  }
+
+  get address(): Address {
+    return this.clients.address;
+  }
+
+  get connections(): ReadonlySet<ListedClient> {
+    return this.clients.connections;
+  }
+
+  now(): number {
+    return this.turns.now();
+  }
+}

@@ -1,0 +1,50 @@
+import { StateMachine } from '../../src/kv/state-machine.ts';
+import type { Stream } from '../../src/platform/network.ts';
+import type { NodeView } from '../../src/replica/node-view.ts';
+import { ClientConnection } from '../../src/service/clients/client-connection.ts';
+import type { NodeServices } from '../../src/service/clients/node-services.ts';
+import { CommandStats } from '../../src/service/timing/command-stats.ts';
+import { smallLimits } from '../replica/world.ts';
+
+/** One connection without a node around it. The test gives it its share of each turn. */
+export class LoneConnection {
+  /** What is left of the turn's budget. */
+  share = 0;
+  /** How often the connection has asked for a later turn. */
+  waits = 0;
+  isPaused = false;
+  readonly connection: ClientConnection;
+
+  constructor(view?: NodeView) {
+    const node = {
+      limits: smallLimits,
+      fullLimits: smallLimits,
+      limitNotices: { note() {} },
+      view,
+      machine: new StateMachine(),
+      firstAdministrator: { isAwaited: false },
+      stats: { commands: new CommandStats() },
+      now: () => 0,
+      clients: { limits: { spoke() {}, charge() {} } },
+      turns: { budget: this, readClock: () => 0, resumeLater: () => this.waits++, flushLater() {} },
+    } as unknown as NodeServices;
+    const stream: Partial<Stream> = {
+      bufferedBytes: 0,
+      pause: () => (this.isPaused = true),
+      resume: () => (this.isPaused = false),
+    };
+    this.connection = new ClientConnection(
+      stream as Stream,
+      node,
+      1,
+      { host: 'h', port: 1 },
+      'cluster',
+    );
+  }
+
+  spend(commands: number): boolean {
+    if (this.share <= 0) return false;
+    this.share -= commands;
+    return true;
+  }
+}
