@@ -188,16 +188,18 @@ describe('dkvs import', () => {
 
   it('keeps the later of two lines with the same key, even if a reply is lost', async () => {
     const values = keyspace();
-    let lost = 0;
+    const same: number[] = [];
     const forgetful: Answer = (args) => {
-      const reply = values(args);
-      return args[1] === 'same' && lost++ === 0 ? '-UNKNOWN not committed in time\r\n' : reply;
+      const at = args.indexOf('same');
+      if (at < 0) return values(args);
+      return same.push(Number(args[at + 1])) === 1
+        ? '-UNKNOWN not committed in time\r\n'
+        : '+OK\r\n';
     };
     const keys = Array.from({ length: 50 }, (_, i) => (i % 2 === 0 ? 'same' : `k${i}`));
     const lines = keys.map((key, i) => line(key, `${i}`)).join('');
-    const { code, sent } = await importInto(forgetful, lines);
+    const { code } = await importInto(forgetful, lines);
     assert.equal(code, 0);
-    const same = sent.filter(([, key]) => key === 'same').map(([, , value]) => Number(value));
     assert.deepEqual(same, [0, ...Array.from({ length: 25 }, (_, i) => 2 * i)]);
   });
 

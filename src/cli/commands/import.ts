@@ -13,6 +13,7 @@ import { DryRun } from '../../interchange/import/dry-run.ts';
 import type { Source } from '../../interchange/import/found.ts';
 import { foundInFile, STANDARD_INPUT } from '../../interchange/import/found-in-file.ts';
 import type { ImportCounts, ImportOptions, Target } from '../../interchange/import/importer.ts';
+import { JoinedSets } from '../../interchange/import/joined-sets.ts';
 import { limitsOf, type SizeLimits, UNKNOWN_LIMITS } from '../../interchange/import/size-limits.ts';
 import { undoesScripts } from '../../interchange/import/undoes-scripts.ts';
 import { foundOnServer } from '../../interchange/redis/found-on-server.ts';
@@ -99,7 +100,8 @@ export const command: CliCommand = {
         keepsExisting: settings.flag('nx'),
         skips: settings.flag('skip'),
       };
-      const counts = await importInto(clientOf, file, options, settings, io);
+      const targetOf = (database: number) => new JoinedSets(clientOf(database));
+      const counts = await importInto(targetOf, file, options, settings, io);
       const warning = counts.expired > 0 ? earlyExpiryWarning(now) : null;
       if (warning !== null) io.stderr.write(`${warning}\n`);
       report(counts, summaryOf(counts), settings, io);

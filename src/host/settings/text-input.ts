@@ -1,4 +1,4 @@
-import { concatBytes } from '../../base/bytes.ts';
+import { concatBytes, partOf } from '../../base/bytes.ts';
 import { CliError, ExitCode, usageError } from '../exit.ts';
 
 /** The maximum length of a line. A value of 4 MiB fits, even if every byte is escaped. */
@@ -47,7 +47,9 @@ export async function* textLines(
   let parts: Uint8Array[] = [];
   let length = 0;
   let number = 1;
-  for await (const chunk of toUtf8(chunks)) {
+  for await (const given of toUtf8(chunks)) {
+    // One copy for all of its lines, which are parts of it.
+    const chunk = new Uint8Array(given);
     let from = 0;
     for (let end = chunk.indexOf(LF); end >= 0; end = chunk.indexOf(LF, from)) {
       yield { number, bytes: lineOf([...parts, chunk.subarray(from, end)]) };
@@ -72,9 +74,9 @@ export async function* textLines(
 /** Joins the parts of a line, and removes a byte-order mark. Any line can start with one if files were
  *  concatenated. */
 function lineOf(parts: readonly Uint8Array[]): Uint8Array {
-  const line = concatBytes(parts);
+  const line = parts.length === 1 ? parts[0]! : concatBytes(parts);
   const from = BYTE_ORDER_MARK.every((byte, at) => line[at] === byte) ? BYTE_ORDER_MARK.length : 0;
-  return line.subarray(from, line.at(-1) === CR ? -1 : undefined);
+  return partOf(line, from, line.length - (line[line.length - 1] === CR ? 1 : 0));
 }
 
 function splitAtReturns(text: Uint8Array): readonly Uint8Array[] {

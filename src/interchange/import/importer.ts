@@ -22,7 +22,7 @@ import { ADDED_BEFORE, largeEntryIn } from './large-entries.ts';
 import type { SizeLimits } from './size-limits.ts';
 
 /** The limits on the number and on the total size of the lines that are in flight at once. */
-const WINDOW_LINES = 256;
+const WINDOW_LINES = 1024;
 const WINDOW_BYTES = 4 * 1024 * 1024;
 /** How often a command is sent if its outcome is unknown or no node was available. */
 const ATTEMPTS_MAX = 10;

@@ -35,6 +35,7 @@ export class OpenCollections {
    * @returns why it doesn't continue the earlier pieces of its key; null if it does
    */
   add({ key: { key, content } }: FoundKey): string | null {
+    if (content.type === 'string' && this.open.size === 0) return null;
     const name = byteString(key);
     const open = this.open.get(name);
     if (open !== undefined && open.type !== content.type) {
