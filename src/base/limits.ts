@@ -68,7 +68,7 @@ export interface Limits extends CommandLimits {
   /** The total size of the entries in one AppendEntries message. A longer entry is sent alone. */
   readonly appendEntriesBytesMax: number;
   /** The total size of the entries in one AppendEntries message if they are read from disk. It is low,
-   *  because decoding them delays other requests. */
+   *  because decoding them delays other requests. It rises while the log grows faster. */
   readonly readBackBytesMax: number;
   /** The rate at which a follower that is far behind gets entries or a snapshot, unless commits wait
    *  for it. It rises when the log grows faster (raft/replication/catch-up.ts). */

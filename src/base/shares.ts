@@ -13,6 +13,9 @@ export const COMMANDS_MS_PER_TURN = 10;
 export const WORK_PER_TURN = 10_000;
 /** The same for their replies, because a short GET may return megabytes. */
 export const REPLY_BYTES_PER_TURN: number = 8 * 1024 * 1024;
+/** A turn also stops applying after this time. During a full garbage collection, V8 makes each new block
+ *  of a collection wait for a step of it, so that little work can take long. */
+export const APPLY_MS_PER_TURN = 25;
 
 /** While connections open or close, a turn waits this long for them, and no longer. */
 export const CONNECTIONS_MS_PER_TURN = 5;
@@ -34,6 +37,11 @@ export const FEED_PACE = 8;
 export const SNAPSHOT_PACE = 2;
 /** The most bytes of a snapshot that a turn writes to keep that pace. */
 export const SNAPSHOT_BYTES_PER_TURN_MAX: number = 2 * 1024 * 1024;
+
+/** A follower that is catching up may receive this multiple of the log's growth, so its lag shrinks. */
+export const CATCH_UP_PACE = 2;
+/** A read from disk takes at least a turn, so a leader reads this many chunks of a snapshot at once. */
+export const SNAPSHOT_CHUNKS_PER_READ = 8;
 
 /** The keys that a turn examines while it sorts or completes a loaded state: one or two milliseconds. */
 export const ARRANGE_WORK_PER_TURN = 20_000;

@@ -3,7 +3,7 @@ import type { Entry } from '../base/entry.ts';
 import { INDEX_ZERO, type Index, indexPlus } from '../base/ids.ts';
 import { defaultLimits } from '../base/limits.ts';
 import type { Reply } from '../base/reply.ts';
-import { REPLY_BYTES_PER_TURN, WORK_PER_TURN } from '../base/shares.ts';
+import { APPLY_MS_PER_TURN, REPLY_BYTES_PER_TURN, WORK_PER_TURN } from '../base/shares.ts';
 import { roughReplyBytes } from '../kv/commands/reply-size.ts';
 import type { StateMachine } from '../kv/state-machine.ts';
 import type { FatalEntries } from './fatal-entries.ts';
@@ -26,8 +26,12 @@ export interface CommittedLog {
    *  is skipped. */
   awaits(entry: Entry): boolean;
   applied(entry: Entry, reply: Reply): void;
+  /** The time in ms. Without it, only counts end a turn. */
+  now?(): number;
 }
 
+/** The clock is read once for this many entries or units of work. */
+const STEPS_PER_CHECK = 64;
 /** The size of one read from memory or from disk. */
 const READ_BYTES = 1024 * 1024;
 
@@ -54,6 +58,9 @@ export class Applier {
   private held = false;
   /** Counts the reads from disk, so that the results of all but the latest can be ignored. */
   private reads = 0;
+  /** When this turn's time ends. It counts from the first check, which most turns don't reach. */
+  private untilMs: number | null = null;
+  private checkedAtSteps = 0;
 
   constructor(
     machine: StateMachine,
@@ -102,6 +109,8 @@ export class Applier {
     let commandBytes = 0;
     let repliedBytes = 0;
     const workMax = this.machine.work + WORK_PER_TURN;
+    this.untilMs = null;
+    this.checkedAtSteps = this.steps;
     for (let i = 0; i < entries.length; i++) {
       const entry = entries[i]!;
       const reply = this.apply(entry);
@@ -111,13 +120,26 @@ export class Applier {
       const hasRoom =
         commandBytes < this.bytesPerTurnMax &&
         repliedBytes < REPLY_BYTES_PER_TURN &&
-        this.machine.work <= workMax;
+        this.machine.work <= workMax &&
+        this.hasTime();
       if (hasRoom) continue;
       if (i + 1 < entries.length) this.ready = entries.slice(i + 1);
       break;
     }
     this.fatalEntries?.end();
     if (this.machine.lastApplied < this.last) this.turns.soon();
+  }
+
+  private get steps(): number {
+    return this.machine.lastApplied + this.machine.work;
+  }
+
+  private hasTime(): boolean {
+    if (this.steps < this.checkedAtSteps + STEPS_PER_CHECK) return true;
+    this.checkedAtSteps = this.steps;
+    const nowMs = this.log.now?.() ?? 0;
+    this.untilMs ??= nowMs + APPLY_MS_PER_TURN;
+    return nowMs < this.untilMs;
   }
 
   private apply(entry: Entry): Reply {

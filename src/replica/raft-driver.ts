@@ -225,6 +225,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
       else this.context.operatorLog.diskSpeed(this.diskSpeed);
     }
     this.commits.run(nowMs);
+    this.snapshots.transfers.run(nowMs);
     if (this.expiryTicks.nextMs <= nowMs) this.expiryTicks.append(nowMs);
     if (this.checks.nextDeadlineMs <= nowMs) this.checks.run(nowMs);
     if (this.diskCheck.nextDeadlineMs <= nowMs) this.diskCheck.run(nowMs);

@@ -2,6 +2,7 @@ import { assert } from '../base/assert.ts';
 import type { LevelHistory } from '../base/feature-level.ts';
 import { type Index, indexPlus, NOBODY, type NodeId } from '../base/ids.ts';
 import { checkLimits } from '../base/limits.ts';
+import type { Loading } from '../base/loading.ts';
 import type { HashKey } from '../kv/memory/half-sip-hash.ts';
 import { StateMachine } from '../kv/state-machine.ts';
 import type { Clock } from '../platform/clock.ts';
@@ -29,7 +30,7 @@ import { OperatorLog } from './reports/operator-log.ts';
 import { ReplicaView } from './reports/replica-view.ts';
 import { SyncWatch } from './reports/sync-watch.ts';
 import type { Service } from './service.ts';
-import { StartingState } from './snapshots/restore-at-start.ts';
+import { LoadingState } from './snapshots/loading-state.ts';
 import { DiskRoom } from './space/disk-room.ts';
 import { checkHeap } from './start/heap-size.ts';
 import { openStorage } from './start/open-storage.ts';
@@ -71,15 +72,15 @@ export class Replica {
 
   /** Opens the data directory, or creates it if it is empty. Nothing is served before `start`.
    *  @param serve makes what serves the clients */
-  static open(
+  static *open(
     options: ReplicaOptions,
     serve: (context: ReplicaContext) => Service,
-  ): Replica | Failure {
+  ): Loading<Replica | Failure> {
     checkLimits(options.limits);
     const hashKey = { low: options.random.u32() | 0, high: options.random.u32() | 0 };
-    const state = new StartingState(hashKey);
+    const state = new LoadingState(hashKey);
     const syncs = new SyncWatch(options.disk, options.clock);
-    const storage = openStorage({ ...options, disk: syncs }, state);
+    const storage = yield* openStorage({ ...options, disk: syncs }, state);
     if (!(storage instanceof Storage)) return storage;
     const machine = new StateMachine(hashKey, options.limits);
     machine.postponeOrder();

@@ -30,6 +30,7 @@ import { Storage } from '../storage/storage.ts';
 import { type OpenDirectory, openDataDirectory } from './directory/data-directory.ts';
 import { clearLeftDirectory, hasLeft } from './directory/left-mark.ts';
 import { listenFailure } from './listen-error.ts';
+import { showLoading } from './show-loading.ts';
 
 const ACCEPT_LOG_MS = 10_000;
 
@@ -145,7 +146,14 @@ export async function openServer(settings: ServerSettings): Promise<RunningServe
   const peerPort = settings.canBeCutOff === true ? settings.listenPeers?.port : undefined;
   const cutOff = peerPort === undefined ? null : new CutOffNetwork(peerPort, ...options);
   const network = cutOff ?? new NodeNetwork(...options);
-  const replica = openReplica(settings, configuration, directory, network, established, failed);
+  const replica = await openReplica(
+    settings,
+    configuration,
+    directory,
+    network,
+    established,
+    failed,
+  );
   network.connectionWork.whileBusy = () => replica.showLife();
   const stop = () =>
     new Promise<void>((resolve) => {
@@ -217,17 +225,17 @@ async function joinedBy(
   }
 }
 
-function openReplica(
+async function openReplica(
   settings: ServerSettings,
   joined: Uint8Array | null,
   { disk, claim, release }: OpenDirectory,
   network: NodeNetwork,
   onEstablished: () => void,
   onFatal: (reason: Failure) => void,
-): Replica {
+): Promise<Replica> {
   const seed = randomBytes(8);
   const limits = withDescriptors(settings.limits ?? defaultLimits, settings.log);
-  const replica = openNode({
+  const options: NodeOptions = {
     raftTiming: defaultTiming,
     requestTiming: defaultRequestTiming,
     trace: null,
@@ -249,7 +257,8 @@ function openReplica(
     probe: null,
     onEstablished,
     onFatal,
-  });
+  };
+  const replica = await showLoading(openNode(options), options);
   if (replica instanceof Replica) return replica;
   release();
   throw new StartError(replica);

@@ -1,4 +1,5 @@
 import { CLUSTER_ID_BYTES } from '../base/cluster-id.ts';
+import { loadAtOnce } from '../base/loading.ts';
 import type { Prng } from '../base/prng.ts';
 import { START_ID_BYTES } from '../base/start-history.ts';
 import type { Place } from '../raft/configuration.ts';
@@ -34,7 +35,7 @@ export function openSimulatedNode(
   random: Prng,
   options: Pick<NodeOptions, WithoutDefault> & Partial<NodeOptions>,
 ): Replica | Failure {
-  return openNode({
+  const loading = openNode({
     listenClients: { host, port },
     listenPeers: { host, port: peerPort },
     clock,
@@ -50,4 +51,5 @@ export function openSimulatedNode(
     probe: null,
     ...options,
   });
+  return loadAtOnce(loading);
 }

@@ -1,6 +1,7 @@
 import { assert } from '../base/assert.ts';
 import { type Index, NO_SEQUENCE, type Term, type WalSequence } from '../base/ids.ts';
 import type { Limits } from '../base/limits.ts';
+import { type Loading, loadAtOnce } from '../base/loading.ts';
 import type { HardState, Persist } from '../base/persist.ts';
 import type { LogPoint } from '../base/snapshot.ts';
 import { type Disk, DiskError } from '../platform/disk.ts';
@@ -76,7 +77,7 @@ interface Round {
 /**
  * The data directory of a node: its hard state, its log and its snapshots (docs/internals/storage.md).
  *
- * - `open` recovers the directory (recovery/recovery.ts).
+ * - `load` recovers the directory (recovery/recovery.ts).
  * - `persist` queues a request (persist-queue.ts). `advance` writes one batch at a time: it takes
  *   everything that waits (`nextRound`), saves the hard state if it has changed, and then writes and
  *   syncs the batch (log/log-writer.ts). `onPersisted` reports it.
@@ -158,15 +159,15 @@ export class Storage {
    * @param sink gets the contents of `recovered.snapshot`
    * @returns a refusal if the directory can't be used or the disk fails
    */
-  static open(
+  static *load(
     disk: Disk,
     limits: Limits,
     startId: Uint8Array,
     now: () => number = () => 0,
     sink: SnapshotSink | null = null,
-  ): Storage | Refusal {
+  ): Loading<Storage | Refusal> {
     try {
-      const recovery = recover(disk, { ...recoverOptions(limits), sink });
+      const recovery = yield* recover(disk, { ...recoverOptions(limits), sink });
       if (isRefusal(recovery)) return recovery;
       recovery.files.countStart(startId, recovery.end);
       return new Storage(disk, limits, now, recovery);
@@ -174,6 +175,11 @@ export class Storage {
       if (error instanceof DiskError) return refusalOf(error);
       throw error;
     }
+  }
+
+  /** `load` without pauses. */
+  static open(...args: Parameters<typeof Storage.load>): Storage | Refusal {
+    return loadAtOnce(Storage.load(...args));
   }
 
   private constructor(disk: Disk, limits: Limits, now: () => number, recovery: Recovery) {

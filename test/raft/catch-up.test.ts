@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import type { Entry } from '../../src/base/entry.ts';
 import { nodeId } from '../../src/base/ids.ts';
 import { defaultLimits, type Limits } from '../../src/base/limits.ts';
 import { encodeConfiguration } from '../../src/raft/configuration.ts';
 import { whole } from '../../src/raft/configuration-change.ts';
-import { Pace } from '../../src/raft/replication/catch-up.ts';
+import { feedCost, Pace } from '../../src/raft/replication/catch-up.ts';
 import type { RaftState } from '../../src/raft/state.ts';
 import { slow } from '../amount.ts';
 import { Harness } from './harness.ts';
@@ -60,6 +61,20 @@ describe('a follower that is far behind', () => {
     assert.ok(fed >= 7 && fed <= 9, `${fed} entries in four seconds`);
     pass(harness, 20_000);
     assert.equal(lag(harness), 0);
+  });
+
+  test('gains on a log that grows by many pieces during each read from disk', () => {
+    const limits = { ...defaultLimits, catchUpBytesPerSecond: 1024 };
+    const state = { grownCost: 0, limits, log: { lastIndex: 0 } };
+    const pace = new Pace();
+    const reads = [0, 1000, 1000, 1, 0].map((entries) => {
+      state.grownCost += entries * feedCost({ record: new Uint8Array(1000) } as Entry);
+      state.log.lastIndex += entries;
+      assert.equal(pace.waitMs(0, state as RaftState), 0);
+      return pace.nextReadBytes(state as RaftState);
+    });
+    assert.ok(reads[1]! >= 2_000_000, `${reads}`);
+    assert.deepEqual(reads.slice(2), [4_000_000, 4000, 0]);
   });
 
   test('receives the next piece when it is due', () => {

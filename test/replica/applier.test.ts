@@ -226,3 +226,10 @@ test('a turn applies a limited number of command bytes, however much was read', 
   }
   assert.deepEqual(applied, [2, 4, 6]);
 });
+
+test('cheap commands take many turns while each is slow, as during a garbage collection', () => {
+  const log = new Log(true);
+  Object.assign(log, { now: () => log.machine.lastApplied });
+  for (let i = 0; i < 1000; i++) log.add('INCR key');
+  assert.ok(log.runAll().length >= 8);
+});

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Clock } from '../../src/platform/clock.ts';
-import { CpuThrottle } from '../../src/replica/snapshots/cpu-throttle.ts';
+import { CpuThrottle } from '../../src/replica/checks/cpu-throttle.ts';
 
 /** A clock that advances only during work. */
 class WorkClock {

@@ -32,6 +32,7 @@ export function needOf(files: readonly string[]): Need | null {
 /** What promises a time, such as no election under load, which a busy neighbour could break. */
 const ALONE = [
   'real/attacks',
+  'real/busy-node',
   'real/explain',
   'real/half-working',
   'real/long-script',

@@ -2,6 +2,7 @@ import { linesText } from '../../base/texts.ts';
 import {
   askAll,
   hasTooFewVotes,
+  isLoading,
   leaderAmong,
   type MemberReport,
   refusalIn,
@@ -116,6 +117,7 @@ const whoLeads = ({ follower }: RemoteLeader): string =>
 
 function hintFor(reports: readonly MemberReport[]): string {
   const reachable = reports.filter(({ status }) => status.role !== 'unreachable');
+  if (reports.some(isLoading)) return 'Wait until the nodes have loaded their data.';
   if (reachable.length === 0) return START_NODES;
   if (reachable.some(({ status }) => status.leader !== null)) {
     return 'A node still names a leader. Check the network between here and the leader, and try again.';

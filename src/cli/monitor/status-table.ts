@@ -1,4 +1,5 @@
 import {
+  isLoading,
   isMisplaced,
   type MemberFacts,
   type MemberReport,
@@ -64,7 +65,8 @@ function columnsOf(reports: readonly MemberReport[]): readonly Column[] {
     // A node that refuses the request isn't unreachable, but its role is unknown.
     {
       head: 'ROLE',
-      cell: ({ status, trouble }) => (isAccessError(trouble ?? '') ? '-' : status.role),
+      cell: (report) =>
+        isAccessError(report.trouble ?? '') || isLoading(report) ? '-' : report.status.role,
     },
     { head: 'TERM', cell: ({ status }) => cell(status.term) },
     { head: 'COMMIT', cell: ({ status }) => cell(status.commitIndex) },

@@ -1,3 +1,4 @@
+import { loadingIn } from '../../base/loading.ts';
 import { majorityOf } from '../../base/majority.ts';
 import { listed } from '../../base/texts.ts';
 import { isAccessError } from '../../protocol/access-errors.ts';
@@ -32,7 +33,7 @@ export interface MemberStatus {
   readonly lastIndex: number | null;
   /** The name of the leader, as this member knows it. */
   readonly leader: string | null;
-  /** The node's phase: "running", "stopping", or "joining" while a new member waits for admission. */
+  /** The node's phase: "loading", "running", "stopping", or "joining" while it waits for admission. */
   readonly phase: string | null;
   /** The state of the node's storage: "ok", or "full" while the disk is full. */
   readonly storage: string | null;
@@ -129,6 +130,8 @@ export async function ask(
     const bytes = await client.statusOf(address, options);
     return statusIn(address, NodeStatus.read(bytes));
   } catch (error) {
+    const loading = error instanceof DkvsError ? loadingIn(error.message) : null;
+    if (loading !== null) return loading;
     if (error instanceof ReplyError && isAccessError(error.message)) return error.message;
     if (!(error instanceof DkvsError) || error instanceof ReplyError) return 'not a DKVS node';
     const [node] = error instanceof UnavailableError ? (error.nodes ?? []) : [];
@@ -163,7 +166,12 @@ export async function askAll(
     replies.forEach((given, i) => {
       const reply = typeof given !== 'string' && isForeign(given, known) ? OTHER_CLUSTER : given;
       if (typeof reply === 'string') {
-        asked.set(next[i]!, { status: unreachable(next[i]!), facts: null, trouble: reply });
+        const phase = loadingIn(reply) === null ? null : 'loading';
+        asked.set(next[i]!, {
+          status: { ...unreachable(next[i]!), phase },
+          facts: null,
+          trouble: reply,
+        });
         return;
       }
       asked.set(next[i]!, reply);
@@ -263,7 +271,7 @@ async function askEach(
 }
 
 const isSilence = (reply: StatusReply | string): boolean =>
-  typeof reply === 'string' && !isAccessError(reply);
+  typeof reply === 'string' && !isAccessError(reply) && loadingIn(reply) === null;
 
 /** The leader. If several nodes claim to lead, the one with the highest term. */
 export function leaderAmong(reports: readonly MemberReport[]): MemberStatus | null {
@@ -278,10 +286,14 @@ export function refusalIn(reports: readonly MemberReport[]): ReplyError | null {
   return refusal ? new ReplyError(refusal) : null;
 }
 
+/** Whether the member runs, but has no status yet because it is loading its data. */
+export const isLoading = ({ trouble }: MemberReport): boolean => loadingIn(trouble ?? '') !== null;
+
 /** Says why there is no leader: `No leader: 1 of 3 nodes reachable, 2 needed.` */
 export function whyNoLeader(reports: readonly MemberReport[]): string {
   const voters = reports.filter(({ status }) => status.vote !== false);
   const reachable = voters.filter(({ status }) => status.role !== 'unreachable');
+  if (reachable.length === 0 && reports.some(isLoading)) return 'No node serves yet.';
   if (reachable.length === 0) return 'No node reachable.';
   const needed = majorityOf(voters.length);
   if (hasTooFewVotes(reports)) return whyTooFewVotes(voters, reachable, needed);

@@ -1,3 +1,4 @@
+import { loadingIn } from '../../base/loading.ts';
 import { majorityOf } from '../../base/majority.ts';
 import { DIAL_TROUBLES } from '../../protocol/dial-trouble.ts';
 import { errorCode, leaderIn, reasonIn } from '../../protocol/errors.ts';
@@ -52,6 +53,7 @@ export function whyUnavailable(findings: readonly Finding[], reply: NodeError | 
   if (answering === 0) return `No node reachable${inBrackets(findings)}`;
   if (reply === null) return whyNoLeader(findings, answering, null, '');
   const { text } = reply;
+  if (loadingIn(text) !== null) return `No leader reachable, and ${reasonIn(text)}`;
   switch (errorCode(text)) {
     case 'CLUSTERDOWN':
       return whyNoLeader(findings, answering, noLeaderIn(reply), reasonIn(text));

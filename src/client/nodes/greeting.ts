@@ -1,3 +1,4 @@
+import { loadingIn } from '../../base/loading.ts';
 import { errorCode, withoutArguments } from '../../protocol/errors.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
@@ -76,6 +77,9 @@ export class Greeting {
 
   take(reply: RespValue): GreetingMove {
     const step = this.steps.shift();
+    // A loading node would close the connection soon, and can't show which cluster it belongs to.
+    if (reply.kind === 'error' && loadingIn(reply.text) !== null)
+      return { kind: 'refused', text: reply.text };
     if (step === 'identity') return this.identify(reply);
     if (step === 'session') this.sessions!.opened(reply);
     if (reply.kind !== 'error' || (step !== 'login' && step !== 'database')) return CONTINUE;

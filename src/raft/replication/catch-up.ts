@@ -1,4 +1,5 @@
 import type { Entry } from '../../base/entry.ts';
+import { CATCH_UP_PACE } from '../../base/shares.ts';
 import { isVoter } from '../membership.ts';
 import type { Progress } from '../progress.ts';
 import type { RaftState } from '../state.ts';
@@ -9,9 +10,6 @@ import type { RaftState } from '../state.ts';
 
 /** The fixed cost of decoding, storing and applying an entry, expressed in bytes. */
 const ENTRY_COST = 256;
-/** A follower that is catching up may receive this multiple of the log's growth, so its lag always
- *  shrinks. */
-const GROWTH_FACTOR = 2;
 /** After this many heartbeats without a commit, the leader assumes that it needs a lagging follower for
  *  its majority. */
 const STALL_HEARTBEATS = 2;
@@ -33,11 +31,28 @@ export class Pace {
   private atMs = 0;
   private grownCost = 0;
   private hasBegun = false;
+  /** The log at the last read from disk; null before the first. */
+  private atRead: { readonly grownCost: number; readonly lastIndex: number } | null = null;
 
   /** Restarts the rate limit. Time that passes and bytes that are sent before the next `waitMs` don't
    *  count. */
   begin(): void {
     this.hasBegun = false;
+    this.atRead = null;
+  }
+
+  /**
+   * How much the next read from disk must ask for to keep pace with the log. A read takes at least a
+   * turn, in which a busy leader appends far more than a small piece. It may return only half.
+   */
+  nextReadBytes({ grownCost, limits, log }: RaftState): number {
+    const before = this.atRead;
+    this.atRead = { grownCost, lastIndex: log.lastIndex };
+    if (before === null || grownCost === before.grownCost) return 0;
+    const cost = grownCost - before.grownCost;
+    const bytes = cost - ENTRY_COST * (log.lastIndex - before.lastIndex);
+    const times = Math.min(2 * CATCH_UP_PACE, this.credit / cost);
+    return Math.floor(Math.min(times * bytes, limits.inflightBytesMax / 2));
   }
 
   spend(cost: number): void {
@@ -57,7 +72,7 @@ export class Pace {
     }
     // The log's growth adds credit too. That credit may exceed one burst, because a single turn may
     // append more than a burst.
-    const given = GROWTH_FACTOR * (grownCost - this.grownCost);
+    const given = CATCH_UP_PACE * (grownCost - this.grownCost);
     this.credit = Math.min(this.credit + given, Math.max(burst, limits.inflightBytesMax));
     this.atMs = nowMs;
     this.grownCost = grownCost;
@@ -78,6 +93,14 @@ export function mayFeed(state: RaftState, nowMs: number, progress: Progress): bo
   }
   state.feedDueMs = Math.min(state.feedDueMs, nowMs + waitMs);
   return false;
+}
+
+/** Like `mayFeed`, for a piece of a snapshot, which costs the leader little. Its receiver loads it at
+ *  once, and a learner has nothing else to do. */
+export function mayFeedSnapshot(state: RaftState, nowMs: number, progress: Progress): boolean {
+  if (isVoter(state.membership, progress.peer)) return mayFeed(state, nowMs, progress);
+  progress.pace.begin();
+  return true;
 }
 
 /**

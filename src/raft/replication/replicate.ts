@@ -246,7 +246,7 @@ function readBack(state: RaftState, progress: Progress): void {
     follower: progress.peer,
     from: progress.nextIndex,
     to: indexPlus(state.log.firstIndexInMemory, -1),
-    bytesMax: pieceBytesMax(state, progress),
+    bytesMax: Math.max(pieceBytesMax(state, progress), progress.pace.nextReadBytes(state)),
   };
   progress.reading = request;
   state.outbox.read(request);
@@ -277,7 +277,22 @@ export function entriesRead(
     count++;
   }
   if (count === 0) progress.readFailed = true;
-  else sendEntries(state, progress, count === entries.length ? entries : entries.slice(0, count));
+  else sendInPieces(state, progress, entries.slice(0, count));
+}
+
+/** Sends as many messages as the entries need, and as the follower's window takes. */
+function sendInPieces(state: RaftState, progress: Progress, entries: readonly Entry[]): void {
+  const { appendEntriesBytesMax, inflightBytesMax } = state.limits;
+  for (
+    let from = 0, to = 0;
+    from < entries.length && progress.hasRoom(inflightBytesMax);
+    from = to
+  ) {
+    let bytes = 0;
+    do bytes += entries[to++]!.record.length;
+    while (to < entries.length && bytes < appendEntriesBytesMax);
+    sendEntries(state, progress, entries.slice(from, to));
+  }
 }
 
 function isOurs(state: RaftState, index: Index, entry: Entry): boolean {

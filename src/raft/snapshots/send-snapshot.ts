@@ -6,7 +6,7 @@ import { TransferWindow } from '../../base/transfer-window.ts';
 import type { ReadSnapshot } from '../effects.ts';
 import type { InstallSnapshotResponse } from '../messages.ts';
 import type { Progress } from '../progress.ts';
-import { mayFeed } from '../replication/catch-up.ts';
+import { mayFeedSnapshot } from '../replication/catch-up.ts';
 import type { RaftState } from '../state.ts';
 import { SnapshotSending } from './snapshot-sending.ts';
 
@@ -93,7 +93,7 @@ export function readSnapshots(state: RaftState, nowMs: number): void {
     const progress = peers[(Math.max(first, 0) + i) % peers.length]!;
     const { sending } = progress;
     if (progress.state !== 'snapshot' || sending === null || progress.readFailed) continue;
-    if (!sending.isReady || !mayFeed(state, nowMs, progress)) continue;
+    if (!sending.isReady || !mayFeedSnapshot(state, nowMs, progress)) continue;
     sending.readMs = nowMs;
     const request: ReadSnapshot = {
       follower: progress.peer,

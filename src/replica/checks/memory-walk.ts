@@ -2,7 +2,7 @@ import { INDEX_ZERO, type Index } from '../../base/ids.ts';
 import { type Reread, RereadFindings } from '../../kv/memory/reread.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
 import type { Clock } from '../../platform/clock.ts';
-import { CpuThrottle } from '../snapshots/cpu-throttle.ts';
+import { CpuThrottle } from './cpu-throttle.ts';
 
 /** The memory check pauses this many times as long as it works, so it normally uses at most 1 % of a
  *  CPU. */

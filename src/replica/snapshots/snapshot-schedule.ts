@@ -6,7 +6,7 @@ import type { Effects } from '../../raft/effects.ts';
 import type { RaftDriver } from '../raft-driver.ts';
 import type { ReplicaContext } from '../replica-context.ts';
 import { type CompactionHost, EarlyCompaction } from './early-compaction.ts';
-import { SnapshotInstaller } from './snapshot-installer.ts';
+import type { LoadingState } from './loading-state.ts';
 import { SnapshotTaker } from './snapshot-taker.ts';
 import { SnapshotTransfers } from './snapshot-transfers.ts';
 
@@ -19,7 +19,8 @@ export class SnapshotSchedule implements CompactionHost {
   private readonly driver: RaftDriver;
   private readonly taker: SnapshotTaker;
   readonly transfers: SnapshotTransfers;
-  private readonly installer: SnapshotInstaller;
+  /** A received snapshot that is replacing the log. No entry is applied until that is durable. */
+  private installing: { readonly info: SnapshotInfo; readonly state: LoadingState } | null = null;
   private readonly earlyCompaction: EarlyCompaction;
   /** Snapshots that are being sent. They are kept, together with the log that follows them. */
   private pinned: readonly SnapshotInfo[] = [];
@@ -29,7 +30,6 @@ export class SnapshotSchedule implements CompactionHost {
     this.driver = driver;
     this.taker = new SnapshotTaker(context, driver.raft, this);
     this.transfers = new SnapshotTransfers(context, driver.raft, this);
-    this.installer = new SnapshotInstaller(context, driver);
     this.earlyCompaction = new EarlyCompaction(context, this);
     const { snapshot } = context.storage.recovered;
     if (snapshot !== null) this.configuration = snapshot.configuration;
@@ -50,15 +50,16 @@ export class SnapshotSchedule implements CompactionHost {
 
   /** A snapshot is being taken, installed or verified. */
   get isAtWork(): boolean {
-    return this.taker.isTaking || this.installer.isInstalling || this.earlyCompaction.isAtWork;
+    return this.taker.isTaking || this.installing !== null || this.earlyCompaction.isAtWork;
   }
 
   get nextDeadlineMs(): number {
     // No snapshot is taken during an installation, so the deadline for taking one is ignored then. It
     // would cause a busy loop.
-    const { installer, earlyCompaction, taker } = this;
-    if (installer.isInstalling) return installer.nextDeadlineMs;
-    return earlyCompaction.isAtWork ? Number.POSITIVE_INFINITY : taker.nextDeadlineMs;
+    const { installing, earlyCompaction, taker } = this;
+    return installing !== null || earlyCompaction.isAtWork
+      ? Number.POSITIVE_INFINITY
+      : taker.nextDeadlineMs;
   }
 
   /** Requests a snapshot that covers everything up to `index`, even if none is due. */
@@ -94,14 +95,14 @@ export class SnapshotSchedule implements CompactionHost {
     if (install === null) return;
     this.taker.abandon();
     this.earlyCompaction.close();
-    this.installer.install(install);
+    this.installing = { info: install, state: this.transfers.takeState(install) };
     this.driver.installing(install);
   }
 
   /** Does this turn's share of installing, verifying and taking snapshots. */
   run(nowMs: number): void {
-    this.installer.run(nowMs);
-    if (this.installer.isInstalling) return;
+    this.installIfDurable();
+    if (this.installing !== null) return;
     this.earlyCompaction.run();
     // An early compaction normally finishes first: the next snapshot may need the space that it frees.
     if (!this.earlyCompaction.isAtWork || this.taker.isTaking) this.taker.run(nowMs);
@@ -111,7 +112,20 @@ export class SnapshotSchedule implements CompactionHost {
     this.taker.abandon();
     this.earlyCompaction.close();
     this.transfers.close();
-    this.installer.close();
+  }
+
+  /** Replaces the state once the received snapshot is the newest stored one. That is so when its name and
+   *  the reset of the log are both durable. */
+  private installIfDurable(): void {
+    const { context, installing } = this;
+    if (installing === null || context.storage.snapshots.newest?.id !== installing.info.id) return;
+    const failure = installing.state.restore(installing.info, context.machine);
+    if (failure !== null) {
+      context.fail(failure);
+      return;
+    }
+    this.installing = null;
+    this.driver.installed(installing.info);
   }
 
   /**

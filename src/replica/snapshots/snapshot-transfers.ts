@@ -1,20 +1,41 @@
+import { assert } from '../../base/assert.ts';
 import type { Index, NodeId } from '../../base/ids.ts';
+import { SNAPSHOT_CHUNKS_PER_READ } from '../../base/shares.ts';
 import { isSameSnapshot, type SnapshotInfo } from '../../base/snapshot.ts';
 import { StateVerifier } from '../../kv/snapshot/state-verifier.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { ReadSnapshot, ReceivedChunk } from '../../raft/effects.ts';
 import type { Raft } from '../../raft/raft.ts';
-import type { Snapshot } from '../../storage/snapshot/snapshot-file.ts';
 import type { SnapshotReceiver } from '../../storage/snapshot/snapshot-receiver.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { ReplicaContext } from '../replica-context.ts';
 import type { Turns } from '../turns.ts';
+import { LoadingState } from './loading-state.ts';
 import type { SnapshotSchedule } from './snapshot-schedule.ts';
+
+/** A partly received snapshot that the log has made needless is dropped after this silence. */
+const ABANDONED_MS = 10_000;
+
+/** A snapshot that is being received. */
+interface Incoming {
+  readonly receiver: SnapshotReceiver;
+  readonly state: LoadingState;
+  heardMs: number;
+  /** The chunk that has completed the file; null before. */
+  last: ReceivedChunk | null;
+}
+
+/** Bytes of a snapshot that were read for a follower, but not sent yet. */
+interface Unsent {
+  readonly id: number;
+  readonly offset: number;
+  readonly bytes: Uint8Array;
+}
 
 /**
  * The transfer of snapshots from a leader to a follower (InstallSnapshot, §7): a leader reads the chunks
- * from its disk, and a follower writes them to its own. Both sides verify every chunk. The core decides
- * whether a complete snapshot is installed.
+ * from its disk. A follower writes them to its own, and builds the new state next to the old one. Both
+ * sides verify every chunk. The core decides whether a snapshot that has loaded is installed.
  */
 export class SnapshotTransfers {
   private readonly context: ReplicaContext;
@@ -23,9 +44,10 @@ export class SnapshotTransfers {
   private readonly clock: Clock;
   private readonly turns: Turns;
   private readonly snapshots: SnapshotSchedule;
-  /** The snapshot that is being received. */
-  private receiver: SnapshotReceiver | null = null;
-  private contents = new StateVerifier();
+  private incoming: Incoming | null = null;
+  /** The snapshot that the core has just decided to install. */
+  private accepted: Incoming | null = null;
+  private readonly unsent = new Map<NodeId, Unsent>();
   /** The snapshot that was last sent completely to each follower. */
   private readonly sent = new Map<NodeId, number>();
   /** The last snapshot that this node failed to store. */
@@ -68,20 +90,43 @@ export class SnapshotTransfers {
 
   private readChunk(request: ReadSnapshot): void {
     const { follower, snapshot, offset, bytesMax } = request;
-    this.storage.snapshots.readChunk(snapshot, offset, bytesMax, (result) => {
-      const bytes = result instanceof Uint8Array ? result : null;
-      const end = offset + (bytes?.length ?? 0);
-      if (end === snapshot.bytes) this.sent.set(follower, snapshot.id);
+    const unsent = this.unsent.get(follower);
+    this.unsent.delete(follower);
+    if (unsent?.id === snapshot.id && unsent.offset === offset) {
+      this.sendChunk(request, unsent.bytes);
+      return;
+    }
+    this.storage.snapshots.readChunk(
+      snapshot,
+      offset,
+      SNAPSHOT_CHUNKS_PER_READ * bytesMax,
+      (result) => this.sendChunk(request, result instanceof Uint8Array ? result : null),
+    );
+  }
+
+  /** Sends the first chunk of what was read, and keeps the others. */
+  private sendChunk(request: ReadSnapshot, read: Uint8Array | null): void {
+    const { follower, snapshot, offset, bytesMax } = request;
+    const end = this.storage.snapshots.endOfChunk(snapshot, offset, bytesMax);
+    this.turns.soon();
+    if (read === null || end === 0) {
       // The snapshot is gone or can't be read, so the follower needs another one that is as recent.
-      if (bytes === null) this.snapshots.want(snapshot.index);
-      this.raft.snapshotRead(request, bytes);
-      this.turns.soon();
-    });
+      this.snapshots.want(snapshot.index);
+      this.raft.snapshotRead(request, null);
+      return;
+    }
+    const [chunk, rest] = [read.subarray(0, end - offset), read.subarray(end - offset)];
+    if (rest.length > 0) this.unsent.set(follower, { id: snapshot.id, offset: end, bytes: rest });
+    if (offset + chunk.length === snapshot.bytes) this.sent.set(follower, snapshot.id);
+    this.raft.snapshotRead(request, chunk);
   }
 
   /** Takes a chunk from the leader. */
   take(chunk: ReceivedChunk): void {
-    const receiver = this.receiverOf(chunk.snapshot);
+    const incoming = this.incomingOf(chunk.snapshot);
+    const { receiver } = incoming;
+    incoming.heardMs = this.clock.now();
+    if (incoming.last !== null) return;
     if (chunk.bytes.length === 0 || chunk.offset !== receiver.offset) {
       // The chunk isn't the next one, so tell the leader where to continue. It may be asking for that,
       // repeating a chunk, or unaware that this node has restarted. While chunks wait for the disk, an
@@ -90,7 +135,7 @@ export class SnapshotTransfers {
       return;
     }
     receiver.add(chunk.offset, chunk.bytes, (result) => {
-      if (this.receiver !== receiver) return;
+      if (this.incoming !== incoming) return;
       if (result !== true) {
         this.failed = { index: chunk.snapshot.index, error: result };
         this.context.operatorLog.snapshotNotStored(chunk.snapshot, result);
@@ -99,46 +144,78 @@ export class SnapshotTransfers {
         return;
       }
       if (receiver.complete === null) this.answer(chunk, receiver.offset);
-      else if (this.contents.defect === null) this.received(receiver.complete);
       else {
-        // The leader's snapshot has wrong data, so it is dropped. The leader verifies it when this node
-        // asks for it again.
-        this.context.operatorLog.snapshotRefused(chunk.snapshot.index, this.contents.defect);
-        this.drop();
-        this.answer(chunk, 0);
+        incoming.last = chunk;
+        this.turns.soon();
       }
     });
   }
 
+  /** Does this turn's share of the loading that follows the last chunk. */
+  run(nowMs: number): void {
+    const { incoming } = this;
+    if (incoming === null) return;
+    const { heardMs, last, receiver, state } = incoming;
+    if (last !== null) {
+      if (state.finishSome()) this.loaded(incoming, last);
+      this.turns.soon();
+    } else if (
+      receiver.info.index <= this.raft.status.commitIndex &&
+      nowMs > heardMs + ABANDONED_MS
+    ) {
+      this.drop();
+    }
+  }
+
+  /** Hands over the state of the snapshot that the core installs. */
+  takeState(info: SnapshotInfo): LoadingState {
+    const { accepted } = this;
+    assert(
+      accepted?.receiver.info.id === info.id,
+      () => `the snapshot at ${info.index} was not loaded`,
+    );
+    this.accepted = null;
+    return accepted.state;
+  }
+
   close(): void {
-    this.receiver = null;
+    this.incoming = null;
   }
 
-  private received(snapshot: Snapshot): void {
-    const { configuration } = snapshot;
-    const outcome = this.raft.snapshotReceived(this.clock.now(), snapshot, configuration);
-    // If the snapshot is installed, the reset of the log gives the file its final name.
-    if (outcome === 'installed') this.receiver = null;
-    else this.drop();
-    this.turns.soon();
+  private loaded(incoming: Incoming, last: ReceivedChunk): void {
+    const snapshot = incoming.receiver.complete!;
+    const defect = incoming.state.defect();
+    if (defect !== null) {
+      // The leader's snapshot has wrong data, so it is dropped. The leader verifies it when this node
+      // asks for it again.
+      this.context.operatorLog.snapshotRefused(snapshot.index, defect);
+      this.drop();
+      this.answer(last, 0);
+      return;
+    }
+    const outcome = this.raft.snapshotReceived(this.clock.now(), snapshot, snapshot.configuration);
+    if (outcome === 'installed') {
+      // The reset of the log gives the file its final name.
+      this.accepted = incoming;
+      this.incoming = null;
+    } else this.drop();
   }
 
-  /** The receiver for this snapshot. Chunks of different snapshots are never mixed, so a partly received
-   *  other snapshot is discarded. */
-  private receiverOf(snapshot: SnapshotInfo): SnapshotReceiver {
-    if (this.receiver !== null && isSameSnapshot(this.receiver.info, snapshot)) {
-      return this.receiver;
+  /** Chunks of different snapshots are never mixed, so a partly received other one is discarded. */
+  private incomingOf(snapshot: SnapshotInfo): Incoming {
+    if (this.incoming !== null && isSameSnapshot(this.incoming.receiver.info, snapshot)) {
+      return this.incoming;
     }
     this.drop();
-    const contents = new StateVerifier(this.context.hashKey);
-    this.contents = contents;
-    this.receiver = this.storage.snapshots.receive(snapshot, (payload) => contents.add(payload));
-    return this.receiver;
+    const state = new LoadingState(this.context.hashKey);
+    const receiver = this.storage.snapshots.receive(snapshot, state.begin());
+    this.incoming = { receiver, state, heardMs: 0, last: null };
+    return this.incoming;
   }
 
   private drop(): void {
-    this.receiver?.abort();
-    this.receiver = null;
+    this.incoming?.receiver.abort();
+    this.incoming = null;
   }
 
   private answer(chunk: ReceivedChunk, offset: number): void {

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts';
+import type { Loading } from '../../base/loading.ts';
 import { DiskError } from '../../platform/disk.ts';
 import { decodeConfiguration } from '../../raft/configuration.ts';
 import type { SnapshotSink } from '../../storage/recovery/found-snapshots.ts';
@@ -12,9 +13,12 @@ import { DurableIdentityStore, membersImage } from '../peers/identity-store.ts';
 /**
  * Opens the data directory, or creates it if it is empty. It must belong to this member of this
  * cluster.
- * @param sink as in `Storage.open`
+ * @param sink as in `Storage.load`
  */
-export function openStorage(options: ReplicaOptions, sink: SnapshotSink): Storage | Failure {
+export function* openStorage(
+  options: ReplicaOptions,
+  sink: SnapshotSink,
+): Loading<Storage | Failure> {
   const { clock, disk, freshStartId, limits } = options;
   try {
     if (Storage.isEmpty(disk)) {
@@ -24,7 +28,7 @@ export function openStorage(options: ReplicaOptions, sink: SnapshotSink): Storag
     if (error instanceof DiskError) return failureOf(refusalOf(error));
     throw error;
   }
-  const storage = Storage.open(disk, limits, freshStartId, () => clock.now(), sink);
+  const storage = yield* Storage.load(disk, limits, freshStartId, () => clock.now(), sink);
   if (!(storage instanceof Storage)) return failureOf(storage);
   return (
     DurableIdentityStore.mismatch(storage, options.name, options.members, options.isListEditable) ??

@@ -47,7 +47,7 @@ export const IGNORED: ReadonlyMap<unknown, ReadonlySet<string>> = new Map<unknow
       'grownCost',
     ]),
   ],
-  [Pace, new Set(['credit', 'grownCost', 'hasBegun'])],
+  [Pace, new Set(['atRead', 'credit', 'grownCost', 'hasBegun'])],
   // Time stands still, so every entry that is timed takes 0 ms.
   [Lag, new Set(['timedIndex'])],
   // Scratch space.

@@ -34,8 +34,10 @@ const RESET_OPERATIONS = 14;
 const RESET_MS = 50;
 /** Long enough to send and install a snapshot. */
 const INSTALL_MS = 1000;
-/** How long a node with much data needs to load a snapshot. */
+/** How long a node with much data needs to replay its log. */
 const LOAD_MS = 4000;
+/** Long enough for a node that has restarted to follow the leader again. */
+const RESTART_MS = 700;
 /** Long enough to transfer the leadership, or for several elections, but not to load much data. */
 const SERVE_MS = 1500;
 /** Long enough to acknowledge one piece of a snapshot and receive the next one. */
@@ -156,14 +158,13 @@ function installWithoutRoom(world: FaultWorld, random: Prng): void {
 }
 
 /**
- * The follower resets its log to the snapshot, or reads the snapshot, so slowly that it falls
+ * The follower resets its log to the snapshot so slowly that it falls
  * behind again and receives a second one.
  */
 function secondInstall(world: FaultWorld, random: Prng): void {
-  const isHeld = random.chance(0.5) ? readsSnapshot : syncsHardState;
   sendSnapshot(world, random, (follower) => {
     once(world, 'snapshot', isThis(follower), () => {
-      hold(world, follower, isHeld, RESET_MS + AWAY_MS + INSTALL_MS);
+      hold(world, follower, syncsHardState, RESET_MS + AWAY_MS + INSTALL_MS);
       world.later(RESET_MS, () => {
         cutOff(world, follower);
         world.later(AWAY_MS, () => {
@@ -245,24 +246,26 @@ function corruptSnapshotSource(world: FaultWorld, random: Prng): void {
 }
 
 /**
- * A follower has received a snapshot, and takes long to load it. Meanwhile the leader shuts down cleanly,
+ * A follower has restarted, and takes long to replay its log. Meanwhile the leader shuts down cleanly,
  * or its process dies. The next leader must be able to serve clients.
  */
 function leaderGoesDuringLoad(world: FaultWorld, random: Prng): void {
   const isStop = random.chance(0.5);
-  sendSnapshot(world, random, (follower) => {
-    once(world, 'snapshot', isThis(follower), () => {
-      hold(world, follower, readsSnapshot, LOAD_MS);
-      world.later(RESET_MS, () => {
-        const { leader } = world;
-        if (leader === null || leader === follower) return;
-        world.coverage.count('leader gone while a follower loads its data');
-        if (isStop) leader.stop();
-        else restart(leader);
-        const others = world.servers.filter((server) => server !== leader);
-        demandServingLeader(world, others, SERVE_MS, `${leader.name} stopped`);
-      });
-    });
+  const followers = world.servers.filter((server) => server !== world.leader && server.isUp);
+  if (followers.length === 0) return;
+  const follower = pick(random, followers);
+  follower.kill();
+  follower.start();
+  hold(world, follower, readsLog, LOAD_MS);
+  world.later(RESTART_MS, () => {
+    const { leader } = world;
+    if (leader === null || leader === follower) return;
+    if (follower.raftState?.loading.isActive)
+      world.coverage.count('leader gone while a follower loads its data');
+    if (isStop) leader.stop();
+    else restart(leader);
+    const others = world.servers.filter((server) => server !== leader);
+    demandServingLeader(world, others, SERVE_MS, `${leader.name} stopped`);
   });
 }
 

@@ -34,7 +34,7 @@ export type ReadDone = (result: readonly Entry[] | DiskError) => void;
 
 /** The most bytes that one read asks the disk for. A batch that is longer than this is still read as a
  *  whole. */
-const CHUNK_BYTES_MAX = 1024 * 1024;
+const CHUNK_BYTES_MAX = 4 * 1024 * 1024;
 
 /** Reads durable entries from the log and verifies them, for followers that need entries which the
  *  leader no longer has in memory. */

@@ -1,3 +1,4 @@
+import { loadAtOnce } from '../../base/loading.ts';
 import type { Disk } from '../../platform/disk.ts';
 import type { Recovered } from './recovered-log.ts';
 import { recover } from './recovery.ts';
@@ -17,7 +18,7 @@ export interface Accepted {
  * @throws DiskError
  */
 export function acceptDataLoss(disk: Disk, segmentBytes: number): Accepted | Refusal {
-  const recovery = recover(disk, { segmentBytes });
+  const recovery = loadAtOnce(recover(disk, { segmentBytes }));
   if (isRefusal(recovery)) return recovery;
   const { files, recovered, segment } = recovery;
   const { state } = files.image;

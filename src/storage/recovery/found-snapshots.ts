@@ -1,12 +1,13 @@
 import { bytesEqual, hex } from '../../base/bytes.ts';
 import { clusterIdIn, isKnown } from '../../base/cluster-id.ts';
+import type { Loading } from '../../base/loading.ts';
 import type { Disk } from '../../platform/disk.ts';
 import type { LogOutline } from '../log/log-outline.ts';
 import { isSnapshotLeftover, snapshotIndexOf, snapshotName } from '../snapshot/snapshot-file.ts';
 import {
+  loadSnapshot,
   peekSnapshotSync,
   type ReadSnapshotFile,
-  readSnapshotSync,
 } from '../snapshot/snapshot-reader.ts';
 import type { OnBlock } from '../snapshot/snapshot-verifier.ts';
 import type { DurableState } from '../state/hard-state.ts';
@@ -57,6 +58,8 @@ export interface SnapshotSink {
   /** Called before a snapshot is read from its start. The sink must drop the blocks of any previous
    *  snapshot, which was corrupt. */
   begin(): OnBlock;
+  /** Does a step of the work that follows the last block. @returns whether it was the last */
+  finishSome?(): boolean;
   /** What is wrong with the contents, although all checksums were right; null: nothing. */
   defect(): string | null;
 }
@@ -65,11 +68,11 @@ export interface SnapshotSink {
  * Reads all snapshots, and changes nothing. Those that the hard state distrusts count as corrupt.
  * @throws DiskError
  */
-export function findSnapshots(
+export function* findSnapshots(
   disk: Disk,
   { clusterId, distrustedFrom }: DurableState,
   sink: SnapshotSink | null = null,
-): FoundSnapshots | Refusal {
+): Loading<FoundSnapshots | Refusal> {
   const files = disk.list().filter((name) => snapshotIndexOf(name) > 0);
   const good: ReadSnapshotFile[] = [];
   const corrupt: CorruptSnapshot[] = [];
@@ -80,9 +83,12 @@ export function findSnapshots(
     }
     const read =
       good.length === 0
-        ? readSnapshotSync(disk, file, sink?.begin())
+        ? yield* loadSnapshot(disk, file, sink?.begin())
         : peekSnapshotSync(disk, file);
     const isWhole = good.length === 0 && typeof read === 'object' && 'snapshot' in read;
+    while (isWhole && sink?.finishSome?.() === false) {
+      yield { part: 'snapshot', readBytes: read.snapshot.bytes, bytes: read.snapshot.bytes };
+    }
     const defect = isWhole ? (sink?.defect() ?? null) : null;
     if (typeof read === 'string') corrupt.push({ file, what: read });
     else if (defect !== null) corrupt.push({ file, what: defect, hasRightChecksums: true });

@@ -1,5 +1,6 @@
 import { decodeEntry, Entry, type EntryDefect } from '../../base/entry.ts';
 import type { Index, Term } from '../../base/ids.ts';
+import { loadAtOnce } from '../../base/loading.ts';
 import type { Disk } from '../../platform/disk.ts';
 import type { BatchHeader } from '../log/batch.ts';
 import { LogOutline } from '../log/log-outline.ts';
@@ -61,7 +62,7 @@ export function* inspect(disk: Disk, sink: SnapshotSink | null = null): Generato
   if (isRefusal(slots)) return yield { kind: 'refusal', refusal: slots };
   const { image } = slots;
   const unfit = findUnfit(disk, image);
-  const snapshots = findSnapshots(disk, image.state, sink);
+  const snapshots = loadAtOnce(findSnapshots(disk, image.state, sink));
   if (isRefusal(snapshots)) return yield { kind: 'refusal', refusal: unfit ?? snapshots };
   yield* snapshotItems(disk, snapshots, sink);
   const found = new Items();

@@ -1,5 +1,6 @@
 import { INDEX_ZERO } from '../../base/ids.ts';
 import type { Limits } from '../../base/limits.ts';
+import type { Loading } from '../../base/loading.ts';
 import type { Disk, DiskFile } from '../../platform/disk.ts';
 import { type BatchHeader, batchExtent, type Chain } from '../log/batch.ts';
 import { type LogIndex, ROW_EVERY_BYTES } from '../log/log-index.ts';
@@ -65,7 +66,7 @@ const CORRUPTIONS_MAX = 2;
  * durably and starts over. So a crash during recovery needs no special case.
  * @throws DiskError
  */
-export function recover(disk: Disk, options: RecoverOptions): Recovery | Refusal {
+export function* recover(disk: Disk, options: RecoverOptions): Loading<Recovery | Refusal> {
   let removed: RemovedCorruption | null = null as RemovedCorruption | null;
   let finishedInstall = false;
   let hadWrongState = false;
@@ -75,9 +76,9 @@ export function recover(disk: Disk, options: RecoverOptions): Recovery | Refusal
     const unfit = findUnfit(disk, slots.image);
     if (unfit !== null) return unfit;
     hadWrongState = slots.image.state.distrustedFrom > 0;
-    const snapshots = findSnapshots(disk, slots.image.state, options.sink);
+    const snapshots = yield* findSnapshots(disk, slots.image.state, options.sink);
     if (isRefusal(snapshots)) return snapshots;
-    const found = recoverLog(disk, slots, snapshots, options);
+    const found = yield* recoverLog(disk, slots, snapshots, options);
     if (found === 'installed') {
       finishedInstall = removed === null;
       continue;
@@ -132,20 +133,22 @@ export function findUnfit(disk: Disk, image: StateImage): Refusal | null {
 
 /** @returns `installed` if it has finished the installation of a snapshot: then the log must be read
  *    again. */
-function recoverLog(
+function* recoverLog(
   disk: Disk,
   slots: SlotsRead,
   snapshots: FoundSnapshots,
-  { rowEveryBytes = ROW_EVERY_BYTES }: RecoverOptions,
-): Recovery | 'installed' | Corruption | Refusal {
+  { rowEveryBytes = ROW_EVERY_BYTES, segmentBytes }: RecoverOptions,
+): Loading<Recovery | 'installed' | Corruption | Refusal> {
   const { image } = slots;
   const log = new LogOutline();
   const found = new FoundLog(log, rowEveryBytes);
   const scanner = new LogScanner(disk, manifestOf(image), log, found);
+  const bytes = (image.lastSegment - image.firstSegment) * segmentBytes;
   let last = scanner.scan(image.firstSegment);
   for (let id = image.firstSegment; id < image.lastSegment; id++) {
     if (isRefusal(last) || isCorruption(last)) return last;
     found.index.endSegment(id, last.end.offset);
+    yield { part: 'log', readBytes: (id - image.firstSegment) * segmentBytes, bytes };
     last = scanner.scan(id + 1);
   }
   if (isRefusal(last) || isCorruption(last)) return last;

@@ -1,4 +1,5 @@
 import { EMPTY_BYTES, readU32 } from '../../base/bytes.ts';
+import { type Loading, loadAtOnce } from '../../base/loading.ts';
 import type { SnapshotInfo } from '../../base/snapshot.ts';
 import { type Disk, type DiskDone, DiskError, type DiskFile } from '../../platform/disk.ts';
 import { step } from '../disk-steps.ts';
@@ -43,12 +44,22 @@ export function readSnapshotSync(
   name: string,
   onBlock: OnBlock = () => {},
 ): ReadSnapshotFile | UnknownSnapshotVersion | string {
+  return loadAtOnce(loadSnapshot(disk, name, onBlock));
+}
+
+/** `readSnapshotSync` in steps. */
+export function* loadSnapshot(
+  disk: Disk,
+  name: string,
+  onBlock: OnBlock = () => {},
+): Loading<ReadSnapshotFile | UnknownSnapshotVersion | string> {
   const file = disk.open(name);
   try {
     const verifier = new SnapshotVerifier();
     const size = file.size();
     const buffer = new Uint8Array(Math.min(size, READ_SYNC_BYTES));
     while (verifier.offset < size) {
+      yield { part: 'snapshot', readBytes: verifier.offset, bytes: size };
       const length = Math.min(size - verifier.offset, READ_SYNC_BYTES);
       const bytes = file.readSync(verifier.offset, length, buffer);
       const taken = verifier.take(bytes, 0, bytes.length, onBlock);

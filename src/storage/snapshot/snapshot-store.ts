@@ -147,12 +147,18 @@ export class SnapshotStore {
     return receiver;
   }
 
+  /** Where the result of `readChunk` ends; 0 if there is none. */
+  endOfChunk(info: SnapshotInfo, offset: number, bytesMax: number): number {
+    const kept = this.find(info);
+    return kept === null || kept.isCorrupt ? 0 : chunkEnd(kept.shape, offset, bytesMax);
+  }
+
   /** Reads and verifies as many pieces from `offset` on as fit into `bytesMax`, but at least one.
    *  Calls back, perhaps at once if there is nothing to read. */
   readChunk(info: SnapshotInfo, offset: number, bytesMax: number, done: ChunkRead): void {
     const kept = this.find(info);
-    const end = kept === null ? 0 : chunkEnd(kept.shape, offset, bytesMax);
-    if (kept === null || kept.isCorrupt || end === 0) {
+    const end = this.endOfChunk(info, offset, bytesMax);
+    if (kept === null || end === 0) {
       done('gone');
       return;
     }

@@ -1,3 +1,4 @@
+import { ARRANGE_WORK_PER_TURN } from '../../base/shares.ts';
 import type { SnapshotInfo } from '../../base/snapshot.ts';
 import type { HashKey } from '../../kv/memory/half-sip-hash.ts';
 import { type RestoredState, StateRestorer } from '../../kv/snapshot/state-restorer.ts';
@@ -7,9 +8,9 @@ import type { SnapshotSink } from '../../storage/recovery/found-snapshots.ts';
 import type { OnBlock } from '../../storage/snapshot/snapshot-verifier.ts';
 import { type Failure, malformedSnapshot } from '../failure.ts';
 
-/** Restores the newest snapshot at a start, while the storage verifies it. The applier then applies the
- *  entries after the snapshot, and the keys are sorted later. */
-export class StartingState implements SnapshotSink {
+/** Builds the state of a snapshot while its file is read at a start, or received from the leader. That
+ *  is also the verification of its contents. The keys are sorted later. */
+export class LoadingState implements SnapshotSink {
   private readonly hashKey: HashKey;
   private restorer: StateRestorer;
   private state: RestoredState | null = null;
@@ -29,12 +30,15 @@ export class StartingState implements SnapshotSink {
     return (payload) => this.attempt(() => restorer.add(payload));
   }
 
-  /** Finishes restoring the state, and returns what is wrong with the snapshot, or null. After a defect,
-   *  the storage uses an older snapshot. */
-  defect(): string | null {
+  finishSome(): boolean {
     this.attempt(() => {
-      while (this.state === null) this.state = this.restorer.finish(Number.POSITIVE_INFINITY);
+      this.state ??= this.restorer.finish(ARRANGE_WORK_PER_TURN);
     });
+    return this.state !== null || this.malformed !== null;
+  }
+
+  /** What is wrong with the finished snapshot; null if nothing is, or if a newer build wrote it. */
+  defect(): string | null {
     const { malformed } = this;
     return malformed === null || malformed instanceof UnknownState ? null : malformed.message;
   }

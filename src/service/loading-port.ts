@@ -1,0 +1,72 @@
+import type { Limits } from '../base/limits.ts';
+import { utf8Encode } from '../base/utf8.ts';
+import type { Clock } from '../platform/clock.ts';
+import type { Stream, StreamHandlers } from '../platform/network.ts';
+import { tryAgain } from '../protocol/errors.ts';
+import { RespParser, requestLimits } from '../protocol/resp/request-parser.ts';
+import { MemoryAccount } from './clients/memory-account.ts';
+
+/** The clients of a node that is loading its data. It knows no users yet, so every command gets
+ *  TRYAGAIN, and every client has the limits of a stranger. */
+export class LoadingPort {
+  private readonly limits: Limits;
+  private readonly reason: () => string;
+  private readonly streams = new Set<Stream>();
+  private readonly memory: MemoryAccount<Stream>;
+
+  constructor(limits: Limits, reason: () => string) {
+    this.limits = limits;
+    this.reason = reason;
+    this.memory = new MemoryAccount(limits.clientStrangersBytesMax);
+  }
+
+  readonly accept = (stream: Stream): StreamHandlers => {
+    const parser = new RespParser(requestLimits(this.limits));
+    this.streams.add(stream);
+    if (this.streams.size > this.limits.clientsMax) this.drop(stream);
+    return {
+      onOpen: () => {},
+      onBytes: (chunk) => this.answer(stream, parser, chunk),
+      onEnd: () => stream.end(),
+      onDrain: () => {},
+      onClose: () => this.forget(stream),
+    };
+  };
+
+  /** Ends all connections, because their AUTH, SELECT or HELLO had no effect. */
+  close(clock: Clock): void {
+    if (this.streams.size === 0) return;
+    for (const stream of this.streams) stream.end();
+    clock.timer(clock.now() + this.limits.clientLingerMs, () => {
+      for (const stream of this.streams) this.drop(stream);
+    });
+  }
+
+  private answer(stream: Stream, parser: RespParser, chunk: Uint8Array): void {
+    const { memory } = this;
+    let commands = 0;
+    parser.feed(chunk);
+    for (let item = parser.next(); item !== 'more'; item = parser.next()) {
+      if (item === 'again') continue;
+      if ('protocolError' in item) {
+        this.drop(stream);
+        return;
+      }
+      commands++;
+    }
+    parser.keep();
+    stream.write(utf8Encode(`-${tryAgain(this.reason()).text}\r\n`.repeat(commands)));
+    memory.set(stream, parser.heldBytes + stream.bufferedBytes);
+    while (memory.isExceeded) this.drop(memory.greediest!);
+  }
+
+  private drop(stream: Stream): void {
+    this.forget(stream);
+    stream.destroy();
+  }
+
+  private forget(stream: Stream): void {
+    this.streams.delete(stream);
+    this.memory.set(stream, 0);
+  }
+}
