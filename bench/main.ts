@@ -37,6 +37,7 @@ import { benchmarkText, listText } from './runner/help.ts';
 import { type Report, resultFile } from './runner/report.ts';
 import { Undo } from './runner/undo.ts';
 import { security } from './security.ts';
+import { size } from './size/size.ts';
 import { steady } from './steady.ts';
 import { throughput } from './throughput.ts';
 
@@ -57,6 +58,7 @@ export const benchmarks: readonly Benchmark[] = [
   ...[neighbours, expiry, hostile],
   steady,
   failover,
+  size,
   ...[slowFollower, catchUp, joinBenchmark],
   ...[restart, start, plannedRestart],
   security,

@@ -1,10 +1,9 @@
 import { createConnection } from 'node:net';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { UnavailableError, UnknownOutcomeError } from '../../src/client/errors.ts';
 import { runClean, targetAt } from '../load/load.ts';
 import { processFigures } from '../measure/processes.ts';
-import { type BenchContext, type Benchmark, count, flag, text } from '../runner/benchmark.ts';
+import { type BenchContext, type Benchmark, count, text } from '../runner/benchmark.ts';
 import { growing } from '../runner/lists.ts';
 import { perSecond, type Report, spread, table } from '../runner/report.ts';
 import { inScope } from '../runner/undo.ts';
@@ -23,10 +22,9 @@ export const restart: Benchmark = {
     text('values', 'N,N,…', 'lengths of the values, each measured with a new cluster', '16,256'),
     count('keys', 'N', 'number of different keys; 0 for a new key with each SET', 0),
     count('rounds', 'N', 'restarts', 3),
-    flag('snapshot', 'start from a snapshot instead of the log'),
   ],
   quick: { writes: '50000', values: '64', rounds: '1' },
-  examples: ['--writes 10000,100000,1000000 --values 64', '--keys 1000', '--snapshot --values 64'],
+  examples: ['--writes 10000,100000,1000000 --values 64', '--keys 1000'],
   async run(context) {
     const parts: Report[] = [];
     for (const valueBytes of growing(context.settings.text('values'), '--values')) {
@@ -83,7 +81,6 @@ async function measureValues(context: BenchContext, valueBytes: number): Promise
       await target.run((port) => runClean(context, { port, ...order, ...shape }));
     }
     firstKey = writes;
-    if (settings.flag('snapshot')) await takeSnapshots(cluster, context);
     const nodes: NodeRestart[] = [];
     const clusters: ClusterRestart[] = [];
     const redisS: number[] = [];
@@ -97,15 +94,7 @@ async function measureValues(context: BenchContext, valueBytes: number): Promise
     }
     found.push({ writes, nodes, clusters, redisS });
   }
-  return report(found, { rounds, valueBytes, keys, source: settings.flag('snapshot') });
-}
-
-/** A backup makes a node write a snapshot of everything applied so far. */
-async function takeSnapshots(cluster: BenchCluster, { directory }: BenchContext): Promise<void> {
-  await cluster.steady();
-  for (const name of cluster.names) {
-    await cluster.backUp(name, join(directory, `${name}-${Date.now()}.backup`));
-  }
+  return report(found, { rounds, valueBytes, keys });
 }
 
 /** Kills a follower and starts it again. */
@@ -182,11 +171,10 @@ interface Conditions {
   readonly rounds: number;
   readonly valueBytes: number;
   readonly keys: number;
-  readonly source: boolean;
 }
 
 function report(sizes: readonly Size[], conditions: Conditions): Report {
-  const { rounds, valueBytes, keys, source } = conditions;
+  const { rounds, valueBytes, keys } = conditions;
   const seconds = (values: readonly number[]) =>
     values.length === 0 ? '' : spread(values, (value) => value.toFixed(2));
   const rows = sizes.map(({ writes, nodes, clusters, redisS }) => {
@@ -206,7 +194,7 @@ function report(sizes: readonly Size[], conditions: Conditions): Report {
   return {
     lines: [
       `values of ${valueBytes} bytes, up to ${perSecond(keys)} keys in random order; restarted ` +
-        `from ${source ? 'a snapshot' : 'the log'} after kill -9, rounds: ${rounds}`,
+        `from the log after kill -9, rounds: ${rounds}`,
       'seconds since the start of the process: median (min-max)',
       '',
       ...table([...head, 'Redis answers'], rows),
