@@ -43,6 +43,8 @@ export class Call {
   /** Only `enter` changes it. */
   private state: CallState = { kind: 'choosing' };
   private timer: Timer | null = null;
+  /** How many silent connections this call has given up. */
+  private silences = 0;
 
   constructor(plan: CallPlan) {
     this.plan = plan;
@@ -287,10 +289,15 @@ export class Call {
     const { connection } = one;
     // A short command needn't wait for the upload of another, unless it has to stay in order.
     const isFree = !isLong(request) && !position?.hasOthers;
-    const leftMs = (isFree ? SILENT_MS_MAX : connection.silentMsMax) - connection.silentMs();
-    if (leftMs >= 1) this.after(Math.min(leftMs, SILENT_MS_MAX), () => this.resendIfSilent(one));
-    else
-      this.conclude(one, { kind: 'lost', reason: "it got the command, but didn't answer in time" });
+    // If a new connection is silent too, the link or the cluster is probably just slow.
+    const limitMs = (isFree ? SILENT_MS_MAX : connection.silentMsMax) * 2 ** this.silences;
+    const leftMs = limitMs - connection.silentMs();
+    if (leftMs >= 1) {
+      this.after(Math.min(leftMs, SILENT_MS_MAX), () => this.resendIfSilent(one));
+      return;
+    }
+    this.silences++;
+    this.conclude(one, { kind: 'lost', reason: "it got the command, but didn't answer in time" });
   }
 
   // The end of an attempt.

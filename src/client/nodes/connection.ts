@@ -29,8 +29,10 @@ const ASK_ALIVE = encodeRequest(['CLIENT', 'CAPA', 'results']);
 
 /** A working node gives a verdict within this time after it has got a command. */
 export const SILENT_MS_MAX = 3000;
-/** The slowest link on which an upload isn't taken for silence: 64 kbit/s. */
+/** An upload gets the time that it would need at 64 kbit/s. */
 const BYTES_PER_MS_MIN = 8;
+/** A longer upload gets any time, because a second one would be no faster. */
+const RESEND_BYTES_MAX = 64 * 1024;
 
 /** Beyond this many buffered bytes, commands wait in the client. If the connection is lost, they are
  *  known to be unsent. */
@@ -68,7 +70,10 @@ export type ClientRequest = Uint8Array | Write | Read | BlockingRequest;
 const sizeOf = (request: ClientRequest): number =>
   request instanceof Uint8Array ? request.length : sizeOfWords(request.args);
 
-const uploadMsMax = (request: ClientRequest): number => sizeOf(request) / BYTES_PER_MS_MIN;
+function uploadMsMax(request: ClientRequest): number {
+  const bytes = sizeOf(request);
+  return bytes > RESEND_BYTES_MAX ? Number.POSITIVE_INFINITY : bytes / BYTES_PER_MS_MIN;
+}
 
 /** Whether the upload alone could explain the silence of a node. */
 export const isLong = (request: ClientRequest): boolean => uploadMsMax(request) > SILENT_MS_MAX;

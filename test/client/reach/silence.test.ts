@@ -35,6 +35,13 @@ async function connected(reads: 'index' | 'log' = 'index') {
   return { scene, db };
 }
 
+async function onSlowLink(megabitsPerSecond: number) {
+  const { scene, db } = await connected();
+  const hosts = scene.world.members.map(({ host }) => host);
+  scene.world.network.shape(scene.hosts.at(-1)!, hosts, { roundTripMs: 20, megabitsPerSecond });
+  return { scene, db };
+}
+
 describe('connections that a NAT has forgotten', { skip: slow }, () => {
   for (const [name, [calls, results]] of Object.entries(CALLS)) {
     it(`are given up for ${name}`, async () => {
@@ -68,14 +75,21 @@ describe('connections that a NAT has forgotten', { skip: slow }, () => {
   });
 
   it("aren't confused with a slow link", async () => {
-    const { scene, db } = await connected();
-    const hosts = scene.world.members.map(({ host }) => host);
-    scene.world.network.shape(scene.hosts.at(-1)!, hosts, {
-      roundTripMs: 20,
-      megabitsPerSecond: 0.1,
-    });
+    const { scene, db } = await onSlowLink(0.1);
     const [calls, results] = CALLS['long and short writes']!;
     assert.deepEqual(await scene.finish(Promise.all(calls(db)), 20_000), results);
     assert.ok(scene.sentBytes < 2.2 * LONG.length, `${scene.sentBytes} bytes`);
+  });
+
+  it('nor with a long upload, however slow', async () => {
+    const { scene, db } = await onSlowLink(0.04);
+    assert.equal(await scene.finish(append(db, LONG), 30_000), LONG.length);
+    assert.ok(scene.sentBytes < 1.2 * LONG.length, `${scene.sentBytes} bytes`);
+  });
+
+  it('nor again and again with shorter uploads', async () => {
+    const { scene, db } = await onSlowLink(0.04);
+    const both = Promise.all([1, 2].map(() => append(db, LONG.slice(0, 20_000))));
+    assert.deepEqual(await scene.finish(both, 30_000), [20_000, 40_000]);
   });
 });
