@@ -61,6 +61,18 @@ class Counter {
   }
 }
 
+class Tagged extends Counter {
+  get [Symbol.toStringTag](): string {
+    return 'Tagged';
+  }
+}
+
+const byName = z.object({ all: z.record(z.string(), z.object({ n })) });
+const member = z.discriminatedUnion('kind', [
+  z.object({ id: n, kind: z.literal('guest') }),
+  z.object({ id: n, kind: z.literal('staff'), admin: z.boolean().optional() }),
+]);
+
 const ROWS: Record<string, Row> = {
   'gives nothing to an object with another id': [
     owned,
@@ -120,6 +132,51 @@ const ROWS: Record<string, Row> = {
     [{ n: 5, x: 1 }],
     cloned((all) => [...lower(all), { n: 0 }]),
     [{ n: 4, x: 1 }, { n: 0 }],
+  ],
+  'lets the function check a record with the schema': [
+    byName,
+    { all: { a: { n: 1, x: 1 } } },
+    (old) => byName.parse({ all: { ...old.all, b: { n: 2 } } }),
+    { all: { a: { n: 1, x: 1 }, b: { n: 2 } } },
+  ],
+  'restores no field that reads would then show': [
+    z.array(member),
+    [1, 2].map((id) => ({ id, kind: 'guest', admin: true })),
+    each(({ id }) => ({ id, kind: id === 1 ? 'staff' : 'guest' })),
+    [
+      { id: 1, kind: 'staff' },
+      { id: 2, kind: 'guest', admin: true },
+    ],
+    /dropped the stored admin,/,
+  ],
+  'drops only the fields of the object that moves to a strict list': [
+    z.object({ open: counters, done: z.array(z.strictObject({ n })) }),
+    { open: [1, 2].map((x) => ({ n: x, x })), done: [] },
+    ({ open }) => ({ open: open.slice(1), done: [open[0]] }),
+    { open: [{ n: 2, x: 2 }], done: [{ n: 1 }] },
+    /dropped the stored x,/,
+  ],
+  'compares a field whose name is stripped elsewhere': [
+    z.object({ all: counters }),
+    { n: 0, all: [1, 2].map((x) => ({ n: x, x })) },
+    () => ({ all: [{ n: 2 }] }),
+    { n: 0, all: [{ n: 2, x: 2 }] },
+  ],
+  'stores an instance with a tag': [
+    z.object({ n }).transform((one) => new Tagged(one.n)),
+    { n: 0 },
+    (one) => one.add(),
+    { n: 1 },
+  ],
+  'keeps the input of unchanged built-in objects': [
+    z.object({
+      n,
+      query: z.string().transform((text) => new URLSearchParams(text)),
+      locale: z.string().transform((text) => new Intl.Locale(text)),
+    }),
+    { n: 0, query: 'a=1', locale: 'de' },
+    count,
+    { n: 1, query: 'a=1', locale: 'de' },
   ],
   'keeps the fields of frozen objects': [
     z.array(z.object({ n }).readonly()).readonly(),

@@ -1,6 +1,6 @@
 import { isPlain } from '../copied.ts';
 import { pairItems } from './list-items.ts';
-import type { OldValue, Origin } from './old-value.ts';
+import { isContainer, type OldValue, type Origin } from './old-value.ts';
 import {
   childOf,
   type Fields,
@@ -75,7 +75,8 @@ export class Argument {
       if (edits) put(part, name, isBranch(field) ? treeOf(field) : field);
       else this.sealed.add(origin);
     }
-    if (edits && parent !== null && !Array.isArray(part)) part[MARK] = {};
+    // The function may run the schema itself, and a record of Zod rejects a symbol as a key.
+    if (edits && parent !== null && !Array.isArray(part) && !isContainer(origin)) part[MARK] = {};
     this.origins.set(part[MARK] ?? part, origin);
     return part;
   }

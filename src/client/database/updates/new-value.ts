@@ -1,5 +1,6 @@
 import type { Argument } from './argument.ts';
-import type { OldValue, Origin, Place } from './old-value.ts';
+import { pairItems } from './list-items.ts';
+import { isContainer, type OldValue, type Origin, type Place } from './old-value.ts';
 import {
   childOf,
   type Fields,
@@ -8,6 +9,7 @@ import {
   isFields,
   isList,
   isSame,
+  mapFields,
   put,
   type Tree,
   textOf,
@@ -28,6 +30,8 @@ export class NewValue {
   private readonly old: OldValue;
   /** The objects that have no origin, but may stand for an old object. */
   private readonly strangers: { readonly fields: Fields; readonly place: Place }[] = [];
+  /** The stripped fields that the function didn't return, and `pair` has put back. */
+  private readonly restored = new Map<Tree, string[]>();
 
   constructor(old: OldValue, argument: Argument, returned: unknown) {
     this.old = old;
@@ -59,13 +63,36 @@ export class NewValue {
     return [...lost];
   }
 
+  /**
+   * Removes the restored fields that the schema no longer strips, as in another variant of a union. Reads
+   * would show a value that the function has never returned.
+   * @returns their names
+   */
+  dropRevealed(read: Tree, tree: Tree): string[] {
+    if (this.restored.size === 0) return [];
+    if (isList(tree) && isList(read)) {
+      const { indexes } = pairItems(read, tree);
+      return indexes.flatMap((at, i) =>
+        at === undefined ? [] : this.dropRevealed(read[i], tree[at]),
+      );
+    }
+    if (!isFields(tree) || !isFields(read)) return [];
+    const revealed = this.restored.get(tree)?.filter((name) => Object.hasOwn(read, name)) ?? [];
+    for (const name of revealed) delete tree[name];
+    const below = Object.keys(tree).flatMap((name) => this.dropRevealed(read[name], tree[name]));
+    return [...revealed, ...below];
+  }
+
   private pair(tree: Tree, origin: Origin, restores: boolean): void {
     if (!isBranch(tree)) return;
     this.origins.set(tree, origin);
     for (const name of isList(tree) ? [] : origin.stripped) {
       const [field, stored] = [childOf(tree, name), childOf(origin.stored, name)];
-      if (restores && !Object.hasOwn(tree, name)) put(tree, name, stored);
-      else if (field !== undefined && !isSame(stored, field)) this.carried.delete(name);
+      if (restores && !Object.hasOwn(tree, name)) {
+        put(tree, name, stored);
+        if (this.restored.has(tree)) this.restored.get(tree)!.push(name);
+        else this.restored.set(tree, [name]);
+      } else if (field !== undefined && !isSame(stored, field)) this.carried.delete(name);
     }
   }
 
@@ -93,11 +120,17 @@ export class NewValue {
   /** Pairs the new objects of one field or list with the old ones. */
   private recognise(items: readonly Tree[], olds: readonly Origin[]): void {
     const { old, origins } = this;
+    const { place } = olds[0]!;
     const isOpen = (item: Tree) => isBranch(item) && !origins.has(item);
-    const contentOf = (tree: Tree) => textOf(tree, old.stripped);
+    const contentOf = (tree: Tree) => textOf(withoutStripped(tree, place));
+    if (isContainer(olds[0]!) && isOpen(items[0])) this.pair(items[0], olds[0]!, false);
+    // A clone that has all stripped fields needs nothing from its origin.
+    const names = old.converted.length > 0 || place.hidesDataBelow ? null : [...place.stripped];
+    const needsOrigin = (item: Tree) =>
+      isOpen(item) && !names?.every((name) => Object.hasOwn(item as Fields, name));
     // Without hidden data, the content itself tells what to store.
-    for (const keyOf of olds[0]!.place.hidesData ? [idOf, contentOf] : [idOf]) {
-      if (!items.some(isOpen)) return;
+    for (const keyOf of place.hidesData ? [idOf, contentOf] : [idOf]) {
+      if (!items.some(needsOrigin)) return;
       const taken = new Set(items.map((item) => origins.get(item)));
       const candidates = groupBy(olds, ({ output }) => keyOf(output));
       for (const [key, [item, twin]] of groupBy(items, keyOf)) {
@@ -108,6 +141,15 @@ export class NewValue {
       }
     }
   }
+}
+
+/** The same name may be stripped at one place, and content at another. */
+function withoutStripped(tree: Tree, place: Place | undefined): Tree {
+  if (!place?.hidesData || !isBranch(tree)) return tree;
+  if (isList(tree)) return tree.map((item) => withoutStripped(item, place.find(0)));
+  return mapFields(tree, (field, name) =>
+    place.stripped.has(name) ? undefined : withoutStripped(field, place.find(name)),
+  );
 }
 
 /** A clone of another object may have the same content or id, but its stripped fields tell it apart. */
@@ -134,15 +176,16 @@ const haveOtherIds = (a: Tree, b: Tree): boolean =>
 
 /** The hidden fields of the old objects that are `gone`, if one of the `strangers` may have needed them. */
 function lostAt(place: Place, gone: readonly Origin[], strangers: readonly Fields[]): string[] {
+  // A clone has brought its stripped fields along.
+  const isRebuilt = strangers.some((one) =>
+    [...place.stripped].some((name) => !Object.hasOwn(one, name)),
+  );
+  if (!isRebuilt && !place.hidesDataBelow) return [];
   const ids = new Set(strangers.map(idOf));
   const present = new Set(
     strangers.flatMap((one) => Object.entries(one).map((field) => textOf(field))),
   );
   const isPresent = (name: string, tree: Tree) => present.has(textOf([name, childOf(tree, name)]));
-  // A clone has brought its stripped fields along.
-  const isRebuilt = strangers.some((one) =>
-    [...place.stripped].some((name) => !Object.hasOwn(one, name)),
-  );
   return gone.flatMap(({ output, parts, stored, stripped }) => {
     if (idOf(output) !== undefined && !ids.has(idOf(output)) && !ids.has(undefined)) return [];
     const caught = [...(parts?.values() ?? [])].filter(({ keeps }) => keeps === 'caught');

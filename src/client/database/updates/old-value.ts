@@ -56,6 +56,10 @@ export class Place {
     return child;
   }
 
+  get hidesDataBelow(): boolean {
+    return [...this.children.values()].some(({ hidesData }) => hidesData);
+  }
+
   noteHiddenData(): void {
     if (!this.hidesData) this.parent?.noteHiddenData();
     this.hidesData = true;
@@ -164,6 +168,14 @@ export class OldValue {
       if (from !== undefined && stored[from] !== output[at]) this.addPart(origin, at, from);
     });
   }
+}
+
+/** Whether an object in a field only holds others with hidden data, as a record does. It has nothing of
+ *  its own to pass on, so it needn't be told from another object in that field. */
+export function isContainer({ consumed, keeps, name, output, parts, place }: Origin): boolean {
+  if (typeof name !== 'string' || !place.hidesData || !isFields(output)) return false;
+  const hasOwn = place.stripped.size + consumed.length > 0 || keeps !== null || 'id' in output;
+  return !hasOwn && [...(parts?.values() ?? [])].every((part) => part.keeps === null);
 }
 
 /** The part of another output that is where this origin is in the old one. */

@@ -102,7 +102,10 @@ export class SchemaUpdate<T> {
   async finish(returned: T): Promise<{ readonly text: string; readonly value: T }> {
     const { given, old, target } = this;
     const value = new NewValue(old, given, returned);
-    const { errors, input, omitted, read, result, text } = await this.bestDraft(value);
+    let draft = await this.bestDraft(value);
+    const revealed = draft.read === REJECTED ? [] : value.dropRevealed(draft.read, value.tree);
+    if (revealed.length > 0) draft = await this.bestDraft(value);
+    const { errors, input, omitted, read, result, text } = draft;
     if (read === REJECTED) throw result;
     if (errors > 0) {
       this.checkJson(input, read);
@@ -118,7 +121,8 @@ export class SchemaUpdate<T> {
           'nothing shows which new object they belong to. Copy objects with {...old}, or give them an id.',
       );
     }
-    const dropped = [...omitted.stripped, ...omitted.caught].filter(Boolean).join(', ');
+    const names = new Set([...revealed, ...omitted.moved, ...omitted.stripped, ...omitted.caught]);
+    const dropped = [...names].filter(Boolean).join(', ');
     if (dropped !== '') {
       const problem = `dropped the stored ${dropped}, with which its schema wouldn't read the new value`;
       target.warn('dropped fields', `${target.key} was updated, but ${problem}.`);
@@ -133,8 +137,13 @@ export class SchemaUpdate<T> {
     const { names } = this.forms;
     const vary = (draft: Draft, kind: Kind, omitted: Iterable<string>) =>
       this.draft(value, { ...draft.omitted, [kind]: new Set(omitted) });
-    let best = await this.draft(value, { consumed: names.consumed, caught: NONE, stripped: NONE });
-    for (const kind of ['consumed', 'caught', 'stripped'] as const) {
+    let best = await this.draft(value, {
+      consumed: names.consumed,
+      caught: NONE,
+      moved: NONE,
+      stripped: NONE,
+    });
+    for (const kind of ['consumed', 'caught', 'moved', 'stripped'] as const) {
       if (best.errors === 0 || names[kind].size === 0) continue;
       // A schema that renames fields needs the consumed ones, unless their output was removed.
       const adds = kind === 'consumed';

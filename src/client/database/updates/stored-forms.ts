@@ -14,8 +14,9 @@ import {
   textOf,
 } from './tree.ts';
 
-/** The stored data that an update can keep or leave out, by the names of its fields. */
-export type Kind = 'stripped' | 'consumed' | 'caught';
+/** The stored data that an update can keep or leave out, by the names of its fields. `moved` are the
+ *  stripped fields of objects that are now in another field or list, whose schema may be stricter. */
+export type Kind = 'stripped' | 'moved' | 'consumed' | 'caught';
 export type Omitted = Readonly<Record<Kind, ReadonlySet<string>>>;
 
 /** The origins at one place, by their output. It has none where one output has several stored forms. */
@@ -42,6 +43,7 @@ export class StoredForms {
     this.old = old;
     this.names = {
       stripped: old.stripped,
+      moved: old.stripped,
       consumed: new Set(consuming.flatMap(({ consumed }) => consumed)),
       caught: new Set(kept.get('caught')?.map(fieldOf)),
     };
@@ -63,29 +65,36 @@ export class StoredForms {
   /** The value with the stored forms of its unchanged fields. */
   inputFor(value: NewValue, omitted: Omitted): Tree {
     const { converted, root } = this.old;
-    const convert = (tree: Tree, before: Origin | undefined, at: Place | undefined): Tree => {
+    const convert = (
+      tree: Tree,
+      before: Origin | undefined,
+      at: Place | undefined,
+      isInMoved: boolean,
+    ): Tree => {
       const own = isBranch(tree) ? value.origins.get(tree) : undefined;
       const [origin, place] = [own ?? before, own?.place ?? at];
       if (place === undefined) return tree;
+      const isMoved = isInMoved || place !== at;
       const isKept =
         origin?.keeps === 'caught' ? !omitted.caught.has(fieldOf(origin)) : origin?.keeps;
       const form = isKept ? origin : lookUp(this.transformed.get(place), tree);
       if (form !== undefined && isSame(form.output, tree, value.carried)) return form.stored;
       if (isList(tree)) {
         const olds = place.hidesData ? plainItems(tree, origin) : [];
-        return tree.map((item, i) => convert(item, olds[i], place.find(i)));
+        return tree.map((item, i) => convert(item, olds[i], place.find(i), isMoved));
       }
       if (!isFields(tree)) return tree;
       const fields = mapFields(tree, (field, name) =>
-        omitted.stripped.has(name) && place.stripped.has(name)
+        (omitted.stripped.has(name) || (isMoved && omitted.moved.has(name))) &&
+        place.stripped.has(name)
           ? undefined
-          : convert(field, own?.parts?.get(name), place.find(name)),
+          : convert(field, own?.parts?.get(name), place.find(name), isMoved),
       );
       return withConsumed(fields, own ?? lookUp(this.renamed.get(place), tree), omitted);
     };
-    return converted.length + omitted.stripped.size === 0
+    return converted.length + omitted.stripped.size + omitted.moved.size === 0
       ? value.tree
-      : convert(value.tree, root, root.place);
+      : convert(value.tree, root, root.place, false);
   }
 }
 

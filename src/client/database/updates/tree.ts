@@ -56,7 +56,7 @@ export function mapFields(fields: Fields, map: (field: Tree, name: string) => Tr
 export function treeOf(root: unknown, onCopy?: (source: object, copy: Tree) => void): Tree {
   const parents: object[] = [];
   const copy = (given: unknown): Tree => {
-    if (typeof given === 'string' || Number.isFinite(given)) return given as Tree;
+    if (isPlainLeaf(given)) return given;
     const toJson = (given as { toJSON?: unknown } | null | undefined)?.toJSON;
     const value: unknown = typeof toJson === 'function' ? toJson.call(given) : given;
     if (value === null && typeOf(given) === 'Date') return new Opaque(null, 'Invalid Date', null);
@@ -84,12 +84,23 @@ function leafOf(value: unknown): Tree {
 function copyOf(value: object, copy: (part: unknown) => Tree): Tree {
   if (Array.isArray(value)) return [...value].map(copy);
   const type = value.constructor === Object ? 'Object' : typeOf(value);
-  if (type === 'Object') return mapFields(value as Fields, copy);
-  if (type === 'RegExp') return new Opaque(value, type, String(value));
-  const isCollection = type === 'Set' || type === 'Map' || type.endsWith('Array');
-  const content = isCollection ? Array.from(value as Iterable<unknown>, copy) : undefined;
-  return new Opaque(value, type, content);
+  if (type === 'Object') return copyOfFields(value, copy);
+  if (Symbol.iterator in value)
+    return new Opaque(value, type, Array.from(value as Iterable<unknown>, copy));
+  // A class of the program may have a tag too.
+  if (Object.keys(value).length > 0) return copyOfFields(value, copy);
+  const text = String(value);
+  return new Opaque(value, type, text === `[object ${type}]` ? undefined : text);
 }
+
+function copyOfFields(value: object, copy: (part: unknown) => Tree): Fields {
+  const fields: Fields = { ...value };
+  for (const name in fields) if (!isPlainLeaf(fields[name])) fields[name] = copy(fields[name]);
+  return fields;
+}
+
+const isPlainLeaf = (value: unknown): value is string | number =>
+  typeof value === 'string' || Number.isFinite(value);
 
 /**
  * Whether two trees are equal. The order of fields doesn't count.
