@@ -111,7 +111,7 @@ export class NewValue {
       for (const name in tree) {
         if (!isBranch(tree[name])) continue;
         const part = origin?.parts?.get(name);
-        if (part !== undefined) this.recognise([tree[name]], [part]);
+        if (part !== undefined && !isList(tree[name])) this.recognise([tree[name]], [part]);
         this.search(tree[name], part, place.find(name));
       }
     }
