@@ -74,6 +74,14 @@ describe('connections that a NAT has forgotten', { skip: slow }, () => {
     assert.deepEqual(await scene.finish(popped, 7000), ['list', 'a']);
   });
 
+  it("don't cost a lock with a TTL of 15 s", async () => {
+    const { scene, db } = await connected();
+    const lock = await scene.finish(db.lock('lock', { ttl: '15s' }));
+    scene.forgetConnections();
+    await scene.pass(11_000);
+    assert.equal(lock.signal.aborted, false);
+  });
+
   it("aren't confused with a slow link", async () => {
     const { scene, db } = await onSlowLink(0.1);
     const [calls, results] = CALLS['long and short writes']!;

@@ -67,6 +67,7 @@ class Tagged extends Counter {
   }
 }
 
+const positive = z.object({ n, all: counters.transform((all) => all.filter((one) => one.n > 0)) });
 const byName = z.object({ all: z.record(z.string(), z.object({ n })) });
 const member = z.discriminatedUnion('kind', [
   z.object({ id: n, kind: z.literal('guest') }),
@@ -213,6 +214,55 @@ const ROWS: Record<string, Row> = {
     (all) => all.slice(1),
     [{ name: 'B' }],
     /lost the stored x,/,
+  ],
+  'keeps such a list while it is unchanged': [
+    z
+      .array(z.object({ name: z.string().toUpperCase() }))
+      .transform((all) => all.sort((a, b) => a.name.localeCompare(b.name))),
+    ['b', 'a'].map((name, x) => ({ name, x })),
+    (all) => [...all],
+    ['b', 'a'].map((name, x) => ({ name, x })),
+  ],
+  'keeps the items that the schema filters out': [
+    positive,
+    { n: 0, all: [{ n: 0 }, { n: 1 }] },
+    count,
+    { n: 1, all: [{ n: 0 }, { n: 1 }] },
+  ],
+  'warns if their list has changed': [
+    positive,
+    { n: 0, all: [{ n: 0 }, { n: 1, x: 1 }] },
+    (old) => ({ ...old, all: old.all.map(count) }),
+    { n: 0, all: [{ n: 2, x: 1 }] },
+    /lost the stored items of all /,
+  ],
+  'removes a stripped field from such a list': [
+    positive,
+    { n: 0, all: [{ n: 0 }, { n: 1, x: 1 }] },
+    (old) => ({ ...old, all: [{ ...old.all[0], x: undefined }] }),
+    { n: 0, all: [{ n: 1 }] },
+    /lost the stored items/,
+  ],
+  'keeps the rest of a tuple': [
+    v.object({ n: v.number(), pair: v.tuple([v.number()]) }),
+    { n: 0, pair: [1, 2] },
+    count,
+    { n: 1, pair: [1, 2] },
+  ],
+  'accepts a change after which the schema sorts differently': [
+    counters.transform((all) => all.sort((a, b) => a.n - b.n)),
+    [1, 2].map((id) => ({ id, n: id })),
+    ([first, second]) => [{ ...first, n: 3 }, second],
+    [
+      { id: 1, n: 3 },
+      { id: 2, n: 2 },
+    ],
+  ],
+  'names a Set as the cause of a rejection': [
+    z.array(n).transform((all) => new Set(all)),
+    [1],
+    (all) => all.add(2),
+    /expected array.*JSON can't hold the Set/,
   ],
   'keeps the transformed fields of clones': [
     z.array(z.object({ n, price: cents })),
@@ -370,6 +420,13 @@ describe('a schema of a real library', () => {
         [{ name }],
       );
     }
+  });
+
+  it('warns when it stores a random fallback', async () => {
+    await db.map('random').set('', { n: 0, id: 'old' });
+    const map = db.map('random', { schema: z.object({ n, id: n.catch(Math.random) }) });
+    assert.deepEqual(await map.update('', count), await map.get(''));
+    assert.match(world.warnings.at(-1)!, /random was updated, but dropped the stored id,/);
   });
 
   it('refuses an initial value that drifts', async () => {

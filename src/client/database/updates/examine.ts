@@ -1,4 +1,4 @@
-import { OldValue, type Origin, partAt } from './old-value.ts';
+import { OldValue, type Origin, partAt, strippedIn } from './old-value.ts';
 import { type Edit, type Parse, Probe, REJECTED, replaceAll } from './probe.ts';
 import { groupBy, isFields, isSame, opaquesIn, type Tree } from './tree.ts';
 
@@ -27,6 +27,8 @@ export async function examine(parse: Parse, stored: Tree, output: Tree): Promise
       probe,
     );
   }
+  for (const list of [...old.filtered, ...old.unpaired.filter((one) => strippedIn(one).length > 0)])
+    if (list.keeps === null) old.noteKept(list, 'caught');
   old.noteStripped();
   return old;
 }
@@ -114,9 +116,11 @@ async function findCaught(old: OldValue, fields: readonly Origin[], probe: Probe
     const read = await probe.read([replace(group[0]!, NONSENSE)]);
     if (read === REJECTED) continue;
     const fallback = partAt(read, group[0]!);
-    const caught = group.filter(({ output }) => isSame(output, fallback));
+    const equal = group.filter(({ output }) => isSame(output, fallback));
+    // A random fallback equals no output, but the probe allows for that.
+    const caught = equal.length > 0 ? equal : group;
     const fallsBack = (input: Tree) => probe.ignores(caught.map((field) => replace(field, input)));
-    if (caught.length === 0 || !(await fallsBack(NONSENSE))) continue;
+    if (!(await fallsBack(NONSENSE))) continue;
     // A function with defaults takes nonsense for an empty object.
     if (isFields(caught[0]!.stored) && isFields(fallback) && !(await fallsBack(null))) continue;
     // A coercion to boolean also takes nonsense for true.

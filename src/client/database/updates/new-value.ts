@@ -1,6 +1,6 @@
 import type { Argument } from './argument.ts';
 import { pairItems } from './list-items.ts';
-import { isContainer, type OldValue, type Origin, type Place } from './old-value.ts';
+import { isContainer, type OldValue, type Origin, type Place, strippedIn } from './old-value.ts';
 import {
   childOf,
   type Fields,
@@ -32,6 +32,8 @@ export class NewValue {
   private readonly strangers: { readonly fields: Fields; readonly place: Place }[] = [];
   /** The stripped fields that the function didn't return, and `pair` has put back. */
   private readonly restored = new Map<Tree, string[]>();
+  /** The origins in or below which the function has removed a stripped field. */
+  private readonly pruned = new Set<Origin>();
 
   constructor(old: OldValue, argument: Argument, returned: unknown) {
     this.old = old;
@@ -47,7 +49,7 @@ export class NewValue {
 
   /** The paths of the stripped and caught fields that went with an object which may have been rebuilt. */
   lostFields(): string[] {
-    const lost = new Set(this.old.unpaired.flatMap(strippedIn));
+    const lost = new Set(this.changedAmong(this.old.unpaired).flatMap(strippedIn));
     if (this.strangers.length === 0) return [...lost];
     const paired = new Set(this.origins.values());
     for (const group of groupBy(this.strangers, ({ place }) => place).values()) {
@@ -61,6 +63,19 @@ export class NewValue {
         lost.add(place.prefix + name);
     }
     return [...lost];
+  }
+
+  isUnchanged(origin: Origin, tree: Tree): boolean {
+    return !this.pruned.has(origin) && isSame(origin.output, tree, this.carried);
+  }
+
+  /** Those of the old lists that the function has returned with other content. */
+  changedAmong(lists: readonly Origin[]): Origin[] {
+    if (lists.length === 0) return [];
+    const wanted = new Set(lists);
+    return [...this.origins].flatMap(([tree, origin]) =>
+      wanted.has(origin) && !this.isUnchanged(origin, tree) ? [origin] : [],
+    );
   }
 
   /**
@@ -92,7 +107,9 @@ export class NewValue {
         put(tree, name, stored);
         if (this.restored.has(tree)) this.restored.get(tree)!.push(name);
         else this.restored.set(tree, [name]);
-      } else if (field !== undefined && !isSame(stored, field)) this.carried.delete(name);
+      } else if (field === undefined) {
+        for (let one: Origin | null = origin; one !== null; one = one.parent) this.pruned.add(one);
+      } else if (!isSame(stored, field)) this.carried.delete(name);
     }
   }
 
@@ -194,11 +211,4 @@ function lostAt(place: Place, gone: readonly Origin[], strangers: readonly Field
       ...caught.map(({ name }) => String(name)).filter((name) => isPresent(name, output)),
     ];
   });
-}
-
-/** The paths of the fields that the stored items of a list have, but none of its output. */
-function strippedIn({ output, place, stored }: Origin): string[] {
-  const namesIn = (list: Tree) => new Set((list as Tree[]).filter(isFields).flatMap(Object.keys));
-  const known = namesIn(output);
-  return [...namesIn(stored)].filter((name) => !known.has(name)).map((name) => place.prefix + name);
 }

@@ -20,7 +20,8 @@ export interface Origin {
   /** Those that the schema reads, for a migration or to rename them. */
   consumed: readonly string[];
   /** Why `stored` stays while the output is unchanged; null if the output is stored instead.
-   *  `transformed`: the output would read back as something else. `caught`: it is only a fallback. */
+   *  `transformed`: the output would read back as something else. `caught`: it is only a fallback, or
+   *  a list that hides stored data. */
   keeps: 'transformed' | 'caught' | null;
 }
 
@@ -79,6 +80,8 @@ export class OldValue {
   readonly unproven: Origin[] = [];
   /** The lists with objects whose stored form is unknown. */
   readonly unpaired: Origin[] = [];
+  /** The lists whose output lacks stored items. */
+  readonly filtered: Origin[] = [];
   /** The names of all stripped fields. */
   readonly stripped: Set<string> = new Set();
   private readonly sorted: ReadonlySet<Tree>;
@@ -159,6 +162,7 @@ export class OldValue {
 
   private addItems(origin: Origin, stored: Tree[], output: Tree[]): void {
     const { assumesOrder, indexes } = pairItems(output, stored, !this.sorted.has(stored));
+    if (output.length < stored.length) this.filtered.push(origin);
     if (assumesOrder) this.unproven.push(origin);
     if (stored.length !== output.length || indexes.some((from, at) => from !== at))
       this.converted.push(origin);
@@ -176,6 +180,13 @@ export function isContainer({ consumed, keeps, name, output, parts, place }: Ori
   if (typeof name !== 'string' || !place.hidesData || !isFields(output)) return false;
   const hasOwn = place.stripped.size + consumed.length > 0 || keeps !== null || 'id' in output;
   return !hasOwn && [...(parts?.values() ?? [])].every((part) => part.keeps === null);
+}
+
+/** The paths of the fields that the stored items of a list have, but none of its output. */
+export function strippedIn({ output, place, stored }: Origin): string[] {
+  const namesIn = (list: Tree) => new Set((list as Tree[]).filter(isFields).flatMap(Object.keys));
+  const known = namesIn(output);
+  return [...namesIn(stored)].filter((name) => !known.has(name)).map((name) => place.prefix + name);
 }
 
 /** The part of another output that is where this origin is in the old one. */

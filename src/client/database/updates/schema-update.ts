@@ -2,6 +2,7 @@ import { jsonOf } from '../../context/json-values.ts';
 import { UsageError, withKey } from '../../errors.ts';
 import { Argument } from './argument.ts';
 import { examine } from './examine.ts';
+import { pairItems } from './list-items.ts';
 import { lostChanges } from './lost-changes.ts';
 import { NewValue } from './new-value.ts';
 import { OldValue } from './old-value.ts';
@@ -18,6 +19,7 @@ import {
   type Name,
   Opaque,
   opaquesIn,
+  type Path,
   type Tree,
   treeOf,
 } from './tree.ts';
@@ -106,13 +108,25 @@ export class SchemaUpdate<T> {
     const revealed = draft.read === REJECTED ? [] : value.dropRevealed(draft.read, value.tree);
     if (revealed.length > 0) draft = await this.bestDraft(value);
     const { errors, input, omitted, read, result, text } = draft;
-    if (read === REJECTED) throw result;
+    if (read === REJECTED) throw explained(result, input);
     if (errors > 0) {
       this.checkJson(input, read);
       const probe = new Probe(target.parse, input, read);
       await this.checkDrift(value, input, read, probe);
       await this.checkChanges(value, input, read, probe);
     }
+    this.warnOfLosses(value, [
+      ...revealed,
+      ...omitted.moved,
+      ...omitted.stripped,
+      ...omitted.caught,
+    ]);
+    if (!old.root.place.hidesData) return { text, value: returned };
+    return { text, value: (errors === 0 ? result : given.cleaned(returned, read)) as T };
+  }
+
+  private warnOfLosses(value: NewValue, omitted: readonly string[]): void {
+    const { old, target } = this;
     const lost = value.lostFields();
     if (lost.length > 0) {
       target.warn(
@@ -121,14 +135,16 @@ export class SchemaUpdate<T> {
           'nothing shows which new object they belong to. Copy objects with {...old}, or give them an id.',
       );
     }
-    const names = new Set([...revealed, ...omitted.moved, ...omitted.stripped, ...omitted.caught]);
-    const dropped = [...names].filter(Boolean).join(', ');
+    const dropped = [...new Set(omitted)].filter(Boolean).join(', ');
     if (dropped !== '') {
       const problem = `dropped the stored ${dropped}, with which its schema wouldn't read the new value`;
       target.warn('dropped fields', `${target.key} was updated, but ${problem}.`);
     }
-    if (!old.root.place.hidesData) return { text, value: returned };
-    return { text, value: (errors === 0 ? result : given.cleaned(returned, read)) as T };
+    const [list] = value.changedAmong(old.filtered);
+    if (list !== undefined) {
+      const problem = `lost the stored items of ${list.place.prefix.slice(0, -1) || 'the value'} that its schema hides`;
+      target.warn('lost items', `${target.key} was updated, but ${problem}.`);
+    }
   }
 
   /** Consumed fields go, so that a migration becomes permanent, and all other stored data stays. Each
@@ -179,10 +195,7 @@ export class SchemaUpdate<T> {
   private checkJson(input: Tree, read: Tree): void {
     for (const { opaque, path } of opaquesIn(input)) {
       if (isSame(opaque, path.reduce<Tree>(childOf, read))) continue;
-      throw this.refusal(
-        `JSON can't hold the ${opaque.type} in ${path.join('.') || 'the value'}. ` +
-          "Write the schema's input with set(), or convert it outside the schema.",
-      );
+      throw this.refusal(notJson(opaque, path));
     }
   }
 
@@ -227,13 +240,31 @@ export class SchemaUpdate<T> {
   }
 }
 
+const notJson = ({ type }: Opaque, path: Path): string =>
+  `JSON can't hold the ${type} in ${path.join('.') || 'the value'}. ` +
+  "Write the schema's input with set(), or convert it outside the schema.";
+
+/** The schema has only seen what JSON made of the input, so its error may not name the cause. */
+function explained(error: unknown, input: Tree): unknown {
+  const [first] = opaquesIn(input);
+  if (first === undefined || !(error instanceof UsageError) || error.key === undefined)
+    return error;
+  return withKey(
+    error.key,
+    new UsageError(`${error.message}. ${notJson(first.opaque, first.path)}`),
+  );
+}
+
 /** `next` after one more round: it gets what was `read` wherever that isn't the returned `value`. A part
  *  that the function has turned back into its `stored` form, or into an input of another type, stays. */
 function storedAgain(next: Tree, value: Tree, read: Tree, stored: Tree): Tree {
   const isInput = typeof value !== typeof read || (isBranch(value) && read instanceof Opaque);
   if (isInput || isSame(value, read) || isSame(value, stored)) return next;
-  const part = (child: Tree, name: Name): Tree =>
-    storedAgain(child, childOf(value, name), childOf(read, name), childOf(stored, name));
+  const part = (child: Tree, name: Name, readName: Name = name): Tree =>
+    storedAgain(child, childOf(value, name), childOf(read, readName), childOf(stored, name));
   if (isFields(next) && isFields(read)) return mapFields(next, part);
-  return isList(next) && isList(read) && next.length === read.length ? next.map(part) : read;
+  if (!isList(next) || !isList(read) || next.length !== read.length) return read;
+  // The schema may have sorted the list. An order that changes with every read, as by reversing, drifts.
+  const { indexes } = pairItems(read, next);
+  return indexes.map((from, at) => part(next[from ?? at], from ?? at, at));
 }

@@ -78,7 +78,7 @@ export class StoredForms {
       const isKept =
         origin?.keeps === 'caught' ? !omitted.caught.has(fieldOf(origin)) : origin?.keeps;
       const form = isKept ? origin : lookUp(this.transformed.get(place), tree);
-      if (form !== undefined && isSame(form.output, tree, value.carried)) return form.stored;
+      if (form !== undefined && value.isUnchanged(form, tree)) return form.stored;
       if (isList(tree)) {
         const olds = place.hidesData ? plainItems(tree, origin) : [];
         return tree.map((item, i) => convert(item, olds[i], place.find(i), isMoved));
