@@ -53,7 +53,7 @@ function verdictOn(image: Image, complete: Image): 'empty' | 'refused' | 'whole'
   assert.ok(image.has(RESTORED_MARK) && !Storage.isEmpty(disk), `${disk.list()}`);
   const storage = Storage.open(disk, smallLimits, new Uint8Array(8));
   if (isRefusal(storage)) {
-    assert.match(storage.message, /"dkvs restore" was interrupted/);
+    assert.match(storage.remedy, /"dkvs restore" was interrupted/);
     return 'refused';
   }
   const { corruption, snapshot } = storage.recovered;

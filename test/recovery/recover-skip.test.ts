@@ -173,6 +173,7 @@ describe('dkvs recover --skip', () => {
       'entry 7 (SET) had changed no key, and now does',
       'entry 8 (TRANSACTION) had succeeded, and now fails',
     ]);
+    assert.deepEqual(out.match(/(?<=^ {2}keys: ).*/gm), ['"a"', '"b"', '"c"', '"b" "d"']);
     assert.match(out, /4 later commands differs/);
     assert.doesNotMatch(out, /write is there/);
   });

@@ -1,6 +1,13 @@
 import assert from 'node:assert/strict';
-import { readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import {
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
+import { dirname, join } from 'node:path';
 import { describe, it } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { EntryType, sealEntry } from '../../src/base/entry.ts';
@@ -114,7 +121,9 @@ describe('dkvs recover with several sources', { skip: slow }, () => {
     for (const start of [4, 6, 9]) {
       const { out, value } = await recover(directory, digits().archive([start, 12]));
       assert.equal(value, '0123456789');
-      assert.match(out, /last entry 6 of term 1\nthe archive .*: last entry 12, used\n/);
+      assert.match(out, /last entry 6 of term 1\nthe archive .*: last entry 12\n/);
+      assert.match(out, /recovery\.md/);
+      assert.doesNotMatch(out, /one member/);
       assert.doesNotMatch(out, /may have more/);
     }
   });
@@ -148,6 +157,25 @@ describe('dkvs recover with several sources', { skip: slow }, () => {
     assert.match((await dkvs('export', '--from', headless)).err, /no snapshot before its entries/);
   });
 
+  it('keeps a backup that leaves out an entry apart from the real history', async () => {
+    const archive = digits().archive();
+    const { file } = await recover(archive, '--skip=5', '--until=9');
+    for (const edited of [file, (await recover(file)).file]) {
+      for (const other of [archive, (await recover(archive, '--skip=6')).file]) {
+        const { code, err } = await dkvs('recover', other, edited, '--to', newPath());
+        assert.equal(code, 2);
+        assert.match(err, /made with --skip/);
+      }
+    }
+  });
+
+  it('names the source whose snapshot is corrupt', async () => {
+    const { file } = await recover(digits().archive());
+    truncateSync(file, 520);
+    const { err } = await succeeds('recover', digits().archive(), file, '--to', newPath());
+    assert.match(err, /at entry 12 in the backup /);
+  });
+
   it('goes on without a directory that is unusable', async () => {
     const directory = survivor(digits(), 6);
     for (const name of ['state.0', 'state.1']) rmSync(join(directory, name));
@@ -176,6 +204,23 @@ describe('a hint', { skip: slow }, () => {
       const { err } = await dkvs('backup', 'verify', ...more, '--from', newPath());
       assert.match(err, /dkvs snapshot verify FILE/);
     }
+  });
+
+  it('points to the sources inside a folder', async () => {
+    for (const [source, name] of [
+      [(await recover(digits().archive())).file, 'monday.backup'],
+      [digits().archive(), 'copy'],
+    ] as const) {
+      const path = join(newFolder(), name);
+      renameSync(source, path);
+      const { err } = await dkvs('recover', dirname(path), '--to', newPath());
+      assert.ok(err.includes(`such as ${path}`), err);
+    }
+  });
+
+  it('names the gap after an entry that cannot be skipped', async () => {
+    const { err } = await dkvs('export', '--from', digits().archive([0, 6], [9, 12]), '--skip=5');
+    assert.match(err, /has a gap after entry 6.*--until 6/s);
   });
 
   it('names the databases that dkvs history has not searched', async () => {

@@ -6,7 +6,6 @@ import { option } from '../../host/settings/options.ts';
 import { entryText } from '../../recovery/replay/point.ts';
 import { replaySelection, type SelectedState } from '../../recovery/replay/skip.ts';
 import { writeBackup } from '../../recovery/replay/state-backup.ts';
-import type { Choice } from '../../recovery/sources/choose.ts';
 import { lastOf } from '../../recovery/sources/joined-past.ts';
 import type { StoredData } from '../../recovery/sources/stored-data.ts';
 import { newDirectory } from '../../server/directory/new-directory.ts';
@@ -25,7 +24,7 @@ const RISK = [
 ];
 const ADD_ARCHIVE =
   'An archive (dkvs backup --follow) may have more. If there is one, run this again with its folder too.';
-const GUIDE = 'docs/operating/recovery.md has all steps for a production cluster.';
+const GUIDE = 'For a production cluster, follow docs/operating/recovery.md.';
 const NO_RISK = [
   'This is a majority, so every acknowledged write is there. It could also continue by itself.',
 ];
@@ -84,11 +83,7 @@ export const command: CliCommand = {
       });
       const { state } = await withMonitor(io, (monitor) => writeBackup(result, target, monitor));
       await target.publish();
-      const advice = [
-        ...verdict(data, result, settings.has('until')),
-        GUIDE,
-        nextStep(file, data.choice),
-      ];
+      const advice = [...verdict(data, result, settings.has('until')), GUIDE, nextStep(file, data)];
       io.stdout.write(
         linesText([
           ...sourceLines(data),
@@ -105,18 +100,14 @@ export const command: CliCommand = {
 };
 
 function sourceLines({ archives, backups, choice, members, past }: StoredData): readonly string[] {
-  const end = lastOf(past);
-  const isEnough = choice?.last.index === end;
+  const isEnough = choice?.last.index === lastOf(past);
   return [
     ...members.map((member) => {
       const { defect, directory, log, state } = member;
       const marks = `${defect === '' ? '' : ', incomplete'}${isEnough && member === choice.member ? ', used' : ''}`;
       return `${state.name} in ${directory}: last entry ${log.lastIndex} of term ${log.lastTerm}${marks}`;
     }),
-    ...[...archives, ...backups].map(
-      (one) =>
-        `${one.name}: last entry ${lastOf(one)}${!isEnough && lastOf(one) === end ? ', used' : ''}`,
-    ),
+    ...[...archives, ...backups].map((one) => `${one.name}: last entry ${lastOf(one)}`),
   ];
 }
 
@@ -137,16 +128,16 @@ function verdict(
   return [...risk, ...(archives.length === 0 ? [ADD_ARCHIVE] : []), ...changes];
 }
 
-/** The command that creates a cluster of one member from the backup. */
-function nextStep(file: string, choice: Choice | null): string {
+/** After a recovery from directories alone, the command that creates a cluster of one member. */
+function nextStep(file: string, { archives, backups, choice }: StoredData): string {
   const place = choice?.configuration.members.find(({ name }) => name === choice.member.state.name);
-  if (choice === null || place === undefined)
-    return `create the new cluster: dkvs restore ${shellWord(file)} --help`;
+  if (choice === null || place === undefined || archives.length + backups.length > 0)
+    return `Otherwise, create the new cluster: dkvs restore ${shellWord(file)} --help`;
   const { directory } = choice.member;
   const { name } = place;
   const [from, to] = [file, newDirectory(directory)].map(shellWord);
   return (
-    'Create the new cluster with one member, start it, and add the others with "dkvs serve --join":\n' +
+    'Otherwise, create a cluster with one member, start it, and add the others with "dkvs serve --join":\n' +
     `  dkvs restore ${from} --name ${name} --cluster ${name}=${formatEndpoint(place)} --data ${to}`
   );
 }

@@ -1,5 +1,5 @@
 import { existsSync, realpathSync, statSync } from 'node:fs';
-import { resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import { NodeDisk } from '../../host/disk.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { lockHolder } from '../../host/lock.ts';
@@ -13,7 +13,12 @@ import type { Past } from '../../recovery/sources/past.ts';
 import { readStoredData, type StoredData } from '../../recovery/sources/stored-data.ts';
 import { isArchive, withFolder } from '../archive/open-folder.ts';
 import type { Io } from '../output/io.ts';
-import { memberDirectoriesBelow, openToRead } from '../wal/directory.ts';
+import {
+  isMemberDirectory,
+  memberDirectoriesBelow,
+  namesIn,
+  openToRead,
+} from '../wal/directory.ts';
 import { withBackup } from './backup-file.ts';
 import { withMonitor } from './monitor.ts';
 
@@ -107,10 +112,23 @@ function memberDirectories(paths: readonly string[]): readonly string[] {
   const all = paths.flatMap((path) => {
     const below = memberDirectoriesBelow(path);
     if (below.length > 0) return below;
+    if (!isMemberDirectory(path)) refuseFolderOfSources(path);
     openToRead(path).close();
     return path;
   });
   return [...new Map(all.map((path) => [realpathSync(path), path])).values()];
+}
+
+/** Such a folder may have the sources of several clusters, so the operator has to choose. */
+function refuseFolderOfSources(folder: string): void {
+  const source = namesIn(folder)
+    .map((name) => join(folder, name))
+    .findLast((path) => /\.backup(\.gz)?$/.test(path) || isArchive(path));
+  if (source === undefined) return;
+  throw usageError(
+    `${folder} is not the data directory of a node, but has backups or archives in it`,
+    `name those, such as ${source}`,
+  );
 }
 
 async function checkAreStopped(

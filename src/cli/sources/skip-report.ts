@@ -20,6 +20,7 @@ export function skipVerdict({
       changed.length < changedCount ? ` The first ${changed.length} are named above.` : '';
     lines.push(
       `The outcome of ${counted(changedCount, 'later command')} differs from what clients were told.${named}`,
+      "To see what one had written: dkvs history --prefix '' --since INDEX --until INDEX",
     );
   }
   if (unknownCount > 0) {

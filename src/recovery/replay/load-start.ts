@@ -152,8 +152,9 @@ async function attempt<T>(
   } catch (error) {
     if (error instanceof UnknownState) throw tooNew();
     if (!(error instanceof MalformedState || error instanceof CorruptSnapshot)) throw error;
+    const { source = past.name } = start;
     monitor.note(
-      `warning: the snapshot at entry ${start.index} in ${past.name} doesn't load: ${error.message}`,
+      `warning: the snapshot at entry ${start.index} in ${source} doesn't load: ${error.message}`,
     );
     return null;
   }

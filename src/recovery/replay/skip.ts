@@ -1,10 +1,14 @@
 import { ByteWriter, hex } from '../../base/bytes.ts';
+import { CLUSTER_ID_BYTES } from '../../base/cluster-id.ts';
 import { ENTRY_HEADER_BYTES, Entry, EntryType } from '../../base/entry.ts';
 import { type Index, revision } from '../../base/ids.ts';
 import { writeReply } from '../../base/packed-reply.ts';
+import { sha256 } from '../../base/sha256.ts';
 import { sessionOf } from '../../kv/commands/command.ts';
 import { isLeadersOwn, operationOf } from '../../kv/entry-operation.ts';
 import { murmur3 } from '../../kv/murmur3.ts';
+import { quotedKey } from '../../kv/snapshot/state-verifier.ts';
+import { decodeConfiguration, encodeConfiguration } from '../../raft/configuration.ts';
 import { wrongInput } from '../error.ts';
 import type { Monitor } from '../monitor.ts';
 import type { Past, Span, Start } from '../sources/past.ts';
@@ -24,6 +28,8 @@ import { locate, replaySpan } from './replay.ts';
 
 /** How many entries with another outcome are named. */
 const NAMED_MAX = 1000;
+/** To bound memory, the first replay remembers the keys of this many writes, and this much of them. */
+const REMEMBERED = { writes: 100_000, keys: 3, keyBytes: 60 };
 
 /** An outcome is one of these, or a positive hash of the command's changes and reply. */
 const NO_WRITE = 0;
@@ -72,7 +78,25 @@ export async function replaySelection(
   report.leftOut.unshift(
     ...state.lostKeys.map((key) => `the key ${key} as it was in the snapshot`),
   );
-  return { ...state, report };
+  return { ...state, report, configuration: configurationAfter(state, report) };
+}
+
+/**
+ * A state that leaves something out is one that its cluster never had. It gets a cluster id of its own,
+ * so that its backup can't be joined with the real history.
+ */
+function configurationAfter(
+  { configuration }: PastState,
+  { leftOut, unknownCount }: SkipReport,
+): Uint8Array {
+  if (leftOut.length === 0) return configuration;
+  const old = decodeConfiguration(configuration)!;
+  // A host with a small heap ends its comparison early, and then guesses revisions.
+  const known = new ByteWriter().raw(old.clusterId).u64(unknownCount).rawText(leftOut.join());
+  return encodeConfiguration({
+    ...old,
+    clusterId: sha256(known.view()).slice(0, CLUSTER_ID_BYTES),
+  });
 }
 
 /**
@@ -87,7 +111,7 @@ export async function prepareSkipping(
   load: LoadOptions = {},
 ): Promise<{ readonly span: Span; readonly starts: readonly Start[]; readonly skipper: Skipper }> {
   const { span, starts: all } = await locate(past, until, monitor);
-  for (const at of skipped) checkIsReplayed(at, span.starts[0]!.index, span.last);
+  for (const at of skipped) checkIsReplayed(at, past, span);
   const skipper = new Skipper(skipped);
   const starts = all.filter(({ index }) => index < skipper.first);
   if (compares && skipper.first < (until.kind === 'index' ? until.index : span.last)) {
@@ -109,9 +133,17 @@ export async function prepareSkipping(
   return { span, starts, skipper };
 }
 
-function checkIsReplayed(at: Index, covered: Index, last: Index): void {
+function checkIsReplayed(at: Index, past: Past, { starts, last }: Span): void {
+  const covered = starts[0]!.index;
   if (at > last) throw wrongInput(`can't skip entry ${at}: the log ends with entry ${last}`);
   if (at > covered) return;
+  const earlier = past.spans.find((span) => span.starts[0]!.index < at && at <= span.last);
+  if (earlier !== undefined) {
+    throw wrongInput(
+      `can't skip entry ${at}: ${past.name} has a gap after entry ${earlier.last}`,
+      `add a source that fills the gap, or accept the older data with --until ${earlier.last}`,
+    );
+  }
   throw wrongInput(
     `can't skip entry ${at}: it is part of the snapshot at entry ${covered}, and the log before that is gone`,
     'name the directories of all members, or an archive. If the entry stops some nodes, give them the ' +
@@ -135,6 +167,7 @@ export class Skipper {
   // The original revision after each entry from `first` on, and its outcome.
   private readonly revisions: number[] = [];
   private readonly outcomes: number[] = [];
+  private readonly writtenKeys = new Map<Index, string>();
   private readonly scratch = new ByteWriter();
 
   constructor(skipped: readonly Index[]) {
@@ -149,7 +182,10 @@ export class Skipper {
       return;
     }
     applier.protectsHeap = true;
-    this.outcomes.push(this.outcomeOf(entry, applier));
+    const outcome = this.outcomeOf(entry, applier);
+    this.outcomes.push(outcome);
+    if (outcome > NO_WRITE && this.writtenKeys.size < REMEMBERED.writes)
+      this.writtenKeys.set(entry.index, changedKeys(applier));
     this.revisions.push(applier.machine.revision);
   }
 
@@ -168,7 +204,7 @@ export class Skipper {
       if (known === undefined && this.skipped.has(index) && mayWrite(entry))
         machine.fixedRevision = revision(machine.revision + 1);
       applier.apply(new Entry(index, term, EntryType.Noop, record));
-    } else this.compare(entry, this.outcomes[at], this.outcomeOf(entry, applier));
+    } else this.compare(entry, this.outcomes[at], applier);
   }
 
   /** Checks that a replay up to this entry has met all skipped ones. @throws RecoveryError */
@@ -211,13 +247,30 @@ export class Skipper {
     return 1 + (murmur3(scratch.bytes, 0, scratch.length, 0) >>> 0);
   }
 
-  private compare(entry: Entry, original: number | undefined, outcome: number): void {
+  /** Applies an entry, and reports it if its outcome differs. */
+  private compare(entry: Entry, original: number | undefined, applier: EntryApplier): void {
     const { report } = this;
+    const outcome = this.outcomeOf(entry, applier);
     if (original === outcome || !mayWrite(entry)) return;
     if (original === undefined) report.unknownCount++;
-    else if (++report.changedCount <= NAMED_MAX)
-      report.changed.push(`${entryName(entry)} ${differenceOf(original, outcome)}`);
+    else if (++report.changedCount <= NAMED_MAX) {
+      const keys = this.writtenKeys.get(entry.index) ?? changedKeys(applier);
+      const detail = keys === '' ? '' : `\n  keys: ${keys}`;
+      report.changed.push(`${entryName(entry)} ${differenceOf(original, outcome)}${detail}`);
+    }
   }
+}
+
+/** Names the first keys that the last entry has changed. */
+function changedKeys({ changes }: EntryApplier): string {
+  const own = changes.filter(({ isExpiry, kind }) => !isExpiry && kind !== 'flushall');
+  const keys = [...new Set(own.map(({ key }) => key))];
+  const more = keys.splice(REMEMBERED.keys).length;
+  const { keyBytes } = REMEMBERED;
+  const names = keys.map(
+    (key) => quotedKey(key.slice(0, keyBytes)) + (key.length > keyBytes ? '…' : ''),
+  );
+  return [...names, ...(more === 0 ? [] : [`and ${more} more`])].join(' ');
 }
 
 function differenceOf(original: number, outcome: number): string {

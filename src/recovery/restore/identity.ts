@@ -77,14 +77,12 @@ export const unchangedInput = (input: BackupInput): RestoreInput => ({
 export function replayedInput(
   past: Past,
   state: SelectedState,
-  { compares, skipped }: Selection,
+  { compares }: Selection,
 ): RestoreInput {
-  const { last, machine, report } = state;
+  const { last, machine } = state;
+  // The state's cluster id depends on the skipped entries (replay/skip.ts).
   const content = new ByteWriter().rawText(configurationOf(state).clusterId).u32(machine.hash());
-  for (const at of new Set(skipped.toSorted((a, b) => a - b))) content.rawText('skip').u64(at);
   if (!compares) content.rawText('no compare');
-  // A host with a small heap ends its comparison early, and then guesses revisions.
-  if (report.unknownCount > 0) content.rawText('unknown').u64(report.unknownCount);
   const steps = Math.floor((past.spans.at(-1)!.last - last.index) / ENTRIES_STEP) + 1;
   return {
     input: asBackup(state, `the data after entry ${last.index}`),

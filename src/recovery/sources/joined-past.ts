@@ -6,7 +6,7 @@ import { listed } from '../../base/texts.ts';
 import { CorruptSnapshot } from '../backup/snapshot-stream.ts';
 import { RecoveryError, wrongInput } from '../error.ts';
 import { headerOf } from './backup-past.ts';
-import type { Past, Stretch } from './past.ts';
+import type { Past, Start, Stretch } from './past.ts';
 
 /*
  * Joins several sources of one cluster. A committed entry is the same in all of them (§5.3), so a replay
@@ -28,9 +28,11 @@ export async function joinedPast(pasts: readonly Past[]): Promise<Past> {
   if (pasts.length === 1) return pasts[0]!;
   for (const [at, past] of pasts.entries())
     for (const other of pasts.slice(0, at)) await checkAgree(other, past);
-  const owners = new Map(
+  const owners = new Map<Start, Past>(
     pasts.flatMap((past) =>
-      past.spans.flatMap(({ starts }) => starts.map((start) => [start, past] as const)),
+      past.spans.flatMap(({ starts }) =>
+        starts.map((start) => [{ ...start, source: past.name }, past] as const),
+      ),
     ),
   );
   const all = [...owners.keys()].sort((a, b) => a.index - b.index);
@@ -96,7 +98,7 @@ async function checkAgree(one: Past, other: Past): Promise<void> {
   if (one.cluster !== other.cluster)
     throw wrongInput(
       `${both} belong to different clusters: ${one.cluster} and ${other.cluster}`,
-      hint,
+      `${hint}. A backup made with --skip has an id of its own: restore it alone`,
     );
   const shared = stretchesOf(one)
     .flatMap((a) =>

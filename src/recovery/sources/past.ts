@@ -49,6 +49,8 @@ export interface Stretch extends Omit<Span, 'starts'> {
 /** A state from which a replay can begin: a snapshot, or the empty state before entry 1. */
 export interface Start {
   readonly index: Index;
+  /** The name of the source that has it, if several are joined. */
+  readonly source?: string;
 }
 
 export const EMPTY_START: Start = { index: INDEX_ZERO };

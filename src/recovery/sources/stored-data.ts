@@ -2,7 +2,7 @@ import { RecoveryError } from '../error.ts';
 import type { Monitor } from '../monitor.ts';
 import { type Choice, choose } from './choose.ts';
 import { directoryPast } from './directory-past.ts';
-import { endOf, joinedPast } from './joined-past.ts';
+import { endOf, joinedPast, lastOf } from './joined-past.ts';
 import type { MemberData } from './member-data.ts';
 import type { Past } from './past.ts';
 import { type DataDirectory, readStoppedMembers } from './stopped-members.ts';
@@ -52,7 +52,7 @@ export async function readStoredData(
   if (choice?.isComplete === false) {
     const why =
       archives.length > 0
-        ? 'an archive lags behind its cluster'
+        ? `the sources end with entry ${lastOf(past)}`
         : `this is the intact data of ${choice.wholeVoters} of ${choice.voters} members`;
     monitor.note(
       `warning: acknowledged writes may be missing, because ${why}, and only a majority has every write`,

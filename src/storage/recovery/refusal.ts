@@ -44,6 +44,10 @@ export const REMEDIES: Record<Refusal['kind'], string> = {
   io: 'Look for the cause in the kernel log and the health report of the disk, then start again.',
 };
 
+export const UNFINISHED_RESTORE_REMEDY =
+  'If this node has never run, "dkvs restore" was interrupted: move the files aside, and run it again. ' +
+  `The rest is for a node that has run. ${KEEP_AND_RESTORE}`;
+
 export const UNLOADABLE_REMEDY =
   'The directory is unchanged; delete nothing in it. If other members still run, leave them running: their ' +
   'snapshots may have the same fault. Delete the key that "dkvs wal verify" names, and start this node with --join, ' +

@@ -10,7 +10,7 @@ import {
 } from '../../platform/disk.ts';
 import { step } from '../disk-steps.ts';
 import type { LogPosition } from '../log/segment.ts';
-import { type Refusal, refusal } from '../recovery/refusal.ts';
+import { type Refusal, refusal, UNFINISHED_RESTORE_REMEDY } from '../recovery/refusal.ts';
 import {
   decodeSlot,
   encodeSlot,
@@ -43,16 +43,10 @@ export function readSlots(disk: Disk): SlotsRead | Refusal {
   if (typeof first === 'object') return { image: first, winner: 0 };
   if (typeof second === 'object') return { image: second, winner: 1 };
   if (first === 'missing' && second === 'missing') {
-    if (disk.list().includes(RESTORED_MARK)) {
-      return refusal(
-        'missing',
-        SLOT_NAMES[0],
-        0,
-        'the hard state is missing; if "dkvs restore" was interrupted, empty the directory and run it again',
-      );
-    }
-    const segments = disk.list().some((name) => name.startsWith('wal-'));
-    if (segments) return refusal('missing', SLOT_NAMES[0], 0, 'the hard state is missing');
+    const missing = refusal('missing', SLOT_NAMES[0], 0, 'the hard state is missing');
+    if (disk.list().includes(RESTORED_MARK))
+      return { ...missing, remedy: UNFINISHED_RESTORE_REMEDY };
+    if (disk.list().some((name) => name.startsWith('wal-'))) return missing;
     const other = disk.list()[0] ?? 'nothing';
     return refusal('not-empty', other, 0, 'this is not a data directory, and it is not empty');
   }
