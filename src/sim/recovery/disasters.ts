@@ -60,7 +60,7 @@ export class Disasters extends Observer {
     this.strike(null);
   }
 
-  /** Does nothing unless the undamaged disks are a majority. @param wanted survives, if it is undamaged */
+  /** Does nothing unless the undamaged disks are a majority. @param wanted survives if it can */
   private strike(wanted: NodeId | null): void {
     const { acknowledged, random } = this;
     const { nowMs, roster, servers } = this.world;
