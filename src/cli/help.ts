@@ -96,7 +96,7 @@ function usageLines(usage: string): readonly string[] {
   return lines.map((line, row) => (row === 0 ? start : ' '.repeat(start.length)) + line);
 }
 
-/** Lists the flags with their summaries, wrapped to fit a terminal. A long flag gets a line of its own. */
+/** Lists the flags with their summaries, wrapped to fit a terminal. A long flag gets its own line. */
 function flagLines(options: readonly OptionSpec[]): readonly string[] {
   const flags = options.map((option) => {
     const { name, placeholder } = option;

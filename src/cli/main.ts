@@ -8,7 +8,7 @@ import type { OptionSpec } from '../host/settings/options.ts';
 import { exactArguments } from '../host/settings/process-text.ts';
 import { checkPaths, commonOptions, resolveSettings } from '../host/settings/settings.ts';
 import { RecoveryError } from '../recovery/error.ts';
-import { connectHint } from './arguments/address-flags.ts';
+import { connectHint, misplacedUrlHint } from './arguments/address-flags.ts';
 import { argumentText, parseArguments, takesNextArgument } from './arguments/arguments.ts';
 import { type CliCommand, type CommandArguments, dataSyntax, takesPaths } from './command.ts';
 import { type CommandTable, commandTable } from './commands.ts';
@@ -68,17 +68,17 @@ const withExitCode = (error: unknown): unknown =>
     ? new CliError(RECOVERY_CODES[error.kind], error.message, error.hint)
     : asCliError(error);
 
-/** Points to --connect if a command that takes it has failed with a flag such as `-p 7001`. */
+/** Points to --connect if a command that takes it has failed with a URL, or a flag such as `-p 7001`. */
 async function withConnectHint(
   error: unknown,
   argv: readonly Argument[],
   table: CommandTable,
 ): Promise<unknown> {
-  const words = argv.map(argumentText);
-  const hint = connectHint(words);
   // After an unknown outcome, the error's own hint matters more.
-  if (hint === '' || !(error instanceof CliError) || error.exitCode === ExitCode.Unknown)
-    return error;
+  if (!(error instanceof CliError) || error.exitCode === ExitCode.Unknown) return error;
+  const words = argv.map(argumentText);
+  const hint = connectHint(words) || misplacedUrlHint(words, error.message);
+  if (hint === '') return error;
   const all = await table.all();
   const [command] = words.flatMap((word) => all.filter(({ name }) => name === word.toLowerCase()));
   const connects = command?.options.some(({ name }) => name === 'connect') ?? true;

@@ -1,4 +1,5 @@
 import { DATABASES } from '../base/limits.ts';
+import { parseAddress } from './address.ts';
 import { UsageError } from './errors.ts';
 import { REDIS_PORT, splitUrl, unescaped } from './url.ts';
 import { checkParameter } from './url-parameters.ts';
@@ -21,10 +22,16 @@ export interface ClusterTarget {
  * @throws UsageError, which never quotes a URL, because that may contain a password
  */
 export function parseTarget(text: string): ClusterTarget {
+  // An @ in such a parameter would pass for the end of a login. The second form is StackExchange.Redis's.
+  if (/(\/\/[^:?]*|:\d+)\?([^@]*&)?password=|^[^/]*,\s*password=/i.test(text)) {
+    throw new UsageError(
+      `can't use "password" in the URL or list of nodes: write redis://user:password@host:port, or rediss:// for TLS`,
+    );
+  }
   if (!text.includes('://')) return { nodes: nodesIn(text), security: {} };
   const url = splitUrl(text);
   // An @ among the parameters may end a password that contains a slash.
-  if (url === null || url.parameters.join().includes('@')) {
+  if (url === null || url.parameters.join().includes('@') || nodesIn(url.hosts).some(mayBeLogin)) {
     throw new UsageError(
       'the URL must be dkvs://[user:password@]host:port[/database], or the same with dkvss, redis, ' +
         'rediss, valkey or valkeys; in a password, write / as %2F',
@@ -78,6 +85,9 @@ export function databaseInOptions(
   warn('connect ignores the option database, because it is no number.');
   return undefined;
 }
+
+/** What remains of a URL that was cut off before its @ looks like a node with a wrong port. */
+const mayBeLogin = (node: string): boolean => /^[^[]*:/.test(node) && parseAddress(node) === null;
 
 const nodesIn = (list: string): string[] => list.split(/[\s,]+/).filter((node) => node !== '');
 

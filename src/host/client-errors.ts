@@ -15,7 +15,10 @@ const NOT_ALLOWED = new Set(['NOAUTH', 'NOPERM', 'WRONGPASS', 'DENIED']);
 /** Hints for errors about a missing login or permission, by the error code of the reply. */
 const ACCESS_HINTS: ReadonlyMap<string, string> = new Map([
   ['NOAUTH', 'Log in with --user NAME, and --password-file FILE or the variable DKVS_PASSWORD.'],
-  ['WRONGPASS', 'Check --user, and the password in --password-file or DKVS_PASSWORD.'],
+  [
+    'WRONGPASS',
+    'Check --user, and the password in --password-file or DKVS_PASSWORD, or the login in the URL.',
+  ],
   ['NOPERM', 'Another user may have the permission: --user NAME.'],
 ]);
 

@@ -64,6 +64,7 @@ describe('dkvs with a URL', () => {
       ['app', 'redis://app@NODE', { DKVS_PASSWORD: password }],
       ['default', 'redis://app:x@NODE', { DKVS_PASSWORD: password }, '--user=default'],
       ['app', 'redis://app:x@NODE', {}, file],
+      ['app', 'redis://app:x?password=y@NODE', {}, file],
       ['default', 'redis://%20pw%20@NODE', {}],
       ['app', 'redis://%20pw%20@NODE', {}, '--user=app'],
       ['app', 'valkey://app:%20pw%20@NODE/?family=0&protocol=3&ssl_cert_reqs=required&db=0', {}],
@@ -105,6 +106,22 @@ describe('dkvs with a URL', () => {
     }
   });
 
+  it('hides the login of a URL that is given in place of another argument', async () => {
+    const urls = ['rediss://app:s3c/r@t@NODE', 'redis://s3c@NODE', 'valkey://NODE?password=a@s3c'];
+    for (const words of [[], ['status'], ['status', '--json'], ['import'], ['export', '--from']]) {
+      for (const url of urls) {
+        const [, text] = await dkvs(
+          { DKVS_PASSWORD: password },
+          ...words,
+          url.replace('NODE', server.address),
+        );
+        assert.match(text, /\(hidden\).*with --connect/s);
+        assert.doesNotMatch(text, /s3c/);
+      }
+    }
+    assert.match((await set('http://NODE'))[1], /dkvs:\/\/\[user:password@\]host/);
+  });
+
   it("refuses what it can't honour, without showing the password", async () => {
     for (const [expected, url, ...flags] of [
       [/from 0 to 15, not 16/, 'redis://:secret@NODE/16'],
@@ -113,6 +130,9 @@ describe('dkvs with a URL', () => {
       [/"ssl_cert_reqs" .*always verifies/, 'rediss://secret@NODE?ssl_cert_reqs=none'],
       [/"keyPrefix" .*no such parameter/, 'redis://secret@NODE?family=0&keyPrefix=a'],
       [/"password" in the URL/, 'redis://NODE?password=secret'],
+      [/"password" in the URL/, 'redis://NODE?password=secret@127.0.0.1:0'],
+      [/"password" in the URL or list/, 'NODE,password=secret,ssl=True'],
+      [/the URL must be/, 'redis://app:secret'],
       [/the URL must be/, 'redis://a/?secret@NODE'],
       [/not a node's host:port/, 'secret@NODE'],
       [/the URL must be/, 'redis://:secret/x@NODE'],

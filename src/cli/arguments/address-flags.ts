@@ -1,5 +1,15 @@
 import { formatAddress } from '../../platform/network.ts';
 
+/** The hint for an error that quotes one of these arguments, if that is a URL; otherwise empty. */
+export function misplacedUrlHint(argv: readonly string[], message: string): string {
+  const isQuoted = argv.some(
+    (word) => /^(redis|valkey|dkvs)s?:\/\/./i.test(word) && message.includes(word),
+  );
+  return isQuoted
+    ? 'pass the URL of a cluster with --connect, and that of a Redis to dkvs import --from'
+    : '';
+}
+
 /**
  * Translates the flags with which other tools name a server, such as `-p 7001`, into `--connect`. They can't
  * be accepted instead, because a word with one dash is data.

@@ -33,7 +33,10 @@ export class Conversation {
 /** Returns a reply that isn't an error. @throws CliError if it is one */
 export function accepted(reply: ServerReply): ServerReply {
   if (!(reply instanceof ServerError)) return reply;
-  throw new CliError(ExitCode.Other, `the Redis server refused: ${reply.text}`);
+  const hint = reply.text.startsWith('NOAUTH')
+    ? 'write USER:PASSWORD@ before the host in --from, or set REDISCLI_AUTH'
+    : '';
+  throw new CliError(ExitCode.Other, `the Redis server refused: ${reply.text}`, hint);
 }
 
 /** Whether the user lacks the permission for the command. */

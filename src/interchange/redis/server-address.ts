@@ -49,7 +49,10 @@ export async function serverAddressOf(
   const url = splitUrl(normalized(settings.text('from')));
   const address = url && (parseAddress(url.hosts) ?? parseAddress(`${url.hosts}:${REDIS_PORT}`));
   if (!url?.isRedis || address === null) {
-    throw usageError(`--from must be like ${FORM}`, 'rediss:// connects with TLS');
+    throw usageError(
+      `--from must be like ${FORM}`,
+      'rediss:// connects with TLS; in a password, write / as %2F',
+    );
   }
   // Some client libraries take the database from the query. Its other parameters are ignored.
   const database =

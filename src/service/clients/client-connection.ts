@@ -21,7 +21,7 @@ import { Dispatcher } from './dispatcher.ts';
 import type { NodeServices } from './node-services.ts';
 import { RejectedModes } from './rejected-modes.ts';
 
-/** One client, as the handlers of commands get it (client.ts). It never changes: its parts own the state. */
+/** One client, as command handlers get it (client.ts). It never changes: its parts own the state. */
 export class ClientConnection implements ListedClient, RequestingClient {
   readonly id: number;
   readonly remote: Address;

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { addressHints } from '../../../src/cli/monitor/address-hint.ts';
 import type { Client } from '../../../src/client/client.ts';
 import { askAll, isMisplaced, reachedAt } from '../../../src/client/members/member-reports.ts';
 import type { Address } from '../../../src/platform/network.ts';
@@ -112,6 +113,21 @@ describe('members that announce an address', { skip: slow }, () => {
       await assert.rejects(scene.finish(db.get('n')), /1 of 3 nodes reachable/);
     });
   }
+
+  it('are suggested if only the leader can be reached', async () => {
+    const scene = new Scene();
+    const { world } = scene;
+    const [dead, alive] = world.followers;
+    scene.route = ({ host }) => (host === 'door' ? world.leader!.member : REFUSING);
+    world.kill(dead!);
+    await scene.pass(1500);
+    const client = scene.connect({ nodes: ['door:1'] })['client'] as Client;
+    const hints = addressHints(await scene.finish(askAll(client, ['door:1'], 2000), 10_000));
+    assert.match(
+      hints.join(),
+      new RegExp(`^The leader hears ${alive!.member.name}, which .* --announce`),
+    );
+  });
 
   it('may all announce one load balancer', async () => {
     const client = { host: 'door', port: 1 };
