@@ -57,35 +57,46 @@ export class Hunt {
   }
 
   async #findKiller(mutant, tests) {
-    if (this.isConstant(mutant)) {
-      this.#worker.stop();
-      const load = { kind: 'load', files: [mutant.file], id: mutant.id };
-      const { problem } = await this.#worker.ask(load, HANG_SLACK_MS);
-      if (problem !== undefined) return problem;
-    }
+    const loadProblem = await this.#load(mutant);
+    if (loadProblem !== undefined) return loadProblem;
     for (let at = 0; at < tests.length; at += BATCH) {
-      const { result, problem } = await this.#run(tests.slice(at, at + BATCH), mutant.id);
-      if (problem !== undefined) return problem;
-      if (result < 0) continue;
-      const test = tests[at + result];
-      if (!(await this.#isCause(mutant, test))) {
-        return await this.#findKiller(mutant, tests.slice(at + result + 1));
+      const batch = tests.slice(at, at + BATCH);
+      const { result, problem } = await this.#run(batch, mutant.id);
+      if (result === -1) continue;
+      const failed = problem === undefined ? [batch[result]] : batch;
+      if (!(await this.#isCause(mutant, failed))) {
+        return await this.#findKiller(mutant, tests.slice(tests.indexOf(failed.at(-1)) + 1));
       }
+      if (problem !== undefined) return problem;
+      const [test] = failed;
       test.killed.push(mutant);
       return `${test.file}: ${test.name}`;
     }
     return null;
   }
 
-  /** A test may also fail because of state that an earlier failure has left in the process. */
-  async #isCause(mutant, test) {
-    const passes = async (tests, id) => (await this.#run(tests, id)).result === -1;
-    if (this.isConstant(mutant)) this.#worker.stop();
-    if (await passes([test])) {
-      return this.isConstant(mutant) || !(await passes([test], mutant.id));
-    }
+  /** Starts a new process for a mutant of a constant. @returns what went wrong, if anything */
+  async #load(mutant) {
+    if (!this.isConstant(mutant)) return undefined;
     this.#worker.stop();
-    const isCause = (await passes([test, test])) && !(await passes([test], mutant.id));
+    const load = { kind: 'load', files: [mutant.file], id: mutant.id };
+    return (await this.#worker.ask(load, HANG_SLACK_MS)).problem;
+  }
+
+  /**
+   * Tests may also fail, crash or time out because of a busy machine, or of state that an earlier failure
+   * has left in the process. So they must pass without the mutant, and then fail with it once more.
+   */
+  async #isCause(mutant, tests) {
+    const passes = async (batch, id) => (await this.#run(batch, id)).result === -1;
+    const failsAgain = async () => {
+      await this.#load(mutant);
+      return !(await passes(tests, mutant.id));
+    };
+    if (this.isConstant(mutant)) this.#worker.stop();
+    if (await passes(tests)) return await failsAgain();
+    this.#worker.stop();
+    const isCause = (await passes([...tests, ...tests])) && (await failsAgain());
     this.#worker.stop();
     return isCause;
   }
