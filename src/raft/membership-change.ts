@@ -41,7 +41,7 @@ function appendConfiguration(state: RaftState, next: Configuration): Index {
  */
 export function finishChange(state: RaftState): void {
   const { configuration, since } = state.log.configurations;
-  if (state.role !== 'leader' || configuration === null || since > state.commitIndex) return;
+  if (configuration === null || since > state.commitIndex) return;
   if (!state.membership.voters.includes(state.id)) return;
   if (state.membership.outgoing.length > 0) appendConfiguration(state, finished(configuration));
 }

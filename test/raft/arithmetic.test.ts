@@ -5,7 +5,7 @@ import { majorityOf } from '../../src/base/majority.ts';
 import { TermRuns } from '../../src/base/term-runs.ts';
 import { reachedByMajority } from '../../src/raft/quorum.ts';
 import { Inflights } from '../../src/raft/replication/inflights.ts';
-import { checkTiming, defaultTiming, type RaftTiming } from '../../src/raft/timing.ts';
+import { checkTiming, defaultTiming, type RaftTiming, timingFor } from '../../src/raft/timing.ts';
 import { fc } from '../properties.ts';
 
 // Each against a second implementation that is too dumb to be wrong.
@@ -124,6 +124,12 @@ test('Inflights: the ring behaves like a list', () => {
       }
     }),
   );
+});
+
+test('the default settings give the default timing, and extreme ones a legal timing', () => {
+  assert.deepEqual(timingFor(50, 300), defaultTiming);
+  checkTiming(timingFor(10, 30));
+  checkTiming(timingFor(5000, 15_000));
 });
 
 test('checkTiming names the violated relation', () => {

@@ -182,8 +182,8 @@ export function followSnapshot(state: RaftState, progress: Progress): void {
 export function snapshotPins(state: RaftState, sinceMs: number): readonly SnapshotInfo[] {
   if (state.role !== 'leader') return [];
   const pins: SnapshotInfo[] = [];
-  for (const { state: its, sending, lastHeardMs } of state.peers) {
-    if (its === 'replicate' || sending === null || lastHeardMs < sinceMs) continue;
+  for (const { sending, lastHeardMs } of state.peers) {
+    if (sending === null || lastHeardMs < sinceMs) continue;
     if (!pins.some((pin) => isSameSnapshot(pin, sending.snapshot))) pins.push(sending.snapshot);
   }
   return pins;

@@ -103,6 +103,15 @@ describe('the state of a leader', () => {
     );
   });
 
+  it('is not proved current by late messages of its predecessor', () => {
+    const node = Solo.follower();
+    node.hear(appendEntries(2, 1, 1, [1, 1], [], 1));
+    node.apply();
+    const state = new CurrentState(node.elect().raft);
+    for (const nowMs of [1000, 1050]) state.heard(term(1), index(1), nowMs);
+    assert.equal(state.ageMs(1050), null);
+  });
+
   it('ages while committed entries wait for its disk', () => {
     const node = Solo.leader();
     const state = new CurrentState(node.raft);

@@ -13,6 +13,19 @@ function confirm(stage: Stage, confirmed: number, at: number): void {
   stage.router.reads.run(stage.nowMs);
 }
 
+test('a node has caught up once it has applied the index that its own round had', () => {
+  const stage = new Stage();
+  const hasCaughtUp = stage.router.reads.beginCatchUp()!;
+  assert.equal(hasCaughtUp(), false);
+  confirm(stage, 1, 2);
+  assert.equal(hasCaughtUp(), false);
+  confirm(stage, 2, 9);
+  stage.apply('SET a 1');
+  assert.equal(hasCaughtUp(), true);
+  stage.round = null;
+  assert.equal(stage.router.reads.beginCatchUp(), null);
+});
+
 describe('a read at level index', () => {
   test('waits for its own round, and for the index that this round had', () => {
     const stage = new Stage({ reads: 'index' });
