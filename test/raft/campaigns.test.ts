@@ -63,6 +63,40 @@ test('a follower keeps its leader after any new connection but that of its next 
   assert.equal(joining.raft.status.leaderId, 2);
 });
 
+test('a follower keeps its leader when the process of another follower ends', () => {
+  const node = Solo.follower();
+  node.turn((raft) => raft.peerProcessGone(node.nowMs, nodeId(3), incarnation(1)));
+  assert.deepEqual([node.raft.status.leaderId, node.raft.nextTickMs], [2, 300]);
+});
+
+test('a node follows a leader that its configuration lacks', () => {
+  const node = Solo.follower();
+  node.hear(appendEntries(9, 1, 2, [1, 1]));
+  const { status } = node.raft;
+  assert.deepEqual([status.leaderId, status.isPeerSuspect(nodeId(9))], [9, false]);
+});
+
+test('the only voter campaigns after the delay that its host asks for', () => {
+  assert.equal(new Solo({ nodes: 1, onlyVoterDelayMs: 70 }).raft.nextTickMs, 70);
+});
+
+test('L18: a leader that yields keeps its term, and lets the others campaign for 3 s more', () => {
+  const node = Solo.leader();
+  node.turn((raft) => raft.yieldLeadership(node.nowMs));
+  const { nextTickMs, search, status } = node.raft;
+  assert.deepEqual([status.role, status.currentTerm], ['follower', 1]);
+  assert.deepEqual([search.deposedAtMs, nextTickMs], [node.nowMs, node.nowMs + 3300]);
+});
+
+test('a leader that has lost its quorum counts the followers that still answered', () => {
+  const node = Solo.leader({ nodes: 5 });
+  while (node.raft.status.role === 'leader' && node.nowMs < 2000) {
+    node.acknowledge(2);
+    node.timeout();
+  }
+  assert.equal(node.raft.search.reachableVoters, 2);
+});
+
 test('a new connection repeats a campaign only to a peer that has not granted it', () => {
   const node = new Solo({ nodes: 5 });
   node.timeout();

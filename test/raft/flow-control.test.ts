@@ -5,8 +5,8 @@ import { LEVEL_WITH } from '../../src/base/feature-level.ts';
 import { index } from '../../src/base/ids.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
 import { entryOf } from './harness.ts';
-import { acknowledgement, refusal } from './say.ts';
-import { configurationOf, Solo } from './solo.ts';
+import { acknowledgement, appendEntries, refusal } from './say.ts';
+import { configurationOf, Solo, snapshotOf } from './solo.ts';
 
 const offer = ({ raft }: Solo, bytes: number, type: EntryType = EntryType.Command) =>
   raft.propose(type, new Uint8Array(bytes));
@@ -50,6 +50,24 @@ test('a follower that is up to date gets large messages, and one that catches up
     '3 AppendEntries term=1 prev=1/1 commit=1 entries=(2/1,3/1)',
     '3 AppendEntries term=1 prev=3/1 commit=1 entries=(4/1)',
   ]);
+});
+
+test('a late refusal of an entry that has yet to be sent again starts no probe', () => {
+  const node = Solo.leader({ limits: { inflightBytesMax: 50 } });
+  node.propose(50);
+  node.propose(50);
+  assert.equal(node.progress(2).nextIndex, 3);
+  assert.deepEqual(node.hear(refusal(2, 1, 1, 3, [1, 1])), []);
+});
+
+test('a snapshot of entries that wait for the disk is acknowledged whole, after the sync', () => {
+  const node = Solo.follower();
+  node.hear(appendEntries(2, 1, 1, [1, 1], [entryOf(2, 1)]));
+  const piece = { snapshot: snapshotOf(2), offset: 0, bytes: new Uint8Array(0) };
+  assert.match(
+    node.hearFrom(2, 'InstallSnapshot', piece).join(),
+    /^later 2 AppendEntriesResponse .*=2/,
+  );
 });
 
 describe('entries that are read from disk for a follower', () => {

@@ -37,6 +37,7 @@ export function allPages(): readonly Page[] {
     'src/recovery/README.md',
     'test/README.md',
     'test/mutants/results.md',
+    'test/mutation/README.md',
   ]
     .sort()
     .map(page);

@@ -55,6 +55,16 @@ describe('a follower that applies a write that it has forwarded', () => {
     stage.expectAnswers('INCR a: 1', 'GET a: 1');
   });
 
+  test('still retries an earlier write after the late reply to a read that it has answered', () => {
+    const stage = new Stage();
+    const write = stage.forward('INCR x', 'GET a', 'INCR a')[2]!;
+    stage.apply(stage.copyOf(write));
+    stage.replies('-UNKNOWN why', '+late', '-UNKNOWN why');
+    stage.pass(20);
+    stage.expectAnswers('GET a: null', 'INCR a: 1');
+    assert.match(stage.takeSent().join(), /INCR x$/);
+  });
+
   test('answers the open reads directly before it, from the state before the write', () => {
     const stage = new Stage();
     const write = stage.forward('GET x', 'GET a', 'EXISTS a', 'INCR a', 'STRLEN a')[3]!;
