@@ -58,11 +58,11 @@ export function belowCeiling(
   recordBytes: number,
   command: () => Reply,
 ): Reply {
-  const bytesMax = Math.max(ceilingBytes, state.dataBytes + recordBytes + OVERHEAD_BYTES);
+  const bytesMax = Math.max(ceilingBytes, state.cluster.dataBytes + recordBytes + OVERHEAD_BYTES);
   let reply = aboveCeiling;
-  state.attempt(() => {
+  state.entry.attempt(() => {
     const result = command();
-    if (state.dataBytes > bytesMax) return false;
+    if (state.cluster.dataBytes > bytesMax) return false;
     reply = result;
     return true;
   });

@@ -1,43 +1,41 @@
-import { assert } from '../base/assert.ts';
 import { EMPTY_BYTES } from '../base/bytes.ts';
 import type { Revision } from '../base/ids.ts';
 import type { StateLimits } from '../base/limits.ts';
-import type { ErrorReply, Reply } from '../base/reply.ts';
-import type { Account, Users } from './access/users.ts';
-import {
-  DEL,
-  EXPIRE,
-  EXPIRED,
-  FLUSHALL,
-  FLUSHDB,
-  type History,
-  SET,
-  UPDATE,
-} from './changes/history.ts';
-import { FIELD_EXPIRY_EVENTS, groupOf } from './changes/key-events.ts';
+import type { EventPublisher } from './changes/event-publisher.ts';
+import { DEL, EXPIRE, FLUSHALL, FLUSHDB } from './changes/history.ts';
+import type { TypedValue } from './changes/key-change.ts';
+import { groupOf } from './changes/key-events.ts';
+import type { KeyWriter } from './changes/key-writer.ts';
 import { borrowedBlock } from './collections/block.ts';
 import type { BlockAge } from './collections/block-age.ts';
-import { Fields } from './collections/fields.ts';
 import { type Stored, SUMMARY_BYTES, summaryOf } from './collections/stored.ts';
 import { typeName, ValueType } from './collections/value-type.ts';
-import { outOfMemory, ReplyTooLong, replyTooLong, tooMuchWork } from './commands/errors.ts';
-import { isLongerThan, PAGE_BYTES } from './commands/reply-size.ts';
-import { Lookups } from './lookups.ts';
+import type { CommandEntry, EntryScope } from './entry-scope.ts';
 import { NO_DEADLINE } from './memory/cells.ts';
-import type { HashKey } from './memory/half-sip-hash.ts';
-import type { KeptItem } from './memory/keyspace.ts';
-import { bytesWithMargin } from './memory-margin.ts';
-import type { ChangedSettings } from './redis-settings.ts';
-import { ReplicatedState } from './replicated-state.ts';
-import { microsecondsOf, nextScriptTime } from './script-time.ts';
-import type { ScriptCache } from './scripts/script-cache.ts';
+import type { KeptItem, Keyspace } from './memory/keyspace.ts';
+import type { ClusterState, ReplicatedState } from './replicated-state.ts';
+import type { Rules } from './rules.ts';
 import type { ScriptEngine } from './scripts/script-call.ts';
-import type { Sessions } from './sessions/sessions.ts';
-import { TooMuchWork } from './work.ts';
+import type { Work } from './work.ts';
 
-/** Above `maxmemory`, a command has to be undone if it adds data. It is refused if the undo would have to
- *  keep more than this many bytes. */
-const UNDO_BYTES_MAX = 64 * 1024 * 1024;
+/** What commands may do with the keyspace directly. Changes go through `CommandContext`. */
+export type KeyspaceReader = Pick<
+  Keyspace,
+  | 'size'
+  | 'storedSize'
+  | 'keysCreated'
+  | 'has'
+  | 'get'
+  | 'value'
+  | 'typeOf'
+  | 'hasDueField'
+  | 'hasCollections'
+  | 'isDue'
+  | 'keysFrom'
+  | 'itemsWithPrefix'
+  | 'createdBefore'
+  | 'itemAt'
+>;
 
 /** A collection that a command has changed, and now stores. */
 interface Collection {
@@ -51,44 +49,56 @@ export interface ElementCount {
 }
 
 /**
- * What commands may do with the replicated state. A command reads `keyspace` and writes with the methods
- * below.
+ * All that a command gets. It reads `keyspace` and writes with the methods below; few commands also need
+ * `events`, `entry` or `cluster`. The context has no state of its own, and no field can be assigned.
  *
- * From its deadline on, a key doesn't exist for any command. It is removed soon after (`removeDue`),
+ * From its deadline on, a key doesn't exist for any command. It is removed soon after (remove-due.ts),
  * or by the next write to it.
  */
-export class CommandContext extends ReplicatedState {
-  /** The user of the current command, if it has limited permissions; null: everything is allowed. */
-  actor: Account | null = null;
-  /** The longest reply of the current command. In a transaction, it is the rest of the limit. */
-  replyRoom: number = this.limits.replyBytesMax;
-  /** Whether a limit that the current command reaches undoes a transaction. */
-  runsTransaction = false;
-  readonly lookups: Lookups = new Lookups();
-  /** The `CommandScope` of the current entry, for its scripts. */
-  scope = { flushable: 0, isSelectRefused: false };
+export class CommandContext {
+  readonly events: Omit<EventPublisher, 'notifyChange'>;
+  readonly entry: CommandEntry;
+  readonly cluster: ClusterState;
+  readonly work: Work;
+  readonly limits: StateLimits;
+  // The whole of `cluster` and `entry`.
+  private readonly state: ReplicatedState;
+  private readonly scope: EntryScope;
+  private readonly writer: KeyWriter;
   private readonly newScriptEngine: (state: CommandContext) => ScriptEngine;
   /** The engine that runs Lua scripts; null until the first script needs it. */
   private engine: ScriptEngine | null = null;
-  private isGrowthGuarded = false;
 
   constructor(
-    hashKey: HashKey,
-    limits: StateLimits,
+    state: ReplicatedState,
+    entry: EntryScope,
+    writer: KeyWriter,
     newScriptEngine: (state: CommandContext) => ScriptEngine,
   ) {
-    super(hashKey, limits);
+    this.events = writer.events;
+    this.entry = entry;
+    this.cluster = state;
+    this.work = state.work;
+    this.limits = state.limits;
+    this.state = state;
+    this.scope = entry;
+    this.writer = writer;
     this.newScriptEngine = newScriptEngine;
   }
 
-  /** The sources that EVALSHA can run. */
-  get scripts(): ScriptCache {
-    return this.parts.scripts;
+  /** The rules of the cluster's feature level. */
+  get rules(): Rules {
+    return this.state.rules;
   }
 
-  /** The callback that lets the node send heartbeats. A long script calls it regularly. */
-  get whileBusy(): () => void {
-    return this.work.whileBusy;
+  /** The log's clock, in ms since 1970. It decides which keys have expired. */
+  get clockMs(): number {
+    return this.state.clockMs;
+  }
+
+  /** Like `clockMs`, but for a read that bypasses the log, its own time if that is later. */
+  get timeMs(): number {
+    return this.scope.timeMs;
   }
 
   /** Runs scripts on this state. */
@@ -97,81 +107,47 @@ export class CommandContext extends ReplicatedState {
     return this.engine;
   }
 
-  get users(): Users {
-    return this.parts.users;
+  // Costs.
+
+  /** Adds an estimate to the current command's cost (work.ts). The estimate must be the same on all
+   *  nodes. */
+  spend(units: number): void {
+    this.work.estimate(units);
   }
 
-  /** Which changes of keys are published: the bits of changes/key-events.ts. */
-  get keyEvents(): number {
-    return this.parts.keyEvents;
+  /** Adds the cost of reading or writing this many bytes to the current command's cost. */
+  spendOnBytes(bytes: number): void {
+    this.spend(bytes / this.rules.costs.bytesPerUnit);
   }
 
-  set keyEvents(bits: number) {
-    this.parts.keyEvents = bits;
+  /** Counts the cost of copying a key's string, or of hashing it again. Collections cost nothing
+   *  here. */
+  spendOnCell(key: Uint8Array): void {
+    const item = this.scope.keyspace.get(key);
+    if (item?.type !== ValueType.String) return;
+    this.work.measureBytes(item.valueLength);
+    this.spendOnBytes(item.valueLength);
   }
 
-  /** The values that clients have set for `script-steps-max` and for the Redis settings that DKVS
-   *  ignores. */
-  get settings(): ChangedSettings {
-    return this.parts.settings;
+  // Reading keys.
+
+  /** The keys of the selected database. */
+  get keyspace(): KeyspaceReader {
+    return this.scope.keyspace;
   }
 
-  set settings(changed: ChangedSettings) {
-    this.parts.settings = changed;
-    this.adoptSettings();
+  /** Whether the key exists and has a value of another type. */
+  hasOtherType(key: Uint8Array, type: ValueType): boolean {
+    const { keyspace } = this.scope;
+    if (type === ValueType.String && !keyspace.hasCollections) return false;
+    const own = keyspace.typeOf(key);
+    return own !== undefined && typeName(own) !== typeName(type);
   }
 
-  /** The change feed, for reading. */
-  get history(): Pick<History, 'read' | 'visitKeys'> {
-    return this.parts.history;
-  }
-
-  /** The sessions, which make commands take effect once. Only the state machine uses them. */
-  get sessions(): Sessions {
-    return this.parts.sessions;
-  }
-
-  /** Session ids from before this log index are refused. */
-  get sessionsFrom(): number {
-    return this.parts.sessionsFrom;
-  }
-
-  /** The current time for a command, in ms since 1970: the log's clock, or for a read that bypasses the
-   *  log, its own time if that is later. */
-  get timeMs(): number {
-    return this.reading === null ? this.clockMs : Math.max(this.clockMs, this.reading.timeMs);
-  }
-
-  /** The revision at which the log's time became unsettled; null while it is settled. */
-  get unsettledSince(): Revision | null {
-    return this.parts.unsettledSince;
-  }
-
-  set unsettledSince(since: Revision | null) {
-    this.parts.unsettledSince = since;
-  }
-
-  /** The reply to TIME in a script, in µs since 1970. Each call changes the state (script-time.ts). */
-  takeScriptTime(): bigint {
-    const { clockMs, parts } = this;
-    if (!this.rules.risingScriptTime) return microsecondsOf(clockMs);
-    assert(this.reading === null, () => 'a read changes the state');
-    parts.scriptTimeUs = nextScriptTime(parts.scriptTimeUs, clockMs);
-    return parts.scriptTimeUs;
-  }
-
-  /** The `maxmemory` limit on the size of the data, in bytes; 0 means no limit. */
-  get dataBytesMax(): number {
-    return this.parts.dataBytesMax;
-  }
-
-  set dataBytesMax(bytes: number) {
-    this.parts.dataBytesMax = bytes;
-  }
-
-  get isOutOfMemory(): boolean {
-    const { dataBytesMax } = this.parts;
-    return dataBytesMax !== 0 && this.dataBytes > dataBytesMax;
+  /** When the key expires, in ms since 1970; null if it doesn't exist or has no deadline. */
+  deadlineOf(key: Uint8Array): number | null {
+    const deadlineMs = this.scope.keyspace.get(key)?.deadlineMs ?? NO_DEADLINE;
+    return deadlineMs === NO_DEADLINE ? null : deadlineMs;
   }
 
   /**
@@ -180,125 +156,57 @@ export class CommandContext extends ReplicatedState {
    * key was not changed in between.
    */
   revisionOf(key: Uint8Array): Revision {
-    const { currentKeyspace: keyspace } = this;
+    const { keyspace } = this.scope;
     // An expired key is removed first, so that its removal has a revision that WATCH can compare.
-    if (keyspace.hasDue && !keyspace.has(key)) {
-      if (this.reading === null) this.removeIfDue(key);
-      else this.reading.needsEntry = true;
-    }
-    return keyspace.get(key)?.modRevision ?? this.parts.removals.revisionOf(key, this.database);
+    if (keyspace.hasDue && !keyspace.has(key) && this.scope.requireEntry())
+      this.writer.removeIfDue(key);
+    return (
+      keyspace.get(key)?.modRevision ??
+      this.state.parts.removals.revisionOf(key, this.scope.database)
+    );
   }
 
-  /**
-   * Runs a read-only command without a log entry.
-   * @param timeMs the time now, in ms since 1970
-   * @param expires whether keys whose deadline is at or before `timeMs` count as missing. Otherwise the
-   *   log's clock decides, as for writes.
-   * @returns null if the command has to go through the log
-   */
-  read(timeMs: number, expires: boolean, command: () => Reply): Reply | null {
-    const reading = { timeMs, needsEntry: false };
-    this.reading = reading;
-    this.work.beginEntry();
-    const reply = expires ? this.databases.commons.at(timeMs, command) : command();
-    this.reading = null;
-    return reading.needsEntry ? null : reply;
+  /** The context that the block trees of all collections share. It is needed to open a collection. */
+  get blockAge(): BlockAge {
+    return this.scope.keyspace.age;
   }
 
-  /**
-   * Every command runs within this method, also in a script or transaction. If the command replies with
-   * an error or exceeds a limit, its changes to collections are rolled back, so it has changed nothing.
-   * It can't fail after it has written a key, because limits don't apply from then on.
-   * @param replyRoom the longest reply that the command may have
-   */
-  allOrNothing(command: () => Reply, replyRoom: number = this.limits.replyBytesMax): Reply {
-    const { publications, replyRoom: outerRoom, work } = this;
-    work.settle();
-    if (work.isExhausted) return tooMuchWork;
-    const { count } = publications;
-    this.stage = 'preparing';
-    work.mayStop();
-    this.replyRoom = replyRoom;
-    let reply = catchLimitErrors(command);
-    if (this.mayFail && this.isTooLong(reply)) reply = replyTooLong(this.limits.replyBytesMax);
-    this.replyRoom = outerRoom;
-    work.mustFinish();
-    work.settle();
-    this.blockAge.rollBack();
-    if (reply.kind === 'error') this.failed(reply, count);
-    this.stage = 'compound';
-    return reply;
+  /** The elements of a key, to be read; none if the key doesn't exist. */
+  elements(key: Uint8Array): Stored {
+    const { keyspace } = this.scope;
+    return keyspace.has(key) ? keyspace.collection(key) : EMPTY_BYTES;
   }
 
-  /**
-   * Discards the messages of a failed command, and asserts that the command leaves no write behind.
-   * @param published the number of messages before the command
-   */
-  private failed(reply: ErrorReply, published: number): void {
-    if (this.stage === 'preparing') this.publications.truncate(published);
-    const isUndone = this.isGrowthGuarded && reply === outOfMemory;
-    assert(this.stage !== 'writing' || isUndone, () => `a command wrote, then said: ${reply.text}`);
+  /** The type of a key's collection, and its number of elements. A missing key or a string has the type
+   *  string and the count 0. */
+  elementsOf(key: Uint8Array): ElementCount {
+    const { keyspace } = this.scope;
+    const type = keyspace.typeOf(key);
+    if (type === undefined || type === ValueType.String)
+      return { type: ValueType.String, count: 0 };
+    const stored = keyspace.collection(key);
+    const { count } = stored instanceof Uint8Array ? borrowedBlock(stored)! : stored.root;
+    return { type, count };
   }
 
-  /** Whether a reply exceeds `replyRoom`. Older builds limit only the elements of lists (`ReplyList`). */
-  isTooLong(reply: Reply): boolean {
-    if (!this.rules.limitOnAllReplies) return false;
-    return isLongerThan(reply, this.replyRoom, this.work);
+  /** A copy of a key's value and deadline, for RENAME and COPY. The key must exist. */
+  copyOf(key: Uint8Array): KeptItem {
+    const item = this.scope.keyspace.itemOf(key)!;
+    if (item.large !== null) this.blockAge.protect();
+    return { ...item, value: item.value.slice() };
   }
 
-  /** Whether a command that can leave the rest to its next call, such as XREAD, ends its reply at this
-   *  size. It doesn't in a transaction or script, whose next command might delete the rest. */
-  isPageFull(bytes: number): boolean {
-    if (bytes <= PAGE_BYTES) return false;
-    return !this.rules.wholeTransactions || !(this.runsTransaction || this.runsScript);
-  }
-
-  /** Whether the current command has changed no key yet, so that a limit may end it. */
-  get mayFail(): boolean {
-    return this.stage === 'preparing';
-  }
-
-  /** Whether a command that runs above `maxmemory` has changed too much data to keep for an undo, so that
-   *  it must fail with `outOfMemory`. */
-  get isUndoTooLarge(): boolean {
-    return this.isGrowthGuarded && this.undoBytes > UNDO_BYTES_MAX;
-  }
-
-  /**
-   * Runs a command while the data is above `maxmemory`. A command that leaves more data than before is
-   * undone, unless it may use the margin for job workers (memory-margin.ts).
-   * @param command returns `outOfMemory` if it can't be finished
-   * @param bytesBefore for a command of a script, the size of the data when the script started
-   */
-  undoIfDataGrows(command: () => Reply, bytesBefore: number = this.dataBytes): Reply {
-    if (!this.rules.exactMaxmemory) return outOfMemory;
-    let reply: Reply = outOfMemory;
-    const wasGrowthGuarded = this.isGrowthGuarded;
-    this.isGrowthGuarded = true;
-    this.attempt(() => {
-      const result = command();
-      if (result === outOfMemory || this.dataBytes > this.bytesAllowed(bytesBefore)) return false;
-      reply = result;
-      return true;
-    });
-    this.isGrowthGuarded = wasGrowthGuarded;
-    return reply;
-  }
-
-  private bytesAllowed(bytesBefore: number): number {
-    const hasMargin = this.progress.hasShrunkCollection && this.rules.maxmemoryMargin;
-    return hasMargin ? bytesWithMargin(bytesBefore, this.dataBytesMax) : bytesBefore;
-  }
+  // Writing keys.
 
   /** Sets a key to a string, and removes any deadline that it had. */
   set(key: Uint8Array, value: Uint8Array): void {
-    this.setSlices(key, 0, key.length, value, 0, value.length);
+    this.writer.setString(key, value, NO_DEADLINE);
   }
 
   /** Sets a key to a string, and keeps the key's deadline. */
   setKeepingDeadline(key: Uint8Array, value: Uint8Array): void {
     const deadlineMs = this.deadlineOf(key) ?? NO_DEADLINE;
-    this.setSlices(key, 0, key.length, value, 0, value.length, deadlineMs);
+    this.writer.setString(key, value, deadlineMs);
   }
 
   /** Sets a key to a string with a deadline in ms since 1970, or null for none. If the deadline has
@@ -307,68 +215,15 @@ export class CommandContext extends ReplicatedState {
     if (deadlineMs === null) this.set(key, value);
     else if (deadlineMs <= this.clockMs) this.delete(key);
     else {
-      this.setSlices(key, 0, key.length, value, 0, value.length, deadlineMs);
-      if (this.eventNames.set === 'set') this.notifyKeyEvent('g', 'expire', key);
+      this.writer.setString(key, value, deadlineMs);
+      if (this.events.names.set === 'set') this.events.notify('g', 'expire', key);
     }
-  }
-
-  /**
-   * Sets a key to a string, copying both from ranges of larger arrays.
-   * @param deadlineMs later than the clock, or NO_DEADLINE
-   */
-  setSlices(
-    key: Uint8Array,
-    keyFrom: number,
-    keyTo: number,
-    value: Uint8Array,
-    valueFrom: number,
-    valueTo: number,
-    deadlineMs = NO_DEADLINE,
-  ): void {
-    if (this.currentKeyspace.hasDue) this.removeIfDue(key.subarray(keyFrom, keyTo));
-    this.change(SET, key, keyFrom, keyTo, value, valueFrom, valueTo, deadlineMs);
-  }
-
-  /** Counts the keys of a reading command as hits and misses. */
-  countLookups(command: object): void {
-    this.lookups.count(this.currentKeyspace, command);
-  }
-
-  /** Whether the key exists and has a value of another type. */
-  hasOtherType(key: Uint8Array, type: ValueType): boolean {
-    const { currentKeyspace: keyspace } = this;
-    if (type === ValueType.String && !keyspace.hasCollections) return false;
-    const own = keyspace.typeOf(key);
-    return own !== undefined && typeName(own) !== typeName(type);
-  }
-
-  /** The context that the block trees of all collections share. It is needed to open a collection. */
-  get blockAge(): BlockAge {
-    return this.currentKeyspace.age;
-  }
-
-  /** The elements of a key, to be read; none if the key doesn't exist. */
-  elements(key: Uint8Array): Stored {
-    const { currentKeyspace: keyspace } = this;
-    return keyspace.has(key) ? keyspace.collection(key) : EMPTY_BYTES;
   }
 
   /** The elements of a key, to be changed. The changes count only if `saveCollection` follows. */
   openElements(key: Uint8Array): Stored {
-    this.copyingUndo.keep(key);
+    this.scope.copyingUndo.keep(key);
     return this.elements(key);
-  }
-
-  /** The type of a key's collection, and its number of elements. A missing key or a string has the type
-   *  string and the count 0. */
-  elementsOf(key: Uint8Array): ElementCount {
-    const { currentKeyspace: keyspace } = this;
-    const type = keyspace.typeOf(key);
-    if (type === undefined || type === ValueType.String)
-      return { type: ValueType.String, count: 0 };
-    const stored = keyspace.collection(key);
-    const { count } = stored instanceof Uint8Array ? borrowedBlock(stored)! : stored.root;
-    return { type, count };
   }
 
   /**
@@ -382,49 +237,35 @@ export class CommandContext extends ReplicatedState {
     { count, stored }: Collection,
     keepsDeadline = true,
   ): void {
-    const { dataBytes } = this;
+    const { dataBytes } = this.state;
     if (count > 0) {
       this.spendOnBytes(stored instanceof Uint8Array ? stored.length : SUMMARY_BYTES);
       const isSmall = stored instanceof Uint8Array;
       const item = isSmall
         ? { type, value: stored, large: null }
         : { type, value: summaryOf(stored), large: stored };
-      if (!keepsDeadline && this.hasCompleteKeyEvents)
-        this.notifyOverwritten(key, this.currentKeyspace.typeOf(key), type);
+      if (!keepsDeadline && this.events.areComplete)
+        this.events.notifyOverwritten(key, this.scope.keyspace.typeOf(key), type);
       this.put(key, item, (keepsDeadline ? this.deadlineOf(key) : null) ?? NO_DEADLINE);
     } else {
-      const { set } = this.eventNames;
-      if (set !== null) this.notifyKeyEvent(groupOf(type), set, key);
+      const { set } = this.events.names;
+      if (set !== null) this.events.notify(groupOf(type), set, key);
       this.delete(key);
     }
     // Job workers may exceed `maxmemory` a little, and are recognised by shrinking a collection. Streams
     // don't count, because producers trim a stream when they add to it.
-    if (this.dataBytes < dataBytes && type !== ValueType.Stream)
-      this.progress.hasShrunkCollection = true;
+    if (this.state.dataBytes < dataBytes && type !== ValueType.Stream)
+      this.scope.noteShrunkCollection();
   }
 
-  /** A copy of a key's value and deadline, for RENAME and COPY. The key must exist. */
-  copyOf(key: Uint8Array): KeptItem {
-    const item = this.currentKeyspace.itemOf(key)!;
-    if (item.large !== null) this.blockAge.protect();
-    return { ...item, value: item.value.slice() };
+  /** Runs an action that changes only one group of a stream, so that other readers aren't woken. */
+  changeGroup(group: Uint8Array, action: () => void): void {
+    this.writer.changeGroup(group, action);
   }
 
   /** Gives a key a value of any type. @param deadlineMs later than the clock, or NO_DEADLINE */
-  put(
-    key: Uint8Array,
-    { value, type, large }: Pick<KeptItem, 'value' | 'type' | 'large'>,
-    deadlineMs: number,
-  ): void {
-    if (this.currentKeyspace.hasDue) this.removeIfDue(key);
-    const code = type === ValueType.String ? SET : UPDATE;
-    this.change(code, key, 0, key.length, value, 0, value.length, deadlineMs, type, large);
-  }
-
-  /** When the key expires, in ms since 1970; null if it doesn't exist or has no deadline. */
-  deadlineOf(key: Uint8Array): number | null {
-    const deadlineMs = this.currentKeyspace.get(key)?.deadlineMs ?? NO_DEADLINE;
-    return deadlineMs === NO_DEADLINE ? null : deadlineMs;
+  put(key: Uint8Array, value: TypedValue, deadlineMs: number): void {
+    this.writer.put(key, value, deadlineMs);
   }
 
   /** Changes the deadline of a key, and its revision. If the deadline has passed, the key is deleted.
@@ -432,81 +273,30 @@ export class CommandContext extends ReplicatedState {
    *  @returns whether the key existed. */
   setDeadline(key: Uint8Array, deadlineMs: number | null): boolean {
     if (deadlineMs !== null && deadlineMs <= this.clockMs) return this.delete(key);
-    if (!this.currentKeyspace.has(key)) return false;
-    this.changeKey(EXPIRE, key, deadlineMs ?? NO_DEADLINE);
+    if (!this.scope.keyspace.has(key)) return false;
+    this.writer.changeKey(EXPIRE, key, deadlineMs ?? NO_DEADLINE);
     return true;
   }
 
   /** @returns whether the key existed. */
   delete(key: Uint8Array): boolean {
-    const { currentKeyspace: keyspace } = this;
+    const { keyspace } = this.scope;
     const exists = keyspace.has(key);
-    if (exists) this.changeKey(DEL, key);
+    if (exists) this.writer.changeKey(DEL, key);
     else if (!keyspace.hasDue && !this.rules.undoWithoutMissingKeys) {
       // Deleting a missing key leaves nothing to undo. But older builds count the work of recording the
       // key, and all nodes must count alike.
-      this.copyingUndo.keep(key);
+      this.scope.copyingUndo.keep(key);
     }
     return exists;
   }
 
-  /** Removes keys whose deadline has passed, and then fields of hashes: the earliest deadline first, and
-   *  among equal ones the lowest database and the oldest key. */
-  removeDue(keysMax: number): void {
-    for (let left = keysMax; left > 0 && this.earliestDeadlineMs <= this.clockMs; ) {
-      const keyspace = this.databases.nextToExpire;
-      this.select(keyspace.database);
-      if (keyspace.hasDue) {
-        this.changeKey(EXPIRED, keyspace.earliestKey);
-        left--;
-      } else left -= this.removeDueFields(left);
-    }
-    this.select(0);
-  }
-
-  /**
-   * Removes expired fields from the hash with the earliest field deadline.
-   * @returns how many were removed
-   */
-  private removeDueFields(fieldsMax: number): number {
-    const key = this.currentKeyspace.keyOfEarliestField.slice();
-    const hash = new Fields(this.blockAge, this.openElements(key));
-    let removed = 0;
-    for (; removed < fieldsMax; removed++) {
-      const next = hash.nextToExpire;
-      if (next === undefined || next.deadlineMs > this.clockMs) break;
-      hash.delete(next.nameBytes);
-    }
-    this.eventNames = FIELD_EXPIRY_EVENTS;
-    this.saveCollection(key, ValueType.Hash, hash);
-    return removed;
-  }
-
-  /** Removes a key that has expired but is still stored, so that it can be created again. */
-  private removeIfDue(key: Uint8Array): void {
-    const { currentKeyspace: keyspace } = this;
-    if (keyspace.has(key)) return;
-    if (keyspace.isStored(key)) this.changeKey(EXPIRED, key);
-    else this.copyingUndo.keep(key);
-  }
-
   /** Deletes the keys of all databases, in constant time. */
   clear(): void {
-    if (this.databases.storedSize > 0) this.changeKey(FLUSHALL, EMPTY_BYTES);
+    if (this.state.databases.storedSize > 0) this.writer.changeKey(FLUSHALL, EMPTY_BYTES);
   }
 
   clearDatabase(): void {
-    if (this.keyspace.storedSize > 0) this.changeKey(FLUSHDB, EMPTY_BYTES);
-  }
-}
-
-/** Runs a command. If it throws because it exceeds a limit, the exception becomes its error reply. */
-function catchLimitErrors(command: () => Reply): Reply {
-  try {
-    return command();
-  } catch (error) {
-    if (error instanceof ReplyTooLong) return error.reply;
-    if (error instanceof TooMuchWork) return tooMuchWork;
-    throw error;
+    if (this.keyspace.storedSize > 0) this.writer.changeKey(FLUSHDB, EMPTY_BYTES);
   }
 }

@@ -5,11 +5,8 @@ import type { Keyspace } from './memory/keyspace.ts';
 export class Lookups {
   hits = 0;
   misses = 0;
-  /** Whether this node answers the current command. Every node runs a script, but only one counts. */
-  isCounting = false;
 
   count(keyspace: Keyspace, command: object): void {
-    if (!this.isCounting) return;
     for (const key of mainKeysOf(command)) {
       if (keyspace.hasWithoutCost(key)) this.hits++;
       else this.misses++;

@@ -1,5 +1,5 @@
 /*
- * A transaction or a script may have to be undone. `ReplicatedState.attempt` opens a savepoint in each
+ * A transaction or a script may have to be undone. `EntryScope.attempt` opens a savepoint in each
  * part of the state, and then commits all of them or rolls all of them back. Savepoints nest, and never
  * outlast their entry.
  */

@@ -20,7 +20,7 @@ const VISIT_UNITS = 1 / 16;
  */
 export function shiftDeadlines(state: CommandContext, byMs: number, since: Revision): void {
   state.work.mustFinish();
-  state.eventNames = { set: 'hexpire', del: 'del' };
+  state.events.useNames({ set: 'hexpire', del: 'del' });
   const mayExpire = ({ deadlineMs, modRevision, type }: Item) =>
     modRevision > since && (deadlineMs !== NO_DEADLINE || type === ValueType.Hash);
   for (const key of keysWhere(state, mayExpire)) {
@@ -54,12 +54,12 @@ export function* keysWhere(
   state: CommandContext,
   isWanted: (item: Item) => boolean,
 ): Generator<Uint8Array, void> {
-  const before = state.database;
-  for (const { database } of state.databases.all) {
-    state.select(database);
+  const before = state.entry.database;
+  for (const { database } of state.cluster.databases.all) {
+    state.entry.select(database);
     yield* selectedKeysWhere(state, isWanted);
   }
-  state.select(before);
+  state.entry.select(before);
 }
 
 function* selectedKeysWhere(

@@ -90,6 +90,11 @@ export class Work {
     this.estimated += units;
   }
 
+  /** Counts work that other nodes may not have, for example because of a cache. It decides no result. */
+  spendOnThisNode(units: number): void {
+    this.total += units;
+  }
+
   /** Adds an estimate that only earlier feature levels have, because it exceeds the real work. */
   surcharge(units: number): void {
     if (this.costs.hasSurcharges) this.estimate(units);

@@ -6,7 +6,7 @@ import type { Reply } from '../base/reply.ts';
 import type { SnapshotInfo } from '../base/snapshot.ts';
 import type { Outcome } from '../client/outcome.ts';
 import type { Change } from '../kv/changes/history.ts';
-import type { StateMachine } from '../kv/state-machine.ts';
+import type { StateView } from '../kv/state-view.ts';
 import type { ReceivedMessage } from '../protocol/peer/member-report.ts';
 import type { ReadLevel } from '../protocol/read-level.ts';
 import type { RespValue } from '../protocol/resp/reply-reader.ts';
@@ -65,7 +65,7 @@ export interface SimNode {
   readonly raftState: RaftState | null;
   /** The state machine; null while the process is down. */
   readonly machine: Pick<
-    StateMachine,
+    StateView,
     'lastApplied' | 'revision' | 'size' | 'hash' | 'partsDigest' | 'changesFrom'
   > | null;
   readonly disk: SimDisk;

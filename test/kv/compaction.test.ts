@@ -10,7 +10,7 @@ import { plain, TestMachine } from './test-machine.ts';
 
 const newKv = () => new TestMachine({}, machineOfLevel(FEATURE_LEVEL));
 const keyspaceOf = ({ machine }: TestMachine) =>
-  (machine as unknown as { state: { keyspace: Keyspace } }).state.keyspace;
+  (machine as unknown as { entry: { keyspace: Keyspace } }).entry.keyspace;
 
 /** Writes this many bytes of values, and deletes all but every twentieth. */
 function thinOut(kv: TestMachine, valueBytes: number, bytes: number): void {

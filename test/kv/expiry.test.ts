@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { removalsAfter } from '../../src/kv/state-machine.ts';
+import { removalsAfter } from '../../src/kv/remove-due.ts';
 import {
   contentOf,
   machineOfLevel,

@@ -1,7 +1,7 @@
 import { bytesOf } from '../../src/base/bytes.ts';
 import { List } from '../../src/kv/collections/list.ts';
-import type { CommandContext } from '../../src/kv/command-context.ts';
 import type { StateMachine } from '../../src/kv/state-machine.ts';
+import { contextOf } from './context-of.ts';
 
 /** Does what a faulty command may do: it changes a large list in place, and ends before it stores it. */
 export function changeWithoutStoring(
@@ -9,7 +9,7 @@ export function changeWithoutStoring(
   key: string,
   change: 'add' | 'remove' | 'replace',
 ): void {
-  const { state } = machine as unknown as { state: CommandContext };
+  const state = contextOf(machine);
   const list = new List(state.blockAge, state.elements(bytesOf(key)));
   const other = list.at(1).nameBytes.reverse();
   if (change !== 'add') list.remove(1);

@@ -4,7 +4,6 @@ import { encodeFeatureLevel } from '../../src/base/feature-level.ts';
 import { index, term } from '../../src/base/ids.ts';
 import type { StateLimits } from '../../src/base/limits.ts';
 import type { Reply } from '../../src/base/reply.ts';
-import type { CommandContext } from '../../src/kv/command-context.ts';
 import type { Command } from '../../src/kv/commands/command.ts';
 import { StateItemReader } from '../../src/kv/snapshot/state-item-reader.ts';
 import { type RestoredState, StateRestorer } from '../../src/kv/snapshot/state-restorer.ts';
@@ -12,6 +11,7 @@ import type { StateSnapshot } from '../../src/kv/snapshot/state-snapshot.ts';
 import { MalformedState } from '../../src/kv/snapshot/state-stream.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
 import { entryAt } from './commands.ts';
+import { contextOf } from './context-of.ts';
 
 export const OTHER_HASH_KEY = { low: 77, high: -78 };
 
@@ -36,7 +36,7 @@ export function raiseLevel(machine: StateMachine, level: number): void {
 
 /** The complete state of a machine, item by item. */
 export function contentOf(machine: StateMachine): unknown {
-  const { keyspace } = (machine as unknown as { state: CommandContext }).state;
+  const { keyspace } = contextOf(machine);
   const items = [...keyspace.createdBefore(Number.POSITIVE_INFINITY)];
   return {
     revision: machine.revision,

@@ -4,14 +4,14 @@ import { PartReader } from '../../src/kv/collections/streams/parts.ts';
 import { Kind } from '../../src/kv/collections/streams/record-keys.ts';
 import { Stream } from '../../src/kv/collections/streams/stream.ts';
 import { ValueType } from '../../src/kv/collections/value-type.ts';
-import type { CommandContext } from '../../src/kv/command-context.ts';
 import type { StateMachine } from '../../src/kv/state-machine.ts';
+import { contextOf } from './context-of.ts';
 
 /** Checks that the records of all streams agree (src/kv/collections/streams/record-keys.ts): a group, a
  *  consumer and a pending entry have all of theirs, and what was removed has left none.
  *  @returns how many entries are pending */
 export function checkStreams(machine: StateMachine): number {
-  const { state } = machine as unknown as { state: CommandContext };
+  const state = contextOf(machine);
   let pending = 0;
   for (const key of machine.keysFrom('')) {
     const name = bytesOf(key);

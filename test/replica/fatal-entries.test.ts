@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
 import type { Entry } from '../../src/base/entry.ts';
 import { NodeHost } from '../../src/host/process-figures.ts';
-import type { CommandContext } from '../../src/kv/command-context.ts';
 import { operationOf } from '../../src/kv/entry-operation.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
 import { SimClock } from '../../src/sim/platform/clock.ts';
+import { contextOf } from '../kv/context-of.ts';
 import { type Node, World } from './world.ts';
 
 /** How the process ends at a script: by an exception, or without any code running, sooner or later. */
@@ -40,14 +40,14 @@ class Victim {
     if (this.end === null || operationOf(entry)?.name !== 'eval') return;
     this.index = entry.index;
     if (this.end === 'after signs of life') {
-      const { state } = machine as unknown as { state: CommandContext };
-      state.whileBusy();
+      const { work } = contextOf(machine);
+      work.whileBusy();
       const later = t.mock.method(
         SimClock.prototype,
         'now',
         () => this.world.scheduler.nowMs + 1e9,
       );
-      state.whileBusy();
+      work.whileBusy();
       later.mock.restore();
     }
     if (this.end !== 'throws') {

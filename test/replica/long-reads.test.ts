@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { CommandContext } from '../../src/kv/command-context.ts';
 import { Peers } from '../../src/replica/peers/peers.ts';
 import { slow } from '../amount.ts';
 import { World } from './world.ts';
@@ -35,13 +34,13 @@ for (const role of ['leader', 'follower']) {
   test(`a ${role} sends signs of life during a long read outside the log`, { skip: slow }, (t) => {
     const world = worldWithList('index');
     const node = role === 'leader' ? world.leader! : world.followers[0]!;
-    const { state } = node.machine as unknown as { state: CommandContext };
-    const { read } = state;
+    const { machine } = node;
+    const { read } = machine;
     const duringRead: string[] = [];
-    t.mock.method(state, 'read', (...args: Parameters<CommandContext['read']>) => {
+    t.mock.method(machine, 'read', (...args: Parameters<typeof read>) => {
       const send = t.mock.method(Peers.prototype, 'send');
       const flush = t.mock.method(Peers.prototype, 'flush');
-      const reply = read.apply(state, args);
+      const reply = read.apply(machine, args);
       duringRead.push(...send.mock.calls.map((call) => call.arguments[0].kind));
       if (flush.mock.callCount() > 0) duringRead.push('flush');
       t.mock.restoreAll();

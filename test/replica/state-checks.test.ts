@@ -3,11 +3,11 @@ import { describe, test } from 'node:test';
 import { index } from '../../src/base/ids.ts';
 import type { Limits } from '../../src/base/limits.ts';
 import { Prng } from '../../src/base/prng.ts';
-import type { CommandContext } from '../../src/kv/command-context.ts';
 import type { StateMachine } from '../../src/kv/state-machine.ts';
 import { flipValue } from '../../src/sim/faults/memory-flip.ts';
 import { snapshotName } from '../../src/storage/snapshot/snapshot-file.ts';
 import { slow } from '../amount.ts';
+import { contextOf } from '../kv/context-of.ts';
 import { type Node, smallLimits, World } from './world.ts';
 
 const limits = { ...smallLimits, stateCheckMs: 2000 };
@@ -71,8 +71,7 @@ describe('state checks', () => {
     const world = worldOf(95, 3, { snapshotLogBytesMin: 8 * 1024, snapshotLogFactor: 0 });
     agree(world);
     const [victim] = world.followers as [Node];
-    const machine = machineOf(victim) as unknown as { state: CommandContext };
-    const { state } = machine;
+    const state = contextOf(machineOf(victim));
     const { set } = state;
     // A bug that only this node has.
     state.set = (key, value) => set.call(state, key, value.subarray(0, 3));
@@ -100,7 +99,7 @@ describe('state checks', () => {
     const leader = world.leader!;
     const [right, copy] = world.followers as [Node, Node];
     world.kill(copy);
-    const { state } = machineOf(leader) as unknown as { state: CommandContext };
+    const state = contextOf(machineOf(leader));
     const { set } = state;
     state.set = (key, value) => set.call(state, key, value.subarray(0, 3));
     const client = world.client(leader);

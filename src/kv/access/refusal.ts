@@ -27,9 +27,15 @@ export function missingRightIn(
   return user === undefined || command === undefined ? null : { user, command };
 }
 
+/** What `databaseRefusal` needs of a `CommandContext`. */
+interface DatabaseAccess {
+  readonly entry: { readonly actor: Account | null };
+  readonly cluster: { readonly databaseCount: number };
+}
+
 /** Checks that a database exists, and that the user may use it. */
 export function databaseRefusal(
-  { actor, databaseCount }: { readonly actor: Account | null; readonly databaseCount: number },
+  { entry: { actor }, cluster: { databaseCount } }: DatabaseAccess,
   database: number,
 ): ErrorReply | null {
   if (database < 0 || database >= databaseCount) return databaseOutOfRange;

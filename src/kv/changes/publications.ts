@@ -1,5 +1,3 @@
-import type { Savepoint } from '../savepoint.ts';
-
 /** A message for subscribers. The channel and the text are byte strings. */
 export interface Publication {
   /** A sharded channel has other subscribers than a normal one of the same name. */
@@ -28,11 +26,6 @@ export class Publications {
 
   get count(): number {
     return this.waiting.length;
-  }
-
-  savepoint(): Savepoint {
-    const { count } = this;
-    return { rollBack: () => this.truncate(count) };
   }
 
   /** Forgets the latest messages, so that this many are left. */

@@ -36,7 +36,7 @@ export interface Operation<K extends string, T> {
    *  before they had their own opcode have one. */
   readonly earlierForm?: Method<T, EarlierForm> | undefined;
   /** The command can leave more data than before. The caller of `apply` has to call
-   *  `CommandContext.undoIfDataGrows` while `CommandContext.isOutOfMemory`. */
+   *  `EntryScope.undoIfDataGrows` while `ReplicatedState.isOutOfMemory`. */
   readonly needsMemory: boolean;
   readonly isRead: boolean;
   /** The reply depends on more than the keys, or the command changes something. So it goes through the
@@ -45,8 +45,8 @@ export interface Operation<K extends string, T> {
   /** Whether the reply can contain whole values. A transaction refuses such a command once its replies
    *  are very long. */
   readonly returnsValues: boolean;
-  /** The command changes users, settings or scripts. `CommandContext.attempt` doesn't undo that, so it
-   *  can't be in a transaction that may have to be undone. */
+  /** The command changes users, settings or scripts. Below feature level 9, no savepoint covers them,
+   *  so it can't be in a transaction that may have to be undone. */
   readonly changesSettings: boolean;
   /** The type that the command's key must have; other types are refused. Null if the command checks the
    *  type itself. */
@@ -73,15 +73,15 @@ export function run<T>(
   command: T,
   replyRoom?: number,
 ): Reply {
-  state.eventNames = definition.events ?? PLAIN_EVENTS;
-  if (definition.isRead) state.countLookups(command as object);
+  state.events.useNames(definition.events ?? PLAIN_EVENTS);
+  if (definition.isRead) state.entry.countLookups(command as object);
   const { valueType } = definition;
   if (valueType !== null && state.hasOtherType((command as OneKey).key, valueType))
     return wrongType;
   const room = state.rules.limitOnAllReplies
     ? replyRoom
     : listBytesMax(state, definition.name, command);
-  return state.allOrNothing(() => definition.apply(state, command), room);
+  return state.entry.allOrNothing(() => definition.apply(state, command), room);
 }
 
 /** Everything about one replicated command that clients can send: its description, how its arguments are

@@ -46,7 +46,7 @@ export function draw(
   const length = count < 0 ? Math.min(-count, REPEATED_MAX) : Math.min(count, size);
   drawn.expect(length);
   state.spend(DRAW_UNITS * length);
-  const random = state.random();
+  const random = state.entry.random();
   const isNew = count < 0 ? null : newRanks(size, length);
   // Without repetitions, each set of ranks is equally likely (Floyd's algorithm: Bentley, "Programming
   // pearls", 1987).

@@ -95,7 +95,8 @@ export const revisionWord = ({ database, revision }: Guard): string =>
   database === undefined ? `${revision}` : `${database}:${revision}`;
 
 export const isUnchanged = (state: CommandContext, { database, key, revision }: Guard): boolean =>
-  state.inDatabase(database ?? state.database, () => state.revisionOf(key)) === revision;
+  state.entry.inDatabase(database ?? state.entry.database, () => state.revisionOf(key)) ===
+  revision;
 
 /** The reads that a guard can repeat, each with its command, which still lacks the key. */
 const READS = new Map<string, (element: Uint8Array) => AnyCommand>([

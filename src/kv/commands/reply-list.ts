@@ -31,7 +31,7 @@ const ITEM_UNITS = 1 / 32;
  * of replies, counts their work, and keeps long ones off the heap (base/packed-reply.ts).
  *
  * Each method that adds throws ReplyTooLong or TooMuchWork at a limit, which
- * `CommandContext.allOrNothing` turns into the reply.
+ * `EntryScope.allOrNothing` turns into the reply.
  */
 export class ReplyList {
   /** The number of items. Names and values of pairs count separately. */
@@ -48,11 +48,11 @@ export class ReplyList {
   /** The buffer of the packed items; null while the items are still kept as objects. */
   private writer: ByteWriter | null = null;
 
-  constructor(state: CommandContext, kind: ListKind, bytesMax = state.replyRoom) {
+  constructor(state: CommandContext, kind: ListKind, bytesMax = state.entry.replyRoom) {
     this.state = state;
     this.kind = kind;
     this.measure = state.rules.replyMeasure;
-    this.bytesMax = Math.min(bytesMax, state.replyRoom);
+    this.bytesMax = Math.min(bytesMax, state.entry.replyRoom);
   }
 
   /** A list of the entries that a read finds in one stream. It is limited at every feature level, unlike
@@ -106,7 +106,7 @@ export class ReplyList {
    */
   prepareFor(entries: Iterable<Entry>, itemsEach: number): boolean {
     const count = entries instanceof EntryRange ? entries.remaining : 0;
-    if (this.writer === null && count > OBJECT_ITEMS_MAX && !this.state.runsScript)
+    if (this.writer === null && count > OBJECT_ITEMS_MAX && !this.state.entry.runsScript)
       this.pack(Math.min(count * itemsEach * PACKED_ITEM_BYTES, 4 * OBJECT_BYTES_MAX));
     return this.writer !== null;
   }
@@ -141,7 +141,7 @@ export class ReplyList {
     writer.clear();
     writeHead(writer, kind, this.length / widthOf(kind));
     const reply: Reply = { kind: 'packed', bytes };
-    if (this.state.mayFail && this.state.isTooLong(reply)) throw this.tooLong();
+    if (this.state.entry.mayFail && this.state.entry.isTooLong(reply)) throw this.tooLong();
     return reply;
   }
 
@@ -160,7 +160,7 @@ export class ReplyList {
   }
 
   private check(bytes: number): void {
-    if (bytes > this.bytesMax && this.state.mayFail) throw this.tooLong();
+    if (bytes > this.bytesMax && this.state.entry.mayFail) throw this.tooLong();
   }
 
   private tooLong(): ReplyTooLong {

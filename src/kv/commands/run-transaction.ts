@@ -16,15 +16,12 @@ export function runTransaction(
   isAtomic: boolean,
 ): Reply {
   const replies = new HeldReplies();
-  const { runsTransaction } = state;
   let failure: ErrorReply | null = null;
   state.spend(commands.length);
-  state.runsTransaction = true;
-  state.attempt(() => {
+  state.entry.attemptTransaction(() => {
     failure = runAll(state, commands, isAtomic, replies);
     return failure === null;
   });
-  state.runsTransaction = runsTransaction;
   return failure ?? replies.finish();
 }
 
@@ -35,12 +32,13 @@ function runAll(
   isAtomic: boolean,
   replies: HeldReplies,
 ): ErrorReply | null {
-  const { limits, replyRoom, work } = state;
+  const { limits, work } = state;
+  const { replyRoom } = state.entry;
   let bytes = RESP_MEASURE.array(commands.length);
   for (const command of commands) {
     const place = replies.length + 1;
     const reply = run(operationsByKind.get(command.kind)!, state, command, replyRoom - bytes);
-    if (state.isUndoTooLarge) return outOfMemory;
+    if (state.entry.isUndoTooLarge) return outOfMemory;
     if (reply.kind === 'error' && reply.limit !== undefined) return atLimit(commands, place, reply);
     if (reply.kind === 'error' && isAtomic) return commandFailed(place, reply);
     bytes += replyBytes(reply, work);

@@ -76,7 +76,7 @@ function callOf(call: CallFields): ScriptCall {
 
 /** Runs a script of the cache, and delays its eviction. */
 function runStored(state: CommandContext, sha: string, source: string, call: CallFields): Reply {
-  if (state.rules.scriptCacheByUse) state.scripts.markUsed(sha);
+  if (state.rules.scriptCacheByUse) state.cluster.parts.scripts.markUsed(sha);
   return state.scriptEngine.run(source, callOf(call));
 }
 
@@ -125,7 +125,7 @@ export const evaluate = defineCommand({
     const source = byteString(command.script);
     const sha = state.scriptEngine.check(source);
     if (typeof sha !== 'string') return sha;
-    state.scripts.evaluate(sha, source);
+    state.cluster.parts.scripts.evaluate(sha, source);
     return runStored(state, sha, source, command);
   },
 });
@@ -147,7 +147,7 @@ export const evaluateSha = defineCommand({
   parse: (args, limits) => parseShaCall(args, limits, false),
   apply(state, command) {
     const sha = byteString(command.script).toLowerCase();
-    const source = state.scripts.sourceOf(sha);
+    const source = state.cluster.parts.scripts.sourceOf(sha);
     return source === undefined ? noScript : runStored(state, sha, source, command);
   },
 });
@@ -216,7 +216,7 @@ export const scriptLoad = defineCommand({
     const source = byteString(script);
     const sha = state.scriptEngine.check(source);
     if (typeof sha !== 'string') return sha;
-    return state.scripts.load(sha, source) ? bulk(sha) : cacheFull;
+    return state.cluster.parts.scripts.load(sha, source) ? bulk(sha) : cacheFull;
   },
 });
 
@@ -237,7 +237,7 @@ export const scriptExists = defineCommand({
 });
 
 const isKnown = (state: CommandContext, sha: Uint8Array): 0 | 1 =>
-  state.scripts.sourceOf(byteString(sha).toLowerCase()) === undefined ? 0 : 1;
+  state.cluster.parts.scripts.sourceOf(byteString(sha).toLowerCase()) === undefined ? 0 : 1;
 
 export const scriptFlush = defineCommand({
   ...cache,
@@ -256,7 +256,7 @@ export const scriptFlush = defineCommand({
     return isKnownWord && args.length <= 3 ? { kind: 'script|flush' } : flushMode;
   },
   apply(state): Reply {
-    state.scripts.clear();
+    state.cluster.parts.scripts.clear();
     return OK;
   },
 });

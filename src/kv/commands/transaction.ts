@@ -240,7 +240,7 @@ export const transaction: Definition<'transaction', TransactionFields> = defineC
       if (refusal !== null) return refusal;
     }
     const needsMemory = commands.some((command) => operationOf(command).needsMemory);
-    const isGuarded = needsMemory && state.isOutOfMemory;
+    const isGuarded = needsMemory && state.cluster.isOutOfMemory;
     if (isGuarded && commands.some((command) => operationOf(command).changesSettings))
       return outOfMemory;
     if (isAtomic(fields)) commands.pop();
@@ -248,7 +248,7 @@ export const transaction: Definition<'transaction', TransactionFields> = defineC
       state.rules.wholeTransactions
         ? runTransaction(state, commands, isAtomic(fields))
         : runSplitTransaction(state, commands, isAtomic(fields), isGuarded);
-    return isGuarded ? state.undoIfDataGrows(runAll) : runAll();
+    return isGuarded ? state.entry.undoIfDataGrows(runAll) : runAll();
   },
 });
 

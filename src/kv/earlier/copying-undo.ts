@@ -2,8 +2,8 @@ import { byteString, bytesOf } from '../../base/bytes.ts';
 import type { Revision } from '../../base/ids.ts';
 import type { ClearedKeys, KeptItem, Keyspace } from '../memory/keyspace.ts';
 import type { Removals } from '../removals.ts';
+import type { ReplicatedState } from '../replicated-state.ts';
 import type { Savepoint } from '../savepoint.ts';
-import type { StateParts } from '../snapshot/state-parts.ts';
 import { BYTES_PER_UNIT } from '../work.ts';
 
 interface Before {
@@ -46,13 +46,14 @@ export class CopyingUndo {
     return this.outerHeapBytes + (this.current?.heapBytes ?? 0);
   }
 
-  /** @param nests false if an earlier savepoint records nothing from now on */
-  savepoint(keyspace: Keyspace, parts: StateParts, nests: boolean): Savepoint {
+  savepoint(keyspace: Keyspace, state: ReplicatedState): Savepoint {
+    const { parts, rules } = state;
     const { outerHeapBytes } = this;
     const { scriptTimeUs } = parts;
     const history = parts.history.savepoint();
-    const outer = nests ? this.current : null;
-    const undo = new Undo(keyspace, parts);
+    // Without nesting, an earlier savepoint records nothing from now on.
+    const outer = rules.nestedUndo ? this.current : null;
+    const undo = new Undo(keyspace, state);
     this.current = undo;
     this.outerHeapBytes += outer?.heapBytes ?? 0;
     const close = () => {
@@ -68,7 +69,7 @@ export class CopyingUndo {
         close();
         undo.undo();
         history.rollBack();
-        parts.scriptTimeUs = scriptTimeUs;
+        state.update({ scriptTimeUs });
       },
     };
   }
@@ -96,7 +97,7 @@ class Undo {
   /** About how much heap the recorded keys take. */
   heapBytes = 0;
   readonly keyspace: Keyspace;
-  private readonly parts: StateParts;
+  private readonly state: ReplicatedState;
   private readonly keysCreated: number;
   /** The old state of each changed key, by its name as a byte string, in the order of the first
    *  changes. */
@@ -105,9 +106,9 @@ class Undo {
    *  recorded. */
   private cleared: { readonly keys: ClearedKeys; readonly removals: Removals } | null = null;
 
-  constructor(keyspace: Keyspace, parts: StateParts) {
+  constructor(keyspace: Keyspace, state: ReplicatedState) {
     this.keyspace = keyspace;
-    this.parts = parts;
+    this.state = state;
     this.keysCreated = keyspace.keysCreated;
   }
 
@@ -120,7 +121,7 @@ class Undo {
     const name = byteString(key);
     if (this.changed.has(name)) return 0;
     const item = this.keyspace.itemOf(key);
-    const removal = this.parts.removals.recorded(key);
+    const removal = this.state.parts.removals.recorded(key);
     this.add(name, { item: item && compact(item), removal });
     const bytes = key.length + (item?.value.length ?? 0);
     this.bytes += bytes;
@@ -147,10 +148,10 @@ class Undo {
   }
 
   undo(): void {
-    const { keyspace, parts, cleared } = this;
+    const { keyspace, state, cleared } = this;
     if (cleared !== null) {
       keyspace.undoClear(cleared.keys);
-      parts.removals = cleared.removals;
+      state.update({ removals: cleared.removals });
     }
     // The keys are restored in reverse order, because keys of one hash slot share their removal revision.
     for (const name of [...this.changed.keys()].reverse()) {
@@ -160,7 +161,7 @@ class Undo {
         RESTORED_UNITS + (key.length + (item?.value.length ?? 0)) / BYTES_PER_UNIT,
       );
       keyspace.putBack(key, item && { ...item, value: expand(item.value) });
-      parts.removals.putBack(key, removal);
+      state.parts.removals.putBack(key, removal);
     }
     keyspace.undoCreated(this.keysCreated);
   }

@@ -28,7 +28,7 @@ export function runSplitTransaction(
 ): Reply {
   const { limitOnAllReplies, transactionReplySizes } = state.rules;
   const sizeOf = transactionReplySizes ? ITEM_MEASURE.reply : textBytes;
-  const bytesMax = limitOnAllReplies ? state.replyRoom : Number.POSITIVE_INFINITY;
+  const bytesMax = limitOnAllReplies ? state.entry.replyRoom : Number.POSITIVE_INFINITY;
   const replies = new HeldReplies();
   let failure: ErrorReply | null = null;
   const runAll = (): boolean => {
@@ -38,10 +38,10 @@ export function runSplitTransaction(
       const operation = operationsByKind.get(command.kind)!;
       const returnsValues = operation.returnsValues || ('get' in command && command.get === true);
       const isRefused = bytes > bytesMax || (bytes > OWN_BYTES_MAX && returnsValues);
-      const room = Math.min(Math.max(bytesMax - bytes, REPLY_ROOM_MIN), state.replyRoom);
+      const room = Math.min(Math.max(bytesMax - bytes, REPLY_ROOM_MIN), state.entry.replyRoom);
       const reply = isRefused ? NOT_RUN : run(operation, state, command, room);
       bytes += limitOnAllReplies ? replyBytes(reply, state.work) : sizeOf(reply);
-      if ((isAtomic || isGuarded) && state.isUndoTooLarge) failure = outOfMemory;
+      if ((isAtomic || isGuarded) && state.entry.isUndoTooLarge) failure = outOfMemory;
       else if (isAtomic && reply.kind === 'error')
         failure = commandFailed(replies.length + 1, reply);
       if (failure !== null) return false;
@@ -49,7 +49,7 @@ export function runSplitTransaction(
     }
     return true;
   };
-  if (isAtomic) state.attempt(runAll);
+  if (isAtomic) state.entry.attempt(runAll);
   else runAll();
   return failure ?? replies.finish();
 }

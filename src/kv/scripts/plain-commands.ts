@@ -30,7 +30,7 @@ export function plainCommand(args: readonly Uint8Array[], state: CommandContext)
   const operand = args[1] === undefined ? '' : byteString(args[1]);
   switch (nameOf(args[0]!)) {
     case 'time':
-      return args.length === 1 ? timeOf(state.takeScriptTime()) : wrongCount;
+      return args.length === 1 ? timeOf(state.entry.takeScriptTime()) : wrongCount;
     case 'ping':
       if (args.length > 2) return wrongArity('ping');
       return args.length === 1 ? PONG : bulk(operand);
@@ -48,7 +48,7 @@ function select(state: CommandContext, operand: string): Reply {
   const database = parseInt64(operand);
   if (database === null) return noIndex;
   const refusal = databaseRefusal(state, Number(database));
-  if (refusal === null) state.select(Number(database));
+  if (refusal === null) state.entry.select(Number(database));
   return refusal ?? OK;
 }
 

@@ -82,7 +82,7 @@ function stopAtLimit(reply: Reply): void {
  * gets. So the parsers and error texts of all commands belong to the state machine, too: they change
  * only with the feature level.
  */
-export class ScriptHost implements ScriptEngine {
+class ScriptHost implements ScriptEngine {
   private readonly state: CommandContext;
   private runner: ScriptRunner;
   private edition: Edition = 1;
@@ -106,19 +106,19 @@ export class ScriptHost implements ScriptEngine {
   }
 
   private get entry(): EntryScripts {
-    const { lastApplied } = this.state;
+    const { lastApplied } = this.state.cluster;
     if (this.lastEntry.index !== lastApplied) this.lastEntry = new EntryScripts(lastApplied);
     return this.lastEntry;
   }
 
   private newRunner(): ScriptRunner {
     const { edition, state } = this;
-    this.stepsMax = state.scriptStepsMax;
+    this.stepsMax = state.cluster.scriptStepsMax;
     return new ScriptRunner(
       (args, machine) => this.execute(args, machine),
       edition,
       { ...scriptLimits[edition], stepsMax: this.stepsMax },
-      () => state.whileBusy(),
+      () => state.work.whileBusy(),
     );
   }
 
@@ -133,16 +133,16 @@ export class ScriptHost implements ScriptEngine {
     const { script, sha, flags } = compiled;
     const { state } = this;
     if (flags !== null) {
-      const isLimited = state.isOutOfMemory && !flags['no-writes'] && !flags['allow-oom'];
+      const isLimited = state.cluster.isOutOfMemory && !flags['no-writes'] && !flags['allow-oom'];
       if (isLimited && !state.rules.exactMaxmemory) return outOfMemory;
       if (call.isReadOnly && !flags['no-writes']) return mayWrite;
     }
     const { allowFlushall, keyBytesMax, valueBytesMax, entryBytesMax, commandKeysMax } =
       call.limits;
-    const level = state.featureLevel;
+    const level = state.cluster.featureLevel;
     this.limits = {
       allowFlushall,
-      flushableDatabases: state.scope.flushable,
+      flushableDatabases: state.entry.flushRights.flushable,
       keyBytesMax,
       valueBytesMax,
       entryBytesMax,
@@ -150,29 +150,26 @@ export class ScriptHost implements ScriptEngine {
       level,
     };
     this.isReadOnly = call.isReadOnly || flags?.['no-writes'] === true;
-    this.lacksMemory = state.isOutOfMemory && flags?.['allow-oom'] !== true;
-    this.bytesBefore = state.dataBytes;
+    this.lacksMemory = state.cluster.isOutOfMemory && flags?.['allow-oom'] !== true;
+    this.bytesBefore = state.cluster.dataBytes;
     this.paidSteps = 0;
     const { keys, argv } = call;
     const seed = this.nextSeed();
     let reply: Reply = error('ERR the script did not run');
-    const wasRunning = state.runsScript;
-    state.runsScript = true;
-    state.attempt(() => {
+    state.entry.attemptScript(() => {
       const result = this.runner.run(script, {
         sha,
         keys,
         argv,
         seed,
-        hostBytes: state.heldBytes,
-        isInTransaction: state.runsTransaction,
+        hostBytes: state.entry.heldBytes,
+        isInTransaction: state.entry.runsTransaction,
       });
       state.spend(Math.max(0, result.steps - this.paidSteps) / STEPS_PER_UNIT);
-      const isTooLong = state.isTooLong(result.reply);
+      const isTooLong = state.entry.isTooLong(result.reply);
       reply = isTooLong ? replyTooLong(state.limits.replyBytesMax) : result.reply;
       return result.hasReturned && !isTooLong;
     });
-    state.runsScript = wasRunning;
     return reply;
   }
 
@@ -190,7 +187,7 @@ export class ScriptHost implements ScriptEngine {
       this.runner = this.newRunner();
       this.compiled = new CompiledScripts();
     }
-    if (state.scriptStepsMax !== this.stepsMax) this.runner = this.newRunner();
+    if (state.cluster.scriptStepsMax !== this.stepsMax) this.runner = this.newRunner();
     const known = entry.compiled.get(source);
     if (known !== undefined) return known;
     // If an entry has more scripts than the cache holds, each may be compiled many times, so compiling
@@ -205,7 +202,7 @@ export class ScriptHost implements ScriptEngine {
   private compileAnew(source: string): Compiled | Reply {
     const shebang = readShebang(source);
     if (typeof shebang === 'string') return error(`ERR ${oneLine(shebang)}`);
-    this.state.spendOnThisNode(source.length / COMPILED_BYTES_PER_UNIT);
+    this.state.work.spendOnThisNode(source.length / COMPILED_BYTES_PER_UNIT);
     const script = this.runner.compile(shebang.source);
     if (script.kind === 'invalid') {
       const refusal = invalidScriptReply(script);
@@ -221,14 +218,14 @@ export class ScriptHost implements ScriptEngine {
   private execute(args: Uint8Array[], machine: Machine): Reply {
     const { state } = this;
     let reply: Reply = unknownCommand;
-    const units = state.costOf(() => {
+    const units = state.work.costOf(() => {
       reply = this.replyTo(args);
     });
-    if (state.runsTransaction) stopAtLimit(reply);
+    if (state.entry.runsTransaction) stopAtLimit(reply);
     const steps = Math.ceil(units * STEPS_PER_UNIT);
     if (state.rules.scriptsPayOnce) this.paidSteps += steps;
     machine.step(COMMAND_STEPS + steps);
-    machine.memory.setHostBytes(state.heldBytes);
+    machine.memory.setHostBytes(state.entry.heldBytes);
     return reply;
   }
 
@@ -236,15 +233,17 @@ export class ScriptHost implements ScriptEngine {
     const { state, isReadOnly } = this;
     const spec = replicatedCommand(args);
     // Nodes of an older build don't know the command, and all have to come to the same result.
-    if (spec === undefined || spec.featureLevel > state.featureLevel) {
+    if (spec === undefined || spec.featureLevel > state.cluster.featureLevel) {
       if (isNodeCommand(args[0]!)) return notAllowed;
       return plainCommand(args, state) ?? unknownCommand;
     }
     if (!arityFits(spec, args.length)) return wrongCount;
     if (spec.flags.includes('noscript')) return notAllowed;
-    const { actor } = state;
+    const { actor } = state.entry;
     const refusal =
-      actor === null ? null : refusalOf(actor.name, actor.rights, spec, args, state.featureLevel);
+      actor === null
+        ? null
+        : refusalOf(actor.name, actor.rights, spec, args, state.cluster.featureLevel);
     if (refusal !== null) return refusal;
     if (isReadOnly && !spec.isRead) return onlyReads;
     const isLimited = this.lacksMemory && spec.flags.includes('denyoom');
@@ -253,11 +252,12 @@ export class ScriptHost implements ScriptEngine {
     if (hasTooMany(spec, args.length)) return wrongArity(spec.name);
     const oversized = state.rules.limitOnScriptCommands ? oversizedError(args, this.limits!) : null;
     const command =
-      oversized ?? spec.parse(args, this.limits!, state.database, state.scope.isSelectRefused);
+      oversized ??
+      spec.parse(args, this.limits!, state.entry.database, state.entry.flushRights.isSelectRefused);
     if (isError(command)) return command;
     const definition = operationsByKind.get(command.kind)!;
     // Nodes of an older build don't know the command, and all have to come to the same result.
-    if (definition.featureLevel > state.featureLevel) return unknownCommand;
+    if (definition.featureLevel > state.cluster.featureLevel) return unknownCommand;
     const isTransaction = command.kind === 'transaction';
     if (
       this.edition > 1 &&
@@ -266,8 +266,10 @@ export class ScriptHost implements ScriptEngine {
     ) {
       return notAllowed;
     }
-    return isLimited && state.isOutOfMemory
-      ? state.undoIfDataGrows(() => run(definition, state, command), this.bytesBefore)
+    return isLimited && state.cluster.isOutOfMemory
+      ? state.entry.undoIfDataGrows(() => run(definition, state, command), this.bytesBefore)
       : run(definition, state, command);
   }
 }
+
+export const newScriptHost = (state: CommandContext): ScriptEngine => new ScriptHost(state);

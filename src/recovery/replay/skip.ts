@@ -199,10 +199,10 @@ export class Skipper {
       return;
     }
     const known = this.revisions[at];
-    machine.fixedRevision = known === undefined || known === 0 ? null : revision(known);
+    machine.fixRevision(known === undefined || known === 0 ? null : revision(known));
     if (this.skips(entry)) {
       if (known === undefined && this.skipped.has(index) && mayWrite(entry))
-        machine.fixedRevision = revision(machine.revision + 1);
+        machine.fixRevision(revision(machine.revision + 1));
       applier.apply(new Entry(index, term, EntryType.Noop, record));
     } else this.compare(entry, this.outcomes[at], applier);
   }

@@ -3,12 +3,16 @@ import { type Index, revision } from '../../base/ids.ts';
 import { defaultLimits } from '../../base/limits.ts';
 import { ADMINISTRATOR } from '../../kv/access/user.ts';
 import { History } from '../../kv/changes/history.ts';
+import { KeyWriter } from '../../kv/changes/key-writer.ts';
 import { Stream } from '../../kv/collections/streams/stream.ts';
 import { ValueType } from '../../kv/collections/value-type.ts';
 import { CommandContext } from '../../kv/command-context.ts';
+import { EntryScope } from '../../kv/entry-scope.ts';
 import type { HashKey } from '../../kv/memory/half-sip-hash.ts';
+import { Observers } from '../../kv/observers.ts';
+import { ReplicatedState } from '../../kv/replicated-state.ts';
 import { microsecondsOf, NO_SCRIPT_TIME } from '../../kv/script-time.ts';
-import { ScriptHost } from '../../kv/scripts/script-host.ts';
+import { newScriptHost } from '../../kv/scripts/script-host.ts';
 import { Sessions } from '../../kv/sessions/sessions.ts';
 import { keysWhere, shiftDeadlines } from '../../kv/shift-deadlines.ts';
 import type { RestoredState } from '../../kv/snapshot/state-restorer.ts';
@@ -21,22 +25,22 @@ export function changedState(
   loaded: RestoredState,
   hashKey: HashKey,
   { adminHash, meta, resetMs, revision: raised }: RestoredCluster,
-): Pick<CommandContext, 'beginSnapshot'> {
-  const state = new CommandContext(hashKey, defaultLimits, (context) => new ScriptHost(context));
+): Pick<ReplicatedState, 'beginSnapshot'> {
+  const state = new ReplicatedState(hashKey, defaultLimits);
   const old = { ...loaded, revision: raised, parts: { ...loaded.parts, history: new History() } };
   if (resetMs === null) state.restore(old, meta.index);
   else restoreAtTime(state, old, meta.index, resetMs);
   if (adminHash === null) return state;
   state.raiseFeatureLevel(LEVEL_WITH.users);
   const rules = ['reset', 'on', `#${adminHash}`, 'allkeys', 'allchannels', 'allcommands'];
-  const refusal = state.users.set(ADMINISTRATOR, rules);
+  const refusal = state.parts.users.set(ADMINISTRATOR, rules);
   if (refusal === null) return state;
   throw new RecoveryError(`can't create the user ${ADMINISTRATOR}: ${refusal.text}`);
 }
 
 /** Takes over a state as if it had been saved at `timeMs`. The keys that change get the next revision. */
 function restoreAtTime(
-  state: CommandContext,
+  state: ReplicatedState,
   old: RestoredState,
   index: Index,
   timeMs: number,
@@ -54,15 +58,24 @@ function restoreAtTime(
   // A state's clock never goes back, so it begins at 0. What had expired will have expired at the end.
   state.restore({ ...old, clockMs: 0, parts }, index);
   state.raiseFeatureLevel(LEVEL_WITH.clockReset);
-  state.begin(index);
-  shiftDeadlines(state, byMs, revision(0));
-  for (const key of keysWhere(state, ({ type }) => type !== ValueType.String)) {
-    if (state.keyspace.typeOf(key) === ValueType.Stream) shiftIdleTimes(state, key, byMs);
-    else shiftLibraryTimes(state, key, byMs);
-  }
-  state.end();
+  shiftKeys(state, byMs);
   state.advanceClock(timeMs);
-  state.keyEvents = old.parts.keyEvents;
+  state.update({ keyEvents: old.parts.keyEvents });
+}
+
+/** Moves the times in all keys, as if the last entry had done so. */
+function shiftKeys(state: ReplicatedState, byMs: number): void {
+  const observers = new Observers();
+  const entry = new EntryScope(state, observers);
+  const writer = new KeyWriter(state, entry, observers);
+  const context = new CommandContext(state, entry, writer, newScriptHost);
+  entry.begin(state.lastApplied, false);
+  shiftDeadlines(context, byMs, revision(0));
+  for (const key of keysWhere(context, ({ type }) => type !== ValueType.String)) {
+    if (context.keyspace.typeOf(key) === ValueType.Stream) shiftIdleTimes(context, key, byMs);
+    else shiftLibraryTimes(context, key, byMs);
+  }
+  entry.end();
 }
 
 /** Keeps the idle times of a stream's consumers and pending entries. Its IDs stay, so they still rise. */

@@ -1,6 +1,6 @@
 import { INDEX_ZERO, type Index } from '../../base/ids.ts';
 import { type Reread, RereadFindings } from '../../kv/memory/reread.ts';
-import type { StateMachine } from '../../kv/state-machine.ts';
+import type { StateView } from '../../kv/state-view.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { CpuThrottle } from './cpu-throttle.ts';
 
@@ -18,7 +18,7 @@ const WALK_MS = 50_000;
  * walk.
  */
 export class MemoryWalk {
-  private readonly machine: StateMachine;
+  private readonly machine: StateView;
   private readonly clock: Clock;
   private readonly pauses: CpuThrottle;
   private walk: Reread | null = null;
@@ -34,7 +34,7 @@ export class MemoryWalk {
    *  there and found no difference. */
   intactAt: Index;
 
-  constructor(machine: StateMachine, clock: Clock) {
+  constructor(machine: StateView, clock: Clock) {
     this.machine = machine;
     this.clock = clock;
     this.pauses = new CpuThrottle(clock, PAUSE_FACTOR);

@@ -1,5 +1,5 @@
 import type { Term } from '../../base/ids.ts';
-import type { StateMachine } from '../../kv/state-machine.ts';
+import type { StateView } from '../../kv/state-view.ts';
 import type { Storage } from '../../storage/storage.ts';
 
 const SLICE_BYTES = 64 * 1024;
@@ -12,7 +12,7 @@ const PENDING_BYTES_MAX = 4 * 1024 * 1024;
  */
 export function saveWrongState(
   { snapshots }: Storage,
-  machine: StateMachine,
+  machine: StateView,
   term: Term,
   configuration: Uint8Array | null,
   done: () => void,

@@ -1,6 +1,6 @@
 import { INDEX_ZERO, type Index, indexPlus } from '../../base/ids.ts';
 import type { SnapshotInfo } from '../../base/snapshot.ts';
-import type { ExpiryFigures, StateMachine } from '../../kv/state-machine.ts';
+import type { ExpiryFigures, StateView } from '../../kv/state-view.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { HostFigures } from '../../platform/process-figures.ts';
 import type { TimeReport } from '../../protocol/cluster-time.ts';
@@ -57,7 +57,7 @@ export class NodeFigures {
   readonly prefersLeader: boolean;
   private readonly view: ViewParts;
   private readonly storage: Storage;
-  private readonly machine: StateMachine;
+  private readonly machine: StateView;
   private readonly room: DiskRoom;
   private readonly clock: Clock;
   private readonly startedMs: number;
@@ -67,7 +67,7 @@ export class NodeFigures {
     options: ReplicaOptions,
     view: ViewParts,
     storage: Storage,
-    machine: StateMachine,
+    machine: StateView,
     room: DiskRoom,
   ) {
     this.host = options.host ?? null;

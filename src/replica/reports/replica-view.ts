@@ -1,7 +1,7 @@
 import { hex } from '../../base/bytes.ts';
 import { type FeatureLevel, LEVEL_WITH, type LevelHistory } from '../../base/feature-level.ts';
 import { INDEX_ZERO, type Index, NOBODY, type NodeId, nodeId, type Term } from '../../base/ids.ts';
-import type { StateMachine } from '../../kv/state-machine.ts';
+import type { StateView } from '../../kv/state-view.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { type Announced, NOTHING_ANNOUNCED } from '../../protocol/announced.ts';
 import type { Member, Place } from '../../raft/configuration.ts';
@@ -51,7 +51,7 @@ export class ReplicaView implements NodeView {
   private readonly firstMembers: readonly Member[];
   private readonly givenPlace: Place | null;
   private readonly storage: Storage;
-  private readonly machine: StateMachine;
+  private readonly machine: StateView;
   private readonly clock: Clock;
 
   constructor(
@@ -59,7 +59,7 @@ export class ReplicaView implements NodeView {
     self: Member,
     members: readonly Member[],
     storage: Storage,
-    machine: StateMachine,
+    machine: StateView,
     room: DiskRoom,
     recoveredLevel: LevelHistory,
     elections: ElectionCounts,

@@ -5,7 +5,7 @@ import type { Prng } from '../../base/prng.ts';
 import { SNAPSHOT_BYTES_PER_TURN_MAX, SNAPSHOT_PACE } from '../../base/shares.ts';
 import type { StateSnapshot } from '../../kv/snapshot/state-snapshot.ts';
 import { StateVerifier } from '../../kv/snapshot/state-verifier.ts';
-import type { StateMachine } from '../../kv/state-machine.ts';
+import type { StateView } from '../../kv/state-view.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { SnapshotWriter } from '../../storage/snapshot/snapshot-writer.ts';
 import type { Storage } from '../../storage/storage.ts';
@@ -21,7 +21,7 @@ const LATE_PENDING_BYTES_MAX = 6 * SNAPSHOT_BYTES_PER_TURN_MAX;
 const SPREAD = 0.25;
 /**
  * A snapshot is due when replaying the log would cost five times as much as writing it. This is that
- * threshold per byte of snapshot, in the units of `StateMachine.work`.
+ * threshold per byte of snapshot, in the units of `StateView.work`.
  */
 const WORK_PER_BYTE = 1 / 20;
 /** The delay of the next attempt after a snapshot has failed. */
@@ -40,7 +40,7 @@ interface Taking {
   readonly writer: SnapshotWriter;
   readonly verifier: StateVerifier;
   readonly begunMs: number;
-  /** The value of `StateMachine.work` when the snapshot began. */
+  /** The value of `StateView.work` when the snapshot began. */
   readonly work: number;
   /** The size of the entries that were applied since then. */
   appliedBytes: number;
@@ -66,7 +66,7 @@ export class SnapshotTaker {
   /** The configuration in force, encoded; null until it is known. */
   configuration: Uint8Array | null = null;
   private readonly context: ReplicaContext;
-  private readonly machine: StateMachine;
+  private readonly machine: StateView;
   private readonly storage: Storage;
   private readonly limits: Limits;
   private readonly random: Prng;
@@ -74,7 +74,7 @@ export class SnapshotTaker {
   private readonly snapshots: SnapshotSchedule;
   private taking: Taking | null = null;
   private dueBytes = 0;
-  /** When `StateMachine.work` reaches this, the next snapshot is due, however short the log is. */
+  /** When `StateView.work` reaches this, the next snapshot is due, however short the log is. */
   private dueWork = 0;
   private notBeforeMs = 0;
   /** A snapshot that covers this index was requested; 0: none was. */
@@ -291,7 +291,7 @@ export class SnapshotTaker {
 
   /**
    * Sets the thresholds at which the next snapshot is due, with random jitter.
-   * @param work the value of `StateMachine.work` at the last snapshot
+   * @param work the value of `StateView.work` at the last snapshot
    */
   private drawDue(work: number): void {
     const { snapshotLogBytesMin, snapshotLogFactor, snapshotWorkMin } = this.limits;

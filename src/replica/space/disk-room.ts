@@ -1,6 +1,6 @@
 import type { Index } from '../../base/ids.ts';
 import type { Limits } from '../../base/limits.ts';
-import type { StateMachine } from '../../kv/state-machine.ts';
+import type { StateView } from '../../kv/state-view.ts';
 import type { SegmentRequest, SegmentRule, Storage } from '../../storage/storage.ts';
 import type { Turns } from '../turns.ts';
 
@@ -57,7 +57,7 @@ export const LOW_SHARE = 0.25;
  */
 export class DiskRoom {
   private readonly storage: Storage;
-  private readonly machine: StateMachine;
+  private readonly machine: StateView;
   private readonly turns: Turns;
   private readonly segmentBytes: number;
   /** The most bytes by which the log in memory can be ahead of the log on disk. */
@@ -84,7 +84,7 @@ export class DiskRoom {
    *  no room for it. */
   snapshotFailed = false;
 
-  constructor(storage: Storage, machine: StateMachine, turns: Turns, limits: Limits) {
+  constructor(storage: Storage, machine: StateView, turns: Turns, limits: Limits) {
     this.storage = storage;
     this.machine = machine;
     this.turns = turns;

@@ -4,7 +4,7 @@ import { LEVEL_WITH } from '../../base/feature-level.ts';
 import { INDEX_ZERO, type Index, indexPlus, type NodeId } from '../../base/ids.ts';
 import { decodeCommand } from '../../kv/commands/command.ts';
 import { mayGrow } from '../../kv/commands/growth.ts';
-import type { StateMachine } from '../../kv/state-machine.ts';
+import type { StateView } from '../../kv/state-view.ts';
 import type { Progress } from '../../raft/progress.ts';
 import type { Raft } from '../../raft/raft.ts';
 import { SILENT_AFTER_MS } from '../node-view.ts';
@@ -20,7 +20,7 @@ const STEP_SHARE = 1 / 8;
 /** An entry still counts as a delete if this fraction of a segment in it deletes nothing. */
 const BALLAST_SHARE = 1 / 256;
 
-type Machine = Pick<StateMachine, 'lastApplied' | 'dataBytes'>;
+type Machine = Pick<StateView, 'lastApplied' | 'dataBytes'>;
 
 interface Report {
   readonly diskBytes: number;

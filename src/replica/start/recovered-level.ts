@@ -1,10 +1,10 @@
 import { type FeatureLevel, LevelHistory } from '../../base/feature-level.ts';
-import type { StateMachine } from '../../kv/state-machine.ts';
+import type { StateView } from '../../kv/state-view.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Failure } from '../failure.ts';
 
 /** The cluster's feature level after a start: in the restored snapshot, and in the log after it. */
-export function recoveredLevel({ recovered }: Storage, machine: StateMachine): LevelHistory {
+export function recoveredLevel({ recovered }: Storage, machine: StateView): LevelHistory {
   const levels = new LevelHistory(recovered.levelRises);
   const { snapshot } = recovered;
   if (snapshot !== null) levels.restore(snapshot.index, machine.featureLevel);

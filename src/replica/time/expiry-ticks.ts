@@ -1,6 +1,6 @@
 import { LEVEL_WITH } from '../../base/feature-level.ts';
 import { encodeCommand } from '../../kv/commands/command.ts';
-import type { StateMachine } from '../../kv/state-machine.ts';
+import type { StateView } from '../../kv/state-view.ts';
 import type { RaftDriver } from '../raft-driver.ts';
 import type { LogTime } from './log-time.ts';
 
@@ -14,12 +14,12 @@ const PAUSE_MS = 40;
  * while one is in flight.
  */
 export class ExpiryTicks {
-  private readonly machine: StateMachine;
+  private readonly machine: StateView;
   private readonly driver: RaftDriver;
   private readonly time: LogTime;
   private pausedUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(machine: StateMachine, driver: RaftDriver, time: LogTime) {
+  constructor(machine: StateView, driver: RaftDriver, time: LogTime) {
     this.machine = machine;
     this.driver = driver;
     this.time = time;

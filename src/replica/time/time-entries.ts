@@ -2,7 +2,7 @@ import { LEVEL_WITH } from '../../base/feature-level.ts';
 import type { Index } from '../../base/ids.ts';
 import { encodeCommand } from '../../kv/commands/command.ts';
 import type { Command } from '../../kv/commands/definitions.ts';
-import type { StateMachine } from '../../kv/state-machine.ts';
+import type { StateView } from '../../kv/state-view.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { RaftStatus } from '../../raft/status.ts';
 import { type LeaderClock, STEP_MS } from './leader-clock.ts';
@@ -18,7 +18,7 @@ export type Append = (record: Uint8Array, timeMs: number, nowMs: number) => Inde
  */
 export class TimeEntries {
   private readonly status: RaftStatus;
-  private readonly machine: StateMachine;
+  private readonly machine: StateView;
   private readonly clock: LeaderClock;
   private readonly append: Append;
   /** Whether the time is settled at the end of the log; null while unapplied entries of earlier leaders
@@ -27,7 +27,7 @@ export class TimeEntries {
   /** How far the clock has stepped since the last entry. */
   private stepMs = 0;
 
-  constructor(status: RaftStatus, machine: StateMachine, clock: LeaderClock, append: Append) {
+  constructor(status: RaftStatus, machine: StateView, clock: LeaderClock, append: Append) {
     this.status = status;
     this.machine = machine;
     this.clock = clock;

@@ -6,7 +6,7 @@ import { sha256 } from '../../base/sha256.ts';
 import { TermRuns } from '../../base/term-runs.ts';
 import { encodeCommand } from '../../kv/commands/command.ts';
 import { encodeOperation } from '../../kv/commands/transaction.ts';
-import type { StateMachine } from '../../kv/state-machine.ts';
+import type { StateView } from '../../kv/state-view.ts';
 import { decodeConfiguration } from '../../raft/configuration.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Turns } from '../../replica/turns.ts';
@@ -30,7 +30,7 @@ interface Leader {
  */
 export class FirstAdministrator {
   private readonly options: NodeOptions;
-  private readonly machine: StateMachine;
+  private readonly machine: StateView;
   private readonly turns: Turns;
   /** The SHA-256 of the password; null: this node creates no user. */
   private readonly secret: Uint8Array | null;
@@ -44,7 +44,7 @@ export class FirstAdministrator {
   /** The password's hash; null before hashing has started, and empty while it runs. */
   private hash: string | null = null;
 
-  constructor(options: NodeOptions, storage: Storage, machine: StateMachine, turns: Turns) {
+  constructor(options: NodeOptions, storage: Storage, machine: StateView, turns: Turns) {
     const { recovered, state } = storage;
     const password = options.adminPassword ?? null;
     this.options = options;

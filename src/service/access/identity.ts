@@ -3,7 +3,7 @@ import type { Rights } from '../../kv/access/rights.ts';
 import { DEFAULT_NAME } from '../../kv/access/user.ts';
 import type { Account } from '../../kv/access/users.ts';
 import type { CommandUser } from '../../kv/commands/command.ts';
-import type { StateMachine } from '../../kv/state-machine.ts';
+import type { StateView } from '../../kv/state-view.ts';
 import type { CommandSpec } from '../../protocol/commands/command-table.ts';
 import { type ErrorReply, notLoggedIn } from '../../protocol/errors.ts';
 import type { FirstAdministrator } from './first-administrator.ts';
@@ -25,7 +25,7 @@ export class Identity {
   isMember = false;
   /** The nonce that a follower has to answer to prove that it is a member (protocol/forwarding.ts). */
   challenge: Uint8Array | null = null;
-  private readonly machine: StateMachine;
+  private readonly machine: StateView;
   private readonly firstAdministrator: FirstAdministrator;
   /** The account as it was at the login or the last `review`; null: there was no login, so the user is
    *  `default`. */
@@ -35,7 +35,7 @@ export class Identity {
   private current: Account | null = null;
   private seen = -1;
 
-  constructor(machine: StateMachine, firstAdministrator: FirstAdministrator) {
+  constructor(machine: StateView, firstAdministrator: FirstAdministrator) {
     this.machine = machine;
     this.firstAdministrator = firstAdministrator;
   }

@@ -2,7 +2,7 @@ import { bytesEqual, bytesOf, hex } from '../../base/bytes.ts';
 import type { Reply } from '../../base/reply.ts';
 import { sha256 } from '../../base/sha256.ts';
 import type { Account } from '../../kv/access/users.ts';
-import type { StateMachine } from '../../kv/state-machine.ts';
+import type { StateView } from '../../kv/state-view.ts';
 import type { Passwords } from '../../platform/passwords.ts';
 import { tryAgain, wrongPassword } from '../../protocol/errors.ts';
 import type { NodeView } from '../../replica/node-view.ts';
@@ -50,7 +50,7 @@ interface Host {
  * host. A password that was right before is accepted at once.
  */
 export class Logins {
-  private readonly machine: StateMachine;
+  private readonly machine: StateView;
   private readonly view: NodeView;
   private readonly passwords: Passwords;
   private readonly firstAdministrator: FirstAdministrator;

@@ -1,6 +1,6 @@
 import { Queue } from '../../base/queue.ts';
 import { FEED_BYTES_PER_TURN, FEED_PACE } from '../../base/shares.ts';
-import type { StateMachine } from '../../kv/state-machine.ts';
+import type { StateView } from '../../kv/state-view.ts';
 import { type ChangeWait, PAGE_BYTES } from './change-wait.ts';
 import { SharedSearch } from './shared-search.ts';
 
@@ -13,7 +13,7 @@ const COLLECTED_BYTES_MAX = 8 * PAGE_BYTES;
  * searches: one follows the end of the history, and one brings those that begin earlier up to there.
  */
 export class ChangeReaders {
-  private readonly machine: StateMachine;
+  private readonly machine: StateView;
   /** The commands that have left a search, most of them to reply. */
   private readonly ready = new Queue<ChangeWait>();
   private readonly following: SharedSearch;
@@ -23,7 +23,7 @@ export class ChangeReaders {
   /** No command of `following` times out before this time. */
   private earliestMs = Number.POSITIVE_INFINITY;
 
-  constructor(machine: StateMachine) {
+  constructor(machine: StateView) {
     this.machine = machine;
     this.following = new SharedSearch(machine, (wait) => this.ready.push(wait));
     this.catchingUp = new SharedSearch(machine, (wait) => this.ready.push(wait));

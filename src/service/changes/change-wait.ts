@@ -4,7 +4,7 @@ import { FEED_BYTES_PER_TURN } from '../../base/shares.ts';
 import { databaseRefusal } from '../../kv/access/refusal.ts';
 import { READ } from '../../kv/access/user.ts';
 import type { Change } from '../../kv/changes/history.ts';
-import type { StateMachine } from '../../kv/state-machine.ts';
+import type { StateView } from '../../kv/state-view.ts';
 import { findCommand } from '../../protocol/commands/command-table.ts';
 import { tooOldRevision } from '../../protocol/errors.ts';
 import type { Identity } from '../access/identity.ts';
@@ -55,13 +55,13 @@ export class ChangeWait implements Deferred {
   private found: Change[] = [];
   private foundBytes = 0;
   private instead: ErrorReply | null = null;
-  private readonly machine: StateMachine;
+  private readonly machine: StateView;
   private readonly readers: ChangeReaders;
 
   constructor(
     connection: Reader,
     readers: ChangeReaders,
-    machine: StateMachine,
+    machine: StateView,
     prefix: Uint8Array,
     from: number,
   ) {
@@ -98,7 +98,7 @@ export class ChangeWait implements Deferred {
     // The user may have lost the permission during the wait.
     const refusal =
       identity.refusalTo(findCommand(NAME)!, [NAME, prefix]) ??
-      databaseRefusal({ actor: identity.account, databaseCount: machine.databaseCount }, database);
+      databaseRefusal({ entry: { actor: identity.account }, cluster: machine }, database);
     if (refusal !== null) return refusal;
     this.lastBytes = OVERHEAD_BYTES;
     const tooOld = this.state === 'alone' && this.found.length === 0 ? this.readSlice() : null;

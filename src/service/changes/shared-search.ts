@@ -1,5 +1,5 @@
 import { type Change, visited } from '../../kv/changes/history.ts';
-import type { StateMachine } from '../../kv/state-machine.ts';
+import type { StateView } from '../../kv/state-view.ts';
 import type { ChangeWait, SearchState } from './change-wait.ts';
 import { PrefixTree } from './prefix-tree.ts';
 
@@ -10,7 +10,7 @@ import { PrefixTree } from './prefix-tree.ts';
 export class SharedSearch {
   /** The revision at which the walk continues. */
   next = 0;
-  private readonly machine: StateMachine;
+  private readonly machine: StateView;
   private readonly released: (wait: ChangeWait) => void;
   private readonly members = new Set<ChangeWait>();
   /** The members whose first revision the walk hasn't reached, the earliest last. */
@@ -21,7 +21,7 @@ export class SharedSearch {
   private readonly served = new Set<ChangeWait>();
 
   /** @param released gets each command that leaves the search */
-  constructor(machine: StateMachine, released: (wait: ChangeWait) => void) {
+  constructor(machine: StateView, released: (wait: ChangeWait) => void) {
     this.machine = machine;
     this.released = released;
   }

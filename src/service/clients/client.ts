@@ -5,7 +5,7 @@ import type { Reply } from '../../base/reply.ts';
 import type { Rights } from '../../kv/access/rights.ts';
 import type { CommandSession } from '../../kv/commands/command.ts';
 import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
-import type { StateMachine } from '../../kv/state-machine.ts';
+import type { StateView } from '../../kv/state-view.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Passwords } from '../../platform/passwords.ts';
 import type { ConnectionCommand } from '../../protocol/commands/connection.ts';
@@ -180,7 +180,7 @@ export interface NodeParts {
   /** The limits once the cluster has the feature level of this build. */
   readonly fullLimits: Limits;
   readonly view: NodeView;
-  readonly machine: StateMachine;
+  readonly machine: StateView;
   readonly members: Members;
   /** The arena in which the log records of new commands are allocated. */
   readonly records: Arena;

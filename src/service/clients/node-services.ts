@@ -3,7 +3,7 @@ import { FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../../base/feature-level.ts';
 import { type Limits, limitsAt } from '../../base/limits.ts';
 import type { Prng } from '../../base/prng.ts';
 import { sha1Hex } from '../../base/sha1.ts';
-import type { StateMachine } from '../../kv/state-machine.ts';
+import type { StateView } from '../../kv/state-view.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Passwords } from '../../platform/passwords.ts';
@@ -37,7 +37,7 @@ export class NodeServices implements NodeParts {
   // For the handlers of commands, as described in `NodeParts`.
   readonly fullLimits: Limits;
   readonly view: NodeView;
-  readonly machine: StateMachine;
+  readonly machine: StateView;
   readonly members: Members;
   readonly records = new Arena();
   readonly router: Router;

@@ -4,7 +4,7 @@ import { bulk, push, type Reply } from '../../base/reply.ts';
 import type { Rights } from '../../kv/access/rights.ts';
 import { READ } from '../../kv/access/user.ts';
 import type { Publication } from '../../kv/changes/publications.ts';
-import type { StateMachine } from '../../kv/state-machine.ts';
+import type { StateView } from '../../kv/state-view.ts';
 import { type ProtocolVersion, RespWriter } from '../../protocol/resp/reply-writer.ts';
 import type { ServerMode } from '../sentinel/server-mode.ts';
 import { ChannelPattern } from './channel-pattern.ts';
@@ -25,7 +25,7 @@ export interface Subscriber {
   shed(): void;
 }
 
-/** The cost of passing one message to one client, in the unit of `StateMachine.work`. */
+/** The cost of passing one message to one client, in the unit of `StateView.work`. */
 const WORK_PER_RECEIVER = 1;
 const BYTES_PER_UNIT = 256;
 const STEPS_PER_UNIT = 256;
@@ -45,7 +45,7 @@ interface Audience {
  */
 export class Subscriptions {
   readonly start: DeliveryStart = new DeliveryStart();
-  private readonly machine: StateMachine;
+  private readonly machine: StateView;
   /** The channels on which only this node publishes. */
   private reserved: ReadonlySet<string> = new Set();
   /** The subscribers of each channel or pattern. No entry is empty. */
@@ -55,7 +55,7 @@ export class Subscriptions {
     shard: new Map(),
   };
 
-  constructor(machine: StateMachine) {
+  constructor(machine: StateView) {
     this.machine = machine;
   }
 

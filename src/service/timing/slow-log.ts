@@ -5,7 +5,7 @@ import { mainKeysOf } from '../../kv/commands/command-keys.ts';
 import { type Command, definitionOf } from '../../kv/commands/definitions.ts';
 import { commandIn } from '../../kv/commands/transaction.ts';
 import { type ChangedSettings, shownSettings } from '../../kv/redis-settings.ts';
-import type { StateMachine } from '../../kv/state-machine.ts';
+import type { StateView } from '../../kv/state-view.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Origin, Request } from '../requests/request.ts';
 
@@ -37,9 +37,9 @@ export class SlowLog {
   private thresholdMs = 0;
   private lengthMax = 0;
   private readonly clock: Clock;
-  private readonly machine: StateMachine;
+  private readonly machine: StateView;
 
-  constructor(clock: Clock, machine: StateMachine) {
+  constructor(clock: Clock, machine: StateView) {
     this.clock = clock;
     this.machine = machine;
   }

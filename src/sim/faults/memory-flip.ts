@@ -1,7 +1,7 @@
 import { bytesOf } from '../../base/bytes.ts';
 import type { Prng } from '../../base/prng.ts';
 import { encodeCommand } from '../../kv/commands/command.ts';
-import type { StateMachine } from '../../kv/state-machine.ts';
+import type { StateView } from '../../kv/state-view.ts';
 import { pick } from '../pick.ts';
 
 /**
@@ -10,7 +10,7 @@ import { pick } from '../pick.ts';
  * @param key the key to damage, as a byte string; by default, one is drawn
  * @returns the key; null if there is no value to change
  */
-export function flipValue(machine: StateMachine, random: Prng, key?: string): string | null {
+export function flipValue(machine: StateView, random: Prng, key?: string): string | null {
   const keys = (key === undefined ? [...machine.keysFrom('')] : [key]).filter(
     (each) => readValue(machine, each) !== '',
   );
@@ -26,7 +26,7 @@ export function flipValue(machine: StateMachine, random: Prng, key?: string): st
  * @returns false if there is no such copy
  */
 export function flipBit(
-  machine: StateMachine,
+  machine: StateView,
   value: string,
   random: Prng,
   matters: () => boolean,
@@ -43,7 +43,7 @@ export function flipBit(
 }
 
 /** The value that a client would read; empty if there is none. @param key a byte string */
-export function readValue(machine: StateMachine, key: string): string {
+export function readValue(machine: StateView, key: string): string {
   const record = encodeCommand({ kind: 'get', key: bytesOf(key) });
   const reply = machine.read(record, machine.clockMs, false);
   return reply?.kind === 'bulk' ? reply.bytes : '';

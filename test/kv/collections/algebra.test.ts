@@ -4,16 +4,15 @@ import { bytesOf } from '../../../src/base/bytes.ts';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { blocksOf } from '../../../src/kv/collections/block.ts';
-import type { CommandContext } from '../../../src/kv/command-context.ts';
 import { slow } from '../../amount.ts';
+import { contextOf } from '../context-of.ts';
 import { machineOfLevel } from '../snapshots.ts';
 import { TestMachine } from '../test-machine.ts';
 
 // Results that are built in bulk must equal those that are built member by member.
 
 const newMachine = (): TestMachine => new TestMachine({}, machineOfLevel(FEATURE_LEVEL));
-const stateOf = ({ machine }: TestMachine) =>
-  (machine as unknown as { state: CommandContext }).state;
+const stateOf = ({ machine }: TestMachine) => contextOf(machine);
 
 /** The type and the cell of a key. That of a large collection has the hash of its content. */
 function cellOf(kv: TestMachine, key: string): unknown {

@@ -7,8 +7,9 @@ import { type Command, decodeCommand } from '../../../src/kv/commands/command.ts
 import { definitionOf } from '../../../src/kv/commands/definitions.ts';
 import { RESP_MEASURE } from '../../../src/kv/commands/reply-size.ts';
 import { RereadFindings } from '../../../src/kv/memory/reread.ts';
+import { removalsAfter } from '../../../src/kv/remove-due.ts';
 import type { StateSnapshot } from '../../../src/kv/snapshot/state-snapshot.ts';
-import { removalsAfter, StateMachine } from '../../../src/kv/state-machine.ts';
+import { StateMachine } from '../../../src/kv/state-machine.ts';
 import { OTHER_HASH_KEY, restoreState, takeAll } from '../snapshots.ts';
 import type { Build, Counters } from './build.ts';
 import { LogWriter } from './log-writer.ts';

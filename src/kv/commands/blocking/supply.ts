@@ -47,7 +47,7 @@ export class KeySupply {
   }
 
   for(want: Want): Supply {
-    return this.state.inDatabase(this.database, () => this.find(want));
+    return this.state.entry.inDatabase(this.database, () => this.find(want));
   }
 
   private find(want: Want): Supply {

@@ -48,7 +48,8 @@ function nameError(name: string): ErrorReply | null {
 }
 
 /** Returns the users to a command that goes through all of them, and counts that work. */
-function allUsers({ users, work }: CommandContext): Users {
+function allUsers({ cluster, work }: CommandContext): Users {
+  const { users } = cluster.parts;
   work.measureArithmetic(users.passUnits);
   return users;
 }
@@ -117,7 +118,7 @@ export const getUser = defineCommand({
   encoding: fields({ name: 'rest' }),
   parse: ([, , name]) => ({ kind: 'acl|getuser', name: name! }),
   apply(state, { name }) {
-    const user = state.users.find(byteString(name))?.rights.user;
+    const user = state.cluster.parts.users.find(byteString(name))?.rights.user;
     if (user === undefined) return NULL;
     const { channels, commands, isOn, keys, needsNoPassword, passwords } = user;
     const flags = [isOn ? 'on' : 'off', ...(needsNoPassword ? ['nopass'] : [])];

@@ -18,7 +18,11 @@ export const timeSettled = defineOperation({
   opcode: 102,
   encoding: fields({ isSettled: 'flag' }),
   apply(state, { isSettled }) {
-    state.unsettledSince = isSettled ? null : (state.unsettledSince ?? state.revision);
+    state.cluster.update({
+      unsettledSince: isSettled
+        ? null
+        : (state.cluster.parts.unsettledSince ?? state.cluster.revision),
+    });
     return OK;
   },
 });
@@ -31,7 +35,8 @@ export const timeStep = defineOperation({
   opcode: 103,
   encoding: fields({ stepMs: 'u64' }),
   apply(state, { stepMs }) {
-    if (state.unsettledSince !== null) shiftDeadlines(state, stepMs, state.unsettledSince);
+    if (state.cluster.parts.unsettledSince !== null)
+      shiftDeadlines(state, stepMs, state.cluster.parts.unsettledSince);
     return OK;
   },
 });

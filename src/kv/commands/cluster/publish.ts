@@ -37,7 +37,7 @@ export const publish = defineCommand({
   parse: (args, limits) => parsePublish(args, limits, false),
   apply(state, { isSharded, channel, message }) {
     state.spendOnBytes(message.length);
-    state.sendMessage(byteString(channel), byteString(message), isSharded);
+    state.events.sendMessage(byteString(channel), byteString(message), isSharded);
     // The reply must be the same on all nodes, but their numbers of subscribers differ.
     return integer(0);
   },

@@ -101,7 +101,7 @@ export const configSet = defineCommand({
       : { kind: 'newersettings', ...all };
   },
   apply(state, { dataBytesMax }) {
-    state.dataBytesMax = dataBytesMax;
+    state.cluster.update({ dataBytesMax });
     return OK;
   },
 });
@@ -135,8 +135,8 @@ export const settings = defineOperation({
   featureLevel: 3,
   changesSettings: true,
   apply(state, { changesLimit, dataBytesMax, keyEvents }) {
-    if (changesLimit) state.dataBytesMax = dataBytesMax;
-    state.keyEvents = keyEvents & EARLIER_EVENTS;
+    if (changesLimit) state.cluster.update({ dataBytesMax });
+    state.cluster.update({ keyEvents: keyEvents & EARLIER_EVENTS });
     return OK;
   },
 });
@@ -155,12 +155,12 @@ export const settingsV2 = defineOperation({
   featureLevel: 7,
   changesSettings: true,
   apply(state, { changesLimit, dataBytesMax, changesEvents, keyEvents, others }) {
-    const changed = new Map([...state.settings, ...decodeSettings(others)]);
-    if (databaseCountOf(changed) < state.databaseCount)
+    const changed = new Map([...state.cluster.parts.settings, ...decodeSettings(others)]);
+    if (databaseCountOf(changed) < state.cluster.databaseCount)
       return failed(DATABASES_SETTING, "the number of databases can't be lowered");
-    if (changesLimit) state.dataBytesMax = dataBytesMax;
-    if (changesEvents) state.keyEvents = keyEvents & EVENTS_MAX;
-    if (others.length > 0) state.settings = changed;
+    if (changesLimit) state.cluster.update({ dataBytesMax });
+    if (changesEvents) state.cluster.update({ keyEvents: keyEvents & EVENTS_MAX });
+    if (others.length > 0) state.cluster.update({ settings: changed });
     return OK;
   },
 });

@@ -142,7 +142,7 @@ function applySearch(
   const places = resultOf(state, search);
   if (places === null) return noSuchMember;
   if (destination === undefined) return placesReply(state, places, search);
-  state.eventNames = { set: name === 'geosearchstore' ? name : 'georadiusstore', del: 'del' };
+  state.events.useNames({ set: name === 'geosearchstore' ? name : 'georadiusstore', del: 'del' });
   return storePlaces(state, destination, places, search);
 }
 

@@ -130,7 +130,7 @@ function storeChanged(
 ): void {
   const isDeleted = results.includes(DELETED);
   if (!isDeleted && !results.includes(CHANGED)) return;
-  state.eventNames = { set: isDeleted ? 'hdel' : event, del: 'del' };
+  state.events.useNames({ set: isDeleted ? 'hdel' : event, del: 'del' });
   store(state, key, hash);
 }
 
@@ -455,10 +455,10 @@ export const hsetex = defineCommand({
     const hasTime = expiry === 'after' || expiry === 'at';
     const isPast = hasTime && deadlineAfter(state, command, NO_DEADLINE) <= state.clockMs;
     const hasKey = hash.count > 0 || isDeleted;
-    if (isPast && state.hasCompleteKeyEvents) storeExpired(state, key, hasKey ? hash : null);
+    if (isPast && state.events.areComplete) storeExpired(state, key, hasKey ? hash : null);
     else {
       if (hasKey) store(state, key, hash);
-      if (hasTime) state.notifyKeyEvent('h', 'hexpire', key);
+      if (hasTime) state.events.notify('h', 'hexpire', key);
     }
     return integer(1);
   },
@@ -467,12 +467,12 @@ export const hsetex = defineCommand({
 /** Ends an HSETEX whose time has passed. As in Redis, the events say that the fields were set and then
  *  deleted. @param hash null: the key doesn't exist */
 function storeExpired(state: CommandContext, key: Uint8Array, hash: Fields | null): void {
-  if (hash === null) state.notifyKeyEvent('n', 'new', key);
-  state.notifyKeyEvent('h', 'hset', key);
-  state.eventNames = { set: 'hdel', del: 'del' };
+  if (hash === null) state.events.notify('n', 'new', key);
+  state.events.notify('h', 'hset', key);
+  state.events.useNames({ set: 'hdel', del: 'del' });
   if (hash !== null) store(state, key, hash);
   else {
-    state.notifyKeyEvent('h', 'hdel', key);
-    state.notifyKeyEvent('g', 'del', key);
+    state.events.notify('h', 'hdel', key);
+    state.events.notify('g', 'del', key);
   }
 }

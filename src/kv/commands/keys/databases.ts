@@ -42,7 +42,7 @@ export const select = defineOperation({
   opcode: 45,
   encoding: fields({ database: 'u32' }),
   apply(state, { database }) {
-    if (state.runsTransaction) state.select(database);
+    if (state.entry.runsTransaction) state.entry.select(database);
     return OK;
   },
 });

@@ -92,20 +92,20 @@ function renameKey(state: CommandContext, key: Uint8Array, newKey: Uint8Array): 
   const item = state.copyOf(key);
   state.delete(key);
   putCopy(state, newKey, item, () => {
-    state.notifyKeyEvent('g', 'rename_from', key);
-    state.notifyKeyEvent('g', 'rename_to', newKey);
+    state.events.notify('g', 'rename_from', key);
+    state.events.notify('g', 'rename_to', newKey);
   });
 }
 
 /** Gives a key the value and the deadline of another. As in Redis, the key counts as new even if it is
  *  overwritten. @param notify publishes the events of the command */
 function putCopy(state: CommandContext, key: Uint8Array, item: KeptItem, notify: () => void): void {
-  const { hasCompleteKeyEvents } = state;
+  const hasCompleteKeyEvents = state.events.areComplete;
   const before = hasCompleteKeyEvents ? state.keyspace.typeOf(key) : undefined;
   state.put(key, item, item.deadlineMs);
-  if (!hasCompleteKeyEvents || before !== undefined) state.notifyKeyEvent('n', 'new', key);
+  if (!hasCompleteKeyEvents || before !== undefined) state.events.notify('n', 'new', key);
   notify();
-  state.notifyOverwritten(key, before, item.type);
+  state.events.notifyOverwritten(key, before, item.type);
 }
 
 export const copy = defineCommand({
@@ -137,7 +137,7 @@ export const copy = defineCommand({
     if (database === selected) return wrong ?? { kind: 'copy', replace, source, destination };
     return wrong ?? { kind: 'copyto', database, replace, source, destination };
   },
-  apply: (state, command) => copyKey(state, command, state.database),
+  apply: (state, command) => copyKey(state, command, state.entry.database),
 });
 
 /** COPY into another database. */
@@ -158,18 +158,18 @@ function copyKey(
   { source, destination, replace }: CopyFields,
   database: number,
 ): Reply {
-  if (database === state.database && bytesEqual(source, destination)) return SAME_OBJECT;
+  if (database === state.entry.database && bytesEqual(source, destination)) return SAME_OBJECT;
   if (!state.keyspace.has(source)) return integer(0);
   if (existsIn(state, database, destination) && !replace) return integer(0);
   state.spendOnCell(source);
   const item = state.copyOf(source);
-  const notify = () => state.notifyKeyEvent('g', 'copy_to', destination);
-  state.inDatabase(database, () => putCopy(state, destination, item, notify));
+  const notify = () => state.events.notify('g', 'copy_to', destination);
+  state.entry.inDatabase(database, () => putCopy(state, destination, item, notify));
   return integer(1);
 }
 
 const existsIn = (state: CommandContext, database: number, key: Uint8Array): boolean =>
-  state.inDatabase(database, () => state.keyspace.has(key));
+  state.entry.inDatabase(database, () => state.keyspace.has(key));
 
 export const move = defineCommand({
   name: 'move',
@@ -194,14 +194,14 @@ export const move = defineCommand({
   apply(state, { database, key }) {
     const refusal = databaseRefusal(state, database);
     if (refusal !== null) return refusal;
-    if (database === state.database) return SAME_OBJECT;
+    if (database === state.entry.database) return SAME_OBJECT;
     if (!state.keyspace.has(key) || existsIn(state, database, key)) return integer(0);
     state.spendOnCell(key);
     const item = state.copyOf(key);
     state.delete(key);
-    state.inDatabase(database, () => state.put(key, item, item.deadlineMs));
-    state.notifyKeyEvent('g', 'move_from', key);
-    state.inDatabase(database, () => state.notifyKeyEvent('g', 'move_to', key));
+    state.entry.inDatabase(database, () => state.put(key, item, item.deadlineMs));
+    state.events.notify('g', 'move_from', key);
+    state.entry.inDatabase(database, () => state.events.notify('g', 'move_to', key));
     return integer(1);
   },
 });

@@ -29,7 +29,7 @@ export function wantedType(stored: Uint8Array): string | null {
 }
 
 /** Whether the current user may see the name of a key. Keys that the user may not read stay hidden. */
-export const maySee = ({ actor }: CommandContext, key: string): boolean =>
+export const maySee = ({ entry: { actor } }: CommandContext, key: string): boolean =>
   actor === null || actor.rights.mayAccess(key, READ);
 
 export function page(cursor: number | string, found: readonly Reply[]): Reply {

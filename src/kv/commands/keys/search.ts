@@ -133,7 +133,7 @@ export const scan = defineCommand({
     if (type !== null && type !== 'string' && !keyspace.hasCollections) return page(0, found);
     const glob = new Glob(byteString(command.pattern));
     // A script gets no pages larger than COUNT: they would save no log entry, and would cost it steps.
-    const isHint = state.rules.fullScanPages && !state.runsScript;
+    const isHint = state.rules.fullScanPages && !state.entry.runsScript;
     const start = command.cursor === 0 ? Number.POSITIVE_INFINITY : command.cursor;
     // Looking for the prefix would cost more than each of a script's short pages.
     const mayProbe = isHint || command.cursor === 0 || command.count >= FULL_PAGE_KEYS;
@@ -214,7 +214,7 @@ export const randomkey = defineCommand({
   apply(state) {
     const { keyspace } = state;
     if (keyspace.size === 0) return NULL;
-    const prng = new Prng(state.lastApplied);
+    const prng = new Prng(state.cluster.lastApplied);
     for (let draws = 0; draws < DRAWS_MAX; draws++) {
       state.spend(keyspace.storedSize / SKIPPED_KEYS_PER_UNIT);
       const item = keyspace.itemAt(prng.below(keyspace.storedSize))!;

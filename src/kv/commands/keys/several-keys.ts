@@ -163,7 +163,7 @@ export const msetex = defineCommand({
     if (condition === 'xx' && !pairs.every(exists)) return integer(0);
     state.spend(WRITE_UNITS * pairs.length);
     for (const pair of pairs) {
-      if (state.isUndoTooLarge) return outOfMemory;
+      if (state.entry.isUndoTooLarge) return outOfMemory;
       setWithTime(state, pair, command);
     }
     return integer(1);
@@ -176,9 +176,9 @@ function setWithTime(state: CommandContext, { key, value }: Pair, time: ExpiryFi
   const deadlineMs = deadlineAfter(state, key, time);
   state.setExpiring(key, value, deadlineMs);
   if (deadlineMs !== null && deadlineMs <= state.clockMs) return; // The past deadline deleted the key.
-  state.notifyOverwritten(key, before, ValueType.String);
-  if (deadlineMs !== null && time.expiry !== 'keep') state.notifyKeyEvent('g', 'expire', key);
-  state.notifyKeyEvent('$', 'set', key);
+  state.events.notifyOverwritten(key, before, ValueType.String);
+  if (deadlineMs !== null && time.expiry !== 'keep') state.events.notify('g', 'expire', key);
+  state.events.notify('$', 'set', key);
 }
 
 /** Parses the keys and values after the first argument. */
@@ -199,7 +199,7 @@ function parsePairs(
 function setAll(state: CommandContext, pairs: readonly Pair[]): Reply {
   state.spend(WRITE_UNITS * pairs.length);
   for (const { key, value } of pairs) {
-    if (state.isUndoTooLarge) return outOfMemory;
+    if (state.entry.isUndoTooLarge) return outOfMemory;
     state.set(key, value);
   }
   return OK;

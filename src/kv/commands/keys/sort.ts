@@ -193,7 +193,7 @@ function selected(
   if (type === 'zset' && isDescending)
     return namesOf(sortedSetOf(state, key).reversed(size - to, size - from));
   // A set has no defined order, so it is sorted anyway if the result is stored or goes to a script.
-  if (type === 'set' && (storeAt !== -1 || state.runsScript))
+  if (type === 'set' && (storeAt !== -1 || state.entry.runsScript))
     return sorted(state, elements, { ...options, by: null, isAlphabetic: true }, { from, to });
   return namesOf(elements.entries(from, to));
 }
@@ -209,7 +209,7 @@ function sort(
   emit: (value: string | null) => void,
 ): ErrorReply | null {
   const { by, gets } = options;
-  const mayReadAll = state.actor === null || state.actor.rights.mayAccessAllKeys(READ);
+  const mayReadAll = state.entry.actor === null || state.entry.actor.rights.mayAccessAllKeys(READ);
   if (!mayReadAll && by?.includes('*')) return denied('BY');
   if (!mayReadAll && gets.some((pattern) => pattern !== '#')) return denied('GET');
   const elements = selected(state, key, options);

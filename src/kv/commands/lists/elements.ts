@@ -104,7 +104,7 @@ export const ltrim = defineCommand({
     const list = openList(state, key);
     const { count } = list;
     const { from, to } = ranksBetween(count, start, stop);
-    if (from === 0 && to === count) state.notifyKeyEvent('l', 'ltrim', key);
+    if (from === 0 && to === count) state.events.notify('l', 'ltrim', key);
     else {
       state.work.surcharge((WRITE_UNITS * (count - (to - from))) / 10);
       if (to < count) list.remove(to, count);

@@ -46,7 +46,7 @@ export const lpush = defineCommand({
   apply(state, { atEnd, mustExist, key, elements }) {
     if (mustExist && !state.keyspace.has(key)) return integer(0);
     state.spend(WRITE_UNITS * elements.length);
-    state.eventNames = { set: atEnd ? 'rpush' : 'lpush', del: 'del' };
+    state.events.useNames({ set: atEnd ? 'rpush' : 'lpush', del: 'del' });
     const list = openList(state, key);
     for (const element of elements) list.insert(atEnd ? list.count : 0, element);
     store(state, key, list);
@@ -85,7 +85,7 @@ function pop(state: CommandContext, key: Uint8Array, atEnd: boolean, countMax: n
   const count = Math.min(countMax, list.count);
   if (count === 0) return popped;
   state.work.surcharge(WRITE_UNITS * count);
-  state.eventNames = { set: atEnd ? 'rpop' : 'lpop', del: 'del' };
+  state.events.useNames({ set: atEnd ? 'rpop' : 'lpop', del: 'del' });
   const from = atEnd ? list.count - count : 0;
   popped.addNames(atEnd ? list.reversed(from) : list.entries(0, count));
   list.remove(from, from + count);
@@ -187,16 +187,16 @@ export const lmove = defineCommand({
     const rank = fromEnd ? from.count - 1 : 0;
     const element = from.at(rank).nameBytes;
     from.remove(rank);
-    state.eventNames = { set: toEnd ? 'rpush' : 'lpush', del: 'del' };
+    state.events.useNames({ set: toEnd ? 'rpush' : 'lpush', del: 'del' });
     if (bytesEqual(source, destination)) {
       from.insert(toEnd ? from.count : 0, element);
       store(state, source, from);
-      state.notifyKeyEvent('l', popping.set, source);
+      state.events.notify('l', popping.set, source);
     } else {
       const to = openList(state, destination);
       to.insert(toEnd ? to.count : 0, element);
       store(state, destination, to);
-      state.eventNames = popping;
+      state.events.useNames(popping);
       store(state, source, from);
     }
     return bulk(byteString(element));

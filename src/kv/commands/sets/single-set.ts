@@ -122,10 +122,10 @@ export const smove = defineCommand({
     if (bytesEqual(source, destination)) return integer(setOf(state, source).has(member) ? 1 : 0);
     const from = openSet(state, source);
     if (!from.delete(member)) return integer(0);
-    state.eventNames = { set: 'srem', del: 'del' };
+    state.events.useNames({ set: 'srem', del: 'del' });
     store(state, source, from);
     const to = openSet(state, destination);
-    state.eventNames = { set: 'sadd', del: 'del' };
+    state.events.useNames({ set: 'sadd', del: 'del' });
     if (to.add(member)) store(state, destination, to);
     return integer(1);
   },
@@ -214,8 +214,8 @@ export const spop = defineCommand({
 
 /** Moves random members to a reply. If that gets too long, the next call returns the others. */
 function popEach(state: CommandContext, set: Members, count: number, popped: ReplyList): void {
-  const random = state.random();
-  while (popped.length < count && !state.isPageFull(popped.bytes)) {
+  const random = state.entry.random();
+  while (popped.length < count && !state.entry.isPageFull(popped.bytes)) {
     const member = set.at(random.below(set.count));
     popped.addName(member);
     set.delete(member.nameBytes);
@@ -224,9 +224,9 @@ function popEach(state: CommandContext, set: Members, count: number, popped: Rep
 
 /** Like `popEach`. As in Redis, a set that is popped whole comes in its own order. */
 function popInOnePass(state: CommandContext, set: Members, count: number, popped: ReplyList): void {
-  const random = state.random();
+  const random = state.entry.random();
   const isPopped = new Uint8Array(set.count);
-  while (popped.length < count && !state.isPageFull(popped.bytes)) {
+  while (popped.length < count && !state.entry.isPageFull(popped.bytes)) {
     const rank = count === set.count ? popped.length : random.below(set.count);
     state.work.measure(DRAW_UNITS);
     if (isPopped[rank] === 1) continue;

@@ -277,7 +277,7 @@ export const zunionstore = defineCommand({
   apply(state, { destination, ...command }) {
     const set = combined(state, command);
     if ('kind' in set) return set;
-    state.eventNames = { set: `z${OPERATIONS[command.operation]}store`, del: 'del' };
+    state.events.useNames({ set: `z${OPERATIONS[command.operation]}store`, del: 'del' });
     return replaceSortedSet(state, destination, SortedSet.of(state.blockAge, set));
   },
 });

@@ -331,7 +331,7 @@ export const zremrangebyscore = defineCommand({
     const { from, to } = ranksOf(set, by, min, max);
     if (from === to) return integer(0);
     state.work.surcharge(WRITE_UNITS * (to - from));
-    state.eventNames = { set: REMOVED[by] ?? null, del: 'del' };
+    state.events.useNames({ set: REMOVED[by] ?? null, del: 'del' });
     set.remove(from, to);
     storeSortedSet(state, key, set);
     return integer(to - from);

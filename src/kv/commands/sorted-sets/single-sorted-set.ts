@@ -138,7 +138,7 @@ export const zadd = defineCommand({
     const adds = (options & INCR) !== 0;
     const nothing = adds ? NULL : integer(0);
     if ((options & XX) !== 0 && !state.keyspace.has(key)) return nothing;
-    state.eventNames = { set: adds ? 'zincr' : 'zadd', del: 'del' };
+    state.events.useNames({ set: adds ? 'zincr' : 'zadd', del: 'del' });
     const set = openSortedSet(state, key);
     let added = 0;
     let updated = 0;
@@ -308,7 +308,7 @@ export function popEntries(
   const count = Math.min(countMax, set.count);
   if (count === 0) return membersReply(state, [], layout);
   state.work.surcharge(WRITE_UNITS * count);
-  state.eventNames = { set: isMax ? 'zpopmax' : 'zpopmin', del: 'del' };
+  state.events.useNames({ set: isMax ? 'zpopmax' : 'zpopmin', del: 'del' });
   const from = isMax ? set.count - count : 0;
   const entries = isMax ? set.reversed(from) : set.entries(0, count);
   const popped = membersReply(state, entries, layout);

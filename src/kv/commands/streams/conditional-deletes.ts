@@ -93,7 +93,7 @@ function storeAfter(
   lengthBefore: number,
 ): void {
   storeStream(state, key, stream);
-  if (stream.length < lengthBefore) state.notifyKeyEvent('t', 'xdel', key);
+  if (stream.length < lengthBefore) state.events.notify('t', 'xdel', key);
 }
 
 const deleting = {

@@ -10,7 +10,7 @@ export function storeGroup(
   stream: Stream,
   group: Group,
 ): void {
-  state.awaitedKeys.changeGroup(group.name, () => storeStream(state, key, stream));
+  state.changeGroup(group.name, () => storeStream(state, key, stream));
 }
 
 /** Finds or creates the consumer with this name, and sets the time at which it was last seen to now. */
@@ -31,6 +31,6 @@ export function createConsumer(
   group: Group,
   name: Uint8Array,
 ): Consumer {
-  state.notifyKeyEvent('t', 'xgroup-createconsumer', key);
+  state.events.notify('t', 'xgroup-createconsumer', key);
   return group.createConsumer(name, state.clockMs);
 }

@@ -228,7 +228,7 @@ export const xadd = defineCommand({
     stream.add(id, fields);
     const isTrimmed = trim(state, stream, command) > 0;
     storeStream(state, key, stream);
-    if (isTrimmed) state.notifyKeyEvent('t', 'xtrim', key);
+    if (isTrimmed) state.events.notify('t', 'xtrim', key);
     return bulk(formatId(id));
   },
 });

@@ -104,7 +104,7 @@ function readGroup(state: CommandContext, command: GroupRead, minIdleMs: number 
   /** The streams that were read and are not stored yet. A key may be named several times. */
   const changed = new Map<string, { key: Uint8Array; stream: Stream; group: Group }>();
   for (const { key, value } of streams) {
-    if (state.isPageFull(bytes)) break; // The next call returns the remaining streams.
+    if (state.entry.isPageFull(bytes)) break; // The next call returns the remaining streams.
     const keyText = byteString(key);
     const stream = changed.get(keyText)?.stream ?? openStream(state, key);
     const group = stream.group(name)!;
@@ -162,7 +162,7 @@ function nextEntries(
   if (claimed > 0 && claimed === countMax) return replies;
   const { from } = stream.range(group.lastId + 1n);
   for (const entry of entriesAfter(state, stream, group.lastId, countMax && countMax - claimed)) {
-    if (state.isPageFull(replies.bytes)) break;
+    if (state.entry.isPageFull(replies.bytes)) break;
     replies.add(minIdleMs === null ? entryReply(entry) : claimReply(entry));
   }
   const count = replies.length - claimed;
@@ -200,7 +200,7 @@ function claimIdle(
   let passed = 0;
   for (
     ;
-    !state.isPageFull(replies.bytes) && (countMax === 0 || replies.length < countMax);
+    !state.entry.isPageFull(replies.bytes) && (countMax === 0 || replies.length < countMax);
     passed++
   ) {
     const pending = group.longestIdle(passed);
@@ -246,7 +246,7 @@ function heldEntries(
       replies.add(reply);
       group.deliver({ ...pending, deliveredMs: state.clockMs, deliveries: deliveries + 1 });
     }
-    if (replies.length === countMax || state.isPageFull(bytes)) break;
+    if (replies.length === countMax || state.entry.isPageFull(bytes)) break;
   }
   return replies;
 }

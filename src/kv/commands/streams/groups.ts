@@ -126,7 +126,7 @@ export const xgroupCreate = defineCommand({
     if (stream.group(group) !== undefined) return groupExists;
     stream.createGroup(group, place, countOf(stream, entriesRead));
     storeStream(state, key, stream);
-    state.notifyKeyEvent('t', 'xgroup-create', key);
+    state.events.notify('t', 'xgroup-create', key);
     return OK;
   },
 });
@@ -153,7 +153,7 @@ export const xgroupSetid = defineCommand({
       group.lastId = place;
       group.entriesRead = countOf(stream, entriesRead);
       group.save();
-      state.notifyKeyEvent('t', 'xgroup-setid', key);
+      state.events.notify('t', 'xgroup-setid', key);
       return OK;
     });
   },
@@ -183,7 +183,7 @@ export const xgroupDestroy = defineCommand({
     state.work.surcharge(REMOVE_UNITS * group.pendingCount());
     group.destroy();
     storeStream(state, key, stream);
-    state.notifyKeyEvent('t', 'xgroup-destroy', key);
+    state.events.notify('t', 'xgroup-destroy', key);
     return integer(1);
   },
 });
@@ -227,7 +227,7 @@ export const xgroupDelconsumer = defineCommand({
       if (consumer === undefined) return integer(0);
       state.work.surcharge(REMOVE_UNITS * group.pendingCount(consumer.number));
       const pending = group.deleteConsumer(consumer);
-      state.notifyKeyEvent('t', 'xgroup-delconsumer', key);
+      state.events.notify('t', 'xgroup-delconsumer', key);
       return integer(pending);
     }),
 });

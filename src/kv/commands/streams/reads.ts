@@ -51,14 +51,14 @@ export const xread = defineCommand({
     const found = new ReplyList(state, 'by-key');
     let bytes = 0;
     for (const { key, value } of streams) {
-      if (state.isPageFull(bytes)) break; // The next call returns the remaining streams.
+      if (state.entry.isPageFull(bytes)) break; // The next call returns the remaining streams.
       const stream = streamOf(state, key);
       const id = placeOf(stream, value);
       if (id === null) return invalidId;
       if (id >= stream.topId) continue;
       const entries = ReplyList.ofStreamEntries(state);
       for (const entry of entriesAfter(state, stream, id, countMax)) {
-        if (state.isPageFull(bytes + entries.bytes)) break;
+        if (state.entry.isPageFull(bytes + entries.bytes)) break;
         entries.add(entryReply(entry));
       }
       bytes += entries.bytes;

@@ -233,7 +233,7 @@ export const append = defineCommand({
     }
     const start = item.valueLength;
     if (value.length === 0) {
-      state.notifyKeyEvent('$', 'append', key); // Redis publishes this even if nothing has changed.
+      state.events.notify('$', 'append', key); // Redis publishes this even if nothing has changed.
       return integer(start);
     }
     if (start + value.length > valueBytesMax) return TOO_LONG;

@@ -1,0 +1,84 @@
+import { EMPTY_BYTES, partOf } from '../../base/bytes.ts';
+import type { LargeCollection } from '../collections/stored.ts';
+import { ValueType } from '../collections/value-type.ts';
+import { NO_DEADLINE } from '../memory/cells.ts';
+import type { KeptItem } from '../memory/keyspace.ts';
+import { type ChangeCode, FLUSHALL, FLUSHDB, SET, UPDATE } from './history.ts';
+
+/**
+ * Describes the change that `KeyWriter` is making. SET must create no object, so the writer has one
+ * of these for all changes, and key and value may be ranges of the entry's record.
+ */
+export class ReusedKeyChange {
+  code: ChangeCode = SET;
+  keyBytes: Uint8Array = EMPTY_BYTES;
+  keyFrom = 0;
+  keyTo = 0;
+  /** The value goes from `valueFrom` to the end of these bytes. */
+  valueBytes: Uint8Array = EMPTY_BYTES;
+  valueFrom = 0;
+  /** The key's new deadline, for SET, UPDATE and EXPIRE. */
+  deadlineMs: number = NO_DEADLINE;
+  // These describe the collection of an UPDATE: see `Keyspace.set`.
+  type: ValueType = ValueType.String;
+  large: LargeCollection | null = null;
+
+  get key(): Uint8Array {
+    return partOf(this.keyBytes, this.keyFrom, this.keyTo);
+  }
+
+  get value(): Uint8Array {
+    return partOf(this.valueBytes, this.valueFrom, this.valueBytes.length);
+  }
+
+  get isFlush(): boolean {
+    return this.code === FLUSHALL || this.code === FLUSHDB;
+  }
+
+  /** A change without a new value. */
+  ofKey(code: ChangeCode, key: Uint8Array, deadlineMs: number = NO_DEADLINE): KeyChange {
+    this.code = code;
+    this.keyBytes = key;
+    this.keyFrom = 0;
+    this.keyTo = key.length;
+    this.deadlineMs = deadlineMs;
+    return this;
+  }
+
+  ofString(key: Uint8Array, value: Uint8Array, deadlineMs: number): KeyChange {
+    this.ofKey(SET, key, deadlineMs);
+    this.valueBytes = value;
+    return this;
+  }
+
+  /** A SET whose value follows its key, up to the end of the record. */
+  ofRecord(record: Uint8Array, keyFrom: number, keyTo: number): KeyChange {
+    this.ofString(record, record, NO_DEADLINE);
+    this.keyFrom = keyFrom;
+    this.keyTo = keyTo;
+    this.valueFrom = keyTo;
+    return this;
+  }
+
+  ofValue(key: Uint8Array, { value, type, large }: TypedValue, deadlineMs: number): KeyChange {
+    this.ofKey(type === ValueType.String ? SET : UPDATE, key, deadlineMs);
+    this.valueBytes = value;
+    this.type = type;
+    this.large = large;
+    return this;
+  }
+
+  /** Must follow each change. The next one starts without a value, and a large one can be freed. */
+  release(): void {
+    this.keyBytes = EMPTY_BYTES;
+    this.valueBytes = EMPTY_BYTES;
+    this.valueFrom = 0;
+    this.type = ValueType.String;
+    this.large = null;
+  }
+}
+
+/** It is valid only during the call that gets it. */
+export type KeyChange = Readonly<Omit<ReusedKeyChange, `of${string}` | 'release'>>;
+
+export type TypedValue = Pick<KeptItem, 'value' | 'type' | 'large'>;

@@ -1,0 +1,150 @@
+import type { Revision } from '../../base/ids.ts';
+import { typeWord } from '../collections/value-type.ts';
+import type { EntryScope } from '../entry-scope.ts';
+import { NO_DEADLINE } from '../memory/cells.ts';
+import type { Keyspace } from '../memory/keyspace.ts';
+import type { Observers } from '../observers.ts';
+import { Removals } from '../removals.ts';
+import type { ReplicatedState } from '../replicated-state.ts';
+import { EventPublisher } from './event-publisher.ts';
+import { type ChangeCode, EXPIRE, EXPIRED, FLUSHALL, FLUSHDB, SET, UPDATE } from './history.ts';
+import { type KeyChange, ReusedKeyChange, type TypedValue } from './key-change.ts';
+import { PLAIN_EVENTS } from './key-events.ts';
+
+/** The cost of a change of a key, besides its bytes. */
+const CHANGE_UNITS = 1;
+/** What a script pays for a change, including its undo. The length of its entry bounds a transaction. */
+const KEPT_UNITS = 5;
+const CLEARED_UNITS = 20;
+/** With the cost of writing it, a value beside its kept predecessor costs almost as much as new data.
+ *  So the limit on work bounds that memory too. */
+const DOUBLED_BYTE_UNITS = 3 / 1024;
+
+/**
+ * The one path on which the keys of the selected database change. Every change ends in `change`.
+ * A deadline must be later than the clock, or NO_DEADLINE.
+ */
+export class KeyWriter {
+  readonly events: EventPublisher;
+  private readonly state: ReplicatedState;
+  private readonly entry: EntryScope;
+  private readonly observers: Observers;
+  private readonly next = new ReusedKeyChange();
+
+  constructor(state: ReplicatedState, entry: EntryScope, observers: Observers) {
+    this.state = state;
+    this.entry = entry;
+    this.observers = observers;
+    this.events = new EventPublisher(state, entry, observers.publications);
+  }
+
+  setString(key: Uint8Array, value: Uint8Array, deadlineMs: number): void {
+    if (this.entry.keyspace.hasDue) this.removeIfDue(key);
+    this.change(this.next.ofString(key, value, deadlineMs));
+  }
+
+  /** Applies a SET without options, whose value follows its key in the record. It creates no object. */
+  setFromRecord(record: Uint8Array, keyFrom: number, keyTo: number): void {
+    this.events.useNames(PLAIN_EVENTS);
+    if (this.entry.keyspace.hasDue) this.removeIfDue(record.subarray(keyFrom, keyTo));
+    this.change(this.next.ofRecord(record, keyFrom, keyTo));
+  }
+
+  put(key: Uint8Array, value: TypedValue, deadlineMs: number): void {
+    if (this.entry.keyspace.hasDue) this.removeIfDue(key);
+    this.change(this.next.ofValue(key, value, deadlineMs));
+  }
+
+  /** Makes a change without a new value. The key must be stored; that of a flush is empty. */
+  changeKey(
+    code: Exclude<ChangeCode, typeof SET | typeof UPDATE>,
+    key: Uint8Array,
+    deadlineMs: number = NO_DEADLINE,
+  ): void {
+    this.change(this.next.ofKey(code, key, deadlineMs));
+  }
+
+  /** Removes a key that has expired but is still stored, so that it can be created again. */
+  removeIfDue(key: Uint8Array): void {
+    const { keyspace } = this.entry;
+    if (keyspace.has(key)) return;
+    if (keyspace.isStored(key)) this.changeKey(EXPIRED, key);
+    else this.entry.copyingUndo.keep(key);
+  }
+
+  /** See `AwaitedKeys.changeGroup`. */
+  changeGroup(group: Uint8Array, action: () => void): void {
+    this.observers.awaitedKeys.changeGroup(group, action);
+  }
+
+  /** Gives a change its revision, records it for undo, stores it, counts its work, and publishes it. */
+  private change(change: KeyChange): void {
+    const { entry, events, state } = this;
+    const { copyingUndo, keyspace } = entry;
+    const { dataBytes, undo } = keyspace;
+    const keptBytes = undo?.bytes ?? 0;
+    const at = entry.beginChange(change.code === EXPIRED);
+    if (copyingUndo.isOpen && !change.isFlush) copyingUndo.keep(change.key);
+    const hasEvents = state.parts.keyEvents !== 0;
+    const typeBefore = hasEvents ? keyspace.typeOf(change.key) : undefined;
+    this.observers.notice(change, keyspace.database, events.names);
+    this.store(change, keyspace, at);
+    const bytes = change.keyTo - change.keyFrom + change.valueBytes.length - change.valueFrom;
+    const growth = keyspace.dataBytes - dataBytes;
+    state.work.measureStored(bytes, growth, CHANGE_UNITS);
+    if (undo !== null)
+      this.spendOnUndo(change.isFlush, undo.bytes - keptBytes + Math.min(0, growth));
+    if (hasEvents) events.notifyChange(change, typeBefore);
+    this.next.release();
+  }
+
+  /** Changes the keyspace, the revisions of missing keys, and the history. */
+  private store(change: KeyChange, keyspace: Keyspace, at: Revision): void {
+    const { entry, state } = this;
+    const { code, keyBytes: key, keyFrom, keyTo, valueBytes: value, valueFrom } = change;
+    const { history, removals } = state.parts;
+    const { database } = keyspace;
+    switch (code) {
+      case SET:
+        entry.forgetUpdate(
+          keyspace.set(key, keyFrom, keyTo, value, valueFrom, value.length, at, change.deadlineMs),
+        );
+        break;
+      case UPDATE:
+        this.storeCollection(change, keyspace, at);
+        return;
+      case EXPIRE:
+        entry.forgetUpdate(keyspace.setDeadline(key, at, change.deadlineMs));
+        break;
+      case FLUSHDB:
+        keyspace.clear();
+        removals.flushed(database, at);
+        break;
+      case FLUSHALL:
+        state.databases.clearExcept(keyspace);
+        entry.copyingUndo.keepCleared(keyspace.clear(), removals);
+        if (state.rules.removalRevisions) state.update({ removals: new Removals(at) });
+        break;
+      default:
+        keyspace.delete(key);
+        if (state.rules.removalRevisions) removals.removed(key, at, database);
+    }
+    history.append(code, at, key, keyFrom, keyTo, value, valueFrom, value.length, database);
+  }
+
+  /** The history gets only the type of a collection, and only once for all changes by an entry. */
+  private storeCollection(change: KeyChange, keyspace: Keyspace, at: Revision): void {
+    const { key, keyTo, value, deadlineMs, type, large } = change;
+    const serial = keyspace.set(key, 0, keyTo, value, 0, value.length, at, deadlineMs, type, large);
+    if (!this.entry.noteUpdate(serial, key.length)) return;
+    const { history } = this.state.parts;
+    const word = typeWord(type);
+    history.append(UPDATE, at, key, 0, keyTo, word, 0, word.length, keyspace.database);
+  }
+
+  /** @param doubledBytes how much of the key is in memory twice until the savepoint ends */
+  private spendOnUndo(isFlush: boolean, doubledBytes: number): void {
+    if (this.entry.runsScript) this.state.work.estimate(isFlush ? CLEARED_UNITS : KEPT_UNITS);
+    if (doubledBytes > 0) this.state.work.estimate(doubledBytes * DOUBLED_BYTE_UNITS);
+  }
+}

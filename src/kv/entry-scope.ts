@@ -1,0 +1,441 @@
+import { assert } from '../base/assert.ts';
+import { type Index, type Revision, revision } from '../base/ids.ts';
+import { Prng } from '../base/prng.ts';
+import type { ErrorReply, Reply } from '../base/reply.ts';
+import type { Account } from './access/users.ts';
+import { UpdatedKeys } from './changes/updated-keys.ts';
+import { outOfMemory, ReplyTooLong, replyTooLong, tooMuchWork } from './commands/errors.ts';
+import { isLongerThan, PAGE_BYTES } from './commands/reply-size.ts';
+import { CopyingUndo } from './earlier/copying-undo.ts';
+import type { Keyspace } from './memory/keyspace.ts';
+import { bytesWithMargin } from './memory-margin.ts';
+import { mix } from './murmur3.ts';
+import type { Observers } from './observers.ts';
+import type { ReplicatedState } from './replicated-state.ts';
+import { allOf, fieldsOf, type Savepoint } from './savepoint.ts';
+import { microsecondsOf, nextScriptTime } from './script-time.ts';
+import { TooMuchWork } from './work.ts';
+
+/** Above `maxmemory`, a command has to be undone if it adds data. It is refused if the undo would have to
+ *  keep more than this many bytes. */
+const UNDO_BYTES_MAX = 64 * 1024 * 1024;
+
+/** The heap bytes of each key in `updated`, besides its name. */
+const UPDATED_BYTES = 64;
+
+/**
+ * How far the current command has come. While it is `preparing`, it can still fail without a trace. Once
+ * it is `writing` keys, it must succeed. A `compound` command has run others, or removed expired keys,
+ * and these changes stay whatever it replies.
+ */
+type Stage = 'preparing' | 'writing' | 'compound';
+
+/** What scripts need of the entry's `CommandScope`. */
+interface FlushRights {
+  readonly flushable: number;
+  readonly isSelectRefused: boolean;
+}
+
+/** What commands may use of their entry. They can't begin or end it, or change its user. */
+export type CommandEntry = Pick<
+  EntryScope,
+  | 'actor'
+  | 'database'
+  | 'select'
+  | 'inDatabase'
+  | 'random'
+  | 'runsScript'
+  | 'runsTransaction'
+  // For commands with long replies:
+  | 'replyRoom'
+  | 'mayFail'
+  | 'isTooLong'
+  | 'isPageFull'
+  // For code that runs other commands:
+  | 'allOrNothing'
+  | 'countLookups'
+  | 'attemptScript'
+  | 'attemptTransaction'
+  | 'attempt'
+  | 'undoIfDataGrows'
+  | 'isUndoTooLarge'
+  | 'heldBytes'
+  | 'flushRights'
+  | 'takeScriptTime'
+>;
+
+/**
+ * What matters only while one entry is applied, or one read runs: its user and database, how far its
+ * current command has come, and its savepoints. No snapshot has any of it. One object serves all entries.
+ */
+export class EntryScope {
+  /** The savepoints of keys below feature level 9. */
+  readonly copyingUndo = new CopyingUndo();
+  private readonly state: ReplicatedState;
+  private readonly observers: Observers;
+
+  // The entry.
+
+  /** Between entries, it is database 0. */
+  private currentKeyspace: Keyspace;
+  private account: Account | null = null;
+  private rights: FlushRights = { flushable: 0, isSelectRefused: false };
+  /** Whether this node answers the command. Every node runs a script, but only one counts its lookups. */
+  private isAwaited = false;
+  /** Set only while a read-only command runs without a log entry. */
+  private reading: { readonly timeMs: number; needsEntry: boolean } | null = null;
+  /** What a rollback takes back, besides `updated`. */
+  private readonly progress = {
+    /** Whether the entry has changed a key, and so has already incremented the revision. */
+    hasChanged: false,
+    hasShrunkCollection: false,
+  };
+  private readonly updated = new UpdatedKeys();
+  /** The heap bytes that the current entry holds, not counting those of savepoints (see `heldBytes`). */
+  private held = 0;
+  /** How many random number generators the current entry has used. */
+  private draws = 0;
+
+  // The current command, and what it runs within.
+
+  private stage: Stage = 'compound';
+  private room: number;
+  private isInScript = false;
+  private isInTransaction = false;
+  private isGrowthGuarded = false;
+
+  constructor(state: ReplicatedState, observers: Observers) {
+    this.state = state;
+    this.observers = observers;
+    this.currentKeyspace = state.databases.open(0);
+    this.room = state.limits.replyBytesMax;
+  }
+
+  /** Starts an entry. Its changes share one revision. */
+  begin(index: Index, isAwaited: boolean): void {
+    this.state.advanceIndex(index);
+    this.isAwaited = isAwaited;
+    this.progress.hasChanged = false;
+    this.progress.hasShrunkCollection = false;
+    this.draws = 0;
+    this.held = 0;
+    this.updated.reset();
+    this.state.work.beginEntry();
+  }
+
+  /** Gives the entry this revision, whether it changes keys or not. */
+  fixRevision(at: Revision): void {
+    this.state.advanceRevision(at);
+    this.progress.hasChanged = true;
+  }
+
+  actAs(actor: Account | null): void {
+    this.account = actor;
+  }
+
+  allowFlushes(rights: FlushRights): void {
+    this.rights = rights;
+  }
+
+  /** Ends an entry. */
+  end(): void {
+    this.state.parts.history.settle(this.state.revision);
+  }
+
+  /**
+   * Runs a read-only command without a log entry.
+   * @param timeMs the time now, in ms since 1970
+   * @param expires whether keys whose deadline is at or before `timeMs` count as missing. Otherwise the
+   *   log's clock decides, as for writes.
+   * @returns null if the command has to go through the log
+   */
+  read(timeMs: number, expires: boolean, command: () => Reply): Reply | null {
+    const reading = { timeMs, needsEntry: false };
+    this.reading = reading;
+    this.isAwaited = true;
+    this.state.work.beginEntry();
+    const reply = expires ? this.state.databases.commons.at(timeMs, command) : command();
+    this.reading = null;
+    return reading.needsEntry ? null : reply;
+  }
+
+  /** Call it before a change that a read-only command may cause.
+   *  @returns false in a read without an entry, which then has to go through the log */
+  requireEntry(): boolean {
+    if (this.reading !== null) this.reading.needsEntry = true;
+    return this.reading === null;
+  }
+
+  /** The user of the current command, if it has limited permissions; null: everything is allowed. */
+  get actor(): Account | null {
+    return this.account;
+  }
+
+  get flushRights(): FlushRights {
+    return this.rights;
+  }
+
+  /** The current time for a command, in ms since 1970: the log's clock, or for a read that bypasses the
+   *  log, its own time if that is later. */
+  get timeMs(): number {
+    return this.reading === null
+      ? this.state.clockMs
+      : Math.max(this.state.clockMs, this.reading.timeMs);
+  }
+
+  /** The reply to TIME in a script, in µs since 1970. Each call changes the state (script-time.ts). */
+  takeScriptTime(): bigint {
+    const { clockMs, parts, rules } = this.state;
+    if (!rules.risingScriptTime) return microsecondsOf(clockMs);
+    assert(this.reading === null, () => 'a read changes the state');
+    const scriptTimeUs = nextScriptTime(parts.scriptTimeUs, clockMs);
+    this.state.update({ scriptTimeUs });
+    return scriptTimeUs;
+  }
+
+  /** Creates a random number generator. Each call uses another seed, and all nodes use the same seeds. */
+  random(): Prng {
+    return new Prng(mix(this.state.lastApplied % 2 ** 32, this.draws++));
+  }
+
+  // The selected database.
+
+  get keyspace(): Keyspace {
+    return this.currentKeyspace;
+  }
+
+  /** The selected database, to which all keys refer. */
+  get database(): number {
+    return this.currentKeyspace.database;
+  }
+
+  /** Changes the database until the surrounding `inDatabase` ends. */
+  select(database: number): void {
+    this.currentKeyspace = this.state.databases.open(database);
+  }
+
+  /** Runs `action` in a database, and then returns to the one that was selected. */
+  inDatabase<T>(database: number, action: () => T): T {
+    const before = this.currentKeyspace;
+    this.select(database);
+    try {
+      return action();
+    } finally {
+      this.currentKeyspace = before;
+    }
+  }
+
+  // One command.
+
+  /**
+   * Every command runs within this method, also in a script or transaction. If the command replies with
+   * an error or exceeds a limit, its changes to collections are rolled back, so it has changed nothing.
+   * It can't fail after it has written a key, because limits don't apply from then on.
+   * @param replyRoom the longest reply that the command may have
+   */
+  allOrNothing(command: () => Reply, replyRoom: number = this.state.limits.replyBytesMax): Reply {
+    const { work } = this.state;
+    const outerRoom = this.room;
+    work.settle();
+    if (work.isExhausted) return tooMuchWork;
+    const { count } = this.observers.publications;
+    this.stage = 'preparing';
+    work.mayStop();
+    this.room = replyRoom;
+    let reply = catchLimitErrors(command);
+    if (this.mayFail && this.isTooLong(reply))
+      reply = replyTooLong(this.state.limits.replyBytesMax);
+    this.room = outerRoom;
+    work.mustFinish();
+    work.settle();
+    this.currentKeyspace.age.rollBack();
+    if (reply.kind === 'error') this.failed(reply, count);
+    this.stage = 'compound';
+    return reply;
+  }
+
+  /**
+   * Discards the messages of a failed command, and asserts that the command leaves no write behind.
+   * @param published the number of messages before the command
+   */
+  private failed(reply: ErrorReply, published: number): void {
+    if (this.stage === 'preparing') this.observers.publications.truncate(published);
+    const isUndone = this.isGrowthGuarded && reply === outOfMemory;
+    assert(this.stage !== 'writing' || isUndone, () => `a command wrote, then said: ${reply.text}`);
+  }
+
+  /** Whether the current command has changed no key yet, so that a limit may end it. */
+  get mayFail(): boolean {
+    return this.stage === 'preparing';
+  }
+
+  /** The longest reply of the current command. In a transaction, it is the rest of the limit. */
+  get replyRoom(): number {
+    return this.room;
+  }
+
+  /** Whether a reply exceeds `replyRoom`. Older builds limit only the elements of lists (`ReplyList`). */
+  isTooLong(reply: Reply): boolean {
+    if (!this.state.rules.limitOnAllReplies) return false;
+    return isLongerThan(reply, this.room, this.state.work);
+  }
+
+  /** Whether a command that can leave the rest to its next call, such as XREAD, ends its reply at this
+   *  size. It doesn't in a transaction or script, whose next command might delete the rest. */
+  isPageFull(bytes: number): boolean {
+    if (bytes <= PAGE_BYTES) return false;
+    return !this.state.rules.wholeTransactions || !(this.runsTransaction || this.runsScript);
+  }
+
+  /** Counts the keys of a reading command as hits and misses. */
+  countLookups(command: object): void {
+    if (this.isAwaited) this.observers.lookups.count(this.currentKeyspace, command);
+  }
+
+  // What the entry has changed.
+
+  /**
+   * Precedes each change of a key. From now on, no limit stops the command.
+   * @param isExpiry whether an expired key is removed, after which the command may still fail
+   * @returns the revision of the change
+   */
+  beginChange(isExpiry: boolean): Revision {
+    const { state } = this;
+    assert(this.reading === null, () => 'a read changes the state');
+    state.work.mustFinish();
+    if (!isExpiry) {
+      this.stage = 'writing';
+      this.currentKeyspace.age.commit();
+    } else if (this.stage === 'preparing') this.stage = 'compound';
+    if (!this.progress.hasChanged) this.fixRevision(revision(state.revision + 1));
+    return state.revision;
+  }
+
+  /** Notes a change of a collection. @returns whether the history needs a record (`UpdatedKeys`) */
+  noteUpdate(serial: number, keyBytes: number): boolean {
+    const isFirst = this.updated.add(serial);
+    if (isFirst) this.hold(UPDATED_BYTES + keyBytes);
+    return isFirst;
+  }
+
+  /** Notes another kind of change of a key, after which an update needs a new record. */
+  forgetUpdate(serial: number): void {
+    this.updated.delete(serial);
+  }
+
+  /** Lets the entry use the margin above `maxmemory` (memory-margin.ts). */
+  noteShrunkCollection(): void {
+    this.progress.hasShrunkCollection = true;
+  }
+
+  /** Adds to `heldBytes`, until the entry ends. */
+  hold(bytes: number): void {
+    this.held += bytes;
+  }
+
+  /** About how much heap the current entry holds for its changes and messages. It is the same on all
+   *  nodes, with or without subscribers, so it can count against the memory of a script. */
+  get heldBytes(): number {
+    return this.held + this.state.databases.undoHeapBytes + this.copyingUndo.heapBytes;
+  }
+
+  // Savepoints.
+
+  /** Runs `action`, and undoes all its changes and messages if it returns false. A SELECT within it
+   *  ends with it. */
+  attempt(action: () => boolean): void {
+    const savepoint = this.savepoint();
+    // Only the commands within may be stopped, because an exception would leave the savepoint open.
+    this.state.work.mustFinish();
+    if (this.inDatabase(this.database, action)) savepoint.commit();
+    else savepoint.rollBack();
+  }
+
+  private savepoint(): Required<Savepoint> {
+    const { currentKeyspace: keyspace, progress, state } = this;
+    const at = progress.hasChanged ? state.revision : state.revision + 1;
+    return allOf([
+      keyspace.age.savepoint(),
+      fieldsOf(progress),
+      this.updated.savepoint(),
+      this.observers.savepoint(),
+      state.rules.fullSavepoints
+        ? state.databases.savepoint(keyspace, at, progress.hasChanged)
+        : this.copyingUndo.savepoint(keyspace, state),
+      state.savepoint(),
+    ]);
+  }
+
+  /** An `attempt` during which `runsScript` holds. */
+  attemptScript(script: () => boolean): void {
+    const { isInScript } = this;
+    this.isInScript = true;
+    this.attempt(script);
+    this.isInScript = isInScript;
+  }
+
+  /** Whether the current command was called by a script. */
+  get runsScript(): boolean {
+    return this.isInScript;
+  }
+
+  /** An `attempt` during which `runsTransaction` holds. */
+  attemptTransaction(commands: () => boolean): void {
+    const { isInTransaction } = this;
+    this.isInTransaction = true;
+    this.attempt(commands);
+    this.isInTransaction = isInTransaction;
+  }
+
+  /** Whether a limit that the current command reaches undoes a transaction. */
+  get runsTransaction(): boolean {
+    return this.isInTransaction;
+  }
+
+  /**
+   * Runs a command while the data is above `maxmemory`. A command that leaves more data than before is
+   * undone, unless it may use the margin for job workers (memory-margin.ts).
+   * @param command returns `outOfMemory` if it can't be finished
+   * @param bytesBefore for a command of a script, the size of the data when the script started
+   */
+  undoIfDataGrows(command: () => Reply, bytesBefore: number = this.state.dataBytes): Reply {
+    if (!this.state.rules.exactMaxmemory) return outOfMemory;
+    let reply: Reply = outOfMemory;
+    const wasGrowthGuarded = this.isGrowthGuarded;
+    this.isGrowthGuarded = true;
+    this.attempt(() => {
+      const result = command();
+      if (result === outOfMemory || this.state.dataBytes > this.bytesAllowed(bytesBefore))
+        return false;
+      reply = result;
+      return true;
+    });
+    this.isGrowthGuarded = wasGrowthGuarded;
+    return reply;
+  }
+
+  private bytesAllowed(bytesBefore: number): number {
+    const hasMargin = this.progress.hasShrunkCollection && this.state.rules.maxmemoryMargin;
+    return hasMargin ? bytesWithMargin(bytesBefore, this.state.parts.dataBytesMax) : bytesBefore;
+  }
+
+  /** Whether a command that runs above `maxmemory` has changed too much data to keep for an undo, so that
+   *  it must fail with `outOfMemory`. */
+  get isUndoTooLarge(): boolean {
+    return (
+      this.isGrowthGuarded &&
+      this.state.databases.undoBytes + this.copyingUndo.bytes > UNDO_BYTES_MAX
+    );
+  }
+}
+
+/** Runs a command. If it throws because it exceeds a limit, the exception becomes its error reply. */
+function catchLimitErrors(command: () => Reply): Reply {
+  try {
+    return command();
+  } catch (error) {
+    if (error instanceof ReplyTooLong) return error.reply;
+    if (error instanceof TooMuchWork) return tooMuchWork;
+    throw error;
+  }
+}
