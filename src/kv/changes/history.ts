@@ -53,7 +53,7 @@ export type KeyVisitor = (
   revision: number,
 ) => void;
 
-/** Where a visit of keys has ended and how many bytes it has passed, or the oldest revision that is left. */
+/** Where a visit of keys ended and how many bytes it passed, or the oldest revision that is left. */
 export type Visit = { readonly next: number; readonly bytes: number } | { readonly begin: number };
 
 /** Reads more of the change whose key a `KeyVisitor` has got. */
