@@ -49,10 +49,13 @@ test('a new member catches up under saturating writes', async () => {
   const load = saturate(client.addresses[0]!.port);
   try {
     // After two snapshots, the log lacks its beginning.
-    await until(
-      () => load.bytes > 200 * MB,
-      () => 'two snapshots',
-    );
+    for (const bytes of [20 * MB, 30 * MB]) {
+      await until(
+        () => load.bytes > bytes,
+        () => `${bytes} bytes of log`,
+      );
+      await machines.dkvs(`backup ${bytes}.backup`);
+    }
     await machines.join('n2');
     const joinedAt = load.bytes;
     const isVoter = async () => {

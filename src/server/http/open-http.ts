@@ -31,6 +31,7 @@ export async function openHttp(settings: ServeSettings, tls: ServerTls | null): 
     transport: transportWith(tls === null ? null : tls.policyWith(new Map([[near, self.host]]))),
     nodes: [{ name: self.name, address: formatAddress({ host: near, port: listen.port }) }],
     hostNames: [http.host, self.host].map((name) => name.toLowerCase()),
+    isStarting: () => node === null,
     whyNotReady: () => (node === null ? `${self.name} is starting.` : node.whyNotReady()),
     whyNotVoting: () => (node === null ? `${self.name} is starting.` : node.whyNotVoting()),
     local: null,

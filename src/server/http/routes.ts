@@ -93,6 +93,8 @@ export class Routes {
         if (this.needsCertificate) checkCertificate(request);
         checkHost(request, this.site.hostNames);
       }
+      if (route?.isHealth !== true && this.site.isStarting?.())
+        throw new HttpError(503, 'The node is starting.');
       if (route === null) throw new HttpError(404, 'There is nothing at this address.');
       const allowed = route.method === 'GET' ? 'GET, HEAD, OPTIONS' : 'POST, OPTIONS';
       if (isQuestion) {

@@ -4,6 +4,8 @@ import type { CommandReply, LiveCondition, NodeAction } from '../../page/live-cl
 
 /** What an HTTP server shows: one node and its cluster, or a local cluster. */
 export interface Site {
+  /** While this is true, only health checks are answered. */
+  readonly isStarting?: () => boolean;
   /** The transport to the nodes. Each request adds the visitor's login. */
   readonly transport: Transport;
   /** The nodes that this server reports on. It learns the other members from them. */
