@@ -176,7 +176,8 @@ describe('DKVS, installed in an empty project,', () => {
     fails(/\(src\/cli\/main\.ts:\d+/, '--eval', command);
     // The process of an embedded node ends when its input closes, so it gets an open pipe.
     const embedded = `require('node:child_process')
-      .fork('node_modules/dkvs/build/bundles/node-main.js', { execArgv: [], stdio: ['pipe', 1, 2, 'ipc'] })
+      .fork('node_modules/dkvs/build/bundles/node-main.js',
+        { execArgv: [], stdio: ['pipe', 1, 2, 'ipc'] })
       .on('exit', () => process.exit(1))
       .send(null)`;
     fails(/\(src\/api\/embedded\/node-main\.ts:\d+/, '--eval', embedded);
