@@ -5,8 +5,8 @@ import { sep } from 'node:path';
 const ONLY_WITH_ALL = [
   'real/',
   'page/browser/',
-  'kv/long-replies',
-  'kv/small-heap',
+  'kv/commands/long-replies',
+  'kv/memory/small-heap',
   'client/schemas/',
 ];
 /** Of those, a few that show the whole. */
@@ -31,14 +31,14 @@ export function needOf(files: readonly string[]): Need | null {
 
 /** What promises a time, such as no election under load, which a busy neighbour could break. */
 const ALONE = [
-  'real/attacks',
-  'real/busy-node',
-  'real/explain',
-  'real/half-working',
-  'real/long-script',
+  'real/server/attacks',
+  'real/server/busy-node',
+  'real/cli/explain',
+  'real/replica/half-working',
+  'real/replica/long-script',
   'real/redis/sentinel/clients',
   'real/redis/tools',
-  'real/slow-links',
+  'real/replica/slow-links',
 ];
 
 /** Whether this file runs after the others, with the machine to itself. */

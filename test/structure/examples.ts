@@ -21,21 +21,21 @@ export type CommonLanguage = (typeof COMMON_LANGUAGES)[number];
 /** These pages need several machines, other servers or visitors. Their tests run their blocks in
  *  `OWN_LANGUAGES`. */
 export const OWN_TESTS: Readonly<Record<string, string>> = {
-  'docs/building/embedded.md': 'test/real/embedded.test.ts',
+  'docs/building/embedded.md': 'test/real/api/embedded.test.ts',
   'docs/building/recipes.md': 'test/real/redis/recipes.test.ts',
   'docs/from-redis/frameworks.md': 'test/real/redis/sentinel/frameworks.test.ts',
   'docs/from-redis/job-queues.md': 'test/real/redis/job-queue-page.test.ts',
   'docs/from-redis/migrating.md': 'test/real/redis/migrating.test.ts',
   'docs/from-redis/one-address.md': 'test/real/redis/load-balancer.test.ts',
   'docs/from-redis/packages.md': 'test/structure/package-table.test.ts',
-  'docs/operating/archive.md': 'test/real/archive.test.ts',
+  'docs/operating/archive.md': 'test/real/recovery/archive.test.ts',
   'docs/operating/beyond-one-cluster.md': 'test/real/redis/sharding.test.ts',
-  'docs/operating/cluster.md': 'test/real/operating.test.ts',
+  'docs/operating/cluster.md': 'test/real/manual/operating.test.ts',
   'docs/operating/failures.md': 'test/cli/failures-page.test.ts',
-  'docs/operating/production.md': 'test/real/securing.test.ts',
-  'docs/operating/recovery.md': 'test/real/recovery-page.test.ts',
-  'docs/operating/undo.md': 'test/real/undo.test.ts',
-  'docs/reference/low-level-client.md': 'test/real/changes.test.ts',
+  'docs/operating/production.md': 'test/real/manual/securing.test.ts',
+  'docs/operating/recovery.md': 'test/real/recovery/recovery-page.test.ts',
+  'docs/operating/undo.md': 'test/real/recovery/undo.test.ts',
+  'docs/reference/low-level-client.md': 'test/real/server/changes.test.ts',
 };
 
 const OWN_LANGUAGES = ['sh', 'mjs', 'json', 'python', 'ruby', 'php', 'haproxy', 'yaml'];

@@ -2,7 +2,7 @@
  * Estimates of what the objects of one client take of the JavaScript heap. Bytes on the network say
  * little about that: an argument of one byte becomes a typed array of two hundred. A node whose heap is
  * full ends, so `MemoryCharge.update` must count everything that a connection keeps for each
- * argument, key or channel. test/real/client-heap.test.ts tries each kind with a small heap.
+ * argument, key or channel. test/real/server/client-heap.test.ts tries each kind with a small heap.
  */
 
 export const HEAP = {

@@ -17,7 +17,7 @@ const SEED = amount('DKVS_SEED', 1);
 const BATCH = 200;
 
 /** Redis 7.0 has no order for sets that contain more than integers. The exact one of 7.2 is in
- *  test/kv/sets.test.ts. */
+ *  test/kv/commands/sets.test.ts. */
 const UNORDERED = /^(?:SMEMBERS|SINTER|SUNION|SDIFF)$/;
 
 /** What Redis says if the key, or what is wanted of it, doesn't exist or is something else. */

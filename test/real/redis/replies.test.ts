@@ -27,7 +27,7 @@ const BATCH = 500;
 
 /** Other tests have these. */
 const NOT_GENERATED = [
-  // test/kv/string-commands.test.ts compares them with the documentation, because Redis 7 lacks them.
+  // test/kv/commands/string-commands.test.ts compares them with the documentation, because Redis 7 lacks them.
   ...['delex', 'delifeq', 'digest', 'msetex', 'config|set'],
   // access.test.ts
   ...['acl|setuser', 'acl|deluser', 'acl|getuser', 'acl|list', 'acl|users'],
@@ -50,9 +50,9 @@ const OTHER_GENERATOR: ReadonlySet<string> = new Set([
   'geo',
   'hyperloglog',
 ]);
-/** How a value is stored differs: test/kv/hashes.test.ts. */
+/** How a value is stored differs: test/kv/commands/hashes.test.ts. */
 const INSPECTION = ['object|encoding', 'object|refcount', 'memory|usage'];
-/** Redis 7 lacks them: test/kv/field-expiry.test.ts. */
+/** Redis 7 lacks them: test/kv/commands/field-expiry.test.ts. */
 const NEWER = [
   ...['hgetex', 'hsetex', 'hgetdel', 'hexpire', 'hpexpire', 'hexpireat', 'hpexpireat', 'hpersist'],
   ...['httl', 'hpttl', 'hexpiretime', 'hpexpiretime'],

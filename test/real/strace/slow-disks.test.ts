@@ -16,7 +16,7 @@ const SLOW_DKVS: Command = [
   ...SMALL_DKVS,
 ];
 
-// replica/slow-elections.test.ts checks how long this takes, in simulated time.
+// replica/lateness/slow-elections.test.ts checks how long this takes, in simulated time.
 describe('if every fsync is slow', { skip: missingStrace() }, () => {
   it('a new cluster starts, replaces a killed leader, and names the cause', async () => {
     const cluster = await Cluster.start({ ...USUAL_TIMING, program: () => SLOW_DKVS });

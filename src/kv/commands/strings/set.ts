@@ -163,7 +163,7 @@ export const set = defineCommand({
     return { kind: 'setex', condition, get, ...time, key, value, comparand };
   },
   // A SET without options usually never gets here: `StateMachine.execute` applies it directly, through
-  // `PlainSet`. test/service/plain-set.test.ts checks that both have the same effects.
+  // `PlainSet`. test/service/clients/plain-set.test.ts checks that both have the same effects.
   apply: (state, command) => applySet(state, command, NEVER),
 });
 

@@ -1,0 +1,184 @@
+import assert from 'node:assert/strict';
+import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { after, describe, it } from 'node:test';
+import { main } from '../../../src/cli/main.ts';
+import { CliError } from '../../../src/host/exit.ts';
+import { commonOptions, resolveSettings } from '../../../src/host/settings/settings.ts';
+import { textLines } from '../../../src/host/settings/text-input.ts';
+import type { LogLine } from '../../../src/platform/log.ts';
+import { readPeerSecret } from '../../../src/server/settings/peer-secret.ts';
+import { FakeIo } from '../fake-io.ts';
+import { FakeServer, keyspace } from '../fake-server.ts';
+
+const directory = mkdtempSync(join(tmpdir(), 'dkvs-text-'));
+after(() => rmSync(directory, { recursive: true }));
+
+const utf16be = (text: string): Buffer => Buffer.from(text, 'utf16le').swap16();
+
+/** The same text, as different editors and PowerShell save it. */
+const savings: readonly [string, (text: string) => Buffer][] = [
+  ['clean', (text) => Buffer.from(text)],
+  ['with a byte-order mark', (text) => Buffer.from(`\ufeff${text}`)],
+  ['as UTF-16', (text) => Buffer.from(`\ufeff${text}`, 'utf16le')],
+  ['as big-endian UTF-16', (text) => utf16be(`\ufeff${text}`)],
+  ['as UTF-16 without a mark', (text) => Buffer.from(text, 'utf16le')],
+  ['with CR LF', (text) => Buffer.from(text.replaceAll('\n', '\r\n'))],
+  ['with CR', (text) => Buffer.from(text.replaceAll('\n', '\r'))],
+  [
+    'with blank lines and spaces',
+    (text) => Buffer.from(`\n${text.replaceAll('\n', '  \n\t\n')}\n`),
+  ],
+  ['without the last line end', (text) => Buffer.from(text.trimEnd())],
+  [
+    'as Notepad saves UTF-16',
+    (text) => Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le'),
+  ],
+];
+
+for (const [how, save] of savings) {
+  describe(`a text saved ${how}`, () => {
+    it('has the same settings', () => {
+      const file = join(directory, 'dkvs.json');
+      writeFileSync(file, save('{\n  "name": "größe",\n  "cluster": ["a", "b",],\n}\n'));
+      const specs = ['name', 'cluster'].map((name) => {
+        return { name, kind: 'text', placeholder: '', summary: '' } as const;
+      });
+      const known = [...specs, ...commonOptions];
+      const settings = resolveSettings(specs, known, new Map([['config', [file]]]), {});
+      assert.deepEqual([settings.text('name'), settings.text('cluster')], ['größe', 'a,b']);
+    });
+
+    it('has the same commands, and the same keys to import', async () => {
+      const server = await FakeServer.listen(keyspace());
+      const sent = async (text: string, ...argv: string[]) => {
+        const io = new FakeIo();
+        io.env['DKVS_CONNECT'] = server.address;
+        io.stdin = save(text);
+        assert.equal(await main(argv, io), 0, io.stderr.text);
+        return server.received.splice(0).filter(([name]) => name === 'SET');
+      };
+      const expected = [
+        ['SET', 'a', 'grö'].map((word) => Buffer.from(word).toString('latin1')),
+        ['SET', 'b', 'two words'],
+      ];
+      assert.deepEqual(await sent('SET a grö\nSET b "two words"\n'), expected);
+      const lines = '{"key":"a","value":"grö"}\n{"key":"b","value":"two words"}\n';
+      assert.deepEqual(await sent(lines, 'import'), expected);
+      await server.close();
+    });
+  });
+}
+
+describe('lines', () => {
+  const read = async (...chunks: Uint8Array[]) => {
+    async function* source() {
+      yield* chunks;
+    }
+    const lines: string[] = [];
+    for await (const { number, bytes } of textLines(source())) {
+      lines.push(`${number} ${Buffer.from(bytes).toString('latin1')}`);
+    }
+    return lines;
+  };
+
+  it('are the same however the text is split into chunks', async () => {
+    for (const [, save] of savings.slice(0, 6)) {
+      const text = save('añ\n\nlast\n');
+      const expected = await read(Buffer.from('añ\n\nlast'));
+      for (let size = 1; size <= text.length; size++) {
+        const chunks = Array.from({ length: Math.ceil(text.length / size) }, (_, i) => {
+          return text.subarray(i * size, (i + 1) * size);
+        });
+        assert.deepEqual(await read(...chunks), expected);
+      }
+    }
+  });
+
+  it('are available as soon as they are complete', async () => {
+    let more = () => {};
+    async function* source() {
+      yield Buffer.from('?\n');
+      await new Promise<void>((resolve) => {
+        more = resolve;
+      });
+    }
+    const lines = textLines(source());
+    assert.equal((await lines.next()).value?.number, 1);
+    const end = lines.next();
+    await new Promise(setImmediate);
+    more();
+    assert.equal((await end).done, true);
+  });
+
+  it('keep a CR that is part of a value, and bytes that are not text', async () => {
+    assert.deepEqual(await read(Buffer.from('SET a "x\ry"\nGET a')), ['1 SET a "x\ry"', '2 GET a']);
+    assert.deepEqual(await read(Buffer.from('SET a "x\ry"\rGET a')), ['1 SET a "x\ry"', '2 GET a']);
+    assert.deepEqual(await read(Buffer.from('a \xff\0\xfe\n', 'latin1')), ['1 a \xff\0\xfe']);
+  });
+
+  it('are rejected if they are invalid UTF-16', async () => {
+    await assert.rejects(read(Buffer.from([0xff, 0xfe, 0x41])), /isn't valid UTF-16/);
+  });
+});
+
+describe('a configuration in another encoding', () => {
+  it('is rejected, with a hint how to save it', () => {
+    const file = join(directory, 'latin1.json');
+    writeFileSync(file, Buffer.from('{"name": "größe"}', 'latin1'));
+    assert.throws(
+      () => resolveSettings([], commonOptions, new Map([['config', [file]]]), {}),
+      (error) =>
+        error instanceof CliError &&
+        error.message === `${file} isn't valid UTF-8` &&
+        error.hint === 'save the file as UTF-8',
+    );
+  });
+});
+
+describe('a peer secret', () => {
+  const file = join(directory, 'secret');
+  const text = '0123456789abcdef0123';
+  /** How every version reads it, because nodes of a mixed cluster share the file. */
+  const released = (bytes: Buffer) => Buffer.from(bytes.toString('latin1').trim(), 'latin1');
+
+  it('is the same in every version, and for each harmless way to save it', () => {
+    for (const [how, save] of savings) {
+      const bytes = save(`${text}\n`);
+      writeFileSync(file, bytes);
+      const warnings: LogLine[] = [];
+      const secret = Buffer.from(readPeerSecret(file, (line) => warnings.push(line)));
+      assert.deepEqual(secret, released(bytes), how);
+      // Either the secret is the same, or a warning says why another node may disagree.
+      assert.equal(secret.toString() === text, warnings.length === 0, how);
+      assert.ok(!JSON.stringify(warnings).includes(text));
+    }
+  });
+
+  const failure = (path: string): string => {
+    try {
+      readPeerSecret(path);
+    } catch (error) {
+      assert.ok(error instanceof CliError);
+      return `${error.message} | ${error.hint}`;
+    }
+    return assert.fail('no error');
+  };
+
+  it('that is not readable is reported without a hint to overwrite it', {
+    skip: process.getuid?.() === 0,
+  }, () => {
+    writeFileSync(file, text);
+    chmodSync(file, 0);
+    assert.match(failure(file), /this user can't read .*fix its owner or mode/);
+  });
+
+  it('that is missing, a directory or too short is reported with a harmless fix', () => {
+    assert.match(failure(join(directory, "it's")), /copy it from another node.*> '.*it'\\''s'\)$/);
+    mkdirSync(join(directory, 'folder'));
+    assert.match(failure(join(directory, 'folder')), /is a directory/);
+    writeFileSync(join(directory, 'short'), 'short');
+    assert.doesNotMatch(failure(join(directory, 'short')), />/);
+  });
+});

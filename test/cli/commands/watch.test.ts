@@ -1,0 +1,95 @@
+import assert from 'node:assert/strict';
+import { afterEach, beforeEach, describe, it } from 'node:test';
+import { main } from '../../../src/cli/main.ts';
+import { OutputLost } from '../../../src/host/exit.ts';
+import { until } from '../../until.ts';
+import { FakeIo } from '../fake-io.ts';
+import { bulk, FakeServer } from '../fake-server.ts';
+
+const OLDEST = 3;
+
+describe('dkvs watch', () => {
+  /** By revision, from 1. */
+  let history: string[];
+  let server: FakeServer;
+  const set = (key: string, value: string) =>
+    history.push(`*4\r\n:${history.length + 1}\r\n${bulk('set')}${bulk(key)}${bulk(value)}`);
+
+  beforeEach(async () => {
+    history = [];
+    for (let i = 1; i <= 4; i++) set(`k${i}`, 'old');
+    server = await FakeServer.listen(([name, prefix, , start]) => {
+      if (name !== 'CHANGES') return bulk('{}');
+      const from = start === 'NOW' ? history.length + 1 : Number(start);
+      if (from < OLDEST) return `-TOOOLD changes before revision 3 are gone: continue FROM 3\r\n`;
+      const found = history.slice(from - 1).filter((change) => change.includes(prefix!));
+      const next = Math.max(from, history.length + 1);
+      return `*2\r\n:${next}\r\n*${found.length}\r\n${found.join('')}`;
+    });
+  });
+  afterEach(() => server.close());
+
+  function watch(...args: string[]): { io: FakeIo; done: Promise<number> } {
+    const io = new FakeIo();
+    return { io, done: main(['watch', ...args, '--connect', server.address], io) };
+  }
+
+  it('prints changes until Ctrl-C', async () => {
+    const { io, done } = watch('k');
+    await until(
+      () => server.received.length > 2,
+      () => 'CHANGES',
+    );
+    set('k', 'line\n');
+    history.push(`*4\r\n:6\r\n${bulk('del')}${bulk('k')}$-1\r\n`);
+    await until(
+      () => io.stdout.text.includes('del'),
+      () => io.stdout.text,
+    );
+    io.signal('SIGINT');
+    assert.equal(await done, 0);
+    assert.equal(io.stdout.text, '5 set "k" "line\\n"\n6 del "k"\n');
+    assert.equal(io.stderr.text, '');
+    assert.equal(io.listeners, 0);
+  });
+
+  it('prints JSON, and ends after --count changes', async () => {
+    const { io, done } = watch('k', '--from', '3', '--count', '1', '--json');
+    assert.equal(await done, 0);
+    assert.deepEqual(JSON.parse(io.stdout.text), {
+      revision: 3,
+      event: 'set',
+      key: 'k3',
+      value: 'old',
+      next: 4,
+    });
+  });
+
+  it('names the revision to continue from if changes are missing', async () => {
+    const { io, done } = watch('k', '--from', '2');
+    assert.equal(await done, 1);
+    assert.match(io.stderr.text, /no longer has the changes before revision 3\.\n.* --from 3\.\n$/);
+  });
+
+  it('ends when nobody reads its output', async () => {
+    const { io, done } = watch('k', '--from', '3');
+    io.stdout.flushed = () => Promise.reject(new OutputLost());
+    assert.equal(await done, 0);
+  });
+
+  it('says that it waits for a revision in the future', async () => {
+    const { io, done } = watch('k', '--from', '9');
+    await until(
+      () => io.stderr.text !== '',
+      () => 'a message',
+    );
+    io.signal('SIGTERM');
+    assert.equal(await done, 0);
+    assert.equal(io.stderr.text, 'dkvs: the next revision is 5: waiting for revision 9\n');
+  });
+
+  it('needs one prefix', async () => {
+    assert.equal(await main(['watch'], new FakeIo()), 2);
+    assert.equal(await watch('a', 'b').done, 2);
+  });
+});

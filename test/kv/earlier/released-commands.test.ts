@@ -1,0 +1,118 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { describe, it } from 'node:test';
+import { hex } from '../../../src/base/bytes.ts';
+import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { defaultLimits, limitsAt } from '../../../src/base/limits.ts';
+import { sha1Hex } from '../../../src/base/sha1.ts';
+import { decodeCommand } from '../../../src/kv/commands/command.ts';
+import {
+  type Command,
+  definitionOf,
+  operations,
+  replicatedCommand,
+  replicatedCommands,
+} from '../../../src/kv/commands/definitions.ts';
+import { encodeOperation } from '../../../src/kv/commands/transaction.ts';
+import { formAt } from '../../../src/kv/earlier/forms.ts';
+import { argumentsOf, bytes } from '../commands.ts';
+
+/** The last release, and the SHA-1 of the file up to the line that names it. A release appends such a
+ *  line and changes both. */
+const RELEASED_LEVEL = 9;
+const RELEASED_SHA = '40ec724244efa0efb857f86ba0dcbf41e05885c1';
+
+const file = readFileSync(
+  new URL('../../../../test/kv/earlier/released-commands.txt', import.meta.url),
+  'latin1',
+);
+const releaseLine = `# Released up to here: feature level ${RELEASED_LEVEL}.\n`;
+const releasedLength = file.indexOf(releaseLine) + releaseLine.length;
+
+const ENVELOPE_VERSION = 1;
+/** Some entries carry limits. The file has those of this level. */
+const LEVEL_OF_LIMITS = 7;
+
+function rowsOf(text: string) {
+  const lines = text.split('\n').filter((line) => /^\w/.test(line));
+  return lines.map((line) => {
+    const [operation, opcode, level, fields, ...words] = line.split(' ');
+    const stored = Uint8Array.of(ENVELOPE_VERSION, Number(opcode), ...Buffer.from(fields!, 'hex'));
+    return { line, operation, level: Number(level), stored, request: words.join(' ') };
+  });
+}
+const rows = rowsOf(file);
+
+/** The fields of commands that no client can send. */
+const INTERNAL_FIELDS: Readonly<Record<string, object>> = {
+  timesettled: { isSettled: true },
+  ifreply: {
+    isNull: false,
+    read: bytes('HGET'),
+    key: bytes('k'),
+    element: bytes('f'),
+    expected: bytes('v'),
+  },
+  select: { database: 9 },
+  timestep: { stepMs: 9 },
+  statecheck: { checked: 9, hashes: [{ key: bytes('n1'), value: bytes('0000000a') }] },
+};
+
+function parsed(request: string, level: number): { command: Command; requestLevel: number } {
+  const kind = /^\((.*)\)$/.exec(request)?.[1];
+  if (kind !== undefined) {
+    return { command: { kind, ...INTERNAL_FIELDS[kind] } as Command, requestLevel: 0 };
+  }
+  const args = argumentsOf(request);
+  const spec = replicatedCommand(args);
+  assert.ok(spec !== undefined, `unknown command: ${request}`);
+  // Some commands store the limits of their node, so these must be the same for every build.
+  const limits = { ...limitsAt(defaultLimits, LEVEL_OF_LIMITS), allowFlushall: true };
+  const command = spec.parse(args, limits);
+  assert.ok(command.kind !== 'error', request);
+  return { command: formAt(level, command), requestLevel: spec.featureLevel };
+}
+
+/** The line of the file for a request, as this build stores it at a feature level. */
+function lineFor(request: string, level = FEATURE_LEVEL): string {
+  const { command, requestLevel } = parsed(request, level);
+  const { opcode, featureLevel } = definitionOf(command);
+  const fields = hex(encodeOperation(command).subarray(1)) || '-';
+  return [command.kind, opcode, Math.max(featureLevel, requestLevel), fields, request].join(' ');
+}
+
+describe('released-commands.txt', () => {
+  it('has the opcode, the feature level and the bytes that this build writes', () => {
+    for (const { level, line, request } of rows) assert.equal(lineFor(request, level), line);
+  });
+
+  it('has bytes that this build reads as the same commands', () => {
+    for (const { level, stored, request } of rows) {
+      const [read, { command }] = [decodeCommand(stored), parsed(request, level)];
+      assert.ok(typeof read !== 'string', request);
+      // A parser may return fields that aren't stored.
+      assert.deepEqual({ ...command, ...read }, command, request);
+    }
+  });
+
+  it('has every command and every operation', () => {
+    const names = new Set(rows.map(({ request }) => replicatedCommand(argumentsOf(request))?.name));
+    const kinds = new Set(rows.map(({ operation }) => operation));
+    const missing = [
+      ...replicatedCommands.filter(({ name }) => !names.has(name)),
+      ...operations.filter(({ name }) => !kinds.has(name)),
+    ].map(({ name, examples }) => lineFor(examples[0] ?? `(${name})`));
+    assert.ok(missing.length === 0, `append these lines:\n${[...new Set(missing)].join('\n')}`);
+  });
+
+  it('is unchanged up to the last release', () => {
+    assert.equal(sha1Hex(bytes(file.slice(0, releasedLength))), RELEASED_SHA);
+  });
+
+  it("gives a new feature level to commands that released builds don't know", () => {
+    for (const { level, request } of rowsOf(file.slice(releasedLength))) {
+      assert.ok(level > RELEASED_LEVEL, `older nodes would stop at ${request}`);
+      assert.ok(level <= FEATURE_LEVEL, `no cluster can reach the level of ${request}`);
+    }
+  });
+});

@@ -1,0 +1,51 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { bytesOf } from '../../../src/base/bytes.ts';
+import { revision } from '../../../src/base/ids.ts';
+import { Prng } from '../../../src/base/prng.ts';
+import { Keyspace } from '../../../src/kv/memory/keyspace.ts';
+import { slow } from '../../amount.ts';
+
+for (const clearChance of [0, 0.03]) {
+  test(`nested savepoints restore all keys, and free their cells (${clearChance} clear)`, {
+    skip: slow,
+  }, () => {
+    const random = new Prng(5);
+    const keyspace = new Keyspace({ low: 1, high: 2 });
+    let [last, hasChanged] = [0, false];
+    const content = () => [
+      [keyspace.digest, keyspace.dataBytes, keyspace.keysCreated, keyspace.earliestDeadlineMs],
+      [...keyspace.keysFrom()].map((key) => keyspace.get(bytesOf(key))!.valueBytes[0]),
+      [...keyspace.createdBefore(Number.POSITIVE_INFINITY)].map(({ key }) => key),
+    ];
+    const change = () => {
+      if (!hasChanged) [last, hasChanged] = [last + 1, true];
+      const key = bytesOf(`${random.below(6)}`);
+      const value = new Uint8Array(random.chance(0.8) ? 2000 : 3000).fill(random.below(256));
+      if (random.chance(clearChance)) keyspace.clear();
+      else if (random.chance(0.2)) keyspace.delete(key);
+      else keyspace.set(key, 0, 1, value, 0, value.length, revision(last), random.below(3));
+    };
+    const attempt = (depth: number) => {
+      const before = { last, hasChanged, content: content() };
+      const savepoint = keyspace.savepoint({
+        keysCreated: keyspace.keysCreated,
+        entryRevision: hasChanged ? last : last + 1,
+        hasChanged: hasChanged,
+      });
+      for (let left = random.below(8); left > 0; left--) {
+        if (depth < 3 && random.chance(0.25)) attempt(depth + 1);
+        else change();
+      }
+      if (random.chance(0.5)) return savepoint.commit();
+      savepoint.rollBack();
+      ({ last, hasChanged } = before);
+      assert.deepEqual(content(), before.content);
+    };
+    for (let entry = 0; entry < 1500; entry++) {
+      hasChanged = false;
+      attempt(0);
+    }
+    assert.ok(keyspace.bytesReserved < 200_000, `${keyspace.bytesReserved} bytes`);
+  });
+}

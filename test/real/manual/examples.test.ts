@@ -1,0 +1,99 @@
+import assert from 'node:assert/strict';
+import { execFileSync, spawn } from 'node:child_process';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { describe, it } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { missingTool } from '../../tools.ts';
+import { until } from '../../until.ts';
+import { Operator } from '../operator.ts';
+import { DKVS } from '../program.ts';
+
+const EXAMPLES = fileURLToPath(new URL('../../../../examples/', import.meta.url));
+
+/** Runs a program that checks a file. Fails with its output if it finds an error. */
+const check = (program: string, ...args: readonly string[]) =>
+  execFileSync(program, args, { cwd: EXAMPLES, encoding: 'utf8' });
+
+describe('the examples for operators', () => {
+  it('have alert rules that fire when they should', { skip: missingTool('promtool') }, () => {
+    check('promtool', 'check', 'config', 'prometheus.yml');
+    check('promtool', 'test', 'rules', 'alerts.test.yml');
+  });
+
+  it('let Prometheus scrape a node', { skip: missingTool('prometheus') }, async () => {
+    const operator = await Operator.create();
+    const { directory } = operator;
+    const [client, http, monitor] = [0, 1, 2].map((i) => operator.address(i));
+    const nodes = `--name n1 --cluster n1=${client} --data n1`;
+    await operator.serve(`dkvs serve ${nodes} --http ${http}`);
+    const config = readFileSync(join(EXAMPLES, 'prometheus.yml'), 'utf8')
+      .replace(/targets: .*/, `targets: ["${http}"]`)
+      .replaceAll('15s', '200ms')
+      .replace('alerts.yml', join(EXAMPLES, 'alerts.yml'));
+    writeFileSync(join(directory, 'prometheus.yml'), config);
+    const args = ['--config.file=prometheus.yml', `--web.listen-address=${monitor}`];
+    const prometheus = spawn('prometheus', args, { cwd: directory, stdio: 'ignore' });
+    const exited = new Promise((resolve) => prometheus.on('exit', resolve));
+    const ask = async (path: string) => {
+      const response = await fetch(`http://${monitor}/api/v1/${path}`).catch(() => null);
+      if (!response?.ok) return null;
+      const { data } = JSON.parse(await response.text());
+      return data;
+    };
+    try {
+      const found = async () => {
+        const data = await ask('query?query=dkvs_is_leader');
+        return data?.result[0]?.value[1] === '1' ? data.result[0].metric : null;
+      };
+      const { job, node } = await until(found, () => 'the leader');
+      assert.deepEqual([job, node], ['dkvs', 'n1']);
+      const { groups } = await ask('rules?type=alert');
+      assert.ok(groups[0].rules.length > 5);
+    } finally {
+      prometheus.kill('SIGKILL');
+      await exited;
+      await operator.close();
+    }
+  });
+
+  it('build an image that keeps its health check', () => {
+    const file = readFileSync(join(EXAMPLES, 'Containerfile'), 'utf8');
+    assert.match(file, /^# podman build --format docker /m);
+  });
+
+  it('create the user of the service', { skip: missingTool('systemd-sysusers') }, () => {
+    const unit = readFileSync(join(EXAMPLES, 'dkvs.service'), 'utf8');
+    const [, user] = /^User=(.*)$/m.exec(unit) ?? [];
+    const root = mkdtempSync(join(tmpdir(), 'dkvs-sysusers-'));
+    try {
+      mkdirSync(join(root, 'etc'));
+      check('systemd-sysusers', `--root=${root}`, join(EXAMPLES, 'dkvs.sysusers'));
+      assert.match(readFileSync(join(root, 'etc/passwd'), 'utf8'), new RegExp(`^${user}:`, 'm'));
+    } finally {
+      rmSync(root, { recursive: true });
+    }
+  });
+
+  it('have units that systemd accepts', { skip: missingTool('systemd-analyze') }, async () => {
+    const operator = await Operator.create();
+    const files = [
+      'dkvs.service',
+      'dkvs-archive.service',
+      'dkvs-backup.service',
+      'dkvs-backup.timer',
+    ].map((name) => {
+      const unit = readFileSync(join(EXAMPLES, name), 'utf8');
+      const file = join(operator.directory, name);
+      // systemd also checks that the program exists.
+      writeFileSync(file, unit.replace('/usr/local/bin/dkvs', DKVS[1]));
+      return file;
+    });
+    try {
+      assert.equal(check('systemd-analyze', 'verify', '--man=no', ...files), '');
+    } finally {
+      await operator.close();
+    }
+  });
+});

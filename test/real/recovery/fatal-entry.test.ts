@@ -1,0 +1,49 @@
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { renameSync } from 'node:fs';
+import { join } from 'node:path';
+import { test } from 'node:test';
+import { until } from '../../until.ts';
+import { SMALL_DKVS, withCluster } from '../cluster.ts';
+import type { Command } from '../program.ts';
+
+/** A script may fill far more than this heap. */
+const TINY_DKVS: Command = [process.execPath, '--max-old-space-size=32', SMALL_DKVS[1]!];
+const SCRIPT = 'local t={} while true do t[#t+1]={id=#t} end';
+
+function dkvs(...args: readonly string[]) {
+  return spawnSync(TINY_DKVS[0]!, [...TINY_DKVS.slice(1), ...args], { encoding: 'utf8' });
+}
+
+test('a node whose heap an entry fills names it, and dkvs recover gets past it', async () => {
+  await withCluster({ size: 1, program: () => TINY_DKVS }, async (cluster) => {
+    const ends = async () => {
+      await until(
+        async () => cluster.exits.delete('n1') || null,
+        () => 'the end of the node',
+      );
+    };
+    assert.match(cluster.log('n1'), /"event":"heap-small"/);
+    await cluster.ask('n1', 'SET', 'precious', 'data');
+    await cluster.ask('n1', 'EVAL', SCRIPT, '0');
+    await ends();
+    for (const isNamed of [false, true]) {
+      // It may end before it is ready.
+      await cluster.start('n1').catch(() => {});
+      await ends();
+      assert.equal(cluster.log('n1').includes('"event":"fatal-entry"'), isNamed);
+    }
+    const [, entry] = /Entry (\d+) of the log \(EVAL\)/.exec(cluster.log('n1'))!;
+    const [data, old, backup] = ['n1', 'old', 'backup'].map((name) =>
+      join(cluster.directory, name),
+    );
+    renameSync(data!, old!);
+    assert.match(dkvs('recover', old!, '--to', backup!).stderr, new RegExp(`--skip ${entry}\\b`));
+    const { stdout } = dkvs('recover', old!, '--skip', entry!, '--to', backup!, '--force');
+    const restore = /dkvs (restore .* --data) /.exec(stdout)![1]!.split(' ');
+    assert.equal(dkvs(...restore, data!).status, 0);
+    await cluster.start('n1');
+    await cluster.leader();
+    assert.equal((await cluster.ask('n1', 'GET', 'precious')).text, '"data"');
+  });
+});

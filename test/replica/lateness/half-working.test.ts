@@ -1,0 +1,194 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { timingFor } from '../../../src/raft/timing.ts';
+import { slow } from '../../amount.ts';
+import { DistantWorld, KIB, link, MIB } from '../distant-world.ts';
+import { type Node, World } from '../world.ts';
+
+const FAST = link(1, 1000);
+const NARROW = link(10, 1);
+
+const logged = (nodes: readonly Node[], name: string) =>
+  nodes.flatMap(({ logs }) => logs.filter(({ event }) => event === name));
+const yields = ({ nodes }: World): number => logged(nodes, 'leader-yields').length;
+const lateCommits = ({ replica }: Node) => replica!.view.figures.lateCommits;
+
+/** Narrows only the links from the leader. */
+function slowUplink(world: World, shape = NARROW): Node {
+  const leader = world.leader!;
+  for (const { member } of world.followers)
+    world.network.shape(leader.member.host, [member.host], shape);
+  return leader;
+}
+
+/** Writes to the current leader at a fixed rate, for this long or until a condition holds. */
+function load(world: World, bytes: number, everyMs: number, forMs: number, isDone = () => false) {
+  for (let ms = 0; ms < forMs && !isDone(); ms += everyMs) {
+    if (world.leader !== null) world.client(world.leader).send('SET', 'k', new Uint8Array(bytes));
+    world.run(everyMs);
+  }
+}
+
+const isReplaced = (world: World, old: Node) => () => (world.leader ?? old) !== old;
+
+function restartWith(world: World, heartbeatMs: number, electionTimeoutMs: number): void {
+  world.timing = timingFor(heartbeatMs, electionTimeoutMs);
+  for (const node of world.nodes) world.kill(node);
+  world.startAll();
+  world.run(4 * electionTimeoutMs);
+}
+
+describe('L18: a leader whose links are too slow yields', () => {
+  it('and says why', () => {
+    const world = new World(1, 3);
+    world.startAll();
+    world.upgraded();
+    const old = slowUplink(world, link(10, 0.1));
+    load(world, 8 * KIB, 250, 15_000, isReplaced(world, old));
+    assert.equal(world.client(world.leader!).ask('SET', 'a', '1'), '+OK');
+    assert.equal(yields(world), 1);
+    assert.match(
+      logged([old], 'commits-late')[0]!.message,
+      /s late: the network from n. to n., n. is too slow/,
+    );
+    assert.equal(lateCommits(old), null);
+  });
+
+  for (const [bytes, everyMs, nodes, heartbeatMs, electionTimeoutMs] of [
+    [200_000, 200, 3, 50, 300],
+    [200_000, 200, 5, 600, 2000],
+    [2000, 5, 3, 50, 300],
+    [2 * MIB, 1000, 3, 50, 300],
+  ] as const) {
+    it(`to ${bytes} bytes every ${everyMs} ms, with ${nodes} nodes`, { skip: slow }, () => {
+      const world = new DistantWorld(FAST, nodes, { valueBytesMax: Math.max(bytes, 512 * KIB) });
+      restartWith(world, heartbeatMs, electionTimeoutMs);
+      const old = slowUplink(world);
+      load(world, bytes, everyMs, 14_000, isReplaced(world, old));
+      assert.ok(isReplaced(world, old)());
+      for (const node of world.nodes) assert.equal(world.client(node).ask('SET', 'a', '1'), '+OK');
+    });
+  }
+
+  it('to clients that wait for their replies', { skip: slow }, () => {
+    const world = new DistantWorld(FAST);
+    const old = slowUplink(world);
+    for (let i = 0; i < 5; i++) {
+      const client = world.client(old);
+      client.onChange = () => client.send('SET', 'k', new Uint8Array(200_000));
+      client.onChange();
+    }
+    world.until(isReplaced(world, old), 15_000);
+  });
+
+  it('at once to TRANSFER, which names the winner', { skip: slow }, () => {
+    const world = new DistantWorld(FAST);
+    const old = slowUplink(world);
+    load(world, 200_000, 200, 6000, () => lateCommits(old) !== null);
+    assert.equal(lateCommits(old)?.cause, 'links');
+    assert.equal(world.client(old).ask('TRANSFER'), `$${world.leader!.member.name}`);
+    assert.equal(yields(world), 1);
+  });
+
+  it('and leads again if the others fail to elect one of themselves', { skip: slow }, () => {
+    const world = new DistantWorld(FAST);
+    const [follower] = world.followers;
+    const old = slowUplink(world);
+    load(world, 200_000, 200, 15_000, () => yields(world) > 0);
+    world.kill(follower!);
+    assert.ok(world.time(() => world.until(() => world.leader === old, 4000)) > 2500);
+  });
+
+  it('ever more rarely if all links are slow, and writes keep committing', { skip: slow }, () => {
+    const world = new DistantWorld(link(10, 0.1), 5, { appendEntriesBytesMax: 16 * KIB });
+    const perMinute = [1, 2, 3, 4].map(() => {
+      const [before, { commitIndex }] = [yields(world), world.leader!.replica!.view];
+      load(world, 16 * KIB, 500, 60_000);
+      assert.ok(world.leader!.replica!.view.commitIndex > commitIndex + 30);
+      return yields(world) - before;
+    });
+    assert.deepEqual(perMinute, [2, 1, 0, 0]);
+  });
+
+  it('and with --prefer-leader, waits a minute before it returns', { skip: slow }, () => {
+    const world = new DistantWorld(FAST);
+    const node = world.followers[0]!;
+    node.prefersLeader = true;
+    world.kill(node);
+    world.start(node);
+    world.run(6000);
+    assert.ok(slowUplink(world) === node);
+    load(world, 200_000, 200, 15_000, isReplaced(world, node));
+    assert.ok(world.time(() => world.until(() => world.leader === node, 80_000)) > 60_000);
+  });
+});
+
+describe('a leader with late commits stays', { skip: slow }, () => {
+  it('for one large entry with small ones after it', () => {
+    const world = new DistantWorld(FAST, 3, { valueBytesMax: 2 * MIB });
+    const leader = slowUplink(world);
+    load(world, 2 * MIB, 100, 100);
+    load(world, 4000, 100, 10_000);
+    assert.equal(lateCommits(leader)?.cause, 'links');
+    load(world, 4000, 100, 20_000);
+    assert.deepEqual([world.roleChanges, lateCommits(leader)], [[], null]);
+    assert.equal(logged([leader], 'commits-on-time').length, 1);
+  });
+
+  it('for a burst whose backlog shrinks', () => {
+    const world = new DistantWorld(FAST);
+    const leader = slowUplink(world);
+    load(world, 100_000, 10, 200);
+    load(world, 6000, 100, 40_000);
+    assert.deepEqual([world.roleChanges, logged([leader], 'commits-late').length], [[], 1]);
+  });
+
+  it('if the other voters are no majority', () => {
+    const world = new DistantWorld(FAST);
+    world.kill(world.followers[0]!);
+    const leader = slowUplink(world);
+    load(world, 200_000, 200, 10_000);
+    assert.deepEqual([world.roleChanges, lateCommits(leader)?.cause], [[], 'links']);
+  });
+
+  it("if they wait for the followers' disks while bytes keep arriving", () => {
+    const world = new DistantWorld(link(10, 10));
+    for (const node of world.followers) node.diskDelayMs = 1400;
+    load(world, 200_000, 200, 15_000);
+    assert.deepEqual([world.roleChanges, lateCommits(world.leader!)?.cause], [[], 'members']);
+  });
+});
+
+describe('L16 with long timeouts', { skip: slow }, () => {
+  for (const [heartbeatMs, electionTimeoutMs] of [
+    [50, 2000],
+    [5000, 15_000],
+  ] as const) {
+    it(`a large write succeeds, with heartbeats every ${heartbeatMs} ms`, () => {
+      const world = new DistantWorld(NARROW);
+      restartWith(world, heartbeatMs, electionTimeoutMs);
+      for (const node of [world.leader!, world.followers[0]!]) {
+        const client = world.client(node);
+        client.send('SET', 'large', new Uint8Array(512 * KIB));
+        assert.deepEqual(world.repliesOf(client), ['+OK']);
+      }
+    });
+  }
+});
+
+it('a preferred node takes over only if it reaches the voters that the leader reaches', () => {
+  const world = new World(1, 3);
+  world.startAll();
+  world.upgraded();
+  const [node, other] = world.followers as [Node, Node];
+  world.network.cut(node.member.host, other.member.host);
+  node.prefersLeader = true;
+  world.kill(node);
+  world.start(node);
+  assert.equal(
+    world.reaches(() => world.leader === node, 8000),
+    false,
+  );
+  world.kill(other);
+  world.until(() => world.leader === node, 8000);
+});

@@ -1,0 +1,339 @@
+import assert from 'node:assert/strict';
+import { beforeEach, describe, test } from 'node:test';
+import { bytesOf, EMPTY_BYTES } from '../../../src/base/bytes.ts';
+import { ENTRY_HEADER_BYTES } from '../../../src/base/entry.ts';
+import type { FeatureLevel } from '../../../src/base/feature-level.ts';
+import { INDEX_ZERO, nodeId } from '../../../src/base/ids.ts';
+import { defaultLimits } from '../../../src/base/limits.ts';
+import type { Reply } from '../../../src/base/reply.ts';
+import { encodeCommand, sessionOf } from '../../../src/kv/commands/command.ts';
+import { formatSessionId, newSessionId } from '../../../src/kv/sessions/session-id.ts';
+import type { Clock } from '../../../src/platform/clock.ts';
+import type { Network, Stream, StreamHandlers } from '../../../src/platform/network.ts';
+import { clusterDown, droppedReply } from '../../../src/protocol/errors.ts';
+import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
+import { Session } from '../../../src/protocol/session.ts';
+import type { Member } from '../../../src/raft/configuration.ts';
+import { defaultTiming } from '../../../src/raft/timing.ts';
+import type { NodeView } from '../../../src/replica/node-view.ts';
+import type { Turns } from '../../../src/replica/turns.ts';
+import type { ClientRequester } from '../../../src/service/clients/client-requester.ts';
+import type { FollowerMode, NodeOptions } from '../../../src/service/options.ts';
+import { defaultRequestTiming } from '../../../src/service/options.ts';
+import { Forwarder } from '../../../src/service/requests/forwarder.ts';
+import { LocalReads } from '../../../src/service/requests/local-reads.ts';
+import type { Proposals } from '../../../src/service/requests/proposals.ts';
+import { Request } from '../../../src/service/requests/request.ts';
+import { SessionSlot } from '../../../src/service/requests/session-slot.ts';
+import type { ServiceContext } from '../../../src/service/service-context.ts';
+
+const CLUSTER_ID = 'a'.repeat(32);
+const GREETED = `%1\r\n+proto\r\n:3\r\n+OK\r\n$40\r\n${CLUSTER_ID}00000001\r\n+OK\r\n`;
+const member = (id: number): Member => {
+  const name = `n${id}`;
+  return { id: nodeId(id), name, host: name, port: 7001, peerPort: 17001 };
+};
+
+/** A forwarder whose leader, network and clock do what the test says, and nothing else. */
+class Stage {
+  nowMs = 0;
+  leader: Member | null = member(1);
+  hopefulUntilMs = Number.POSITIVE_INFINITY;
+  clusterLevel: FeatureLevel = 1;
+  /** What became of the requests, in its order: `a: UNKNOWN`, `b: appended`. */
+  readonly outcomes: string[] = [];
+  /** The address of the last connection, and the commands sent on it. */
+  dialed = '';
+  sent: string[] = [];
+  handlers: StreamHandlers | null = null;
+  readonly forwarder: Forwarder;
+  private readonly turn: (() => void)[] = [];
+
+  constructor(follower: FollowerMode = 'proxy') {
+    const self = this;
+    const view = {
+      self: member(2),
+      clusterId: CLUSTER_ID,
+      announcedBy: (_member) => null,
+      elections: { campaigns: 0, won: 0, leaders: 1 },
+      get leader() {
+        return self.leader;
+      },
+      get clusterLevel() {
+        return self.clusterLevel;
+      },
+      progressAtMs: Number.NEGATIVE_INFINITY,
+      get hopefulUntilMs() {
+        return self.hopefulUntilMs;
+      },
+    } as NodeView;
+    const clock: Clock = {
+      now: () => this.nowMs,
+      wallMs: () => assert.fail(),
+      soon: (callback) => this.turn.push(callback),
+      timer: () => assert.fail('it has no timer of its own'),
+    };
+    const network: Network = {
+      listen: () => assert.fail(),
+      connect: ({ host }, handlers) => this.dial(host, handlers),
+    };
+    const options: Partial<NodeOptions> = {
+      network,
+      clock,
+      limits: defaultLimits,
+      requestTiming: defaultRequestTiming,
+      name: 'n2',
+      raftTiming: defaultTiming,
+      follower,
+    };
+    const turns: Partial<Turns> = { soon() {} };
+    const proposals: Partial<Proposals> = {
+      propose: (request) => this.outcomes.push(`${nameOf(request)}: appended`) > 0,
+      refusal: () => clusterDown('no node leads'),
+    };
+    const context = { options, turns, view } as Partial<ServiceContext> as ServiceContext;
+    this.forwarder = new Forwarder(
+      context,
+      proposals as Proposals,
+      new LocalReads(context, () => assert.fail()),
+    );
+  }
+
+  submit(...requests: Request[]): void {
+    for (const request of requests) this.forwarder.submit(request);
+  }
+
+  /** The leader takes the connection, and what waits for it is sent. */
+  open(): void {
+    this.handlers!.onOpen();
+    this.says(GREETED);
+    this.endTurn();
+  }
+
+  endTurn(): void {
+    for (const callback of this.turn.splice(0)) callback();
+  }
+
+  says(text: string): void {
+    this.handlers!.onBytes(bytesOf(text));
+  }
+
+  pass(ms: number): void {
+    this.nowMs += ms;
+    if (this.forwarder.nextDeadlineMs <= this.nowMs) this.forwarder.run();
+  }
+
+  private dial(host: string, handlers: StreamHandlers): Stream {
+    this.dialed = host;
+    this.sent = [];
+    this.handlers = handlers;
+    const { sent } = this;
+    return {
+      bufferedBytes: 0,
+      write: (bytes) =>
+        sent.push(
+          ...(Buffer.from(bytes)
+            .toString()
+            .match(/(?<=#)\w/g) ?? []),
+        ),
+      flush() {},
+      end() {},
+      destroy() {},
+      pause() {},
+      resume() {},
+    };
+  }
+}
+
+/** The stage of the running test, which notes the replies. */
+let stage: Stage;
+beforeEach(() => {
+  stage = new Stage();
+});
+
+/** Two connections of clients. */
+const CLIENTS = [1, 2].map(() => {
+  const answered = (request: Request) => {
+    stage.outcomes.push(`${nameOf(request)}: ${shown(request.reply!)}`);
+  };
+  const detourOf: ClientRequester['detourOf'] = (_request, refusal) => refusal;
+  return { answered, detourOf } as Partial<ClientRequester> as ClientRequester;
+});
+
+function request(name: string, kind: 'read' | 'write', client = CLIENTS[0]!, arrivedMs = 0) {
+  const forwardedBytes = encodeRequest(['X', `#${name}`]);
+  return new Request(client, EMPTY_BYTES, kind === 'read', 'moved', arrivedMs, {
+    route: 'proxy',
+    forwardedBytes,
+  });
+}
+
+const nameOf = ({ forwardedBytes }: Request): string =>
+  /#(\w)/.exec(Buffer.from(forwardedBytes!).toString())![1]!;
+const shown = (reply: Reply): string =>
+  'text' in reply ? reply.text.split(' ')[0]! : JSON.stringify(reply);
+
+describe('a forwarder', () => {
+  test('without an answer from the leader redirects clients, unless they never are', () => {
+    const outcomes = { redirect: 'a: MOVED', proxy: 'a: CLUSTERDOWN' } as const;
+    for (const mode of ['redirect', 'proxy'] as const) {
+      stage = new Stage(mode);
+      stage.submit(request('a', 'write'));
+      stage.pass(799);
+      assert.deepEqual(stage.outcomes, []);
+      stage.pass(1);
+      assert.deepEqual(stage.outcomes, [outcomes[mode]]);
+    }
+  });
+
+  test('distinguishes lost commands that were sent from those that were not', () => {
+    stage.submit(request('a', 'write'), request('b', 'read'));
+    stage.open();
+    assert.deepEqual(stage.sent, ['a', 'b']);
+    stage.submit(request('c', 'write'), request('d', 'read'));
+    stage.handlers!.onClose('reset');
+    assert.deepEqual(stage.outcomes, ['a: UNKNOWN']);
+    stage.pass(20);
+    stage.open();
+    assert.deepEqual(stage.sent, ['b', 'c', 'd'], 'again, in their order');
+  });
+
+  test('sends a redirected command again, unless a later one of its client was applied', () => {
+    const [one, two] = CLIENTS;
+    stage.submit(
+      request('a', 'write', one),
+      request('b', 'write', two),
+      request('c', 'write', one),
+    );
+    stage.open();
+    stage.says('-REDIRECT n3:7001\r\n-REDIRECT n3:7001\r\n');
+    assert.deepEqual(stage.outcomes, []);
+    stage.says('+OK\r\n');
+    assert.deepEqual(stage.outcomes, ['a: TRYAGAIN', 'c: OK']);
+    stage.leader = member(3);
+    stage.forwarder.leaderMayHaveChanged();
+    assert.equal(stage.dialed, 'n3');
+    stage.open();
+    assert.deepEqual(stage.sent, ['b']);
+  });
+
+  test('sends a read again that has overtaken a refused command of its client', () => {
+    stage.submit(request('a', 'write'), request('b', 'read'));
+    stage.open();
+    stage.says('-REDIRECT n3:7001\r\n+before\r\n');
+    stage.pass(20);
+    stage.endTurn();
+    stage.says('+OK\r\n+after\r\n');
+    assert.deepEqual(stage.outcomes, ['a: OK', 'b: after']);
+  });
+
+  test('asks again for dropped replies, however long the leader took to compute them', () => {
+    stage.submit(request('a', 'read'), request('b', 'read', CLIENTS[1]));
+    stage.open();
+    for (let i = 0; i < 2; i++) {
+      stage.pass(700);
+      stage.says(`-${droppedReply.text}\r\n`);
+    }
+    stage.pass(20);
+    stage.endTurn();
+    assert.deepEqual([stage.outcomes, stage.sent], [[], ['a', 'b', 'a', 'b']]);
+  });
+
+  test('waits for a long reply while its bytes arrive, and no longer', () => {
+    stage.submit(request('a', 'write'), request('b', 'write'));
+    stage.open();
+    for (const part of ['+a', 'b', 'c', '\r\n+d']) {
+      stage.pass(1500);
+      stage.says(part);
+    }
+    assert.deepEqual(stage.outcomes, ['a: abc']);
+    stage.pass(2000);
+    assert.deepEqual(stage.outcomes, ['a: abc', 'b: UNKNOWN']);
+  });
+
+  test('waits for the last of many slow commands while the earlier ones are answered', () => {
+    stage.submit(request('a', 'write'), request('b', 'write'), request('c', 'write'));
+    stage.open();
+    for (const reply of ['+1\r\n', '+2\r\n', '+3\r\n']) {
+      stage.pass(1000);
+      stage.says(reply);
+    }
+    assert.deepEqual(stage.outcomes, ['a: 1', 'b: 2', 'c: 3']);
+  });
+
+  test('begins its wait again after this node has run a long script itself', () => {
+    stage.submit(request('a', 'write'), request('b', 'write'));
+    stage.open();
+    stage.nowMs += 5000;
+    stage.forwarder.stalled(stage.nowMs);
+    stage.pass(1000);
+    stage.says('+done\r\n');
+    stage.pass(2000);
+    assert.deepEqual(stage.outcomes, ['a: done', 'b: UNKNOWN']);
+  });
+
+  test('pauses after a redirect, and gives up after a second', () => {
+    stage.submit(request('a', 'write'));
+    stage.open();
+    for (let times = 1; stage.outcomes.length === 0; times++) {
+      assert.equal(stage.sent.length, times);
+      stage.says('-REDIRECT n3:7001\r\n');
+      stage.pass(10);
+      stage.endTurn();
+      assert.equal(stage.sent.length, times);
+      stage.pass(10);
+      stage.endTurn();
+    }
+    assert.equal(stage.nowMs, defaultRequestTiming.electionWaitMs);
+    assert.deepEqual(stage.outcomes, ['a: CLUSTERDOWN']);
+  });
+
+  test('keeps the order of commands when it has to send one again', () => {
+    stage.submit(request('a', 'write'), request('b', 'write', CLIENTS[1]));
+    stage.open();
+    stage.says('-REDIRECT n2:7001\r\n');
+    // This node leads now, but the other may still have b in its log, before c.
+    stage.leader = member(2);
+    stage.forwarder.leaderMayHaveChanged();
+    stage.submit(request('c', 'write', CLIENTS[1]));
+    assert.deepEqual(stage.outcomes, []);
+    stage.says(':1\r\n');
+    assert.deepEqual(stage.outcomes, [
+      'b: {"kind":"integer","value":1}',
+      'a: appended',
+      'c: appended',
+    ]);
+  });
+
+  test('gives up a deposed leader after 200 ms, and connects to the next one at once', () => {
+    stage.submit(request('a', 'write'));
+    stage.open();
+    stage.leader = member(3);
+    stage.forwarder.leaderMayHaveChanged();
+    stage.submit(request('b', 'write'));
+    stage.pass(199);
+    assert.deepEqual([stage.outcomes, stage.dialed], [[], 'n1']);
+    stage.pass(1);
+    assert.deepEqual([stage.outcomes, stage.dialed], [['a: UNKNOWN'], 'n3']);
+  });
+
+  test('which leads now keeps the place of a write only if another copy may have an effect', () => {
+    const id = formatSessionId(newSessionId(0, INDEX_ZERO, [1, 2]));
+    const writes = (['a', 'b'] as const).map((name) => {
+      const write = request(name, 'write');
+      write.replaceRecord(
+        encodeCommand({ kind: 'incrby', key: bytesOf('n'), delta: 1 }, undefined, 7),
+      );
+      write.joinSession(new SessionSlot(new Session(id, 0)));
+      write.copyWas('forwarded');
+      write.copyWas(name === 'b' ? 'lost' : 'refused');
+      return write;
+    });
+    stage.leader = member(2);
+    stage.clusterLevel = 7;
+    stage.submit(...writes);
+    assert.deepEqual(stage.outcomes, ['a: appended', 'b: appended']);
+    const isInSession = writes.map(({ record }) => sessionOf(record, ENTRY_HEADER_BYTES) !== null);
+    assert.deepEqual(isInSession, [false, true]);
+  });
+});

@@ -1,0 +1,174 @@
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { bytesOf } from '../../../src/base/bytes.ts';
+import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { defaultLimits, type Limits, limitsAt } from '../../../src/base/limits.ts';
+import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
+import { limitsFor } from '../../../src/server/settings/serve-settings.ts';
+import { slow } from '../../amount.ts';
+import { type Node, type SimClient, show, smallLimits, World } from '../../replica/world.ts';
+
+const KIB = 1024;
+const MIB = 1024 * KIB;
+
+const earlier = { valueBytesMax: KIB, entryBytesMax: 4 * KIB, commandKeysMax: 8, argumentsMax: 64 };
+const risingLimits: Limits = { ...smallLimits, earlier };
+
+/** @param oldest the feature level of the last node's build */
+function start(limits: Limits, oldest = FEATURE_LEVEL, size = 3): World {
+  const world = new World(1, size, limits);
+  world.follower = 'proxy';
+  world.secret = bytesOf('a secret that all members have');
+  world.nodes.at(-1)!.featureLevel = oldest;
+  world.startAll();
+  world.elect();
+  world.run(500);
+  return world;
+}
+
+/** As `ask`, for more words than a call of a function can have. */
+function askLong(world: World, client: SimClient, words: readonly string[]): string {
+  const { length } = client.replies;
+  client.raw(encodeRequest(words));
+  world.until(() => client.replies.length > length);
+  return show(client.replies[length]!);
+}
+
+const names = (count: number) => Array.from({ length: count }, (_, i) => `k${i}`);
+const notices = ({ logs }: Node) => logs.filter(({ event }) => event === 'limit-reached');
+
+describe('below feature level 8', () => {
+  test('the limits are those of released builds with the same flags', () => {
+    const sizes = (valueBytes: number | null, level: number) => {
+      const { valueBytesMax, entryBytesMax } = limitsAt(limitsFor(8 * KIB, valueBytes), level);
+      return [valueBytesMax, entryBytesMax];
+    };
+    assert.deepEqual(sizes(null, 7), [MIB, 3 * MIB]);
+    assert.deepEqual(sizes(null, 8), [4 * MIB, 12 * MIB]);
+    assert.deepEqual(sizes(100, 7), [100, 3 * MIB]);
+    assert.deepEqual(sizes(4 * MIB, 7), [4 * MIB, 8 * MIB + 9 * KIB]);
+    assert.deepEqual(sizes(64 * MIB, 7), sizes(64 * MIB, 8));
+  });
+
+  test('larger commands are refused, and work on the same connection after the upgrade', () => {
+    const world = start(risingLimits, 7);
+    const [first, , old] = world.nodes as [Node, Node, Node];
+    const client = world.client(first);
+    const value = 'v'.repeat(5 * KIB);
+    const script = ['EVAL', "return redis.call('DEL', unpack(ARGV))", '0', ...names(100)];
+    const shown = () => client.ask('CONFIG', 'GET', 'proto-max-bulk-len');
+    assert.match(
+      client.ask('SET', 'k', value),
+      /^-ERR value is 5120 bytes; the limit is 1024 .* level 8 raises it: upgrade n3$/,
+    );
+    assert.match(client.ask('DEL', ...names(100)), /^-ERR too many keys: 100; the limit is 8;/);
+    assert.match(client.ask(...script), /^-ERR too many keys: 100; the limit is 8 script/);
+    assert.match(shown(), /\b1024\b/);
+    assert.match(notices(first)[0]!.message, /level 8 raises the limit: upgrade n3/);
+
+    world.kill(old);
+    old.featureLevel = FEATURE_LEVEL;
+    world.start(old);
+    world.elect();
+    world.upgraded();
+    world.run(500);
+    assert.equal(client.ask('SET', 'k', value), '+OK');
+    assert.equal(client.ask('DEL', ...names(100)), ':0');
+    assert.equal(client.ask(...script), ':0');
+    assert.match(shown(), /\b16384\b/);
+  });
+
+  test('no longer entry gets into the log, even if no parser has checked it', () => {
+    const world = start(risingLimits, 7);
+    const leader = world.leader!;
+    const union = ['ZUNIONSTORE', 'to', '1', 'a', 'WEIGHTS', '1'.padStart(5 * KIB, '0')];
+    assert.match(
+      world.client(leader).ask(...union),
+      /^-ERR command is \d+ bytes; the limit is 4096$/,
+    );
+    const record = new Uint8Array(earlier.entryBytesMax + 1);
+    assert.equal(leader.replica!.view.log!.propose(record), 'too-long');
+  });
+});
+
+describe('with the default limits', () => {
+  test('the longest entry reaches all nodes through a follower, also one that was down', {
+    skip: slow,
+  }, () => {
+    const world = start(defaultLimits);
+    const [follower, late] = world.followers as [Node, Node];
+    world.kill(late);
+    const value = new Uint8Array(4 * MIB - KIB).fill(118);
+    const client = world.client(follower);
+    assert.equal(client.ask('MSET', 'a', value, 'b', value, 'c', value), '+OK');
+    world.kill(follower);
+    for (const node of [follower, late]) world.start(node);
+    world.until(() => world.nodes.every(({ machine }) => machine.size === 3), 20_000);
+  });
+
+  test('a command has 65,536 keys, and a transaction watches 1,024', { skip: slow }, () => {
+    const world = start(defaultLimits, FEATURE_LEVEL, 1);
+    const client = world.client(world.leader!);
+    const keys = names(defaultLimits.commandKeysMax);
+    assert.equal(client.ask('MSET', 'k1', 'v', 'k65535', 'v'), '+OK');
+    assert.equal(askLong(world, client, ['DEL', ...keys]), ':2');
+    assert.equal(
+      askLong(world, client, ['DEL', 'k', ...keys]),
+      '-ERR too many keys: 65537; the limit is 65536',
+    );
+    assert.equal(
+      client.ask('WATCH', ...names(1025)),
+      '-ERR too many keys: 1025; the limit is 1024',
+    );
+    const guards = names(1025).flatMap((key) => ['IFREV', key, '0']);
+    assert.match(client.ask('TRANSACTION', ...guards), /the limit is 1024$/);
+  });
+
+  test('a follower forwards a transaction whose command has more arguments than a call can', {
+    skip: slow,
+  }, () => {
+    const world = start(defaultLimits, FEATURE_LEVEL, 2);
+    const client = world.client(world.followers[0]!);
+    const count = 200_000;
+    assert.equal(client.ask('MULTI'), '+OK');
+    const script = ['EVAL', 'return #ARGV', '1', 'k', ...Array<string>(count).fill('')];
+    assert.equal(askLong(world, client, script), '+QUEUED');
+    assert.equal(client.ask('EXEC'), `[:${count}]`);
+  });
+});
+
+describe('the first refusal for each limit', () => {
+  test('is logged once, with what to do, and without the data', () => {
+    const limits = { ...smallLimits, commandKeysMax: 2, argumentsMax: 200 };
+    const world = start(limits, FEATURE_LEVEL, 1);
+    const node = world.leader!;
+    const client = world.client(node);
+    const long = 'secret'.repeat(3000);
+    client.ask('CONFIG', 'SET', 'script-steps-max', '1000');
+    const expected: Record<string, readonly string[]> = {
+      keyBytesMax: ['GET', long],
+      valueBytesMax: ['EVAL', "redis.call('HSET', 'job', 'data', ARGV[1])", '0', long],
+      entryBytesMax: ['PUBLISH', 'secret', long.repeat(3)],
+      commandKeysMax: ['DEL', 'a', 'b', 'c'],
+      argumentsMax: ['SADD', 'set', ...names(200)],
+      transactionCommandsMax: ['TRANSACTION', ...names(33).flatMap((key) => ['2', 'GET', key])],
+      stepsMax: ['TRANSACTION', '3', 'EVAL', 'while true do end', '0'],
+      memoryBytesMax: ['EVAL', "return ('x'):rep(1e9)", '0'],
+      maxmemory: ['SET', 'other', 'v'],
+    };
+    client.ask('SET', 'k', 'v');
+    client.ask('GET');
+    for (const [limit, words] of Object.entries(expected)) {
+      if (limit === 'maxmemory') client.ask('CONFIG', 'SET', 'maxmemory', '1');
+      client.ask(...words);
+      client.ask(...words);
+    }
+    assert.deepEqual(
+      notices(node).map(({ fields }) => fields['limit']),
+      Object.keys(expected),
+    );
+    const messages = notices(node).map(({ message }) => message);
+    assert.match(messages[1]!, /value is 18000 bytes; the limit is 16384. Raise --value-bytes-max/);
+    assert.doesNotMatch(messages.join(), /secret/);
+  });
+});
