@@ -24,7 +24,7 @@ import type { ExpiryFields } from './keys/deadlines.ts';
 /** How a command is stored in the log, and what it does. `K` is its name, `T` its fields. */
 export interface Operation<K extends string, T> {
   readonly name: K;
-  /** The code in the log. Released codes and encodings never change (test/kv/earlier/released-commands.txt). */
+  /** The code in the log. Released encodings never change (test/kv/earlier/released-commands.txt). */
   readonly opcode: number;
   readonly encoding: Encoding<T>;
   /** Example requests, as they are typed in a shell. */

@@ -27,7 +27,7 @@ const BATCH = 500;
 
 /** Other tests have these. */
 const NOT_GENERATED = [
-  // test/kv/commands/string-commands.test.ts compares them with the documentation, because Redis 7 lacks them.
+  // test/kv/commands/string-commands.test.ts checks them by the documentation: Redis 7 lacks them.
   ...['delex', 'delifeq', 'digest', 'msetex', 'config|set'],
   // access.test.ts
   ...['acl|setuser', 'acl|deluser', 'acl|getuser', 'acl|list', 'acl|users'],
