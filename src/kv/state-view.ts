@@ -120,7 +120,7 @@ export abstract class StateView {
   }
 
   /** All users with their permissions. Only ACL SETUSER and ACL DELUSER change them. */
-  get users(): Users {
+  get users(): Readonly<Pick<Users, 'changes' | 'default' | 'find' | 'all'>> {
     return this.state.parts.users;
   }
 

@@ -35,5 +35,8 @@ type OfMachine =
   | 'raiseFeatureLevel'
   | `advance${string}`;
 
-export type NoFieldIsAssignable = None<AssignableFieldsOf<Owner | HandedOut>>;
+export type NoFieldIsAssignable = None<AssignableFieldsOf<Owner | HandedOut | StateView['users']>>;
+export type OnlyCommandsChangeUsers = None<
+  Extract<keyof StateView['users'], 'set' | 'delete' | OfMachine>
+>;
 export type OnlyTheMachineDrivesTheState = None<Extract<MembersOf<HandedOut>, OfMachine>>;

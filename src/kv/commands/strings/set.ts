@@ -162,7 +162,7 @@ export const set = defineCommand({
       return commandOf(key, value, condition, comparand, get);
     return { kind: 'setex', condition, get, ...time, key, value, comparand };
   },
-  // A SET without options usually never gets here: `StateMachine.execute` applies it directly, through
+  // A SET without options usually never gets here: `StateMachine.runOperation` applies it through
   // `PlainSet`. test/service/clients/plain-set.test.ts checks that both have the same effects.
   apply: (state, command) => applySet(state, command, NEVER),
 });
