@@ -41,37 +41,50 @@ redis-server, byte for byte. [Missing commands](../from-redis/missing-commands.m
 - A command, except for a script, names at most 65,536 keys. They can be any keys: \`CROSSSLOT\` never occurs.
 - A command on the elements of one key, such as \`SADD\`, \`RPUSH\` or \`HSET\`, has at most 65,536 arguments, including its name.
 - Each command is atomic.
-- A reply of more than 60 MiB is an error, and the command changes nothing: request fewer elements at once. \`SPOP\`, \`XREAD\`, \`XREADGROUP\` and \`XAUTOCLAIM\` return at most
-  about 16 MiB, and the next call returns more; in a transaction or script, only \`XAUTOCLAIM\` does. The commands of a transaction share the 60 MiB; beyond that, all are undone.
-- An expiry time is below 2^53 ms after 1970, in the year 287396. A later one is stored as that.
+- If a reply would exceed 60 MiB, the command fails and changes nothing: request fewer elements at once. The replies of a
+  transaction count together, and if they exceed 60 MiB, the whole transaction is undone.
+- \`SPOP\`, \`XREAD\`, \`XREADGROUP\` and \`XAUTOCLAIM\` stop at about 16 MiB, even if you asked for more elements: call them again
+  for the rest. Inside a transaction or script, only \`XAUTOCLAIM\` stops early; the other three fail beyond 60 MiB.
+- The latest expiry time is in the year 287396, just below 2^53 ms after 1970. A later time is lowered to that maximum.
 - A score of \`-0\` is stored as \`0\`. Redis does so only in small sorted sets. \`ZUNION\` and \`ZINTER\` also return a computed \`-0\` as \`0\`.
-- A score is written with the fewest digits that give the same number. For some scores, Redis writes more digits, or another last one.
+- A reply gives a score with the fewest digits that parse to the same number. For some scores, Redis sends more digits, or
+  another last digit. So compare scores as numbers, not as text.
 - Coordinates from \`GEOPOS\` and \`WITHCOORD\` may differ from Redis's in the last digit. As in Redis, a search misses a place at exactly longitude 180.
-- A typed line of more than 64 KiB is an error, and the connection stays open. Redis closes it.
-- Redis ignores what follows a NUL byte in an option or cursor. DKVS doesn't.
+- An inline command (a plain line, as typed into \`nc\`) of more than 64 KiB gets an error, and the connection stays open.
+  Redis closes the connection.
+- Redis ignores what follows a NUL byte in an option or cursor. DKVS reads the whole argument, so it doesn't take \`NX\`
+  followed by a NUL byte for \`NX\`.
 
 ### Blocking commands
 
 \`BLPOP\`, \`BZPOPMIN\`, \`XREAD BLOCK\` and the others work as in Redis: the client that has waited longest gets the first element. Only four things differ:
 
-- Another command may take an element before a waiting client gets it. The client then keeps its place.
+- A push and the pop of a waiting client are separate steps, so another client's \`LPOP\` can take the element between them.
+  The waiting client then keeps its place in line.
 - If a waiting client closes its connection, the wait ends as at a timeout, and the commands that it had sent after it still run.
-- Each node serves its own clients in their order. That matters only with \`--follower proxy\`.
-- If another node becomes the leader, a waiting client gets \`MOVED\`, and cluster clients send the command there. With \`--follower proxy\`, it goes on
-  waiting.
+- If followers forward commands, as with \`--follower proxy\`, clients can wait at different nodes. The order then holds only
+  among the clients of one node.
+- If another node becomes the leader, a waiting client gets \`MOVED\`, and cluster clients send the command to the new leader.
+  With \`--follower proxy\`, the client gets no error and goes on waiting.
 
 ### Commands that aren't replicated
 
-Every node, leader or not, answers \`WAIT\` and the commands about connections, nodes and the cluster itself.
+The node that you are connected to handles \`WAIT\` and the commands about connections, nodes and the cluster, such as \`HELLO\`
+and \`INFO\`. They don't go through the replicated log.
 
-- \`WAIT\` returns how many *other* nodes have everything on disk that this connection wrote. With three nodes, \`WAIT 1\` returns at once. A follower
-  refuses it, and a leader that is replaced meanwhile returns \`UNBLOCKED\`.
-- \`HELLO\`, \`RESET\`, \`INFO\`, \`WAIT\` and \`CLUSTER COUNTKEYSINSLOT\` run after all earlier commands of the connection have been answered. Others may run
-  earlier. Replies always keep the order of the commands.
+- \`WAIT\` returns how many nodes *besides the leader* have everything on disk that this connection wrote. With three nodes,
+  \`WAIT 1\` returns at once, because every acknowledged write is on a majority. Send it to the leader: a follower refuses it,
+  and a leader that is replaced during the wait returns the error \`UNBLOCKED\`.
+  [\`--follower standalone\`](../from-redis/one-address.md#what-the-mode-changes) lifts both restrictions.
+- In a pipeline, \`HELLO\`, \`RESET\`, \`INFO\`, \`WAIT\` and \`CLUSTER COUNTKEYSINSLOT\` run only after all earlier commands have
+  been answered. Other commands that aren't replicated can run while an earlier write is still pending. Replies always keep
+  the order of the commands.
 - \`CLUSTER COUNTKEYSINSLOT\` looks at every key. A key that is created or deleted meanwhile may be counted or not.
 - \`HELLO\` returns \`server dkvs\` and \`mode cluster\`. \`HELLO\` and \`INFO\` report Redis ${redis.version}.0, for clients that choose commands by
   version. The version of DKVS is \`dkvs_version\` in \`INFO\`.
-- \`CONFIG GET\` knows many Redis settings, the default of \`--reads\`, and many limits of the node: \`CONFIG GET *-max\`. Which ones \`CONFIG SET\` changes is [below](#others).
+- \`CONFIG GET\` returns many Redis settings, the node's default [read level](../building/read-consistency.md) (\`--reads\`),
+  and many of its limits: try \`CONFIG GET *-max\`. The row of \`CONFIG SET\` under [Others](#others) names the settings that
+  you can change.
 `;
 
 /** @param {{ name: string }[]} commands */

@@ -50,13 +50,13 @@ async function settingsPage() {
   return page(
     'Settings',
     'the options in `src/cli/`',
-    'Each setting is a flag, an environment variable, or a key in the JSON file of `--config`, with the name of the\n' +
-      'flag ([precedence and syntax](command-line.md#settings)). `dkvs COMMAND --help` lists the flags of other commands.',
+    'Give a setting as a flag, an environment variable, or a key in the JSON file of `--config`. The key is the name of the\n' +
+      'flag without `--` ([precedence and syntax](command-line.md#settings)). `dkvs COMMAND --help` lists the flags of other commands.',
     '## Nodes',
-    '`dkvs serve` and [embedded nodes](../building/embedded.md) take these. `DKVS_ADMIN_PASSWORD` can hold the password itself.',
+    '`dkvs serve` and [embedded nodes](../building/embedded.md) take these settings. Instead of using `--admin-password-file`,\nyou can put the password in the variable `DKVS_ADMIN_PASSWORD`.',
     settings(serveOptions),
     '## Clients',
-    'Commands of `dkvs` that talk to a cluster take these. `DKVS_PASSWORD` can hold the password itself.',
+    'Commands of `dkvs` that talk to a cluster take these settings. Instead of using `--password-file`, you can put the\npassword in the variable `DKVS_PASSWORD`.',
     settings([...connectOptions, readsOption]),
     '## The whole cluster',
     '`CONFIG SET` stores settings for all nodes, such as [`maxmemory`](../operating/sizing.md#memory),\n' +
@@ -70,7 +70,7 @@ async function metricsPage() {
     'Metrics',
     '`src/server/http/metrics.ts`',
     'A node with `--http` serves these at [`/metrics`](../operating/monitoring.md#metrics-and-health), in the format of\n' +
-      'Prometheus. Each has the label `node`, and those about followers also `member`. Counters begin at the start of the process.',
+      'Prometheus. The label `node` names the node that reports a metric. Metrics about a follower name that follower in the\nlabel `member`. Counters begin at 0 when the process starts.',
     table(
       ['metric', 'type', 'meaning'],
       metrics.map(({ name, type, help }) => [code(name), type, help]),
@@ -141,8 +141,8 @@ async function limitsPage() {
       'first time that a limit on commands, scripts or `maxmemory` refuses one of its clients.',
     '## Data and commands',
     limits(rows('base/limits.ts', 'CommandLimits', defaultLimits), ofTransactions, fixed),
-    'On a slow network, a long entry delays later commands, and clients may need a longer timeout.\n' +
-      'Nodes need no setting ([several regions](../operating/sizing.md#several-regions)).',
+    'On a slow network, a large write delays later commands until it has reached a majority of the nodes. If clients time out,\n' +
+      'raise their timeout. The nodes extend their own time limits automatically ([several regions](../operating/sizing.md#several-regions)).',
     `Until all members run [version 0.8](../operating/versions.md), a value has at most ${before('valueBytesMax')}, a log entry ${before('entryBytesMax')},\n` +
       `and a command ${before('commandKeysMax')} keys and ${before('argumentsMax')} arguments.`,
     '## Scripts',
