@@ -118,11 +118,21 @@ function withoutRules(entry, builds) {
         const name = suffix.slice(1);
         const { hunks = [], module } = builds.get(name) ?? {};
         const source = readFileSync(path, 'utf8');
-        const contents = path === module ? patched(source, hunks) : source;
+        const contents = path === module ? withoutRule(name, source, hunks) : source;
         return { contents, loader: 'ts', pluginData: name };
       });
     },
   };
+}
+
+/** A student who has edited a rule must still be able to build. A test demands that each patch fits. */
+function withoutRule(name, source, hunks) {
+  try {
+    return patched(source, hunks);
+  } catch {
+    console.error(`dkvs: the playground can't switch off ${name}, because its code was edited`);
+    return source;
+  }
 }
 
 /** By module: those that import it, among all that the worker loads. */
