@@ -1,10 +1,16 @@
 import type { Limits } from '../base/limits.ts';
 import { utf8Encode } from '../base/utf8.ts';
+import { isWord } from '../kv/commands/keywords.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { Stream, StreamHandlers } from '../platform/network.ts';
 import { tryAgain } from '../protocol/errors.ts';
 import { RespParser, requestLimits } from '../protocol/resp/request-parser.ts';
 import { MemoryAccount } from './clients/memory-account.ts';
+
+const LIBRARY_GREETING = ['client', 'capa', 'redirect'];
+
+const isLibraryGreeting = (args: readonly Uint8Array[]): boolean =>
+  LIBRARY_GREETING.every((word, at) => at < args.length && isWord(args[at]!, word));
 
 /** The clients of a node that is loading its data. It knows no users yet, so every command gets
  *  TRYAGAIN, and every client has the limits of a stranger. */
@@ -45,6 +51,7 @@ export class LoadingPort {
   private answer(stream: Stream, parser: RespParser, chunk: Uint8Array): void {
     const { memory } = this;
     let commands = 0;
+    let isLibrary = false;
     parser.feed(chunk);
     for (let item = parser.next(); item !== 'more'; item = parser.next()) {
       if (item === 'again') continue;
@@ -53,9 +60,14 @@ export class LoadingPort {
         return;
       }
       commands++;
+      isLibrary ||= 'args' in item && isLibraryGreeting(item.args);
     }
     parser.keep();
-    stream.write(utf8Encode(`-${tryAgain(this.reason()).text}\r\n`.repeat(commands)));
+    // After TRYAGAIN, libraries before 0.10 ask the same node again, even if the others serve. They try
+    // another one if the connection ends before the last reply to their greeting.
+    const replies = isLibrary ? commands - 1 : commands;
+    stream.write(utf8Encode(`-${tryAgain(this.reason()).text}\r\n`.repeat(replies)));
+    if (isLibrary) stream.end();
     memory.set(stream, parser.heldBytes + stream.bufferedBytes);
     while (memory.isExceeded) this.drop(memory.greediest!);
   }

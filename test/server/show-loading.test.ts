@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect as dial } from 'node:net';
+import { text } from 'node:stream/consumers';
 import { test } from 'node:test';
 import { connect } from '../../src/api/client.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
@@ -49,6 +50,13 @@ test('a loading node shows its progress, and then closes its connections', {
     assert.equal(reports[0]!.trouble, 'loading its snapshot: 40%');
     assert.equal(reports[0]!.status.phase, 'loading');
     assert.equal(whyNoLeader(reports), 'No node serves yet.');
+  }
+
+  // The greetings of earlier libraries stay incomplete, so that those try another node.
+  for (const more of [[], ['CLUSTER MYID', 'ONCE OPEN']]) {
+    const earlier = dial({ port, host, signal: AbortSignal.timeout(10_000) });
+    earlier.write(['CLIENT CAPA redirect', ...more, ''].join('\r\n'));
+    assert.equal((await text(earlier)).split('TRYAGAIN').length - 1, more.length);
   }
 
   const socket = dial(port, host);
