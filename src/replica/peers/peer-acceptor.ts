@@ -40,7 +40,7 @@ type AcceptorState =
 
 /**
  * An accepted connection is closed after this many silent ticks. The dialer sends something at least
- * every other tick, so silence means that it is down or cut off. This side waits longer than the dialer,
+ * once a second, so silence means that it is down or cut off. This side waits longer than the dialer,
  * so that the dialer notices first.
  */
 const ACCEPTED_SILENT_TICKS_MAX = 2 * SILENT_TICKS_MAX;

@@ -65,6 +65,8 @@ export class PeerLink {
    *  of them. */
   private hasChangedSecret = false;
   private silentTicks = 0;
+  /** The ticks since this node last sent a message or a Ping. */
+  private idleTicks = 0;
 
   private dialedAtMs = 0;
   private backoffMs = BACKOFF_MIN_MS;
@@ -126,6 +128,7 @@ export class PeerLink {
   /** Sends a frame, or drops it unless the link is open. The caller must not change the frame
    *  afterwards. */
   send(frame: Uint8Array): void {
+    this.idleTicks = 0;
     if (this.current === 'open') this.stream?.write(frame);
   }
 
@@ -163,14 +166,20 @@ export class PeerLink {
     this.dial();
   }
 
-  /** Called every TICK_MS. Pings the peer, unless it was heard since the last tick. */
+  /** Called every TICK_MS. Pings the peer if either side has been silent: a busy peer sends Pongs
+   *  unasked, but still closes a connection on which it hears nothing. */
   tick(): void {
     if (this.stream === null || this.current === 'connecting') return;
     this.silentTicks++;
+    this.idleTicks++;
+    const isIdle = this.isOpen && this.idleTicks >= SILENT_TICKS_MAX;
     if (this.silentTicks > SILENT_TICKS_MAX) {
       if (this.current !== 'open') this.unreached('silent');
       this.fail('it does not respond');
-    } else if (this.silentTicks > 1 && !this.awaitsChallenge) this.stream.write(PING);
+    } else if (isIdle || (this.silentTicks > 1 && !this.awaitsChallenge)) {
+      this.idleTicks = 0;
+      this.stream.write(PING);
+    }
   }
 
   /** Closes the link, because the peer is no longer a member, or has moved. */

@@ -86,6 +86,16 @@ describe('peers: connections between members', () => {
     assert.deepEqual(world.node(3).events.messages, []);
   });
 
+  it('stay open without messages while a busy member sends keep-alives', () => {
+    const world = opened(2);
+    for (let i = 0; i < 50; i++) {
+      world.node(2).peers!.showLife();
+      world.run(100);
+    }
+    for (const { events } of world.nodes)
+      assert.deepEqual([events.take(), events.notices], [[], []]);
+  });
+
   it('drop messages while they are not open', () => {
     const world = new PeerWorld(2);
     const peers = world.node(1).start();
