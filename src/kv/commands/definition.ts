@@ -144,7 +144,7 @@ export interface CopyFields {
 export interface SortedCursor {
   /** The serial of the newest key when the scan began; 0 on its first page. */
   readonly newest: number;
-  /** The serial of the last key visited, if the user may not see it; otherwise 0. */
+  /** The serial of a visited key after `after`, which the user may not see; otherwise 0. */
   readonly hidden: number;
   /** The last key visited that the user may see. */
   readonly after: Uint8Array;

@@ -5,6 +5,7 @@ import { typeName } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { defineOperation, type SortedCursor } from '../definition.ts';
 import { fields } from '../encoding.ts';
+import { invalidCursor } from '../errors.ts';
 import { Glob } from '../glob.ts';
 import { PATTERN_TOO_COSTLY } from '../scan-options.ts';
 import {
@@ -24,7 +25,8 @@ import {
  *
  * Its cursor has everything that a node needs to continue (`SortedCursor`). A page may end at a key that
  * the user may not see. The cursor names that one only by its serial. If it is deleted, the next page
- * begins after the last visible key again, which repeats only hidden ones.
+ * begins after the last visible key again, which repeats only hidden ones. The cursor avoids keys that
+ * are newer than the scan, because those can be created and deleted without end.
  */
 export const sortedScan = defineOperation({
   name: 'scansorted',
@@ -50,6 +52,8 @@ export const sortedScan = defineOperation({
     const start = startOf(state, command, glob.prefix);
     const found: Reply[] = [];
     let after = byteString(command.after);
+    // A user who could begin a page anywhere could work out hidden names from where the pages end.
+    if (after !== '' && !maySee(state, after)) return invalidCursor;
     let hidden = 0;
     let visited = 0;
     let bytes = 0;
@@ -72,7 +76,7 @@ export const sortedScan = defineOperation({
         }
         after = key;
         hidden = 0;
-      } else hidden = serial;
+      } else if (serial <= newest || hidden === 0 || hidden > newest) hidden = serial;
       visited++;
     }
     return end('0');
