@@ -100,7 +100,11 @@ export class Mirror<T> implements Iterable<[string, T]> {
    * @returns the revision of the first change that the new copy lacks
    */
   private async load(): Promise<number> {
-    const { entries, next, origin } = await copyPrefix(this.source.caller, this.source.prefix);
+    const { entries, hasGap, next, origin } = await copyPrefix(
+      this.source.caller,
+      this.source.prefix,
+    );
+    if (hasGap) this.reportLag('the cluster forgets its changes faster than they are read');
     const copies = new Map<string, Copied<T>>();
     for (const entry of entries) {
       const copied = await this.copyOf(entry);
@@ -158,8 +162,7 @@ export class Mirror<T> implements Iterable<[string, T]> {
   private async *revisionsFrom(from: number): AsyncGenerator<readonly Change[], void> {
     const { caller, prefix } = this.source;
     const onTrouble = (reason: string | null) => {
-      if (reason === null) return;
-      this.report(new UnavailableError(`the mirror may be out of date: ${reason}`));
+      if (reason !== null) this.reportLag(reason);
     };
     let changes: Change[] = [];
     const options = { from, onTrouble, signal: this.closing };
@@ -230,6 +233,10 @@ export class Mirror<T> implements Iterable<[string, T]> {
     } catch (error) {
       this.report(error);
     }
+  }
+
+  private reportLag(reason: string): void {
+    this.report(new UnavailableError(`the mirror may be out of date: ${reason}`));
   }
 
   private report(error: unknown): void {

@@ -13,52 +13,120 @@ export interface PrefixCopy {
   /** The revision of the first change that the copy lacks. */
   readonly next: number;
   readonly origin: PositionOrigin;
+  /** The cluster has forgotten changes that were made during the copy, so it must be made again. */
+  readonly hasGap: boolean;
 }
 
 /** The pause between two requests to a node that lags behind. */
 const PAUSE_MS = 20;
+/** The changes are read once for this many copied keys. */
+const KEYS_PER_READ = 256;
 
 /**
  * Copies all keys with a prefix. The pages are read at different times, so together they may have half
  * of a transaction. Replaying the changes that were made meanwhile corrects that.
  */
 export async function copyPrefix(caller: Caller, prefix: string): Promise<PrefixCopy> {
-  const changesFrom = async (from: string) =>
-    replyOf(await caller.command(['CHANGES', prefix, 'FROM', from]));
-  let { next } = await changesFrom('NOW');
+  const changes = new RecentChanges(caller, prefix);
+  const first = await changes.begin();
   const origin = caller.client.origin();
   // The keys are listed with a linearizable read, because a stale one could miss a key that was written
   // before the replayed changes begin.
   const fresh = { ask: (args: readonly Argument[]) => caller.ask(args, { reads: 'index' }) };
   const pages: Uint8Array[][] = [];
-  for await (const page of keysWith(fresh, prefix)) pages.push(page);
+  for await (const page of keysWith(fresh, prefix)) {
+    pages.push(page);
+    changes.advance(page.length);
+  }
   const entries = new Map<string, StoredEntry>();
   let newest = 0;
   try {
     for await (const entry of storedEntries(caller, pages.flat())) {
       entries.set(byteString(entry.key), entry);
       newest = Math.max(newest, entry.revision);
+      changes.advance(1);
     }
   } catch (error) {
     throw withoutDoubt(error);
   }
-  newest = Math.max(newest, (await changesFrom('NOW')).next - 1);
-  for (let movedAtMs = caller.nowMs; next <= newest; ) {
-    const reply = await changesFrom(String(next)).catch((error: unknown) => {
+  await changes.finish(newest);
+  changes.applyTo(entries);
+  const { hasGap, next } = changes;
+  return { entries: [...entries.values()], next: hasGap ? first : next, origin, hasGap };
+}
+
+/** The changes during a copy. They are read beside its pages, because a busy cluster soon forgets them. */
+class RecentChanges {
+  next = 0;
+  hasGap = false;
+  private readonly caller: Caller;
+  private readonly prefix: string;
+  private readonly latest = new Map<string, StoredEntry>();
+  private wasFlushed = false;
+  private reading: Promise<void> | null = null;
+  private keysSinceRead = 0;
+
+  constructor(caller: Caller, prefix: string) {
+    this.caller = caller;
+    this.prefix = prefix;
+  }
+
+  async begin(): Promise<number> {
+    this.next = (await this.ask('NOW')).next;
+    return this.next;
+  }
+
+  /** Called when the copy has got more keys. A read that fails here is repeated by `finish`. */
+  advance(keys: number): void {
+    this.keysSinceRead += keys;
+    if (this.keysSinceRead < KEYS_PER_READ || this.reading !== null || this.hasGap) return;
+    this.keysSinceRead = 0;
+    const done = () => {
+      this.reading = null;
+    };
+    this.reading = this.read().then(done, done);
+  }
+
+  /** Reads all changes so far, and at least those up to this revision. */
+  async finish(revision: number): Promise<void> {
+    const { caller, prefix } = this;
+    await this.reading;
+    const newest = Math.max(revision, (await this.ask('NOW')).next - 1);
+    for (let movedAtMs = caller.nowMs; this.next <= newest; ) {
+      const from = this.next;
+      await this.read();
+      if (this.hasGap) return;
+      if (this.next > from) movedAtMs = caller.nowMs;
+      else if (caller.nowMs - movedAtMs < caller.timeoutMs) {
+        await caller.whileWaiting(() => caller.timers.pause(PAUSE_MS));
+      } else throw new UnavailableError(`${prefix}*: no node has the latest changes`);
+    }
+  }
+
+  applyTo(entries: Map<string, StoredEntry>): void {
+    // Changes before a gap may be older than the pages.
+    if (this.hasGap) return;
+    if (this.wasFlushed) entries.clear();
+    for (const [key, change] of this.latest) entries.set(key, change);
+  }
+
+  private async read(): Promise<void> {
+    const reply = await this.ask(String(this.next)).catch((error: unknown) => {
       if (error instanceof ReplyError && error.replyCode === 'TOOOLD') return null;
       throw error;
     });
-    // The cluster has forgotten these changes. The caller finds that out when it follows from `next`.
-    if (reply === null) break;
+    this.hasGap = reply === null;
+    if (reply === null) return;
     for (const change of reply.changes) {
-      if (change.event === 'flushall') entries.clear();
-      else if (change.event !== 'expire') entries.set(byteString(change.key), change);
+      if (change.event === 'flushall') {
+        this.latest.clear();
+        this.wasFlushed = true;
+      } else if (change.event !== 'expire') this.latest.set(byteString(change.key), change);
     }
-    if (reply.next > next) movedAtMs = caller.nowMs;
-    else if (caller.nowMs - movedAtMs < caller.timeoutMs) {
-      await caller.whileWaiting(() => caller.timers.pause(PAUSE_MS));
-    } else throw new UnavailableError(`${prefix}*: no node has the latest changes`);
-    next = Math.max(next, reply.next);
+    this.next = Math.max(this.next, reply.next);
   }
-  return { entries: [...entries.values()], next, origin };
+
+  private async ask(from: string) {
+    return replyOf(await this.caller.command(['CHANGES', this.prefix, 'FROM', from]));
+  }
 }
