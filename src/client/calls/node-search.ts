@@ -44,6 +44,8 @@ export class NodeSearch {
   private rounds = 0;
   /** The last error reply that wasn't about the command itself; null: there was none. */
   private routingReply: NodeError | null = null;
+  /** The node that has refused a connection with `routingReply`, as while it loads. */
+  private refusing: KnownNode | null = null;
 
   constructor(plan: CallPlan) {
     this.plan = plan;
@@ -111,7 +113,10 @@ export class NodeSearch {
   /** Notes that a connection has failed. */
   failed(node: KnownNode, reason: string): void {
     this.reason = `${node.name}: ${reason}`;
-    if (isPassingRefusal(reason)) this.routingReply = { kind: 'error', text: reason };
+    if (isPassingRefusal(reason)) {
+      this.routingReply = { kind: 'error', text: reason };
+      this.refusing = node;
+    }
     this.plan.nodes.doubtLeader(node);
   }
 
@@ -119,6 +124,7 @@ export class NodeSearch {
   refused(reply: NodeError): void {
     this.reason = reply.text;
     this.routingReply = reply;
+    this.refusing = null;
   }
 
   /**
@@ -167,9 +173,11 @@ export class NodeSearch {
     const { isRead, route } = this.plan.options;
     const known = this.plan.nodes;
     const nodes = typeof route === 'object' ? [known.at(route).finding] : known.findings();
+    // The refusal is out of date if that node has accepted a connection since.
+    const reply = this.refusing?.answering ? null : this.routingReply;
     const why = this.isAddressed
       ? (whySilent(nodes[0]!) ?? this.reason)
-      : whyUnavailable(nodes, this.leaderless.longestReply ?? this.routingReply);
+      : whyUnavailable(nodes, this.leaderless.longestReply ?? reply);
     return { kind: 'unavailable', reason, summary: sentenceOf(why, isRead), nodes };
   }
 }

@@ -53,7 +53,7 @@ export function whyUnavailable(findings: readonly Finding[], reply: NodeError | 
   if (answering === 0) return `No node reachable${inBrackets(findings)}`;
   if (reply === null) return whyNoLeader(findings, answering, null, '');
   const { text } = reply;
-  if (loadingIn(text) !== null) return `No leader reachable, and ${reasonIn(text)}`;
+  if (loadingIn(text) !== null) return `No leader has answered (last reply: ${reasonIn(text)})`;
   switch (errorCode(text)) {
     case 'CLUSTERDOWN':
       return whyNoLeader(findings, answering, noLeaderIn(reply), reasonIn(text));

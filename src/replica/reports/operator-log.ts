@@ -126,6 +126,11 @@ export class OperatorLog {
     this.log({ level: 'error', event: 'log-damaged', message, fields: { file, offset, upTo } });
   }
 
+  snapshotReceiving({ bytes, index }: SnapshotInfo): void {
+    const message = `Receiving a snapshot at index ${index} (${bytes} bytes); dkvs status shows the progress`;
+    this.log({ level: 'info', event: 'snapshot-receiving', message, fields: { index, bytes } });
+  }
+
   snapshotRefused(index: Index, defect: string): void {
     const message =
       `The leader has sent a snapshot at index ${index} with wrong data: ${defect}. This node waits for ` +

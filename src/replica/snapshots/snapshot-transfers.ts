@@ -207,6 +207,8 @@ export class SnapshotTransfers {
       return this.incoming;
     }
     this.drop();
+    // A node that can't store snapshots begins again with each heartbeat.
+    if (this.error === null) this.context.operatorLog.snapshotReceiving(snapshot);
     const state = new LoadingState(this.context.hashKey);
     const receiver = this.storage.snapshots.receive(snapshot, state.begin());
     this.incoming = { receiver, state, heardMs: 0, last: null };

@@ -58,7 +58,7 @@ export function newRequest(
   const { featureLevel, name } = newestOperation(command);
   if (featureLevel > level) {
     const what = command.kind === 'transaction' ? name : spec.name;
-    return needsUpgrade(what, featureLevel, services.view);
+    return needsUpgrade(name === 'scansorted' ? 'sorted' : what, featureLevel, services.view);
   }
   const session = outer === null ? null : outer.session;
   const route = routeOf(connection, services, () => outer === null && !hasKey(spec, args));

@@ -250,6 +250,7 @@ describe('a follower that has missed more than the log contains', () => {
     world.network.healAll();
     away.diskDelayMs = 20;
     assert.ok(world.until(() => logged(away, 'snapshot-received').length > 0));
+    assert.equal(logged(away, 'snapshot-receiving').length, 1);
     reader.send('BACKUP', 'BEGIN', 'AFTER', `${away.replica!.view.lastApplied}`);
     // An event loop that makes no progress ends the test.
     agree(world);
