@@ -55,7 +55,7 @@ export async function copyPrefix(caller: Caller, prefix: string): Promise<Prefix
   return { entries: [...entries.values()], next: hasGap ? first : next, origin, hasGap };
 }
 
-/** The changes during a copy. They are read beside its pages, because a busy cluster soon forgets them. */
+/** The changes during a copy. They are read beside its pages, before a busy cluster forgets them. */
 class RecentChanges {
   next = 0;
   hasGap = false;

@@ -127,7 +127,7 @@ export class OperatorLog {
   }
 
   snapshotReceiving({ bytes, index }: SnapshotInfo): void {
-    const message = `Receiving a snapshot at index ${index} (${bytes} bytes); dkvs status shows the progress`;
+    const message = `Receiving a snapshot at index ${index} (${bytes} bytes) from the leader`;
     this.log({ level: 'info', event: 'snapshot-receiving', message, fields: { index, bytes } });
   }
 
