@@ -40,7 +40,7 @@ tests:
   - interval: 15s
     input_series:
       - series: 'dkvs_commits_late_seconds{job="dkvs", node="n1", cause="snapshot"}'
-        values: "0 5x8"
+        values: "0 5 0 5x6"
       - series: 'dkvs_commits_late_seconds{job="dkvs", node="n1", cause="links"}'
         values: "0x9"
       - series: 'dkvs_snapshot_not_stored{job="dkvs", node="n2"}'

@@ -35,7 +35,7 @@ groups:
           description: Its disk or its network may be too slow.
 
       - alert: DkvsCommitsLate
-        expr: max by (job, cause) (dkvs_commits_late_seconds) > 0
+        expr: max by (job, cause) (max_over_time(dkvs_commits_late_seconds[25s])) > 0
         for: 30s
         labels: { severity: critical }
         annotations:

@@ -43,6 +43,9 @@ import { CurrentState } from './time/current-state.ts';
 import { ExpiryTicks } from './time/expiry-ticks.ts';
 import { LogTime } from './time/log-time.ts';
 
+/** How often a member checks which voters it reaches. Each acknowledgement would be too often. */
+const REACH_EVERY_MS = 100;
+
 /** The longest duration that a follower reports to the leader for EXPLAIN. In µs, it still fits into 32
  *  bits. */
 const REPORTED_MS_MAX = 4_000_000;
@@ -58,6 +61,8 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   readonly currentState: CurrentState;
   readonly deadlinePause: DeadlinePause;
   readonly commits: CommitWatch;
+  /** The latest `MemberReport.unreachedVoters`. */
+  private reach = { bits: 0, atMs: Number.NEGATIVE_INFINITY };
   private readonly context: ReplicaContext;
   private readonly clock: Clock;
   private readonly probe: Probe | null;
@@ -336,6 +341,8 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     const { yields } = this.commits;
     const nowMs = this.clock.now();
     const asksToLead = this.preferred.asksToLead && yields.allowsPreference(nowMs);
+    if (nowMs >= this.reach.atMs + REACH_EVERY_MS)
+      this.reach = { bits: this.preferred.unreachedVoters, atMs: nowMs };
     return {
       clockMs: Math.floor(this.clock.wallMs()),
       diskBytes: room.usableBytes,
@@ -344,7 +351,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
       checkIndex: this.checks.reportedIndex,
       checkHash: this.checks.reportedHash,
       asksToLead,
-      unreachedVoters: asksToLead ? this.preferred.unreachedVoters : 0,
+      unreachedVoters: this.reach.bits,
       yields: yields.report(nowMs),
     };
   }

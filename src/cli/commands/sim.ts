@@ -1,4 +1,5 @@
 import { flag, option } from '../../host/settings/options.ts';
+import { checkNoArguments } from '../arguments/positionals.ts';
 import type { CliCommand } from '../command.ts';
 import { clusterMode, clusterOptions } from '../sim/clusters.ts';
 import { checkCoreSettings, coreMode } from '../sim/cores.ts';
@@ -42,9 +43,12 @@ export const command: CliCommand = {
     flag('trace', 'print every event of the run'),
     option('threads N', 'number of threads (default: one per processor core)'),
   ],
-  async run({ settings }, io) {
+  async run({ positionals, settings }, io) {
     checkExploreSettings(settings, command.options);
-    if (settings.flag('explore')) return await runSearches(settings, io);
+    if (settings.flag('explore')) {
+      checkNoArguments('sim --explore', positionals);
+      return await runSearches(settings, io);
+    }
     prepareForRuns();
     if (!settings.flag('core')) return await runSeeds(clusterMode(settings), settings, io);
     checkCoreSettings(settings);

@@ -20,7 +20,7 @@ export interface MemberReport {
   readonly checkHash: number;
   /** Whether the sender has `--prefer-leader` and is healthy (replica/preferred-leader.ts). */
   readonly asksToLead: boolean;
-  /** With `asksToLead`: a bit for each voter that the sender can't exchange messages with, in the order
+  /** A bit for each voter that the sender can't exchange messages with, in the order
    *  of the configuration. */
   readonly unreachedVoters: number;
   /** How many leaders in a row had yielded when the sender last did, itself included

@@ -12,7 +12,7 @@ const REPLACED_SHARE = 0.9;
  *  writes than the links can carry. */
 export class Backlog {
   /** Whether it was more than one large entry, with perhaps some small ones beside it. */
-  readonly hasSeveralEntries: boolean;
+  private readonly hasSeveralEntries: boolean;
   private readonly raft: RaftStatus;
   private readonly sinceMs: number;
   private readonly firstBytes: number;

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../base/ids.ts';
 import type { LateCommits } from '../../protocol/late-commits.ts';
-import type { ReceivedMessage } from '../../protocol/peer/member-report.ts';
+import type { MemberReport, ReceivedMessage } from '../../protocol/peer/member-report.ts';
 import type { Raft } from '../../raft/raft.ts';
 import { Lag } from '../../raft/replication/lag.ts';
 import { silenceMaxMs } from '../node-view.ts';
@@ -18,7 +18,7 @@ const LATE_SAMPLES = 5;
 const SAMPLE_MIN_MS = 100;
 const SAMPLE_MAX_MS = 200;
 
-/** What a leader can expect of another voter. An `absent` one is silent or a suspect. */
+/** What a leader can expect of another voter. An `absent` one is silent, a suspect, or has a full disk. */
 type Condition = 'absent' | 'snapshot' | 'slow link' | 'ready';
 
 /**
@@ -36,6 +36,7 @@ export class CommitWatch {
   private readonly peers: Peers;
   private readonly lag = new Lag();
   private readonly links = new Map<NodeId, LinkWatch>();
+  private readonly reports = new Map<NodeId, MemberReport>();
   /** Observed only while the links make commits late, and the others could do without this node. */
   private backlog: Backlog | null = null;
   private lateSamples = 0;
@@ -54,6 +55,7 @@ export class CommitWatch {
 
   heard(message: ReceivedMessage, nowMs: number): void {
     if (message.term !== this.raft.status.currentTerm) return;
+    if (message.kind === 'AppendEntriesResponse') this.reports.set(message.from, message.report);
     if (message.kind === 'ReceiveProgress') {
       this.linkTo(message.from).arrived(message.prevLogIndex, nowMs);
     } else if (message.kind === 'AppendEntriesResponse' && message.success) {
@@ -79,6 +81,7 @@ export class CommitWatch {
     this.sampledMs = nowMs;
     this.lag.reset();
     this.links.clear();
+    this.reports.clear();
   }
 
   /** Called in each turn. */
@@ -100,11 +103,11 @@ export class CommitWatch {
     if (trend === 'lasting' && this.yields.allowsYield(nowMs)) this.yieldIfLinksAreSlow(nowMs);
   }
 
-  /** Yields if the links keep several entries late, however the backlog develops.
+  /** Yields if the links keep several entries late, whatever their sizes and the backlog's trend.
    *  @returns whether this leader has yielded */
   yieldIfLinksAreSlow(nowMs: number): boolean {
-    if (this.raft.status.role !== 'leader' || this.backlog?.hasSeveralEntries !== true)
-      return false;
+    const { commitIndex, log, role } = this.raft.status;
+    if (role !== 'leader' || this.backlog === null || log.lastIndex - commitIndex < 2) return false;
     this.yields.yielded(nowMs);
     this.context.operatorLog.yielded();
     this.raft.yieldLeadership(nowMs);
@@ -141,6 +144,7 @@ export class CommitWatch {
     const isSilent = nowMs - lastHeardMs > silenceMaxMs(status.timing);
     if (isSilent || standing === 'suspect') return 'absent';
     if (state === 'snapshot') return 'snapshot';
+    if (this.reports.get(id)?.diskBytes === 0) return 'absent';
     return transitMs >= LATE_MS ? 'slow link' : 'ready';
   }
 
@@ -163,9 +167,15 @@ export class CommitWatch {
     );
   }
 
-  /** The others need a majority of their own, because this node's longer log keeps it from voting. */
+  /** One of the others must reach a majority without this node, whose longer log keeps it from voting. */
   private canDoWithoutLeader(voters: Record<Condition, NodeId[]>): boolean {
-    return this.raft.status.quorum.isMajority(new Set([...voters.ready, ...voters['slow link']]));
+    const { membership, quorum } = this.raft.status;
+    const sound = [...voters.ready, ...voters['slow link']];
+    return sound.some((candidate) => {
+      const bits = this.reports.get(candidate)?.unreachedVoters ?? 0;
+      const unreached = membership.voters.filter((_, at) => (bits & (1 << at)) !== 0);
+      return quorum.isMajority(new Set(sound.filter((id) => !unreached.includes(id))));
+    });
   }
 
   private linkTo(id: NodeId): LinkWatch {

@@ -153,7 +153,7 @@ export class Peers {
   dropBacklogs(bytesMin = BACKLOG_BYTES): void {
     for (const link of this.links.values()) {
       if (link.isOpen && link.bufferedBytes >= bytesMin)
-        link.fail('this node stopped leading during a transfer');
+        link.fail('this node stopped leading, and discarded its unsent entries');
     }
   }
 

@@ -84,7 +84,8 @@ describe('L18: a leader whose links are too slow yields', () => {
   it('at once to TRANSFER, which names the winner', { skip: slow }, () => {
     const world = new DistantWorld(FAST);
     const old = slowUplink(world);
-    load(world, 200_000, 200, 6000, () => lateCommits(old) !== null);
+    load(world, 500_000, 200, 200);
+    load(world, 100, 200, 6000, () => lateCommits(old) !== null);
     assert.equal(lateCommits(old)?.cause, 'links');
     assert.equal(world.client(old).ask('TRANSFER'), `$${world.leader!.member.name}`);
     assert.equal(yields(world), 1);
@@ -141,6 +142,25 @@ describe('a leader with late commits stays', { skip: slow }, () => {
     load(world, 100_000, 10, 200);
     load(world, 6000, 100, 40_000);
     assert.deepEqual([world.roleChanges, logged([leader], 'commits-late').length], [[], 1]);
+  });
+
+  it("if the other voters can't reach each other", () => {
+    const world = new DistantWorld(FAST);
+    const [one, other] = world.followers as [Node, Node];
+    world.network.cut(one.member.host, other.member.host);
+    const leader = slowUplink(world);
+    load(world, 50_000, 200, 14_000);
+    assert.deepEqual([world.roleChanges, lateCommits(leader)?.cause], [[], 'links']);
+  });
+
+  it('and blames its links if the only other voter has a full disk', () => {
+    const world = new DistantWorld(FAST);
+    const full = world.followers[0]!;
+    full.disk.capacityBytes = 0;
+    load(world, 200_000, 200, 12_000);
+    const leader = slowUplink(world);
+    load(world, 50_000, 200, 12_000);
+    assert.deepEqual([yields(world), lateCommits(leader)?.cause], [0, 'links']);
   });
 
   it('if the other voters are no majority', () => {
