@@ -43,8 +43,9 @@ redis-server, byte for byte. [Missing commands](../from-redis/missing-commands.m
 - Each command is atomic.
 - If a reply would exceed 60 MiB, the command fails and changes nothing: request fewer elements at once. The replies of a
   transaction count together, and if they exceed 60 MiB, the whole transaction is undone.
-- \`SPOP\`, \`XREAD\`, \`XREADGROUP\` and \`XAUTOCLAIM\` stop at about 16 MiB, even if you asked for more elements: call them again
-  for the rest. Inside a transaction or script, only \`XAUTOCLAIM\` stops early; the other three fail beyond 60 MiB.
+- \`SPOP\`, \`XREAD\`, \`XREADGROUP\` and \`XAUTOCLAIM\` stop at about 16 MiB, even if you asked for more elements: call
+  them again for the rest. Inside a transaction or script, only \`XAUTOCLAIM\` stops early; the other three return all that
+  you asked for, or fail if that exceeds 60 MiB.
 - The latest expiry time is in the year 287396, just below 2^53 ms after 1970. A later time is lowered to that maximum.
 - A score of \`-0\` is stored as \`0\`. Redis does so only in small sorted sets. \`ZUNION\` and \`ZINTER\` also return a computed \`-0\` as \`0\`.
 - A reply gives a score with the fewest digits that parse to the same number. For some scores, Redis sends more digits, or
@@ -61,11 +62,13 @@ redis-server, byte for byte. [Missing commands](../from-redis/missing-commands.m
 
 - A push and the pop of a waiting client are separate steps, so another client's \`LPOP\` can take the element between them.
   The waiting client then keeps its place in line.
-- If a waiting client closes its connection, the wait ends as at a timeout, and the commands that it had sent after it still run.
+- If a waiting client closes its connection, its blocking command ends as at a timeout. Commands that the client had
+  pipelined after the blocking one still run.
 - If followers forward commands, as with \`--follower proxy\`, clients can wait at different nodes. The order then holds only
   among the clients of one node.
-- If another node becomes the leader, a waiting client gets \`MOVED\`, and cluster clients send the command to the new leader.
-  With \`--follower proxy\`, the client gets no error and goes on waiting.
+- If the leader changes, a client that waits at the old leader gets \`MOVED\`, and cluster clients send the command to the
+  new one. That holds for the default mode, \`--follower redirect\`. With \`proxy\`, \`standalone\` or \`sentinel\`, the
+  client gets no error and goes on waiting.
 
 ### Commands that aren't replicated
 
@@ -73,15 +76,16 @@ The node that you are connected to handles \`WAIT\` and the commands about conne
 and \`INFO\`. They don't go through the replicated log.
 
 - \`WAIT\` returns how many nodes *besides the leader* have everything on disk that this connection wrote. With three nodes,
-  \`WAIT 1\` returns at once, because every acknowledged write is on a majority. Send it to the leader: a follower refuses it,
-  and a leader that is replaced during the wait returns the error \`UNBLOCKED\`.
-  [\`--follower standalone\`](../from-redis/one-address.md#what-the-mode-changes) lifts both restrictions.
+  \`WAIT 1 0\` returns at once, because every acknowledged write is on a majority. Send it to the leader: a follower refuses
+  it, and a leader that is replaced during the wait returns the error \`UNBLOCKED\`.
+  [\`--follower standalone\`](../from-redis/one-address.md#what-the-mode-changes) makes \`WAIT\` work at every node, and
+  through a change of leader.
 - In a pipeline, \`HELLO\`, \`RESET\`, \`INFO\`, \`WAIT\` and \`CLUSTER COUNTKEYSINSLOT\` run only after all earlier commands have
   been answered. Other commands that aren't replicated can run while an earlier write is still pending. Replies always keep
   the order of the commands.
 - \`CLUSTER COUNTKEYSINSLOT\` looks at every key. A key that is created or deleted meanwhile may be counted or not.
-- \`HELLO\` returns \`server dkvs\` and \`mode cluster\`. \`HELLO\` and \`INFO\` report Redis ${redis.version}.0, for clients that choose commands by
-  version. The version of DKVS is \`dkvs_version\` in \`INFO\`.
+- \`HELLO\` returns \`server dkvs\` and, by default, \`mode cluster\`. \`HELLO\` and \`INFO\` report Redis
+  ${redis.version}.0, for clients that choose commands by version. The version of DKVS is \`dkvs_version\` in \`INFO\`.
 - \`CONFIG GET\` returns many Redis settings, the node's default [read level](../building/read-consistency.md) (\`--reads\`),
   and many of its limits: try \`CONFIG GET *-max\`. The row of \`CONFIG SET\` under [Others](#others) names the settings that
   you can change.

@@ -12,8 +12,8 @@ export interface ScriptLimits {
   readonly sourceBytesMax: number;
   /** Nested blocks, functions and parts of expressions in the source. */
   readonly nestingMax: number;
-  /** A block costs a step for each name, constant and operation in it, each time that it runs. Functions
-   *  with long arguments cost more. */
+  /** The steps of one script. Each time that a block of code runs, it costs a step for each name,
+   *  constant and operation in it. Functions with long arguments cost more. */
   readonly stepsMax: number;
   /** What the error about too many steps adds. */
   readonly stepsAdvice: string;

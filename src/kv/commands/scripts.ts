@@ -101,7 +101,8 @@ const scripting = {
 } as const;
 const evalFlags = ['noscript', 'stale'] as const;
 const DIFFERENCES =
-  'A script that fails or is stopped changes nothing. It is stopped after `script-steps-max` steps, by default a few seconds at most.';
+  'A script that raises an error or is stopped changes nothing; one that returns an error keeps its ' +
+  'writes. A script is stopped after `script-steps-max` steps, by default a few seconds at most.';
 
 export const evaluate = defineCommand({
   ...scripting,

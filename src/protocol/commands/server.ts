@@ -61,7 +61,7 @@ export const serverCommands = defineConnectionCommands([
     flags: ['admin'],
     summary: 'Returns the settings whose names match a pattern.',
     syntax: 'CONFIG GET pattern [pattern ...]',
-    remark: "Returns some of Redis's settings and all limits of the node.",
+    remark: "Returns some of Redis's settings and many limits of the node.",
     inOrder: true,
   },
   { ...server, ...helpAbout('config') },

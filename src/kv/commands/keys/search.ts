@@ -102,8 +102,9 @@ export const scan = defineCommand({
     'once; one that is created during it, never. So every scan ends. Cursors survive ' +
     'a change of leader and a restart. One call visits at most 4096 keys, whatever its COUNT. COUNT is a ' +
     'minimum: a call returns up to 1000 keys, as long as they and their values are shorter than 1 MiB. ' +
-    'If at most 1000 keys begin as the pattern does, it visits no others. With SORTED, which Redis lacks, ' +
-    'it never does: it returns up to COUNT keys in byte order, and its cursor is not a number.',
+    'With a pattern such as `user:*`, it visits only keys with that prefix, if there are at most 1000. ' +
+    'SORTED, which Redis lacks, does so for any number of keys. It returns up to COUNT keys in byte ' +
+    'order, and its cursor is not a number.',
   featureLevel: 1,
   returnsValues: true,
   opcode: 38,

@@ -43,7 +43,7 @@ export const lcs = defineCommand({
   group: 'string',
   keys: TWO_KEYS,
   complexity: 'O(N*M) where N and M are the lengths of the values.',
-  remark: `The product of the two lengths may be ${CELLS_MAX}, as of twice 4096 bytes.`,
+  remark: `The product of the two lengths is at most ${CELLS_MAX}, as for two values of 4096 bytes.`,
   featureLevel: 7,
   opcode: 28,
   encoding: fields({
