@@ -19,8 +19,10 @@ const HOST = 'backups';
 const TIMEOUT_MS = 5000;
 /** The time for each task, which is enough for a snapshot on the narrowest link. */
 const TASK_MS = 600_000;
-/** More steps than a chain of promises takes between two events. */
+/** Promises get this many steps after each event. A longer chain, such as one over many blocks, goes on
+ *  after `RESUME_MS`, as on a slow machine. */
 const PROMISE_STEPS = 300;
+const RESUME_MS = 20;
 
 /** A disk with these files whose operations need no simulated time. */
 export const diskOf = (files: ReadonlyMap<string, Uint8Array>): SimDisk =>
@@ -130,12 +132,13 @@ export class BackupHost {
   private async runUntil(isDone: () => boolean, what: string): Promise<void> {
     const { scheduler } = this.world;
     const untilMs = scheduler.nowMs + TASK_MS;
-    do {
+    for (let reachedMs = scheduler.nowMs; reachedMs < untilMs; ) {
       for (let step = 0; step < PROMISE_STEPS; step++) await null;
       this.hasRun = false;
       if (this.errors.length > 0) throw this.errors[0];
       if (isDone()) return;
-    } while (scheduler.runUntil(() => this.hasRun, untilMs));
+      if (!scheduler.runUntil(() => this.hasRun, reachedMs + RESUME_MS)) reachedMs += RESUME_MS;
+    }
     throw new Violation('B2', `${what} doesn't end, although the cluster is healthy`);
   }
 }
