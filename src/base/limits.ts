@@ -71,7 +71,8 @@ export interface Limits extends CommandLimits {
    *  because decoding them delays other requests. It rises while the log grows faster. */
   readonly readBackBytesMax: number;
   /** The rate at which a follower that is far behind gets entries or a snapshot, unless commits wait
-   *  for it. It rises when the log grows faster (raft/replication/catch-up.ts). */
+   *  for it. It rises when the log grows faster (raft/replication/catch-up.ts). It doesn't apply to the
+   *  snapshot for a member without a vote, such as a new one. */
   readonly catchUpBytesPerSecond: number;
   /** The most unanswered AppendEntries messages to one follower. Each turn sends one, so it must exceed
    *  the turns in a round trip. */
