@@ -1,12 +1,10 @@
 import assert from 'node:assert/strict';
-import { existsSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { it } from 'node:test';
 import { until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
 import { DKVS, Program } from '../program.ts';
-
-const sendsLogins = existsSync(new URL('../../../src/client/login.js', import.meta.url));
 
 /** Starts `dkvs serve` for n4 until it is ready or has ended. @returns what it has printed */
 async function startFourth(cluster: Cluster, ...flags: readonly string[]): Promise<string> {
@@ -26,9 +24,7 @@ async function startFourth(cluster: Cluster, ...flags: readonly string[]): Promi
   return node.output;
 }
 
-it('a node joins a cluster with users as its administrator', {
-  skip: sendsLogins ? false : 'the client library sends no login',
-}, async () => {
+it('a node joins a cluster with users as its administrator', async () => {
   const password = () => join(cluster.directory, 'admin-password');
   const cluster = await Cluster.create({
     prepare: (directory) => writeFileSync(join(directory, 'admin-password'), 'first password\n'),
@@ -47,7 +43,7 @@ it('a node joins a cluster with users as its administrator', {
   }
 });
 
-it('a password for the administrator keeps no node out of a cluster without users', {}, async () => {
+it('a password for the administrator keeps no node out of a cluster without users', async () => {
   const cluster = await Cluster.start();
   try {
     const file = join(cluster.directory, 'admin-password');

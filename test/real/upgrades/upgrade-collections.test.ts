@@ -82,7 +82,7 @@ class Worker {
 
   async verify(): Promise<void> {
     assert.ok(this.isUndone);
-    await this.expect(`$${this.splits}`, 'GET', this.key('split'));
+    await this.expect(`:${this.splits}`, 'INCRBY', this.key('split'), '0');
     const sizes = { hash: 'HLEN', stream: 'XLEN', list: 'LLEN', set: 'SCARD', zset: 'ZCARD' };
     for (const [type, command] of Object.entries(sizes)) {
       await this.expect(`:${this.rounds}`, command, this.key(type));
@@ -180,8 +180,10 @@ for (const [release, level] of LEVELS) {
         assert.equal(await levelOf(cluster), FEATURE_LEVEL);
         await agree(cluster);
 
-        // Databases come only when an administrator asks for them.
-        await assert.rejects(ask('COPY', 'once', 'once', 'DB', '1'), /DB index is out of range/);
+        // A cluster from before 0.9 gets databases only when an administrator asks for them.
+        const copy = ask('COPY', 'once', 'once', 'DB', '2');
+        if (level < 9) await assert.rejects(copy, /DB index is out of range/);
+        else assert.equal(show(await copy), ':1');
         await underLoad(workers, async () => {
           await ask('CONFIG', 'SET', 'databases', '16');
           assert.equal(show(await ask('COPY', 'once', 'once', 'DB', '1')), ':1');
