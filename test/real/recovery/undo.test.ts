@@ -27,7 +27,7 @@ const [findFlush, leaveOut] = linesOf('Leave out a command', 1);
 
 test('the steps of "Undo a mistake" bring back deleted keys, and then a destroyed cluster', async (t) => {
   assert.deepEqual(page.left, []);
-  const [, restore, start] = /For a local cluster, `(.*?)` and `(.*?)`/.exec(
+  const [, restore, start] = /`(dkvs restore .*?)`[^`]*`(dkvs cluster --data .*?)`/.exec(
     new GuidePage('docs/operating/recovery.md').text,
   )!;
   const operator = await Operator.create();
