@@ -37,6 +37,8 @@ const rules = {
   fullScanPages: true,
   /** SCAN uses the order of the keys: with SORTED, and for a prefix that few keys have. */
   indexedScans: true,
+  /** SCAN and KEYS do no work on the names of keys that the user may not read (keys/visible-keys.ts). */
+  skipsHiddenKeys: true,
   /** The expiry time 0 deletes a field, instead of making it permanent. */
   fieldExpiryAtZero: true,
   /** Bits beyond the longest value read as 0, and the error for writing them names the limit. */

@@ -36,8 +36,14 @@ export function entryOf(at: number, command: Command): Entry {
 }
 
 /** An entry of feature level 2, with the leader's time. */
-export function entryAt(at: number, command: Command, timeMs: number, database = 0): Entry {
-  const record = encodeCommand(command, undefined, 2, null, null, {
+export function entryAt(
+  at: number,
+  command: Command,
+  timeMs: number,
+  database = 0,
+  user: { name: string; version: number } | null = null,
+): Entry {
+  const record = encodeCommand(command, undefined, 2, null, user, {
     database,
     flushable: 0,
     isSelectRefused: false,

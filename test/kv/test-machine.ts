@@ -13,6 +13,8 @@ export class TestMachine {
   /** The leader's time. */
   clockMs = 0;
   database = 0;
+  /** The user whose commands are run. It decides which keys are visible; nothing is refused. */
+  user: string | null = null;
   private readonly limits: Limits;
 
   constructor(limits: Partial<Limits> = {}, machine = new StateMachine()) {
@@ -36,8 +38,10 @@ export class TestMachine {
     assert.ok(spec.where === 'replicated', words[0]);
     const command = spec.parse(args, this.limits, this.database);
     if (command.kind === 'error') return command;
-    return this.machine.apply(
-      entryAt(this.machine.lastApplied + 1, command, this.clockMs, this.database),
+    const { machine, user: name } = this;
+    const user = name === null ? null : { name, version: machine.users.find(name)!.version };
+    return machine.apply(
+      entryAt(machine.lastApplied + 1, command, this.clockMs, this.database, user),
     );
   }
 

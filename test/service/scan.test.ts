@@ -68,16 +68,8 @@ test('the cursor of a sorted SCAN names no hidden key, and survives a failover',
     return ann.ask('SCAN', cursor, ...options, 'SORTED');
   };
   assert.equal(scan('0', 'MATCH', 'm10*', 'COUNT', '1'), '[$0 []]');
-  assert.equal(scan('0'), '[$9002-4095-61 [$a]]');
-  admin.ask('DEL', hidden[4094]!);
-  assert.equal(scan('9002-4095-61'), '[$9002-4097-61 []]');
-  // A key that was created during the scan may come and go, so the cursor names an older one.
-  admin.ask('SET', `${hidden[4095]}x`, 'v');
-  assert.equal(scan('9002-0-61'), '[$9002-4096-61 []]');
-  // The end of a page that begins at "m2" would tell how many hidden names are below that.
-  assert.match(scan('9002-0-6d32'), /invalid cursor/);
+  assert.equal(scan('0', 'COUNT', '1'), '[$9002-7a [$a]]');
   world.kill(world.leader!);
   world.elect();
-  assert.equal(scan('9002-4097-61'), '[$9002-8193-61 []]');
-  assert.equal(scan('9002-8193-61'), '[$0 [$z]]');
+  assert.equal(scan('9002-7a'), '[$0 [$z]]');
 });

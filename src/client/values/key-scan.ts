@@ -27,7 +27,8 @@ interface Page {
 }
 
 /** The keys with a prefix, in pages. A key that exists during the whole listing is returned once, and one
- *  that is created during it never. */
+ *  that is created during it never. They are in byte order, except where a rule of the user such as
+ *  `~*:public` decides. */
 export async function* keysWith(caller: Asker, prefix: Argument): AsyncGenerator<Uint8Array[]> {
   const pattern = patternFor(prefix);
   const unsorted = ['MATCH', pattern, 'COUNT', SCAN_COUNT];

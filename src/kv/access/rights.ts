@@ -3,7 +3,8 @@ import type { FeatureLevel } from '../../base/feature-level.ts';
 import { Glob } from '../commands/glob.ts';
 import { rulesAt } from '../earlier/levels.ts';
 import { aclCategories, type RightsInfo } from './categories.ts';
-import { type KeyAccess, READ_WRITE, type User } from './user.ts';
+import { type KeyRange, ReadableRanges } from './readable-ranges.ts';
+import { type KeyAccess, READ, READ_WRITE, type User } from './user.ts';
 
 /** The most steps to match one name with one pattern (Glob). A match that takes longer allows nothing. */
 const STEPS_MAX = 100_000;
@@ -41,6 +42,8 @@ export class Rights {
   private readonly channels: readonly Glob[];
   /** Caches whether each command is allowed, by its name. */
   private readonly allowed = new Map<string, boolean>();
+  /** Built when a command first lists keys. */
+  private readable: ReadableRanges | null = null;
   /** The cluster's feature level. */
   private level: FeatureLevel;
 
@@ -93,6 +96,24 @@ export class Rights {
 
   mayAccessAllKeys(access: KeyAccess): boolean {
     return this.user.keys.some((key) => key.pattern === '*' && (key.access & access) === access);
+  }
+
+  /** See `ReadableRanges.within`. */
+  readableRanges(prefix: string): readonly KeyRange[] | null {
+    this.readable ??= this.findReadableRanges();
+    return this.readable.within(prefix);
+  }
+
+  private findReadableRanges(): ReadableRanges {
+    const ranges: KeyRange[] = [];
+    const mixedPrefixes: string[] = [];
+    for (const [at, { access, glob, prefix }] of this.keys.entries()) {
+      if ((access & READ) === 0) continue;
+      const isName = glob.prefix === this.user.keys[at]!.pattern;
+      if (prefix !== null || isName) ranges.push({ prefix: glob.prefix, isExact: isName });
+      else mixedPrefixes.push(glob.prefix);
+    }
+    return new ReadableRanges(ranges, mixedPrefixes);
   }
 
   mayUseChannel(channel: string): boolean {

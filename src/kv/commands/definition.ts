@@ -142,12 +142,11 @@ export interface CopyFields {
 
 /** Where a SCAN … SORTED continues. */
 export interface SortedCursor {
-  /** The serial of the newest key when the scan began; 0 on its first page. */
-  readonly newest: number;
-  /** The serial of a visited key after `after`, which the user may not see; otherwise 0. */
-  readonly hidden: number;
-  /** The last key visited that the user may see. */
-  readonly after: Uint8Array;
+  /** 0 on the first page. Later, no key with a higher serial is returned. */
+  readonly serial: number;
+  /** The key at which the next page begins. Empty on the first page, and if the scan has to be an
+   *  unsorted one; `serial` is then the cursor of that scan. */
+  readonly from: Uint8Array;
 }
 
 interface SortedScan extends SortedCursor {

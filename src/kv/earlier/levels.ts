@@ -6,6 +6,7 @@ import { ITEM_MEASURE } from './reply-measure.ts';
 const BELOW: Readonly<Record<FeatureLevel, Partial<Rules>>> = {
   10: {
     indexedScans: false,
+    skipsHiddenKeys: false,
     databaseRules: false,
     readingBitfields: false,
   },

@@ -26,3 +26,26 @@ test('listing a prefix takes one round trip for each page of its own keys', {
   await db.command(['ACL', 'SETUSER', 'default', '+keys', '-scan']);
   assert.deepEqual(await list('few:'), ['SCAN KEYS', ['few:1', 'few:2']]);
 });
+
+test('a limited user lists its keys, whether or not its rules are prefixes', {
+  skip: slow,
+}, async () => {
+  const { cluster, commands } = await start();
+  const db = cluster.connect();
+  const hidden = Array.from({ length: 5000 }, (_, i) => `user:${i}`);
+  const keys = ['app:2', 'app:1', 'user:1:public', ...hidden, 'user:2:public'];
+  await db.command(['MSET', ...keys.flatMap((key) => [key, '1'])]);
+  await db.command(['ACL', 'SETUSER', 'admin', 'on', 'nopass', '~*', '&*', '+@all']);
+  await db.command(['ACL', 'SETUSER', 'default', 'resetkeys', '~app:*', '~*:public', '-keys']);
+  const list = async (prefix: string) => {
+    commands.length = 0;
+    const found: string[] = [];
+    for await (const key of db.keys(prefix)) found.push(key);
+    return [commands.length, found];
+  };
+  assert.deepEqual(await list('app:'), [1, ['app:1', 'app:2']]);
+  assert.deepEqual(await list('user:'), [2, ['user:2:public', 'user:1:public']]);
+  const mirror = await db.map<number>('user:').mirror();
+  assert.deepEqual([mirror.size, mirror.get('1:public'), mirror.get('2:public')], [2, 1, 1]);
+  await mirror.close();
+});

@@ -78,7 +78,7 @@ describe('SCAN … SORTED', () => {
 
   it('refuses other cursors', () => {
     const kv = withKeys(['a']);
-    for (const cursor of ['7', '""', '1-0-6', '1-0-zz', `1-0-${'61'.repeat(70_000)}`])
+    for (const cursor of ['7-', '""', '1-6', '1-zz', '1-0-61', `1-${'61'.repeat(70_000)}`])
       assert.equal(kv.plain(`SCAN ${cursor} SORTED`), 'ERR invalid cursor');
   });
 

@@ -1,7 +1,5 @@
 import { byteString } from '../../../base/bytes.ts';
 import { array, bulk, type Reply } from '../../../base/reply.ts';
-import { READ } from '../../access/user.ts';
-import type { CommandContext } from '../../command-context.ts';
 
 // What both orders of SCAN have in common.
 
@@ -27,10 +25,6 @@ export function wantedType(stored: Uint8Array): string | null {
   const wanted = byteString(stored);
   return wanted === ANY_TYPE ? null : wanted.toLowerCase();
 }
-
-/** Whether the current user may see the name of a key. Keys that the user may not read stay hidden. */
-export const maySee = ({ entry: { actor } }: CommandContext, key: string): boolean =>
-  actor === null || actor.rights.mayAccess(key, READ);
 
 export function page(cursor: number | string, found: readonly Reply[]): Reply {
   return array([bulk(String(cursor)), array(found)]);

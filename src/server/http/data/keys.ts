@@ -2,8 +2,8 @@ import type { Bytes, KeyFacts, KeysPage, KeysQuery, KeyType } from '../../../pag
 import { dataLimits } from './limits.ts';
 import { hasCode, type NodeReader, numberOrNull } from './node-reader.ts';
 
-/** One step of a scan: in byte order if the pattern has a prefix, and otherwise from the newest key. The
- *  node leaves out the keys that the user may not read. */
+/** One step of a scan: in byte order if the pattern has a prefix and the user's rules allow it, and
+ *  otherwise from the newest key. The node leaves out the keys that the user may not read. */
 export async function scanKeys(
   reader: NodeReader,
   { cursor: from, pattern, type }: KeysQuery,
