@@ -11,6 +11,7 @@ import { listMembers } from '../../src/server/joining/member-list.ts';
 import { runClean, runLoad } from '../load/load.ts';
 import { Pipe } from '../load/pipe.ts';
 import { costOf, cpuMs, parseChildren, residentBytes } from '../measure/processes.ts';
+import { median } from '../measure/statistics.ts';
 import { type BenchContext, type Benchmark, count, text } from '../runner/benchmark.ts';
 import { growing } from '../runner/lists.ts';
 import { ms, perSecond, table } from '../runner/report.ts';
@@ -35,9 +36,10 @@ export const size: Benchmark = {
       'numbers of keys, each in a new cluster; ten million need 8 GB',
       '1000000,10000000',
     ),
-    count('seconds', 'S', 'duration of each measurement of latency', 3),
+    count('rounds', 'N', 'how often latency is measured with and without huge pages', 8),
+    count('seconds', 'S', 'duration of each measurement of latency', 1),
   ],
-  quick: { keys: '20000', seconds: '1' },
+  quick: { keys: '20000', rounds: '1' },
   examples: ['--keys 300000'],
   async run(context) {
     const runs: Run[] = [];
@@ -107,6 +109,7 @@ class Run {
     await dkvs('history', 'filled', `--connect=${first.address}`);
     this.note('dkvs history KEY, s', seconds());
     await this.import(first);
+    await this.compareLatency(second, third);
     await this.growHash(first);
     await this.failOver(third, ', huge pages');
     return this;
@@ -182,21 +185,33 @@ class Run {
     }
   }
 
+  /** Two members with the same data and the same past lead by turns. Writes only replace values, so the
+   *  data keeps its size. The median ignores a round that a snapshot has disturbed. */
+  private async compareLatency(usual: Member, huge: Member): Promise<void> {
+    const { context, keys } = this;
+    const rounds = context.settings.count('rounds', 1, 100);
+    const seconds = context.settings.count('seconds', 1, 600);
+    const load = { keys, valueBytes: VALUE.length, connections: 4, leadInSeconds: 0.5, seconds };
+    const sides = [
+      { leader: usual, variant: '', p99sMs: [] as number[] },
+      { leader: huge, variant: ', huge pages', p99sMs: [] as number[] },
+    ];
+    // Round 0 only warms up each leader's code.
+    for (let round = 0; round <= rounds; round++) {
+      for (const { leader, p99sMs } of round % 2 === 0 ? sides : sides.toReversed()) {
+        await this.lead(leader);
+        const { latency } = await runLoad(context, { ...load, port: leader.port });
+        if (round > 0) p99sMs.push(latency.percentileMs(99));
+      }
+    }
+    for (const { variant, p99sMs } of sides) {
+      this.note(`leader${variant}: p99 of SET, median, ms`, median(p99sMs));
+      this.note(`leader${variant}: p99 of SET, worst, ms`, Math.max(...p99sMs));
+    }
+  }
+
   private async failOver(leader: Member, variant: string): Promise<void> {
-    const { client, context, keys } = this;
-    await this.lead(leader);
-    const load = {
-      port: leader.port,
-      keys,
-      valueBytes: VALUE.length,
-      connections: 4,
-      leadInSeconds: 1,
-    };
-    const { latency } = await runLoad(context, {
-      ...load,
-      seconds: context.settings.count('seconds', 1, 600),
-    });
-    this.note(`leader${variant}: p99 of SET, ms`, latency.percentileMs(99));
+    const { client } = this;
     await this.lead(leader);
     await client.command(['SET', 'failover', 'before']);
     const socket = dial(leader.port, '127.0.0.1')
