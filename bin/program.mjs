@@ -20,22 +20,48 @@ const { fileURLToPath } = process.getBuiltinModule('node:url');
 const { cachedDataVersionTag } = process.getBuiltinModule('node:v8');
 const { Script } = process.getBuiltinModule('node:vm');
 
-const BUNDLE = new URL('../build/bundles/dkvs.cjs', import.meta.url);
 const CACHE = fileURLToPath(new URL('../build/bundles/compiled/', import.meta.url));
-/** Versions and flags of Node.js each have a file of their own. */
-const CACHED_MAX = 8;
+/** Both bundles have a file for each version of Node.js and its flags. */
+const CACHED_MAX = 16;
 const WRITABLE_BY_OTHERS = 0o022;
 
-/** @returns what src/cli/program.ts exports; null if this copy hasn't been built. */
-export function loadProgram() {
-  const filename = fileURLToPath(BUNDLE);
+/** The commands that may compute for a long time. */
+const HEAVY = [
+  'serve',
+  'backup',
+  'export',
+  'history',
+  'import',
+  'recover',
+  'restore',
+  'snapshot',
+  'wal',
+];
+
+/**
+ * Chooses between the bundle that starts quickly and the one that runs quickly (scripts/bundle.mjs). Both
+ * can run every command. After a flag, any word may be the command.
+ */
+function bundleFor(argv) {
+  const words = argv[0]?.startsWith('--') ? argv : argv.slice(0, 1);
+  return words.some((word) => HEAVY.includes(word.toLowerCase())) ? 'dkvs-eager' : 'dkvs';
+}
+
+/**
+ * @param argv the arguments that the program is going to run
+ * @returns what src/cli/program.ts exports; null if this copy hasn't been built.
+ */
+export function loadProgram(argv = process.argv.slice(2)) {
+  const name = bundleFor(argv);
+  const bundle = new URL(`../build/bundles/${name}.cjs`, import.meta.url);
+  const filename = fileURLToPath(bundle);
   const source = read(filename, 'latin1');
   if (source === null) return null;
   // scripts/bundle.mjs writes it into the first comment.
   const buildId = source.slice(2, 14);
   const owner = statSync(filename).uid;
   const tag = cachedDataVersionTag();
-  const cacheFile = join(CACHE, `${buildId}-${process.version}-${process.arch}-${tag}`);
+  const cacheFile = join(CACHE, `${name}-${buildId}-${process.version}-${process.arch}-${tag}`);
   const cachedData = readOwned(cacheFile, owner);
   const script = new Script(source, { filename, cachedData });
   if (cachedData === undefined || script.cachedDataRejected) {
@@ -45,8 +71,8 @@ export function loadProgram() {
     });
   }
   const module = { exports: {} };
-  const require = createRequire(BUNDLE);
-  script.runInThisContext()(require, module.exports, module, BUNDLE.href, buildId);
+  const require = createRequire(bundle);
+  script.runInThisContext()(require, module.exports, module, bundle.href, buildId);
   return module.exports;
 }
 

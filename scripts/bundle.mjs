@@ -2,10 +2,9 @@
 // loads several times as fast as the hundreds of modules that it is made of.
 
 import { createHash } from 'node:crypto';
-import { rmSync } from 'node:fs';
+import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
-import { withConstants } from './constants.mjs';
 
 /** What programs import, by `exports` in package.json. */
 export const LIBRARY = {
@@ -34,20 +33,51 @@ const COMMON_JS = {
   define: { 'import.meta.url': 'BUNDLE_URL' },
 };
 
-/** @param {string} root */
+/**
+ * Turns each `import()` into a static import. esbuild wraps a module that may be loaded on demand in a
+ * function, which assigns its constants and classes to variables. V8 can't fold those into compiled code:
+ * it loads and checks them at each use. All code stays on its line, so the source map still fits.
+ */
+const ALL_AT_START = {
+  name: 'all-at-start',
+  setup({ onLoad }) {
+    onLoad({ filter: /\.ts$/ }, ({ path }) => {
+      const imports = [];
+      const source = readFileSync(path, 'utf8').replace(/\bimport\(('[^']+')\)/g, (_call, file) => {
+        const name = `imported${imports.length}`;
+        imports.push(`import * as ${name} from ${file};`);
+        return `Promise.resolve(${name})`;
+      });
+      return { contents: source + imports.join('\n'), loader: 'ts' };
+    });
+  },
+};
+
+/**
+ * The program is bundled twice, and bin/program.mjs chooses: `dkvs` starts quickly, because it loads only
+ * the modules of its command, and `dkvs-eager` runs quickly.
+ * @param {string} root
+ */
 export async function program(root) {
-  const files = await bundle(root, {
-    ...COMMON_JS,
-    entryPoints: { dkvs: 'src/cli/program.ts' },
-    banner: { js: `${NO_ID}${HEAD}` },
-    footer: { js: '})' },
-    supported: { 'dynamic-import': false },
-  });
+  const programAs = (name, plugins) =>
+    bundle(root, {
+      ...COMMON_JS,
+      entryPoints: { [name]: 'src/cli/program.ts' },
+      banner: { js: `${NO_ID}${HEAD}` },
+      footer: { js: '})' },
+      supported: { 'dynamic-import': false },
+      plugins,
+    });
+  const files = (
+    await Promise.all([programAs('dkvs', []), programAs('dkvs-eager', [ALL_AT_START])])
+  ).flat();
   // V8's code for the previous program (bin/program.mjs).
   rmSync(join(root, 'build', 'bundles', 'compiled'), { recursive: true, force: true });
-  return files.map(({ path, text }) => ({
-    path,
-    text: path.endsWith('.cjs') ? identified(withConstants(text)) : text,
+  const isProgram = ({ path }) => path.endsWith('.cjs');
+  const id = idOf(files.filter(isProgram));
+  return files.map((file) => ({
+    path: file.path,
+    text: isProgram(file) ? asAscii(file.text).replace(NO_ID, `/*${id}*/`) : file.text,
   }));
 }
 
@@ -87,16 +117,17 @@ async function bundle(root, options) {
   return outputFiles;
 }
 
-/**
- * Gives the program its build id, which depends only on the source. All its characters become
- * ASCII, because Node reads that fastest.
- * @param {string} text
- */
-function identified(text) {
-  const ascii = text.replace(
+/** The build id, which depends only on the source. */
+function idOf(programs) {
+  const hash = createHash('sha256');
+  for (const { text } of programs) hash.update(text);
+  return hash.digest('hex').slice(0, 12);
+}
+
+/** Node reads ASCII fastest. @param {string} text */
+function asAscii(text) {
+  return text.replace(
     /[^\0-\x7f]/g,
     (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );
-  const id = createHash('sha256').update(ascii).digest('hex').slice(0, 12);
-  return ascii.replace(NO_ID, `/*${id}*/`);
 }

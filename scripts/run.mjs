@@ -73,8 +73,10 @@ async function build(parts) {
     fail(1, [error.message]),
   );
   if (!built.includes('program')) return;
-  // The first run keeps V8's compiled code (bin/program.mjs). This one loads every command.
-  await run(process.execPath, [join('bin', 'dkvs.mjs'), '--help'], { stdio: 'ignore' });
+  // The first run of each bundle keeps V8's compiled code (bin/program.mjs). These load every command.
+  const compile = (args) =>
+    run(process.execPath, [join('bin', 'dkvs.mjs'), ...args], { stdio: 'ignore' });
+  await Promise.all([['--help'], ['serve', '--help']].map(compile));
 }
 
 /** Builds the files of the package. It installs nothing, because npm runs it during an install. */
@@ -101,7 +103,7 @@ function withoutCompiler() {
 /** In this process, so that Ctrl-C reaches it directly. */
 async function dkvs(args) {
   const { loadProgram } = await import('../bin/program.mjs');
-  await loadProgram().runProcess(args);
+  await loadProgram(args).runProcess(args);
 }
 
 async function playground() {

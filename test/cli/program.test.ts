@@ -45,9 +45,9 @@ describe('the installed program', () => {
   afterEach(() => rmSync(root, { recursive: true }));
 
   /** Runs statements in which `program` is the loaded bundle. */
-  const withProgram = (statements: string) => {
+  const withProgram = (statements: string, args: readonly string[] = []) => {
     const url = JSON.stringify(pathToFileURL(join(root, 'bin', 'program.mjs')));
-    const script = `const program = (await import(${url})).loadProgram();\n${statements}`;
+    const script = `const program = (await import(${url})).loadProgram(${JSON.stringify(args)});\n${statements}`;
     return spawnSync(process.execPath, ['--input-type=module', '-e', script], { encoding: 'utf8' });
   };
 
@@ -75,6 +75,27 @@ describe('the installed program', () => {
     root += ' (moved)';
     const { stderr } = withProgram('await program.runProcess(null);');
     assert.match(stderr, /runTyped \(src\/cli\/main\.ts:/);
+  });
+
+  it('runs a node from the eager bundle, and a short command from the other', {
+    skip: slow,
+  }, () => {
+    const bundleOf = (...args: string[]) => {
+      const failing = 'await program.runProcess(null).catch((e) => console.log(e.stack));';
+      return /([\w-]+)\.cjs:/.exec(withProgram(failing, args).stdout)?.[1];
+    };
+    assert.equal(bundleOf('serve', '--name', 'n1'), 'dkvs-eager');
+    assert.equal(bundleOf('--config', 'dkvs.json', 'SERVE'), 'dkvs-eager');
+    assert.equal(bundleOf('get', 'history'), 'dkvs');
+    assert.equal(bundleOf(), 'dkvs');
+  });
+
+  it('has the same build id in both bundles', { skip: slow }, () => {
+    const [lazy, eager] = ['dkvs', 'dkvs-eager'].map((name) =>
+      readFileSync(join(root, 'build', 'bundles', `${name}.cjs`), 'latin1').slice(0, 16),
+    );
+    assert.match(lazy!, /^\/\*(?!0{12})[\da-f]{12}\*\/$/);
+    assert.equal(eager, lazy);
   });
 
   it('keeps its compiled code for the next start', { skip: slow || !hasOwners }, () => {

@@ -8,7 +8,7 @@ import type { Limits } from '../../src/base/limits.ts';
 
 const [dkvs, ...args] = process.argv.slice(2);
 const { loadProgram } = await import(new URL('program.mjs', pathToFileURL(dkvs!)).href);
-const { runProcess, defaultLimits } = loadProgram();
+const { runProcess, defaultLimits } = loadProgram(args);
 const KIB = 1024;
 const often: Partial<Limits> = {
   segmentBytes: 5 * KIB * KIB,
