@@ -4,6 +4,7 @@ import { MalformedState } from './state-stream.ts';
 const SLOTS_PER_TEXT = 4 / 3;
 /** More keys than this don't fit into the memory of a node. */
 const COUNT_MAX = 2 ** 30;
+const PENDING_MAX = 128;
 
 /**
  * Finds duplicates among byte strings by 64 bits of hash each, in a table that never grows. Among ten
@@ -16,6 +17,12 @@ export class Fingerprints {
   /** The hash table, with two numbers per slot, of which the second is 0 in a free slot. It is allocated
    *  on first use. */
   private table: Int32Array | null = null;
+  /** The pairs of hashes that aren't in the table yet. */
+  private readonly pending = new Int32Array(2 * PENDING_MAX);
+  private pendingEnd = 0;
+  private isRepeated = false;
+  /** Has no meaning: V8 would drop a load whose result isn't stored. */
+  private loaded = 0;
 
   /** @param countMax how many strings may be added */
   constructor(countMax: number, hashKey: HashKey) {
@@ -25,19 +32,41 @@ export class Fingerprints {
     this.second = { low: hashKey.low, high: ~hashKey.high };
   }
 
-  /** Adds the string bytes[from, to) to a group. @returns false if it seems to have been added before */
-  add(bytes: Uint8Array, from: number, to: number, group = 0): boolean {
-    const { slots } = this;
+  /** Whether a string seems to have been added to a group twice. */
+  get hasDuplicate(): boolean {
+    this.insertPending();
+    return this.isRepeated;
+  }
+
+  /** Adds the string bytes[from, to) to a group. */
+  add(bytes: Uint8Array, from: number, to: number, group = 0): void {
+    const { pending } = this;
+    pending[this.pendingEnd++] = halfSipHash(bytes, from, to, this.first) ^ group;
+    pending[this.pendingEnd++] = halfSipHash(bytes, from, to, this.second) || 1;
+    if (this.pendingEnd === pending.length) this.insertPending();
+  }
+
+  private insertPending(): void {
+    const { pending, pendingEnd, slots } = this;
+    if (pendingEnd === 0) return;
+    this.pendingEnd = 0;
     this.table ??= new Int32Array(2 * slots);
     const { table } = this;
-    const first = halfSipHash(bytes, from, to, this.first) ^ group;
-    const second = halfSipHash(bytes, from, to, this.second) || 1;
-    let slot = Math.floor(((first >>> 0) / 2 ** 32) * slots);
-    for (; table[2 * slot + 1] !== 0; slot = slot + 1 === slots ? 0 : slot + 1) {
-      if (table[2 * slot] === first && table[2 * slot + 1] === second) return false;
+    // A large table isn't in the CPU's cache. In this short loop, the waits for its slots overlap.
+    for (let at = 0; at < pendingEnd; at += 2) this.loaded ^= table[2 * this.slotOf(pending[at]!)]!;
+    for (let at = 0; at < pendingEnd; at += 2) this.insert(table, pending[at]!, pending[at + 1]!);
+  }
+
+  private insert(table: Int32Array, first: number, second: number): void {
+    let slot = this.slotOf(first);
+    for (; table[2 * slot + 1] !== 0; slot = slot + 1 === this.slots ? 0 : slot + 1) {
+      if (table[2 * slot] === first && table[2 * slot + 1] === second) this.isRepeated = true;
     }
     table[2 * slot] = first;
     table[2 * slot + 1] = second;
-    return true;
+  }
+
+  private slotOf(first: number): number {
+    return Math.floor(((first >>> 0) / 2 ** 32) * this.slots);
   }
 }

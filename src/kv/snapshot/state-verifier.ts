@@ -48,6 +48,7 @@ export class StateVerifier {
         else this.checkItem();
       }
       if (reader.header !== null) this.seen ??= this.checkHeader(reader.header);
+      if (this.seen?.keys.hasDuplicate) throw new MalformedState('a key is in it twice');
     } catch (error) {
       if (!(error instanceof MalformedState)) throw error;
       if (error instanceof UnknownState) this.isUnknown = true;
@@ -76,14 +77,14 @@ export class StateVerifier {
     const { bytes, database, header, inOrder, keyFrom, keyTo, serial, type } = this.reader;
     this.seen ??= this.checkHeader(header!);
     const { keys, strays } = this.seen;
-    if (!keys.add(bytes, keyFrom, keyTo, database))
-      throw new MalformedState('a key is in it twice');
+    keys.add(bytes, keyFrom, keyTo, database);
     // A serial can only be repeated by an item that was written out of creation order. Such an item comes
     // before the regular items with higher serials, so serials above the highest such item need no check.
     if (!inOrder) this.lastStray = Math.max(this.lastStray, serial);
     if (serial <= this.lastStray) {
       writeU64(this.serial, 0, serial);
-      if (!strays.add(this.serial, 0, 8)) {
+      strays.add(this.serial, 0, 8);
+      if (strays.hasDuplicate) {
         throw new MalformedState(`two of its keys were created as number ${serial}`);
       }
     }
