@@ -36,6 +36,7 @@ import { ReplicatedState } from './replicated-state.ts';
 import { newScriptHost } from './scripts/script-host.ts';
 import { indexIn } from './sessions/session-id.ts';
 import { noSession } from './sessions/sessions.ts';
+import { SetPrefetcher } from './set-prefetcher.ts';
 import { isSkippable, SKIPPED } from './skipped-reads.ts';
 import type { RestoredState } from './snapshot/state-restorer.ts';
 import { StateView } from './state-view.ts';
@@ -60,6 +61,7 @@ export class StateMachine extends StateView {
   private readonly writer: KeyWriter;
   private fixedRevision: Revision | null = null;
   private readonly plainSet = new PlainSet();
+  private readonly prefetcher = new SetPrefetcher();
   /** Identifies the user who sent the current command (`Account.created`). */
   private sender = 0;
   private opcode = 0;
@@ -118,6 +120,11 @@ export class StateMachine extends StateView {
     this.state.restore(state, lastApplied);
     // The keyspace that was selected belongs to the old state.
     this.entry.select(0);
+  }
+
+  /** Speeds up a loop that applies these entries, if it is called before each. It has no other effect. */
+  prefetch(entries: readonly Entry[], from: number): void {
+    this.prefetcher.run(this.entry.keyspace, entries, from);
   }
 
   /**

@@ -112,6 +112,7 @@ export class Applier {
     this.untilMs = null;
     this.checkedAtSteps = this.steps;
     for (let i = 0; i < entries.length; i++) {
+      this.machine.prefetch(entries, i);
       const entry = entries[i]!;
       const reply = this.apply(entry);
       this.log.applied(entry, reply);

@@ -135,14 +135,17 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
 
   // Inputs to the core.
 
-  propose(record: Uint8Array): ReturnType<Raft['propose']> | 'outdated' {
+  propose(
+    record: Uint8Array,
+    nowMs: number = this.clock.now(),
+  ): ReturnType<Raft['propose']> | 'outdated' {
     const { raft } = this;
     if (raft.status.role !== 'leader') return 'not-leader';
     // A record can be too new only while the cluster's feature level is below this build's, so it is
     // checked only then.
     const isMixed = raft.status.log.clusterLevel < FEATURE_LEVEL;
     if (isMixed && levelOf(record) > raft.status.log.clusterLevel) return 'outdated';
-    return this.logTime.appendTimed(record, this.clock.now());
+    return this.logTime.appendTimed(record, nowMs);
   }
 
   private append(record: Uint8Array, timeMs: number, nowMs: number): ReturnType<Raft['propose']> {

@@ -25,7 +25,7 @@ export interface ReplicaLog {
    * @returns the index of the entry, or why nothing was appended. 'outdated': the record was encoded for
    *   a feature level that the cluster no longer has, because another leader has truncated its entry.
    */
-  propose(record: Uint8Array): ReturnType<Raft['propose']> | 'outdated';
+  propose(record: Uint8Array, nowMs?: number): ReturnType<Raft['propose']> | 'outdated';
   now(): number;
   /** The current time for a read that has no log entry, in ms since 1970. */
   timeMs(nowMs: number): number;

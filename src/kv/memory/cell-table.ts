@@ -69,6 +69,20 @@ export class CellTable {
     }
   }
 
+  /** Brings the memory that `find` will most likely read for these hashes into the CPU's cache. It
+   *  overwrites the hashes, because V8 would drop a load whose result isn't stored. */
+  prefetch(hashes: Int32Array, count: number): void {
+    const { cells, shards } = this;
+    for (let i = 0; i < count; i++) {
+      const hash = hashes[i]!;
+      const pairs = shards[hash >>> SHARD_SHIFT]!;
+      hashes[i] = pairs.length === 0 ? NOWHERE : pairs[((hash << 1) & (pairs.length - 1)) + 1]!;
+    }
+    for (let i = 0; i < count; i++) {
+      if (hashes[i] !== NOWHERE) hashes[i] = cells.keyLength(hashes[i]!);
+    }
+  }
+
   /** Adds a cell, whose key must not be in the table yet. */
   add(hash: number, address: Address): void {
     const shard = hash >>> SHARD_SHIFT;

@@ -126,6 +126,11 @@ export class Keyspace {
     this.bytes = parts.dataBytes;
   }
 
+  /** What a prefetch needs of the hash table. Valid until the next change. */
+  get index(): Pick<CellTable, 'hash' | 'prefetch'> {
+    return this.table;
+  }
+
   get size(): number {
     return this.table.size - this.dueSize;
   }

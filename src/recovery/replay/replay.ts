@@ -64,7 +64,8 @@ export async function replaySpan(
   const endMs = until.kind === 'time' ? until.timeMs : Number.POSITIVE_INFINITY;
   let hasLaterEntry = false;
   for await (const entries of past.entries(last.index, end)) {
-    for (const entry of entries) {
+    for (const [i, entry] of entries.entries()) {
+      machine.prefetch(entries, i);
       hasLaterEntry = entryTime(entry) > endMs;
       if (hasLaterEntry) break;
       step(entry, applier);

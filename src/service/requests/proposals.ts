@@ -50,7 +50,7 @@ export class Proposals {
       request.answer(deletesOnly());
       return true;
     }
-    const index = log === null ? 'not-leader' : log.propose(request.record);
+    const index = log === null ? 'not-leader' : log.propose(request.record, nowMs);
     this.isLogFull = index === 'overloaded';
     if (index === 'outdated') {
       request.answer(levelFell());
