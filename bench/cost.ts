@@ -1,4 +1,5 @@
 import { fill, type LoadOrder, LoadRefused, runClean } from './load/load.ts';
+import { warmUp } from './load/warm-up.ts';
 import type { ProbeFigures } from './measure/cost-probe.ts';
 import { startProbed } from './measure/probed-nodes.ts';
 import { costOf, medianFigures, type ProcessFigures } from './measure/processes.ts';
@@ -123,7 +124,7 @@ async function measurePlain(context: BenchContext, load: Load, rounds: number): 
     subjects.push({ title: 'Redis', pid: redis.pid, system: 'redis' });
   } else context.progress('without Redis: redis-server is not installed');
   const systems = Object.entries(ports) as ['dkvs' | 'redis', number][];
-  for (const [, port] of systems) await warmUp(context, port, load);
+  for (const [, port] of systems) await prepare(context, port, load);
   const costs = new Map(subjects.map((subject) => [subject, [] as ProcessFigures[]]));
   const rates = { dkvs: [] as number[], redis: [] as number[] };
   for (let round = 0; round < rounds; round++) {
@@ -153,8 +154,9 @@ async function measurePlain(context: BenchContext, load: Load, rounds: number): 
   };
 }
 
-async function warmUp(context: BenchContext, port: number, load: Load): Promise<void> {
+async function prepare(context: BenchContext, port: number, load: Load): Promise<void> {
   await fill(context, port, KEYS, load.valueBytes);
+  await warmUp(context, { port, ...load });
   await runClean(context, { port, ...load, seconds: Math.min(2, load.seconds) });
 }
 
@@ -205,7 +207,7 @@ async function measureProbed(
   const { cluster, ask } = await startProbed<ProbeFigures>(context, PROBE, 'probe');
   const { name: leader } = await cluster.steady();
   const port = cluster.portOf(leader);
-  await warmUp(context, port, load);
+  await prepare(context, port, load);
   const all: Probed[][] = [];
   for (let round = 0; round < rounds; round++) {
     await ask();

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { usageError } from '../src/host/exit.ts';
 import { fill, type LoadResult, runClean, runLoad, type Target, targetAt } from './load/load.ts';
+import { warmUp } from './load/warm-up.ts';
 import { median } from './measure/statistics.ts';
 import { type BenchContext, type Benchmark, count, text } from './runner/benchmark.ts';
 import { ms, perSecond, type Report, roundsOf, spread, table } from './runner/report.ts';
@@ -56,7 +57,7 @@ async function measureAll(context: BenchContext): Promise<Report> {
   const given = settings.has('rates') ? ratesOf(settings.text('rates')) : null;
   const cluster = await BenchCluster.start(context);
   const systems = await startAll(context, cluster, asked);
-  const closed = await warmUp(context, systems, asked);
+  const closed = await prepare(context, systems, asked);
   progress(`256 clients in a closed loop reach ${perSecond(closed)} / s`);
   const rates = given ?? SHARES.map((share) => roundRate(share * closed));
   const before = await cluster.steady();
@@ -98,8 +99,8 @@ async function startAll(
   return [...systems, { title: 'Redis x 1', ...targetAt(redis.port) }];
 }
 
-/** @returns the throughput of DKVS in a closed loop. */
-async function warmUp(
+/** Fills and warms up every system. @returns the throughput of DKVS in a closed loop. */
+async function prepare(
   context: BenchContext,
   systems: readonly System[],
   { valueBytes, seconds }: Asked,
@@ -107,6 +108,7 @@ async function warmUp(
   const shape = { connections: 256, valueBytes, keys: KEYS };
   for (const { run } of systems) {
     await run((port) => fill(context, port, KEYS, valueBytes));
+    await run((port) => warmUp(context, { port, ...shape }));
     await run((port) => runClean(context, { port, ...shape, seconds: 2 }));
   }
   const measured = systems[0]!.run((port) => runClean(context, { port, ...shape, seconds }));

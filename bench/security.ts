@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import { localTls } from '../src/host/tls/local-certificates.ts';
 import { fill, type LoadResult, runClean } from './load/load.ts';
 import type { LoadAccess } from './load/open-socket.ts';
+import { warmUp } from './load/warm-up.ts';
 import { costOf, cpuMs } from './measure/processes.ts';
 import { type BenchContext, type Benchmark, count } from './runner/benchmark.ts';
 import { ms, perSecond, type Report, roundsOf, spread, table } from './runner/report.ts';
@@ -43,7 +44,10 @@ async function measure(context: BenchContext): Promise<Report> {
   const connections = settings.count('clients', 1, 5000);
   const cases = await prepare(context);
   const load = { connections, keys: KEYS, valueBytes: VALUE_BYTES };
-  for (const one of cases) await run(context, one, { ...load, seconds: 1 });
+  for (const one of cases) {
+    await one.cluster.run((port) => warmUp(context, { port, access: one.access, ...load }));
+    await run(context, one, { ...load, seconds: 1 });
+  }
   for (let round = 0; round < rounds; round++) {
     for (const one of round % 2 === 0 ? cases : cases.toReversed()) {
       const { result, leaderMs } = await run(context, one, { ...load, seconds });

@@ -1,5 +1,6 @@
 import { usageError } from '../src/host/exit.ts';
 import { fill, runClean, targetAt } from './load/load.ts';
+import { warmUp } from './load/warm-up.ts';
 import { median } from './measure/statistics.ts';
 import { type BenchContext, type Benchmark, count, flag, text } from './runner/benchmark.ts';
 import { bytes, ms, perSecond, type Report, roundsOf, spread, table } from './runner/report.ts';
@@ -135,6 +136,7 @@ async function compareGroup(
   const before = await cluster.steady();
   for (const target of [cluster, targetAt(redisPort)]) {
     await target.run((port) => fill(context, port, keys, valueBytes));
+    await target.run((port) => warmUp(context, { port, keys, valueBytes }));
   }
   context.progress(`${perSecond(keys)} keys with ${valueBytes} bytes each are set`);
   for (const one of group) {
@@ -188,6 +190,10 @@ async function measurer(
   seconds: number,
 ): Promise<() => Promise<Run>> {
   const keys = keysOf(valueBytes);
+  // The group's warm-up has sent only SETs.
+  if (clients === 1 && command !== 'set') {
+    await warmUp(context, { port, keys, valueBytes, getPercent: 100 });
+  }
   if (command !== 'mixed') {
     const workload = { command, clients, pipeline, valueBytes, keys };
     const requests = await calibrate(port, workload, seconds);

@@ -162,16 +162,15 @@ export async function fill(
   firstKey = 0,
   deadlineMs: number | null = null,
 ): Promise<LoadResult> {
-  return await runClean(context, {
-    port,
-    keys,
-    firstKey,
-    valueBytes,
-    deadlineMs,
-    // At most about 1 MiB in flight.
-    pipeline: Math.max(1, Math.min(FILL_PIPELINE, Math.floor(2 ** 20 / (valueBytes + 64)))),
-    connections: 2,
-    keyOrder: 'once',
-    seconds: Number.POSITIVE_INFINITY,
-  });
+  return await runClean(context, { port, keys, firstKey, deadlineMs, ...fillOrder(valueBytes) });
 }
+
+/** The part of an order that sets each key once, as fast as possible. */
+export const fillOrder = (valueBytes: number): Partial<LoadOrder> => ({
+  valueBytes,
+  // At most about 1 MiB in flight.
+  pipeline: Math.max(1, Math.min(FILL_PIPELINE, Math.floor(2 ** 20 / (valueBytes + 64)))),
+  connections: 2,
+  keyOrder: 'once',
+  seconds: Number.POSITIVE_INFINITY,
+});

@@ -1,7 +1,8 @@
 import { type LoadOrder, runClean } from '../load/load.ts';
+import { LEAD_IN_SECONDS } from '../load/warm-up.ts';
 import type { BenchContext } from '../runner/benchmark.ts';
 import { startAnswering } from '../servers/baselines.ts';
-import { LEAD_IN_SECONDS, type Run, runOf } from './speed.ts';
+import { type Run, runOf } from './speed.ts';
 
 const PORTS = 60;
 

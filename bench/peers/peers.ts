@@ -13,7 +13,7 @@ import {
 } from './contenders.ts';
 import { measureLoadCosts } from './load-cost.ts';
 import { type Outcome, reportOf } from './report.ts';
-import { heatsOf, measureRound, warmUp } from './speed.ts';
+import { heatsOf, measureRound, warmUpAll } from './speed.ts';
 import { writeGapMs } from './write-gap.ts';
 
 const WARM_UP_SECONDS = 1;
@@ -61,7 +61,7 @@ async function compare(context: BenchContext): Promise<Report> {
   const heats = heatsOf(contenders, clients, data);
   const terms = await termsOf(contenders);
   progress('warming up');
-  await warmUp(context, heats, WARM_UP_SECONDS);
+  await warmUpAll(context, heats, WARM_UP_SECONDS);
   for (let round = 0; round < rounds; round++) {
     progress(`round ${round + 1} of ${rounds}`);
     await measureRound(context, heats, round, seconds);

@@ -1,4 +1,5 @@
 import { type LoadOrder, type LoadResult, runClean } from '../load/load.ts';
+import { LEAD_IN_SECONDS, warmUp } from '../load/warm-up.ts';
 import type { BenchContext } from '../runner/benchmark.ts';
 import type { Contender } from './contenders.ts';
 
@@ -78,16 +79,19 @@ export async function measureRound(
 }
 
 /** Before the first round, so that V8 compiles the code and the disk's files have grown. */
-export async function warmUp(
+export async function warmUpAll(
   context: BenchContext,
   heats: readonly Heat[],
   seconds: number,
 ): Promise<void> {
-  for (const row of heats.flatMap(({ rows }) => rows)) await measure(context, row, seconds);
+  const rows = heats.flatMap((heat) => heat.rows);
+  // Each kind of command has one row for each number of clients, and needs only one warm-up.
+  const { connections } = rows[0]!.order;
+  for (const { contender, order } of rows.filter((row) => row.order.connections === connections)) {
+    await contender.run((port) => warmUp(context, { ...order, port }));
+  }
+  for (const row of rows) await measure(context, row, seconds);
 }
-
-/** V8 has to see some hundred commands before it compiles the code of the load. */
-export const LEAD_IN_SECONDS = 0.5;
 
 async function measure(context: BenchContext, row: Row, seconds: number): Promise<Run> {
   return await row.contender.run(async (port) =>
