@@ -27,7 +27,7 @@ import { neighbours } from './neighbours/collections.ts';
 import { expiry } from './neighbours/expiry.ts';
 import { peers } from './peers/peers.ts';
 import { regions } from './regions/regions.ts';
-import { replication } from './replication.ts';
+import { replication } from './replication/replication.ts';
 import { start } from './restart/empty.ts';
 import { plannedRestart } from './restart/rolling.ts';
 import { restart } from './restart/with-data.ts';
@@ -138,6 +138,12 @@ async function runOne(benchmark: Benchmark, argv: readonly string[]): Promise<bo
   for (const failure of failures.slice(0, 20)) process.stderr.write(`FAILED: ${failure}\n`);
   if (settings.has('save')) {
     writeFileSync(resultFile(`${settings.text('save')}.txt`), `${output.trimEnd()}\n`);
+    if (benchmark.savesJson === true) {
+      writeFileSync(
+        resultFile(`${settings.text('save')}.json`),
+        `${JSON.stringify(json, null, 2)}\n`,
+      );
+    }
   }
   return failures.length === 0;
 }

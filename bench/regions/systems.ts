@@ -13,7 +13,7 @@ import { NewNode } from '../servers/new-node.ts';
 import type { SlowRelay } from '../servers/slow-relay.ts';
 
 /** Servers listen this far above the ports that they announce, which belong to the relay. */
-const BEHIND_RELAY = 50;
+export const BEHIND_RELAY = 50;
 const PATIENCE_MS = 300_000;
 const POLL_MS = 50;
 
@@ -39,11 +39,17 @@ async function forward(relay: SlowRelay, firstPort: number, members: number): Pr
 
 const direct = (port: number): string => `127.0.0.1:${port + BEHIND_RELAY}`;
 
-export async function startDkvs(context: BenchContext, relay: SlowRelay): Promise<System> {
+/** Three nodes whose announced ports belong to the relay. */
+export async function startBehindRelay(
+  context: BenchContext,
+  relay: SlowRelay,
+): Promise<BenchCluster> {
   await forward(relay, context.port, 3);
-  const cluster = await BenchCluster.start(context, {
-    flags: ({ port }) => [`--listen=${direct(port)}`],
-  });
+  return await BenchCluster.start(context, { flags: ({ port }) => [`--listen=${direct(port)}`] });
+}
+
+export async function startDkvs(context: BenchContext, relay: SlowRelay): Promise<System> {
+  const cluster = await startBehindRelay(context, relay);
   return {
     title: 'DKVS',
     order: { firstCommand: ['READS', 'index'] },

@@ -24,6 +24,8 @@ export interface Benchmark {
   readonly quick: Readonly<Record<string, string>>;
   /** Useful combinations of options, as typed. */
   readonly examples: readonly string[];
+  /** Whether `--save NAME` also writes NAME.json, from which `npm run docs` makes a page. */
+  readonly savesJson?: boolean;
   run(context: BenchContext): Promise<Report>;
 }
 

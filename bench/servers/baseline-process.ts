@@ -5,7 +5,6 @@
 //   answer-etcd PORT        answers each call of etcd's protocol with an empty message
 //   log PORT FILE RECORD    writes RECORD bytes per command to FILE, in the batches of the log, and
 //                           syncs them before it answers
-//   disk FILE BATCH SECONDS writes and syncs batches without a network; prints the result as JSON
 //
 // It prints "ready", and exits when its standard input closes.
 
@@ -20,7 +19,6 @@ import type { DiskFile } from '../../src/platform/disk.ts';
 import type { Stream } from '../../src/platform/network.ts';
 import { batchExtent } from '../../src/storage/log/batch.ts';
 import { CallAnswerer } from '../load/etcd/call-answerer.ts';
-import { Histogram } from '../load/histogram.ts';
 import { RespCounter } from '../load/resp-counter.ts';
 
 /** The size of a log segment; this one is overwritten from the start when it is full. */
@@ -149,29 +147,6 @@ function serve(port: number, take: (stream: Stream, commands: number) => void): 
   });
 }
 
-function batches(path: string, batchBytes: number, seconds: number): void {
-  const log = new BaselineLog(path);
-  const latency = new Histogram();
-  const begunAtMs = performance.now();
-  const next = () => {
-    const nowMs = performance.now();
-    const elapsedMs = nowMs - begunAtMs;
-    if (elapsedMs >= seconds * 1000) return ended(elapsedMs);
-    log.write(batchBytes, () => {
-      latency.record(performance.now() - nowMs);
-      next();
-    });
-  };
-  const ended = (elapsedMs: number) => {
-    const [p50Ms, p99Ms, p999Ms] = [50, 99, 99.9].map((percent) => latency.percentileMs(percent));
-    const perSecond = (latency.count * 1000) / elapsedMs;
-    process.stdout.write(`${JSON.stringify({ perSecond, p50Ms, p99Ms, p999Ms })}\n`);
-    process.exit();
-  };
-  ready();
-  next();
-}
-
 function ready(): void {
   process.stdout.write('ready\n');
 }
@@ -185,5 +160,4 @@ else if (mode === 'answer-etcd') serveEtcd(Number(args[0]));
 else if (mode === 'log') {
   const commit = new GroupCommit(new BaselineLog(args[1]!), Number(args[2]));
   serve(Number(args[0]), (stream, count) => commit.add(stream, count));
-} else if (mode === 'disk') batches(args[0]!, Number(args[1]), Number(args[2]));
-else throw new Error(`unknown mode ${mode}`);
+} else throw new Error(`unknown mode ${mode}`);

@@ -1,26 +1,18 @@
-import { type ChildProcessByStdio, spawn } from 'node:child_process';
+import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import process from 'node:process';
-import type { Readable, Writable } from 'node:stream';
 import { fileURLToPath } from 'node:url';
 import { encodeCommand } from '../../src/kv/commands/command.ts';
 import type { BenchContext } from '../runner/benchmark.ts';
 import { ended } from './redis.ts';
 
 const PROGRAM = fileURLToPath(new URL('./baseline-process.js', import.meta.url));
+const FLOOR = fileURLToPath(new URL('./floor/floor-process.js', import.meta.url));
 
 /** A process that does one step of a write and nothing else: see baseline-process.ts. */
 export interface Baseline {
   readonly pid: number;
   readonly port: number;
-}
-
-/** Batches per second, and the latency of one. */
-export interface DiskBaseline {
-  readonly perSecond: number;
-  readonly p50Ms: number;
-  readonly p99Ms: number;
-  readonly p999Ms: number;
 }
 
 /** The size of a SET with a key of 16 bytes in the log. */
@@ -44,7 +36,7 @@ export async function startAnswering(
   port: number,
   network: 'answer' | 'answer-net' | 'answer-etcd',
 ): Promise<Baseline> {
-  const { child } = await start(context, [network, String(port)]);
+  const child = await start(context, [network, String(port)]);
   return { pid: child.pid!, port };
 }
 
@@ -55,35 +47,35 @@ export async function startLogging(
   valueBytes: number,
 ): Promise<Baseline> {
   const file = join(context.directory, 'baseline-log');
-  const { child } = await start(context, [
-    'log',
-    String(port),
-    file,
-    `${recordBytesOf(valueBytes)}`,
-  ]);
+  const child = await start(context, ['log', String(port), file, `${recordBytesOf(valueBytes)}`]);
   return { pid: child.pid!, port };
 }
 
-/** Writes and syncs batches of `commands` SETs, one after the other. */
-export async function measureDisk(
-  context: BenchContext,
-  commands: number,
-  valueBytes: number,
-  seconds: number,
-): Promise<DiskBaseline> {
-  const batchBytes = commands * recordBytesOf(valueBytes);
-  const file = join(context.directory, 'baseline-disk');
-  const { output, child } = await start(context, ['disk', file, `${batchBytes}`, `${seconds}`]);
-  await new Promise((resolve) => child.once('close', resolve));
-  return JSON.parse(output().split('\n')[1]!);
+/**
+ * Starts the floor, the least that a replicated, durable SET costs: see floor/floor-process.ts. The
+ * leader listens on `port`, and the followers on the next two.
+ * @returns the processes and their logs, the leader's first
+ */
+export async function startFloor(
+  context: Pick<BenchContext, 'directory' | 'onEnd'>,
+  port: number,
+): Promise<{ readonly pids: readonly number[]; readonly logs: readonly string[] }> {
+  const ports = [port, port + 1, port + 2].map(String);
+  const logs = ports.map((each) => join(context.directory, `floor-${each}`));
+  const followers = await Promise.all(
+    [1, 2].map((i) => start(context, ['follower', logs[i]!, ports[i]!], FLOOR)),
+  );
+  const leader = await start(context, ['leader', logs[0]!, ...ports], FLOOR);
+  return { pids: [leader, ...followers].map((child) => child.pid!), logs };
 }
 
 /** Resolves when the process is ready. */
 function start(
-  { onEnd }: BenchContext,
+  { onEnd }: Pick<BenchContext, 'onEnd'>,
   args: readonly string[],
-): Promise<{ child: ChildProcessByStdio<Writable, Readable, null>; output: () => string }> {
-  const child = spawn(process.execPath, [PROGRAM, ...args], { stdio: ['pipe', 'pipe', 'inherit'] });
+  program: string = PROGRAM,
+): Promise<ChildProcess> {
+  const child = spawn(process.execPath, [program, ...args], { stdio: ['pipe', 'pipe', 'inherit'] });
   onEnd(() => ended(child));
   let output = '';
   return new Promise((resolve, reject) => {
@@ -91,7 +83,7 @@ function start(
     child.on('exit', (code) => reject(new Error(`the baseline ${args[0]} exited with ${code}`)));
     child.stdout.setEncoding('utf8').on('data', (chunk: string) => {
       output += chunk;
-      if (output.startsWith('ready\n')) resolve({ child, output: () => output });
+      if (output.startsWith('ready\n')) resolve(child);
     });
   });
 }

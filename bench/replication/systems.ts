@@ -1,0 +1,140 @@
+// The servers that the benchmark `replication` measures.
+
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { localTls } from '../../src/host/tls/local-certificates.ts';
+import type { LinkShape } from '../../src/sim/platform/link.ts';
+import { type LoadOrder, type Target, targetAt } from '../load/load.ts';
+import { startProbed } from '../measure/probed-nodes.ts';
+import { BEHIND_RELAY, startBehindRelay } from '../regions/systems.ts';
+import type { BenchContext } from '../runner/benchmark.ts';
+import { startAnswering, startFloor, startLogging } from '../servers/baselines.ts';
+import { BenchCluster } from '../servers/cluster.ts';
+import { startRedis, startReplicatedRedis } from '../servers/redis.ts';
+import { SlowRelay } from '../servers/slow-relay.ts';
+import type { SyncFigures } from './slow-disk.ts';
+
+/** Between any two of three regions on one continent. */
+export const REGION_LINK: LinkShape = { roundTripMs: 30, megabitsPerSecond: 1000 };
+
+const SLOW_DISK = new URL('./slow-disk.js', import.meta.url);
+const REDIS_REPLICAS = 2;
+const POLL_MS = 50;
+
+export interface System {
+  /** How many ports it needs, from the context's on. */
+  readonly ports: number;
+  start(context: BenchContext, valueBytes: number): Promise<Running>;
+}
+
+export interface Running extends Target {
+  readonly pids: readonly number[];
+  /** What every load needs to reach it. */
+  readonly order?: Partial<LoadOrder>;
+  /** Makes its links or disks slow. It is called after the warm-up, which would else take minutes. */
+  slowDown?(): Promise<unknown>;
+  /** Waits for work that outlasts a load, and would slow down the next system. */
+  settle?(): Promise<unknown>;
+  /** The median duration of its syncs since the last call, if it measures them. */
+  syncMs?(): Promise<number>;
+}
+
+const oneProcess = (
+  start: (context: BenchContext, valueBytes: number) => Promise<{ port: number; pid: number }>,
+): System => ({
+  ports: 1,
+  async start(context, valueBytes) {
+    const { port, pid } = await start(context, valueBytes);
+    return { ...targetAt(port), pids: [pid] };
+  },
+});
+
+export const answering = (network: 'answer' | 'answer-net'): System =>
+  oneProcess((context) => startAnswering(context, context.port, network));
+
+export const logging: System = oneProcess((context, valueBytes) =>
+  startLogging(context, context.port, valueBytes),
+);
+
+export const floor: System = {
+  ports: 3,
+  async start(context) {
+    const { pids } = await startFloor(context, context.port);
+    return { ...targetAt(context.port), pids };
+  },
+};
+
+const running = (cluster: BenchCluster): Running => ({
+  run: cluster.run,
+  pids: cluster.pids,
+  settle: () => cluster.steady(),
+});
+
+export const nodes = (count: number): System => ({
+  ports: count,
+  start: async (context) => running(await BenchCluster.start(context, { nodes: count })),
+});
+
+/** TLS for the clients and between the nodes. */
+export const withTls: System = {
+  ports: 3,
+  async start(context) {
+    const tls = localTls(join(context.directory, 'certificates'));
+    const cluster = await BenchCluster.start(context, { flags: () => tls.flags, tls: tls.client });
+    const { ca } = tls.client as { readonly ca: string };
+    return { ...running(cluster), order: { access: { ca, login: null } } };
+  },
+};
+
+/** The clients are beside the leader: only the nodes' messages cross the relay. */
+export const inRegions: System = {
+  ports: 3,
+  async start(context) {
+    const relay = new SlowRelay();
+    context.onEnd(async () => relay.close());
+    const cluster = await startBehindRelay(context, relay);
+    return {
+      ...running(cluster),
+      run: (task) => cluster.run((port) => task(port + BEHIND_RELAY)),
+      async slowDown() {
+        relay.shape = REGION_LINK;
+      },
+    };
+  },
+};
+
+export const onSlowDisks: System = {
+  ports: 3,
+  async start(context) {
+    const { cluster, ask } = await startProbed<SyncFigures>(context, SLOW_DISK, 'syncs');
+    return {
+      ...running(cluster),
+      slowDown: ask,
+      async syncMs() {
+        const medians = (await ask()).map(({ p50Ms }) => p50Ms);
+        if (medians.every((each) => each !== null)) return Math.max(...medians);
+        throw new Error("a node's disk isn't slow: it didn't sync with fs.fdatasync");
+      },
+    };
+  },
+};
+
+export const redis: System = oneProcess((context) => startRedis(context, context.port));
+
+export const replicatedRedis: System = {
+  ports: 1 + REDIS_REPLICAS,
+  async start(context) {
+    const { port, pids, lagBytes } = await startReplicatedRedis(
+      context,
+      context.port,
+      REDIS_REPLICAS,
+    );
+    return {
+      ...targetAt(port),
+      pids,
+      async settle() {
+        while ((await lagBytes()) > 0) await sleep(POLL_MS);
+      },
+    };
+  },
+};
