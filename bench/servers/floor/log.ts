@@ -5,6 +5,8 @@ import { numberOf } from './batches.ts';
 const FILE_BYTES = 16 * 1024 * 1024;
 /** After larger writes, Linux caches the file in large folios, which make a small sync costlier. */
 const PAGE_BYTES = 4096;
+/** Each write begins at a new sector, as in DKVS's log. A small one then dirties only one page. */
+const SECTOR_BYTES = 512;
 
 export interface LogFile {
   /** Writes the batches after the earlier ones, and calls `done` when they are on the disk. */
@@ -29,9 +31,12 @@ export class RingFile implements LogFile {
   writeAndSync(batches: readonly Buffer[], done: () => void): void {
     const length = batches.reduce((sum, batch) => sum + batch.length, 0);
     if (this.offset + length > FILE_BYTES) this.offset = 0;
-    const written = writevSync(this.descriptor, batches, this.offset);
+    const written =
+      batches.length === 1
+        ? writeSync(this.descriptor, batches[0]!, 0, length, this.offset)
+        : writevSync(this.descriptor, batches, this.offset);
     if (written < length) throw new Error(`the floor wrote only ${written} of ${length} bytes`);
-    this.offset += length;
+    this.offset += Math.ceil(length / SECTOR_BYTES) * SECTOR_BYTES;
     fdatasync(this.descriptor, (error) => {
       if (error !== null) throw error;
       done();
