@@ -29,12 +29,15 @@ export interface Run {
 
 /**
  * The running systems of some steps. Each is started and warmed up only once, because that takes
- * longer than its measurements. So the others are idle, not stopped, while one is measured.
+ * longer than its measurements. While one is measured, the others rest.
  */
 export class Stage {
+  /** The steps that were measured on another leader than the one that was warmed up. */
+  readonly newLeaders: Set<Step> = new Set();
   private readonly context: BenchContext;
   private readonly data: Pick<LoadOrder, 'keys' | 'valueBytes'>;
   private readonly running = new Map<System, Running>();
+  private readonly warmPorts = new Map<Running, number>();
 
   private constructor(context: BenchContext, valueBytes: number) {
     this.context = context;
@@ -67,10 +70,13 @@ export class Stage {
       ...{ ...this.data, ...running.order, ...step.order },
       ...{ connections: clients, pipeline, seconds, leadInSeconds: LEAD_IN_SECONDS },
     };
-    const { result, costs } = await running.run((port) =>
-      costOf(running.pids, () => runClean(this.context, { ...order, port })),
-    );
-    await running.settle?.();
+    running.wake?.();
+    const { result, costs } = await running.run((port) => {
+      if (port !== this.warmPorts.get(running)) this.newLeaders.add(step);
+      return costOf(running.pids, () => runClean(this.context, { ...order, port }));
+    });
+    const syncMs = (await running.syncMs?.()) ?? null;
+    await running.rest?.();
     const { latency, perSecond } = result;
     // The CPU time includes the lead-in, whose commands aren't counted.
     const commands = perSecond * (LEAD_IN_SECONDS + seconds);
@@ -80,7 +86,7 @@ export class Stage {
       p99Ms: latency.percentileMs(99),
       p999Ms: latency.percentileMs(99.9),
       cpuUs: (1000 * costs.reduce((sum, cost) => sum + cpuMs(cost), 0)) / commands,
-      syncMs: (await running.syncMs?.()) ?? null,
+      syncMs,
     };
   }
 
@@ -92,9 +98,12 @@ export class Stage {
     await running.run((port) => runClean(context, { ...order, ...everyKey, port }));
     for (const step of steps) {
       context.progress(`warming up: ${step.title}`);
-      await running.run((port) => warmUp(context, { ...order, ...step.order, port }));
+      await running.run((port) => {
+        this.warmPorts.set(running, port);
+        return warmUp(context, { ...order, ...step.order, port });
+      });
     }
-    await running.settle?.();
     await running.slowDown?.();
+    await running.rest?.();
   }
 }

@@ -70,7 +70,11 @@ async function measureAll(context: BenchContext): Promise<Report> {
       }
     }
   }
-  return reportOf(heats, asked);
+  const report = reportOf(heats, asked);
+  const notes = [...stage.newLeaders].map(
+    ({ title }) => `${title}: the leader changed after the warm-up, so the figures may be too slow`,
+  );
+  return { ...report, lines: [...report.lines, ...notes] };
 }
 
 /** Leaves out the steps of Redis if it isn't installed. @throws CliError if no step is left. */

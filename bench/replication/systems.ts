@@ -1,6 +1,7 @@
 // The servers that the benchmark `replication` measures.
 
 import { join } from 'node:path';
+import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { localTls } from '../../src/host/tls/local-certificates.ts';
 import type { LinkShape } from '../../src/sim/platform/link.ts';
@@ -33,8 +34,10 @@ export interface Running extends Target {
   readonly order?: Partial<LoadOrder>;
   /** Makes its links or disks slow. It is called after the warm-up, which would else take minutes. */
   slowDown?(): Promise<unknown>;
-  /** Waits for work that outlasts a load, and would slow down the next system. */
-  settle?(): Promise<unknown>;
+  /** Called after a load. When it resolves, the system takes no CPU time from the next one. */
+  rest?(): Promise<unknown>;
+  /** Called before the next load. */
+  wake?(): void;
   /** The median duration of its syncs since the last call, if it measures them. */
   syncMs?(): Promise<number>;
 }
@@ -64,11 +67,25 @@ export const floor: System = {
   },
 };
 
-const running = (cluster: BenchCluster): Running => ({
-  run: cluster.run,
-  pids: cluster.pids,
-  settle: () => cluster.steady(),
-});
+/**
+ * A resting cluster is stopped, because the heartbeats of several idle clusters would take a
+ * noticeable part of a core. It keeps its leader if all nodes stop and continue together.
+ */
+function running(cluster: BenchCluster): Running {
+  const { pids, run } = cluster;
+  const signalAll = (signal: NodeJS.Signals) => {
+    for (const pid of pids) process.kill(pid, signal);
+  };
+  return {
+    run,
+    pids,
+    async rest() {
+      await cluster.steady();
+      signalAll('SIGSTOP');
+    },
+    wake: () => signalAll('SIGCONT'),
+  };
+}
 
 export const nodes = (count: number): System => ({
   ports: count,
@@ -132,7 +149,7 @@ export const replicatedRedis: System = {
     return {
       ...targetAt(port),
       pids,
-      async settle() {
+      async rest() {
         while ((await lagBytes()) > 0) await sleep(POLL_MS);
       },
     };
