@@ -133,6 +133,8 @@ async function docs() {
   for (const [path, text] of await referencePages()) writeFileSync(join(checkout, path), text);
   const { writePackageTable } = await import('./package-table.mjs');
   writePackageTable();
+  const { replicationFiles } = await import('./replication-page.mjs');
+  for (const [path, text] of replicationFiles()) writeFileSync(join(checkout, path), text);
 }
 
 /** Plants bugs in copies of the source and checks that tests find them. */

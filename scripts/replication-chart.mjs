@@ -1,0 +1,137 @@
+// The chart of docs/reference/replication-cost.md: one row for each step, with its latency in the
+// left panel and its throughput in the right one.
+
+import * as Plot from '@observablehq/plot';
+import { parseHTML } from 'linkedom';
+
+/**
+ * @typedef {object} ChartStep
+ * @property {string} title
+ * @property {'SET' | 'GET'} command
+ * @property {boolean} isBaseline whether it is another program than DKVS
+ * @property {number} p50Ms
+ * @property {number} perSecond
+ * @property {string} latency `p50Ms` as the page's table has it
+ * @property {string} throughput likewise `perSecond`
+ */
+
+const ROW_PX = 27;
+const TOP_PX = 40;
+const BOTTOM_PX = 36;
+const TITLES_PX = 176;
+const LATENCY_PX = 500;
+const THROUGHPUT_PX = 320;
+const HEADINGS = { SET: 'Writes (grey: not DKVS)', GET: 'Reads on three nodes' };
+
+/**
+ * An image can see the theme of the system, but not always that of the page around it. So the chart
+ * has an opaque background, and is readable on either. The marks' colours suit both backgrounds.
+ */
+const STYLE = `
+svg { color: #1f2328 }
+.background { fill: #ffffff; stroke: #d1d9e0 }
+@media (prefers-color-scheme: dark) {
+  svg { color: #f0f6fc }
+  .background { fill: #0d1117; stroke: #3d444d }
+}`;
+const colourOf = ({ command, isBaseline }) => {
+  if (isBaseline) return '#848d97';
+  return command === 'SET' ? '#2f81f7' : '#d4710f';
+};
+
+/**
+ * @param {ChartStep[]} steps
+ * @param {{ oneClient: string, manyClients: string, description: string }} words
+ * @returns {string} an SVG file
+ */
+export function chartOf(steps, { oneClient, manyClients, description }) {
+  const { document } = parseHTML('<html></html>');
+  const rows = Object.entries(HEADINGS).flatMap(([command, heading]) => [
+    heading,
+    ...steps.filter((step) => step.command === command).map(({ title }) => title),
+  ]);
+  const height = TOP_PX + rows.length * ROW_PX + BOTTOM_PX;
+  const frame = {
+    document,
+    height,
+    marginTop: TOP_PX,
+    marginBottom: BOTTOM_PX,
+    style: { fontSize: '13px' },
+    y: { type: 'band', domain: rows, axis: null, padding: 0.35 },
+  };
+  const left = latencyPanel(steps, frame, `Latency with ${oneClient}, logarithmic scale`);
+  const right = throughputPanel(steps, frame, `Commands per second with ${manyClients}`);
+  right.setAttribute('x', LATENCY_PX);
+  const width = LATENCY_PX + THROUGHPUT_PX;
+  return [
+    `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" role="img">`,
+    `<title>${description}</title>`,
+    `<style>${STYLE}\n</style>`,
+    `<rect class="background" x="0.5" y="0.5" width="${width - 1}" height="${height - 1}" rx="6"/>`,
+    markupOf(left),
+    markupOf(right),
+    '</svg>\n',
+  ].join('\n');
+}
+
+/** Dots instead of bars, because a logarithmic axis has no zero. */
+function latencyPanel(steps, frame, heading) {
+  const latencies = steps.map(({ p50Ms }) => p50Ms);
+  const domain = [Math.min(...latencies) / 1.6, Math.max(...latencies)];
+  const ticks = [0.01, 0.1, 1, 10, 100].filter((ms) => ms >= domain[0] && ms <= domain[1]);
+  const at = { x: 'p50Ms', y: 'title' };
+  const margin = { frameAnchor: 'left', textAnchor: 'start', dx: 14 - TITLES_PX };
+  return Plot.plot({
+    ...frame,
+    width: LATENCY_PX,
+    marginLeft: TITLES_PX,
+    marginRight: 64,
+    x: { type: 'log', domain, ticks, tickFormat: (ms) => `${ms} ms`, grid: true, label: null },
+    marks: [
+      headingOf(heading),
+      Plot.text(Object.values(HEADINGS), { ...margin, y: (text) => text, fontWeight: 'bold' }),
+      Plot.text(steps, { ...margin, y: 'title', text: 'title' }),
+      Plot.ruleY(steps, {
+        y: 'title',
+        x1: domain[0],
+        x2: 'p50Ms',
+        strokeOpacity: 0.35,
+        strokeDasharray: '1 3',
+      }),
+      Plot.dot(steps, { ...at, r: 5.5, fill: colourOf }),
+      Plot.text(steps, { ...at, text: 'latency', textAnchor: 'start', dx: 10 }),
+    ],
+  });
+}
+
+function throughputPanel(steps, frame, heading) {
+  const at = { x: 'perSecond', y: 'title' };
+  return Plot.plot({
+    ...frame,
+    width: THROUGHPUT_PX,
+    marginLeft: 14,
+    marginRight: 72,
+    x: { ticks: 3, tickFormat: compact, grid: true, label: null },
+    marks: [
+      headingOf(heading),
+      Plot.barX(steps, { ...at, fill: colourOf }),
+      Plot.text(steps, { ...at, text: 'throughput', textAnchor: 'start', dx: 6 }),
+    ],
+  });
+}
+
+const compact = (count) => count.toLocaleString('en-US', { notation: 'compact' });
+
+const headingOf = (text) =>
+  Plot.text([text], { frameAnchor: 'top-left', dy: -24, fontWeight: 'bold' });
+
+/**
+ * Leaves out Plot's style sheet, which is for HTML. Coordinates are rounded, because the last digits
+ * of a logarithm can differ between versions of Node.js.
+ */
+function markupOf(panel) {
+  panel.querySelector('style').remove();
+  return panel.outerHTML
+    .replaceAll(/\d+\.\d{6,}/g, (number) => Number(number).toFixed(1))
+    .replaceAll('<g ', '\n<g ');
+}

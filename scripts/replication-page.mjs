@@ -1,0 +1,116 @@
+// The figures and the chart of docs/reference/replication-cost.md, from the saved run of
+// `npm run bench -- replication`. The page's words are written in the page itself: this fills its
+// marked sections, and the cells after a step's or a load's title.
+
+import { readFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { checkout } from './freshness.mjs';
+import { chartOf } from './replication-chart.mjs';
+
+const RUN = 'bench/results/replication.json';
+const PAGE = 'docs/reference/replication-cost.md';
+const CHART = 'docs/reference/replication-cost.svg';
+/** The steps that aren't DKVS. */
+const BASELINES = ['answer', 'floor'];
+
+const read = (path) => readFileSync(join(checkout, path), 'utf8');
+const rounded = (value, digits) =>
+  value.toLocaleString('en-US', {
+    minimumSignificantDigits: digits,
+    maximumSignificantDigits: digits,
+  });
+const milliseconds = (value) => `${rounded(value, 2)} ms`;
+
+/**
+ * @param {object} run what `--save` has written as JSON
+ * @param {string} page
+ * @returns {Map<string, string>} the current page and chart, by their paths
+ * @throws if the run and the page have different steps or loads
+ */
+export function replicationFiles(run = JSON.parse(read(RUN)), page = read(PAGE)) {
+  const [one, many] = run.results.loads;
+  const steps = stepsOf(one, many);
+  const cells = new Map([
+    ...steps.map(({ title, latency, throughput }) => [title, [latency, throughput]]),
+    ...run.results.loads.map(({ title, shareOfFloor }) => [title, [shareOfFloor?.toFixed(2)]]),
+  ]);
+  let text = withCells(page, cells);
+  text = withSection(text, 'chart', `![${altTextOf(steps)}](${basename(CHART)})`);
+  text = withSection(text, 'conditions', conditionsOf(run));
+  const chart = chartOf(steps, {
+    oneClient: one.title,
+    manyClients: many.title,
+    description: altTextOf(steps),
+  });
+  return new Map([
+    [PAGE, text],
+    [CHART, chart],
+  ]);
+}
+
+/** @returns {import('./replication-chart.mjs').ChartStep[]} */
+function stepsOf(one, many) {
+  return one.steps.map(({ name, title, command, p50Ms }, i) => {
+    const { perSecond } = many.steps[i];
+    const [latency, throughput] = [milliseconds(p50Ms), rounded(perSecond, 3)];
+    return {
+      title,
+      command,
+      isBaseline: BASELINES.includes(name),
+      p50Ms,
+      perSecond,
+      latency,
+      throughput,
+    };
+  });
+}
+
+function altTextOf(steps) {
+  const range = (command) => {
+    const own = steps.filter((step) => step.command === command);
+    return `from "${own[0].title}" to "${own.at(-1).title}"`;
+  };
+  return (
+    `Chart of the latency and throughput of each step: writes ${range('SET')}, ` +
+    `and reads ${range('GET')}. The tables of the page have the same figures.`
+  );
+}
+
+function conditionsOf({ environment, results }) {
+  const { cores, processor, node, syncP50Ms } = environment;
+  const { valueBytes, rounds, seconds, roundTripMs, loads } = results;
+  const { syncMs } = loads[0].steps.find(({ name }) => name === 'slow-disk');
+  return [
+    `- **Load:** values of ${valueBytes} bytes, and ${loads[1].title} for the throughput. Figures are medians of ` +
+      `${rounds} round${rounds === 1 ? '' : 's'} of ${seconds} s ([run](../../${RUN.replace('.json', '.txt')})).`,
+    `- **Regions:** a relay adds a round trip of ${roundTripMs} ms between any two nodes, as within one continent. ` +
+      'The clients are beside the leader.',
+    `- **Disk:** a small write and its sync take ${milliseconds(syncP50Ms)}. The slower disk is imitated by a sleep ` +
+      `after each sync; a node then waits ${milliseconds(syncMs)} for it, with the time to wake its threads.`,
+    `- **Machine:** ${cores} cores (${processor}), Node.js ${node}.`,
+  ].join('\n');
+}
+
+/** Replaces the first cells after each row's title. */
+function withCells(page, cellsByTitle) {
+  const unused = new Set(cellsByTitle.keys());
+  const text = page.replaceAll(/(?<=^\|(?: --- \|)+\n)(?:\|.*\n)+/gm, (rows) =>
+    rows.replaceAll(/^\|(.*)\|$/gm, (_, row) => {
+      const [title, ...old] = row.split('|').map((cell) => cell.trim());
+      const cells = cellsByTitle.get(title);
+      if (cells === undefined) throw mismatch(`${RUN} has no figures for "${title}"`);
+      unused.delete(title);
+      return `| ${[title, ...cells, ...old.slice(cells.length)].join(' | ')} |`;
+    }),
+  );
+  if (unused.size > 0) throw mismatch(`${PAGE} has no row for "${[...unused][0]}"`);
+  return text;
+}
+
+const mismatch = (problem) =>
+  new Error(`${problem}: save a run with the default steps and clients, or edit the page's tables`);
+
+function withSection(page, name, content) {
+  const section = new RegExp(`(<!-- ${name} -->\n)[\\s\\S]*(<!-- /${name} -->)`);
+  return page.replace(section, (_, open, close) => `${open}\n${content}\n\n${close}`);
+}

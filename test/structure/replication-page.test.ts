@@ -1,0 +1,55 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, it } from 'node:test';
+import { DEFAULT_STEPS } from '../../bench/replication/steps.ts';
+import { ROOT } from './sources.ts';
+
+interface SavedRun {
+  readonly command: string;
+  readonly environment: { readonly date: string };
+  readonly results: {
+    readonly loads: readonly { steps: { title: string; p50Ms: number; perSecond: number }[] }[];
+  };
+}
+
+const { replicationFiles }: { replicationFiles(run?: SavedRun): ReadonlyMap<string, string> } =
+  await import(join(ROOT, 'scripts', 'replication-page.mjs'));
+
+const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
+const savedRun = (): SavedRun => JSON.parse(read('bench/results/replication.json'));
+
+describe('the page about the cost of replication', () => {
+  it('and its chart show the saved run: `npm run docs` generates them', () => {
+    const files = replicationFiles();
+    assert.equal(files.size, 2);
+    for (const [path, text] of files) assert.ok(read(path) === text, `${path} is out of date`);
+  });
+
+  it('links to the output of the same run, which has the default steps', () => {
+    const { command, environment, results } = savedRun();
+    const output = read('bench/results/replication.txt');
+    assert.ok(output.startsWith(`$ ${command}\n${environment.date}`));
+    assert.deepEqual(
+      results.loads[0]!.steps.map(({ title }) => title),
+      DEFAULT_STEPS.map(({ title }) => title),
+    );
+  });
+
+  it('and its chart follow a changed figure', () => {
+    const run = savedRun();
+    run.results.loads[0]!.steps[1]!.p50Ms = 777;
+    run.results.loads[1]!.steps[1]!.perSecond = 7_654_321;
+    const [page, chart] = replicationFiles(run).values();
+    assert.match(page!, /^\| one node \| 780 ms \| 7,650,000 \| a crash/m);
+    assert.match(chart!, />780 ms<.*>7,650,000</s);
+  });
+
+  it('keeps no old figures for a step that the run lacks', () => {
+    const run = savedRun();
+    for (const load of run.results.loads) {
+      load.steps = load.steps.filter(({ title }) => title !== 'five nodes');
+    }
+    assert.throws(() => replicationFiles(run), /has no figures for "five nodes"/);
+  });
+});
