@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import process from 'node:process';
 import { usageError } from '../src/host/exit.ts';
 import { fill, type LoadOrder, runClean } from './load/load.ts';
+import { warmUp } from './load/warm-up.ts';
 import { changeOf, type Interval, medianInterval } from './measure/confidence.ts';
 import { canCountInstructions, countInstructions } from './measure/instructions.ts';
 import { costOf, cpuMs } from './measure/processes.ts';
@@ -14,6 +15,8 @@ import { BenchCluster } from './servers/cluster.ts';
 import { visit } from './servers/visitor.ts';
 
 const KEYS = 100_000;
+/** Before each measurement, so that V8 also optimizes the code that only this case runs. */
+const WARM_UP_SECONDS = 1;
 const CONFIDENCE = 0.95;
 /** Distance between the ports of the two clusters. */
 const AGAINST_PORTS = 20;
@@ -22,19 +25,17 @@ const HTTP_PORTS = 40;
 interface Case extends Pick<LoadOrder, 'connections' | 'pipeline' | 'getPercent'> {
   readonly title: string;
   readonly firstCommand?: readonly string[];
-  /** V8 has to see some thousand commands before it optimizes their code. */
-  readonly warmUpSeconds: number;
 }
 
 const indexReads = { pipeline: 1, getPercent: 100, firstCommand: ['READS', 'index'] };
 
 const CASES: readonly Case[] = [
-  { title: 'SET -c 1', connections: 1, pipeline: 1, getPercent: 0, warmUpSeconds: 6 },
-  { title: 'SET -c 64', connections: 64, pipeline: 1, getPercent: 0, warmUpSeconds: 1 },
-  { title: 'SET -c 64 -P 16', connections: 64, pipeline: 16, getPercent: 0, warmUpSeconds: 1 },
-  { title: 'GET -c 64', connections: 64, pipeline: 1, getPercent: 100, warmUpSeconds: 1 },
-  { title: 'GET index -c 64', connections: 64, ...indexReads, warmUpSeconds: 1 },
-  { title: 'GET index -c 1', connections: 1, ...indexReads, warmUpSeconds: 1 },
+  { title: 'SET -c 1', connections: 1, pipeline: 1, getPercent: 0 },
+  { title: 'SET -c 64', connections: 64, pipeline: 1, getPercent: 0 },
+  { title: 'SET -c 64 -P 16', connections: 64, pipeline: 16, getPercent: 0 },
+  { title: 'GET -c 64', connections: 64, pipeline: 1, getPercent: 100 },
+  { title: 'GET index -c 64', connections: 64, ...indexReads },
+  { title: 'GET index -c 1', connections: 1, ...indexReads },
 ];
 
 export const guard: Benchmark = {
@@ -46,6 +47,7 @@ export const guard: Benchmark = {
     text('only', 'PATTERN', 'only the cases whose names match this regular expression'),
     count('rounds', 'N', 'pairs of new clusters; at least 6 for a confidence of 95 %', 8),
     count('seconds', 'S', 'duration of a measurement', 2),
+    flag('together', 'load both clusters at the same time, for a machine whose speed varies'),
     flag(
       'watched',
       'the live page of the working tree is open, and its metrics are read every second',
@@ -54,6 +56,7 @@ export const guard: Benchmark = {
   quick: { rounds: '2', seconds: '1' },
   examples: [
     '--against HEAD~5',
+    '--against HEAD --together',
     '--against HEAD --watched',
     '--against . --node /opt/node-26/bin/node --only SET',
     '--against main --rounds 12 --seconds 4',
@@ -73,15 +76,20 @@ interface Run {
   readonly instructions: number | null;
 }
 
-type Side = 'before' | 'after';
+const SIDES = ['before', 'after'] as const;
+type Side = (typeof SIDES)[number];
 
-/** Two runs, one directly after the other. */
+/**
+ * Two runs, one directly after the other. With `--together` they share the cores, so each is slower than
+ * alone, but whatever else slows the machine affects both alike.
+ */
 type Pair = Readonly<Record<Side, Run>>;
 
 async function compare(context: BenchContext): Promise<Report> {
   const { settings, progress } = context;
   const rounds = settings.count('rounds', 1, 1000);
   const seconds = settings.count('seconds', 1, 600);
+  const isTogether = settings.flag('together');
   const only = new RegExp(settings.has('only') ? settings.text('only') : '');
   const cases = CASES.filter(({ title }) => only.test(title));
   if (cases.length === 0) throw usageError(`--only ${only.source} matches no case`);
@@ -97,10 +105,12 @@ async function compare(context: BenchContext): Promise<Report> {
       const clusters = await startBoth(inner, against);
       for (const [one, all] of pairs) {
         const runs: Partial<Record<Side, Run>> = {};
-        const order: readonly Side[] = ['before', 'after'];
-        for (const side of round % 2 === 0 ? order : order.toReversed()) {
+        const measureSide = async (side: Side) => {
           runs[side] = await measure(inner, clusters[side], one, { seconds, counts });
-        }
+        };
+        const order = round % 2 === 0 ? SIDES : SIDES.toReversed();
+        if (isTogether) await Promise.all(order.map(measureSide));
+        else for (const side of order) await measureSide(side);
         all.push(runs as Pair);
       }
     });
@@ -108,7 +118,7 @@ async function compare(context: BenchContext): Promise<Report> {
   const node = nodeOf(context, 'after');
   const version = execFileSync(node, ['--version'], { encoding: 'utf8' }).trim();
   const after = version === process.version ? '' : `; after: with Node ${version.slice(1)}`;
-  return report(against.title + after, pairs, counts, { rounds, seconds });
+  return report(against.title + after, pairs, counts, { rounds, seconds, isTogether });
 }
 
 const nodeOf = ({ settings }: BenchContext, side: Side): string =>
@@ -129,13 +139,15 @@ async function startBoth(
       flags: ({ name }) => (hasPage && name === 'n1' ? [`--http=${http}`] : []),
     });
     await cluster.run((port) => fill(context, port, KEYS, 256));
+    await cluster.run((port) => warmUp(context, { port, keys: KEYS }));
     if (hasPage) await visit(context, http);
     return cluster;
   };
-  return {
-    before: await start(against, 'before', context.port + AGAINST_PORTS),
-    after: await start(here, 'after', context.port),
-  };
+  const [before, after] = await Promise.all([
+    start(against, 'before', context.port + AGAINST_PORTS),
+    start(here, 'after', context.port),
+  ]);
+  return { before, after };
 }
 
 function measure(
@@ -151,11 +163,11 @@ async function measureAt(
   context: BenchContext,
   cluster: BenchCluster,
   port: number,
-  { connections, pipeline, getPercent, firstCommand = [], warmUpSeconds }: Case,
+  { connections, pipeline, getPercent, firstCommand = [] }: Case,
   { seconds, counts }: { readonly seconds: number; readonly counts: boolean },
 ): Promise<Run> {
   const order = { port, keys: KEYS, connections, pipeline, getPercent, firstCommand };
-  await runClean(context, { ...order, seconds: warmUpSeconds });
+  await runClean(context, { ...order, seconds: WARM_UP_SECONDS });
   const { pids } = cluster;
   const load = () => runClean(context, { ...order, seconds });
   const { result, costs } = await costOf(pids, async () =>
@@ -209,7 +221,11 @@ function report(
   against: string,
   pairs: ReadonlyMap<Case, readonly Pair[]>,
   counts: boolean,
-  { rounds, seconds }: { readonly rounds: number; readonly seconds: number },
+  {
+    rounds,
+    seconds,
+    isTogether,
+  }: { readonly rounds: number; readonly seconds: number; readonly isTogether: boolean },
 ): Report {
   const compared = [...pairs].flatMap(([one, all]) => compareCase(one.title, all));
   const rows = compared.map((one) => {
@@ -229,7 +245,7 @@ function report(
   return {
     lines: [
       `before: ${against}`,
-      `${roundsOf(rounds, seconds)}, each with a new pair of clusters that take turns; medians, and the`,
+      `${roundsOf(rounds, seconds)}, each with a new pair of clusters that ${isTogether ? 'run at once' : 'take turns'}; medians, and the`,
       `interval of the median ratio with a confidence of ${(confidence * 100).toFixed(1)} %` +
         (isSure ? '' : ': TOO FEW ROUNDS'),
       ...(counts ? [] : ["instructions: perf can't count them on this machine"]),

@@ -42,6 +42,7 @@ import { steady } from './steady.ts';
 import { throughput } from './throughput.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
+const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /** In the order of the help. The first case of a benchmark runs if the command names none. */
 export const benchmarks: readonly Benchmark[] = [
@@ -179,7 +180,8 @@ async function runWithCleanup(
       .finally(() => process.exit(130));
   };
   // `on`, not `once`: Ctrl-C reaches the whole process group, and npm passes it on again.
-  process.on('SIGINT', stop).on('SIGTERM', stop);
+  // Paused nodes can't notice that the benchmark has ended, so a closed terminal must stop them too.
+  for (const signal of STOP_SIGNALS) process.on(signal, stop);
   try {
     return await benchmark.run({
       settings,
@@ -194,7 +196,7 @@ async function runWithCleanup(
     throw error;
   } finally {
     await undo.run();
-    process.off('SIGINT', stop).off('SIGTERM', stop);
+    for (const signal of STOP_SIGNALS) process.off(signal, stop);
   }
 }
 
