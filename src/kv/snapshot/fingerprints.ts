@@ -60,7 +60,9 @@ export class Fingerprints {
   private insert(table: Int32Array, first: number, second: number): void {
     let slot = this.slotOf(first);
     for (; table[2 * slot + 1] !== 0; slot = slot + 1 === this.slots ? 0 : slot + 1) {
-      if (table[2 * slot] === first && table[2 * slot + 1] === second) this.isRepeated = true;
+      if (table[2 * slot] !== first || table[2 * slot + 1] !== second) continue;
+      this.isRepeated = true;
+      return;
     }
     table[2 * slot] = first;
     table[2 * slot + 1] = second;

@@ -48,7 +48,9 @@ export class StateVerifier {
         else this.checkItem();
       }
       if (reader.header !== null) this.seen ??= this.checkHeader(reader.header);
-      if (this.seen?.keys.hasDuplicate) throw new MalformedState('a key is in it twice');
+      // The duplicate may be any key of the piece, so the text names none.
+      if (this.seen?.keys.hasDuplicate)
+        this.found = new MalformedState('a key is in it twice').message;
     } catch (error) {
       if (!(error instanceof MalformedState)) throw error;
       if (error instanceof UnknownState) this.isUnknown = true;

@@ -39,6 +39,7 @@ export function unsortedPage(
 ): Reply {
   const found: Reply[] = [];
   const { keyspace } = state;
+  const { skipsHiddenKeys } = state.rules;
   const type = wantedType(command.type);
   if (type !== null && type !== 'string' && !keyspace.hasCollections) return page(0, found);
   const glob = new Glob(byteString(command.pattern));
@@ -59,8 +60,7 @@ export function unsortedPage(
       ? bytes > SCAN_PAGE_BYTES
       : !isHint || found.length >= FULL_PAGE_KEYS || bytes + valueBytes >= FULL_PAGE_BYTES;
     const { key } = item;
-    const isHidden = !maySee(state, key);
-    const isSkipped = isHidden && state.rules.skipsHiddenKeys;
+    const isSkipped = skipsHiddenKeys && !maySee(state, key);
     const matches =
       isFull || visited >= SCAN_VISITED_MAX
         ? 'too costly'
@@ -71,7 +71,7 @@ export function unsortedPage(
     }
     visited++;
     cursor = item.serial;
-    if (!matches || isHidden || keyspace.isDue(item)) continue;
+    if (!matches || keyspace.isDue(item) || !(skipsHiddenKeys || maySee(state, key))) continue;
     if (type !== null && typeName(item.type) !== type) continue;
     found.push(bulk(key));
     bytes += key.length;
