@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { before, describe, it } from 'node:test';
 import { promisify } from 'node:util';
+import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import { TypedLine } from '../../../src/cli/demo/inline-connection.ts';
 import type { Writers } from '../../../src/cli/demo/writers.ts';
 import { main } from '../../../src/cli/main.ts';
@@ -16,7 +17,7 @@ import { FakeIo } from '../../cli/fake-io.ts';
 import { backupOf } from '../../recovery/backup-file.ts';
 import { PATIENCE_MS, sleep, until } from '../../until.ts';
 import { Cluster, type ClusterOptions, USUAL_TIMING, withCluster } from '../cluster.ts';
-import { type Command, DKVS, PATIENT } from '../program.ts';
+import { type Command, DKVS, PATIENT, Program } from '../program.ts';
 import { buildRelease, missingRelease, RELEASES } from '../upgrade-build.ts';
 
 /** The first released build. */
@@ -373,5 +374,49 @@ describe('a cluster of the second released build', { skip: missingRelease(SECOND
       },
       await buildRelease(SECOND),
     );
+  });
+});
+
+describe('a cluster of 0.9 with an archive', { skip: missingRelease('bfe9b85') }, () => {
+  it('is upgraded under load, and its archive keeps every write', async (t) => {
+    const old = await buildRelease('bfe9b85');
+    await withOldCluster(async (cluster, builds) => {
+      const archive = join(cluster.directory, 'archive');
+      const connect = `--connect=${cluster.addresses.join(',')}`;
+      const follow = async (build: Command) => {
+        const archiver = new Program([...build, 'backup', '--follow', archive, connect]);
+        t.after(() => archiver.end('SIGKILL'));
+        await archiver.prints(/is up to date/);
+        return archiver;
+      };
+      const traffic = new Traffic(cluster);
+      const oldArchiver = await follow(old);
+      const leader = await cluster.leader();
+      for (const name of [leader, ...cluster.others(leader)]) {
+        await traffic.continues();
+        await changeBuild(cluster, builds, name, NEW, 'stop');
+      }
+      await until(
+        async () => (await cluster.runningStatus(leader)).clusterLevel === FEATURE_LEVEL || null,
+        () => 'the new feature level',
+      );
+      await traffic.continues();
+      assert.equal(await oldArchiver.end('SIGTERM'), 0);
+      const archiver = await follow(NEW);
+      await traffic.continues();
+      await traffic.stopAndVerify();
+
+      const last = (await cluster.runningStatus(await cluster.leader())).commitIndex!;
+      const live = sortedLines(await dkvs(NEW, 'export', connect));
+      const archived = async () =>
+        JSON.parse(await dkvs(NEW, 'snapshot', 'inspect', archive, '--json'));
+      await until(
+        async () => (await archived()).spans.at(-1).last >= last || null,
+        () => `entry ${last} in the archive`,
+      );
+      assert.equal(await archiver.end('SIGTERM'), 0);
+      assert.match(await dkvs(NEW, 'snapshot', 'verify', archive), /^ok: /);
+      assert.deepEqual(sortedLines(await dkvs(NEW, 'export', '--from', archive)), live);
+    }, old);
   });
 });
