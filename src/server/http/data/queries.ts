@@ -31,7 +31,7 @@ const command = list(bytes, 2, 256);
 
 const FORMS: Record<keyof DataCalls, Test> = {
   keys: object({
-    cursor: matching(/^\d{1,20}(-\d+-[0-9a-f]*)?$/),
+    cursor: matching(/^\d{1,20}(-[0-9a-f]+)?$/),
     pattern: bytes,
     type: matching(/^[a-z]{0,6}$/),
   }),
