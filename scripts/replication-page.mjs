@@ -35,6 +35,7 @@ export function replicationFiles(run = JSON.parse(read(RUN)), page = read(PAGE))
     ...run.results.loads.map(({ title, shareOfFloor }) => [title, [shareOfFloor?.toFixed(2)]]),
   ]);
   let text = withCells(page, cells);
+  text = withSection(text, 'answer', answerOf(steps));
   text = withSection(text, 'chart', `![${altTextOf(steps)}](${basename(CHART)})`);
   text = withSection(text, 'conditions', conditionsOf(run));
   const chart = chartOf(steps, {
@@ -54,6 +55,7 @@ function stepsOf(one, many) {
     const { perSecond } = many.steps[i];
     const [latency, throughput] = [milliseconds(p50Ms), rounded(perSecond, 3)];
     return {
+      name,
       title,
       command,
       isBaseline: BASELINES.includes(name),
@@ -63,6 +65,16 @@ function stepsOf(one, many) {
       throughput,
     };
   });
+}
+
+function answerOf(steps) {
+  const [one, three] = ['1', '3'].map((wanted) => steps.find(({ name }) => name === wanted));
+  const latency = rounded(three.p50Ms / one.p50Ms, 2);
+  const throughput = Math.round((100 * three.perSecond) / one.perSecond);
+  return (
+    `**On three nodes, a write takes ${latency} times as long as on one, and the cluster reaches ` +
+    `${throughput} % of one node's throughput.**`
+  );
 }
 
 function altTextOf(steps) {
