@@ -88,8 +88,8 @@ describe('export and import keep', { skip: slow }, () => {
 });
 
 describe('export and import keep the states of the generator', { skip: slow }, () => {
-  async function check(seeds: number, draw: (seed: number) => Scenario): Promise<void> {
-    for (const seed of seedsUpTo(seeds)) {
+  async function check(seeds: readonly number[], draw: (seed: number) => Scenario): Promise<void> {
+    for (const seed of seeds) {
       const { limits, steps } = draw(seed);
       const kv = newKv({ ...SMALL_LIMITS, ...limits });
       kv.clockMs = START_MS;
@@ -109,18 +109,19 @@ describe('export and import keep the states of the generator', { skip: slow }, (
     }
   }
 
-  it('after extreme operands', () => check(replicatedCommands.length, extremeScenario));
-  it('after the largest operands', () =>
-    check(amount('DKVS_MAXIMAL_SEEDS', 1, 1, SEEDS_PER_ROUND), (seed) =>
-      maximalScenario(13 * seed + 1),
-    ));
+  it('after extreme operands', () => check(seedsUpTo(replicatedCommands.length), extremeScenario));
+  // One test for each seed, because all together take longer than a test may.
+  for (const seed of seedsUpTo(amount('DKVS_MAXIMAL_SEEDS', 1, 1, SEEDS_PER_ROUND))) {
+    it(`after the largest operands of seed ${seed}`, () =>
+      check([seed], () => maximalScenario(13 * seed + 1)));
+  }
   it('after the largest operands of XADD', () => {
     let seed = 0;
     while (subjectsOf(seed)[0]!.name !== 'xadd') seed++;
     const { limits, steps } = maximalScenario(seed);
     const end = steps.findLastIndex(({ request }) => request.length > 60_000);
-    return check(1, () => ({ limits, steps: steps.slice(0, end + 1) }));
+    return check([0], () => ({ limits, steps: steps.slice(0, end + 1) }));
   });
   it('after random requests', () =>
-    check(amount('DKVS_GENERATED_ROUNDS', 1, 1, 8) * SEEDS_PER_ROUND, drawScenario));
+    check(seedsUpTo(amount('DKVS_GENERATED_ROUNDS', 1, 1, 8) * SEEDS_PER_ROUND), drawScenario));
 });

@@ -18,11 +18,11 @@ describe('the rules for all commands hold', { skip: slow }, () => {
     );
   });
 
-  it('for the largest operands beside short ones', () => {
-    runSeeds(
-      seedsUpTo(amount('DKVS_GENERATED_ROUNDS', 1, 1, 6) * SEEDS_PER_ROUND),
-      run,
-      maximalScenario,
-    );
-  });
+  // One test for each round, because all together take longer than a test may.
+  const seeds = seedsUpTo(amount('DKVS_GENERATED_ROUNDS', 1, 1, 6) * SEEDS_PER_ROUND);
+  for (let first = 0; first < seeds.length; first += SEEDS_PER_ROUND) {
+    it(`for the largest operands beside short ones, from seed ${seeds[first]}`, () => {
+      runSeeds(seeds.slice(first, first + SEEDS_PER_ROUND), run, maximalScenario);
+    });
+  }
 });
