@@ -34,7 +34,7 @@ export class Leader {
   private sent = 0;
   private applied = 0;
   private readonly acknowledged: [number, number] = [0, 0];
-  /** `+OK` so many times as the index says. */
+  /** At index N: `+OK`, repeated N times. */
   private readonly replies: Buffer[] = [];
   private isTurnScheduled = false;
 
