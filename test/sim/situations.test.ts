@@ -11,6 +11,7 @@ import type { Plan } from '../../src/sim/plan.ts';
 import { Recoverable } from '../../src/sim/recoverable.ts';
 import type { SimServer } from '../../src/sim/server.ts';
 import { World } from '../../src/sim/world.ts';
+import { segmentName } from '../../src/storage/log/segment.ts';
 import { slow } from '../amount.ts';
 import { quietPlan } from './quiet-plan.ts';
 
@@ -77,6 +78,24 @@ describe('faults', { skip: slow }, () => {
     const random = new Prng(1);
     for (let i = 0; i < 10; i++) FAULTS['corrupt-hard-state']!(world, random);
     assert.equal(world.coverage.counts.get('corruption'), 1);
+  });
+
+  test('tear a sector of a new segment only if the power cut leaves its name', () => {
+    const outcomes = new Set<boolean>();
+    for (let seed = 1; seed <= 8; seed++) {
+      const world = serving({ ...quietPlan(1), seed, anythingGoes: true });
+      const { disk, damage } = world.leader!;
+      until(world, () => disk.firstUnsynced(() => true) === null);
+      const name = segmentName(99);
+      disk.create(name).writeSync(0, new Uint8Array(1024));
+      FAULTS['tear-drive-sector']!(world, new Prng(seed));
+      assert.equal(world.leader, null);
+      const isLeft = disk.files.has(name);
+      assert.equal(world.coverage.counts.has('torn drive sector'), isLeft);
+      assert.equal(damage.log, isLeft);
+      outcomes.add(isLeft);
+    }
+    assert.equal(outcomes.size, 2);
   });
 
   test('give a node more time to find a corrupt old file only while it is busy (D6)', () => {

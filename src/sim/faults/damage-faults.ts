@@ -70,10 +70,13 @@ function tearDriveSector(world: FaultWorld, random: Prng): void {
     const offset = sector * DRIVE_SECTOR_BYTES;
     const size = server.disk.files.get(write.path)?.size ?? 0;
     const length = Math.min(DRIVE_SECTOR_BYTES, size - offset);
-    server.damage.log = true;
     server.powerOff();
-    const damage = { what: 'torn drive sector', path: write.path, offset, length } as const;
-    inflict(world, server, { ...damage, bytes: random.bytes(length) });
+    // The power cut may remove a new segment, whose name wasn't synced yet.
+    if (server.disk.files.has(write.path)) {
+      server.damage.log = true;
+      const damage = { what: 'torn drive sector', path: write.path, offset, length } as const;
+      inflict(world, server, { ...damage, bytes: random.bytes(length) });
+    }
     world.restartLater(server);
   });
 }
