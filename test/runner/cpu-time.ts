@@ -22,8 +22,8 @@ function childrenMs(): number {
 const ended: { readonly name: string; readonly ms: number }[] = [];
 
 /**
- * Measures each test of the current suite. The reporter can't, because it hears of tests that never wait only
- * after several have run. Of concurrent tests, each gets the time since another began or ended.
+ * Measures each test of the current suite. The reporter can't, because it hears of a test's start and end
+ * only later. Of concurrent tests, each gets the time since another began or ended.
  */
 export function measureTests(): void {
   let sinceMs = 0;

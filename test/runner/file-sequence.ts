@@ -1,5 +1,6 @@
 import { AsyncResource } from 'node:async_hooks';
-import { describe } from 'node:test';
+import { beforeEach, describe } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { releaseAllPorts } from '../real/ports.ts';
 import { cpuMs, measureTests } from './cpu-time.ts';
@@ -22,6 +23,8 @@ export function runNextFile(): void {
   outside.runInAsyncScope(() =>
     describe('\0', async () => {
       rememberState();
+      // Lets the reporter send its messages. Otherwise tests that never wait would share one time limit.
+      beforeEach(() => setImmediate());
       measureTests();
       await import(pathToFileURL(file).href);
     }),

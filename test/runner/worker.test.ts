@@ -42,6 +42,16 @@ describe('a process for several test files', () => {
     worker.finish();
   });
 
+  it('reports a result before the next test blocks the process', { skip: slow }, async () => {
+    const code = `
+      import { describe } from 'node:test';
+      describe('suite', () => {
+        it('one', () => {});
+        it('two', () => process.kill(process.pid, 'SIGKILL'));
+      });`;
+    assert.deepEqual((await run(start(), 'blocking', code)).tests, { 'suite > one': 'passed' });
+  });
+
   it('waits for a debugger, which can stop in a test', { skip: slow }, async (t) => {
     let printed = '';
     const write = (text: string) => {

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { setImmediate } from 'node:timers/promises';
 import { Prng } from '../../../src/base/prng.ts';
 import type { CoreNode } from '../../../src/sim/core/core-node.ts';
 import { describeBounds, lineOf } from '../../../src/sim/explore/bounds.ts';
@@ -48,9 +47,7 @@ const MUST_HAPPEN: Record<string, readonly string[]> = {
 
 describe('every order of events', { skip: slow }, () => {
   for (const [name, { usual: bounds, deep }] of Object.entries(PROFILES)) {
-    it(`keeps the invariants in the profile ${name}`, async () => {
-      // A search blocks the process, so the runner first gets the last result.
-      await setImmediate();
+    it(`keeps the invariants in the profile ${name}`, () => {
       const { happened, isComplete, trace } = explore(bounds);
       assert.ok(trace === null, trace?.text);
       assert.ok(
@@ -71,8 +68,7 @@ describe('every order of events', { skip: slow }, () => {
 
     it(`keeps them in the deep bounds of ${name}`, {
       skip: !isDeep && 'only with --release',
-    }, async () => {
-      await setImmediate();
+    }, () => {
       const { trace } = explore(deep);
       assert.ok(trace === null, trace?.text);
     });
