@@ -4,13 +4,11 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { type Client, type ClientTls, connect } from '../../src/api/client.ts';
-import { assert } from '../../src/base/assert.ts';
 import { localMembers } from '../../src/cli/local/local-ports.ts';
 import { Supervisor, type SupervisorOptions } from '../../src/cli/local/supervisor.ts';
 import { formatAddress } from '../../src/client/address.ts';
 import { askStatus, type MemberStatus } from '../../src/client/members/member-reports.ts';
 import { CliError, ExitCode } from '../../src/host/exit.ts';
-import type { RespValue } from '../../src/protocol/resp/reply-reader.ts';
 import { LoadRefused, type Target } from '../load/load.ts';
 import type { BenchContext } from '../runner/benchmark.ts';
 import { here } from './checkout.ts';
@@ -126,15 +124,10 @@ export class BenchCluster implements Target {
 
   /** Makes the leader take a snapshot, as a backup does, but doesn't read it. */
   async takeSnapshot(leader: string, deadlineMs: number = PATIENCE_MS): Promise<void> {
-    const ask = (...args: readonly string[]) =>
-      this.client.commandTo(this.addressOf(leader), ['BACKUP', ...args], { deadlineMs });
-    const digitsOf = (reply: RespValue | undefined) => {
-      assert(reply?.kind === 'integer', () => `BACKUP returned ${reply?.kind}, not a number`);
-      return String(reply.value);
-    };
-    const begun = await ask('BEGIN');
-    // After `index`, `term` and their values comes `id`.
-    await ask('END', digitsOf(begun.kind === 'array' ? begun.items[5] : begun));
+    // The node keeps the snapshot for this connection, until it closes.
+    const line = this.client.lineTo(this.addressOf(leader));
+    const begun = await line.ask(['BACKUP', 'BEGIN'], deadlineMs).finally(() => line.close());
+    if (begun.kind === 'error') throw new Error(`${leader} took no snapshot: ${begun.text}`);
   }
 
   /** Writes a backup of a node, which makes it take a snapshot. */
