@@ -67,17 +67,23 @@ describe('a running node', () => {
     const [node] = world.followers as [Node];
     assert.ok(world.until(() => checkedAt(node) !== null, 60_000));
     const random = new Prng(5);
-    for (const start of ['wal-0', 'snapshot-0', 'snapshot-0', 'wal-0', 'wal-0']) {
+    // Both snapshots, and old segments. The last segment is still written to.
+    for (const [start, at] of [
+      ['wal-0', 0],
+      ['snapshot-0', 0],
+      ['snapshot-0', 1],
+      ['wal-0', -2],
+      ['wal-0', 1],
+    ] as const) {
       fill(world, 40);
-      const names = filesOf(node, start);
+      const names = filesOf(node, start).sort();
       assert.ok(names.length > 1, `${names}`);
-      // The last segment is still written to.
-      const old = start === 'wal-0' ? names.slice(0, -1) : names;
-      const name = old[random.below(old.length)]!;
+      const name = names.at(at)!;
       const { length } = node.disk.image().get(name)!;
       flip(node, name, random.below(length));
       assert.deepEqual(corruptFiles(node), [name]);
       const before = checkedAt(node)!;
+      const logged = node.logs.length;
       const client = world.client(world.leader!);
       const isWhole = () => corruptFiles(node).length === 0;
       for (let i = 0; !isWhole(); i++) {
@@ -86,7 +92,9 @@ describe('a running node', () => {
         world.run(2000);
       }
       assert.ok(world.until(() => checkedAt(node)! > before, 60_000));
-      assert.ok(node.logs.some(({ event }) => /^(log|snapshot)-damaged$/.test(event)));
+      const events = node.logs.slice(logged).map(({ event }) => event);
+      const finding = start === 'wal-0' ? 'log-damaged' : 'snapshot-damaged';
+      assert.ok(events.includes(finding), `${name} was removed unnoticed: ${events}`);
     }
     assert.equal(node.failure, null);
     const { stateHash } = node.replica!.view;
