@@ -177,6 +177,20 @@ test('§5.2: a late vote for an earlier candidacy does not count', () => {
   assert.equal(harness.raft(1).status.role, 'candidate');
 });
 
+test('§5.2: the votes of a failed election do not count in the next one', () => {
+  const harness = Harness.started({ nodes: 5 });
+  for (const term of [1, 2]) {
+    harness.timeout(1);
+    harness.deliver(preVoteResponse(2, 1, term, true));
+    harness.deliver(preVoteResponse(3, 1, term, true));
+    harness.persist(1);
+    harness.deliver(requestVoteResponse(1 + term, 1, term, true));
+    assert.equal(harness.raft(1).status.role, 'candidate');
+  }
+  harness.deliver(requestVoteResponse(2, 1, 2, true));
+  assert.equal(harness.raft(1).status.role, 'leader');
+});
+
 test('§5.2: after a split vote, the candidate starts a new election', () => {
   const harness = Harness.started();
   harness.timeout(1);

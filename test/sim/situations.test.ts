@@ -133,3 +133,32 @@ test('the members are not at rest while a learner is about to start', { skip: sl
   world.servers[3]!.startAgain();
   assert.equal(areAtRest(world, new Recoverable(world)), false);
 });
+
+test('a candidate among five needs a quorum of new votes after each failed election (S1)', {
+  skip: slow,
+}, () => {
+  const world = new World(quietPlan(5), allCheckers());
+  const { network, servers } = world;
+  const isCandidate = ({ raftState }: SimServer) => raftState?.role === 'candidate';
+  world.course().next();
+  until(world, () => servers.some(isCandidate));
+  const candidate = servers.find(isCandidate)!;
+  const state = candidate.raftState!;
+  const others = servers.filter((server) => server !== candidate);
+  const connectOnly = (reached: readonly SimServer[]) => {
+    for (const a of servers) for (const b of servers) if (a !== b) network.cut(a.host, b.host);
+    for (const { host } of reached) network.heal(candidate.host, host);
+  };
+
+  for (const voter of others.slice(0, 2)) {
+    connectOnly([voter]);
+    until(world, () => state.role === 'precandidate');
+    assert.ok('votes' in state.roleState && state.roleState.votes.has(voter.id));
+    // Otherwise the requests in flight would arrive late, and win the election.
+    for (const { host } of others) network.breakOff(candidate.host, host, () => true);
+    connectOnly(others);
+    until(world, () => isCandidate(candidate));
+  }
+  until(world, () => world.leader === candidate);
+  assert.equal(state.currentTerm, 3);
+});

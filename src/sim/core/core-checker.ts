@@ -1,13 +1,13 @@
 import { bytesEqual } from '../../base/bytes.ts';
 import { EntryType } from '../../base/entry.ts';
 import { type Index, index, type NodeId, type Term } from '../../base/ids.ts';
-import { majorityOf } from '../../base/majority.ts';
 import { native } from '../../base/native.ts';
 import type { SnapshotInfo } from '../../base/snapshot.ts';
 import type { RaftLog } from '../../raft/log.ts';
 import type { InstallSnapshot, Message } from '../../raft/messages.ts';
 import type { TraceEvent } from '../../raft/trace.ts';
 import { wrongStep } from '../configuration-step.ts';
+import { areMajorities } from '../majorities.ts';
 import { Violation } from '../observer.ts';
 import { type DurableImage, lastIndexOf, termIn } from './durable-image.ts';
 import {
@@ -188,6 +188,22 @@ export class CoreChecker implements Partial<Witness> {
       const holds = log.matches(index(at), committed.term) || committed.inTerm >= term;
       must(holds, 'S6', () => `${name} leads term ${term}, but lacks committed entry ${at}`);
     }
+    this.checkQuorum(node, term);
+  }
+
+  /** S1: a quorum has voted for the new leader in its own term. Its own vote needs no message. */
+  private checkQuorum({ id, name, image, raft }: CheckedNode, term: Term): void {
+    const hasVoted = (voter: CheckedNode) =>
+      voter.id === id
+        ? image.hardState.currentTerm === term && image.hardState.votedFor === id
+        : this.history.grants.get(voteKey(voter.name, term)) === id;
+    const votes = this.cluster.nodes.filter(hasVoted).map((voter) => voter.id);
+    const sets = raft!.state.quorum.sets.map((set) => set.voters);
+    must(
+      areMajorities(new Set(votes), sets),
+      'S1',
+      () => `${name} leads term ${term} without a quorum: it has the votes of [${votes}]`,
+    );
   }
 
   private checkAppend(node: CheckedNode, from: Index, to: Index): void {
@@ -347,10 +363,6 @@ export class CoreChecker implements Partial<Witness> {
     return own === (at < log.base.index ? committed : log.termAt(at));
   }
 }
-
-/** Whether the nodes form a majority in each of these sets of voters. */
-const areMajorities = (nodes: ReadonlySet<NodeId>, sets: readonly (readonly NodeId[])[]): boolean =>
-  sets.every((set) => set.filter((id) => nodes.has(id)).length >= majorityOf(set.length));
 
 const voteKey = (name: string, term: Term): string => `${name} in term ${term}`;
 

@@ -31,7 +31,8 @@ export class Histories {
     });
     // The votes and terms that were sent don't tell states apart. Each was on its node's disk when it
     // left (D1, S3), so a node can contradict it only by taking back its term or vote, which
-    // `checkTransition` notices.
+    // `checkTransition` notices. A vote that a new leader lacks shows in the voter's state, until the
+    // voter enters a later term.
     const { grants, sentTerm } = this.history;
     this.isCompared = tables.map((table) => table !== grants && table !== sentTerm);
     this.current = this.versionOf(tables.map(() => new Map()));

@@ -175,6 +175,17 @@ export const PROFILES: Readonly<Record<string, Profile>> = {
     },
     { candidates: { 2: [4, 5] } },
   ),
+  // Among five, a candidate can get a vote and still fail. Its next election must not count that vote.
+  'five-votes': profile(
+    {
+      model: 'nodes=5',
+      opening: ['campaign 1'],
+      candidates: { 2: [1] },
+      steps: { 'timeout 1': 2 },
+      lost: 'AppendEntries',
+    },
+    { candidates: { 2: [1, 2] }, steps: { 'campaign 2': 1 } },
+  ),
   'five-members': profile(
     {
       model: 'nodes=5 members=3',

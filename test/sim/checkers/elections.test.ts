@@ -4,24 +4,50 @@ import { ElectionChecker } from '../../../src/sim/checkers/consensus/elections.t
 import { TermChecker } from '../../../src/sim/checkers/consensus/terms.ts';
 import { CheckerHarness, catches } from './harness.ts';
 
-const election = () => new CheckerHarness(3, (chronicle) => new ElectionChecker(chronicle));
+const election = (size = 3) =>
+  new CheckerHarness(size, (chronicle) => new ElectionChecker(chronicle));
+
+/** The candidate votes for itself, and gets the votes of these other nodes. */
+function campaign(harness: CheckerHarness, candidate: number, inTerm: number, voters: number[]) {
+  harness.enterTerm(candidate, inTerm, candidate);
+  for (const voter of voters) {
+    harness.enterTerm(voter, inTerm, candidate);
+    harness.grant(voter, candidate);
+  }
+}
 
 describe('S1: a term has at most one leader', () => {
   test('accepts one leader per term', () => {
     const harness = election();
-    harness.enterTerm(1, 1);
+    campaign(harness, 1, 1, [3]);
     harness.lead(1);
-    harness.enterTerm(2, 2);
+    campaign(harness, 2, 2, [3]);
     harness.lead(2);
   });
 
   test('reports a second leader, even if the first is down', () => {
     const harness = election();
-    harness.enterTerm(1, 1);
+    campaign(harness, 1, 1, [3]);
     harness.lead(1);
     harness.stop(1);
     harness.enterTerm(2, 1);
     catches('S1', () => harness.lead(2), /n1 and n2 both won term 1/);
+  });
+});
+
+describe('S1: a leader has the votes of a quorum', () => {
+  test('accepts an only voter, which sends no message', () => {
+    const harness = election(1);
+    campaign(harness, 1, 1, []);
+    harness.lead(1);
+  });
+
+  test('counts no vote of an earlier term, none for a rival, and none twice', () => {
+    const harness = election(5);
+    campaign(harness, 1, 1, [2]);
+    campaign(harness, 5, 2, [4]);
+    campaign(harness, 1, 2, [3, 3]);
+    catches('S1', () => harness.lead(1), /n1 leads term 2 without a quorum.* \[1,3\]$/);
   });
 });
 

@@ -56,6 +56,11 @@ describe('core checker: leaders and logs', () => {
     catches('S1', () => checker.traced(harness.node(2), leads(2, 1)), /n1 and n2 both lead term 1/);
   });
 
+  test('S1: reports a leader whose votes are of an earlier term', () => {
+    const { harness, checker } = led();
+    catches('S1', () => checker.traced(harness.node(1), leads(1, 2)), /term 2 without a quorum/);
+  });
+
   test('S5: reports different entries with the same index and term', () => {
     const { checker } = led();
     const other = Harness.started();

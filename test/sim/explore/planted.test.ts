@@ -60,6 +60,7 @@ const BUGS = [
   ['ack-own-last-index', 'logs', 'S15'],
   ['leader-counts-memory', 'disks', 'S12'],
   ['new-majority-alone', 'five-members', 'S12'],
+  ['candidate-inherits-votes', 'five-votes', 'S1'],
   ['install-before-sync', 'installs', 'S15'],
   ['earlier-incarnation-counts', 'suspects', 'S15'],
 ] as const;

@@ -47,6 +47,7 @@ const MUST_HAPPEN: Record<string, readonly string[]> = {
   'late-suspects': ['2 is reinstated in term 1', 'PreVote term=2'],
   rivals: ['3 resets its log to 2/2', '1->3 ReadRound term=2'],
   five: ['1 commits up to 2', 'cuts from 2', '5 commits up to 3'],
+  'five-votes': ['2->1 RequestVoteResponse term=1', 'won the pre-vote', 'leader in term 1'],
   'five-members': ['cuts from 3', '1 commits up to 4', '2 commits up to 4'],
   'five-reads': ['2->1 ReadIndex term=1', 'ReadRound term=1 round=2'],
 };
