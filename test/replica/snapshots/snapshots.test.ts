@@ -296,6 +296,11 @@ describe('a follower that receives a snapshot', () => {
     return { world, follower, other };
   }
 
+  /** Until `t.mock.restoreAll`, the last step of a load takes for ever. */
+  function stallLastStep(t: TestContext): void {
+    t.mock.method(SnapshotInstaller.prototype as unknown as { finish(): void }, 'finish', () => {});
+  }
+
   test('keeps its old state until the new one is ready', { skip: slow }, () => {
     const { world, follower } = farBehind();
     world.start(follower);
@@ -311,8 +316,7 @@ describe('a follower that receives a snapshot', () => {
     world.kill(other);
     world.run(1000);
     world.start(follower);
-    // From now on, the last step of a load takes for ever.
-    t.mock.method(SnapshotInstaller.prototype as unknown as { finish(): void }, 'finish', () => {});
+    stallLastStep(t);
     world.until(() => follower.machine.hasDroppedKeys);
     assert.equal(follower.machine.size, 0);
     assert.equal(world.client(world.leader!).ask('SET', 'a', '1'), '+OK');
@@ -330,7 +334,7 @@ describe('a follower that receives a snapshot', () => {
     world.kill(other);
     world.run(1000);
     world.start(follower);
-    t.mock.method(SnapshotInstaller.prototype as unknown as { finish(): void }, 'finish', () => {});
+    stallLastStep(t);
     world.until(() => follower.machine.hasDroppedKeys);
     const leader = world.leader!;
     assert.equal(world.client(leader).ask('SET', 'a', '1'), '+OK');
@@ -387,6 +391,47 @@ describe('a follower that receives a snapshot', () => {
     assertHasAll(world);
   });
 
+  for (const step of ['reads the file of', 'finishes'] as const) {
+    test(`installs a second snapshot that arrives while it ${step} the first`, {
+      skip: slow,
+    }, (t) => {
+      const { world, follower, other } = farBehind();
+      // The file must be too large for one read.
+      overwrite(world.client(world.leader!), 2, 80, 'long'.repeat(500));
+      world.kill(other);
+      world.run(1000);
+      world.start(follower);
+      const { snapshots } = (follower.replica as unknown as { context: ReplicaContext }).context
+        .storage;
+      const readAll = snapshots.readAll.bind(snapshots);
+      const pausedReads: (() => void)[] = [];
+      const pausing: typeof readAll = (info, onBlock, between, done) =>
+        readAll(info, onBlock, (readMore) => pausedReads.push(() => between(readMore)), done);
+      if (step === 'finishes') stallLastStep(t);
+      else t.mock.method(snapshots, 'readAll', pausing, { times: 1 });
+      world.until(() => follower.machine.hasDroppedKeys);
+      const first = snapshots.newest!;
+
+      world.start(other);
+      const client = world.client(world.elect());
+      for (const { member } of [other, world.leader!])
+        world.network.cut(member.host, follower.member.host);
+      assert.equal(client.ask('SET', 'a', '1'), '+OK');
+      world.run(3000);
+      overwrite(client, 4, 80, 'anew'.repeat(500));
+      assert.equal(pausedReads.length, step === 'finishes' ? 0 : 1);
+      assert.deepEqual(logged(follower, 'snapshot-installed'), []);
+      world.network.healAll();
+      world.until(() => (snapshots.newest?.index ?? 0) > first.index);
+
+      t.mock.restoreAll();
+      for (const resume of pausedReads) resume();
+      assertHasAll(world);
+      assert.equal(follower.failure, null);
+      assert.equal(logged(follower, 'snapshot-installed').length, 1);
+    });
+  }
+
   test('causes no OOM while it loads data that fits, if commits wait for it', (t) => {
     const { world, follower, other } = farBehind();
     const { dataBytes } = world.leader!.machine;
@@ -402,7 +447,7 @@ describe('a follower that receives a snapshot', () => {
     world.kill(other);
     world.run(1000);
     world.start(follower);
-    t.mock.method(SnapshotInstaller.prototype as unknown as { finish(): void }, 'finish', () => {});
+    stallLastStep(t);
     world.until(() => follower.machine.hasDroppedKeys);
     world.run(200);
     usedBytes = dataBytes;
