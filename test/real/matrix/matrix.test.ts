@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
-import { describe, it } from 'node:test';
+import { describe, it, type TestContext } from 'node:test';
 import { amount } from '../../amount.ts';
 import { DKVS } from '../program.ts';
 import { buildRelease, RELEASES } from '../upgrade-build.ts';
-import { type Cell, describeCell, runMode } from './matrix.ts';
+import { FAULTS } from './faults.ts';
+import { type Cell, describeCell, type Suffer, withMode } from './matrix.ts';
+import { TRIALS, verdictOf } from './rates.ts';
 import { documentedRows, isWorse, missingClients, missingGoRedis } from './rows.ts';
 
 // Real clients with their default settings, in each mode and through each fault. The table of
@@ -34,42 +36,95 @@ function faultsOf(cell: Cell): readonly string[] {
   return Object.keys(checks).filter((fault) => checks[fault]);
 }
 
+const MODES = new Set(rows.map(({ mode }) => mode));
+const rowsOf = (mode: string) => rows.filter((row) => row.mode === mode);
+
 /** The cells of this build, by mode and fault. */
 const latest = new Map<string, readonly Cell[]>();
 
 describe('real clients fare as the manual says', { skip: missingClients(), concurrency: 2 }, () => {
-  for (const mode of new Set(rows.map((row) => row.mode))) {
-    const own = rows.filter((row) => row.mode === mode);
+  for (const mode of MODES) {
     it(`with --follower ${mode}`, (t) =>
-      runMode(own, DKVS, (fault, suffer) =>
-        t.test(fault, async () => {
-          const cells = await suffer();
-          for (const cell of cells) t.diagnostic(describeCell(cell));
-          latest.set(`${mode} ${fault}`, cells);
-          const failures = cells.flatMap((cell) =>
-            faultsOf(cell).map((failure) => `${describeCell(cell)}\n    but ${failure}`),
-          );
-          assert.equal(failures.join('\n'), '');
-        }),
-      ));
+      withMode(rowsOf(mode), DKVS, async (suffer) => {
+        for (const fault of Object.keys(FAULTS)) {
+          await t.test(fault, async () => {
+            const cells = await suffer(fault);
+            for (const cell of cells) t.diagnostic(describeCell(cell));
+            latest.set(`${mode} ${fault}`, cells);
+            const failures = cells.flatMap((cell) =>
+              faultsOf(cell).map((failure) => `${describeCell(cell)}\n    but ${failure}`),
+            );
+            assert.equal(failures.join('\n'), '');
+          });
+        }
+      }));
   }
 });
 
+/**
+ * Repeats the fault of these cells on both builds, and fails if this build has their outcome clearly more
+ * often. The first trial doesn't count, because the cells were chosen by it.
+ */
+async function compareRates(t: TestContext, cells: readonly Cell[], now: Suffer, before: Suffer) {
+  const { fault } = cells[0]!;
+  const samples = cells.map((cell) => ({ cell, trials: 0, badNow: 0, badBefore: 0 }));
+  const isAsBad = (trial: readonly Cell[], { row, outcome }: Cell) =>
+    !isWorse(outcome, trial.find((cell) => cell.row === row)!.outcome);
+  const isOpen = () => samples.some((sample) => verdictOf(sample) === 'open');
+  for (let trial = 1; trial <= TRIALS && isOpen(); trial++) {
+    // Each is a test, because the runner ends a file that reports nothing for long.
+    await t.test(`trial ${trial}`, async () => {
+      const [ours, theirs] = await Promise.all([now(fault), before(fault)]);
+      for (const sample of samples) {
+        sample.trials++;
+        sample.badNow += Number(isAsBad(ours, sample.cell));
+        sample.badBefore += Number(isAsBad(theirs, sample.cell));
+      }
+    });
+  }
+  const worse = samples
+    .filter((sample) => verdictOf(sample) === 'worse')
+    .map(
+      ({ cell, trials, badNow, badBefore }) =>
+        `${describeCell(cell)}\n    in ${badNow} of ${trials} trials, and in ${badBefore} with ${against}`,
+    );
+  assert.equal(worse.join('\n'), '');
+}
+
 const skip = against === null ? 'only with --release' : missingClients();
-describe(`real clients fare no worse than with ${against}`, { skip, concurrency: 2 }, () => {
-  for (const mode of new Set(rows.map((row) => row.mode))) {
-    it(`with --follower ${mode}`, async (t) => {
-      const dkvs = await buildRelease(against as (typeof RELEASES)[number]);
-      const own = rows.filter((row) => row.mode === mode);
-      await runMode(own, dkvs, (fault, suffer) =>
-        t.test(fault, async () => {
-          const earlier = await suffer();
-          for (const cell of earlier) t.diagnostic(`${against}: ${describeCell(cell)}`);
-          const cells = latest.get(`${mode} ${fault}`)!;
-          const worse = cells.filter((cell, at) => isWorse(cell.outcome, earlier[at]!.outcome));
-          assert.equal(worse.map(describeCell).join('\n'), '');
-        }),
-      );
+describe(`real clients fare no worse than with ${against}`, { skip }, () => {
+  const release = () => buildRelease(against as (typeof RELEASES)[number]);
+  /** By mode and fault: the cells that were worse in the first trial. */
+  const differing = new Map<string, readonly Cell[]>();
+
+  describe('in a first trial', { concurrency: 2 }, () => {
+    for (const mode of MODES) {
+      it(`with --follower ${mode}`, async (t) =>
+        withMode(rowsOf(mode), await release(), async (suffer) => {
+          for (const fault of Object.keys(FAULTS)) {
+            await t.test(fault, async () => {
+              const earlier = await suffer(fault);
+              for (const cell of earlier) t.diagnostic(`${against}: ${describeCell(cell)}`);
+              const cells = latest.get(`${mode} ${fault}`)!;
+              const worse = cells.filter((cell, at) => isWorse(cell.outcome, earlier[at]!.outcome));
+              if (worse.length > 0) differing.set(`${mode} ${fault}`, worse);
+            });
+          }
+        }));
+    }
+  });
+
+  for (const mode of MODES) {
+    it(`in repeated trials with --follower ${mode}, where the first one differs`, async (t) => {
+      for (const fault of Object.keys(FAULTS)) {
+        const cells = differing.get(`${mode} ${fault}`);
+        if (cells === undefined) continue;
+        await t.test(fault, async (t) =>
+          withMode(rowsOf(mode), await release(), (before) =>
+            withMode(rowsOf(mode), DKVS, (now) => compareRates(t, cells, now, before)),
+          ),
+        );
+      }
     });
   }
 });

@@ -139,21 +139,23 @@ class Run {
   }
 }
 
+/** Puts the clients through a fault once. */
+export type Suffer = (fault: string) => Promise<readonly Cell[]>;
+
 /**
- * Puts the clients of one mode through faults.
+ * Runs a cluster with the clients of one mode.
  * @param dkvs the build that the nodes run
- * @param each runs one fault, as a test of its own
  */
-export async function runMode(
+export async function withMode(
   rows: readonly Row[],
   dkvs: Command,
-  each: (fault: string, suffer: () => Promise<readonly Cell[]>) => Promise<unknown>,
+  body: (suffer: Suffer) => Promise<void>,
 ): Promise<void> {
   const site = await Site.start(rows[0]!.mode, dkvs);
   const run = new Run(site, rows);
   const timer = setInterval(() => run.tick(), TICK_MS);
   try {
-    for (const fault of Object.keys(FAULTS)) await each(fault, () => run.suffer(fault));
+    await body((fault) => run.suffer(fault));
   } finally {
     clearInterval(timer);
     await run.closeUsers();
