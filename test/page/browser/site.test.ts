@@ -5,6 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, afterEach, before, describe, it } from 'node:test';
 import { type Browser, chromium, type Page } from 'playwright-core';
+import { fetchWhole } from '../../fetch-whole.ts';
 import { page as pageOfManual } from '../../structure/documents.ts';
 import { ROOT } from '../../structure/sources.ts';
 import { missingTool, pathOfTool } from '../../tools.ts';
@@ -42,7 +43,7 @@ async function crawl(home: string): Promise<Record<string, Found>> {
   const found: Record<string, Found> = {};
   const reached = new Set([home]);
   for (const address of reached) {
-    const response = await fetch(address);
+    const response = await fetchWhole(address);
     const isPage = response.ok && response.headers.get('Content-Type')!.startsWith('text/html');
     const body = await response.text();
     const document = new DOMParser().parseFromString(isPage ? body : '', 'text/html');
@@ -125,15 +126,9 @@ describe('the site in a browser', { skip: missingTool('chromium') }, () => {
   }
 
   it('redirects to a folder, as hosts of static sites do', async () => {
-    const get = async (address: string) => {
-      const response = await fetch(address);
-      // A large body that isn't read would keep the connection open.
-      await response.arrayBuffer();
-      return response;
-    };
-    assert.equal((await get(`${home}playground`)).url, `${home}playground/`);
-    assert.equal((await get(home.slice(0, -1))).url, home);
-    assert.equal((await get(`${home}nothing`)).status, 404);
+    assert.equal((await fetchWhole(`${home}playground`)).url, `${home}playground/`);
+    assert.equal((await fetchWhole(home.slice(0, -1))).url, home);
+    assert.equal((await fetchWhole(`${home}nothing`)).status, 404);
   });
 
   it('has no dead link or anchor', () => {

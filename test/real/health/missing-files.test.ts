@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { TRUST_MS } from '../../../src/host/lock/directory-lock.ts';
+import { fetchWhole } from '../../fetch-whole.ts';
 import { withCluster } from '../cluster.ts';
 import { reservePorts } from '../ports.ts';
 import { dkvsStatus, statusOf, untilProblem } from './reports.ts';
@@ -37,7 +38,7 @@ for (const [what, lose] of Object.entries(LOSSES)) {
       lose(cluster.dataDirectory('n1'));
       await untilProblem(cluster, 'n1', 'files-missing');
       assert.match((await cluster.ask('n1', 'SET', 'a', 'b')).text, /^CLUSTERDOWN/);
-      const health = (path: string) => fetch(`http://127.0.0.1:${ports.first}/health/${path}`);
+      const health = (path: string) => fetchWhole(`http://127.0.0.1:${ports.first}/health/${path}`);
       const checks = await Promise.all(['live', 'ready', 'voter'].map(health));
       assert.deepEqual(
         checks.map(({ status }) => status),

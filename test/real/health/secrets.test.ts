@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
 import { SecretWatch } from '../../../src/server/secret-watch.ts';
+import { fetchWhole } from '../../fetch-whole.ts';
 import { withCluster } from '../cluster.ts';
 import { reservePorts } from '../ports.ts';
 import { dkvsStatus, untilProblem } from './reports.ts';
@@ -35,7 +36,10 @@ test('a node warns while the file of its peer secret is missing or changed, and 
       assert.equal(status.code, 0);
       assert.match(status.err, reason);
       for (const path of ['ready', 'voter'])
-        assert.equal((await fetch(`http://127.0.0.1:${ports.first}/health/${path}`)).status, 200);
+        assert.equal(
+          (await fetchWhole(`http://127.0.0.1:${ports.first}/health/${path}`)).status,
+          200,
+        );
       writeFileSync(file, `${SECRET}\n`);
       await untilProblem(cluster, 'n1', code, false);
     }

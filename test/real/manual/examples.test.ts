@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { fetchWhole } from '../../fetch-whole.ts';
 import { missingTool } from '../../tools.ts';
 import { until } from '../../until.ts';
 import { Operator } from '../operator.ts';
@@ -37,7 +38,7 @@ describe('the examples for operators', () => {
     const prometheus = spawn('prometheus', args, { cwd: directory, stdio: 'ignore' });
     const exited = new Promise((resolve) => prometheus.on('exit', resolve));
     const ask = async (path: string) => {
-      const response = await fetch(`http://${monitor}/api/v1/${path}`).catch(() => null);
+      const response = await fetchWhole(`http://${monitor}/api/v1/${path}`).catch(() => null);
       if (!response?.ok) return null;
       const { data } = JSON.parse(await response.text());
       return data;

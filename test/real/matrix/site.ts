@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { FollowerMode } from '../../../src/service/options.ts';
+import { fetchWhole } from '../../fetch-whole.ts';
 import { until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
 import { type Command, Program } from '../program.ts';
@@ -86,7 +87,7 @@ export class Site {
   async isWhole(): Promise<void> {
     for (const { name, port } of this.cluster.members) {
       const url = `http://127.0.0.1:${port + HTTP_OFFSET}/health/voter`;
-      const votes = async () => (await fetch(url, { headers: { connection: 'close' } })).ok;
+      const votes = async () => (await fetchWhole(url, { headers: { connection: 'close' } })).ok;
       await until(votes, () => `${name} to vote`);
     }
     const address = `127.0.0.1:${this.ports[0]}`;

@@ -7,6 +7,7 @@ import { TOKEN_HEADER } from '../../../src/page/delivery.ts';
 import { dataLimits } from '../../../src/server/http/data/limits.ts';
 import { plainOf } from '../../../src/server/http/data/node-reader.ts';
 import { type HttpServer, listenHttp } from '../../../src/server/http/http-server.ts';
+import { fetchWhole } from '../../fetch-whole.ts';
 import { PATIENCE_MS } from '../../until.ts';
 import { Operator } from '../operator.ts';
 
@@ -62,7 +63,7 @@ describe('the server of the data page', () => {
   const owner = (): Headers => ({ Origin: localUrl, [TOKEN_HEADER]: TOKEN });
   async function post(url: string, name: string, query: unknown, headers: Headers) {
     const body = JSON.stringify(query);
-    const response = await fetch(`${url}/data/${name}`, { method: 'POST', headers, body });
+    const response = await fetchWhole(`${url}/data/${name}`, { method: 'POST', headers, body });
     return { status: response.status, text: await response.text() };
   }
   async function ask<Name extends keyof DataCalls>(

@@ -3,6 +3,7 @@ import { get } from 'node:http';
 import { after, before, describe, it } from 'node:test';
 import { TOKEN_HEADER } from '../../../src/page/delivery.ts';
 import type { LiveCluster, LiveNode } from '../../../src/page/live-cluster.ts';
+import { fetchWhole } from '../../fetch-whole.ts';
 import { until } from '../../until.ts';
 import { Operator } from '../operator.ts';
 
@@ -42,7 +43,7 @@ describe('the live page of a local cluster', () => {
   });
 
   async function post(path: string, body = ''): Promise<string> {
-    const response = await fetch(`${origin}/${path}`, { method: 'POST', headers, body });
+    const response = await fetchWhole(`${origin}/${path}`, { method: 'POST', headers, body });
     const text = await response.text();
     assert.ok(response.ok, `${path}: ${text}`);
     return text;

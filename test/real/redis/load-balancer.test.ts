@@ -3,6 +3,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { connect } from '../../../src/api/index.ts';
+import { fetchWhole } from '../../fetch-whole.ts';
 import { ROOT } from '../../structure/sources.ts';
 import { mayMiss, missingTool, pythonWithRedis } from '../../tools.ts';
 import { until } from '../../until.ts';
@@ -68,7 +69,7 @@ test('plain clients work behind HAProxy, and go on after each node is killed as 
     );
     const options = { headers: { connection: 'close' } };
     await until(
-      async () => (await fetch(`http://${http}/health/voter`, options)).ok,
+      async () => (await fetchWhole(`http://${http}/health/voter`, options)).ok,
       () => `n${n} to vote`,
     );
     return node;

@@ -12,6 +12,7 @@ import { Keyv } from 'keyv';
 import { RateLimiterRedis } from 'rate-limiter-flexible';
 import { createClient } from 'redis';
 import Leader from 'redis-leader';
+import { fetchWhole } from '../../fetch-whole.ts';
 import { until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
 import { closableCluster } from './client-drivers.ts';
@@ -87,7 +88,7 @@ describe('popular packages', () => {
     let cookie = '';
     let count = 0;
     return async () => {
-      const response = await fetch(url, { headers: { cookie } });
+      const response = await fetchWhole(url, { headers: { cookie } });
       const shown = Number(await response.text());
       cookie = response.headers.get('set-cookie')?.split(';')[0] ?? cookie;
       assert.ok(shown > count, `the session's count is ${shown} after ${count}`);

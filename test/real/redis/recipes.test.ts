@@ -6,6 +6,7 @@ import { delimiter, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { connect } from '../../../src/api/index.ts';
 import { freePorts } from '../../cli/ports.ts';
+import { fetchWhole } from '../../fetch-whole.ts';
 import { page } from '../../structure/documents.ts';
 import { ROOT } from '../../structure/sources.ts';
 import { missingTool } from '../../tools.ts';
@@ -95,7 +96,7 @@ describe('the recipes', {
       ...(body === undefined ? {} : { method: 'POST', body }),
     };
     return until(
-      () => fetch(`http://127.0.0.1:${webPort + server}`, request).catch(() => null),
+      () => fetchWhole(`http://127.0.0.1:${webPort + server}`, request).catch(() => null),
       () => 'the web server',
     );
   }
