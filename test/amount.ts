@@ -1,14 +1,18 @@
 /** `npm test`, with `--all`, and with `--release`. */
 export type Size = 'quick' | 'all' | 'release';
 
-/** The runner sets these two variables. */
+/** The runner sets these variables. */
 export const SIZE_SETTING = 'DKVS_TEST_SIZE';
 export const SKIPS_SLOW_SETTING = 'DKVS_SKIP_SLOW';
+export const CHECKS_TIMES_SETTING = 'DKVS_CHECK_TIMES';
 
 const size = (process.env[SIZE_SETTING] ?? 'quick') as Size;
 
 /** Whether all tests run, not only those that everybody runs. */
 export const runsAll: boolean = size !== 'quick';
+
+/** Whether limits on wall time are asserted (stopwatch.ts). */
+export const checksTimes: boolean = process.env[CHECKS_TIMES_SETTING] === '1';
 
 const SLOW_REASON = 'slow; `npm test -- --all` runs them, and so does naming their file';
 

@@ -1,17 +1,25 @@
+import assert from 'node:assert/strict';
+import { checksTimes } from './amount.ts';
+
 /** A timer is never early, so each tick stands for at least this time. */
 const TICK_MS = 5;
 
 /**
- * Measures how long something takes, for a test that expects it to be quick. It counts only time in which
- * this process could work, so that a busy machine is no reason to fail.
+ * Asserts that something was quick enough. A busy machine can break any such limit, so `npm test` and the
+ * gate run the test without it. The stage `timing` checks it, with the machine to itself.
  */
+export function assertInTime(ms: number, limitMs: number): void {
+  assert.ok(!checksTimes || ms < limitMs, `${Math.round(ms - limitMs)} ms too late`);
+}
+
+/** Measures how long something takes. It counts only time in which this process could work. */
 export class Stopwatch {
   private ticks = 0;
   private readonly timer = setInterval(() => this.ticks++, TICK_MS).unref();
 
-  /** @returns the time since the start, or a little less */
-  stop(): number {
+  /** Stops, and checks the time since the start with `assertInTime`. */
+  stopWithin(limitMs: number): void {
     clearInterval(this.timer);
-    return this.ticks * TICK_MS;
+    assertInTime(this.ticks * TICK_MS, limitMs);
   }
 }

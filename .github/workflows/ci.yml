@@ -12,11 +12,26 @@ on:
 permissions:
   contents: read
 
+env:
+  SIZE: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '--release' || '--full' }}
+
 jobs:
+  stages:
+    runs-on: ubuntu-latest
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v4
+      - id: list
+        run: echo "names=$(.ci/run "$SIZE" --list | jq -Rnc '[inputs]')" >> "$GITHUB_OUTPUT"
+
   test:
+    name: ${{ matrix.stage }}, Node.js ${{ matrix.node }}
+    needs: stages
     strategy:
       fail-fast: false
       matrix:
+        stage: ${{ fromJSON(needs.stages.outputs.names) }}
         # The oldest version in "engines" of package.json, and the newest release.
         node: ["20.19.0", current]
     runs-on: ubuntu-latest
@@ -24,15 +39,11 @@ jobs:
     container:
       image: node:${{ matrix.node }}-bookworm
       options: --init
-    timeout-minutes: 360
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
         with:
           # The upgrade tests build the released versions from their commits.
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - if: github.event_name == 'push' || github.event_name == 'pull_request'
-        run: .ci/run
-        timeout-minutes: 90
-      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
-        run: .ci/run --release
+      - run: .ci/run "$SIZE" ${{ matrix.stage }}

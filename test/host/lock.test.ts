@@ -105,7 +105,7 @@ describe('the lock of a data directory', () => {
       assert.equal(await lockHolder(directory), null);
       const watch = new Stopwatch();
       (await acquire()).release();
-      assert.ok(watch.stop() < 1000);
+      watch.stopWithin(1000);
       fs.rmSync(directory, { recursive: true });
     }
     directory = original;
@@ -121,7 +121,7 @@ describe('the lock of a data directory', () => {
     assert.equal(await lockHolder(directory), null);
     const watch = new Stopwatch();
     const lock = await acquire();
-    assert.ok(watch.stop() < 1000);
+    watch.stopWithin(1000);
     assert.equal(files().length, 2, 'the lock and its beacon');
     lock.release();
   });
@@ -143,7 +143,7 @@ describe('the lock of a data directory', () => {
     await kill(first.child);
     const watch = new Stopwatch();
     assert.equal(await locker(CONTAINER).answer, 'mine');
-    assert.ok(watch.stop() < 5000);
+    watch.stopWithin(5000);
   });
 
   it('goes to one process if several find a dead owner at once', { skip: slow }, async () => {

@@ -98,7 +98,7 @@ describe('node: sockets', () => {
       const silent = () => clients.filter((client) => client.closed.length > 0);
       await until(() => silent().length >= 2, 'giving up');
       assert.ok(performance.now() - startMs >= 490);
-      assert.ok(watch.stop() < 1500);
+      watch.stopWithin(1500);
       for (const client of silent()) assert.deepEqual(client.closed, ['unreachable']);
       // Connections in the backlog are open until the process is killed; then the kernel resets them.
       const standing = clients.filter((client) => client.opened > 0);

@@ -63,7 +63,7 @@ describe('node: peers in two processes', () => {
     const watch = new Stopwatch();
     child.kill('SIGKILL');
     await line('gone n2 start 1');
-    assert.ok(watch.stop() < 700);
+    watch.stopWithin(700);
     assert.deepEqual(events.take(), ['disconnected n2', 'gone n2 start 1']);
   });
 
@@ -79,7 +79,7 @@ describe('node: peers in two processes', () => {
     child.kill('SIGSTOP');
     await line('disconnected n2');
     assert.ok(performance.now() - startMs > 700);
-    assert.ok(watch.stop() < 7000);
+    watch.stopWithin(7000);
     child.kill('SIGCONT');
     await line('connected n2 start 2');
     assert.deepEqual(events.take(), ['disconnected n2', 'connected n2 start 2']);

@@ -17,13 +17,22 @@ import { mayMiss, missingTool } from '../tools.ts';
 import type { Command } from './program.ts';
 
 /** The released builds, with which every later one must stay compatible, oldest first. */
-export const RELEASES = ['cfbfee9', '8721bf6', '6af2db3', 'e67294d', 'bfe9b85', 'f0914ea'] as const;
+export const RELEASES = [
+  'cfbfee9',
+  '8721bf6',
+  '6af2db3',
+  'e67294d',
+  'bfe9b85',
+  'f0914ea',
+  '0a11253',
+] as const;
 type Release = (typeof RELEASES)[number];
 
 /** The releases with `dkvs backup --follow`, and the format of their archives. Format 2 is compressed. */
 export const ARCHIVING_RELEASES = [
   { release: 'bfe9b85', version: '0.9', level: 9, format: 1 },
   { release: 'f0914ea', version: '0.10', level: 10, format: 2 },
+  { release: '0a11253', version: '0.11', level: 11, format: 2 },
 ] as const;
 
 const folder = join(ROOT, 'build', 'released');

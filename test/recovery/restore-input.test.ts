@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
-import { randomBytes } from 'node:crypto';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
+import { Prng } from '../../src/base/prng.ts';
 import { serveCommand } from '../../src/cli/commands/serve.ts';
 import { commandTable, tableOf } from '../../src/cli/commands.ts';
 import { main } from '../../src/cli/main.ts';
@@ -47,7 +47,8 @@ async function restored(file: string, entry: number, stdin?: Uint8Array): Promis
 describe('a backup', () => {
   it('can be compressed with gzip', { skip: slow }, async () => {
     // Its blocks lie across the borders of several reads.
-    const value = () => randomBytes(300_000).toString('hex');
+    const random = new Prng(1);
+    const value = () => Buffer.from(random.bytes(300_000)).toString('hex');
     const large = backupOf([1, 2, 3, 4].map((i) => [`key ${i}`, value()]));
     writeFileSync('large', large);
     writeFileSync('large.gz', gzipSync(large, { level: 1 }));

@@ -13,13 +13,13 @@ const check = (cpuMs: number, slowness: number) =>
   });
 
 it('the quick run fails at 1.5 times its budget, and names the costliest test first', () => {
-  assert.equal(check(329_000, 1).isKept, true);
-  const { isKept, text } = check(330_000, 1);
+  assert.equal(check(224_000, 1).isKept, true);
+  const { isKept, text } = check(225_000, 1);
   assert.equal(isKept, false);
   assert.match(text, /costly\n.*cheap\n.*1\.50 times its budget/s);
 });
 
 it('the budget follows the speed of the machine', () => {
-  assert.equal(check(600_000, 2).isKept, true);
+  assert.equal(check(400_000, 2).isKept, true);
   assert.equal(check(200_000, 0.5).isKept, false);
 });

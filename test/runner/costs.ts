@@ -1,10 +1,11 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { seconds } from './seconds.ts';
 
 /** Each run leaves its `MeasuredRun` here. */
 export const COSTS_FILE = new URL('../../test-costs.json', import.meta.url);
 
-/** The CPU time of `npm test` on the reference machine: two minutes on two cores, less the build. */
-const BUDGET_MS = 220_000;
+/** The CPU time of `npm test` on the reference machine, without the build. */
+const BUDGET_MS = 150_000;
 /** Machines differ in more than the calibration measures. */
 const SHARE_MAX = 1.5;
 const LISTED = 25;
@@ -32,6 +33,17 @@ const totalMs = ({ files }: Costs) => files.reduce((sum, { cpuMs }) => sum + cpu
 export function costsText(costs: Costs): string {
   const sum = `${seconds(totalMs(costs))} of CPU time in all\n`;
   return table('file', costs.files) + table('test', costs.tests) + sum;
+}
+
+/** Writes build/ci/STAGE.tsv: for each file of a second or more, its CPU time and its time in seconds. */
+export function saveTimes(stage: string, { files }: Costs): void {
+  const rows = files
+    .filter(({ ms }) => ms >= 1000)
+    .toSorted((a, b) => b.ms - a.ms)
+    .map(({ what, cpuMs, ms }) => [stage, (cpuMs / 1000).toFixed(1), (ms / 1000).toFixed(1), what]);
+  const folder = new URL('ci/', COSTS_FILE);
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(new URL(`${stage}.tsv`, folder), rows.map((row) => `${row.join('\t')}\n`).join(''));
 }
 
 /** Compares a run of plain `npm test` with its budget. */

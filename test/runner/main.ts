@@ -4,20 +4,14 @@ import { availableParallelism, tmpdir, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { SIZE_SETTING, SKIPS_SLOW_SETTING } from '../amount.ts';
+import { CHECKS_TIMES_SETTING, SIZE_SETTING, SKIPS_SLOW_SETTING } from '../amount.ts';
 import { PATIENT } from '../real/program.ts';
 import { Calibration } from './calibration.ts';
-import { COSTS_FILE, type MeasuredRun } from './costs.ts';
+import { COSTS_FILE, type MeasuredRun, saveTimes } from './costs.ts';
 import { FileQueue } from './file-queue.ts';
 import { Report } from './report.ts';
-import {
-  filesNamed,
-  isForEverybody,
-  type Need,
-  needOf,
-  runsAlone,
-  testFilesIn,
-} from './test-files.ts';
+import { isRunBy, STAGES, stageOf } from './stages.ts';
+import { filesNamed, isForEverybody, type Need, needOf, testFilesIn } from './test-files.ts';
 import { Worker, type WorkerOptions } from './worker.ts';
 
 const FOLDER = fileURLToPath(new URL('..', import.meta.url));
@@ -28,6 +22,8 @@ Runs the tests. FILES are parts of paths below test/, such as raft or raft/elect
 
   --all          runs every test, and some for longer: test/README.md
   --release      like --all, with as many seeds as a release needs
+  --stage NAME   like --all, but only one stage of .ci/run:
+                 ${Object.keys(STAGES).join(', ')}
   --name TEXT    runs only tests whose names contain this text
   --inspect      waits for a debugger on 127.0.0.1:9229, and runs one file at a time
   --stalls       holds up real nodes now and then, as a busy machine does
@@ -60,6 +56,7 @@ export async function runTests(
     options: {
       all: { type: 'boolean', default: false },
       release: { type: 'boolean', default: false },
+      stage: { type: 'string' },
       name: { type: 'string' },
       inspect: { type: 'boolean', default: false },
       stalls: { type: 'boolean', default: false },
@@ -71,15 +68,22 @@ export async function runTests(
     process.stdout.write(HELP);
     return 0;
   }
-  const size = values.release ? 'release' : values.all ? 'all' : 'quick';
+  if (values.stage !== undefined && !Object.hasOwn(STAGES, values.stage)) {
+    process.stderr.write(`--stage must be one of: ${Object.keys(STAGES).join(', ')}\n`);
+    return 2;
+  }
+  const stage = values.stage === undefined ? null : STAGES[values.stage]!;
+  const size = values.release ? 'release' : values.all || stage !== null ? 'all' : 'quick';
   const runsAll = size !== 'quick';
-  const every = testFilesIn(FOLDER);
+  const isPlain = !runsAll && positionals.length === 0;
+  const every = testFilesIn(FOLDER).filter((file) => stage === null || isRunBy(stage, file));
   const named = new Set(positionals.flatMap((word) => filesNamed(word, every)));
   const isWanted = (file: string) =>
     positionals.length > 0 ? named.has(file) : runsAll || isForEverybody(file);
   const files = every.filter(isWanted);
   if (files.length === 0) {
-    process.stderr.write(`no test file has ${positionals.join(' or ')} in its path\n`);
+    const where = stage === null ? '' : ' of this stage';
+    process.stderr.write(`no test file${where} has ${positionals.join(' or ')} in its path\n`);
     return 2;
   }
   const need = needOf(files);
@@ -89,18 +93,24 @@ export async function runTests(
       ? []
       : [`--test-name-pattern=${values.name.replaceAll(/[\\^$.*+?()[\]{}|/]/g, '\\$&')}`];
   const { times: showsTimes, name = null } = values;
-  const report = new Report({ fileCount: files.length, showsTimes, runsAll, name }, process.stdout);
+  const report = new Report({ fileCount: files.length, showsTimes, size, name }, process.stdout);
   const env = {
     [SIZE_SETTING]: size,
-    [SKIPS_SLOW_SETTING]: runsAll || positionals.length > 0 ? '0' : '1',
+    [SKIPS_SLOW_SETTING]: isPlain ? '1' : '0',
+    [CHECKS_TIMES_SETTING]: isPlain || stage?.isInGate ? '0' : '1',
     ...(values.stalls ? { NODE_OPTIONS: `--import=${STALLS}` } : {}),
   };
   const debugOutput = values.inspect ? process.stderr : undefined;
-  return await runFiles(files, { flags, env, debugOutput }, report);
+  const isAlone = (file: string) => values.inspect || (stage ?? stageOf(file)).runsAlone;
+  const code = await runFiles(files, isAlone, { flags, env, debugOutput }, report);
+  if (values.stage !== undefined && positionals.length === 0 && name === null)
+    saveTimes(values.stage, report.costs);
+  return code;
 }
 
 async function runFiles(
   files: readonly string[],
+  isAlone: (file: string) => boolean,
   options: WorkerOptions,
   report: Report,
 ): Promise<number> {
@@ -133,7 +143,6 @@ async function runFiles(
     }
     worker?.finish();
   };
-  const isAlone = (file: string) => options.debugOutput !== undefined || runsAlone(file);
   const together = new FileQueue(files.filter((file) => !isAlone(file)));
   await Promise.all(Array.from({ length: workerCount() }, () => work(together)));
   await work(new FileQueue(files.filter(isAlone)));

@@ -3,7 +3,7 @@ import { it } from 'node:test';
 import type { TestResult } from './messages.ts';
 import { Report, type ReportOptions } from './report.ts';
 
-const OPTIONS: ReportOptions = { fileCount: 1, showsTimes: false, runsAll: false, name: null };
+const OPTIONS: ReportOptions = { fileCount: 1, showsTimes: false, size: 'quick', name: null };
 
 function reportOf(options: Partial<ReportOptions>, outcome: TestResult['outcome']) {
   let text = '';
@@ -18,10 +18,11 @@ function reportOf(options: Partial<ReportOptions>, outcome: TestResult['outcome'
   return { text, hasPassed };
 }
 
-it('the command that repeats a failed test finds it, also if it exists only with --all', () => {
+it('the command that repeats a failed test finds it, also if it exists only in a longer run', () => {
   const repeat = "sim/seeds --name 'isn'\\''t zero'\n";
   assert.ok(reportOf({}, 'failed').text.includes(`npm test -- ${repeat}`));
-  assert.ok(reportOf({ runsAll: true }, 'failed').text.includes(`npm test -- --all ${repeat}`));
+  for (const size of ['all', 'release'] as const)
+    assert.ok(reportOf({ size }, 'failed').text.includes(`npm test -- --${size} ${repeat}`));
 });
 
 it('a name that no test has is a failure', () => {

@@ -1,3 +1,4 @@
+import type { Size } from '../amount.ts';
 import { type Costs, costsText } from './costs.ts';
 import type { TestResult } from './messages.ts';
 import { seconds } from './seconds.ts';
@@ -17,8 +18,8 @@ export interface ReportOptions {
   readonly fileCount: number;
   /** Prints the costliest files and tests. */
   readonly showsTimes: boolean;
-  /** Some tests exist only with `--all`. */
-  readonly runsAll: boolean;
+  /** Some tests exist only with `--all` or `--release`. */
+  readonly size: Size;
   /** The text that selects tests by their names; null: all tests run. */
   readonly name: string | null;
 }
@@ -112,7 +113,8 @@ export class Report {
   /** The command that runs only this file or test. */
   private repeat(file: string, name: string | null = null): string {
     const path = file.replace(/\.test\.js$/, '');
-    const command = `npm test -- ${this.options.runsAll ? '--all ' : ''}${path}`;
+    const { size } = this.options;
+    const command = `npm test -- ${size === 'quick' ? '' : `--${size} `}${path}`;
     return name === null ? command : `${command} --name '${name.replaceAll("'", "'\\''")}'`;
   }
 

@@ -29,22 +29,6 @@ export function needOf(files: readonly string[]): Need | null {
   return files.every((file) => NEEDS_NO_BUNDLE.test(file)) ? null : 'product';
 }
 
-/** What promises a time, such as no election under load, which a busy neighbour could break. */
-const ALONE = [
-  'real/matrix/matrix',
-  'real/server/attacks',
-  'real/server/busy-node',
-  'real/cli/explain',
-  'real/replica/half-working',
-  'real/replica/long-script',
-  'real/redis/sentinel/clients',
-  'real/redis/tools',
-  'real/replica/slow-links',
-];
-
-/** Whether this file runs after the others, with the machine to itself. */
-export const runsAlone = (file: string): boolean => ALONE.includes(file.replace(/\.test\.js$/, ''));
-
 /** What takes longest. It runs first, so that no core idles at the end. */
 const LONGEST = ['sim/seeds', 'sim/', 'real/', 'storage/'];
 

@@ -100,7 +100,7 @@ describe('joining a cluster', () => {
     const watch = new Stopwatch();
     await joinCluster({ nodes, self, replaces: null }, (line) => lines.push(line));
     assert.match(lines[0]!.message, /only accepts connections with TLS.* Add --tls-ca/);
-    assert.ok(watch.stop() < 900);
+    watch.stopWithin(900);
     tlsOnly.close();
     server.close();
   });

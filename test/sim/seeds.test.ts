@@ -16,7 +16,7 @@ import { CI_SEEDS } from './ci-seeds.ts';
 prepareForRuns();
 
 /** The same seeds in each run, so that a failure is caused by a change. */
-const SEEDS = amount('DKVS_SIM_SEEDS', 3, CI_SEEDS.clusters, 6 * ROUND_SEEDS);
+const SEEDS = amount('DKVS_SIM_SEEDS', 1, CI_SEEDS.clusters, 6 * ROUND_SEEDS);
 const isRound = SEEDS >= ROUND_SEEDS;
 /** A few seeds are also short, because most bugs show within the first seconds. */
 const SECONDS = amount('DKVS_SIM_SECONDS', isRound ? defaultSettings.seconds : 6);
@@ -55,7 +55,11 @@ describe('simulated clusters', { concurrency: SEEDS > HERE_MAX ? THREADS : 1 }, 
 test('so many simulated clusters cover everything that they should', {
   skip: !isRound && `fewer than ${ROUND_SEEDS} seeds`,
 }, () => {
-  assert.deepEqual(all.missing, [], 'never happened in any run');
+  assert.deepEqual(
+    all.missing,
+    [],
+    'never happened in any run. Give each a directed run (docs/internals/simulation.md#a-round)',
+  );
 });
 
 test('a cluster that is upgraded to the next release is recovered with that build', async () => {

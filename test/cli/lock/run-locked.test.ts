@@ -7,7 +7,7 @@ import { LockLog } from '../../../src/cli/lock/lock-log.ts';
 import { type LockOptions, runLocked } from '../../../src/cli/lock/run-locked.ts';
 import { SleepingClock } from '../../../src/host/sleeping-clock.ts';
 import { slow } from '../../amount.ts';
-import { Stopwatch } from '../../stopwatch.ts';
+import { assertInTime, Stopwatch } from '../../stopwatch.ts';
 import { missingTool } from '../../tools.ts';
 import { until } from '../../until.ts';
 import { FakeIo } from '../fake-io.ts';
@@ -139,7 +139,7 @@ describe('a command under a lock', {
     cluster.value = 'another';
     const watch = new Stopwatch();
     assert.equal(await exitCode, 125);
-    assert.ok(watch.stop() < 5000);
+    watch.stopWithin(5000);
     assert.equal(written(), 'told\n');
     assert.deepEqual(kinds(), ['acquired', 'lost']);
     assert.equal(cluster.value, 'another');
@@ -156,7 +156,7 @@ describe('a command under a lock', {
     );
     cluster.isDown = true;
     assert.equal(await exitCode, 125);
-    assert.ok(performance.now() < cluster.expiresAtMs);
+    assertInTime(performance.now(), cluster.expiresAtMs);
     assert.deepEqual(kinds(), ['acquired', 'not-renewed', 'lost']);
   });
 

@@ -354,7 +354,7 @@ describe('the prompt', () => {
     );
     const watch = new Stopwatch();
     await person.types(`${CTRL_C}GET slow${TAB}er`, 'n1 leader t7> GET slower');
-    assert.ok(watch.stop() < 1500);
+    watch.stopWithin(1500);
     const scans = server.received.filter(([name]) => name === 'SCAN');
     assert.deepEqual(scans[0]!.slice(0, 4), ['SCAN', '0', 'MATCH', 'user*']);
   });

@@ -4,6 +4,7 @@ import { type } from 'arktype';
 import * as v from 'valibot';
 import { z } from 'zod';
 import type { Database, Hash, Queue, Schema, TypedMap } from '../../../src/api/index.ts';
+import { Prng } from '../../../src/base/prng.ts';
 import { startWorld, type World } from '../test-world.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: each row has values of its own shape.
@@ -513,7 +514,8 @@ describe('a schema of a real library', () => {
 
   it('warns when it stores a random fallback', async () => {
     await db.map('random').set('', { n: 0, id: 'old' });
-    const map = db.map('random', { schema: z.object({ n, id: n.catch(Math.random) }) });
+    const random = new Prng(1);
+    const map = db.map('random', { schema: z.object({ n, id: n.catch(() => random.float()) }) });
     assert.deepEqual(await map.update('', count), await map.get(''));
     assert.match(world.warnings.at(-1)!, /random hides the stored id\./);
   });

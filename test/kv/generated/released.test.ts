@@ -105,12 +105,12 @@ describe('this build and the released one agree', { skip }, () => {
     builds.push(await loadBuild(THIS_BUILD), await loadRelease());
   });
 
-  it('on the largest transactions and scripts at feature levels 8 to 10', () => {
-    for (const level of [8, 9, 10])
+  it('on the largest transactions and scripts at feature levels 8 to 11', () => {
+    for (const level of [8, 9, 10, 11])
       for (const scenario of LARGEST_ENTRIES) compare(scenario, builds, level);
   });
 
-  for (const level of [10, 9, 8, 7, 6]) {
+  for (const level of [11, 10, 9, 8, 7, 6]) {
     for (const [what, draw] of Object.entries(DRAWS)) {
       it(`on ${what} at feature level ${level}`, () => {
         runSeeds(

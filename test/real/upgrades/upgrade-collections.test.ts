@@ -16,6 +16,7 @@ const LEVELS = [
   [RELEASES[3], 8],
   [RELEASES[4], 9],
   [RELEASES[5], 10],
+  [RELEASES[6], 11],
 ] as const;
 const WORKERS = 3;
 /** Rounds of each worker between two steps of the upgrade. The collections soon become large ones. */

@@ -1,0 +1,79 @@
+// The stages of `.ci/run` that run tests. `npm test -- --stage NAME` runs one of them.
+
+export interface Stage {
+  /** Whether every change must pass it. The others run with `.ci/run --full`. */
+  readonly isInGate: boolean;
+  /** Whether its files run one at a time, because a busy neighbour could break their promises. */
+  readonly runsAlone: boolean;
+  /** Beginnings of paths below test/. A file belongs to the stage with the longest match. */
+  readonly paths: readonly string[];
+  /** Files of the gate that run again here, to check their limits on time (../stopwatch.ts). */
+  readonly repeats: readonly string[];
+}
+
+const stage = (paths: readonly string[], more: Partial<Stage> = {}): Stage => ({
+  isInGate: false,
+  runsAlone: false,
+  paths,
+  repeats: [],
+  ...more,
+});
+
+export const STAGES: Readonly<Record<string, Stage>> = {
+  modules: stage(['', 'real/matrix/rates'], { isInGate: true }),
+  seeds: stage(['sim/seeds', 'sim/explore/', 'raft/torture'], { isInGate: true }),
+  processes: stage(
+    [
+      'real/basic/',
+      'real/replica/kills',
+      'real/strace/strace',
+      'real/upgrades/',
+      'real/redis/replies',
+      'real/redis/collections',
+      'real/redis/newer-commands',
+      'real/redis/scripts',
+      'real/redis/transactions',
+    ],
+    { isInGate: true },
+  ),
+  nodes: stage(['real/']),
+  library: stage(['real/api/', 'real/client/', 'real/service/']),
+  redis: stage(['real/redis/']),
+  browser: stage(['page/browser/', 'real/page/']),
+  timing: stage(
+    [
+      'real/cli/explain',
+      'real/redis/sentinel/clients',
+      'real/redis/tools',
+      'real/replica/half-working',
+      'real/replica/long-script',
+      'real/replica/slow-links',
+      'real/server/attacks',
+      'real/server/busy-node',
+    ],
+    {
+      runsAlone: true,
+      repeats: [
+        'cli/lock/run-locked.test.js',
+        'cli/prompt/prompt.test.js',
+        'host/lock.test.js',
+        'host/network.test.js',
+        'host/peers.test.js',
+        'server/join-cluster.test.js',
+      ],
+    },
+  ),
+  matrix: stage(['real/matrix/'], { runsAlone: true }),
+};
+
+/** The stage that a compiled test file belongs to. */
+export function stageOf(file: string): Stage {
+  const matchLength = ({ paths }: Stage) =>
+    Math.max(...paths.map((path) => (file.startsWith(path) ? path.length : -1)));
+  return Object.values(STAGES).reduce((best, one) =>
+    matchLength(one) > matchLength(best) ? one : best,
+  );
+}
+
+export const isRunBy = (stage: Stage, file: string): boolean =>
+  stageOf(file) === stage || stage.repeats.includes(file);

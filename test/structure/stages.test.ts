@@ -1,0 +1,137 @@
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, join } from 'node:path';
+import { before, describe, it } from 'node:test';
+import { slow } from '../amount.ts';
+import { STAGES, stageOf } from '../runner/stages.ts';
+import { isForEverybody, testFilesIn } from '../runner/test-files.ts';
+import { missingTool } from '../tools.ts';
+import { importsOf, ROOT, type SourceFile, sourcesBelow } from './sources.ts';
+
+const { readMutants }: { readMutants(): { suite: string | null }[] } = await import(
+  join(ROOT, 'scripts', 'mutants.mjs')
+);
+const files = testFilesIn(join(ROOT, 'build', 'tests'));
+const isInGate = (file: string) => stageOf(file).isInGate;
+const sourceOf = (file: string) => `test/${file.replace(/\.js$/, '.ts')}`;
+const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
+
+it('each path of a stage names a test file', () => {
+  const paths = Object.values(STAGES).flatMap(({ paths, repeats }) => [...paths, ...repeats]);
+  assert.deepEqual(
+    paths.filter((path) => !files.some((file) => file.startsWith(path))),
+    [],
+  );
+});
+
+describe('the gate', () => {
+  it('has the files of npm test, and the tests and seeds that catch the planted bugs', () => {
+    const suites = readMutants().flatMap(({ suite }) => suite ?? []);
+    const needed = [
+      ...files.filter(isForEverybody),
+      ...suites,
+      'sim/seeds.test.js',
+      'raft/torture.test.js',
+    ];
+    assert.deepEqual(
+      needed.filter((file) => !files.includes(file) || !isInGate(file)),
+      [],
+    );
+  });
+
+  it('names the exact version of each package from conda-forge', () => {
+    const [tools] = /^use_gate_tools.*?^}/ms.exec(read('.ci/tools').replaceAll('\\\n', ''))!;
+    const packages = [...tools.matchAll(/from_conda \w+ (.*)/g)].flatMap(([, words]) =>
+      words!.split(/ +/),
+    );
+    assert.ok(packages.length > 0);
+    for (const name of packages) assert.match(name, /==[\d.]+$/);
+  });
+});
+
+describe('the tests of the gate, with their helpers,', { skip: slow }, () => {
+  const used = new Set<SourceFile>();
+  const pathsWith = (pattern: RegExp) =>
+    [...used]
+      .filter(({ text }) => pattern.test(text))
+      .map(({ path }) => path)
+      .sort();
+
+  before(() => {
+    const sources = new Map(sourcesBelow('test').map((file) => [file.path, file]));
+    const use = (path: string) => sources.has(path) && used.add(sources.get(path)!);
+    for (const file of files.filter(isInGate)) use(sourceOf(file));
+    for (const file of used) for (const { target } of importsOf(file)) use(target);
+  });
+
+  it('draw no unseeded numbers, except to look for free ports', () => {
+    const unseeded = /Math\.random[()]|\b(random(Bytes|Int|UUID|Fill|FillSync)|getRandomValues)\(/;
+    assert.deepEqual(pathsWith(unseeded), ['test/real/ports.ts']);
+  });
+
+  it('leave limits on wall time to the stage `timing`', () => {
+    const repeated = STAGES['timing']!.repeats.map(sourceOf);
+    assert.deepEqual(
+      pathsWith(/\b(stopWithin|assertInTime)\(/),
+      [...repeated, 'test/stopwatch.ts'].sort(),
+    );
+    const direct = /assert\.ok\(\s*(performance|Date)\.now\(\)[^,;>]* </;
+    assert.deepEqual(pathsWith(direct), ['test/until.ts']);
+  });
+});
+
+describe('.ci/run', { skip: missingTool('bash', 'cat', 'dirname', 'mkdir', 'tail', 'tee') }, () => {
+  /** Runs a copy of the script whose commands only print themselves, and fail if they match `failing`. */
+  function run(args: readonly string[], failing = 'nothing') {
+    const root = mkdtempSync(join(tmpdir(), 'dkvs ci-'));
+    const folder = join(root, '.ci');
+    mkdirSync(folder);
+    copyFileSync(join(ROOT, '.ci', 'run'), join(folder, 'run'));
+    writeFileSync(join(folder, 'tools'), '');
+    for (const name of ['npm', 'quick', 'use_gate_tools', 'use_all_tools', 'use_programs']) {
+      const script = `#!/bin/sh\necho ${name} "$@"\ncase "${name} $*" in *${failing}*) exit 1; esac\n`;
+      writeFileSync(join(folder, name), script, { mode: 0o755 });
+    }
+    const env = { PATH: folder + delimiter + process.env['PATH'] };
+    return spawnSync('bash', [join(folder, 'run'), ...args], { env, encoding: 'utf8' });
+  }
+  const testStagesIn = (output: string) => output.match(/(?<=--stage )\w+/g) ?? [];
+  const all = Object.keys(STAGES);
+
+  it('runs the stages of the gate, and all of them with --full or --release', () => {
+    const { stdout, status } = run([]);
+    assert.equal(status, 0);
+    assert.match(stdout, /^quick$.*^npm run check$/ms);
+    assert.deepEqual(
+      testStagesIn(stdout),
+      all.filter((name) => STAGES[name]!.isInGate),
+    );
+    for (const size of ['--full', '--release'])
+      assert.deepEqual(testStagesIn(run([size]).stdout), all);
+  });
+
+  it('goes on after a failed stage, and prints the command that repeats only that stage', () => {
+    const { stdout, status } = run(['--release'], 'seeds');
+    assert.equal(status, 1);
+    assert.match(stdout, /✖ seeds .*✔ instructions .*: \.ci\/run --release seeds\n$/s);
+    assert.deepEqual(run(['--release', 'seeds']).stdout.match(/^npm .*/gm), [
+      'npm test -- --release --stage seeds --times',
+    ]);
+  });
+
+  it('fails a stage whose tools are not installed, and refuses an unknown one', () => {
+    const { stdout, status } = run(['redis'], 'use_all_tools');
+    assert.deepEqual([status, testStagesIn(stdout)], [1, []]);
+    assert.equal(run(['seed']).status, 2);
+  });
+
+  it('has the stages that test/README.md describes', () => {
+    const [table] = /^\| stage \|.*?\n\n/ms.exec(read('test/README.md'))!;
+    assert.deepEqual(
+      table.match(/(?<=^\| `)\w+/gm),
+      run(['--release', '--list']).stdout.trim().split('\n'),
+    );
+  });
+});
