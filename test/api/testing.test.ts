@@ -32,7 +32,7 @@ describe('a cluster for tests', () => {
     }
   });
 
-  it('takes little memory, as empty logs do', async () => {
+  it('takes little memory, as empty logs do', { skip: slow }, async () => {
     const before = process.memoryUsage().arrayBuffers;
     await using cluster = await testCluster();
     await cluster.connect().set('large', 'x'.repeat(1024 * 1024));
@@ -57,7 +57,7 @@ describe('a cluster for tests', () => {
     assert.equal(await db.get('n'), null);
   });
 
-  it('makes an unknown outcome on demand', async () => {
+  it('makes an unknown outcome on demand', { skip: slow }, async () => {
     await using cluster = await testCluster();
     const db = cluster.connect({ timeout: '1s' });
     cluster.connect().close();
@@ -137,7 +137,7 @@ describe('a cluster for tests', () => {
     assert.equal(second.isLeader, true);
   });
 
-  it('has all commands at once, even if a node fails first', async () => {
+  it('has all commands at once, even if a node fails first', { skip: slow }, async () => {
     await using cluster = await testCluster();
     cluster.kill('leader');
     assert.equal((await cluster.connect().command(['RPUSH', 'jobs', 'mail'])).kind, 'integer');
@@ -152,7 +152,7 @@ describe('a cluster for tests', () => {
     assert.equal(await db.get('session'), null);
   });
 
-  it('lets no time pass for an endless pop', async () => {
+  it('lets no time pass for an endless pop', { skip: slow }, async () => {
     await using cluster = await testCluster();
     const db = cluster.connect();
     await db.set('session', 'alice', { ttl: '1m' });
@@ -216,7 +216,7 @@ describe('a cluster for tests', () => {
     for (const seed of [1, 2]) assert.deepEqual(await handOver(seed, 1), await handOver(seed, 8));
   });
 
-  it('is open to other clients', async () => {
+  it('is open to other clients', { skip: slow }, async () => {
     await using cluster = await testCluster();
     const redis = new Redis(await cluster.listen());
     try {

@@ -4,6 +4,7 @@ import { families, removal } from '../../bench/complexity/cases.ts';
 import { causesOfGrowth } from '../../bench/complexity/growth.ts';
 import { requestsOf } from '../../bench/complexity/measure.ts';
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
+import { slow } from '../amount.ts';
 import { machineOfLevel } from '../kv/snapshots.ts';
 import { TestMachine } from '../kv/test-machine.ts';
 
@@ -17,7 +18,9 @@ test('a cost is marked if it grows faster than that of Redis', () => {
   assert.deepEqual(causesOfGrowth({ ...flat, beside: 200 }, flat), ['unrelated data']);
 });
 
-test('the cases about collections succeed, and leave the size of their data as it was', () => {
+test('the cases about collections succeed, and leave the size of their data as it was', {
+  skip: slow,
+}, () => {
   const lengths = { lists: 'LLEN', sets: 'SCARD', 'sorted sets': 'ZCARD', streams: 'XLEN' };
   for (const [name, length] of Object.entries(lengths)) {
     const family = families.find((each) => each.name === name)!;

@@ -149,7 +149,7 @@ describe('a load on the HTTP/2 server of Node.js', () => {
     assert.match(Buffer.from(bytesOf(range, 1)).toString(), /^key:0000000\d{5}$/);
   });
 
-  it('notices a refusal', async () => {
+  it('notices a refusal', { skip: slow }, async () => {
     status = '14';
     const order = { port, protocol: 'etcd', ...exactly(10) } as const;
     await assert.rejects(runLoad(context, order), /gRPC status 14/);

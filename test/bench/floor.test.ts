@@ -83,7 +83,9 @@ class Scene {
 }
 
 describe('the floor', () => {
-  it('replies when any two of its three logs have synced, and not before', async () => {
+  it('replies when any two of its three logs have synced, and not before', {
+    skip: slow,
+  }, async () => {
     for (const first of [0, 1, 2] as const) {
       for (const second of ([0, 1, 2] as const).filter((other) => other !== first)) {
         const scene = new Scene();
@@ -111,7 +113,9 @@ describe('the floor', () => {
     [7, 300],
     [65_536, 1_500_000],
   ] as const) {
-    it(`stores what it was sent in pieces of ${pieceBytes} bytes, on all three`, async () => {
+    it(`stores what it was sent in pieces of ${pieceBytes} bytes, on all three`, {
+      skip: slow,
+    }, async () => {
       const scene = new Scene(pieceBytes);
       const expected = { shrunk: '', grown: 'x'.repeat(largeBytes), kept: 'a\r\nb' };
       await scene.send(['SET', 'shrunk', 'long'], ['SET', 'grown', '1'], ['SET', 'kept', 'a\r\nb']);

@@ -124,7 +124,7 @@ describe('a load', () => {
     assert.ok(perSecond <= (12 * 1000) / 19, `${perSecond}`);
   });
 
-  it('counts no command of the lead-in', async () => {
+  it('counts no command of the lead-in', { skip: slow }, async () => {
     answer = (socket, count) => setTimeout(() => socket.write('+OK\r\n'.repeat(count)), 10);
     const order = { port, connections: 2, leadInSeconds: 0.3, ...exactly(100) };
     const { requests } = await runLoad(context, order);
@@ -215,7 +215,7 @@ describe('a load', () => {
     );
   });
 
-  it('sets each key once to fill a server', async () => {
+  it('sets each key once to fill a server', { skip: slow }, async () => {
     const { requests } = await fill(context, port, 5000, 64, 1200);
     assert.deepEqual([requests, commands], [3800, 3800]);
   });

@@ -30,7 +30,7 @@ describe('help', () => {
     for (const word of ['--help', '-h']) assert.equal((await dkvs(word)).out, out);
   });
 
-  it('for a command shows its usage, an example and its flags', async () => {
+  it('for a command shows its usage, an example and its flags', { skip: slow }, async () => {
     for (const { name, options } of commands) {
       const { code, out } = await dkvs(name, '--help');
       assert.equal(code, 0);

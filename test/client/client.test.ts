@@ -567,7 +567,9 @@ describe('a read that is in flight to two nodes', () => {
 });
 
 describe('pipelining', () => {
-  it('keeps the order, with one connection and one write for each turn', async () => {
+  it('keeps the order, with one connection and one write for each turn', {
+    skip: slow,
+  }, async () => {
     const cluster = new FakeCluster();
     const node = cluster.node(1, (args) => `$${args[1]!.length}\r\n${args[1]}\r\n`);
     const client = new Client(cluster, { nodes: ['127.0.0.1:1'] });

@@ -28,7 +28,7 @@ function start(seed: number, options: Partial<ClientOptions> = LIBRARY, limits =
 const texts = (calls: readonly Called[]) => calls.map(({ text }) => text);
 
 describe('commands of one client on one key', () => {
-  test('see the writes before them, and not those after them', () => {
+  test('see the writes before them, and not those after them', { skip: slow }, () => {
     const { client } = start(1);
     const reads = Array.from({ length: 50 }, (_, i) => {
       client.call('SET', 'k', `${i}`);

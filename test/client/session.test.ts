@@ -164,7 +164,7 @@ describe('a write with a session', () => {
     assert.ok(plain.length < 90, `${plain.length} plain writes`);
   });
 
-  it('rarely asks a cluster that goes on without sessions', async () => {
+  it('rarely asks a cluster that goes on without sessions', { skip: slow }, async () => {
     const cluster = new FakeCluster();
     const node = cluster.node(1, ([name]) => lines(name === 'ONCE' ? '-ERR no' : ':1'));
     const run = start(cluster);

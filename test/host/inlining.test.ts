@@ -4,9 +4,10 @@ import process from 'node:process';
 import { describe, it } from 'node:test';
 import { cachedDataVersionTag } from 'node:v8';
 import { INLINING_FLAGS, inlineMore } from '../../src/host/inlining.ts';
+import { slow } from '../amount.ts';
 
 describe('the limits on inlining', () => {
-  it('are flags that this version of V8 knows', () => {
+  it('are flags that this version of V8 knows', { skip: slow }, () => {
     const { status, stderr } = spawnSync(process.execPath, [...INLINING_FLAGS, '-e', ''], {
       encoding: 'utf8',
     });

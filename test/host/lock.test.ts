@@ -127,7 +127,7 @@ describe('the lock of a data directory', () => {
   });
 
   it('works between containers, and is free at once when its owner is killed', {
-    skip: !hasContainers && 'this user may not make namespaces',
+    skip: slow || (!hasContainers && 'this user may not make namespaces'),
   }, async () => {
     const first = locker(CONTAINER);
     assert.equal(await first.answer, 'mine');

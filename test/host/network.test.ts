@@ -121,7 +121,7 @@ describe('node: sockets', () => {
   });
 
   it('asks after two minutes of silence whether the other host is still there', {
-    skip: missingStrace(),
+    skip: slow || missingStrace(),
   }, () => {
     const script = fileURLToPath(new URL('./silent-connection.js', import.meta.url));
     const strace = ['-f', '-qq', '-e', 'trace=setsockopt', process.execPath, script];

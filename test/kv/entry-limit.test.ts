@@ -6,6 +6,7 @@ import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { installNodeNative } from '../../src/host/native.ts';
 import { stampTime } from '../../src/kv/commands/command.ts';
 import type { StateMachine } from '../../src/kv/state-machine.ts';
+import { slow } from '../amount.ts';
 import { applyLines, nextEntry } from './entry-lines.ts';
 import { machineOfLevel } from './snapshots.ts';
 
@@ -53,7 +54,7 @@ describe('the memory limit in an entry', () => {
     applyLines(machine, 'SET new value');
   });
 
-  it('undoes a command that begins below it, but ends beyond its margin', () => {
+  it('undoes a command that begins below it, but ends beyond its margin', { skip: slow }, () => {
     const machine = filled();
     const script = (keys: number) =>
       `EVAL "for i=1,${keys} do redis.call('SETRANGE','k'..i,4000000,'x') end" 0`;

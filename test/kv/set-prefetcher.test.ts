@@ -5,6 +5,7 @@ import { Prng } from '../../src/base/prng.ts';
 import type { Keyspace } from '../../src/kv/memory/keyspace.ts';
 import { SetPrefetcher } from '../../src/kv/set-prefetcher.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
+import { slow } from '../amount.ts';
 import { bytes, entryAt } from './commands.ts';
 
 const setAt = (index: number, key: string): Entry =>
@@ -40,7 +41,7 @@ test('each key of a long run of SETs is prefetched once, before it is applied', 
   assert.deepEqual(hashed, keys);
 });
 
-test('a prefetch changes nothing, whatever the entries hold', () => {
+test('a prefetch changes nothing, whatever the entries hold', { skip: slow }, () => {
   const random = new Prng(1);
   const entries = Array.from({ length: 2000 }, (_, i) => setAt(i + 1, `${random.below(500)}`));
   const garbage = entries.map(({ index, record, term }) => {

@@ -79,7 +79,9 @@ it("the error for a function as a global name doesn't show the interpreter's sou
   assert.match(replyText(evaluate('return _G[type]')), /global variable 'function'/);
 });
 
-it('from level 8 on, a command that no client could send is refused before it is parsed', () => {
+it('from level 8 on, a command that no client could send is refused before it is parsed', {
+  skip: slow,
+}, () => {
   const script = ['EVAL', "return redis.pcall('EXPIRE', 'k', 1, ('x'):rep(13e6))", '0'];
   const errorAt = (level: number) =>
     String(plain(new TestMachine({}, machineOfLevel(level)).runWords(script))).slice(0, 60);

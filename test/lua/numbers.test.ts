@@ -9,6 +9,7 @@ import {
   numberToString,
 } from '../../src/lua/numbers/number-format.ts';
 import { parseNumber } from '../../src/lua/numbers/parse-number.ts';
+import { slow } from '../amount.ts';
 import { fc } from '../properties.ts';
 
 const finite = fc.double({ noNaN: true, noDefaultInfinity: true });
@@ -86,7 +87,7 @@ describe('a format', () => {
 });
 
 describe('an elementary function', () => {
-  it('agrees with JavaScript, except for the last bits', () => {
+  it('agrees with JavaScript, except for the last bits', { skip: slow }, () => {
     const base = fc.double({ min: 1e-5, max: 1e5, noNaN: true });
     const exponent = fc.double({ min: -50, max: 50, noNaN: true });
     const property = fc.property(base, exponent, (x, y) => {

@@ -5,6 +5,7 @@ import { bytesOfHex, hexOf, patternOf, piecesOf, textOf } from '../../src/page/d
 import { brokenJson, formatJson, pagesOf } from '../../src/page/data/formats.ts';
 import { KeyScan } from '../../src/page/data/key-scan.ts';
 import { KeyTree } from '../../src/page/data/key-tree.ts';
+import { slow } from '../amount.ts';
 
 describe('an edited value', () => {
   it('is broken JSON only if it is meant to be JSON', () => {
@@ -27,7 +28,7 @@ describe('bytes on the data page', () => {
     assert.deepEqual(texts, ['a\tb\r\n', 'ä', '\ufeffa', null, null, null]);
   });
 
-  it('never look like other bytes, and come back from hex', () => {
+  it('never look like other bytes, and come back from hex', { skip: slow }, () => {
     const random = new Prng(1);
     const parts = ['a', '\\', 'n', '\n', '\xc3', '\xa4', '\xed', '\xa0', '\x80', '\xe2', '\x8b'];
     const seen = new Map<string, string>();
@@ -114,7 +115,9 @@ describe('the scan of the data page', () => {
     assert.ok(scan.keys.has('1000001') && !scan.keys.has('996000'));
   });
 
-  it('finds every folder among many keys, and only counts most keys of a large one', async () => {
+  it('finds every folder among many keys, and only counts most keys of a large one', {
+    skip: slow,
+  }, async () => {
     const { scan, finish } = scanOf(200_000, (n) => (n <= 2 ? `config:${n}` : `session:${n}`));
     scan.scanAll();
     await finish();

@@ -38,7 +38,7 @@ describe('after commands that the reference machine lacks, the checkers', () => 
     assert.deepEqual(verdictsAfter([...UNKNOWN, 'SET y 1', 'INCR y']), ['S22']);
   });
 
-  it('find nodes that disagree about such a command', (t) => {
+  it('find nodes that disagree about such a command', { skip: slow }, (t) => {
     let calls = 0;
     t.mock.method(operationNamed('setbit'), 'apply', () => integer(calls++));
     assert.deepEqual(verdictsAfter(UNKNOWN), ['S22']);

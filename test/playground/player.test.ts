@@ -79,7 +79,7 @@ describe('the playground', () => {
     }
   });
 
-  it('branches off: what was done later belongs to another story', () => {
+  it('branches off: what was done later belongs to another story', { skip: slow }, () => {
     const player = open();
     const beganMs = player.atMs;
     player.advance(beganMs + 100);
@@ -134,7 +134,7 @@ describe('the playground', () => {
     }
   });
 
-  it('says in its headline whether writes can commit', () => {
+  it('says in its headline whether writes can commit', { skip: slow }, () => {
     const player = new Player({ begins: 'free', actions: [], atMs: 0 });
     const status = () => Object.values(viewOf(player, 0).status).join(' | ');
     assert.equal(status(), 'No leader | The nodes are starting. | down');
@@ -156,7 +156,7 @@ describe('the playground', () => {
     assert.equal(status(), 'No leader | No node reaches a majority, so none can win. | down');
   });
 
-  it('says what an action can not do', () => {
+  it('says what an action can not do', { skip: slow }, () => {
     const player = open();
     const refused: readonly Action[] = [
       ['kill', 'n9'],

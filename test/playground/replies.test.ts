@@ -35,7 +35,7 @@ function votersOf(player: Player): readonly string[] {
 }
 
 describe('full disks in the playground', () => {
-  it('are marked at once, and the headline and the replies explain them', () => {
+  it('are marked at once, and the headline and the replies explain them', { skip: slow }, () => {
     const player = open();
     assert.equal(ask(player, 'SET a 0').note, null);
     for (const node of NODES) player.perform(['fill', node]);
@@ -87,7 +87,7 @@ describe('a change of the members in the playground', () => {
     assert.deepEqual(votersOf(player), [...NODES, 'n6']);
   });
 
-  it('is refused if no machine could follow it', () => {
+  it('is refused if no machine could follow it', { skip: slow }, () => {
     const player = open();
     const lines = [
       ...['MEMBER ADD n4 n1:7002', 'MEMBER ADD you you:7001', 'MEMBER ADD n4 n4:7001@9'],

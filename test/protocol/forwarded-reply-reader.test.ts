@@ -7,6 +7,7 @@ import * as reply from '../../src/base/reply.ts';
 import { RESULT_MARK } from '../../src/protocol/cluster-error.ts';
 import { ForwardedReplyReader } from '../../src/protocol/resp/forwarded-reply-reader.ts';
 import { RespWriter } from '../../src/protocol/resp/reply-writer.ts';
+import { slow } from '../amount.ts';
 
 const LEAVES: readonly reply.Reply[] = [
   reply.OK,
@@ -52,7 +53,7 @@ function written(replies: readonly reply.Reply[]): Uint8Array {
 }
 
 describe("the reader of a leader's replies", () => {
-  test('returns what the leader has written, wherever the chunks end', () => {
+  test('returns what the leader has written, wherever the chunks end', { skip: slow }, () => {
     const random = new Prng(1);
     const replies = Array.from({ length: 500 }, () => {
       const one = anyReply(random, 4);
@@ -75,7 +76,7 @@ describe("the reader of a leader's replies", () => {
     assert.deepEqual(read, replies);
   });
 
-  test('makes no object for each element of a long reply', () => {
+  test('makes no object for each element of a long reply', { skip: slow }, () => {
     const bytes = written([reply.array(new Array(100_000).fill(reply.bulk('x')))]);
     const reader = new ForwardedReplyReader();
     reader.feed(bytes);

@@ -224,7 +224,7 @@ describe('frames: every kind', () => {
     );
   });
 
-  it('is decoded from pieces of every size', () => {
+  it('is decoded from pieces of every size', { skip: slow }, () => {
     const frames = images.map(({ frame }) => frame);
     for (let size = 1; size < 200; size++) assert.deepEqual(readAll(split(stream, size)), frames);
   });

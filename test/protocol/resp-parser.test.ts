@@ -5,6 +5,7 @@ import { checkLimits, defaultLimits } from '../../src/base/limits.ts';
 import { type Request, RespParser, requestLimits } from '../../src/protocol/resp/request-parser.ts';
 import type { Excess } from '../../src/protocol/resp/request-skipper.ts';
 import { splitInline } from '../../src/protocol/resp/typed-line.ts';
+import { slow } from '../amount.ts';
 import { fc } from '../properties.ts';
 import { anyCuts, byteByByte, bytes, cutAt, pullAll, request } from './chunks.ts';
 
@@ -61,7 +62,7 @@ test('empty requests are ignored: *0, *-1, empty lines', () => {
   assert.deepEqual(parseEveryWay(stream), { requests: [['PING']], error: null });
 });
 
-test('many empty requests use no memory, and end the turn after some', () => {
+test('many empty requests use no memory, and end the turn after some', { skip: slow }, () => {
   for (const empty of ['*0\r\n', '\r\n', '\n', '*-1\r\n', '   \r\n', '*-2147483648\r\n']) {
     const parser = new RespParser(requestLimits(defaultLimits));
     const chunk = bytes(empty.repeat(Math.floor(65_536 / empty.length)));
@@ -170,7 +171,7 @@ test('nothing is read after a protocol error', () => {
   assert.equal(parser.unread, 0);
 });
 
-test('an oversized request is skipped, and later ones are read', () => {
+test('an oversized request is skipped, and later ones are read', { skip: slow }, () => {
   const long = 'v'.repeat(5001);
   const most = 'v'.repeat(4990);
   const many = Array.from({ length: 1000 }, () => 'x');
@@ -212,7 +213,7 @@ test('skipped requests are checked as strictly as others', () => {
   }
 });
 
-test('unbalanced quotes end the stream in skipped lines too', () => {
+test('unbalanced quotes end the stream in skipped lines too', { skip: slow }, () => {
   const { inlineBytesMax } = limits;
   const piece = fc.constantFrom('"', "'", '\\', ' ', 'a', '\\"', "\\'", '" ', "' ");
   const lines = fc.array(piece, { minLength: 5, maxLength: 30 }).map((pieces) => pieces.join(''));

@@ -177,7 +177,7 @@ function asRead(reply: Reply, protocol: ProtocolVersion): RespValue {
 
 const byKind = (key: string, value: unknown) => (typeof value === 'bigint' ? key : value);
 
-test('a long packed reply is written like its objects, whatever it mixes', () => {
+test('a long packed reply is written like its objects, whatever it mixes', { skip: slow }, () => {
   const text = (length: number) =>
     bulk(Array.from({ length }, (_, i) => String.fromCharCode((i * 7 + length) % 256)).join(''));
   const items = Array.from({ length: 3000 }, (_, i): Reply => {

@@ -7,6 +7,7 @@ import type { Entry } from '../../src/base/entry.ts';
 import { index } from '../../src/base/ids.ts';
 import { main } from '../../src/cli/main.ts';
 import { acquireDirectoryLock } from '../../src/host/lock.ts';
+import { slow } from '../amount.ts';
 import { FakeIo } from '../cli/fake-io.ts';
 import { clusterOf, logOf, MemberDirectory, votersIn } from './member-directory.ts';
 
@@ -77,7 +78,9 @@ describe('dkvs recover', () => {
     assert.equal((await rescued(cluster)).state, 'a=x b=y');
   });
 
-  it('keeps what is known to be committed, even if another log has a higher term', async () => {
+  it('keeps what is known to be committed, even if another log has a higher term', {
+    skip: slow,
+  }, async () => {
     const lone = member(1, logOf(five, '1:a=x 2:b=lost'));
     const { state, out } = await rescued(lone, member(2, logOf(five, '1:a=x 1:b=y'), 3));
     assert.equal(state, 'a=x b=y');
@@ -92,7 +95,9 @@ describe('dkvs recover', () => {
     assert.equal(bySnapshot.state, 'a=x b=y', 'a snapshot has only what is committed');
   });
 
-  it('refuses sources whose committed entries conflict, and takes each alone', async () => {
+  it('refuses sources whose committed entries conflict, and takes each alone', {
+    skip: slow,
+  }, async () => {
     const [ours, theirs] = [logOf(five, '1:a=x 1:b=y 1:c=y'), logOf(five, '1:a=x 2:b=z')];
     const compacted = new MemberDirectory(1).write(ours, 4).snapshot(ours, five);
     const backupOfLog = async (log: readonly Entry[]) => {
@@ -124,7 +129,9 @@ describe('dkvs recover', () => {
     assert.doesNotMatch(err, /corrupt/);
   });
 
-  it('leaves out what a majority of the logs shows to be unacknowledged', async () => {
+  it('leaves out what a majority of the logs shows to be unacknowledged', {
+    skip: slow,
+  }, async () => {
     const long = member(1, logOf(five, '1:a=x 1:b=y 1:c=z'));
     const others = [2, 3, 4].map((id) => member(id, logOf(five, '1:a=x')));
     const { state, out, err } = await rescued(long, ...others);
@@ -134,7 +141,9 @@ describe('dkvs recover', () => {
     assert.equal(three.state, 'a=x b=y c=z', 'the two missing members may have them too');
   });
 
-  it('counts the voters of the latest configuration, not members that have left', async () => {
+  it('counts the voters of the latest configuration, not members that have left', {
+    skip: slow,
+  }, async () => {
     // The voters were n1, n2 and n3, then n1, n4 and n5.
     const [before, during, after] = [votersIn('123'), votersIn('145', '123'), votersIn('145')];
     const log = logOf(before, '1:a=x', during, after, '1:b=y');

@@ -59,7 +59,7 @@ describe('a backup', () => {
     assert.equal(out.split('\n').length, 5);
   });
 
-  it('can come from standard input, compressed or not', async () => {
+  it('can come from standard input, compressed or not', { skip: slow }, async () => {
     writeFileSync('small', small);
     const expected = await restored('small', 1);
     for (const input of [small, gzipSync(small)]) {

@@ -107,7 +107,7 @@ for (const isInMemory of [true, false]) {
     if (!isInMemory) assert.equal(log.reads, 2, 'what was read is kept');
   });
 
-  test(`cheap commands take one turn, from ${place}`, () => {
+  test(`cheap commands take one turn, from ${place}`, { skip: slow }, () => {
     const log = new Log(isInMemory);
     for (let i = 0; i < 5000; i++) log.add(`INCR key:${i % 10}`);
     assert.equal(log.runAll().length, isInMemory ? 1 : 2);

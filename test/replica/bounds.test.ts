@@ -143,7 +143,9 @@ describe('limits', () => {
     );
   });
 
-  test('a client that pipelines long commands leaves room in the log for others', () => {
+  test('a client that pipelines long commands leaves room in the log for others', {
+    skip: slow,
+  }, () => {
     const limits = { ...smallLimits, clientPipelineBytesMax: 64 * 1024 };
     const world = new World(6, 3, limits);
     world.startAll();
@@ -163,7 +165,9 @@ describe('limits', () => {
     assert.equal(count(greedy, /^\+OK$/), 100);
   });
 
-  test('a client is disconnected when one turn gives it too much unread output', () => {
+  test('a client is disconnected when one turn gives it too much unread output', {
+    skip: slow,
+  }, () => {
     const bounds = { clientPauseOutputBytes: 128 * 1024, clientOutputBytesMax: 256 * 1024 };
     const ofAll = { clientStrangersBytesMax: 256 * 1024, clientsBytesMax: 512 * 1024 };
     const limits = { ...smallLimits, ...bounds, ...ofAll };

@@ -15,7 +15,7 @@ const roles = ({ replica }: Node) =>
   replica!.view.raft!.status.membership.voters.map((id) => replica!.view.memberOf(id)!.name).join();
 
 describe('a running cluster', () => {
-  it('gets a fourth member, which votes once it has caught up', () => {
+  it('gets a fourth member, which votes once it has caught up', { skip: slow }, () => {
     const { world, client } = started();
     for (let i = 0; i < 50; i++) client.ask('SET', `k${i}`, 'v');
     const four = add(world, client, 'n4');
@@ -153,7 +153,7 @@ describe('a running cluster', () => {
     assert.ok(world.until(() => client.replies.at(-1)?.kind === 'array'));
   });
 
-  it('changes its members one after the other', () => {
+  it('changes its members one after the other', { skip: slow }, () => {
     const { world, client } = started();
     const [two, three] = world.followers;
     client.send('MEMBER', 'REMOVE', two!.member.name);

@@ -79,7 +79,9 @@ function assertStaysRefused(world: World, victim: Node): void {
 }
 
 describe('an old copy of a data directory', () => {
-  test('from one start ago, which has the same count after its next start, is refused at every start', () => {
+  test('from one start ago, which has the same count after its next start, is refused at every start', {
+    skip: slow,
+  }, () => {
     const { world, victim } = cluster(1);
     const copy = backUp(world, victim);
     world.kill(victim);

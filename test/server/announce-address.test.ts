@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { LogLine } from '../../src/platform/log.ts';
 import { announceAddress } from '../../src/server/joining/announce-address.ts';
+import { slow } from '../amount.ts';
 import { type Answer, FakeServer } from '../cli/fake-server.ts';
 
 /** Announces that n2 has moved, to a cluster that answers like this. */
@@ -41,7 +42,9 @@ describe('a node at another address', () => {
     );
   });
 
-  it('logs once why the cluster refuses, and tries again until it agrees', async () => {
+  it('logs once why the cluster refuses, and tries again until it agrees', {
+    skip: slow,
+  }, async () => {
     let asked = 0;
     const old = '-ERR MEMBER MOVE needs feature level 4: upgrade n3\r\n';
     const { commands, lines } = await announced(() => (asked++ < 2 ? old : '+OK\r\n'));

@@ -12,6 +12,7 @@ import {
   type ServerSettings,
   StartError,
 } from '../../src/server/open-server.ts';
+import { slow } from '../amount.ts';
 import { freePorts } from '../cli/ports.ts';
 import { members } from '../replica/peer-world.ts';
 
@@ -42,7 +43,9 @@ function start(all: readonly Member[], { name }: Member): Promise<RunningServer>
   return openServer(settings);
 }
 
-test('a first start joins after the other members have answered, and a later one at once', async () => {
+test('a first start joins after the other members have answered, and a later one at once', {
+  skip: slow,
+}, async () => {
   const all = await cluster(3);
   const first = await start(all, all[0]!);
   let hasJoined = false;

@@ -12,7 +12,9 @@ function pageOf(client: SimClient, cursor: string): { next: string; keys: string
   return { next: parts[1]!, keys };
 }
 
-test('a SCAN continues after a change of leader, a restart of all nodes, and writes', () => {
+test('a SCAN continues after a change of leader, a restart of all nodes, and writes', {
+  skip: slow,
+}, () => {
   const world = new World(21, 3);
   world.startAll();
   let client = world.client(world.elect());

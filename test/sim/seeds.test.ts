@@ -9,7 +9,7 @@ import { commandOf, Report } from '../../src/cli/sim/report.ts';
 import { defaultSettings } from '../../src/sim/plan.ts';
 import { runSeed } from '../../src/sim/run.ts';
 import { ROUND_SEEDS } from '../../src/sim/themes.ts';
-import { amount } from '../amount.ts';
+import { amount, slow } from '../amount.ts';
 import { ROOT } from '../structure/sources.ts';
 import { CI_SEEDS } from './ci-seeds.ts';
 
@@ -62,7 +62,9 @@ test('so many simulated clusters cover everything that they should', {
   );
 });
 
-test('a cluster that is upgraded to the next release is recovered with that build', async () => {
+test('a cluster that is upgraded to the next release is recovered with that build', {
+  skip: slow,
+}, async () => {
   const { coverage, failure } = await runSeed({
     ...defaultSettings,
     seed: 93,
@@ -74,7 +76,9 @@ test('a cluster that is upgraded to the next release is recovered with that buil
     assert.ok(new Map(coverage).has(situation), situation);
 });
 
-test('a seed gives the same run in another process, and another seed a different one', async () => {
+test('a seed gives the same run in another process, and another seed a different one', {
+  skip: slow,
+}, async () => {
   const settings = { ...defaultSettings, seed: 11, seconds: 2 };
   const here = (await runSeed(settings)).hash;
   const args = [join(ROOT, 'bin/dkvs.mjs'), 'sim', '--seed', '11', '--seconds', '2'];

@@ -30,7 +30,7 @@ class Afterwards extends Observer {
 }
 
 describe('a simulated world', () => {
-  test('serves nearly every command without faults', () => {
+  test('serves nearly every command without faults', { skip: slow }, () => {
     const { workload, coverage } = run(() => {});
     const replies = coverage.counts.get('answer: reply') ?? 0;
     assert.ok(replies > 40 && replies > 0.8 * workload.asked, `${replies} of ${workload.asked}`);
@@ -93,7 +93,7 @@ describe('a simulated world', () => {
     assert.throws(runAll, violates('L3'));
   });
 
-  test('breaks D2 if a log becomes corrupt without a planned fault', () => {
+  test('breaks D2 if a log becomes corrupt without a planned fault', { skip: slow }, () => {
     const corrupt = (world: World) => {
       world.scheduler.at(3000, () => {
         const [victim] = world.servers;
@@ -108,7 +108,7 @@ describe('a simulated world', () => {
     assert.throws(() => run(corrupt, []), violates('D2'));
   });
 
-  test('fails if a replica throws an error', () => {
+  test('fails if a replica throws an error', { skip: slow }, () => {
     const bug = (world: World) => {
       world.scheduler.at(2000, () => {
         const { machine } = world.servers[0]!;

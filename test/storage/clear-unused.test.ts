@@ -7,6 +7,7 @@ import { PowerCut, type SimDisk } from '../../src/sim/platform/disk.ts';
 import { createDirectoryFromSnapshot } from '../../src/storage/state/create-directory.ts';
 import type { IdentityChange } from '../../src/storage/state/hard-state.ts';
 import { Storage } from '../../src/storage/storage.ts';
+import { slow } from '../amount.ts';
 import { writeSnapshot } from '../recovery/backup-file.ts';
 import { RecordingDisk } from './crash-images/recording-disk.ts';
 import {
@@ -50,7 +51,7 @@ describe('clearing the directory of a node that never had a vote', () => {
     });
   }
 
-  it('leaves it empty or complete, wherever the power is cut', () => {
+  it('leaves it empty or complete, wherever the power is cut', { skip: slow }, () => {
     const image = startedOnce({ admitted: true }).disk.image();
     const outcomes = { empty: 0, complete: 0 };
     for (let cutAfter = 1; ; cutAfter++) {

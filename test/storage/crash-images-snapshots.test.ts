@@ -296,7 +296,9 @@ test('falls back to the previous snapshot if the newest is corrupt', () => {
   });
 });
 
-test('becomes a suspect with an empty log if both snapshots are corrupt, and keeps copies', () => {
+test('becomes a suspect with an empty log if both snapshots are corrupt, and keeps copies', {
+  skip: slow,
+}, () => {
   fromSeeds((random) => {
     const image = new Map(grown(random));
     for (const [name, bytes] of image) if (snapshotIndexOf(name) > 0) bytes[600]! ^= 1;

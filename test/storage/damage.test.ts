@@ -383,7 +383,7 @@ test('finds segments that are missing, swapped, old or unlisted', () => {
 });
 
 /** The drive has sectors of 512 bytes, but rewrites eight of them together. */
-test('finds a page that the drive corrupted when the power failed', () => {
+test('finds a page that the drive corrupted when the power failed', { skip: slow }, () => {
   const DRIVE_SECTOR_BYTES = 4096;
   const prng = new Prng(4096);
   for (let round = 0; round < 50; round++) {

@@ -104,7 +104,7 @@ test('does not report corruption when such a read overlaps a write', () => {
   assert.deepEqual(result, []);
 });
 
-test('ends a read early if its segment is removed meanwhile', () => {
+test('ends a read early if its segment is removed meanwhile', { skip: slow }, () => {
   let short = 0;
   for (let steps = 0; steps < 12; steps++) {
     const { run, later } = create(limits);

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { index } from '../../src/base/ids.ts';
 import { Prng } from '../../src/base/prng.ts';
 import { segmentName } from '../../src/storage/log/segment.ts';
+import { slow } from '../amount.ts';
 import { create, entries, open, refused, suspected, vote, worldOf } from './world.ts';
 
 /** A log with two batches of entries, the first of which ends at `SECOND_BATCH`. */
@@ -53,7 +54,7 @@ test('entries are written while the end is saved, and a vote waits for one sync 
   assert.equal(run.storage.stats.syncs - before, 3);
 });
 
-test('no power cut while the end is saved makes a suspect, or loses a vote', () => {
+test('no power cut while the end is saved makes a suspect, or loses a vote', { skip: slow }, () => {
   for (let seed = 0; seed < 200; seed++) {
     const { disk, later, run } = written();
     run.storage.saveEnd();

@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { concatBytes } from '../../src/base/bytes.ts';
 import type { DiskError } from '../../src/platform/disk.ts';
 import { snapshotName } from '../../src/storage/snapshot/snapshot-file.ts';
+import { slow } from '../amount.ts';
 import {
   compact,
   contents,
@@ -65,7 +66,9 @@ test('keeps two snapshots, and the log after the older one', () => {
   assert.deepEqual(readLog(again), logOf([...all, ...more].slice(base)));
 });
 
-test('writes pieces of any length as one stream, and counts the pending bytes', () => {
+test('writes pieces of any length as one stream, and counts the pending bytes', {
+  skip: slow,
+}, () => {
   const { run } = withLog(9);
   const writer = run.storage.snapshots.begin(metaAt(9));
   const state = Uint8Array.from({ length: 700_000 }, (_, i) => i % 251);
@@ -145,7 +148,7 @@ test('sends a follower the bytes of the file in complete pieces', () => {
   assert.equal(run.storage.snapshots.newest, info, 'a bad question is no damage');
 });
 
-test('never returns corrupt pieces, and stops using the snapshot', () => {
+test('never returns corrupt pieces, and stops using the snapshot', { skip: slow }, () => {
   const { disk, run } = withLog(30);
   const older = take(run, 9);
   const info = take(run, 20);

@@ -16,6 +16,7 @@ import {
   type StateImage,
 } from '../../src/storage/state/hard-state.ts';
 import { Storage } from '../../src/storage/storage.ts';
+import { slow } from '../amount.ts';
 import {
   create,
   directory,
@@ -47,7 +48,7 @@ test('a new directory keeps its identity and counts its starts', () => {
   assert.equal(open({ disk, later }).storage.state.incarnation, 2);
 });
 
-test('a directory remembers the ids of its last starts', () => {
+test('a directory remembers the ids of its last starts', { skip: slow }, () => {
   const { disk, later, run } = create();
   run.close();
   const idOf = (start: number) => new Uint8Array(8).fill(start);
@@ -319,7 +320,7 @@ function countReads(disk: SimDisk): { count: number; bytes: number } {
   return reads;
 }
 
-test('reads little of a long log twice when it is read in pieces', () => {
+test('reads little of a long log twice when it is read in pieces', { skip: slow }, () => {
   const { disk, later, run } = create({
     ...smallLimits,
     segmentBytes: 2 ** 23,
@@ -371,7 +372,7 @@ test('a read continues where the last one ended, however small its pieces', () =
   assert.ok(reads.count <= 6 * count, `${reads.count} reads for ${count} entries`);
 });
 
-test('continues a read whose chunk ends within a header or a body', () => {
+test('continues a read whose chunk ends within a header or a body', { skip: slow }, () => {
   for (let readAheadBytes = 0; readAheadBytes < 1300; readAheadBytes += 37) {
     const { later, run } = create({ ...smallLimits, readAheadBytes });
     for (let at = 1; at <= 30; at++) {

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { it } from 'node:test';
+import { slow } from '../amount.ts';
 import { ROOT, sourcesBelow } from './sources.ts';
 
 const FOLDERS = ['src', 'test', 'bench', 'scripts', 'bin', 'docs', 'examples'];
@@ -10,7 +11,7 @@ const COMMENT = /^\s*\/\*[\s\S]*?\*\/|(?:^| )\/\/ .*$/gm;
 /** A path with one of these endings, unless it is a part of a URL or of a pattern. */
 const FILE_NAME = /(?<![\w./:*<>$-])(?:\.\.?\/)*([\w/.-]*\w\.(?:ts|mjs|md))\b/g;
 
-it('comments name only files that exist', () => {
+it('comments name only files that exist', { skip: slow }, () => {
   const below = FOLDERS.flatMap((folder) =>
     readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' }).map((path) =>
       join(folder, path),

@@ -7,6 +7,7 @@ import { defaultLimits } from '../../src/base/limits.ts';
 import { main } from '../../src/cli/main.ts';
 import { ExitCode } from '../../src/host/exit.ts';
 import { errorCode, NOT_APPLIED_CODES, unknownOutcome } from '../../src/protocol/errors.ts';
+import { slow } from '../amount.ts';
 import { FakeIo } from '../cli/fake-io.ts';
 import { allPages, page } from './documents.ts';
 import { OWN_TESTS, testOf } from './examples.ts';
@@ -38,7 +39,9 @@ async function helpOf(command: string): Promise<string> {
 }
 
 describe('the documentation', () => {
-  it('links to files and headings that exist, and that the package contains', () => {
+  it('links to files and headings that exist, and that the package contains', {
+    skip: slow,
+  }, () => {
     const packed = (path: string) =>
       manifest.files.some((entry: string) => path === entry || path.startsWith(`${entry}/`));
     for (const { path, text } of allPages()) {
@@ -75,7 +78,7 @@ describe('the documentation', () => {
     assert.ok(count > 60);
   });
 
-  it('shows only commands and flags that exist', async () => {
+  it('shows only commands and flags that exist', { skip: slow }, async () => {
     const lines = allPages()
       .flatMap(({ blocks }) => blocks)
       .filter(({ language }) => ['sh', 'console'].includes(language))
@@ -103,7 +106,9 @@ describe('the documentation', () => {
     }
   });
 
-  it('has valid shell, npm scripts and example files where a test cannot run an example', () => {
+  it('has valid shell, npm scripts and example files where a test cannot run an example', {
+    skip: slow,
+  }, () => {
     for (const { path, blocks } of allPages()) {
       for (const block of blocks.filter((one) => testOf(path, one) === 'checked')) {
         const script = block.lines.join('\n');
@@ -125,7 +130,7 @@ describe('the documentation', () => {
     }
   });
 
-  it('is named correctly by the source and the examples', () => {
+  it('is named correctly by the source and the examples', { skip: slow }, () => {
     const examples = readdirSync(join(ROOT, 'examples'), { withFileTypes: true })
       .filter((entry) => entry.isFile())
       .map(({ name }) => page(`examples/${name}`));
@@ -142,7 +147,7 @@ describe('the documentation', () => {
     assert.equal(rules('examples/prometheus.yml'), rules('docs/operating/production.md'));
   });
 
-  it('recommends only actions that exist, also in messages', async () => {
+  it('recommends only actions that exist, also in messages', { skip: slow }, async () => {
     const quoted = /["`]dkvs (wal|member|snapshot) ([a-z]+)/g;
     for (const { path, text } of [...sourcesBelow('src'), ...allPages()]) {
       for (const [found, command, action] of text.matchAll(quoted)) {

@@ -5,6 +5,7 @@ import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
 import { VERSION } from '../../src/base/version.ts';
 import { commandTable } from '../../src/cli/commands.ts';
+import { slow } from '../amount.ts';
 import { World } from '../replica/world.ts';
 import { page } from './documents.ts';
 import { ROOT } from './sources.ts';
@@ -13,7 +14,7 @@ const { referencePages }: { referencePages(): Promise<ReadonlyMap<string, string
   join(ROOT, 'scripts', 'reference-docs.mjs')
 );
 
-test('the references are up to date: `npm run docs` generates them', async () => {
+test('the references are up to date: `npm run docs` generates them', { skip: slow }, async () => {
   for (const [path, text] of await referencePages()) assert.equal(page(path).text, text, path);
 });
 

@@ -100,7 +100,9 @@ describe('.ci/run', { skip: missingTool('bash', 'cat', 'dirname', 'mkdir', 'tail
   const testStagesIn = (output: string) => output.match(/(?<=--stage )\w+/g) ?? [];
   const all = Object.keys(STAGES);
 
-  it('runs the stages of the gate, and all of them with --full or --release', () => {
+  it('runs the stages of the gate, and all of them with --full or --release', {
+    skip: slow,
+  }, () => {
     const { stdout, status } = run([]);
     assert.equal(status, 0);
     assert.match(stdout, /^quick$.*^npm run check$/ms);

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
+import { slow } from '../amount.ts';
 import { allPages } from './documents.ts';
 import { sourcesBelow } from './sources.ts';
 
@@ -29,7 +30,7 @@ const RELEASED = new RegExp(
 
 const EXEMPT = ['docs/reference/glossary.md', 'test/structure/words.test.ts'];
 
-it('the code and the manual use the words of the field', () => {
+it('the code and the manual use the words of the field', { skip: slow }, () => {
   const files = [...['src', 'test', 'bench'].flatMap(sourcesBelow), ...allPages()];
   const found = files
     .filter(({ path }) => !EXEMPT.includes(path))

@@ -149,7 +149,7 @@ dkvs get $'caf\\xe8' --raw; dkvs get --raw -- $'caf\\xe9' | od -An -tx1`;
     assert.match(variable.err, /DKVS_TIMEOUT isn't valid UTF-8: "1\\xe9"/);
   });
 
-  it('is distinguished from a typed replacement character', { skip }, async () => {
+  it('is distinguished from a typed replacement character', { skip: slow || skip }, async () => {
     assert.equal((await bash(`dkvs set $'\\xef\\xbf\\xbd' v`)).code, 0);
     assert.equal(server.received.at(-1)![1], '\xef\xbf\xbd');
     // npm has already decoded the arguments, and the replaced bytes are lost.

@@ -14,6 +14,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
 import { main } from '../../../src/cli/main.ts';
+import { slow } from '../../amount.ts';
 import { FakeIo } from '../fake-io.ts';
 
 describe('dkvs certificates', () => {
@@ -50,7 +51,7 @@ describe('dkvs certificates', () => {
     assert.ok(certificate('client.pem').verify(authority.publicKey));
   });
 
-  it('keeps the hosts until --hosts names others', async () => {
+  it('keeps the hosts until --hosts names others', { skip: slow }, async () => {
     const own = newDirectory();
     const names = () => new X509Certificate(readFileSync(join(own, 'node.pem'))).subjectAltName;
     const all = '::1,2001:db8::7,10.0.0.1,*.example.org,db-1';

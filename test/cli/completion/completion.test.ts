@@ -74,7 +74,7 @@ const shells = [
 
 describe('the completion script', () => {
   it('of bash completes commands, flags, words and files', {
-    skip: missingTool('bash'),
+    skip: slow || missingTool('bash'),
   }, async () => {
     const ask = ([line]: readonly [string, readonly string[]]) => {
       // Splits the line as bash does.

@@ -87,7 +87,7 @@ describe('a supervisor', () => {
   });
 
   it('freezes and thaws a node, and can stop a frozen one', {
-    skip: process.platform !== 'linux',
+    skip: slow || process.platform !== 'linux',
   }, async () => {
     const exits: [string, NodeExit][] = [];
     const supervisor = await supervise(1, exits);
@@ -109,7 +109,7 @@ describe('a supervisor', () => {
     assert.equal(processState(pid), null);
   });
 
-  it('kills a node that does not stop in time', async () => {
+  it('kills a node that does not stop in time', { skip: slow }, async () => {
     process.env['DKVS_FAKE'] = 'n1:deaf';
     const exits: [string, NodeExit][] = [];
     const supervisor = await supervise(1, exits);

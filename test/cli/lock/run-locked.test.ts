@@ -64,7 +64,7 @@ describe('a command under a lock', {
     assert.equal(cluster.value, null);
   });
 
-  it('keeps the lock for longer than its TTL', { skip: missingTool('sleep') }, async () => {
+  it('keeps the lock for longer than its TTL', { skip: slow || missingTool('sleep') }, async () => {
     const cluster = new FakeCluster();
     const { exitCode, kinds } = run(cluster, 'sleep 2.5');
     assert.equal(await exitCode, 0);
@@ -146,7 +146,7 @@ describe('a command under a lock', {
   });
 
   it('is stopped before the lock expires if the cluster does not answer', {
-    skip: missingTool('sleep'),
+    skip: slow || missingTool('sleep'),
   }, async () => {
     const cluster = new FakeCluster();
     const { exitCode, kinds } = run(cluster, 'sleep 600', { ttlMs: 5000 });

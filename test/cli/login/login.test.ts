@@ -8,6 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { connect } from '../../../src/api/index.ts';
 import { main } from '../../../src/cli/main.ts';
 import { mayHoldSecret } from '../../../src/cli/prompt/secrets.ts';
+import { slow } from '../../amount.ts';
 import { until } from '../../until.ts';
 import { FakeIo } from '../fake-io.ts';
 import { type Answer, bulk, FakeServer, keyspace } from '../fake-server.ts';
@@ -308,7 +309,7 @@ describe('dkvs with --user', () => {
 });
 
 describe('the prompt', () => {
-  it('asks for the password of --user before it begins', async () => {
+  it('asks for the password of --user before it begins', { skip: slow }, async () => {
     const io = new FakeIo().terminal();
     const env = { DKVS_CONNECT: server.address, DKVS_HISTORY_FILE: '', NO_COLOR: '1' };
     Object.assign(io.env, env);
@@ -330,7 +331,9 @@ describe('the prompt', () => {
 });
 
 describe('AUTH at the prompt', () => {
-  it('logs in for the rest of the session, and stays out of the history', async () => {
+  it('logs in for the rest of the session, and stays out of the history', {
+    skip: slow,
+  }, async () => {
     const io = new FakeIo().terminal();
     const historyFile = join(directory, 'history');
     Object.assign(io.env, { DKVS_CONNECT: server.address, DKVS_HISTORY_FILE: historyFile });

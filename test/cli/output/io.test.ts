@@ -41,13 +41,15 @@ async function shell(script: string): Promise<{ code: number | null; out: string
 }
 
 describe('the output of a command', () => {
-  it('reaches a slow reader completely', { skip: missingTool('bash', 'sleep', 'wc') }, async () => {
+  it('reaches a slow reader completely', {
+    skip: slow || missingTool('bash', 'sleep', 'wc'),
+  }, async () => {
     const { code, out, err } = await shell('dkvs export --from "$BACKUP" | (sleep 0.5; wc -l)');
     assert.deepEqual([code, out, err], [0, `${KEYS}`, '']);
   });
 
   it('arrives completely on standard error too', {
-    skip: missingTool('bash', 'yes', 'head', 'sleep', 'grep'),
+    skip: slow || missingTool('bash', 'yes', 'head', 'sleep', 'grep'),
   }, async () => {
     // Each invalid line prints its own error, which doesn't repeat the line.
     const bad = `yes '"' | head -n 3000`;
@@ -56,7 +58,7 @@ describe('the output of a command', () => {
   });
 
   it('is reported as incomplete if the disk is full, and the command fails', {
-    skip: missingTool('bash'),
+    skip: slow || missingTool('bash'),
   }, async () => {
     const message = 'dkvs: standard output is incomplete: no space left on device (ENOSPC)\n';
     const help = await shell('dkvs --help > /dev/full');
@@ -67,7 +69,7 @@ describe('the output of a command', () => {
   });
 
   it('is reported as incomplete if the disk has room for only a part', {
-    skip: missingTool('bash') || missingMount(),
+    skip: slow || missingTool('bash') || missingMount(),
   }, async () => {
     const disk = new SmallDisk(1);
     try {
@@ -80,14 +82,14 @@ describe('the output of a command', () => {
   });
 
   it('can be cut short by its reader without an error', {
-    skip: missingTool('bash', 'head'),
+    skip: slow || missingTool('bash', 'head'),
   }, async () => {
     const { code, out, err } = await shell('dkvs export --from "$BACKUP" | head -c 5');
     assert.deepEqual([code, out, err], [0, '{"key', '']);
   });
 
   it('does not change the exit code if standard error is lost', {
-    skip: missingTool('bash'),
+    skip: slow || missingTool('bash'),
   }, async () => {
     const { code } = await shell('dkvs nonsense 2> /dev/full');
     assert.equal(code, 2);

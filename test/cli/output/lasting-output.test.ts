@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { LastingOutput } from '../../../src/cli/output/lasting-output.ts';
+import { slow } from '../../amount.ts';
 import { missingMount, SmallDisk } from '../../real/small-disk.ts';
 import { missingTool } from '../../tools.ts';
 import { until } from '../../until.ts';
@@ -123,7 +124,7 @@ describe('the output of a process that must outlive it', () => {
   });
 
   it('completes lines in a file as soon as a full disk has room again', {
-    skip: missingMount(),
+    skip: slow || missingMount(),
   }, async () => {
     const disk = new SmallDisk(1);
     try {
@@ -164,7 +165,7 @@ describe('the output of a process that must outlive it', () => {
   });
 
   it('includes the error of a crash, after everything that a slow reader still has to read', {
-    skip: missingTool('bash', 'sleep', 'cat'),
+    skip: slow || missingTool('bash', 'sleep', 'cat'),
   }, async () => {
     const script = fileURLToPath(new URL('./crashing-command.js', import.meta.url));
     // The reader starts only when the process already waits for it.

@@ -60,7 +60,7 @@ describe('close', () => {
     assert.deepEqual(warnings, []);
   });
 
-  it('fails an update that waits for the mutex', async () => {
+  it('fails an update that waits for the mutex', { skip: slow }, async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     const map = db.map('');

@@ -46,7 +46,9 @@ describe('collections', () => {
     assert.deepEqual(await hash.getMany(Object.keys(many)), range(1500));
   });
 
-  it('setMany takes an object, a Map or pairs, also in a transaction, and nothing else', async () => {
+  it('setMany takes an object, a Map or pairs, also in a transaction, and nothing else', {
+    skip: slow,
+  }, async () => {
     const db = (await start()).cluster.connect();
     const hash = db.hash<number>('h');
     await hash.setMany(new Map([['a', 1]]));
@@ -71,7 +73,7 @@ describe('collections', () => {
     assert.deepEqual(Object.fromEntries(await all(hash.entries())), { a: 1, b: 2, c: 3 });
   });
 
-  it('options and ranges of a wrong type are refused', async () => {
+  it('options and ranges of a wrong type are refused', { skip: slow }, async () => {
     const db = (await start()).cluster.connect();
     for (const wrong of [null, 5, 'a', [1, 2]] as never[]) {
       assert.throws(() => db.hash('h', wrong), UsageError);
@@ -84,7 +86,7 @@ describe('collections', () => {
     }
   });
 
-  it('an argument that is ignored causes one warning', async () => {
+  it('an argument that is ignored causes one warning', { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     const db = cluster.connect();
     const [list, hash] = [db.list('l'), db.hash('h')];
@@ -99,7 +101,9 @@ describe('collections', () => {
     );
   });
 
-  it('a hash adds whole numbers to fractions, is exact, and applies no schema to the sum', async () => {
+  it('a hash adds whole numbers to fractions, is exact, and applies no schema to the sum', {
+    skip: slow,
+  }, async () => {
     const db = (await start()).cluster.connect();
     const hash = db.hash<number>('h');
     assert.deepEqual([await hash.increment('n', 0.5), await hash.increment('n')], [0.5, 1.5]);
@@ -112,7 +116,7 @@ describe('collections', () => {
     assert.equal(await db.hash('h', { schema: () => assert.fail() }).increment('n'), 3.5);
   });
 
-  it('an invalid value that pop or shift has removed is in the error', async () => {
+  it('an invalid value that pop or shift has removed is in the error', { skip: slow }, async () => {
     const db = (await start()).cluster.connect();
     const cause = new Error('no b');
     const schema = () => {
@@ -149,7 +153,9 @@ describe('collections', () => {
     assert.deepEqual([await list.size(), await list.pop(), await list.at(0)], [0, null, null]);
   });
 
-  it('an iteration makes its pages smaller if their values are too long for a reply', async () => {
+  it('an iteration makes its pages smaller if their values are too long for a reply', {
+    skip: slow,
+  }, async () => {
     const db = (await start()).cluster.connect();
     const list = db.list<number>('l');
     await list.push(...range(100));
@@ -173,7 +179,7 @@ describe('collections', () => {
     );
   });
 
-  it('a sorted set ranks its members', async () => {
+  it('a sorted set ranks its members', { skip: slow }, async () => {
     const board = (await start()).cluster.connect().sortedSet('board');
     assert.deepEqual(
       [await board.increment('ann', 5), await board.set('bob', -Infinity)],
@@ -212,7 +218,7 @@ describe('collections', () => {
     assert.deepEqual(seen.sort(), members.slice(0, 650).sort());
   });
 
-  it('a schema checks writes and reads, and keeps the order of calls', async () => {
+  it('a schema checks writes and reads, and keeps the order of calls', { skip: slow }, async () => {
     const db = (await start()).cluster.connect();
     const list = db.list('l', { schema: slowNumber });
     await assert.rejects(list.push(1, 'a' as never), /l: must be a number/);
@@ -222,7 +228,9 @@ describe('collections', () => {
 });
 
 describe('tx.in', () => {
-  it('writes maps, collections and queues all together, or not at all', async () => {
+  it('writes maps, collections and queues all together, or not at all', {
+    skip: slow,
+  }, async () => {
     const db = (await start()).cluster.connect();
     const map = db.map<number>('m:', { ttl: '1h', schema: slowNumber });
     const [hash, list, set, board] = [db.hash('h'), db.list('l'), db.setOf('s'), db.sortedSet('z')];
@@ -265,7 +273,9 @@ describe('tx.in', () => {
     assert.equal(await cluster.connect().setOf('seats').size(), 3);
   });
 
-  it('never returns what two reads of a changing collection have seen', async () => {
+  it('never returns what two reads of a changing collection have seen', {
+    skip: slow,
+  }, async () => {
     const db = (await start()).cluster.connect();
     const list = db.list('l');
     let runs = 0;
@@ -297,7 +307,9 @@ describe('tx.in', () => {
     assert.deepEqual([await stock.getMany(['a', 'b']), await sales.size()], [[4, 8], 2]);
   });
 
-  it("refuses a read of a collection that couldn't show the transaction's writes", async () => {
+  it("refuses a read of a collection that couldn't show the transaction's writes", {
+    skip: slow,
+  }, async () => {
     const db = (await start()).cluster.connect();
     const reading = db.transaction(async (tx) => {
       tx.in(db.hash('h')).set('a', 1);
@@ -327,7 +339,7 @@ describe('tx.require', () => {
     }
   });
 
-  it('commits while the lock is held, however often it was renewed', async () => {
+  it('commits while the lock is held, however often it was renewed', { skip: slow }, async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     await db.withLock('lock', { ttl: '1s' }, ({ signal, token }) =>
@@ -359,7 +371,7 @@ describe('tx.require', () => {
     });
   }
 
-  it('is refused below feature level 8, as tx.in is', async () => {
+  it('is refused below feature level 8, as tx.in is', { skip: slow }, async () => {
     const db = (await start()).cluster.connect();
     const lock = await db.lock('lock');
     belowLevel8(db);

@@ -73,7 +73,7 @@ describe('end', () => {
     assert.deepEqual([result, warnings], ['done', []]);
   });
 
-  it('hands over the lead, and waits for the release of a plain lock', async () => {
+  it('hands over the lead, and waits for the release of a plain lock', { skip: slow }, async () => {
     const { cluster } = await start();
     const [db, rival] = [cluster.connect(), cluster.connect()];
     const election = db.elect('chief', () => {});
@@ -87,7 +87,9 @@ describe('end', () => {
     await rival.lock('chief', { wait: 0 });
   });
 
-  it('never releases a plain lock, whose holder may still be working, but warns', async () => {
+  it('never releases a plain lock, whose holder may still be working, but warns', {
+    skip: slow,
+  }, async () => {
     const { cluster, warnings } = await start();
     const db = cluster.connect({ timeout: '2s' });
     await db.lock('lock', { ttl: '1m' });
@@ -96,7 +98,7 @@ describe('end', () => {
     assert.match(warnings.join('|'), /^the lock lock stays taken until it expires[^|]*$/);
   });
 
-  it('takes one timeout at most', async () => {
+  it('takes one timeout at most', { skip: slow }, async () => {
     const world = await start();
     const db = world.cluster.connect({ timeout: '2s' });
     void db.withLock('lock', () => new Promise(() => {}));

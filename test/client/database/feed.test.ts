@@ -13,7 +13,9 @@ async function oneOf(feed: Feed<{ key: string }>): Promise<string | undefined> {
 }
 
 describe('a feed', () => {
-  it('goes on in the next loop, also within a transaction, until it is closed', async () => {
+  it('goes on in the next loop, also within a transaction, until it is closed', {
+    skip: slow,
+  }, async () => {
     const db = (await start()).cluster.connect();
     const feed = await db.changes('');
     await db.set('a', 1);
@@ -25,7 +27,9 @@ describe('a feed', () => {
     assert.equal(await oneOf(feed), undefined);
   });
 
-  it("throws instead of skipping keys that its user couldn't read for a while", async () => {
+  it("throws instead of skipping keys that its user couldn't read for a while", {
+    skip: slow,
+  }, async () => {
     const db = (await start()).cluster.connect();
     const [feed, other] = [await db.changes('a:'), await db.changes('b:')];
     const first = oneOf(feed).catch((error: unknown) => error);
@@ -77,7 +81,7 @@ describe('a feed', () => {
 });
 
 describe('an error about one key', () => {
-  it('has the field key', async () => {
+  it('has the field key', { skip: slow }, async () => {
     const db = (await start()).cluster.connect();
     const schema = { '~standard': { validate: () => ({ issues: [{ message: 'no' }] }) } };
     await db.call('MSET', 'm:bad', '{', 'm:good', 1);

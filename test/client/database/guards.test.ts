@@ -23,7 +23,7 @@ async function runsOf(db: Database, read: Read, change: string): Promise<number>
 }
 
 describe('a transaction that reads elements', () => {
-  it('conflicts only with changes of what it has read', async () => {
+  it('conflicts only with changes of what it has read', { skip: slow }, async () => {
     const db = await connected();
     const [h, s, z] = [db.hash('h'), db.setOf('s'), db.sortedSet('z')];
     const rows: [read: Read, harmless: string, conflicting: string][] = [

@@ -1,12 +1,15 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { slow } from '../../amount.ts';
 import { worlds } from '../test-world.ts';
 
 const start = worlds();
 const LIMIT = 2n ** 53n;
 
 describe('a number beyond 2^53', () => {
-  it('is returned by increment if it is exact, and otherwise is in the error', async () => {
+  it('is returned by increment if it is exact, and otherwise is in the error', {
+    skip: slow,
+  }, async () => {
     const db = (await start()).cluster.connect();
     for (const sign of [1, -1]) {
       const begin = BigInt(sign) * (LIMIT - 1n);
@@ -25,7 +28,7 @@ describe('a number beyond 2^53', () => {
     }
   });
 
-  it('is added exactly, and so are fractions', async () => {
+  it('is added exactly, and so are fractions', { skip: slow }, async () => {
     const db = (await start()).cluster.connect();
     for (const by of [2 ** 60, 1e23, 1e300, 0.1]) {
       assert.equal(await db.increment(`n${by}`, by), by);

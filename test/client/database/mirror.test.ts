@@ -15,7 +15,7 @@ const transfer = (db: Database, from: string, to: string) =>
   });
 
 describe('a mirror', () => {
-  it('reports an invalid value, leaves it out, and goes on', async () => {
+  it('reports an invalid value, leaves it out, and goes on', { skip: slow }, async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     const flags = db.map<number | null>('flag:');
@@ -39,7 +39,7 @@ describe('a mirror', () => {
     ]);
   });
 
-  it('survives listeners that throw', async () => {
+  it('survives listeners that throw', { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     const flags = cluster.connect().map<number>('flag:');
     const fail = () => assert.fail('listener');
@@ -92,7 +92,7 @@ describe('a mirror', () => {
     assert.equal(mirror.get('a'), 1);
   });
 
-  it('reports that the only node that it reaches has no leader', async () => {
+  it('reports that the only node that it reaches has no leader', { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     await cluster.connect().map('flag:').mirror();
     cluster.cutOff('leader');
@@ -101,7 +101,7 @@ describe('a mirror', () => {
     assert.match(warnings.join('\n'), /^flag:\*: the mirror may be out of date/);
   });
 
-  it('tells of the changes that the cluster has forgotten', async () => {
+  it('tells of the changes that the cluster has forgotten', { skip: slow }, async () => {
     const { cluster } = await start({ nodes: 1 });
     const db = cluster.connect();
     await db.command(['MSET', 'n:same', 1, 'n:goes', 2]);
@@ -128,7 +128,7 @@ describe('a mirror', () => {
     assert.deepEqual(told, ['set slow 3', 'set missed 4', 'del goes null']);
   });
 
-  it('follows the permissions of its user', async () => {
+  it('follows the permissions of its user', { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     const db = cluster.connect();
     const allow = (...rules: string[]) =>

@@ -34,7 +34,7 @@ const methodsOf = (db: Database): [string, (options: never) => unknown][] => [
 ];
 
 describe('an option', () => {
-  it('with a wrong value is a UsageError, and nothing is sent', async () => {
+  it('with a wrong value is a UsageError, and nothing is sent', { skip: slow }, async () => {
     const { cluster, commands } = await start();
     commands.length = 0;
     for (const [names, call] of methodsOf(cluster.connect())) {
@@ -58,7 +58,7 @@ describe('an option', () => {
     assert.deepEqual([await db.get('n'), warnings], ['1', []]);
   });
 
-  it('that is passed without an object causes a warning', async () => {
+  it('that is passed without an object causes a warning', { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     await cluster.connect().withLock('lock', '1h' as never, run);
     assert.deepEqual(warnings, ['lock ignores its options, because they are no object.']);

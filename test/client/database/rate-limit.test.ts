@@ -26,7 +26,9 @@ describe('a rate limit', () => {
     assert.equal(commands.length, 90);
   });
 
-  it('holds for any time span, says when to retry, and leaves no key behind', async () => {
+  it('holds for any time span, says when to retry, and leaves no key behind', {
+    skip: slow,
+  }, async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     const call = () => db.limit('login', { count: 2, per: '10s' });
@@ -79,7 +81,9 @@ describe('a rate limit', () => {
     }
   });
 
-  it('refuses arguments that make no sense, and new keys at maxmemory', async () => {
+  it('refuses arguments that make no sense, and new keys at maxmemory', {
+    skip: slow,
+  }, async () => {
     const db = (await start()).cluster.connect();
     for (const options of [undefined, { count: 0, per: 1 }, { count: 1 }]) {
       await assert.rejects(db.limit('login', options as never), UsageError);

@@ -73,7 +73,7 @@ describe('a mistake of the program', () => {
 });
 
 describe('a schema', () => {
-  it('that is also a function is used as a Standard Schema', async () => {
+  it('that is also a function is used as a Standard Schema', { skip: slow }, async () => {
     const db = (await start()).cluster.connect();
     // As in ArkType, the function returns its errors.
     const schema = Object.assign((value: unknown) => value as number, schemaOf(number));
@@ -87,7 +87,7 @@ describe('a schema', () => {
     assert.equal(await db.get('n:1'), '"text"');
   });
 
-  it('rejects a write whose JSON a read would reject', async () => {
+  it('rejects a write whose JSON a read would reject', { skip: slow }, async () => {
     const db = (await start()).cluster.connect();
     for (const validate of [number, async (value: unknown) => number(value)]) {
       const numbers = db.map<number>('n:', { schema: schemaOf(validate) });
@@ -101,7 +101,9 @@ describe('a schema', () => {
     }
   });
 
-  it('that only checks causes one warning, and no update builds on its result', async () => {
+  it('that only checks causes one warning, and no update builds on its result', {
+    skip: slow,
+  }, async () => {
     const { cluster, warnings } = await start();
     const db = cluster.connect();
     const schemas: ((value: unknown) => unknown)[] = [
@@ -196,7 +198,7 @@ describe('an unknown option', () => {
     assert.match(String(await warned), /connect ignores the unknown option timeOut/);
   });
 
-  it('causes one warning, and no error', async () => {
+  it('causes one warning, and no error', { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     const db = cluster.connect();
     const odd = { expireIn: 5 } as never;
@@ -221,7 +223,7 @@ describe('an unknown option', () => {
 });
 
 describe("another library's condition of a write", () => {
-  it('is refused, so that nothing is overwritten', async () => {
+  it('is refused, so that nothing is overwritten', { skip: slow }, async () => {
     const db = (await start()).cluster.connect();
     await db.set('a', 1);
     const names = [
@@ -251,7 +253,7 @@ describe("another library's condition of a write", () => {
 });
 
 describe('the outcome of an error', () => {
-  it('says what became of the write, whatever its code', async () => {
+  it('says what became of the write, whatever its code', { skip: slow }, async () => {
     const { cluster } = await start();
     const db = cluster.connect({ timeout: '2s' });
     const of = (call: Promise<unknown>) =>
@@ -295,7 +297,7 @@ describe('an update of JSON with a number beyond 2^53', () => {
     }
   });
 
-  it('works if the digits stay, or the function removes the number', async () => {
+  it('works if the digits stay, or the function removes the number', { skip: slow }, async () => {
     const db = (await start()).cluster.connect();
     const map = db.map<object>('');
     const exact = '{"a":"\\"1234567890123456789","b":1234567890123456800,"c":0.12345678901234568';

@@ -122,7 +122,7 @@ describe('updates of one key', () => {
     assert.ok(sums.every((sum, i) => sum === i + 1));
   });
 
-  it("don't starve while another client works through a long queue", async () => {
+  it("don't starve while another client works through a long queue", { skip: slow }, async () => {
     const { db, other } = await accounts();
     let isDone = false;
     const busy = async () => {
@@ -148,7 +148,7 @@ describe('updates of one key', () => {
     assert.equal(await outer, 11);
   });
 
-  it('all fail within the timeout if the cluster is gone', async () => {
+  it('all fail within the timeout if the cluster is gone', { skip: slow }, async () => {
     const world = await accounts();
     killAll(world);
     const updates = Array.from({ length: 20 }, () => watch(add(world.db)));

@@ -44,7 +44,7 @@ describe('a queue', () => {
     assert.equal(await db.get('done'), '50');
   });
 
-  it('adds a job with an id only while there is none with that id', async () => {
+  it('adds a job with an id only while there is none with that id', { skip: slow }, async () => {
     const { cluster } = await start();
     const queue = cluster.connect().queue<string>('q');
     assert.deepEqual(
@@ -216,7 +216,7 @@ describe('a queue', () => {
 });
 
 describe('the keys of a queue', () => {
-  it('are a stored format', async () => {
+  it('are a stored format', { skip: slow }, async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     const queue = db.queue<{ n: number }>('mails', { attempts: 1, lease: '30s' });

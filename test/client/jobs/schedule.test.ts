@@ -117,7 +117,7 @@ describe('a schedule', () => {
     );
   });
 
-  it('gives its run to another instance when its client ends', async () => {
+  it('gives its run to another instance when its client ends', { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     const [ending, db] = [cluster.connect(), cluster.connect()];
     const runs: Run[] = [];

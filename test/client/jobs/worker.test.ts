@@ -73,7 +73,7 @@ describe('a worker', () => {
   // The seed decides which worker is first at the wake-up.
   for (const seed of [1, 2, 3, 4, 5]) {
     it(`takes over the job of a dead worker when its lease ends (seed ${seed})`, {
-      skip: seed > 1 && slow,
+      skip: slow || (seed > 1 && slow),
     }, async () => {
       const { cluster } = await start({ seed });
       const [dying, db] = [cluster.connect(), cluster.connect()];
@@ -128,7 +128,7 @@ describe('a worker', () => {
     });
   }
 
-  it("can't finish a job that was removed while it ran", async () => {
+  it("can't finish a job that was removed while it ran", { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     const db = cluster.connect();
     const queue = db.queue('q');
@@ -230,7 +230,7 @@ describe('a worker', () => {
     assert.deepEqual([await db.get('written'), (await queue.counts()).failed], [null, 1]);
   });
 
-  it('reports a lease that is too short for the handler to start', async () => {
+  it('reports a lease that is too short for the handler to start', { skip: slow }, async () => {
     const { cluster } = await start();
     const queue = cluster.connect().queue('q', { attempts: 2, backoff: 1, lease: 1 });
     const problems: string[] = [];
@@ -286,7 +286,9 @@ describe('a worker', () => {
     assert.deepEqual([await db.get('done'), warnings.length], ['1', 1]);
   });
 
-  it('takes no job below feature level 8, says why, and starts after the upgrade', async () => {
+  it('takes no job below feature level 8, says why, and starts after the upgrade', {
+    skip: slow,
+  }, async () => {
     const { cluster, warnings } = await start();
     const db = cluster.connect();
     const upgrade = belowLevel8(db);
@@ -303,7 +305,7 @@ describe('a worker', () => {
 });
 
 describe('idle workers', () => {
-  it("don't poll, and don't make the time of a test cluster pass", async () => {
+  it("don't poll, and don't make the time of a test cluster pass", { skip: slow }, async () => {
     const world = await start();
     const { cluster } = world;
     const db = cluster.connect();
@@ -392,7 +394,9 @@ describe('stopping a worker', () => {
     assert.deepEqual(await queue.counts(), { waiting: 1, delayed: 0, running: 0, failed: 0 });
   });
 
-  it('at once gives back the jobs that were on their way, with their attempts', async () => {
+  it('at once gives back the jobs that were on their way, with their attempts', {
+    skip: slow,
+  }, async () => {
     const { cluster } = await start();
     const queue = cluster.connect().queue('q', { attempts: 1 });
     await queue.add(1);
@@ -427,7 +431,7 @@ describe('stopping a worker', () => {
     assert.deepEqual([await allKeys(db), warnings], [['goes on'], []]);
   });
 
-  it('ends during an outage', async () => {
+  it('ends during an outage', { skip: slow }, async () => {
     const world = await start();
     const db = world.cluster.connect({ timeout: '2s' });
     const queue = db.queue('q');

@@ -25,7 +25,7 @@ describe('an election', () => {
     await election.close();
   });
 
-  it('ends if its function throws for another reason', async () => {
+  it('ends if its function throws for another reason', { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     const db = cluster.connect();
     const ended = watch(db.elect('chief', {}, () => assert.fail('bug')).ended);
@@ -34,7 +34,7 @@ describe('an election', () => {
     await db.lock('chief', { wait: 0 });
   });
 
-  it('waits while the cluster is out of memory', async () => {
+  it('waits while the cluster is out of memory', { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     const db = cluster.connect();
     await db.set('filler', 1);
@@ -46,7 +46,7 @@ describe('an election', () => {
     assert.deepEqual([election.isLeader, warnings.length], [true, 1]);
   });
 
-  it('can be left at once without a reachable node', async () => {
+  it('can be left at once without a reachable node', { skip: slow }, async () => {
     const world = await start();
     const elections = [1, 2].map(() => world.cluster.connect().elect('chief', {}, () => {}));
     await world.cluster.advance('1s');

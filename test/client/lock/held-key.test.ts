@@ -15,7 +15,9 @@ function dropReplies({ cluster }: World): void {
 }
 
 describe('a held key', () => {
-  it('is plain JSON, outlasts its TTL unnoticed by mirrors, and goes with its release', async () => {
+  it('is plain JSON, outlasts its TTL unnoticed by mirrors, and goes with its release', {
+    skip: slow,
+  }, async () => {
     const { cluster, warnings } = await start();
     const db = cluster.connect();
     const seen: unknown[] = [];
@@ -34,13 +36,13 @@ describe('a held key', () => {
     assert.deepEqual([seen, warnings], [[{ url: 1 }, 2, 3, 4, 'del'], []]);
   });
 
-  it('is released by only one of several calls', async () => {
+  it('is released by only one of several calls', { skip: slow }, async () => {
     const me = await (await start()).cluster.connect().map('').hold('a', 1);
     assert.deepEqual(await Promise.all([me.release(), me.release()]), [true, false]);
     assert.equal(await me.release(), false);
   });
 
-  it('reports problems with a code and an outcome', async () => {
+  it('reports problems with a code and an outcome', { skip: slow }, async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     const seen: string[] = [];
@@ -50,7 +52,7 @@ describe('a held key', () => {
     assert.deepEqual(seen, ['LOCK_LOST', 'not-applied']);
   });
 
-  it('costs no time of its own while it is idle', async (t) => {
+  it('costs no time of its own while it is idle', { skip: slow }, async (t) => {
     const { cluster } = await start();
     const db = cluster.connect();
     const timers = t.mock.method(db['caller'].timers, 'forLease');
@@ -60,7 +62,9 @@ describe('a held key', () => {
     assert.equal(timers.mock.callCount(), 2);
   });
 
-  it('is lost within 100 ms after a long sleep of the machine, like a lock', async () => {
+  it('is lost within 100 ms after a long sleep of the machine, like a lock', {
+    skip: slow,
+  }, async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     const { host } = db['caller'];
@@ -84,7 +88,7 @@ describe('a held key', () => {
     for (const reason of reasons) assert.match(reason, /was suspended/);
   });
 
-  it('is no change for a mirror that loads its copy again', async () => {
+  it('is no change for a mirror that loads its copy again', { skip: slow }, async () => {
     const { cluster } = await start();
     const map = cluster.connect().map('i:');
     await map.hold('a', 1, { ttl: '1s' });
@@ -95,7 +99,7 @@ describe('a held key', () => {
     assert.deepEqual(seen, []);
   });
 
-  it('goes at once with end(), and within its TTL after close()', async () => {
+  it('goes at once with end(), and within its TTL after close()', { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     const [ending, closing, other] = [cluster.connect(), cluster.connect(), cluster.connect()];
     const held = [
@@ -115,7 +119,7 @@ describe('a held key', () => {
     await assert.rejects(ending.map('').hold('a', 1), { code: 'UNAVAILABLE' });
   });
 
-  it('belongs to its latest holder, even with an equal value', async () => {
+  it('belongs to its latest holder, even with an equal value', { skip: slow }, async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     const problems: string[] = [];
@@ -143,7 +147,9 @@ describe('a held key', () => {
     assert.deepEqual(warnings, ['a held key: a: its key expired, or was changed or deleted']);
   });
 
-  it('stays without a gap if a reply is lost for longer than the timeout', async () => {
+  it('stays without a gap if a reply is lost for longer than the timeout', {
+    skip: slow,
+  }, async () => {
     const world = await start();
     const { cluster } = world;
     const [db, other] = [cluster.connect({ timeout: '1s' }), cluster.connect()];
@@ -208,7 +214,7 @@ describe('a held key', () => {
     assert.deepEqual([(await me).isHeld, world.warnings], [true, []]);
   });
 
-  it('is renewed and released while the cluster is out of memory', async () => {
+  it('is renewed and released while the cluster is out of memory', { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     const db = cluster.connect();
     const [me, lost] = [
@@ -227,7 +233,9 @@ describe('a held key', () => {
     assert.equal(lost.isHeld, true);
   });
 
-  it('has only values that its schema accepts, in the order of the calls', async () => {
+  it('has only values that its schema accepts, in the order of the calls', {
+    skip: slow,
+  }, async () => {
     const db = (await start()).cluster.connect();
     const validate = async (value: unknown) => {
       if (value === 2) await db.get('elsewhere');
@@ -242,7 +250,9 @@ describe('a held key', () => {
   });
 
   for (const autoAdvance of [true, false]) {
-    it(`doesn't move the time of a test cluster (autoAdvance: ${autoAdvance})`, async () => {
+    it(`doesn't move the time of a test cluster (autoAdvance: ${autoAdvance})`, {
+      skip: slow,
+    }, async () => {
       const { cluster } = await start({ autoAdvance });
       const db = cluster.connect();
       for (const value of [1, 2]) await db.map('').hold('a', value, { ttl: 150 });

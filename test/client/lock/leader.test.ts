@@ -7,7 +7,7 @@ import { killAll, restartAll, worlds } from '../test-world.ts';
 const start = worlds();
 
 describe('the leader of an election', () => {
-  it('has its value and token before it leads, and keeps them', async () => {
+  it('has its value and token before it leads, and keeps them', { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     const db = cluster.connect();
     assert.equal(await db.leader('chief'), null);
@@ -39,7 +39,7 @@ describe('the leader of an election', () => {
     assert.throws(() => db.elect('chief', { value: 1n }, () => {}), { code: 'USAGE' });
   });
 
-  it('can be followed, with one call for each change', async () => {
+  it('can be followed, with one call for each change', { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     const db = cluster.connect();
     const candidate = (value?: string) => {

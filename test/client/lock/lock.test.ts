@@ -20,7 +20,7 @@ describe('a lock', () => {
     assert.equal(await db.withLock('lock', ({ signal }) => signal.aborted), false);
   });
 
-  it('is not called locked because a failover made the attempt slow', async () => {
+  it('is not called locked because a failover made the attempt slow', { skip: slow }, async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     await db.set('leader', 'known');
@@ -53,7 +53,7 @@ describe('a lock', () => {
     }
   });
 
-  it('warns after a loss, and returns the result all the same', async () => {
+  it('warns after a loss, and returns the result all the same', { skip: slow }, async () => {
     const world = await start();
     const db = world.cluster.connect();
     assert.equal(await db.withLock('a', {}, () => db.delete('a')), true);

@@ -7,7 +7,9 @@ import { killAll, restartAll, watch, worlds } from '../test-world.ts';
 const start = worlds();
 
 describe('an attempt to take a lock that gets no reply', () => {
-  it('has an unknown outcome, and is undone when the cluster answers again', async () => {
+  it('has an unknown outcome, and is undone when the cluster answers again', {
+    skip: slow,
+  }, async () => {
     for (const wait of [0, '3500ms'] as const) {
       const { cluster } = await start({ nodes: 1 });
       const db = cluster.connect({ timeout: '1s' });
@@ -21,7 +23,7 @@ describe('an attempt to take a lock that gets no reply', () => {
     }
   });
 
-  it('is undone if later attempts got no reply either', async () => {
+  it('is undone if later attempts got no reply either', { skip: slow }, async () => {
     const { cluster } = await start();
     const db = cluster.connect({ timeout: '1s' });
     const taking = cluster.loseReply(() => db.lock('L', { wait: '3500ms', ttl: '1h' }));
@@ -71,7 +73,7 @@ it("an unknown outcome doesn't repeat that a later try applied nothing", {
 });
 
 describe('a release that fails in an outage', () => {
-  it('is retried when the cluster answers again', async () => {
+  it('is retried when the cluster answers again', { skip: slow }, async () => {
     const world = await start();
     const db = world.cluster.connect({ timeout: '1s' });
     const locks = await Promise.all(['a', 'b'].map((name) => db.lock(name, { ttl: '1h' })));

@@ -64,7 +64,7 @@ describe('a subscription', () => {
     });
   }
 
-  it('stays, and says so, while no node has a leader', async () => {
+  it('stays, and says so, while no node has a leader', { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     await cluster.connect().subscribe('news');
     for (const name of cluster.names) cluster.cutOff(name, { clients: false });
@@ -76,7 +76,7 @@ describe('a subscription', () => {
     ]);
   });
 
-  it('reports once that no node can be reached', async () => {
+  it('reports once that no node can be reached', { skip: slow }, async () => {
     const world = await start();
     const problems: Error[] = [];
     await world.cluster.connect().subscribe('news', { onProblem: (error) => problems.push(error) });

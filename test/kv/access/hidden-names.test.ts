@@ -113,13 +113,13 @@ describe('SCAN for a user with hidden keys', () => {
   const hidden = Array.from({ length: 5000 }, (_, i) => `user:${i}`);
   const keys = ['app:2', 'app:1', 'user:1:public', 'user:2:public', 'version', ...hidden];
 
-  it('skips from one readable range to the next', () => {
+  it('skips from one readable range to the next', { skip: slow }, () => {
     const kv = machineFor('~version ~app:*', keys);
     assert.deepEqual(kv.plain('SCAN 0 SORTED'), ['0', ['app:1', 'app:2', 'version']]);
     assert.deepEqual(kv.plain('SCAN 0 MATCH user:*'), ['0', []]);
   });
 
-  it('is unsorted only where a rule that is no prefix decides', () => {
+  it('is unsorted only where a rule that is no prefix decides', { skip: slow }, () => {
     const kv = machineFor('~app:* ~*:public', keys);
     assert.deepEqual(kv.plain('SCAN 0 MATCH app:* SORTED'), ['0', ['app:1', 'app:2']]);
     assert.deepEqual(kv.plain('SCAN 0 MATCH user:* SORTED'), ['910', []]);

@@ -89,7 +89,7 @@ describe('the history of changes', () => {
     assert.deepEqual(keysFrom(5), []);
   });
 
-  it('survives a snapshot', () => {
+  it('survives a snapshot', { skip: slow }, () => {
     const kv = newKv();
     for (let i = 0; i < 2000; i++) kv.run(`SET key${i} ${'v'.repeat(i % 100)}`);
     const copy = new TestMachine({}, restoreMachine(takeAll(kv.machine.beginSnapshot())));

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { slow } from '../../amount.ts';
 import { machineOfLevel } from '../snapshots.ts';
 import { TestMachine } from '../test-machine.ts';
 
@@ -45,7 +46,9 @@ function costsWith(elements: number, [add, ...own]: readonly string[]): Map<stri
 }
 
 for (const [type, commands] of Object.entries(types)) {
-  test(`commands that don't read a whole ${type} cost the same for any size`, () => {
+  test(`commands that don't read a whole ${type} cost the same for any size`, {
+    skip: slow,
+  }, () => {
     assert.deepEqual(costsWith(2000, commands), costsWith(100, commands));
   });
 }

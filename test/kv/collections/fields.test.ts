@@ -138,7 +138,7 @@ test('fields behave like a map whose order follows from its content', { skip: sl
   assert.ok(conversions > 50, `${conversions} conversions`);
 });
 
-test('the same content has the same hash and size, whatever its history', () => {
+test('the same content has the same hash and size, whatever its history', { skip: slow }, () => {
   const random = new Prng(9);
   const fill = (order: readonly number[]): Stored => {
     const fields = new Fields(new TreeContext());

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import { native } from '../../../src/base/native.ts';
+import { slow } from '../../amount.ts';
 import { machineOfLevel } from '../snapshots.ts';
 import { TestMachine } from '../test-machine.ts';
 
@@ -40,7 +41,9 @@ function workOf(kv: TestMachine, line: string): number {
 }
 
 // Each deletion leaves an entry in the bucket of its key, through which V8 searches from then on.
-test('changes of one collection beside many others rarely delete from a Map', () => {
+test('changes of one collection beside many others rarely delete from a Map', {
+  skip: slow,
+}, () => {
   const kv = newMachine();
   const long = 'x'.repeat(1100);
   for (const key of numbers(1000)) kv.run(`HSETEX ${key} EX 100 FIELDS 1 a ${long}`);
@@ -65,7 +68,9 @@ test('changes of one collection beside many others rarely delete from a Map', ()
   assert.ok(deletions < 5, `${deletions} deletions`);
 });
 
-test('the scripts of a transaction do not copy the names of the keys that it has changed', () => {
+test('the scripts of a transaction do not copy the names of the keys that it has changed', {
+  skip: slow,
+}, () => {
   const additionsFor = (scripts: number): number => {
     const source = "return redis.call('RPUSH', KEYS[1], 'a')";
     const commands = numbers(scripts).flatMap((key) => ['4', 'EVAL', source, '1', key]);
@@ -96,7 +101,7 @@ test('the gap before an edit has zeros, whatever was edited before', () => {
   assert.equal(kv.plain('GET b'), 'x\0\0\0y');
 });
 
-test('commands that stop early cost the same for any size', () => {
+test('commands that stop early cost the same for any size', { skip: slow }, () => {
   const costsWith = (count: number): Map<string, number> => {
     const kv = newMachine();
     const members = numbers(count).map((number) => `m${number}`.padEnd(8, '.'));

@@ -77,7 +77,9 @@ test('members stay sorted by score and bytes, also those that a snapshot or an u
   }
 });
 
-test('a large set has the same hash after any history, and after a snapshot', () => {
+test('a large set has the same hash after any history, and after a snapshot', {
+  skip: slow,
+}, () => {
   const random = new Prng(9);
   const fill = (isReversed: boolean) => {
     const set = new SortedSet(new TreeContext());

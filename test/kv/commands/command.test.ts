@@ -12,12 +12,13 @@ import {
   userOf,
 } from '../../../src/kv/commands/command.ts';
 import { definitionOf, operations } from '../../../src/kv/commands/definitions.ts';
+import { slow } from '../../amount.ts';
 import { fc } from '../../properties.ts';
 import { anyCommand, bytes, setCommand } from '../commands.ts';
 
 const payload = (command: Command) => encodeCommand(command).subarray(ENTRY_HEADER_BYTES);
 
-test('every command is decoded as it was encoded', () => {
+test('every command is decoded as it was encoded', { skip: slow }, () => {
   fc.assert(
     fc.property(anyCommand, (command) => {
       const record = encodeCommand(command);

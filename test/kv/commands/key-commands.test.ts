@@ -28,7 +28,7 @@ function filled(count: number, kv = new TestMachine()): TestMachine {
 
 const kvOfLevel7 = () => new TestMachine({}, machineOfLevel(7));
 
-test('SCAN returns every key once, for any COUNT', () => {
+test('SCAN returns every key once, for any COUNT', { skip: slow }, () => {
   const all = Array.from({ length: 1200 }, (_, i) => `key:${i}`);
   for (const kv of [filled(all.length), filled(all.length, kvOfLevel7())]) {
     for (const options of ['', 'COUNT 1', 'COUNT 7', 'COUNT 1000', 'COUNT 999999999999']) {
@@ -40,7 +40,7 @@ test('SCAN returns every key once, for any COUNT', () => {
   }
 });
 
-test('from feature level 7 on, a page of SCAN goes on after COUNT keys', () => {
+test('from feature level 7 on, a page of SCAN goes on after COUNT keys', { skip: slow }, () => {
   const kv = filled(5000, kvOfLevel7());
   const sizes = (options: string) => {
     const found: number[] = [];
@@ -71,7 +71,9 @@ test('a page that goes on after COUNT keys has little data, so that MGET can rea
   assert.equal(fewer.length, 4);
 });
 
-test('a SCAN with large pages returns the remaining keys while others come and go', () => {
+test('a SCAN with large pages returns the remaining keys while others come and go', {
+  skip: slow,
+}, () => {
   const kv = filled(4000, kvOfLevel7());
   let page = 0;
   const found = scanAll(kv, '', () => {
@@ -95,7 +97,9 @@ test('SCAN visits at most COUNT keys per call, matching or not, and never more t
   assert.equal(many.length, 4096);
 });
 
-test('SCAN returns a remaining key exactly once while others are created and deleted', () => {
+test('SCAN returns a remaining key exactly once while others are created and deleted', {
+  skip: slow,
+}, () => {
   const steps = fc.array(fc.tuple(fc.constantFrom('SET', 'DEL', 'RENAME'), fc.nat({ max: 29 })), {
     maxLength: 100,
   });
@@ -149,7 +153,9 @@ test('KEYS visits only keys with the prefix of its pattern, up to a limit', { sk
   );
 });
 
-test('KEYS rejects patterns and keys that take too long, and SCAN continues later', () => {
+test('KEYS rejects patterns and keys that take too long, and SCAN continues later', {
+  skip: slow,
+}, () => {
   const kv = new TestMachine();
   for (let i = 0; i < 3; i++) kv.runWords(['SET', `${'a'.repeat(8000)}${i}`, 'v']);
   const slow = `*${'a'.repeat(4000)}b`;

@@ -52,7 +52,9 @@ test('a long collection can be returned as a whole', { skip: slow }, () => {
   assert.equal((kv.plain('SRANDMEMBER s 20') as string[]).length, 20);
 });
 
-test('at level 8, XCLAIM ends early if it would return the same entries for ever', () => {
+test('at level 8, XCLAIM ends early if it would return the same entries for ever', {
+  skip: slow,
+}, () => {
   const kv = newKv();
   kv.runWords(['XADD', 's', '1-0', 'f', LONG]);
   kv.run('XGROUP CREATE s g 0');

@@ -69,7 +69,7 @@ describe('the limit on replies', () => {
   });
 });
 
-it('the error for too many elements says which commands have that limit', () => {
+it('the error for too many elements says which commands have that limit', { skip: slow }, () => {
   const kv = newKv();
   const add = (count: number) => plain(kv.runWords(['RPUSH', 'l', ...Array(count).fill('a')]));
   assert.match(

@@ -16,6 +16,7 @@ import {
 import { isLongerThan, replyBytes } from '../../../src/kv/commands/reply-size.ts';
 import { Work } from '../../../src/kv/work.ts';
 import { RespWriter } from '../../../src/protocol/resp/reply-writer.ts';
+import { slow } from '../../amount.ts';
 import { fc } from '../../properties.ts';
 
 /** The length of a reply in the version of RESP that needs more bytes for it. */
@@ -52,7 +53,7 @@ const { reply: replies } = fc.letrec<{ reply: Reply }>((tie) => ({
   ),
 }));
 
-it('no kind of reply is longer than its computed size, packed or not', () => {
+it('no kind of reply is longer than its computed size, packed or not', { skip: slow }, () => {
   const work = new Work();
   const property = fc.property(replies, (reply) => {
     const bytes = replyBytes(reply, work);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import { index } from '../../../src/base/ids.ts';
+import { slow } from '../../amount.ts';
 import { contentOf, machineOfLevel, restoreMachine, restoreState, takeAll } from '../snapshots.ts';
 import { plain, TestMachine } from '../test-machine.ts';
 
@@ -82,7 +83,7 @@ describe('a set', () => {
     assert.deepEqual(kv.plain('EXISTS d'), 0);
   });
 
-  it('is as before if a script that has changed it fails', () => {
+  it('is as before if a script that has changed it fails', { skip: slow }, () => {
     const kv = newKv();
     kv.runWords(['SADD', 'large', ...many(3000)]);
     kv.run('SADD small 1 2');
@@ -97,7 +98,9 @@ describe('a set', () => {
     assert.deepEqual(contentOf(kv.machine), before);
   });
 
-  it('of a large size lets the leader send heartbeats meanwhile, also after a snapshot', () => {
+  it('of a large size lets the leader send heartbeats meanwhile, also after a snapshot', {
+    skip: slow,
+  }, () => {
     const kv = newKv();
     kv.runWords(['SADD', 'large', ...many(20_000)]);
     const pieces = takeAll(kv.machine.beginSnapshot());

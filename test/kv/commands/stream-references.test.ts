@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { slow } from '../../amount.ts';
 import { machineOfLevel } from '../snapshots.ts';
 import { TestMachine } from '../test-machine.ts';
 
@@ -48,7 +49,7 @@ describe('groups without pending entries are not searched for each ID', () => {
   }
 });
 
-it('XPENDING with IDLE passes entries without searching for each', () => {
+it('XPENDING with IDLE passes entries without searching for each', { skip: slow }, () => {
   const kv = new TestMachine({}, machineOfLevel(FEATURE_LEVEL));
   const fill = "for i = 1, 5000 do redis.call('XADD', 's', i, 'f', 'v') end";
   kv.runWords(['EVAL', fill, '0']);

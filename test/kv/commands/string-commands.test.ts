@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { xxh3Hex } from '../../../src/kv/commands/strings/xxh3.ts';
+import { slow } from '../../amount.ts';
 import { bytes } from '../commands.ts';
 import { TestMachine } from '../test-machine.ts';
 
@@ -36,7 +37,9 @@ test('SETNX, GETSET and GETDEL behave as in Redis', () => {
   ]);
 });
 
-test('LCS finds what two values have in common, and refuses to compare for long', () => {
+test('LCS finds what two values have in common, and refuses to compare for long', {
+  skip: slow,
+}, () => {
   const long = 'ab'.repeat(2048);
   story(new TestMachine(), [
     ['MSET a ohmytext b mynewtext', 'OK'],
@@ -152,7 +155,9 @@ test('GETRANGE counts from both ends', () => {
   ]);
 });
 
-test('MGET rejects a reply that would be too long, but never a single value', () => {
+test('MGET rejects a reply that would be too long, but never a single value', {
+  skip: slow,
+}, () => {
   const kv = new TestMachine({ valueBytesMax: 32 * 2 ** 20, entryBytesMax: 80 * 2 ** 20 });
   kv.runWords(['SET', 'k', 'x'.repeat(17 * 2 ** 20)]);
   assert.equal((kv.plain('MGET k') as string[])[0]!.length, 17 * 2 ** 20);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { xxh3Hex } from '../../../src/kv/commands/strings/xxh3.ts';
+import { slow } from '../../amount.ts';
 import { bytes } from '../commands.ts';
 
 /** Output of `xxhsum -H3` for the bytes below, with lengths around every limit of the algorithm. */
@@ -52,7 +53,7 @@ const PATTERNED: [length: number, digest: string][] = [
 const patterned = (length: number) =>
   Uint8Array.from({ length }, (_, i) => (i * 131 + (i >> 8) * 29 + length) & 255);
 
-test('digests match those of xxhsum', () => {
+test('digests match those of xxhsum', { skip: slow }, () => {
   for (const [length, digest] of PATTERNED) {
     assert.equal(xxh3Hex(patterned(length)), digest, `${length} bytes`);
   }

@@ -6,6 +6,7 @@ import { sha1Hex } from '../../../src/base/sha1.ts';
 import { keyPlaces } from '../../../src/kv/commands/command-info.ts';
 import { replicatedCommand } from '../../../src/kv/commands/definitions.ts';
 import { arcsine, cosine, sine } from '../../../src/kv/geo/trigonometry.ts';
+import { slow } from '../../amount.ts';
 import { machineOfLevel } from '../snapshots.ts';
 import { TestMachine } from '../test-machine.ts';
 
@@ -43,7 +44,7 @@ test('the corners of the map, areas of any size, and any scores are handled', ()
   assert.equal(kv.plain('GEODIST s a b'), '0.0000');
 });
 
-test('a search reads only the places near its area', () => {
+test('a search reads only the places near its area', { skip: slow }, () => {
   const kv = sicily();
   const workOfSearch = () => {
     const before = kv.machine.work;

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { slow } from '../../amount.ts';
 import { machineOfLevel } from '../snapshots.ts';
 import { plain, TestMachine } from '../test-machine.ts';
 
@@ -31,7 +32,9 @@ test('PFCOUNT uses the count that Redis has cached, and changes nothing', () => 
   assert.equal(kv.machine.hash(), hash);
 });
 
-test('a union of 50,000 elements is counted within 2 %, and keeps its time to live', () => {
+test('a union of 50,000 elements is counted within 2 %, and keeps its time to live', {
+  skip: slow,
+}, () => {
   const kv = started();
   const elements = (from: number) => Array.from({ length: 30_000 }, (_, i) => `user:${from + i}`);
   kv.runWords(['PFADD', 'a', ...elements(0)]);

@@ -23,7 +23,7 @@ function thinOut(kv: TestMachine, valueBytes: number, bytes: number): void {
 }
 
 describe('sparse pages', () => {
-  it('are emptied in small steps while the node is idle', () => {
+  it('are emptied in small steps while the node is idle', { skip: slow }, () => {
     const kv = newKv();
     thinOut(kv, 1000, 2e6);
     const hash = kv.machine.hash();

@@ -2,11 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../../src/base/prng.ts';
 import { ExpiryOrder } from '../../../src/kv/memory/expiry-order.ts';
+import { slow } from '../../amount.ts';
 
 /** Cell n has the serial n, also after a move to -n. */
 const order = () => new ExpiryOrder({ serial: Math.abs });
 
-test('the order of expiry times equals a sorted array, whatever is added, moved and removed', () => {
+test('the order of expiry times equals a sorted array, whatever is added, moved and removed', {
+  skip: slow,
+}, () => {
   for (const [seed, spreadMs] of [1, 50, 1e6, 2 ** 50].entries()) {
     const random = new Prng(seed);
     const expiries = order();

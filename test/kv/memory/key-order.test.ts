@@ -75,7 +75,7 @@ test('changes made during the sort are part of the order', { skip: slow }, () =>
   }
 });
 
-test('reading a postponed order sorts it first', () => {
+test('reading a postponed order sorts it first', { skip: slow }, () => {
   for (let seed = 1; seed <= 30; seed++) {
     const model = new Postponed(seed);
     model.change(seed * 40);

@@ -11,6 +11,7 @@ import { RereadFindings } from '../../../src/kv/memory/reread.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
 import { MemoryWalk } from '../../../src/replica/checks/memory-walk.ts';
+import { slow } from '../../amount.ts';
 import { contextOf } from '../context-of.ts';
 import { countCopies, loadCountingBuild } from '../generated/build.ts';
 import { LogWriter } from '../generated/log-writer.ts';
@@ -48,7 +49,9 @@ function costOf(setup: string, requests: readonly string[]) {
 
 const LONG = `SETBIT k ${8 * MB - 1} 1`;
 
-test('only the change feed copies a long string that is edited, and nothing hashes it', () => {
+test('only the change feed copies a long string that is edited, and nothing hashes it', {
+  skip: slow,
+}, () => {
   const cases: readonly (readonly [copies: number, ...requests: string[]])[] = [
     [1, 'SETBIT k 77 1', 'SETBIT k 77 0'],
     [1, 'APPEND k text'],
@@ -74,7 +77,9 @@ test("the counted work of EXPIRE and PERSIST doesn't depend on the length of a s
   assert.equal(costOf(LONG, requests).work, costOf('SET k v', requests).work);
 });
 
-test('PFCOUNT of unchanged keys reads no register, but counts the work of doing so', () => {
+test('PFCOUNT of unchanged keys reads no register, but counts the work of doing so', {
+  skip: slow,
+}, () => {
   for (const size of [500, 5000]) {
     const add = `PFADD k ${Array.from({ length: size }, (_, i) => i).join(' ')}`;
     for (const request of ['PFCOUNT k', 'PFCOUNT k missing k']) {

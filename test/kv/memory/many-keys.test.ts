@@ -2,11 +2,12 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
+import { slow } from '../../amount.ts';
 import { machineOfLevel } from '../snapshots.ts';
 import { plain, TestMachine } from '../test-machine.ts';
 
 describe('a command with many keys', () => {
-  it('sends a heartbeat at least for every 1,000 keys that it changes', () => {
+  it('sends a heartbeat at least for every 1,000 keys that it changes', { skip: slow }, () => {
     const kv = new TestMachine({}, machineOfLevel(FEATURE_LEVEL));
     const keys = Array.from({ length: 20_000 }, (_, i) => `${i}`);
     for (const words of [

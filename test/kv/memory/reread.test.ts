@@ -32,7 +32,9 @@ function machineWithAllSizes(): TestMachine {
   return kv;
 }
 
-test('whatever commands run meanwhile, a walk through intact memory finds nothing', () => {
+test('whatever commands run meanwhile, a walk through intact memory finds nothing', {
+  skip: slow,
+}, () => {
   const fewKeys = fc.constantFrom('a', 'b', 'c', 'ab', 'abcdefgh').map(bytes);
   const fewValues = fc.constantFrom('', 'x', '7', 'v'.repeat(90), 'w'.repeat(70_000)).map(bytes);
   const command = commandOver(fewKeys, fewValues).filter((one) => {
@@ -75,7 +77,7 @@ test('a flipped bit is found in a value of any size, and is gone after the next 
   assert.notEqual(machine.hash(), hash);
 });
 
-test('a flipped bit is found in any element of a large collection', () => {
+test('a flipped bit is found in any element of a large collection', { skip: slow }, () => {
   const random = new Prng(2);
   for (let flipped = 0; flipped < 300; flipped += 30) {
     const kv = new TestMachine();

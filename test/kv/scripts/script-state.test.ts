@@ -9,6 +9,7 @@ import { scriptCacheLimits } from '../../../src/kv/scripts/script-cache.ts';
 import { StateMachine } from '../../../src/kv/state-machine.ts';
 import { ReferenceMachine } from '../../../src/sim/reference/machine.ts';
 import { SCRIPTS } from '../../../src/sim/reference/scripts.ts';
+import { slow } from '../../amount.ts';
 import { bytes, entryAt } from '../commands.ts';
 import { machineOfLevel, restoreMachine, restoreState, takeAll } from '../snapshots.ts';
 import { plain, TestMachine } from '../test-machine.ts';
@@ -47,7 +48,9 @@ describe('TIME in scripts', () => {
     assert.equal(time(kv), '1800000001,1000');
   });
 
-  it('lets a sliding window that uses the time as a member admit 10 of 500 calls', () => {
+  it('lets a sliding window that uses the time as a member admit 10 of 500 calls', {
+    skip: slow,
+  }, () => {
     const limiter = `local t = redis.call('TIME') local now = t[1] * 1000000 + t[2]
       redis.call('ZREMRANGEBYSCORE', 'window', 0, now - 1000000)
       if redis.call('ZCARD', 'window') >= 10 then return 0 end
@@ -178,17 +181,19 @@ describe('the script cache', () => {
     };
   const bySha = running('EVALSHA', shaOf(0).toUpperCase(), '0');
 
-  it('forgets the script that was used least recently, also after a snapshot', () => {
+  it('forgets the script that was used least recently, also after a snapshot', {
+    skip: slow,
+  }, () => {
     const uses = [bySha, running('EVALSHA_RO', shaOf(0), '0'), running('EVAL', 'return 0', '0')];
     for (const use of [...uses, (kv: TestMachine) => restored(bySha(kv))])
       assert.deepEqual(survivors(FEATURE_LEVEL, use), [1, 0]);
   });
 
-  it("doesn't count SCRIPT EXISTS as a use, because other nodes skip it", () => {
+  it("doesn't count SCRIPT EXISTS as a use, because other nodes skip it", { skip: slow }, () => {
     assert.deepEqual(survivors(FEATURE_LEVEL, running('SCRIPT', 'EXISTS', shaOf(0))), [0, 1]);
   });
 
-  it('forgets the oldest script at feature level 7', () => {
+  it('forgets the oldest script at feature level 7', { skip: slow }, () => {
     assert.deepEqual(survivors(7, bySha), [0, 1]);
   });
 });

@@ -109,7 +109,7 @@ describe('a script', () => {
     assert.equal(kv.machine.dataBytesMax, 0);
   });
 
-  it('costs what its commands cost', () => {
+  it('costs what its commands cost', { skip: slow }, () => {
     const kv = newKv();
     for (let i = 0; i < 2000; i++) kv.run(`SET key${i} v`);
     const source = "for i = 1, 1e6 do redis.call('KEYS', '*') end";

@@ -17,6 +17,7 @@ import {
 } from '../../../src/kv/sessions/session-id.ts';
 import { Sessions } from '../../../src/kv/sessions/sessions.ts';
 import { StateMachine } from '../../../src/kv/state-machine.ts';
+import { slow } from '../../amount.ts';
 import { fc } from '../../properties.ts';
 import { bytes, setCommand } from '../commands.ts';
 import { restoreMachine, takeAll } from '../snapshots.ts';
@@ -151,7 +152,9 @@ describe('the session of a follower', () => {
 });
 
 describe('sessions', () => {
-  it('apply a command at most once, and never change its reply, whatever happens', () => {
+  it('apply a command at most once, and never change its reply, whatever happens', {
+    skip: slow,
+  }, () => {
     fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const log = new Log();

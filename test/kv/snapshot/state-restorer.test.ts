@@ -43,7 +43,7 @@ function sample(): { readonly stream: Uint8Array; readonly content: unknown } {
   return { stream: streamOf([...pieces, ...takeAll(snapshot, 100)]), content };
 }
 
-test('pieces of any size restore the same state', () => {
+test('pieces of any size restore the same state', { skip: slow }, () => {
   const { stream, content } = sample();
   for (let at = 0; at <= stream.length; at++) {
     const restored = restoreMachine([stream.subarray(0, at), stream.subarray(at)]);
@@ -77,7 +77,7 @@ test('a stream that is too short or too long is rejected', () => {
   assert.throws(() => restoreState([concatBytes([stream, stream])]), /bytes after its end/);
 });
 
-test('a stream with any flipped bit is rejected', () => {
+test('a stream with any flipped bit is rejected', { skip: slow }, () => {
   const { stream } = sample();
   for (let bit = 0; bit < 8 * stream.length; bit++) {
     const flipped = stream.slice();

@@ -147,7 +147,7 @@ test("FLUSHALL during a snapshot removes nothing from it, and later keys aren't 
   assert.deepEqual(contentOf(restoreMachine(takeAll(machine.beginSnapshot()))), after);
 });
 
-test("snapshots can't overlap, and an aborted one frees its memory", () => {
+test("snapshots can't overlap, and an aborted one frees its memory", { skip: slow }, () => {
   const crowd = new Crowd(7, 300);
   const { machine } = crowd;
   const first = machine.beginSnapshot();

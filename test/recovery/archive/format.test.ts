@@ -8,6 +8,7 @@ import { packageRoot } from '../../../src/host/package-root.ts';
 import { examine } from '../../../src/recovery/archive/examine.ts';
 import { merge } from '../../../src/recovery/archive/upkeep.ts';
 import { ArchiveSource } from '../../../src/recovery/sources/archive-source.ts';
+import { slow } from '../../amount.ts';
 import { FakeIo } from '../../cli/fake-io.ts';
 import { folderOf, hashAt } from './followed-world.ts';
 
@@ -47,7 +48,9 @@ describe('the format of an archive', () => {
   });
 
   for (const version of [1, 2]) {
-    it(`notices each changed byte and each truncation in version ${version}`, async () => {
+    it(`notices each changed byte and each truncation in version ${version}`, {
+      skip: slow,
+    }, async () => {
       const files = image(FIXTURE.replace(/1$/, `${version}`));
       const file = folderOf(files).catalog().runs[0]!.logs[0]!;
       const bytes = files.get(file.name)!;

@@ -85,7 +85,7 @@ describe('--until', () => {
     assert.match((await dkvs('export', '--from', file, '--until', '6')).err, /is not an archive/);
   });
 
-  it('goes with --prefix, also beside large collections', async () => {
+  it('goes with --prefix, also beside large collections', { skip: slow }, async () => {
     const elements = words(1000, (at) => `element-${at}`);
     const log = new ArchivedLog(`SADD other ${elements}`, `SADD a:1 ${elements}`, 'MSET a 1 a: 2');
     const { out } = await dkvs('export', '--from', log.archive(), '--prefix', 'a:');

@@ -105,7 +105,9 @@ describe('a running node', () => {
   });
 
   for (const count of [1, 2]) {
-    test(`replaces ${count} deleted snapshots within seconds, without a write`, () => {
+    test(`replaces ${count} deleted snapshots within seconds, without a write`, {
+      skip: slow,
+    }, () => {
       const world = new World(107, 1, { ...limits, diskCheckMs: 3_600_000 });
       world.startAll();
       world.elect();
@@ -133,7 +135,9 @@ describe('a running node', () => {
   }
 
   for (const writer of ['this', 'an older']) {
-    test(`does not replace a corrupt log with wrong data that ${writer} build writes`, (t) => {
+    test(`does not replace a corrupt log with wrong data that ${writer} build writes`, {
+      skip: slow,
+    }, (t) => {
       const world = worldWithFiles(103, 3);
       const [node] = world.followers as [Node];
       const { context } = node.replica as unknown as { context: { machine: StateMachine } };

@@ -39,7 +39,9 @@ function agree(world: World): void {
 }
 
 describe('state checks', () => {
-  test('a changed value in one memory stops that node, and the next start has the right data', () => {
+  test('a changed value in one memory stops that node, and the next start has the right data', {
+    skip: slow,
+  }, () => {
     const world = worldOf(91, 3);
     agree(world);
     for (const role of ['follower', 'leader']) {
@@ -152,7 +154,7 @@ describe('state checks', () => {
     assert.ok(world.until(() => differingOf(node).length === 0, 10_000));
   });
 
-  test('a cluster with an older build has none', () => {
+  test('a cluster with an older build has none', { skip: slow }, () => {
     const world = worldOf(94, 3, {}, 6);
     const { lastIndex } = world.leader!.replica!.view;
     world.run(10_000);

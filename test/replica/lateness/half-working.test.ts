@@ -59,7 +59,7 @@ function restartWith(world: World, heartbeatMs: number, electionTimeoutMs: numbe
 }
 
 describe('L18: a leader whose links are too slow yields', () => {
-  it('and says why', () => {
+  it('and says why', { skip: slow }, () => {
     const world = new World(1, 3);
     world.startAll();
     world.upgraded();
@@ -284,7 +284,9 @@ describe('L16 with long timeouts', { skip: slow }, () => {
   }
 });
 
-it('a preferred node takes over only if it reaches the voters that the leader reaches', () => {
+it('a preferred node takes over only if it reaches the voters that the leader reaches', {
+  skip: slow,
+}, () => {
   const world = new World(1, 3);
   world.startAll();
   world.upgraded();
@@ -301,7 +303,7 @@ it('a preferred node takes over only if it reaches the voters that the leader re
   world.until(() => world.leader === node, 8000);
 });
 
-it('nothing is measured while commits are on time', (t) => {
+it('nothing is measured while commits are on time', { skip: slow }, (t) => {
   const world = new DistantWorld(link(10, 1));
   const padding = watchPadding(t);
   load(world, 10_000, 100, 4000);

@@ -84,7 +84,7 @@ test('L15: disks that became slow after the last write delay the election, but d
   assert.ok(failoverMs(world) < 5 * 700 + 50, 'two syncs for each vote, and one for the entry');
 });
 
-test('L15: once the disks are fast again, so is the next failover', () => {
+test('L15: once the disks are fast again, so is the next failover', { skip: slow }, () => {
   const world = started(1, all(5, 700));
   for (const node of world.nodes) node.diskDelayMs = 0;
   world.run(2000);
@@ -93,7 +93,9 @@ test('L15: once the disks are fast again, so is the next failover', () => {
   assert.ok(failoverMs(world, false) < defaultTiming.electionTimeoutMaxMs + 10);
 });
 
-test('L15: distant followers that notice the leader’s end together don’t split the vote', () => {
+test('L15: distant followers that notice the leader’s end together don’t split the vote', {
+  skip: slow,
+}, () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const world = started(seed, all(3, 0), 60);
     world.run(1000);
@@ -103,7 +105,9 @@ test('L15: distant followers that notice the leader’s end together don’t spl
   }
 });
 
-test('L10: a slow disk isn’t stalled while the log needs many syncs for a new segment', () => {
+test('L10: a slow disk isn’t stalled while the log needs many syncs for a new segment', {
+  skip: slow,
+}, () => {
   const world = started(1, all(3, 700));
   const leader = world.leader!;
   const term = termOf(world);
@@ -118,7 +122,7 @@ test('L10: a slow disk isn’t stalled while the log needs many syncs for a new 
   assert.deepEqual(logged(leader, 'disk-stalled'), []);
 });
 
-test('L10: syncs above storageStallMs stay a stall, and the nodes say so', () => {
+test('L10: syncs above storageStallMs stay a stall, and the nodes say so', { skip: slow }, () => {
   const world = started(1, all(3, 0));
   const leader = world.leader!;
   for (const node of world.nodes) node.diskDelayMs = 2 * defaultTiming.storageStallMs;

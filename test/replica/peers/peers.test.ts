@@ -153,7 +153,7 @@ describe('peers: connections between members', () => {
     assert.ok(pings.from('host2') <= 22, `${pings.from('host2')} from the receiver`);
   });
 
-  it('stay open while pings wait for megabytes on a slow network', () => {
+  it('stay open while pings wait for megabytes on a slow network', { skip: slow }, () => {
     const thin = { ...defaultPipeOptions, delayMinMs: 20, delayMaxMs: 30, windowBytes: 64 * 1024 };
     const world = new PeerWorld(2, 1, thin);
     world.startAll();
@@ -277,7 +277,7 @@ describe('peers: network faults without an error', () => {
     assert.deepEqual(world.node(3).events.take(), []);
   });
 
-  it('heal quickly, without waiting for TCP retransmissions', () => {
+  it('heal quickly, without waiting for TCP retransmissions', { skip: slow }, () => {
     for (let seed = 1; seed <= 20; seed++) {
       const world = opened(3, seed);
       world.net.cut('host1', 'host2');

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { nodeId } from '../../../src/base/ids.ts';
 import { introduce, isClaimed, type SelfIdentity } from '../../../src/replica/peers/identity.ts';
+import { slow } from '../../amount.ts';
 import { add, type Node, World } from '../world.ts';
 
 // The first node of a cluster was started alone. With its old command and an empty directory, it begins
@@ -75,7 +76,7 @@ describe('a node that has begun a second cluster beside its own', () => {
     assert.equal(world.client(one).ask('GET', 'a'), '$second');
   });
 
-  test('is not stopped once it has another member', () => {
+  test('is not stopped once it has another member', { skip: slow }, () => {
     const world = grown(2, 'n2', 'n3');
     const one = beginAgain(world);
     const four = add(world, world.client(one), 'n4');
@@ -86,7 +87,9 @@ describe('a node that has begun a second cluster beside its own', () => {
   });
 });
 
-test('a forgotten member does not stop a node that has left its cluster and begun another one', () => {
+test('a forgotten member does not stop a node that has left its cluster and begun another one', {
+  skip: slow,
+}, () => {
   const world = grown(3, 'n2', 'n3', 'n4');
   const [one, forgotten] = [world.node('n1'), world.node('n4')];
   world.kill(forgotten);

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import type { RecentEvent } from '../../../src/protocol/status.ts';
+import { slow } from '../../amount.ts';
 import { type Node, World } from '../world.ts';
 
-it('STATUS has the latest elections and failures, with their times', () => {
+it('STATUS has the latest elections and failures, with their times', { skip: slow }, () => {
   const world = new World(1, 3);
   const eventsOf = (node: Node): readonly RecentEvent[] =>
     JSON.parse(world.client(node).ask('STATUS').slice(1)).events;

@@ -39,7 +39,7 @@ describe('a large delete during a snapshot', () => {
     assert.equal(count(deleteDuringSnapshot(11 * MIB), 'snapshot-postponed'), 1);
   });
 
-  test('leaves the snapshot of a node with room alone', () => {
+  test('leaves the snapshot of a node with room alone', { skip: slow }, () => {
     assert.equal(count(deleteDuringSnapshot(16 * MIB), 'snapshot-postponed'), 0);
   });
 });

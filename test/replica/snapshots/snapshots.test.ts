@@ -87,7 +87,7 @@ describe('the log while the same keys are overwritten again and again', () => {
     agree(world);
   });
 
-  test('is replaced by a snapshot earlier if its commands cost much', () => {
+  test('is replaced by a snapshot earlier if its commands cost much', { skip: slow }, () => {
     const world = new World(34, 1, {
       ...limits,
       snapshotLogBytesMin: 1024 * KIB,
@@ -262,7 +262,9 @@ describe('a follower that has missed more than the log contains', () => {
     assert.equal(logged(away, 'snapshot-installed').length, 1);
   });
 
-  test('answers UNKNOWN to its pending requests when a snapshot replaces their entries', () => {
+  test('answers UNKNOWN to its pending requests when a snapshot replaces their entries', {
+    skip: slow,
+  }, () => {
     const { world, leader, client } = started();
     overwrite(client, 2, 20);
     for (const other of world.followers) world.network.cut(leader.member.host, other.member.host);
@@ -311,7 +313,7 @@ describe('a follower that receives a snapshot', () => {
     agree(world);
   });
 
-  test('counts before it has loaded, if commits wait for it', (t) => {
+  test('counts before it has loaded, if commits wait for it', { skip: slow }, (t) => {
     const { world, follower, other } = farBehind();
     world.kill(other);
     world.run(1000);
@@ -432,7 +434,9 @@ describe('a follower that receives a snapshot', () => {
     });
   }
 
-  test('causes no OOM while it loads data that fits, if commits wait for it', (t) => {
+  test('causes no OOM while it loads data that fits, if commits wait for it', {
+    skip: slow,
+  }, (t) => {
     const { world, follower, other } = farBehind();
     const { dataBytes } = world.leader!.machine;
     // The new state takes half of the memory, long before it counts as the node's data.
@@ -467,7 +471,9 @@ describe('a follower that receives a snapshot', () => {
     assert.match(client.ask('SET', 'b', '1'), /^-OOM/);
   });
 
-  test('causes no OOM while it loads beside its old state, but once it is full', (t) => {
+  test('causes no OOM while it loads beside its old state, but once it is full', {
+    skip: slow,
+  }, (t) => {
     const { world, follower } = farBehind();
     const limitBytes = 20 * world.leader!.machine.dataBytes;
     let usedBytes = 0;
@@ -509,7 +515,9 @@ describe('a follower that receives a snapshot', () => {
     );
   });
 
-  test('opens no second file for a question that arrived just before the end', (t) => {
+  test('opens no second file for a question that arrived just before the end', {
+    skip: slow,
+  }, (t) => {
     const { world, follower } = farBehind();
     const { snapshotReceived } = Raft.prototype;
     t.mock.method(

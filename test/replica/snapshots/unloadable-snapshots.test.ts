@@ -78,7 +78,7 @@ describe('a start with snapshots that an older build has not verified', () => {
     return world;
   }
 
-  test('uses the log if that is complete', (t) => {
+  test('uses the log if that is complete', { skip: slow }, (t) => {
     const world = withSnapshots(t, 1);
     restartAll(world);
     assert.equal(world.client(world.elect()).ask('GET', 'precious'), '$data');

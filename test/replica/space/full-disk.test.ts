@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { slow } from '../../amount.ts';
 import { World } from '../world.ts';
 
 const VALUE = 'x'.repeat(15 * 1024);
 
 describe('a node whose disk is full', () => {
-  test('recovers by itself when there is room again, even after a restart', () => {
+  test('recovers by itself when there is room again, even after a restart', { skip: slow }, () => {
     const world = new World(21, 3);
     world.startAll();
     const leader = world.elect();

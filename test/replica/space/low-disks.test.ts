@@ -148,7 +148,7 @@ describe('disks that fill up together', () => {
     for (const { disk, member } of world.nodes) assert.equal(disk.timesFull, 0, member.name);
   });
 
-  test('stop holding commands back as soon as others have freed space', () => {
+  test('stop holding commands back as soon as others have freed space', { skip: slow }, () => {
     const { world, leader, client } = clusterOn(39, 8 * CAPACITY, 8 * CAPACITY, 8 * CAPACITY);
     const { disk } = leader;
     const isAnswered = () => {
@@ -185,7 +185,7 @@ describe('a node with a tight disk', () => {
     }
   };
 
-  test('applies only what its log has stored, unlike one with room', () => {
+  test('applies only what its log has stored, unlike one with room', { skip: slow }, () => {
     const appliesEarly = (capacity: number) => {
       const { world, client } = clusterOn(42, capacity, capacity, capacity);
       const slow = world.followers[0]!;
@@ -235,7 +235,9 @@ describe('a node with a tight disk', () => {
     assert.ok(Math.abs(lostBytes) < KIB, `${lostBytes}`);
   });
 
-  test('takes no snapshot that would free too little while it replays its log', () => {
+  test('takes no snapshot that would free too little while it replays its log', {
+    skip: slow,
+  }, () => {
     const world = new World(45, 3, { ...limits, applyBytesPerTurnMax: VALUE.length });
     world.startAll();
     const client = world.client(world.elect());
@@ -275,7 +277,9 @@ describe('disks of different sizes', () => {
     assert.ok(world.until(hasAll, 20_000));
   });
 
-  test('refuse them when the only majority left has none, whatever the leader has', () => {
+  test('refuse them when the only majority left has none, whatever the leader has', {
+    skip: slow,
+  }, () => {
     const { world, client } = clusterOn(36, LARGE, LARGE, LARGE);
     const [small, lost] = world.followers;
     small!.disk.capacityBytes = CAPACITY;

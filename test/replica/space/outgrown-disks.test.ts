@@ -30,7 +30,7 @@ function push(client: SimClient, elements: number): void {
 }
 
 describe('a short command that adds more than the disks can store', () => {
-  test('is refused, alone, in a script and in a transaction', () => {
+  test('is refused, alone, in a script and in a transaction', { skip: slow }, () => {
     const { world, client } = withList(1);
     push(client, 24);
     const refused = /MISCONF the disks have no room/;

@@ -5,6 +5,7 @@ import { index, term } from '../../../src/base/ids.ts';
 import { encodeConfiguration } from '../../../src/raft/configuration.ts';
 import { restoredMembersImage } from '../../../src/replica/peers/identity-store.ts';
 import { createDirectoryFromSnapshot } from '../../../src/storage/state/create-directory.ts';
+import { slow } from '../../amount.ts';
 import { machineOf, streamOf, writeSnapshot } from '../../recovery/backup-file.ts';
 import { RecordingDisk } from '../../storage/crash-images/recording-disk.ts';
 import { type Node, World } from '../world.ts';
@@ -87,7 +88,9 @@ describe('a cluster that was restored', () => {
     assert.equal(client.ask('GET', 'k7'), '$v7');
   });
 
-  test('does not continue with empty members, not even with a majority of them', () => {
+  test('does not continue with empty members, not even with a majority of them', {
+    skip: slow,
+  }, () => {
     for (const names of [['n1'], ['n1', 'n2'], ['n3']]) {
       const world = worldOf(21, names);
       world.startAll();

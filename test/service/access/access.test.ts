@@ -28,7 +28,7 @@ function loggedIn(world: World, node: Node, name: string): SimClient {
 const WRONG = '-WRONGPASS invalid username-password pair or user is disabled.';
 
 describe('AUTH', () => {
-  test('accepts the password of a user, on any node', () => {
+  test('accepts the password of a user, on any node', { skip: slow }, () => {
     const { world, leader } = worldWith(1, 'ann on >pw +@all');
     for (const node of world.nodes) {
       const client = world.client(node);
@@ -68,7 +68,7 @@ describe('AUTH', () => {
     assert.ok(world.scheduler.nowMs - before < 100);
   });
 
-  test('checks the password of many clients at once only once', () => {
+  test('checks the password of many clients at once only once', { skip: slow }, () => {
     const { world, leader } = worldWith(13, 'ann on >pw +@all');
     const clients = Array.from({ length: 100 }, () => world.client(leader));
     const before = world.scheduler.nowMs;

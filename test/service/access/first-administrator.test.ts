@@ -140,7 +140,7 @@ describe('an existing cluster whose nodes get a password for an administrator', 
     ['clients that only read', ['GET', 'k'], 5],
     ['clients that only read, and an old build', ['GET', 'k'], 1],
   ] as const) {
-    test(`keeps its clients if it has ${what}`, () => {
+    test(`keeps its clients if it has ${what}`, { skip: slow }, () => {
       const world = new World(4, 3);
       for (const node of world.nodes) node.featureLevel = level;
       world.startAll();
@@ -173,7 +173,7 @@ describe('an existing cluster whose nodes get a password for an administrator', 
     });
   }
 
-  test('keeps its clients on a node that joins it', () => {
+  test('keeps its clients on a node that joins it', { skip: slow }, () => {
     const world = new World(5, 3);
     world.startAll();
     const leader = world.elect();

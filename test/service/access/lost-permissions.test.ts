@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { slow } from '../../amount.ts';
 import { type Node, World } from '../../replica/world.ts';
 
 const USERS = {
@@ -33,7 +34,9 @@ function upgrade(world: World, node: Node): readonly string[] {
 
 describe('users who lose commands at feature level 7', () => {
   for (const size of [1, 3]) {
-    test(`are named by the first upgraded node of ${size}, with commands that help`, () => {
+    test(`are named by the first upgraded node of ${size}, with commands that help`, {
+      skip: slow,
+    }, () => {
       const world = worldAt(6, size);
       const [first, ...others] = world.nodes;
       const warnings = upgrade(world, first!);

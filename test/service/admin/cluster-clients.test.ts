@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { concatBytes } from '../../../src/base/bytes.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
+import { slow } from '../../amount.ts';
 import { type Node, type SimClient, show, smallLimits, World } from '../../replica/world.ts';
 
 // What clients of Redis Cluster need to find the leader. The clients are in test/real/redis/.
@@ -42,7 +43,7 @@ const LISTS = ['SLOTS', 'SHARDS', 'NODES'] as const;
 const NO_LEADER = /^-CLUSTERDOWN n\d knows of no leader .* reaches 1 of 3 members/;
 
 describe('CLUSTER SLOTS, SHARDS and NODES', () => {
-  test('are refused by a node that is cut off, leader or not, within 1 s', () => {
+  test('are refused by a node that is cut off, leader or not, within 1 s', { skip: slow }, () => {
     for (const which of ['leader', 'follower'] as const) {
       const cluster = started(1);
       const { world } = cluster;
@@ -202,7 +203,7 @@ describe('a command at a node that is cut off', () => {
 });
 
 describe('a command without a key', () => {
-  test('works at every node', () => {
+  test('works at every node', { skip: slow }, () => {
     for (const mode of ['redirect', 'proxy'] as const) {
       const { world, leader } = started(10, 3, mode);
       for (const node of world.nodes) {
@@ -232,7 +233,7 @@ describe('a command without a key', () => {
     assert.deepEqual(replies, [':1', moved, '+OK', ':0', '+PONG']);
   });
 
-  test('keeps its place if this node becomes the leader', () => {
+  test('keeps its place if this node becomes the leader', { skip: slow }, () => {
     for (let seed = 20; seed < 25; seed++) {
       const { world, leader } = started(seed);
       const next = world.followers.at(-1)!;

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { concatBytes } from '../../../src/base/bytes.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
+import { slow } from '../../amount.ts';
 import { type Node, type SimClient, show, smallLimits, World } from '../../replica/world.ts';
 
 function started(seed: number): { world: World; leader: Node } {
@@ -65,7 +66,9 @@ describe('CLIENT LIST', () => {
     assert.deepEqual(ids('TYPE', 'replica'), []);
   });
 
-  test('takes several turns for many clients, and later replies wait for it', () => {
+  test('takes several turns for many clients, and later replies wait for it', {
+    skip: slow,
+  }, () => {
     const { world, leader } = started(3);
     const many = Array.from({ length: 600 }, () => world.client(leader));
     for (const client of many) client.send('PING');

@@ -111,7 +111,7 @@ describe('INFO', () => {
     assert.equal(systemBytes, totalmem());
   });
 
-  test('of a leader has the figures that the node itself uses', () => {
+  test('of a leader has the figures that the node itself uses', { skip: slow }, () => {
     const world = started(1);
     const leader = world.leader!;
     const client = world.client(leader);

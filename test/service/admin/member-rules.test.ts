@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import type { Member } from '../../../src/raft/configuration.ts';
+import { slow } from '../../amount.ts';
 import { type Node, type SimClient, World } from '../../replica/world.ts';
 
 /** Asks until no other change is in progress. */
@@ -170,7 +171,7 @@ describe('a second MEMBER ADD for a learner that was never started', () => {
 });
 
 describe('TRANSFER', () => {
-  it('says at once why a member cannot lead', () => {
+  it('says at once why a member cannot lead', { skip: slow }, () => {
     const { world, client } = started();
     client.ask('MEMBER', 'ADD', 'n4', 'n4:7001');
     assert.equal(client.ask('TRANSFER', 'n4'), "-ERR n4 has no vote, so it can't lead");
@@ -200,7 +201,7 @@ describe('a member with an older build', () => {
     return { world, client: world.client(leader), levels };
   }
 
-  it('has to be upgraded while it runs', () => {
+  it('has to be upgraded while it runs', { skip: slow }, () => {
     const { client, levels } = withOldMember();
     for (const change of ['REMOVE n3', 'REMOVE n2', 'ADD n4 n4:7001']) {
       const expected = /^-ERR MEMBER \w+ needs feature level 4: upgrade n3$/;
@@ -210,7 +211,9 @@ describe('a member with an older build', () => {
     assert.equal(levels(), '3,3,3');
   });
 
-  it('can be removed or replaced once it is lost, which raises the feature level', () => {
+  it('can be removed or replaced once it is lost, which raises the feature level', {
+    skip: slow,
+  }, () => {
     for (const change of ['REMOVE n3', 'ADD n4 n4:7001 REPLACE n3']) {
       const { world, client, levels } = withOldMember();
       world.kill(world.node('n3'));

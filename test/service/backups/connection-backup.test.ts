@@ -78,7 +78,9 @@ describe('BACKUP', () => {
     assert.match(client.ask('BACKUP', 'OPEN', '1'), /^-NOBACKUP/);
   });
 
-  test('a follower returns everything that was acknowledged before, while the leader continues', () => {
+  test('a follower returns everything that was acknowledged before, while the leader continues', {
+    skip: slow,
+  }, () => {
     const { world, follower, client } = started(1);
     for (let i = 0; i < 50; i++) client.ask('SET', `k${i}`, `v${i}`.padEnd(500, '.'));
     assert.match(client.ask('DBSIZE'), /^:50$/);

@@ -98,7 +98,9 @@ class Feeds {
   }
 }
 
-test('watchers that keep asking survive a megabyte of other keys in each turn, and share searches', () => {
+test('watchers that keep asking survive a megabyte of other keys in each turn, and share searches', {
+  skip: slow,
+}, () => {
   const feeds = new Feeds();
   const watchers = Array.from({ length: 200 }, (_, i) =>
     feeds.watch(i % 2 ? 'config:' : `quiet${i}`, 1),

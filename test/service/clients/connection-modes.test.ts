@@ -3,6 +3,7 @@ import { describe, test } from 'node:test';
 import { bytesOf, concatBytes } from '../../../src/base/bytes.ts';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
+import { slow } from '../../amount.ts';
 import { type Node, type SimClient, show, World } from '../../replica/world.ts';
 
 /** @param featureLevel of all nodes. MULTI needs 2. */
@@ -170,7 +171,7 @@ describe('CLIENT REPLY', () => {
     ]);
   });
 
-  test('OFF does not stop a client that sends much', () => {
+  test('OFF does not stop a client that sends much', { skip: slow }, () => {
     const { world, leader } = started(9);
     const client = world.client(leader);
     client.raw(requests(['CLIENT REPLY OFF', ...Array<string>(5000).fill('INCR n')]));

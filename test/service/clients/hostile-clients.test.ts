@@ -110,7 +110,9 @@ describe('clients: places for connections', () => {
     assert.ok(withoutLogin.closed);
   });
 
-  it('a connection that was refused or ended is closed soon if the client does not close it', () => {
+  it('a connection that was refused or ended is closed soon if the client does not close it', {
+    skip: slow,
+  }, () => {
     const { world, leader } = cluster({ clientsMax: 1, clientRefusalsMax: 20 });
     const client = new Raw(world, leader).say('PING\r\n');
     const refused = Array.from({ length: 100 }, (_, i) => new Raw(world, leader, `h${i}`));
@@ -146,7 +148,9 @@ describe('clients: memory', () => {
     assert.equal(client.say('PING\r\n').heard, '+PONG\r\n+PONG\r\n');
   });
 
-  it('of clients that read no replies is limited, and others are not affected', () => {
+  it('of clients that read no replies is limited, and others are not affected', {
+    skip: slow,
+  }, () => {
     const { world, leader } = cluster({ ...limits, clientPipelineMax: 64 });
     const client = new Raw(world, leader);
     client.say(encodeRequest(['SET', 'big', 'x'.repeat(16_000)]), 100);
@@ -194,7 +198,7 @@ describe('clients: a value that is too long', () => {
   const tooLong = '-ERR value is 5000000 bytes; the limit is 16384 (--value-bytes-max)\r\n';
   const set = encodeRequest(['SET', 'k', value]);
 
-  it('gets its error in order, and uses no memory', () => {
+  it('gets its error in order, and uses no memory', { skip: slow }, () => {
     const { world, leader } = cluster({ clientStrangersBytesMax: 256 * KIB });
     const raw = new Raw(world, leader);
     raw.say(concatBytes([bytesOf('SET k v\r\n'), set, bytesOf('GET k\r\n')]), 1000);
@@ -202,7 +206,7 @@ describe('clients: a value that is too long', () => {
     assert.equal(raw.ended, false);
   });
 
-  it('does not delay other clients', () => {
+  it('does not delay other clients', { skip: slow }, () => {
     const { world, leader } = cluster();
     const many = encodeRequest(['DEL', ...Array<string>(500_000).fill('k')]);
     const [greedy, client] = [new Raw(world, leader), new Raw(world, leader).say('PING\r\n')];
@@ -215,7 +219,9 @@ describe('clients: a value that is too long', () => {
 });
 
 describe('clients: long replies', () => {
-  it('are not made for a client that does not read them, however short its requests are', () => {
+  it('are not made for a client that does not read them, however short its requests are', {
+    skip: slow,
+  }, () => {
     const { world, leader } = cluster({ clientPauseOutputBytes: 64 * KIB });
     const greedy = new Raw(world, leader);
     const small = encodeRequest(['GET', 'none']);
@@ -231,7 +237,7 @@ describe('clients: long replies', () => {
     assert.ok(made >= 4 && made <= 24, `${made} replies were made`);
   });
 
-  it('reach a client that reads them', () => {
+  it('reach a client that reads them', { skip: slow }, () => {
     const { world, leader } = cluster({ clientPauseOutputBytes: 64 * KIB });
     const client = new Raw(world, leader);
     client.say(encodeRequest(['SET', 'long', 'x'.repeat(16 * KIB)]));

@@ -190,7 +190,7 @@ describe('a subscriber', () => {
     assert.deepEqual(textsOf(again), ['new']);
   });
 
-  it('is disconnected if it does not read, and the others are not', () => {
+  it('is disconnected if it does not read, and the others are not', { skip: slow }, () => {
     const world = cluster(1, { ...smallLimits, subscriberOutputBytesMax: 200 * KIB });
     const leader = world.leader!;
     const [slow, quick] = [subscribed(world, leader, 'news'), subscribed(world, leader, 'news')];
@@ -255,7 +255,7 @@ describe('a subscription', () => {
     assert.ok(subscriber.closed);
   });
 
-  it('uses memory that is limited for all clients together', () => {
+  it('uses memory that is limited for all clients together', { skip: slow }, () => {
     const world = new World(1, 1);
     world.nodes[0]!.host = Object.assign(new NodeHost(), { heapBytesMax: 16_000 * KIB });
     world.startAll();

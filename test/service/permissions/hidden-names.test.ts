@@ -162,7 +162,7 @@ describe('CHANGES for a user with hidden keys', () => {
     assert.deepEqual(replies, Array(2).fill('[:4 [[:1 $set $a:1 $1]]]'));
   });
 
-  it("doesn't search a prefix that the user can't read", (t) => {
+  it("doesn't search a prefix that the user can't read", { skip: slow }, (t) => {
     const twin = withUser('~a:* ~b:[12]:* %W~c:*');
     twin.administer(['MSET', 'b:3:x', '1', 'c:x', '1']);
     const searches = (['changesFrom', 'visitChangedKeys'] as const).map(
@@ -176,7 +176,9 @@ describe('CHANGES for a user with hidden keys', () => {
     assert.equal(count(), 1);
   });
 
-  it('asks the rules about the same keys for a right guess as for a wrong one', (t) => {
+  it('asks the rules about the same keys for a right guess as for a wrong one', {
+    skip: slow,
+  }, (t) => {
     const twin = withUser('~*:public');
     twin.administer(['SET', 'b:7', '1']);
     const { mock } = t.mock.method(twin.node.machine.users.find('ann')!.permissions, 'mayAccess');

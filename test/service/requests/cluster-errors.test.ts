@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import type { FollowerMode } from '../../../src/service/options.ts';
+import { slow } from '../../amount.ts';
 import { WorldClient } from '../../client/world-client.ts';
 import { show, smallLimits, World } from '../../replica/world.ts';
 
@@ -50,12 +51,14 @@ function assertRunsOnce(client: Asker): void {
 
 describe("a script's error that reads like a cluster error", () => {
   for (const exactlyOnce of [true, false]) {
-    test(`is the result for the client library ${exactlyOnce ? 'with' : 'without'} a session`, () => {
+    test(`is the result for the client library ${exactlyOnce ? 'with' : 'without'} a session`, {
+      skip: slow,
+    }, () => {
       assertRunsOnce(new WorldClient(start('redirect'), { exactlyOnce, reads: 'index' }));
     });
   }
 
-  test('passes through a follower', () => {
+  test('passes through a follower', { skip: slow }, () => {
     const world = start('proxy');
     assertRunsOnce(world.client(world.followers[0]!));
   });
@@ -87,7 +90,7 @@ describe("a script's error that reads like a cluster error", () => {
     }
   });
 
-  test('is still the result when the leader dies before its reply', () => {
+  test('is still the result when the leader dies before its reply', { skip: slow }, () => {
     const world = start('proxy');
     const library = new WorldClient(world, { exactlyOnce: true });
     for (const text of ['NOSESSION none', 'TRYAGAIN later', CLUSTER_ERRORS[10]!]) {

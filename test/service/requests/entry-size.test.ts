@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes.ts';
+import { slow } from '../../amount.ts';
 import { WorldClient } from '../../client/world-client.ts';
 import { smallLimits, World } from '../../replica/world.ts';
 
@@ -55,7 +56,7 @@ describe('a command that is longer than an entry', () => {
     assertAllRun(world);
   });
 
-  test('may be so only by its session and its user', () => {
+  test('may be so only by its session and its user', { skip: slow }, () => {
     const world = start();
     const user = 'u'.repeat(100);
     world.client(world.leader!).ask('ACL', 'SETUSER', user, 'on', 'nopass', '~*', '+@write');

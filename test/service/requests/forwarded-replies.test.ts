@@ -100,7 +100,9 @@ describe('a follower that forwards', () => {
     );
   });
 
-  test('keeps its connection if the replies to its clients together are longer than one client may have', () => {
+  test('keeps its connection if the replies to its clients together are longer than one client may have', {
+    skip: slow,
+  }, () => {
     const limits = {
       ...smallLimits,
       clientPauseOutputBytes: 50_000,

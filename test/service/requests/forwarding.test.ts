@@ -73,7 +73,7 @@ describe('a follower that forwards', () => {
     assert.equal(client.ask('GET', 'a'), `-REDIRECT ${leader.member.host}:7001`);
   });
 
-  test('uses one connection to the leader, for all of its clients', () => {
+  test('uses one connection to the leader, for all of its clients', { skip: slow }, () => {
     const { world, leader, follower } = startWorld(4);
     const clients = Array.from({ length: 20 }, () => world.client(follower));
     for (const client of clients) client.send('INCR', 'n');
@@ -164,7 +164,7 @@ describe('the session of a follower', () => {
     assert.equal(other.ask('ONCE', id, '2', 'INCR', 'n'), ':2', 'there is room for another');
   });
 
-  test('if it is full when the leader fails, every write takes effect once', () => {
+  test('if it is full when the leader fails, every write takes effect once', { skip: slow }, () => {
     const { world, leader, follower } = startWorld(12, tightSessions);
     const consumers = startConsumers(world, leader, follower, 8);
     for (const client of consumers) client.send('LPOP', 'list');
@@ -177,7 +177,7 @@ describe('the session of a follower', () => {
     assert.deepEqual(new Set(takenBy(consumers)), new Set(numbered(8)));
   });
 
-  test('is not used while other sessions take all the room', () => {
+  test('is not used while other sessions take all the room', { skip: slow }, () => {
     const { world, leader, follower } = startWorld(15, tightSessions);
     world.upgraded();
     const other = world.client(leader);
@@ -250,7 +250,9 @@ describe('the session of a follower', () => {
   });
 });
 
-test('a command may be as long as at the leader, whatever the follower adds to it', () => {
+test('a command may be as long as at the leader, whatever the follower adds to it', {
+  skip: slow,
+}, () => {
   const argumentsMax = 40;
   const secret = new Uint8Array(32).fill(7);
   const { world, leader, follower } = startWorld(14, { ...smallLimits, argumentsMax }, secret);
@@ -291,7 +293,9 @@ describe('WAIT on a leader that was a follower before', () => {
 });
 
 describe('a leader that freezes with commands of a follower', () => {
-  test('its commands are sent again, except for a read that could see a later write', () => {
+  test('its commands are sent again, except for a read that could see a later write', {
+    skip: slow,
+  }, () => {
     const { world, leader } = startWorld(8);
     const clients = world.followers.map((follower) => world.client(follower));
     for (const [i, client] of clients.entries()) client.ask('SET', `b${i}`, 'before');
@@ -316,7 +320,9 @@ describe('a leader that freezes with commands of a follower', () => {
     assert.equal(clients[0]!.ask('GET', 'n'), '$2');
   });
 
-  test('without a successor, sent commands get UNKNOWN and others CLUSTERDOWN, within 1 s', () => {
+  test('without a successor, sent commands get UNKNOWN and others CLUSTERDOWN, within 1 s', {
+    skip: slow,
+  }, () => {
     const { world, leader, follower } = startWorld(9);
     const client = world.client(follower);
     client.ask('INCR', 'n');

@@ -37,7 +37,9 @@ test('no read in a pipeline returns an older value than the one before it, whate
   }
 });
 
-test('a read after WATCH is never older than the watched revision, so EXEC loses no update', () => {
+test('a read after WATCH is never older than the watched revision, so EXEC loses no update', {
+  skip: slow,
+}, () => {
   const world = new World(2, 3);
   world.follower = 'proxy';
   world.startAll();

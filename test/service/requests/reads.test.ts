@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { FollowerMode } from '../../../src/service/options.ts';
+import { slow } from '../../amount.ts';
 import { type Node, type SimClient, show, World } from '../../replica/world.ts';
 
 function startWorld(seed: number, follower: FollowerMode = 'redirect', size = 3) {
@@ -42,7 +43,9 @@ describe('read levels', () => {
     assert.equal(lastIndex(leader), before + 2, 'its reply depends on the entry');
   });
 
-  test('a follower answers clients that ask for it, and redirects the others', () => {
+  test('a follower answers clients that ask for it, and redirects the others', {
+    skip: slow,
+  }, () => {
     const { world, writer, follower } = startWorld(2);
     const client = world.client(follower);
     assert.match(client.ask('GET', 'key'), /^-MOVED /);
@@ -96,7 +99,7 @@ describe('read levels', () => {
     assert.match(reply!, /^\[\$1 :\d+\]$/);
   });
 
-  test('stale reads never go back after one that the leader has answered', () => {
+  test('stale reads never go back after one that the leader has answered', { skip: slow }, () => {
     const { world, follower } = startWorld(11, 'proxy');
     const client = world.client(follower);
     assert.equal(client.ask('READS', 'stale'), '+OK');

@@ -51,7 +51,7 @@ describe('after a write of an ordered client was refused', () => {
     assert.deepEqual(replies(1 + count), ['+OK', ...Array(count).fill('-TRYAGAIN')]);
   });
 
-  test('its retry succeeds', () => {
+  test('its retry succeeds', { skip: slow }, () => {
     const { world, client, replies } = withFullLog(false);
     client.send('INCR', 'n');
     world.until(() => client.replies.length === 1);

@@ -78,7 +78,7 @@ describe('with --follower sentinel, a connection', () => {
     assert.equal(world.client(leader).ask('GET', 'n'), '$1');
   });
 
-  test('ends without a reset, even if the node had stopped reading it', () => {
+  test('ends without a reset, even if the node had stopped reading it', { skip: slow }, () => {
     const { world, followers } = started(5);
     cutOff(world, followers[0]);
     let reason: CloseReason | null = null;

@@ -226,7 +226,7 @@ describe('EXPLAIN RECENT', () => {
     assert.deepEqual(recent(client), []);
   });
 
-  it('has a sample of many commands, so that the others cost nothing', () => {
+  it('has a sample of many commands, so that the others cost nothing', { skip: slow }, () => {
     const { world, client } = startWorld(12);
     world.run(300);
     for (let i = 0; i < 500; i++) client.ask('SET', 'k', 'v');

@@ -337,7 +337,7 @@ describe('after a change of leader', () => {
     world.elect();
   }
 
-  test('a forwarded transaction is still guarded by its watched keys', () => {
+  test('a forwarded transaction is still guarded by its watched keys', { skip: slow }, () => {
     for (const isChanged of [false, true]) {
       const { world, leader, followers } = started(16, 3, 'proxy');
       const client = world.client(followers[0]!);

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { TOO_MANY_CLIENTS } from '../../../src/protocol/errors.ts';
 import { whyNotReady, whyNotVoting } from '../../../src/service/admin/readiness.ts';
+import { slow } from '../../amount.ts';
 import { type Node, smallLimits, type World } from '../../replica/world.ts';
 import { clientAfter, shown, started } from '../sentinel/cluster.ts';
 
@@ -65,7 +66,9 @@ describe("a follower that hears its leader, but can't forward", () => {
     assert.equal(unready(followers[0]), null);
   });
 
-  it('is ready once it has stopped trying, because a login needs the peer secret', () => {
+  it('is ready once it has stopped trying, because a login needs the peer secret', {
+    skip: slow,
+  }, () => {
     const { world, leader, followers } = standalone(null);
     const [next, follower] = followers;
     const admin = clientAfter(world, next);

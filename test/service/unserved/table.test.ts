@@ -4,6 +4,7 @@ import { concatBytes } from '../../../src/base/bytes.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import type { FollowerMode } from '../../../src/service/options.ts';
 import { type Answer, UNSERVED } from '../../../src/service/unserved/table.ts';
+import { slow } from '../../amount.ts';
 import { type Node, type SimClient, smallLimits, World } from '../../replica/world.ts';
 import { page } from '../../structure/documents.ts';
 import { clientAfter, cutOff, shown, started } from '../sentinel/cluster.ts';
@@ -182,7 +183,9 @@ describe('a client of a single Redis', () => {
     });
 
     for (const role of ['leader', 'follower'] as const) {
-      it(`has a reply for each applied command at a ${role} that stops with --follower ${mode}`, () => {
+      it(`has a reply for each applied command at a ${role} that stops with --follower ${mode}`, {
+        skip: slow,
+      }, () => {
         const { world, leader, followers } = inMode(mode);
         const node = role === 'leader' ? leader : followers[0];
         const client = clientAfter(world, node);

@@ -16,7 +16,7 @@ function started(seed: number) {
 
 describe('a client that sends much more while its command waits', () => {
   for (const when of ['at once', 'later', 'behind another client'] as const) {
-    test(`gets no element after it has closed: ${when}`, () => {
+    test(`gets no element after it has closed: ${when}`, { skip: slow }, () => {
       const { world, leader } = started(1);
       for (const node of [leader, world.followers[0]!]) {
         const [client, other] = [world.client(node), world.client(node)];
@@ -34,7 +34,9 @@ describe('a client that sends much more while its command waits', () => {
     });
   }
 
-  test('is disconnected after it has closed during a WAIT without a timeout', () => {
+  test('is disconnected after it has closed during a WAIT without a timeout', {
+    skip: slow,
+  }, () => {
     const { world, leader } = started(4);
     const client = world.client(leader);
     client.send('WAIT', '3', '0');
@@ -43,7 +45,7 @@ describe('a client that sends much more while its command waits', () => {
     assert.ok(world.reaches(() => client.closed));
   });
 
-  test('gets its element and all replies if it stays', () => {
+  test('gets its element and all replies if it stays', { skip: slow }, () => {
     const { world, leader } = started(2);
     const client = world.client(leader);
     client.send('BLPOP', 'q', '0');

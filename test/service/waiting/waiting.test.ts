@@ -385,7 +385,7 @@ describe('clients that wait for one key', () => {
 });
 
 describe('clients that wait for entries of a stream', () => {
-  test('all get what comes after the last entry that there was', () => {
+  test('all get what comes after the last entry that there was', { skip: slow }, () => {
     const { world, leader } = started(30);
     const other = world.client(leader);
     other.ask('XADD', 's', '1-0', 'f', 'old');
@@ -549,7 +549,7 @@ describe('clients that wait for entries of a stream', () => {
     assert.equal(leader.replica!.view.lastIndex, lastIndex);
   });
 
-  test('CLAIM needs the permission for its stream, also in a script', () => {
+  test('CLAIM needs the permission for its stream, also in a script', { skip: slow }, () => {
     const { world, leader } = started(36);
     const client = world.client(leader);
     const ask = (line: string) => client.ask(...line.split(' '));

@@ -128,7 +128,9 @@ describe('facts that a later read needs', () => {
     return verdict.kind;
   };
 
-  test('a needed value is neither overwritten too early nor written too late', () => {
+  test('a needed value is neither overwritten too early nor written too late', {
+    skip: slow,
+  }, () => {
     const early = [at('r', 2, 500, 'GET x', '(nil)'), at('s', 501, 600, 'MGET x y', '[$3 $4]')];
     assert.equal(stepsOf(...early), 'linearizable');
     assert.equal(stepsOf(...early, at('r', 601, 602, 'GET x', '(nil)')), 'not linearizable');
