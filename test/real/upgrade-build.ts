@@ -26,7 +26,7 @@ export const RELEASES = [
   'f0914ea',
   '0a11253',
 ] as const;
-type Release = (typeof RELEASES)[number];
+export type Release = (typeof RELEASES)[number];
 
 /** The releases with `dkvs backup --follow`, and the format of their archives. Format 2 is compressed. */
 export const ARCHIVING_RELEASES = [

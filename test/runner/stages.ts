@@ -27,7 +27,7 @@ export const STAGES: Readonly<Record<string, Stage>> = {
       'real/basic/',
       'real/replica/kills',
       'real/strace/strace',
-      'real/upgrades/',
+      'real/upgrades/last-release',
       'real/redis/replies',
       'real/redis/collections',
       'real/redis/newer-commands',
