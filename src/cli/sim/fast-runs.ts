@@ -2,14 +2,14 @@ import { setFlagsFromString } from 'node:v8';
 import { installNodeNative } from '../../host/native.ts';
 
 /**
- * These flags limit inlining by V8. A simulated run executes most of the program, but no part for long,
+ * This flag limits inlining by V8. A simulated run executes most of the program, but no part for long,
  * so inlining costs more compile time than it saves (bench/results/experiments.md). Another version of V8
- * may ignore the flags.
+ * may ignore the flag.
+ *
+ * The limit for a single function must stay as it is. V8's compiler thread reads that one twice, and
+ * aborts the process if it has shrunk in between.
  */
-const COMPILER_FLAGS = [
-  '--max-inlined-bytecode-size=100',
-  '--max-inlined-bytecode-size-cumulative=200',
-];
+const COMPILER_FLAG = '--max-inlined-bytecode-size-cumulative=200';
 
 /**
  * Makes simulated runs faster, with the same results: in this thread and in those that it starts.
@@ -17,5 +17,5 @@ const COMPILER_FLAGS = [
  */
 export function prepareForRuns(): void {
   installNodeNative();
-  for (const flag of COMPILER_FLAGS) setFlagsFromString(flag);
+  setFlagsFromString(COMPILER_FLAG);
 }
