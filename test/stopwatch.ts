@@ -12,6 +12,10 @@ export function assertInTime(ms: number, limitMs: number): void {
   assert.ok(!checksTimes || ms < limitMs, `${Math.round(ms - limitMs)} ms too late`);
 }
 
+/** Marks a test that races a short real deadline: `{ skip: timed }`. It runs where limits are checked. */
+export const timed: string | false =
+  !checksTimes && 'needs a quiet machine; the stage `timing` runs them';
+
 /** Measures how long something takes. It counts only time in which this process could work. */
 export class Stopwatch {
   private ticks = 0;

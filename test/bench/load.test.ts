@@ -10,6 +10,7 @@ import { baseOrder, fill, runLoad } from '../../bench/load/load.ts';
 import { LoadCommands } from '../../bench/load/load-commands.ts';
 import { RespCounter } from '../../bench/load/resp-counter.ts';
 import { slow } from '../amount.ts';
+import { timed } from '../stopwatch.ts';
 import { missingTool } from '../tools.ts';
 import { exactly } from './orders.ts';
 
@@ -139,7 +140,7 @@ describe('a load', () => {
     assert.ok(performance.now() - begunAtMs >= 500);
   });
 
-  it('keeps sending in an open loop while the server stalls', { skip: slow }, async () => {
+  it('keeps sending in an open loop while the server stalls', { skip: timed }, async () => {
     // A closed loop would see only one slow reply.
     let isStill = false;
     const held: [Socket, number][] = [];
@@ -165,7 +166,7 @@ describe('a load', () => {
   });
 
   it('includes its own delays in the latencies of an open loop', {
-    skip: slow || missingTool('sleep'),
+    skip: timed || missingTool('sleep'),
   }, async () => {
     const order = { port, connections: 2, ratePerSecond: 500, seconds: 1 };
     const running = runLoad(context, order);

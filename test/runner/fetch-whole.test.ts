@@ -16,5 +16,5 @@ it('fetchWhole needs its connection only until it returns, even for a large body
   const response = await fetchWhole(`http://127.0.0.1:${port}`).finally(() =>
     server.close().closeAllConnections(),
   );
-  assert.equal((await response.arrayBuffer()).byteLength, body.length);
+  assert.equal(response.text.length, body.length);
 });

@@ -54,8 +54,10 @@ export const STAGES: Readonly<Record<string, Stage>> = {
     {
       runsAlone: true,
       repeats: [
+        'bench/load.test.js',
         'cli/lock/run-locked.test.js',
         'cli/prompt/prompt.test.js',
+        'client/database/burst.test.js',
         'host/lock.test.js',
         'host/network.test.js',
         'host/peers.test.js',

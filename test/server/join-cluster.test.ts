@@ -8,7 +8,7 @@ import { CERTIFICATE_NEEDED, TLS_NEEDED } from '../../src/protocol/errors.ts';
 import { joinCluster } from '../../src/server/joining/join-cluster.ts';
 import { slow } from '../amount.ts';
 import { type Answer, FakeServer } from '../cli/fake-server.ts';
-import { Stopwatch } from '../stopwatch.ts';
+import { Stopwatch, timed } from '../stopwatch.ts';
 
 const ADDED = '*2\r\n:4\r\n$3\r\nabc\r\n';
 const MEMBERS = '*1\r\n*4\r\n:3\r\n$2\r\nn4\r\n$3\r\na:1\r\n$5\r\nvoter\r\n';
@@ -51,7 +51,7 @@ describe('joining a cluster', () => {
     assert.ok(lines.length <= 1);
   });
 
-  it('says after a second what it waits for', { skip: slow }, async () => {
+  it('says after a second what it waits for', { skip: timed }, async () => {
     const isReady = Date.now() + 1200;
     const { lines } = await joined(() => (Date.now() < isReady ? null : ADDED));
     assert.match(lines[0]!.message, /^Waiting for the cluster at 127\.0\.0\.1:\d+ to add n4$/);

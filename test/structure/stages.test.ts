@@ -74,7 +74,7 @@ describe('the tests of the gate, with their helpers,', { skip: slow }, () => {
   it('leave limits on wall time to the stage `timing`', () => {
     const repeated = STAGES['timing']!.repeats.map(sourceOf);
     assert.deepEqual(
-      pathsWith(/\b(stopWithin|assertInTime)\(/),
+      pathsWith(/\b(stopWithin|assertInTime)\(|skip:\stimed\b/),
       [...repeated, 'test/stopwatch.ts'].sort(),
     );
     const direct = /assert\.ok\(\s*(performance|Date)\.now\(\)[^,;>]* </;

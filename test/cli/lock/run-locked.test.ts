@@ -7,7 +7,7 @@ import { LockLog } from '../../../src/cli/lock/lock-log.ts';
 import { type LockOptions, runLocked } from '../../../src/cli/lock/run-locked.ts';
 import { SleepingClock } from '../../../src/host/sleeping-clock.ts';
 import { slow } from '../../amount.ts';
-import { assertInTime, Stopwatch } from '../../stopwatch.ts';
+import { assertInTime, Stopwatch, timed } from '../../stopwatch.ts';
 import { missingTool } from '../../tools.ts';
 import { until } from '../../until.ts';
 import { FakeIo } from '../fake-io.ts';
@@ -64,7 +64,9 @@ describe('a command under a lock', {
     assert.equal(cluster.value, null);
   });
 
-  it('keeps the lock for longer than its TTL', { skip: slow || missingTool('sleep') }, async () => {
+  it('keeps the lock for longer than its TTL', {
+    skip: timed || missingTool('sleep'),
+  }, async () => {
     const cluster = new FakeCluster();
     const { exitCode, kinds } = run(cluster, 'sleep 2.5');
     assert.equal(await exitCode, 0);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { amount, slow } from '../../amount.ts';
+import { timed } from '../../stopwatch.ts';
 import { OneNode } from './one-node.ts';
 
 const CALLS = amount('DKVS_BURST_CALLS', 20_000, 50_000);
@@ -21,7 +22,7 @@ describe('a new client', () => {
 });
 
 describe('a burst that takes longer than the time limit of a call', () => {
-  it('waits in the client, and succeeds', { skip: slow }, async () => {
+  it('waits in the client, and succeeds', { skip: timed }, async () => {
     const db = node.connect({ timeout: '3s' });
     const value = 'x'.repeat(100_000);
     const writes = Array.from({ length: 2000 }, (_, i) => db.set(`large:${i % 10}`, value));
@@ -30,7 +31,7 @@ describe('a burst that takes longer than the time limit of a call', () => {
 });
 
 describe('a process that was blocked for three seconds', () => {
-  it('gets the replies to all calls, however short their time limit', { skip: slow }, async () => {
+  it('gets the replies to all calls, however short their time limit', { skip: timed }, async () => {
     const run = node.program(`
       const hurried = connect(${JSON.stringify(node.address)}, { timeout: '1s' });
       const block = () => {

@@ -45,7 +45,7 @@ async function crawl(home: string): Promise<Record<string, Found>> {
   for (const address of reached) {
     const response = await fetchWhole(address);
     const isPage = response.ok && response.headers.get('Content-Type')!.startsWith('text/html');
-    const body = await response.text();
+    const body = response.text;
     const document = new DOMParser().parseFromString(isPage ? body : '', 'text/html');
     const links = [...document.querySelectorAll('[href], [src]')]
       .map((one) => new URL((one.getAttribute('href') ?? one.getAttribute('src'))!, address))

@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
-import { fetchWhole } from '../../fetch-whole.ts';
+import { fetchWhole, unanswered } from '../../fetch-whole.ts';
 import { page } from '../../structure/documents.ts';
 import { ROOT } from '../../structure/sources.ts';
 import { until } from '../../until.ts';
@@ -47,9 +47,8 @@ class Service {
   /** Sends requests until the instance refuses them. @param statuses gets those of the answers */
   async load(name: string, statuses: number[]): Promise<void> {
     for (;;) {
-      const response = await fetchWhole(`http://127.0.0.1:${this.portOf(name)}/`).catch(() => null);
+      const response = await fetchWhole(`http://127.0.0.1:${this.portOf(name)}/`).catch(unanswered);
       if (response === null) return;
-      await response.text();
       statuses.push(response.status);
     }
   }
@@ -68,9 +67,9 @@ class Service {
     const ask = async () => {
       const headers = cookie === '' ? {} : { cookie };
       const url = `http://127.0.0.1:${this.portOf(name)}/`;
-      const response = await fetchWhole(url, { headers }).catch(() => null);
+      const response = await fetchWhole(url, { headers }).catch(unanswered);
       if (response === null) return null;
-      const text = await response.text();
+      const text = response.text;
       return { text, cookie: response.headers.get('set-cookie')!.split(';')[0]! };
     };
     return await until(ask, () => `an answer from ${name}`);

@@ -44,7 +44,7 @@ for (const [what, lose] of Object.entries(LOSSES)) {
         checks.map(({ status }) => status),
         [200, 503, 503],
       );
-      assert.match(await checks[1]!.text(), /no longer in the data directory/);
+      assert.match(checks[1]!.text, /no longer in the data directory/);
       const { code, out, err } = await dkvsStatus(cluster);
       assert.equal(code, 5);
       assert.match(out, / files missing\n$/);

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { fetchWhole } from '../../fetch-whole.ts';
+import { fetchWhole, unanswered } from '../../fetch-whole.ts';
 import { missingTool } from '../../tools.ts';
 import { until } from '../../until.ts';
 import { Operator } from '../operator.ts';
@@ -38,9 +38,9 @@ describe('the examples for operators', () => {
     const prometheus = spawn('prometheus', args, { cwd: directory, stdio: 'ignore' });
     const exited = new Promise((resolve) => prometheus.on('exit', resolve));
     const ask = async (path: string) => {
-      const response = await fetchWhole(`http://${monitor}/api/v1/${path}`).catch(() => null);
+      const response = await fetchWhole(`http://${monitor}/api/v1/${path}`).catch(unanswered);
       if (!response?.ok) return null;
-      const { data } = JSON.parse(await response.text());
+      const { data } = JSON.parse(response.text);
       return data;
     };
     try {

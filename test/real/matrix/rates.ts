@@ -1,9 +1,9 @@
 // Clients choose nodes and delays at random, so one trial can't tell two builds apart.
 
 /** The most trials of each build. */
-export const TRIALS = 10;
+export const TRIALS = 20;
 /** Two equal builds are told apart less often than this. */
-const FALSE_ALARMS = 0.01;
+const FALSE_ALARMS = 0.02;
 
 /** How many trials both builds have had, and how many of them were bad. */
 export interface Sample {

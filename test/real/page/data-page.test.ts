@@ -64,7 +64,7 @@ describe('the server of the data page', () => {
   async function post(url: string, name: string, query: unknown, headers: Headers) {
     const body = JSON.stringify(query);
     const response = await fetchWhole(`${url}/data/${name}`, { method: 'POST', headers, body });
-    return { status: response.status, text: await response.text() };
+    return { status: response.status, text: response.text };
   }
   async function ask<Name extends keyof DataCalls>(
     name: Name,

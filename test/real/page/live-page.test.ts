@@ -44,7 +44,7 @@ describe('the live page of a local cluster', () => {
 
   async function post(path: string, body = ''): Promise<string> {
     const response = await fetchWhole(`${origin}/${path}`, { method: 'POST', headers, body });
-    const text = await response.text();
+    const text = response.text;
     assert.ok(response.ok, `${path}: ${text}`);
     return text;
   }

@@ -89,7 +89,7 @@ describe('popular packages', () => {
     let count = 0;
     return async () => {
       const response = await fetchWhole(url, { headers: { cookie } });
-      const shown = Number(await response.text());
+      const shown = Number(response.text);
       cookie = response.headers.get('set-cookie')?.split(';')[0] ?? cookie;
       assert.ok(shown > count, `the session's count is ${shown} after ${count}`);
       count = shown;

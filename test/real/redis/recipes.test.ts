@@ -6,7 +6,7 @@ import { delimiter, join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { connect } from '../../../src/api/index.ts';
 import { freePorts } from '../../cli/ports.ts';
-import { fetchWhole } from '../../fetch-whole.ts';
+import { fetchWhole, unanswered, type WholeResponse } from '../../fetch-whole.ts';
 import { page } from '../../structure/documents.ts';
 import { ROOT } from '../../structure/sources.ts';
 import { missingTool } from '../../tools.ts';
@@ -90,13 +90,13 @@ describe('the recipes', {
   const commandWith = (word: string) => commands.find((line) => line.includes(word))!;
 
   /** Waits until the server has started. With a `body`, it sends that. */
-  function ask(server: 0 | 1 | 2 | 3, cookie = '', body?: string): Promise<Response> {
+  function ask(server: 0 | 1 | 2 | 3, cookie = '', body?: string): Promise<WholeResponse> {
     const request = {
       headers: { cookie },
       ...(body === undefined ? {} : { method: 'POST', body }),
     };
     return until(
-      () => fetchWhole(`http://127.0.0.1:${webPort + server}`, request).catch(() => null),
+      () => fetchWhole(`http://127.0.0.1:${webPort + server}`, request).catch(unanswered),
       () => 'the web server',
     );
   }
@@ -104,9 +104,9 @@ describe('the recipes', {
   it('keep sessions', async () => {
     const server = start(process.execPath, 'sessions.mjs');
     const first = await ask(0);
-    assert.equal(await first.text(), 'visit 1\n');
+    assert.equal(first.text, 'visit 1\n');
     const cookie = first.headers.get('set-cookie')!.split(';')[0]!;
-    assert.equal(await (await ask(0, cookie)).text(), 'visit 2\n');
+    assert.equal((await ask(0, cookie)).text, 'visit 2\n');
     await stop(server);
   });
 
@@ -212,7 +212,7 @@ describe('the recipes', {
 
   it('limit the rate of requests', async () => {
     const server = start(process.execPath, 'limiter.mjs');
-    const answers: Response[] = [];
+    const answers: WholeResponse[] = [];
     for (let i = 0; i < 12; i++) answers.push(await ask(1));
     const statuses = answers.map(({ status }) => status);
     assert.deepEqual(statuses, [...Array(10).fill(200), 429, 429]);
@@ -223,7 +223,9 @@ describe('the recipes', {
 
   it('send messages between servers', async () => {
     const servers = [2, 3].map((i) => start(process.execPath, 'chat.mjs', String(webPort + i)));
-    const reader = (await ask(2)).body!.getReader();
+    // biome-ignore lint/style/noRestrictedGlobals: this body never ends, and is cancelled below.
+    const listen = () => fetch(`http://127.0.0.1:${webPort + 2}`).catch(unanswered);
+    const reader = (await until(listen, () => 'the web server')).body!.getReader();
     await ask(3, '', 'hello');
     const { value } = await reader.read();
     assert.equal(Buffer.from(value!).toString(), 'hello\n');
