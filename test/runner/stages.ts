@@ -1,6 +1,6 @@
 // The stages of `.ci/run` that run tests. `npm test -- --stage NAME` runs one of them.
 
-export interface Stage {
+export interface TestStage {
   /** Whether every change must pass it. The others run with `.ci/run --full`. */
   readonly isInGate: boolean;
   /** Whether its files run one at a time, because a busy neighbour could break their promises. */
@@ -11,7 +11,7 @@ export interface Stage {
   readonly repeats: readonly string[];
 }
 
-const stage = (paths: readonly string[], more: Partial<Stage> = {}): Stage => ({
+const stage = (paths: readonly string[], more: Partial<TestStage> = {}): TestStage => ({
   isInGate: false,
   runsAlone: false,
   paths,
@@ -19,7 +19,7 @@ const stage = (paths: readonly string[], more: Partial<Stage> = {}): Stage => ({
   ...more,
 });
 
-export const STAGES: Readonly<Record<string, Stage>> = {
+export const STAGES: Readonly<Record<string, TestStage>> = {
   modules: stage(['', 'real/matrix/rates'], { isInGate: true }),
   seeds: stage(['sim/seeds', 'sim/explore/', 'raft/torture'], { isInGate: true }),
   processes: stage(
@@ -69,13 +69,13 @@ export const STAGES: Readonly<Record<string, Stage>> = {
 };
 
 /** The stage that a compiled test file belongs to. */
-export function stageOf(file: string): Stage {
-  const matchLength = ({ paths }: Stage) =>
+export function stageOf(file: string): TestStage {
+  const matchLength = ({ paths }: TestStage) =>
     Math.max(...paths.map((path) => (file.startsWith(path) ? path.length : -1)));
   return Object.values(STAGES).reduce((best, one) =>
     matchLength(one) > matchLength(best) ? one : best,
   );
 }
 
-export const isRunBy = (stage: Stage, file: string): boolean =>
+export const isRunBy = (stage: TestStage, file: string): boolean =>
   stageOf(file) === stage || stage.repeats.includes(file);
