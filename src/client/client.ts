@@ -263,6 +263,11 @@ export class Client {
     return this.closed;
   }
 
+  /** Whether a command with priority could overtake one on this key; without a key, on any. @internal */
+  hasPending(key?: string): boolean {
+    return this.order.has(key);
+  }
+
   /** Ends the waits of blocking commands. A pop that is just taking an element still returns it.
    *  @internal */
   endWaits(): void {
@@ -294,19 +299,15 @@ export class Client {
    */
   ask(
     args: readonly Argument[],
-    {
-      deadlineMs = this.deadlineMs,
-      signal: given,
-      reads = this.reads,
-      isWakeUp,
-    }: OwnCommandOptions = {},
+    options: OwnCommandOptions = {},
     only: string | Address | null = null,
   ): Promise<Answer> {
     return new Promise((resolve) => {
+      const { deadlineMs = this.deadlineMs, signal: given, reads = this.reads } = options;
       const signal = checkedSignal(given);
       if (signal?.aborted) throw signal.reason;
       const answer = new Answer(this, args, signal, resolve);
-      answer.call = this.start(args, only, deadlineMs, reads, answer, isWakeUp);
+      answer.call = this.start(args, only, deadlineMs, reads, answer, options);
       this.transport.callsChanged?.(1);
       this.pendingBytes += sizeOf(args);
       if (signal !== undefined && answer.call !== null) this.signals.add(signal, answer.call);
@@ -326,7 +327,7 @@ export class Client {
     deadlineMs: number,
     reads: ReadLevel | undefined,
     recipient: Recipient,
-    isWakeUp = false,
+    { hasPriority = false, isPoll = false, isWakeUp = false }: OwnCommandOptions = {},
   ): PendingCall | null {
     const name = nameOf(args);
     const kind = kindOf(name);
@@ -336,7 +337,7 @@ export class Client {
     const deadlineAtMs = this.transport.clock.now() + deadlineMs;
     const pending = this.calls.size + this.order.size + this.blocking.pending.size;
     const isFull = pending >= this.pendingMax || this.pendingBytes > this.pendingBytesMax;
-    if (this.closed || isFull) {
+    if (this.closed || (isFull && !hasPriority)) {
       const reason = this.closed ? 'the client is closed' : 'too many commands are pending';
       this.transport.clock.soon(() => recipient.ended({ kind: 'unavailable', reason }));
       return null;
@@ -358,8 +359,10 @@ export class Client {
     const request = isOnce
       ? new Write(sessions, own)
       : hasLevel
-        ? new Read(this.levels, level, own)
+        ? new Read(this.levels, level, own, isPoll)
         : encodeRequest(args);
+    if (hasPriority)
+      return this.calls.search(request, { ...options, hasPriority }, deadlineAtMs, recipient, null);
     const isOrdered = only === null && !(hasLevel && level === 'stale');
     const keys = isOrdered ? keysOf(name, args) : [];
     return keys.length === 0
@@ -377,6 +380,7 @@ export class Client {
       route: only !== null ? addressOf(only) : kind === 'anywhere' ? 'any' : 'leader',
       timeoutFromSendMs: this.hasPatience ? deadlineMs : undefined,
       attemptMs: this.attemptMs,
+      hasPriority: false,
     };
   }
 }

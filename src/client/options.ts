@@ -69,4 +69,10 @@ export interface OwnCommandOptions extends CommandOptions {
   /** Marks a blocking pop whose element doesn't matter. It fails in an outage that outlasts the timeout,
    *  and its signal ends it at once. */
   readonly isWakeUp?: boolean;
+  /** Marks a write that keeps a lease. It bypasses all other commands, also those on its keys, and the
+   *  limits on pending ones. */
+  readonly hasPriority?: boolean;
+  /** Marks the periodic read of a client that waits for a lock. It goes to the leader, which is the first
+   *  to know of a release. */
+  readonly isPoll?: boolean;
 }

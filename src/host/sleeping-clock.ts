@@ -3,6 +3,8 @@ import { performance } from 'node:perf_hooks';
 
 /** How inexact `uptime` may be, in ms. On some systems it counts whole seconds. */
 const UPTIME_ERROR_MS = process.platform === 'linux' ? 10 : 1000;
+/** `uptime` reads a file, so its result is reused while the machine runs for this long. */
+const REUSE_MS = 1;
 
 /**
  * The time since the start, including the time for which the machine was suspended. The clock of
@@ -12,8 +14,16 @@ const UPTIME_ERROR_MS = process.platform === 'linux' ? 10 : 1000;
 export class SleepingClock {
   private readonly startMs = performance.now();
   private readonly uptimeMs = uptime() * 1000 + UPTIME_ERROR_MS;
+  /** When `uptime` was last read, by the clock of `performance`, and the time that it showed. */
+  private readAtMs = Number.NEGATIVE_INFINITY;
+  private withSleepMs = 0;
 
   now(): number {
-    return Math.max(performance.now() - this.startMs, uptime() * 1000 - this.uptimeMs);
+    const awakeMs = performance.now() - this.startMs;
+    if (awakeMs - this.readAtMs >= REUSE_MS) {
+      this.readAtMs = awakeMs;
+      this.withSleepMs = uptime() * 1000 - this.uptimeMs;
+    }
+    return Math.max(awakeMs, this.withSleepMs);
   }
 }

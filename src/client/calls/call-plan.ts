@@ -21,6 +21,8 @@ export interface CallOptions {
   /** After this time without a reply, a read also goes to another node. After half of it without an open
    *  connection, any command also waits for connections to the other nodes. */
   readonly attemptMs: number;
+  /** Whether the command bypasses the others (nodes/priority-connection.ts). */
+  readonly hasPriority: boolean;
 }
 
 /** Everything about a `Call` that never changes. */

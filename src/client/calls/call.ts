@@ -167,7 +167,7 @@ export class Call {
   private ask(node: KnownNode): boolean {
     const { plan, search } = this;
     search.tried.add(node.name);
-    const connection = plan.lineTo === null ? node.connect() : plan.lineTo(node);
+    const connection = plan.lineTo === null ? this.connectionTo(node) : plan.lineTo(node);
     if (connection === null || this.tries.uses(connection)) {
       search.reason = `${node.name} does not answer`;
       return false;
@@ -179,6 +179,27 @@ export class Call {
     if (connection.isOpen || !search.dialsAllNodes) return true;
     this.enter({ kind: 'choosing' });
     return false;
+  }
+
+  private connectionTo(node: KnownNode): Connection | null {
+    if (!this.plan.options.hasPriority) return node.connect();
+    const own = node.priority.use();
+    if (own !== null) return own;
+    const shared = node.connect();
+    if (shared === null || shared.unanswered > 0 || this.silences > 0)
+      node.priority.open(() => this.leaveShared(node, shared));
+    return shared;
+  }
+
+  /** Moves a command that still waits on the shared connection to the priority connection. */
+  private leaveShared(node: KnownNode, shared: Connection | null): void {
+    const { current, tries } = this;
+    if (current === null || current.connection !== shared) return;
+    if ((this.mayBeApplied && !this.isRetryable) || node.priority.use() === null) return;
+    tries.isDoubtful = tries.mayHaveRun;
+    tries.drop(current);
+    this.search.tried.delete(node.name);
+    this.askNext(node);
   }
 
   private send(node: KnownNode, connection: Connection): void {

@@ -176,6 +176,11 @@ export class KeyOrder {
     return this.waiting.size;
   }
 
+  /** Whether a command on this key is pending; without a key, a command on any key. */
+  has(key?: string): boolean {
+    return key === undefined ? this.queues.size > 0 : this.queues.has(key);
+  }
+
   /**
    * Queues a command behind the earlier ones on its keys.
    * @param keys at least one, all different

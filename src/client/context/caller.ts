@@ -5,6 +5,7 @@ import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { type Answer, placeOf, shortened } from '../calls/answer.ts';
 import type { Client, CommandOptions } from '../client.ts';
 import { ReplyError, UnavailableError, withOutcome } from '../errors.ts';
+import type { OwnCommandOptions } from '../options.ts';
 import type { Argument } from '../requests/argument.ts';
 import { keysOf } from '../requests/keys.ts';
 import { repliesOf, transactionRequest } from '../requests/transaction.ts';
@@ -110,6 +111,30 @@ export class Caller {
     this.activity.begin('command');
     answer.then(this.answered, this.answered);
     return answer;
+  }
+
+  /** Sends a command of a lease. It never waits for a schema or for `exclusively`. */
+  async askDirectly(args: readonly Argument[], options?: OwnCommandOptions): Promise<RespValue> {
+    const answer = await this.activity.during('command', () => this.client.ask(args, options));
+    return answer.take().value;
+  }
+
+  /**
+   * Lets a task with several commands take the place of one in the order of a key: later calls on that
+   * key are sent after it has ended. So the task itself must use `askDirectly`.
+   */
+  exclusively<T>(
+    key: string,
+    check: Promise<unknown> | undefined,
+    task: () => Promise<T>,
+  ): Promise<T> {
+    check?.catch(() => {});
+    return this.activity.during('command', () =>
+      this.unsent.take([nameOf(key)], async (awaitProgram) => {
+        if (check !== undefined) await awaitProgram(check);
+        return await task();
+      }),
+    );
   }
 
   private async askInOrder(

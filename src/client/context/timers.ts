@@ -5,7 +5,7 @@ import type { DatabaseHost } from './caller.ts';
 
 type TimerClock = Pick<Clock, 'now' | 'timer'>;
 
-/** After a suspension of the machine, the timers of leases that are due fire within this time. */
+/** After a suspension of the machine, a timer of leases that is due fires within this time. */
 const WAKE_CHECK_MS = 100;
 
 /**
@@ -21,12 +21,6 @@ export class Timers {
   private readonly host: DatabaseHost;
   /** For each timer that is set, the function that fires it. */
   private readonly pending = new Set<() => void>();
-  /** The timers of leases, with the times at which they are due. */
-  private readonly leases = new Map<() => void, number>();
-  /** No timer of a lease is due before this time. */
-  private firstDueMs = Number.POSITIVE_INFINITY;
-  /** The one periodic timer for all leases; null if there are none. */
-  private wakeCheck: Timer | null = null;
   private isClosed = false;
 
   constructor(transport: Transport, host: DatabaseHost) {
@@ -47,18 +41,19 @@ export class Timers {
 
   /** Starts a timer on the clock of leases, which goes on while the machine is suspended. */
   forLease(atMs: number, callback: () => void): Timer {
+    const { leaseClock } = this.host;
     return this.track(callback, (fire) => {
-      const timer = this.host.leaseClock.timer(atMs, fire);
-      this.leases.set(fire, atMs);
-      this.firstDueMs = Math.min(this.firstDueMs, atMs);
-      this.wakeCheck ??= this.nextWakeCheck();
-      return () => {
-        timer.cancel();
-        this.leases.delete(fire);
-        if (this.leases.size > 0) return;
-        this.wakeCheck?.cancel();
-        this.wakeCheck = null;
+      // The host's timers stop during a suspension, so a long wait is made of short ones.
+      const wait = (): Timer => {
+        const wakeAtMs = leaseClock.now() + WAKE_CHECK_MS;
+        if (atMs <= wakeAtMs) return leaseClock.timer(atMs, fire);
+        return leaseClock.timer(wakeAtMs, () => {
+          if (leaseClock.now() >= atMs) fire();
+          else timer = wait();
+        });
       };
+      let timer = wait();
+      return () => timer.cancel();
     });
   }
 
@@ -85,23 +80,6 @@ export class Timers {
   close(): void {
     this.isClosed = true;
     for (const fire of this.pending) void Promise.resolve().then(fire);
-  }
-
-  /** The host's timers stop while the machine is suspended. This one fires those that are overdue. */
-  private nextWakeCheck(): Timer {
-    const { leaseClock } = this.host;
-    return leaseClock.timer(leaseClock.now() + WAKE_CHECK_MS, () => {
-      this.wakeCheck = this.nextWakeCheck();
-      const nowMs = leaseClock.now();
-      if (nowMs < this.firstDueMs) return;
-      const overdue: (() => void)[] = [];
-      this.firstDueMs = Number.POSITIVE_INFINITY;
-      for (const [fire, atMs] of this.leases) {
-        if (atMs <= nowMs) overdue.push(fire);
-        else this.firstDueMs = Math.min(this.firstDueMs, atMs);
-      }
-      for (const fire of overdue) fire();
-    });
   }
 
   private tracked(clock: TimerClock): TimerClock {

@@ -1,5 +1,6 @@
 import { utf8Decode } from '../../base/utf8.ts';
 import type { Clock } from '../../platform/clock.ts';
+import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { Change } from '../changes.ts';
 import { checkFunction, keyOf, textOf } from '../context/arguments.ts';
 import { type Caller, checkReplies } from '../context/caller.ts';
@@ -7,6 +8,7 @@ import { asText } from '../context/codec.ts';
 import { roundedNumberIn } from '../context/exact-numbers.ts';
 import { checkedJsonOf } from '../context/json-values.ts';
 import { anyValue, type OptionRules } from '../context/option-check.ts';
+import { plainReply } from '../context/plain-reply.ts';
 import {
   checkUpdatable,
   isPromise,
@@ -19,6 +21,8 @@ import {
 import type { Duration } from '../duration.ts';
 import { UsageError, withKey } from '../errors.ts';
 import { HeldKey, type HoldOptions } from '../lock/held-key.ts';
+import { Holders } from '../lock/holders.ts';
+import type { Condition } from '../lock/revision-key.ts';
 import type { Argument } from '../requests/argument.ts';
 import { transactionRequest } from '../requests/transaction.ts';
 import { transact } from '../transactions/transact.ts';
@@ -90,6 +94,7 @@ export class TypedMap<T, Input = never> {
   private readonly caller: Caller;
   private readonly options: MapOptions<T>;
   private readonly texts: Values<string>;
+  private readonly holders: Holders;
 
   constructor(caller: Caller, prefix: string, options: MapOptions<T>) {
     if (typeof prefix !== 'string') throw new UsageError('the prefix must be text');
@@ -102,6 +107,7 @@ export class TypedMap<T, Input = never> {
     const warn = (message: string) => caller.warnOnce(String(schema), `${prefix}*: ${message}`);
     this.options = { ...checked, ...(schema && { schema: withWarning(schema, warn)! }) };
     this.texts = new Values(caller, asText);
+    this.holders = Holders.of(caller);
   }
 
   /**
@@ -115,7 +121,7 @@ export class TypedMap<T, Input = never> {
   }
 
   /**
-   * Stores a value as JSON.
+   * Stores a value as JSON. A key that this client holds stays held, with the TTL of `hold`.
    * @returns false if a condition didn't hold, and nothing was written
    * @throws UsageError if the schema rejects the value
    */
@@ -125,21 +131,25 @@ export class TypedMap<T, Input = never> {
     options: Omit<SetOptions, 'ifValue'> = {},
   ): Promise<boolean> {
     const text = this.jsonOf(key, value);
-    const write = ['SET', keyOf(this.fullKey(key)), text];
+    const full = this.fullKey(key);
+    const write = ['SET', keyOf(full), text];
     const args = this.keepsTtl(options)
       ? this.keepingTtl(write, options)
       : [...write, ...wordsOf(this.caller, this.withTtl(options))];
     const check = this.check(key, text);
-    const answer = await this.caller.ask(args, undefined, isPromise(check) ? check : undefined);
-    const { value: reply } = answer.take();
-    if (reply.kind === 'array') checkReplies([write, write], reply.items);
-    return reply.kind !== 'null';
+    const pending = isPromise(check) ? check : undefined;
+    const { caller, holders } = this;
+    if (!holders.has(full))
+      return isSet(write, (await caller.ask(args, undefined, pending)).take().value);
+    const otherwise = async () => isSet(write, await caller.askDirectly(args));
+    return await holders.set(full, { text, check: pending }, conditionIn(options), otherwise);
   }
 
   /**
    * Replaces a value by what `change` makes of it. If another client writes it meanwhile, `change` is
    * called again with the new value: so no update is lost. The updates of one client on one key run one
    * at a time. docs/reference/client.md says what is stored if a schema hides or transforms data.
+   * A key that this client holds stays held.
    * @param change returns null to delete the key
    * @returns the new value; null if there is none
    * @throws ConflictError after 100 attempts; UsageError if the schema rejects the new value or would
@@ -170,7 +180,13 @@ export class TypedMap<T, Input = never> {
       parse: (text) => this.parsed(key, text),
       warn: (topic, message) => this.caller.warnOnce(`${topic} in ${this.prefix}`, message),
     };
+    /** The old and the new value of the latest run, if it writes. */
+    let texts: readonly [string | null, string | null] = [null, null];
     return await transact(this.caller, {
+      commit: (run) =>
+        run.hasWrites && this.holders.has(full)
+          ? this.holders.update(full, ...texts, () => run.commit())
+          : run.commit(),
       keys: [full],
       conflict: `${full}: other clients kept changing it. Nothing was written.`,
       body: async (run) => {
@@ -183,6 +199,7 @@ export class TypedMap<T, Input = never> {
         const update = this.options.schema && (await SchemaUpdate.begin(target, stored, old));
         const returned = await change(update ? update.argument : old);
         if (returned === null) {
+          texts = [stored, null];
           run.write(['DEL', full]);
           return null;
         }
@@ -190,6 +207,7 @@ export class TypedMap<T, Input = never> {
           ? await update.finish(returned)
           : { text: this.jsonOf(key, returned), value: returned };
         if (stored !== null) checkDigits(full, stored, text);
+        texts = [stored, text];
         run.write(['SET', full, text, ...ttlWords]);
         return value;
       },
@@ -216,9 +234,20 @@ export class TypedMap<T, Input = never> {
     return await HeldKey.open(target, value, options);
   }
 
-  /** Deletes a key. @returns true if the key existed and the conditions held */
+  /**
+   * Deletes a key, and releases it if this client holds it.
+   * @returns true if the key existed and the conditions held
+   */
   async delete(key: string, options: Omit<DeleteOptions, 'ifValue'> = {}): Promise<boolean> {
-    return this.texts.delete(this.fullKey(key), options);
+    const { caller, holders } = this;
+    const full = this.fullKey(key);
+    const ordinary = () => this.texts.delete(full, options);
+    if (!holders.has(full)) return await ordinary();
+    if (Object.keys(options ?? {}).length > 0) return await holders.releaseIf(full, ordinary);
+    return await holders.release(
+      full,
+      async () => plainReply(await caller.askDirectly(['DEL', full])) === 1,
+    );
   }
 
   /**
@@ -345,6 +374,20 @@ export class TypedMap<T, Input = never> {
   private check(key: string, text: string): unknown {
     return this.options.schema === undefined ? undefined : this.parsed(key, text);
   }
+}
+
+/** Whether the request of `set` has written its value. @throws ReplyError */
+function isSet(write: readonly Argument[], reply: RespValue): boolean {
+  if (reply.kind === 'array') checkReplies([write, write], reply.items);
+  return reply.kind !== 'null';
+}
+
+/** The condition of `set`, for a held key. */
+function conditionIn(options: SetOptions): Condition {
+  const { ifAbsent, ifRevision, ifValue } = options ?? {};
+  if (ifRevision !== undefined) return (present) => present?.revision === Number(ifRevision);
+  if (ifValue !== undefined) return (present) => present?.text === String(ifValue);
+  return (present) => !ifAbsent || present === null;
 }
 
 /** Refuses an update that would store a number with other digits than it had. @throws UsageError */

@@ -3,6 +3,7 @@ import { isOutage } from '../context/outage.ts';
 import { clusterFaultIn, setbackPauseMs } from '../context/setback.ts';
 import { ConflictError, LockLostError, UnknownOutcomeError } from '../errors.ts';
 import { Holding } from '../lock/holding.ts';
+import { Keeper } from '../lock/keeper.ts';
 import { RENEW, type Renewable } from '../lock/lease.ts';
 import type { JobReport } from '../reports.ts';
 import type { Argument } from '../requests/argument.ts';
@@ -148,7 +149,7 @@ export class Attempt {
 
   private async underLease(atMs: number, run: (context: RunContext) => unknown): Promise<Ending> {
     const { caller, claim } = this;
-    const key = { renew: () => this.renew() };
+    const key = { renew: () => this.renewWithOthers() };
     const holding = new Holding(caller, { name: claim.name, ttlMs: claim.leaseMs }, key, {
       atMs,
       token: claim.attempt,
@@ -312,6 +313,17 @@ export class Attempt {
     return { outcome: 'setback', error, delayMs };
   }
 
+  private async renewWithOthers(): Promise<boolean> {
+    const { batches } = Keeper.of(this.caller);
+    const [reply] = await batches.send({
+      lease: this,
+      kind: 'job',
+      commands: [this.claim.renew()],
+    });
+    return reply?.kind === 'integer' && reply.value === 1;
+  }
+
+  /** Renews the claim after the earlier commands on its keys, such as a commit. */
   private async renew(command = this.claim.renew()): Promise<boolean> {
     return (await this.caller.call(command)) === 1;
   }

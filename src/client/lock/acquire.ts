@@ -13,7 +13,9 @@ import type { CommandOptions } from '../options.ts';
 import type { Argument } from '../requests/argument.ts';
 import type { CancelSignal } from '../transport.ts';
 import { briefly, Holding } from './holding.ts';
+import { Keeper } from './keeper.ts';
 import { LockKey } from './lock-key.ts';
+import { LockPoll } from './lock-poll.ts';
 import { LockQueue, type Place } from './lock-queue.ts';
 import { type Failure, type Taken, takeLock } from './take.ts';
 
@@ -32,9 +34,9 @@ export interface Wanted {
   readonly waitMs: number;
   /** Ends the waiting, with its reason as the error. */
   readonly signal: CancelSignal;
-  /** Called after each failed attempt, with the outage error, or null if the cluster answered. With
-   *  it, the wait goes on even if the cluster is too slow for the TTL. */
-  readonly onAttempt?: (outage: Error | null) => void;
+  /** Called after each failed attempt, with the problem, or null if there is another holder. With it,
+   *  the wait goes on even if the cluster is too slow for the TTL, or the key has a foreign value. */
+  readonly onAttempt?: (problem: Error | null) => void;
   /** The value of a candidate in an election, as JSON. */
   readonly json?: string | undefined;
 }
@@ -64,8 +66,11 @@ class Acquisition {
     this.wanted = wanted;
     this.untilMs = this.nowMs + wanted.waitMs;
     const command = (args: readonly Argument[]) => caller.command(args, this.commandOptions());
+    const { batches } = Keeper.of(caller);
+    const renew = async (args: readonly Argument[]) =>
+      (await batches.send({ lease: this, kind: 'lock', commands: [args] }))[0]!;
     const { json, key, ttlMs } = wanted;
-    this.key = new LockKey({ command }, key, ttlMs, caller.host.newOwner(), json);
+    this.key = new LockKey({ command, renew }, key, ttlMs, caller.host.newOwner(), json);
   }
 
   async run(): Promise<Holding> {
@@ -102,8 +107,11 @@ class Acquisition {
   }
 
   private async take(queue: LockQueue, place: Place): Promise<Taken> {
-    const { name, onAttempt, signal, ttlMs } = this.wanted;
+    const { onAttempt, signal, ttlMs } = this.wanted;
     const { client, host, timeoutMs } = this.caller;
+    const poll = new LockPoll(this.wanted.key, host.leaseClock, (args) =>
+      this.caller.askDirectly(args, { ...this.commandOptions(), reads: 'index', isPoll: true }),
+    );
     let isChecked = false;
     let [lateRounds, lateMs, roundStartMs] = [0, 0, this.nowMs];
     const wait = async (ms: number, failure: Failure) => {
@@ -113,21 +121,38 @@ class Acquisition {
       onAttempt?.(kind === 'locked' ? null : this.errorOf(failure));
       if (kind === 'locked' && !isChecked) {
         isChecked = true;
-        if (await this.key.isForever().catch(() => false)) {
-          const message = `the key ${name} has a value, so it can't be a lock: choose another name`;
-          throw withKey(name, new UsageError(message));
-        }
+        if (await poll.isForever()) this.foundForeignValue();
       }
-      await queue.rest(place, ms);
+      const isReleased = await queue.rest(place, ms);
       if (kind === 'late') lateMs += this.nowMs - roundStartMs;
       roundStartMs = this.nowMs;
+      return isReleased;
     };
     if (signal.aborted) throw signal.reason;
     const random = () => client.transport.random();
-    const waiter = { ...place, clock: host.leaseClock, ttlMs, pauseMs: PAUSE_MS, random, wait };
+    const waiter = {
+      ...place,
+      clock: host.leaseClock,
+      ttlMs,
+      pauseMs: PAUSE_MS,
+      poll,
+      random,
+      wait,
+    };
     const result = await takeLock(this.key, waiter);
     if ('token' in result) return result;
     throw this.errorOf(result);
+  }
+
+  /** A candidate waits until the value is deleted, as after maintenance. A call of `lock` fails. */
+  private foundForeignValue(): void {
+    const { name, onAttempt } = this.wanted;
+    if (onAttempt === undefined) {
+      const message = `the key ${name} has a value, so it can't be a lock: choose another name`;
+      throw withKey(name, new UsageError(message));
+    }
+    const message = `the key ${name} has a value without a TTL: no candidate leads until it is deleted`;
+    onAttempt(withKey(name, new LockedError(message)));
   }
 
   private errorOf(failure: Failure): Error {

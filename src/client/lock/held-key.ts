@@ -1,4 +1,4 @@
-import { keyOf, otherConditionIn } from '../context/arguments.ts';
+import { otherConditionIn, textKeyOf } from '../context/arguments.ts';
 import { type Caller, errorFrom, type HostSignal } from '../context/caller.ts';
 import { aborted, Cancellation } from '../context/cancellation.ts';
 import { duration, listener, type OptionRules } from '../context/option-check.ts';
@@ -12,6 +12,7 @@ import {
   UsageError,
   withKey,
 } from '../errors.ts';
+import { type Encoded, type Holder, Holders } from './holders.ts';
 import { briefly, Holding } from './holding.ts';
 import { RENEW } from './lease.ts';
 import { DEFAULT_TTL } from './lock.ts';
@@ -31,12 +32,6 @@ const OPTIONS: OptionRules<HoldOptions> = { ttl: duration, onProblem: listener }
 
 /** The longest pause between two attempts to write a lost key again. */
 const RETURN_PAUSE_MS_MAX = 500;
-
-/** A value as JSON, with its schema check if that is still pending. */
-export interface Encoded {
-  readonly text: string;
-  readonly check: Promise<unknown> | undefined;
-}
 
 /** The key of a map that a program wants to hold. */
 export interface KeyToHold<V> {
@@ -61,11 +56,21 @@ export class HeldKey<V> {
   private readonly leaving: Cancellation;
   /** The present or last period in which the key is held without a gap. */
   private holding: Holding<RevisionKey>;
-  /** The schema checks of `set`, which keep its calls in order. */
-  private checked: Promise<unknown> = Promise.resolve();
+  /** Settles when all changes so far have ended. It keeps them in order, and the release after them. */
+  private changed: Promise<unknown> = Promise.resolve();
   private released: Promise<boolean> | null = null;
   /** Whether a call of `release` has returned. */
   private isReleaseAnswered = false;
+  /** The access of this client's maps. */
+  private readonly holder: Holder = {
+    written: () => this.key.written,
+    replace: ({ check, text }, allows) =>
+      this.change(check, (beforeWrite) => this.key.replace(text, beforeWrite, allows)),
+    release: (ready) => {
+      this.changed = Promise.allSettled([this.changed, ready]);
+      return this.release();
+    },
+  };
 
   static async open<V>(target: KeyToHold<V>, value: V, given: HoldOptions): Promise<HeldKey<V>> {
     const { caller, mapTtl, name } = target;
@@ -77,7 +82,7 @@ export class HeldKey<V> {
     const ttlMs = msOf(ttl ?? mapTtl ?? DEFAULT_TTL, 'ttl');
     const { check, text } = target.encode(value);
     check?.catch(() => {});
-    const key = new RevisionKey(caller, keyOf(name), text, ttlMs);
+    const key = new RevisionKey(caller, textKeyOf(name, 'the key'), text, ttlMs);
     if (activity.ending.aborted) throw activity.ending.reason;
     return await activity.during('lock', async () => {
       let atMs = host.leaseClock.now();
@@ -105,6 +110,7 @@ export class HeldKey<V> {
     this.onProblem = taken.onProblem;
     this.holding = this.holdingSince(taken.atMs);
     this.leaving = new Cancellation(target.caller.activity.ending);
+    Holders.of(target.caller).add(target.name, this.holder);
     if (this.leaving.aborted) this.leave();
     else this.leaving.addEventListener('abort', () => void this.leave());
     void this.keep();
@@ -127,22 +133,34 @@ export class HeldKey<V> {
    */
   async set(value: V): Promise<boolean> {
     const { check, text } = this.target.encode(value);
-    const checked = Promise.allSettled([this.checked, check]).then(() => check);
-    this.checked = checked;
-    const wasReleased = this.leaving.aborted;
-    await checked;
-    if (wasReleased) return false;
+    return await this.change(check, (beforeWrite) => this.key.set(text, beforeWrite));
+  }
+
+  /** Runs a write after its check and after the earlier ones, within the client's timeout. */
+  private async change(
+    check: Promise<unknown> | undefined,
+    write: (beforeWrite: () => void) => Promise<boolean>,
+  ): Promise<boolean> {
+    if (this.leaving.aborted) {
+      await check;
+      return false;
+    }
     let state: 'queued' | 'sent' | 'late' = 'queued';
-    const written = this.key.set(text, () => {
-      if (state === 'late') throw new UnavailableError('the call has timed out');
-      state = 'sent';
+    const written = Promise.allSettled([this.changed, check]).then(async () => {
+      await check;
+      return await write(() => {
+        if (state === 'late') throw new UnavailableError('the call has timed out');
+        state = 'sent';
+      });
     });
+    this.changed = written.catch(() => {});
+    await check;
     const isWritten = await this.withinTimeout(written, () => {
       const mayBeApplied = state === 'sent';
       state = 'late';
       return mayBeApplied;
     });
-    if (!isWritten) this.holding.lose();
+    if (this.key.written === null) this.holding.lose();
     return isWritten;
   }
 
@@ -162,16 +180,16 @@ export class HeldKey<V> {
     await this.release().catch(() => false);
   }
 
-  /** Ends the renewals, and deletes the key after the calls of `set` that were made before. */
+  /** Deletes the key after the calls of `set` that were made before. */
   private leave(): Promise<boolean> {
     const { caller, name } = this.target;
     if (this.released !== null) return this.released;
-    this.released = caller.activity.during('lock', async () => {
-      await this.checked.catch(() => {});
-      return await caller.releases.release(this.key);
-    });
-    this.released.catch(() => {});
-    this.holding.abandon(this.leaving.reason ?? new LockLostError(`${name} was released`));
+    Holders.of(caller).remove(name, this.holder);
+    const released = this.changed.then(() => caller.releases.release(this.key));
+    // A listener of the signal may call `release` again.
+    this.released = released;
+    const reason = this.leaving.reason ?? new LockLostError(`${name} was released`);
+    this.holding.releaseWith(reason, () => released).catch(() => {});
     return this.released;
   }
 

@@ -1,7 +1,7 @@
-import type { Timer } from '../../platform/clock.ts';
 import { type AbortHandle, type Caller, CLOSED, type HostSignal } from '../context/caller.ts';
 import { Cancellation } from '../context/cancellation.ts';
 import { LockLostError } from '../errors.ts';
+import { Keeper, type Kept } from './keeper.ts';
 import { KEY_CHANGED, Lease, type Renewable } from './lease.ts';
 import type { LockKey } from './lock-key.ts';
 import type { Taken } from './take.ts';
@@ -10,6 +10,8 @@ import type { Taken } from './take.ts';
 const CHECK_MS = 100;
 /** How long a caller that has given up waits for the release of its lock. */
 const BRIEF_MS = 500;
+/** A release may wait for a backlog of the holder's writes. Renewals go on for this many timeouts. */
+const RELEASE_TIMEOUTS_MAX = 6;
 
 /**
  * A lock, job or held key while this process holds it: renews it, and aborts `signal` before another client can
@@ -18,7 +20,7 @@ const BRIEF_MS = 500;
  * A busy process runs its timers late or not at all. So the lease is also checked whenever the program
  * looks at the signal.
  */
-export class Holding<Key extends Renewable = LockKey> {
+export class Holding<Key extends Renewable = LockKey> implements Kept {
   readonly name: string;
   readonly key: Key;
   readonly token: number;
@@ -42,9 +44,9 @@ export class Holding<Key extends Renewable = LockKey> {
   private readonly lease: Lease;
   private readonly abort: AbortHandle;
   private readonly checkMs: number;
-  /** The timer for the next check of the lease; null once the lock is no longer renewed. */
-  private timer: Timer | null = null;
-  private checkAtMs = 0;
+  private readonly keeper: Keeper;
+  /** Whether the release has begun. A renewal may then find the key gone, which is not a loss. */
+  private isReleasing = false;
   /** When renewals end, so that a holder that ignores its signal can't keep the lock forever. */
   private renewsUntilMs = Number.POSITIVE_INFINITY;
   /** Whether `end` has told the holder to stop. */
@@ -71,7 +73,8 @@ export class Holding<Key extends Renewable = LockKey> {
     this.abort = host.newAbort();
     this.signal = checkedOnUse(this.abort.signal, () => this.check());
     this.checkMs = Math.min(CHECK_MS, ttlMs / 10);
-    this.checkLater();
+    this.keeper = Keeper.of(caller);
+    this.keeper.add(this, this.lease.nextCheckAtMs(host.leaseClock.now()));
     activity.begin('lock');
     this.ending = activity.ending.aborted ? activity.endingLocks : activity.ending;
     this.ending.addEventListener('abort', this.onEnding);
@@ -94,9 +97,8 @@ export class Holding<Key extends Renewable = LockKey> {
 
   private endRenewals(reason: unknown): void {
     const { activity } = this.caller;
-    if (this.timer === null) return;
-    this.timer.cancel();
-    this.timer = null;
+    if (!this.keeper.has(this)) return;
+    this.keeper.remove(this);
     this.ending.removeEventListener('abort', this.onEnding);
     this.stop(reason);
     activity.finish('lock');
@@ -104,29 +106,52 @@ export class Holding<Key extends Renewable = LockKey> {
 
   /** Releases the lock. @returns false if it was already lost */
   release(this: Holding): Promise<boolean> {
-    return this.caller.activity.during('lock', () => {
-      this.endRenewals(new LockLostError('the lock was released'));
-      return this.caller.releases.release(this.key).finally(() => this.ended.cancel(null));
+    const reason = new LockLostError('the lock was released');
+    return this.releaseWith(reason, () => this.caller.releases.release(this.key));
+  }
+
+  /** Tells the holder to stop, and goes on renewing until the release is answered or has failed. */
+  releaseWith(reason: unknown, release: () => Promise<boolean>): Promise<boolean> {
+    const { activity, host, timeoutMs } = this.caller;
+    return activity.during('lock', () => {
+      this.isReleasing = true;
+      this.stop(reason);
+      this.renewsUntilMs = host.leaseClock.now() + RELEASE_TIMEOUTS_MAX * timeoutMs;
+      return release().finally(() => this.abandon(reason));
     });
   }
 
   /** Renews the lock if it is time, and aborts the signal if it is lost. */
   check(): void {
-    const { client, host } = this.caller;
-    if (this.timer === null) return;
-    const isOver = this.stopped.aborted && client.isClosed;
-    if (isOver || host.leaseClock.now() >= this.renewsUntilMs) {
+    if (this.keeper.has(this)) this.checkAt(this.caller.host.leaseClock.now(), false);
+  }
+
+  isRenewalDue(nowMs: number): boolean {
+    return this.lease.isRenewalDue(nowMs);
+  }
+
+  keep(nowMs: number, isRound: boolean): number {
+    // A closed client can't renew the lock, nor tell the holder later that it has expired.
+    if (this.caller.client.isClosed) this.stop(new LockLostError(`${this.name}: ${CLOSED}`));
+    this.checkAt(nowMs, isRound);
+    return Math.min(this.lease.nextCheckAtMs(nowMs), this.renewsUntilMs + 1);
+  }
+
+  private checkAt(nowMs: number, isRound: boolean): void {
+    if (!this.keeper.has(this)) return;
+    if ((this.stopped.aborted && this.caller.client.isClosed) || nowMs >= this.renewsUntilMs) {
       this.abandon(this.stopped.reason);
-      if (this.isEnding) this.onUnreleased();
+      if (this.isEnding && !this.isReleasing) this.onUnreleased();
       return;
     }
-    const reason = this.lease.check();
+    const reason = this.lease.check(nowMs, isRound);
     if (reason !== null) this.lose(reason);
   }
 
   /** Notes that the lock is lost, unless it was given up before. */
   lose(reason: string = KEY_CHANGED): void {
-    if (this.timer === null) return;
+    if (this.isReleasing) this.endRenewals(this.stopped.reason);
+    if (!this.keeper.has(this)) return;
     this.loss = new LockLostError(`${this.name}: ${reason}`);
     this.abandon(this.loss);
   }
@@ -140,26 +165,8 @@ export class Holding<Key extends Renewable = LockKey> {
 
   /** Checks the lease within `checkMs`, unless the lock is no longer renewed. */
   private checkSoon(): void {
-    if (this.timer === null) return;
-    this.checkAt(Math.min(this.checkAtMs, this.caller.host.leaseClock.now() + this.checkMs));
-  }
-
-  /** Sleeps until something is due, so that an idle holder costs nothing. */
-  private checkLater(): void {
-    const nowMs = this.caller.host.leaseClock.now();
-    this.checkAt(Math.min(this.lease.nextCheckAtMs(nowMs), this.renewsUntilMs + 1));
-  }
-
-  private checkAt(atMs: number): void {
-    const { client, timers } = this.caller;
-    this.timer?.cancel();
-    this.checkAtMs = atMs;
-    this.timer = timers.forLease(atMs, () => {
-      // A closed client can't renew the lock, nor tell the holder later that it has expired.
-      if (client.isClosed) this.stop(new LockLostError(`${this.name}: ${CLOSED}`));
-      this.check();
-      if (this.timer !== null) this.checkLater();
-    });
+    if (this.keeper.has(this))
+      this.keeper.checkBy(this.caller.host.leaseClock.now() + this.checkMs);
   }
 }
 

@@ -19,6 +19,8 @@ const DOUBT = 0.7;
  * has ended before the lock can expire.
  */
 export const GRACE = 0.2;
+/** After this share of its TTL, a lock is renewed together with others that are due. */
+const EARLY = RENEW / 2;
 /** If this share of the TTL passes between two checks, the process has stalled. */
 const STALL = 0.2;
 
@@ -59,9 +61,12 @@ export class Lease {
     this.onProblem = onProblem;
   }
 
-  /** Renews the lock if it is time. @returns why the lock is lost; null while it is held. */
-  check(): string | null {
-    const nowMs = this.clock.now();
+  /**
+   * Renews the lock if it is time.
+   * @param isRound whether other locks are being renewed, so that this one may join them early
+   * @returns why the lock is lost; null while it is held
+   */
+  check(nowMs: number = this.clock.now(), isRound = false): string | null {
     if (nowMs - this.checkedAtMs >= STALL * this.ttlMs) this.stalledUntilMs = nowMs;
     this.checkedAtMs = nowMs;
     const ageMs = nowMs - this.renewedAtMs;
@@ -74,10 +79,14 @@ export class Lease {
           : "the cluster hasn't answered in time");
       const age = ageMs < 100 ? `${Math.ceil(ageMs)} ms` : `${(ageMs / 1000).toFixed(1)} s`;
       this.loss ??= `not renewed for ${age}: ${problem}`;
-    } else if (ageMs >= RENEW * this.ttlMs && !this.isRenewing && this.loss === null) {
-      void this.renew();
+    } else if (this.isRenewalDue(nowMs, isRound ? EARLY : RENEW)) {
+      void this.renew(nowMs);
     }
     return this.loss;
+  }
+
+  isRenewalDue(nowMs: number, share: number = RENEW): boolean {
+    return nowMs - this.renewedAtMs >= share * this.ttlMs && !this.isRenewing && this.loss === null;
   }
 
   /** When the next renewal or the loss is due, or earlier, so that `check` can tell a stall. */
@@ -87,9 +96,8 @@ export class Lease {
     return Math.min(Math.max(dueMs, nowMs) + 1, nowMs + (STALL / 2) * this.ttlMs);
   }
 
-  private async renew(): Promise<void> {
+  private async renew(sentAtMs: number): Promise<void> {
     this.isRenewing = true;
-    const sentAtMs = this.clock.now();
     try {
       if (await this.key.renew()) this.renewedAtMs = sentAtMs;
       else this.loss ??= KEY_CHANGED;

@@ -7,6 +7,8 @@ import { announcement, WITHOUT_TOKEN } from './leader.ts';
 /** Sends the commands of a lock, as `Client` does. */
 export interface Sender {
   command(args: readonly Argument[]): Promise<RespValue>;
+  /** Sends a renewal. Default: `command`. */
+  renew?(args: readonly Argument[]): Promise<RespValue>;
 }
 
 /**
@@ -93,16 +95,16 @@ export class LockKey {
     }
   }
 
-  /** Whether the key has a value that never expires. No lock does that, so waiting would be in vain. */
-  async isForever(): Promise<boolean> {
-    const left = await this.command('PTTL');
-    return left.kind === 'integer' && Number(left.value) === -1;
+  /** Whether an attempt of this client has written this value. */
+  isOwn(value: Uint8Array): boolean {
+    return utf8Decode(value).startsWith(this.owner);
   }
 
   /** Extends the lock's TTL. @returns false if the lock is lost */
   async renew(): Promise<boolean> {
-    const { value } = this;
-    return (await this.command('SET', value, 'IFEQ', value, 'PX', this.ttl)).kind !== 'null';
+    const { client, key, ttl, value } = this;
+    const args = ['SET', key, value, 'IFEQ', value, 'PX', ttl];
+    return (await (client.renew?.(args) ?? client.command(args))).kind !== 'null';
   }
 
   /** The key, and the value that it has while this client holds the lock. */

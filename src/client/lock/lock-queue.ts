@@ -58,13 +58,19 @@ export class LockQueue {
     await this.rest(place, this.holders > 0 ? HELD_PAUSE_MS : 0);
   }
 
-  /** Pauses until this client releases the lock, for `ms` at most, and then for a gap if one is due. */
-  async rest(place: Place, ms: number): Promise<void> {
+  /**
+   * Pauses until this client releases the lock, for `ms` at most, and then for a gap if one is due.
+   * @returns whether this client has released the lock meanwhile
+   */
+  async rest(place: Place, ms: number): Promise<boolean> {
+    const { releasedAtMs } = this;
     await this.sleep(place, ms);
     const { gapLeftMs } = this;
-    if (gapLeftMs <= 0) return;
-    await this.sleep(place, gapLeftMs);
-    this.streakSinceMs = this.nowMs;
+    if (gapLeftMs > 0) {
+      await this.sleep(place, gapLeftMs);
+      this.streakSinceMs = this.nowMs;
+    }
+    return this.releasedAtMs !== releasedAtMs;
   }
 
   leave(place: Place): void {

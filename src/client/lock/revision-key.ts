@@ -1,7 +1,24 @@
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { type Caller, checkReplies } from '../context/caller.ts';
+import { withoutDoubt } from '../context/outage.ts';
 import type { Argument } from '../requests/argument.ts';
-import { repliesOf, transactionRequest } from '../requests/transaction.ts';
+import { sentBy } from '../requests/method-names.ts';
+import { type Guard, repliesOf, transactionRequest } from '../requests/transaction.ts';
+import { Keeper, VALUE_BYTES_MAX } from './keeper.ts';
+
+/** The size of a change without its value, roughly. */
+const CHANGE_BYTES = 256;
+
+type Send = (request: readonly Argument[]) => Promise<RespValue>;
+
+/** A held key as its holder has last written it. */
+export interface Written {
+  readonly text: string;
+  readonly revision: number;
+}
+
+/** Decides whether a write may replace the holder's own value, or an absent key (null). */
+export type Condition = (present: Written | null) => boolean;
 
 /**
  * A held key as the cluster stores it: plain JSON that expires.
@@ -13,10 +30,14 @@ import { repliesOf, transactionRequest } from '../requests/transaction.ts';
  * - One command is in flight at a time.
  * - A write is retried in its session for a whole TTL longer than other calls, so it gets its reply after
  *   any outage that the key survives. If it gets none, the next guard fails, and the key expires.
+ *
+ * A change or release in flight therefore holds up the renewals. So it has priority like them, and first
+ * waits for the calls that it must not overtake, while the renewals go on.
  */
 export class RevisionKey {
   private readonly caller: Caller;
-  private readonly key: Argument;
+  private readonly keeper: Keeper;
+  private readonly key: string;
   private readonly ttlMs: number;
   /** The value with which a lost key returns. */
   private text: string;
@@ -24,26 +45,47 @@ export class RevisionKey {
   private revision: number | null = null;
   private last: Promise<unknown> = Promise.resolve();
 
-  constructor(caller: Caller, key: Argument, text: string, ttlMs: number) {
+  constructor(caller: Caller, key: string, text: string, ttlMs: number) {
     this.caller = caller;
+    this.keeper = Keeper.of(caller);
     this.key = key;
     this.text = text;
     this.ttlMs = Math.ceil(ttlMs);
   }
 
+  /** The holder's last write; null if the key is known to be lost. */
+  get written(): Written | null {
+    const { revision, text } = this;
+    return revision === null ? null : { revision, text };
+  }
+
   /** Writes the key, whoever has it. It is the first command. */
   async take(check: Promise<unknown> | undefined): Promise<void> {
-    await this.write(this.setting(this.text), this.caller.timeoutMs, check);
+    await this.write('map.hold', this.setting(this.text), async (request) => {
+      return (await this.caller.ask(request, undefined, check)).take().value;
+    });
   }
 
   /** Extends the TTL. @returns false if the key is lost */
   renew(): Promise<boolean> {
-    return this.inOrder(() => this.writeIfOwn(['PEXPIRE', this.key, String(this.ttlMs)]));
+    return this.inOrder(async () => {
+      const { deadlineMs, guards, keeper, key } = this;
+      if (this.revision === null) return false;
+      const commands = [
+        ['PEXPIRE', key, String(this.ttlMs)],
+        ['KEYREV', key],
+      ];
+      const renewal = { lease: this, kind: 'held key', commands, guards, deadlineMs } as const;
+      this.revision = revisionIn(await keeper.batches.send(renewal));
+      return this.revision !== null;
+    });
   }
 
-  /** Writes a lost key again. @returns false if it exists */
+  /** Writes a lost key again, unless `replace` has just done that. @returns false if it is another's */
   restore(): Promise<boolean> {
-    return this.inOrder(() => this.write(this.setting(this.text, 'NX')));
+    return this.inOrder(
+      async () => this.revision !== null || (await this.writeIfAbsent(this.text)),
+    );
   }
 
   /**
@@ -52,23 +94,55 @@ export class RevisionKey {
    * @returns false if the key is lost
    */
   set(text: string, beforeWrite: () => void): Promise<boolean> {
-    return this.inOrder(async () => {
+    return this.changing(text, async () => {
       beforeWrite();
-      const isWritten = await this.writeIfOwn(this.setting(text, 'XX'));
+      const isWritten = await this.writeIfOwn(text);
       this.text = text;
       return isWritten;
     });
   }
 
-  /** Deletes the key. @returns false if it was lost */
-  release(): Promise<boolean> {
-    return this.inOrder(async () => {
-      const { caller, key, revision } = this;
-      if (revision === null) return false;
-      const deleted = await caller.call(['DELEX', key, 'IFREV', String(revision)]);
-      this.revision = null;
-      return deleted === 1;
+  /** Like `set`, but it also writes an absent key, and has no later effect if it returns false. */
+  replace(text: string, beforeWrite: () => void, allows: Condition): Promise<boolean> {
+    return this.changing(text, async () => {
+      beforeWrite();
+      const isWritten =
+        (allows(this.written) && (await this.writeIfOwn(text))) ||
+        (allows(null) && (await this.writeIfAbsent(text)));
+      if (isWritten) this.text = text;
+      return isWritten;
     });
+  }
+
+  /** Deletes the key, after the client's earlier writes. @returns false if it was lost */
+  async release(): Promise<boolean> {
+    // If this fails, the deletion is tried all the same, and has its own error.
+    if (this.revision !== null) await this.afterCalls().catch(() => {});
+    return await this.inOrder(async () => {
+      const { keeper, key, revision } = this;
+      if (revision === null) return false;
+      const commands = [['DELEX', key, 'IFREV', String(revision)]];
+      const [deleted] = await keeper.batches.send({ lease: this, kind: 'release', commands });
+      this.revision = null;
+      return deleted?.kind === 'integer' && deleted.value === 1;
+    });
+  }
+
+  /** Waits for the client's pending calls on one key or on all, by sending a read after them. */
+  private async afterCalls(onKey?: string): Promise<void> {
+    const { caller, key } = this;
+    if (!caller.client.hasPending(onKey)) return;
+    await caller.askDirectly(['KEYREV', key], { reads: 'log' }).catch((error: unknown) => {
+      throw withoutDoubt(error);
+    });
+  }
+
+  /** Runs a step that writes a new value, once that won't hold up any renewal for long. */
+  private async changing(text: string, step: () => Promise<boolean>): Promise<boolean> {
+    await this.afterCalls(isShort(text) ? this.key : undefined);
+    if (!isShort(text)) return await this.inOrder(step);
+    const bytes = text.length + CHANGE_BYTES;
+    return await this.keeper.values.run(bytes, () => this.inOrder(step));
   }
 
   private inOrder<T>(step: () => Promise<T>): Promise<T> {
@@ -81,26 +155,49 @@ export class RevisionKey {
     return ['SET', this.key, text, 'PX', String(this.ttlMs), ...condition];
   }
 
-  private async writeIfOwn(command: readonly Argument[]): Promise<boolean> {
-    return this.revision !== null && (await this.write(command));
+  private get guards(): readonly Guard[] {
+    const { key, revision } = this;
+    return revision === null ? [] : [{ key, revision }];
   }
 
-  /** Sends a write, guarded by the revision if there is one. @returns whether it has taken effect */
+  private get deadlineMs(): number {
+    return this.caller.timeoutMs + this.ttlMs;
+  }
+
+  private async writeIfOwn(text: string): Promise<boolean> {
+    if (this.revision === null) return false;
+    const options = { deadlineMs: this.deadlineMs, hasPriority: isShort(text) };
+    const send: Send = (request) => this.caller.askDirectly(request, options);
+    const isWritten = await this.write('set', this.setting(text, 'XX'), send, this.guards);
+    if (!isWritten) this.revision = null;
+    return isWritten;
+  }
+
+  private writeIfAbsent(text: string): Promise<boolean> {
+    const send: Send = (request) =>
+      this.caller.askDirectly(request, { deadlineMs: this.deadlineMs });
+    return this.write('map.hold', this.setting(text, 'NX'), send);
+  }
+
+  /** Sends a write, and notes its revision. @returns whether it has taken effect */
   private async write(
+    method: string,
     command: readonly Argument[],
-    deadlineMs: number = this.caller.timeoutMs + this.ttlMs,
-    check?: Promise<unknown>,
+    send: Send,
+    guards: readonly Guard[] = [],
   ): Promise<boolean> {
-    const { caller, key, revision } = this;
-    const commands = [command, ['KEYREV', key]];
-    const request = transactionRequest(commands, revision === null ? [] : [{ key, revision }]);
-    const answer = await caller.ask(request, { deadlineMs }, check);
-    const replies = repliesOf(answer.take().value) ?? [];
+    const commands = [command, ['KEYREV', this.key]];
+    const replies =
+      repliesOf(await send(sentBy(method, transactionRequest(commands, guards)))) ?? [];
     checkReplies(commands, replies);
-    this.revision = revisionIn(replies);
-    return this.revision !== null;
+    const revision = revisionIn(replies);
+    this.revision = revision ?? this.revision;
+    return revision !== null;
   }
 }
+
+/** A longer value would delay the renewals of all leases, so it gets no priority. */
+const isShort = (text: string): boolean => text.length <= VALUE_BYTES_MAX;
 
 function revisionIn([written, revisions]: readonly RespValue[]): number | null {
   const isWritten = written?.kind === 'integer' ? written.value === 1 : written?.kind === 'simple';
@@ -112,4 +209,4 @@ function revisionIn([written, revisions]: readonly RespValue[]): number | null {
 export const keepsHeldKey = (args: readonly Argument[]): boolean =>
   args[0] === 'TRANSACTION' &&
   args.at(-2) === 'KEYREV' &&
-  (args[5] === 'PEXPIRE' || args.at(-4) === 'NX');
+  (args.at(-6) === 'PEXPIRE' || args.at(-4) === 'NX');

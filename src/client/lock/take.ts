@@ -2,6 +2,7 @@ import { bytesEqual } from '../../base/bytes.ts';
 import { isOutage } from '../context/outage.ts';
 import { type LeaseClock, RENEW } from './lease.ts';
 import type { LockKey } from './lock-key.ts';
+import type { LockPoll } from './lock-poll.ts';
 
 /*
  * The loop that takes a lock, for the library and for `dkvs lock`.
@@ -37,9 +38,14 @@ export interface Waiter {
   readonly signal: { readonly aborted: boolean };
   /** The bounds of the usual pause. It is random, so that all waiting clients have the same chance. */
   readonly pauseMs: readonly [least: number, most: number];
+  /** Without it, each attempt is a write. */
+  readonly poll?: LockPoll;
   random(): number;
-  /** Waits for the next attempt, for this long at most. It throws to give up. */
-  wait(ms: number, failure: Failure): Promise<void>;
+  /**
+   * Waits for the next attempt, for this long at most. It throws to give up.
+   * @returns true if it knows of a release
+   */
+  wait(ms: number, failure: Failure): Promise<boolean | undefined>;
 }
 
 /**
@@ -51,8 +57,9 @@ export async function takeLock(key: LockKey, waiter: Waiter): Promise<Taken | Fa
   const { clock, signal, untilMs } = waiter;
   let holder: Uint8Array | null = null;
   let eagerUntilMs = Number.NEGATIVE_INFINITY;
+  let poll: LockPoll | undefined;
   for (;;) {
-    let result = await attempt(key, waiter);
+    let result = await attempt(key, waiter, poll);
     // The attempt took too long, as in a failover. The next one is likely to be fast.
     if ('kind' in result && result.kind === 'late') result = await attempt(key, waiter);
     const nowMs = clock.now();
@@ -62,14 +69,24 @@ export async function takeLock(key: LockKey, waiter: Waiter): Promise<Taken | Fa
       holder = new Uint8Array(result.holder);
     }
     const [least, most] = nowMs < eagerUntilMs ? EAGER_PAUSE_MS : waiter.pauseMs;
-    await waiter.wait(Math.min(least + waiter.random() * (most - least), untilMs - nowMs), result);
+    const factor =
+      result.kind === 'locked' ? (waiter.poll?.pauseFactor((least + most) / 2) ?? null) : null;
+    const pauseMs = (factor ?? 1) * (least + waiter.random() * (most - least));
+    const isReleased = await waiter.wait(Math.min(pauseMs, untilMs - nowMs), result);
+    poll = factor === null || isReleased ? undefined : waiter.poll;
     if (signal.aborted) return result;
   }
 }
 
-async function attempt(key: LockKey, { clock, ttlMs }: Waiter): Promise<Taken | Failure> {
-  const atMs = clock.now();
+async function attempt(
+  key: LockKey,
+  { clock, ttlMs }: Waiter,
+  poll?: LockPoll,
+): Promise<Taken | Failure> {
   try {
+    const seen = poll === undefined ? null : await poll.holder();
+    if (seen !== null && !key.isOwn(seen)) return { kind: 'locked', holder: seen };
+    const atMs = clock.now();
     const holder = await key.take();
     if (holder !== null) return { kind: 'locked', holder };
     const token = await key.revision();

@@ -15,6 +15,7 @@ import {
   stateIn,
   UNKNOWN_STATE,
 } from './node-state.ts';
+import { PriorityConnection } from './priority-connection.ts';
 
 /** A connection on which a reply has been pending for this long is replaced: after a network partition,
  *  TCP may wait much longer before it sends again. */
@@ -64,6 +65,7 @@ export class KnownNode implements ConnectionOwner {
   origin: Origin;
   /** The connection that all ordinary commands share; null if there is none. */
   connection: Connection | null = null;
+  readonly priority: PriorityConnection;
   /** How the last connection ended; null: there was none, or this side ended it. */
   trouble: ConnectionTrouble | null = null;
   /** The answer to the last probe. */
@@ -90,6 +92,11 @@ export class KnownNode implements ConnectionOwner {
     this.address = address;
     this.name = formatAddress(address);
     this.origin = origin;
+    this.priority = new PriorityConnection(
+      context.transport.clock,
+      context.silentAfterMs,
+      (onOpen) => this.dialPriority(onOpen),
+    );
   }
 
   private get nowMs(): number {
@@ -101,6 +108,21 @@ export class KnownNode implements ConnectionOwner {
     this.dialledAtMs = Math.min(this.dialledAtMs, this.nowMs);
     const connection = new Connection(transport, this, sessions);
     this.context.connections.add(connection);
+    return connection;
+  }
+
+  /** A failure of this connection doesn't count against the node, whose shared one may work. */
+  private dialPriority(opened: () => void): Connection {
+    const { connections, sessions, transport } = this.context;
+    const owner: ConnectionOwner = {
+      address: this.address,
+      needsProof: this.needsProof,
+      identified: (clusterId) => this.identified(clusterId),
+      opened,
+      closed: (closed) => void connections.delete(closed),
+    };
+    const connection = new Connection(transport, owner, sessions);
+    connections.add(connection);
     return connection;
   }
 
@@ -128,6 +150,7 @@ export class KnownNode implements ConnectionOwner {
    *  be a load balancer, where a new connection can reach a node that has one. */
   foundLeaderless(connection: Connection): void {
     const isOwn = this.origin !== 'given' || (this.state.members.length > 0 && !this.isAlias);
+    if (!isOwn) this.priority.retire(connection);
     if (isOwn || connection !== this.connection || this.nowMs < this.redialAtMs) return;
     this.redialAtMs = this.nowMs + REDIAL_MS;
     this.trouble = null;

@@ -30,9 +30,16 @@ export class Read {
   readonly args: readonly Argument[];
   private readonly level: ReadLevel;
   private readonly levels: ReadLevels;
+  private readonly isForLeader: boolean;
   private isNormal: boolean;
 
-  constructor(levels: ReadLevels, level: ReadLevel, args: readonly Argument[]) {
+  constructor(
+    levels: ReadLevels,
+    level: ReadLevel,
+    args: readonly Argument[],
+    isForLeader = false,
+  ) {
+    this.isForLeader = isForLeader || level === 'log';
     this.levels = levels;
     this.level = level;
     this.args = args;
@@ -41,7 +48,7 @@ export class Read {
 
   /** Whether any node can answer the read, and not only the leader. */
   get isForAnyNode(): boolean {
-    return !this.isNormal && this.level !== 'log';
+    return !this.isNormal && !this.isForLeader;
   }
 
   /** The arguments to send, wrapped in READS if the nodes support that. */

@@ -26,7 +26,7 @@ export interface Transaction<T> {
   /** The message of the `ConflictError`. */
   readonly conflict: string;
   body(run: TransactionRun): Promise<T>;
-  /** A custom commit step. It must call `run.commit()` before it returns. */
+  /** A custom commit step. Later commands on its keys must not overtake it. */
   commit?(run: TransactionRun): Promise<boolean>;
   /** Called after each conflict. It throws to end the retries early. */
   onConflict?(): void;

@@ -54,6 +54,8 @@ export class PendingCalls {
 /** A client that counts its ordinary and its endless commands. */
 export class CountedClient extends Client {
   private readonly counts: PendingCalls;
+  /** The reads of clients that wait for a lock. */
+  private readonly polls = new WeakSet<readonly Argument[]>();
 
   constructor(counts: PendingCalls, transport: Transport, options: ClientOptions) {
     super(transport, options);
@@ -61,6 +63,7 @@ export class CountedClient extends Client {
   }
 
   override ask(...call: Parameters<Client['ask']>): ReturnType<Client['ask']> {
+    if (call[1]?.isPoll) this.polls.add(call[0]);
     const answer = this.reporting(call[0], () => super.ask(...call));
     const kind = this.kindOf(call[0]);
     this.counts.hasWorkers ||= call[0].some((arg) => arg === TAKE.source || PERIODIC.has(arg));
@@ -84,7 +87,7 @@ export class CountedClient extends Client {
     this.counts.isPolling =
       keepsHeldKey(args) ||
       args.some((arg) => PERIODIC.has(arg)) ||
-      (!this.counts.autoAdvance && args.some(isLockValue));
+      (!this.counts.autoAdvance && (this.polls.has(args) || args.some(isLockValue)));
     if (!this.counts.isPolling) this.counts.changes++;
     try {
       return report();

@@ -57,9 +57,9 @@ describe('a held key', () => {
     const db = cluster.connect();
     const timers = t.mock.method(db['caller'].timers, 'forLease');
     await Promise.all([db.map('').hold('a', 1, { ttl: '10m' }), db.lock('b', { ttl: '10m' })]);
-    assert.equal(timers.mock.callCount(), 2);
+    assert.equal(timers.mock.callCount(), 1);
     await cluster.advance('3s');
-    assert.equal(timers.mock.callCount(), 2);
+    assert.equal(timers.mock.callCount(), 1);
   });
 
   it('is lost within 100 ms after a long sleep of the machine, like a lock', {

@@ -1,0 +1,78 @@
+import type { Timer } from '../../platform/clock.ts';
+import type { Caller } from '../context/caller.ts';
+import { ByteWindow } from './byte-window.ts';
+import { RenewalBatches } from './renewal-batches.ts';
+
+/** New values of held keys share the connection of the renewals, so few may be in flight. */
+export const VALUE_BYTES_MAX = 128 * 1024;
+
+/** A lease, as its keeper sees it. All times are by the lease clock. */
+export interface Kept {
+  isRenewalDue(nowMs: number): boolean;
+  /**
+   * Renews the lease if it is time, and tells its holder if it is lost.
+   * @param isRound whether other leases are being renewed, so that this one may join them early
+   * @returns when it needs the next check
+   */
+  keep(nowMs: number, isRound: boolean): number;
+}
+
+const ofClients = new WeakMap<Caller, Keeper>();
+
+/**
+ * Keeps all leases of a client: its locks, elections, held keys and jobs. One timer checks them all. When
+ * a renewal is due, those that would soon follow come early. So leases fall into step, and share commands.
+ */
+export class Keeper {
+  readonly batches: RenewalBatches;
+  readonly values: ByteWindow = new ByteWindow(VALUE_BYTES_MAX);
+  private readonly caller: Caller;
+  private readonly leases = new Set<Kept>();
+  private timer: Timer | null = null;
+  /** When the timer fires; infinite if none is set. */
+  private checkAtMs = Number.POSITIVE_INFINITY;
+
+  private constructor(caller: Caller) {
+    this.caller = caller;
+    this.batches = new RenewalBatches(caller);
+  }
+
+  static of(caller: Caller): Keeper {
+    if (!ofClients.has(caller)) ofClients.set(caller, new Keeper(caller));
+    return ofClients.get(caller)!;
+  }
+
+  add(lease: Kept, checkAtMs: number): void {
+    this.leases.add(lease);
+    this.checkBy(checkAtMs);
+  }
+
+  has(lease: Kept): boolean {
+    return this.leases.has(lease);
+  }
+
+  remove(lease: Kept): void {
+    this.leases.delete(lease);
+    if (this.leases.size > 0) return;
+    this.timer?.cancel();
+    this.checkAtMs = Number.POSITIVE_INFINITY;
+  }
+
+  /** Checks all leases at this time, or earlier. */
+  checkBy(atMs: number): void {
+    if (atMs >= this.checkAtMs || this.leases.size === 0) return;
+    this.timer?.cancel();
+    this.checkAtMs = atMs;
+    this.timer = this.caller.timers.forLease(atMs, () => this.check());
+  }
+
+  private check(): void {
+    this.checkAtMs = Number.POSITIVE_INFINITY;
+    const nowMs = this.caller.host.leaseClock.now();
+    let isRound = false;
+    for (const lease of this.leases) isRound ||= lease.isRenewalDue(nowMs);
+    let nextMs = Number.POSITIVE_INFINITY;
+    for (const lease of this.leases) nextMs = Math.min(nextMs, lease.keep(nowMs, isRound));
+    this.checkBy(nextMs);
+  }
+}
