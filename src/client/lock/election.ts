@@ -1,11 +1,11 @@
 import { keyOf } from '../context/arguments.ts';
-import { type Caller, errorFrom } from '../context/caller.ts';
+import { type Caller, describe, errorFrom } from '../context/caller.ts';
 import { aborted, Cancellation } from '../context/cancellation.ts';
 import { checkedJsonOf } from '../context/json-values.ts';
 import { anyValue, listener, type OptionRules } from '../context/option-check.ts';
 import { clusterFaultIn, setbackPauseMs } from '../context/setback.ts';
 import { type Duration, msOf } from '../duration.ts';
-import { LockLostError } from '../errors.ts';
+import { LockLostError, ReplyError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 import { checkedSignal } from '../requests/checks.ts';
 import type { CancelSignal } from '../transport.ts';
@@ -21,8 +21,13 @@ export interface ElectOptions {
   readonly ttl?: Duration;
   /** Leaves the election, as `close` does. */
   readonly signal?: CancelSignal;
-  /** Called if the candidate has lost its lead, or can't reach the cluster. It goes on by itself.
-   *  Default: a process warning. */
+  /**
+   * After any error, also one that `lead` throws, the candidate reports it, pauses,
+   * and competes again. Without this option, only errors that the cluster has caused are retried.
+   */
+  readonly retry?: boolean;
+  /** Called with each problem, such as a lost lead or an outage. If an error makes the candidate leave,
+   *  the message says so, and `cause` has that error. Default: a process warning. */
   readonly onProblem?: (error: Error) => void;
 }
 
@@ -31,6 +36,7 @@ const OPTIONS: OptionRules<ElectOptions> = {
   value: anyValue,
   ttl: anyValue,
   signal: checkedSignal,
+  retry: anyValue,
   onProblem: listener,
 };
 
@@ -39,9 +45,9 @@ const REFUSED_PAUSE_MS = 1000;
 /** This process's candidacy in a leader election. One of the candidates leads at a time. */
 export class Election {
   /**
-   * Resolves once the candidate has left. Rejects if `lead` throws before its signal is aborted. But an
-   * error that the cluster has caused (an outage, `OOM`, `MISCONF` or `LockLostError`) goes to
-   * `onProblem`: the candidate gives up the lead, and competes again within one `ttl`.
+   * Resolves once the candidate has left. With the option `retry`, it rejects only for an invalid `ttl`.
+   * Otherwise it also rejects if `lead` throws before its signal is aborted, or a command is refused,
+   * unless the cluster has caused the error (an outage, `OOM`, `MISCONF` or `LockLostError`).
    */
   readonly ended: Promise<void>;
   private readonly caller: Caller;
@@ -51,8 +57,8 @@ export class Election {
   private readonly json: string | undefined;
   private readonly leaving: Cancellation;
   private holding: Holding | null = null;
-  /** Whether the present outage was reported. */
-  private isInTrouble = false;
+  /** The kind of the problem that was reported last; null if it is over. */
+  private reported: string | null = null;
 
   /**
    * @param lead is called whenever this process becomes the leader. It should end when `signal` is
@@ -77,8 +83,11 @@ export class Election {
     });
     caller.reportIfClosed((problem) => this.noteTrouble(problem));
     this.ended = this.run(key, lead);
-    // A program that doesn't await `ended` gets a warning instead of an unhandled rejection.
-    this.ended.catch((error: unknown) => caller.report(name, error));
+    // A program that doesn't await `ended` gets a report instead of an unhandled rejection.
+    this.ended.catch((cause: unknown) => {
+      const message = `the candidate has left for good: ${describe(errorFrom(cause))}`;
+      this.report(new Error(message, { cause }));
+    });
   }
 
   /** Whether this process leads now. */
@@ -102,7 +111,7 @@ export class Election {
     const { caller, leaving, name } = this;
     try {
       const ttlMs = msOf(this.options.ttl ?? DEFAULT_TTL, 'ttl');
-      const onAttempt = (outage: Error | null) => this.noteTrouble(outage);
+      const onAttempt = (problem: Error | null) => this.noteTrouble(problem);
       const waitMs = Number.POSITIVE_INFINITY;
       const wanted = { name, key, ttlMs, waitMs, signal: leaving, onAttempt, json: this.json };
       let setbacks = 0;
@@ -126,7 +135,7 @@ export class Election {
   /** Handles a failed attempt to take the lock. @returns null if the candidate has left, or can retry */
   private async refused(error: unknown): Promise<null> {
     if (this.leaving.aborted) return null;
-    if (clusterFaultIn(error) !== 'no room') throw error;
+    if (!this.options.retry && clusterFaultIn(error) !== 'no room') throw error;
     this.noteTrouble(errorFrom(error));
     await this.caller.timers.pause(REFUSED_PAUSE_MS, this.leaving);
     return null;
@@ -134,7 +143,7 @@ export class Election {
 
   /**
    * Leads for one term: runs the program's function while the lock is held.
-   * @returns whether the function has failed because of the cluster
+   * @returns whether the function has failed, and the candidate goes on
    */
   private async hold(
     holding: Holding,
@@ -142,7 +151,7 @@ export class Election {
   ): Promise<boolean> {
     const { caller } = this;
     this.holding = holding;
-    this.isInTrouble = false;
+    this.reported = null;
     try {
       // The candidate may have left in the moment in which it got the lock.
       if (this.leaving.aborted) return false;
@@ -152,8 +161,7 @@ export class Election {
     } catch (error) {
       // Throwing is the usual way for a function to obey its signal.
       if (holding.signal.aborted) return false;
-      // `tx.require` can find the lead lost before a renewal does.
-      if (clusterFaultIn(error) === null && !(error instanceof LockLostError)) throw error;
+      if (!this.options.retry && !isDueToCluster(error)) throw error;
       this.noteTrouble(errorFrom(error));
       return true;
     } finally {
@@ -163,11 +171,23 @@ export class Election {
     }
   }
 
-  /** Reports each outage once. @param problem null if the cluster answers again */
+  /** Reports a problem unless it repeats the previous one. @param problem null if it is over */
   private noteTrouble(problem: Error | null): void {
-    if (problem !== null && !this.isInTrouble) {
-      this.caller.report(`the election ${this.name}`, problem, this.options.onProblem);
-    }
-    this.isInTrouble = problem !== null;
+    const kind = problem && kindOf(problem);
+    if (problem !== null && kind !== this.reported) this.report(problem);
+    this.reported = kind;
   }
+
+  private report(problem: Error): void {
+    this.caller.report(`the election ${this.name}`, problem, this.options.onProblem);
+  }
+}
+
+/** `tx.require` can find the lead lost before a renewal does. */
+const isDueToCluster = (error: unknown): boolean =>
+  clusterFaultIn(error) !== null || error instanceof LockLostError;
+
+function kindOf(problem: Error): string {
+  if (isDueToCluster(problem)) return 'cluster';
+  return problem instanceof ReplyError ? problem.replyCode : problem.message;
 }
