@@ -47,6 +47,13 @@ export interface ChangesOptions {
   readonly onTrouble?: (reason: string | null) => void;
 }
 
+/** The options of the library's own readers. */
+export interface FollowOptions extends ChangesOptions {
+  /** While `isWanted`, the follower finds out when the reader has got all changes so far, and calls
+   *  `done` then. */
+  readonly catchUp?: { isWanted(): boolean; done(): void };
+}
+
 /** The cluster no longer has all changes since the requested revision, that revision is another
  *  cluster's, or the keys that the user may read have changed since. To go on without a gap, read the
  *  keys again, and then follow the changes from `continueFrom`. */
@@ -87,20 +94,23 @@ export interface ChangesHost {
 export class ChangeFollower {
   private readonly host: ChangesHost;
   private readonly prefix: string | Uint8Array;
-  private readonly options: ChangesOptions;
+  private readonly options: FollowOptions;
   private readonly keeper: LineKeeper;
   private line: Line | null = null;
   /** The nodes that can't answer CHANGES, such as those of an old build. */
   private readonly refusing = new Set<string>();
   private isOver = false;
+  /** The position at which the reader has caught up; null if that isn't being checked. */
+  private caughtUpAt: number | null = null;
   /** What `onTrouble` has thrown. It ends the iteration. */
   private thrown: { readonly error: unknown } | null = null;
 
-  constructor(host: ChangesHost, prefix: string | Uint8Array, options: ChangesOptions) {
+  constructor(host: ChangesHost, prefix: string | Uint8Array, options: FollowOptions) {
     this.host = host;
     this.prefix = typeof prefix === 'string' ? prefix : new Uint8Array(prefix);
     this.options = options;
     this.keeper = new LineKeeper(host.nodes, host.transport, (reason) => {
+      if (reason !== null) this.caughtUpAt = null;
       try {
         options.onTrouble?.(reason);
       } catch (error) {
@@ -124,6 +134,9 @@ export class ChangeFollower {
           if (signal?.aborted) break;
         }
         from = reply.next;
+        if (this.caughtUpAt === null || from < this.caughtUpAt) continue;
+        this.caughtUpAt = null;
+        this.options.catchUp?.done();
       }
       if (this.thrown !== null) throw this.thrown.error;
       if (signal?.aborted) throw signal.reason;
@@ -149,11 +162,17 @@ export class ChangeFollower {
   private async ask(from: number): Promise<Reply | null> {
     try {
       if (this.line === null || this.line.connection.isClosed) {
+        this.caughtUpAt = null;
         this.line = await this.keeper.next();
         if (this.line === null) return null;
         await this.checkPosition(this.line, from);
       }
-      const args = ['CHANGES', this.prefix, 'FROM', String(from), 'BLOCK', String(BLOCK_MS)];
+      if (this.caughtUpAt === null && this.options.catchUp?.isWanted()) {
+        await this.send(this.line, CATCH_UP, CANT_CATCH_UP);
+        this.caughtUpAt = await this.nextRevision(this.line);
+      }
+      const args = ['CHANGES', this.prefix, 'FROM', String(from)];
+      if (this.caughtUpAt === null) args.push('BLOCK', String(BLOCK_MS));
       const value = await this.send(this.line, args);
       if (this.isOver) return null;
       this.refusing.clear();
@@ -168,15 +187,13 @@ export class ChangeFollower {
   /** Checks that the position belongs to the cluster of a new line. @throws TooOldError, NodeGone */
   private async checkPosition(line: Line, from: number): Promise<void> {
     const { origin } = this.host;
-    const nextRevision = async () =>
-      replyOf(await this.send(line, ['CHANGES', this.prefix, 'FROM', 'NOW'])).next;
-    const seemsAhead = from > (await nextRevision());
+    const seemsAhead = from > (await this.nextRevision(line));
     const clusterId = clusterIdOf(line.connection.nodeId ?? '');
     const isOther = clusterId !== null && clusterId !== (origin.clusterId ?? clusterId);
     if (isOther || seemsAhead) {
       // The node may only lag, or be left over from a replaced cluster. This read rules that out.
       const isCurrent = (await this.send(line, CATCH_UP, CANT_CATCH_UP)).kind !== 'error';
-      const next = await nextRevision();
+      const next = await this.nextRevision(line);
       const tooOld = (why: string) =>
         new TooOldError(
           `TOOOLD revision ${from} ${why}: read the keys again and continue FROM ${next}`,
@@ -185,6 +202,10 @@ export class ChangeFollower {
       if (isCurrent && from > next) throw tooOld("is in this cluster's future");
     }
     origin.clusterId ??= clusterId;
+  }
+
+  private async nextRevision(line: Line): Promise<number> {
+    return replyOf(await this.send(line, ['CHANGES', this.prefix, 'FROM', 'NOW'])).next;
   }
 
   /**

@@ -13,6 +13,7 @@ import {
   type Change,
   ChangeFollower,
   type ChangesOptions,
+  type FollowOptions,
   type PositionOrigin,
   replyOf,
 } from './changes.ts';
@@ -198,7 +199,7 @@ export class Client {
   /** @deprecated Internal: use `changes`. */
   async *follow(
     prefix: Argument,
-    options: ChangesOptions,
+    options: FollowOptions,
     origin: PositionOrigin,
   ): AsyncGenerator<Change, void, undefined> {
     checkedSignal(options.signal);

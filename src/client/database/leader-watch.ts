@@ -11,11 +11,14 @@ export interface WatchLeaderOptions<T> {
   /** Called if `onChange` has failed, or the cluster can't be followed. The watch goes on by itself.
    *  Default: a process warning. */
   readonly onProblem?: (error: Error) => void;
+  /** Called when `isCurrent` has become true again, as after an outage. */
+  readonly onCurrent?: () => void;
 }
 
 const OPTIONS: OptionRules<WatchLeaderOptions<unknown>> = {
   onChange: listener,
   onProblem: listener,
+  onCurrent: listener,
 };
 
 /** Follows the leader of an election, as a mirror of the one key of its lock. */
@@ -49,6 +52,11 @@ export class LeaderWatch<T = unknown> {
   /** The leader as of the last change that has arrived; null if there is none. */
   get current(): Leader<T> | null {
     return this.leader;
+  }
+
+  /** Whether the watch follows the cluster, as for a mirror. */
+  get isCurrent(): boolean {
+    return this.mirror?.isCurrent ?? false;
   }
 
   /** Stops following the election. */

@@ -19,9 +19,11 @@ export interface MirrorOptions<T> {
   /** Called if a value is invalid and was left out, `onChange` has failed, or the copy can't follow the
    *  cluster. The mirror goes on by itself. Default: a process warning. */
   readonly onProblem?: (error: Error) => void;
+  /** Called when `isCurrent` has become true again, as after an outage. */
+  readonly onCurrent?: () => void;
 }
 
-const OPTIONS: OptionRules<MirrorOptions<unknown>> = { onChange: listener, onProblem: listener };
+const OPTIONS: OptionRules<MirrorOptions<unknown>> = { onChange: listener, onProblem: listener, onCurrent: listener };
 
 /** The keys that a mirror copies. */
 export interface Mirrored<T> {
@@ -58,6 +60,8 @@ export class Mirror<T> implements Iterable<[string, T]> {
   private readonly closing: Cancellation;
   private copies = new Map<string, Copied<T>>();
   private origin: PositionOrigin = { clusterId: null };
+  /** Whether the copy may have missed changes, and hasn't caught up since. */
+  private isBehind = false;
 
   static async open<T>(source: Mirrored<T>, options: MirrorOptions<T>): Promise<Mirror<T>> {
     const mirror = new Mirror(source, source.caller.options.check('mirror', options, OPTIONS));
@@ -91,6 +95,15 @@ export class Mirror<T> implements Iterable<[string, T]> {
 
   get size(): number {
     return this.copies.size;
+  }
+
+  /**
+   * Whether the copy follows the cluster, for a readiness check. It is false from the report of an outage
+   * (after five to ten seconds) or a refusal until the copy has caught up, while it loads again, and after
+   * `close`.
+   */
+  get isCurrent(): boolean {
+    return !this.isBehind && !this.closing.aborted;
   }
 
   /** The keys of the copy, each with its value. */
@@ -161,6 +174,8 @@ export class Mirror<T> implements Iterable<[string, T]> {
         return;
       } catch (error) {
         if (closing.aborted) return;
+        if (!this.isBehind) pauseMs = PAUSE_MS;
+        this.isBehind = true;
         // The cluster has forgotten changes or was replaced, or the user may read other keys now.
         if (error instanceof TooOldError) from = null;
         else {
@@ -175,11 +190,20 @@ export class Mirror<T> implements Iterable<[string, T]> {
   /** Yields the changes from a revision on, grouped by the command or transaction that made them. */
   private async *revisionsFrom(from: number): AsyncGenerator<readonly Change[], void> {
     const { caller, prefix } = this.source;
+    let isInOutage = false;
     const onTrouble = (reason: string | null) => {
+      isInOutage = reason !== null;
       if (reason !== null) this.reportLag(reason);
     };
+    const catchUp = {
+      isWanted: () => this.isBehind && !isInOutage,
+      done: () => {
+        this.isBehind = isInOutage;
+        if (!isInOutage) this.callListener(() => this.options.onCurrent?.());
+      },
+    };
     let changes: Change[] = [];
-    const options = { from, onTrouble, signal: this.closing };
+    const options = { catchUp, from, onTrouble, signal: this.closing };
     for await (const change of caller.client.follow(prefix, options, this.origin)) {
       changes.push(change);
       if (change.next === change.revision) continue;
@@ -242,15 +266,20 @@ export class Mirror<T> implements Iterable<[string, T]> {
   }
 
   private notify(change: TypedChange<T>): void {
+    this.callListener(() => this.options.onChange?.(change));
+  }
+
+  private callListener(call: () => unknown): void {
     if (this.closing.aborted) return;
     try {
-      catchRejection(this.options.onChange?.(change), (error) => this.report(error));
+      catchRejection(call(), (error) => this.report(error));
     } catch (error) {
       this.report(error);
     }
   }
 
   private reportLag(reason: string): void {
+    this.isBehind = true;
     this.report(new UnavailableError(`the mirror may be out of date: ${reason}`));
   }
 
