@@ -13,6 +13,9 @@ import { type ClientTls, connect, type DatabaseOptions } from './index.ts';
 
 export type { NodeLogLine } from './embedded/messages.ts';
 
+/** Lets `options.cluster?.['n1']` compile. A type that accepts text can't do that for all names. @inline */
+type WithoutNames = { readonly [Name in `n${1 | 2 | 3 | 4 | 5 | 6 | 7}`]?: never };
+
 /** The options of `startNode`. */
 export interface NodeOptions {
   /** The data directory, which is created if it is missing. */
@@ -20,7 +23,7 @@ export interface NodeOptions {
   /** Each member's address by its name, such as `{ n1: '10.0.0.1:7001', … }`, or as on the command line:
    *  `'n1=10.0.0.1:7001,…'`. Edit it as the cluster grows: a node without data joins the others. Default:
    *  only this node, at 127.0.0.1:7001. */
-  readonly cluster?: Readonly<Record<string, string>> | string | readonly string[];
+  readonly cluster?: Readonly<Record<string, string>> | (string & WithoutNames) | (readonly string[] & WithoutNames);
   /** Which member this node is. Default: the one whose address belongs to this machine. */
   readonly name?: string;
   /** Instead of `cluster`: some members of a running cluster, which this node joins. */
@@ -68,10 +71,18 @@ export async function startNode(options: NodeOptions): Promise<EmbeddedNode> {
   const cluster = membersIn(options.cluster ?? ALONE);
   const name = options.name ?? (options.join === undefined ? nameIn(cluster) : hostname());
   const waitMs = msOrZeroOf(options.wait ?? WAIT, 'wait');
-  const child = processWith(settingsIn(options, name, cluster), waitMs, options.log ?? show);
+  const log = options.log ?? show;
+  const child = processWith(settingsIn(options, name, cluster), waitMs, log);
   const outcome = await Promise.race([child.ready, child.ended]);
-  if (!('kind' in outcome)) return new EmbeddedNode(child, name, outcome);
-  throw new NodeError(outcome.kind === 'failed' ? outcome.reason : 'the node has stopped');
+  if ('kind' in outcome)
+    throw new NodeError(outcome.kind === 'failed' ? outcome.reason : 'the node has stopped');
+  const node = new EmbeddedNode(child, name, outcome);
+  // A process that was killed can't log its own end.
+  void node.failed.then(({ message }) => {
+    const line = { time: new Date().toISOString(), level: 'error', node: name, event: 'node-failed', message } as const;
+    log(line);
+  });
+  return node;
 }
 
 /** A node that runs inside this program. */
@@ -79,7 +90,8 @@ export class EmbeddedNode {
   readonly name: string;
   /** The address at which clients reach the node, as `host:port`. */
   readonly address: string;
-  /** Resolves with the reason if the node ends by itself, for example because its disk has failed. */
+  /** Resolves with the reason if the node ends by itself, for example because its disk has failed. It
+   *  isn't restarted, so end your process then. The reason is also logged, as `node-failed`. */
   readonly failed: Promise<NodeError>;
   private readonly child: NodeProcess;
   private readonly access: ReadyNode;

@@ -32,10 +32,8 @@ const signals = [once(process, 'SIGTERM'), once(process, 'SIGINT')];
 console.log(`${NAME} listens on port ${PORT}`);
 
 const reason = await Promise.race([...signals, node.failed]);
-if (reason instanceof Error) {
-  console.error(reason.message);
-  process.exitCode = 1;
-}
+// A node that has failed has logged the reason.
+if (reason instanceof Error) process.exitCode = 1;
 
 // Requests need the client, and the client needs the node. So they stop in this order.
 server.prependListener('request', (_request, response) =>
