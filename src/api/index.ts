@@ -10,7 +10,7 @@ import {
   parseTarget,
   securityOfUrl,
 } from '../client/cluster-url.ts';
-import { listOf, textOf } from '../client/context/arguments.ts';
+import { textOf } from '../client/context/arguments.ts';
 import type { DatabaseHost } from '../client/context/caller.ts';
 import {
   duration,
@@ -23,6 +23,7 @@ import { clientOptions, Database } from '../client/database/database.ts';
 import { type Duration, msOf } from '../client/duration.ts';
 import { UsageError } from '../client/errors.ts';
 import { checkedLevel } from '../client/requests/checks.ts';
+import { shown } from '../client/shown.ts';
 import { loginOf, transportFor } from '../host/client-transport.ts';
 import { realTimers } from '../host/real-timers.ts';
 import { SleepingClock } from '../host/sleeping-clock.ts';
@@ -180,10 +181,12 @@ export function connect(
   const checked = optionCheck.check('connect', options, OPTIONS);
   const { env } = process;
   const given = where ?? env['DKVS_CONNECT'] ?? LOCAL_NODES;
+  if (typeof given !== 'string' && !Array.isArray(given)) {
+    const example = "connect('db1:7001,db2:7001', { user, password })";
+    throw new UsageError(`the nodes must be a list or text, not ${shown(given)}: write ${example}`);
+  }
   const target: ClusterTarget =
-    typeof given === 'string'
-      ? parseTarget(given)
-      : { nodes: listOf(given, 'the nodes'), security: {} };
+    typeof given === 'string' ? parseTarget(given) : { nodes: given, security: {} };
   const { database: chosen, reads = 'index', timeout = TIMEOUT, ...security } = checked;
   const database = chosen ?? target.database ?? (where === undefined ? databaseIn(env) : 0);
   const fromEnvironment = where === undefined ? securityIn(env) : {};

@@ -23,7 +23,10 @@ export interface NodeOptions {
   /** Each member's address by its name, such as `{ n1: '10.0.0.1:7001', … }`, or as on the command line:
    *  `'n1=10.0.0.1:7001,…'`. Edit it as the cluster grows: a node without data joins the others. Default:
    *  only this node, at 127.0.0.1:7001. */
-  readonly cluster?: Readonly<Record<string, string>> | (string & WithoutNames) | (readonly string[] & WithoutNames);
+  readonly cluster?:
+    | Readonly<Record<string, string>>
+    | (string & WithoutNames)
+    | (readonly string[] & WithoutNames);
   /** Which member this node is. Default: the one whose address belongs to this machine. */
   readonly name?: string;
   /** Instead of `cluster`: some members of a running cluster, which this node joins. */
@@ -79,7 +82,13 @@ export async function startNode(options: NodeOptions): Promise<EmbeddedNode> {
   const node = new EmbeddedNode(child, name, outcome);
   // A process that was killed can't log its own end.
   void node.failed.then(({ message }) => {
-    const line = { time: new Date().toISOString(), level: 'error', node: name, event: 'node-failed', message } as const;
+    const line = {
+      time: new Date().toISOString(),
+      level: 'error',
+      node: name,
+      event: 'node-failed',
+      message,
+    } as const;
     log(line);
   });
   return node;

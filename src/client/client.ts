@@ -100,6 +100,8 @@ export class Client {
 
   /** @throws UsageError if `nodes` is empty or one of them is not `host:port` */
   constructor(transport: Transport, options: ClientOptions) {
+    if (!Array.isArray(options.nodes))
+      throw new UsageError("the nodes must be a list, as in connect(['db1:7001', 'db2:7001'])");
     if (options.nodes.length === 0) throw new UsageError('the client needs at least one node');
     this.deadlineMs = options.deadlineMs ?? DEADLINE_MS;
     this.transport = withConnectTimeout(transport, this.deadlineMs);

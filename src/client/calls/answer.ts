@@ -13,6 +13,7 @@ import {
 import type { Outcome, Recipient } from '../outcome.ts';
 import type { Argument } from '../requests/argument.ts';
 import { firstKey } from '../requests/known-commands.ts';
+import { methodOf } from '../requests/method-names.ts';
 import type { CancelSignal, Transport } from '../transport.ts';
 
 type Reply = Extract<Outcome, { kind: 'reply' }>;
@@ -93,7 +94,8 @@ export class Answer implements Recipient {
     // The signal has ended the command before it could be applied.
     if (outcome.kind === 'unavailable' && signal?.aborted) throw signal.reason;
     const place = placeOf(args, this.call?.node ?? null);
-    const error = errorOf(outcome, host.detailedErrors ? place : null);
+    const named = { ...place, command: methodOf(args) ?? place.command };
+    const error = errorOf(outcome, host.detailedErrors ? named : null);
     throw Object.assign(withOutcome(writeOutcomeOf(outcome, place.command), error), place);
   }
 

@@ -1,4 +1,5 @@
 import { Script } from '../context/script.ts';
+import { sentBy } from '../requests/method-names.ts';
 import type { Read } from './collection.ts';
 
 /** A member of a sorted set, with its score. */
@@ -38,7 +39,12 @@ export async function* byScore<M extends string>(
   while (reply.length === 2 * PAGE_SIZE) {
     yield scoredIn(reply);
     const args = [reply.at(-1)!, reply.at(-2)!, max];
-    reply = await read<string[]>(PAGE_AFTER.command(() => key, args, 'EVAL_RO'));
+    reply = await read<string[]>(
+      sentBy(
+        'the iteration over',
+        PAGE_AFTER.command(() => key, args, 'EVAL_RO'),
+      ),
+    );
   }
   yield scoredIn(reply);
 }

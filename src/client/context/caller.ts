@@ -8,6 +8,7 @@ import { ReplyError, UnavailableError, withOutcome } from '../errors.ts';
 import type { OwnCommandOptions } from '../options.ts';
 import type { Argument } from '../requests/argument.ts';
 import { keysOf } from '../requests/keys.ts';
+import { methodOf, sentBy } from '../requests/method-names.ts';
 import { repliesOf, transactionRequest } from '../requests/transaction.ts';
 import type { CancelSignal } from '../transport.ts';
 import { Activity } from './activity.ts';
@@ -189,8 +190,12 @@ export class Caller {
   }
 
   /** Runs several commands in one step. Throws if one of them fails. */
-  async atOnce(commands: readonly (readonly Argument[])[]): Promise<readonly RespValue[]> {
-    const replies = repliesOf(await this.command(transactionRequest(commands))) ?? [];
+  async atOnce(
+    method: string,
+    commands: readonly (readonly Argument[])[],
+  ): Promise<readonly RespValue[]> {
+    const replies =
+      repliesOf(await this.command(sentBy(method, transactionRequest(commands)))) ?? [];
     checkReplies(commands, replies);
     return replies;
   }
@@ -320,7 +325,7 @@ export function commandError(
   remark: string,
 ): ReplyError {
   const place = placeOf(command, null);
-  const subject = `${place.command} ${shortened(place.key ?? '')}`.trim();
+  const subject = `${methodOf(command) ?? place.command} ${shortened(place.key ?? '')}`.trim();
   return Object.assign(new ReplyError(`${text} (${subject}${remark})`), place);
 }
 

@@ -38,6 +38,9 @@ export const revision: Rule = (value, name) => {
   throw new UsageError(`${name} must be a revision, not ${shown(value)}`);
 };
 
+/** Matches the names that other libraries have for a TTL, such as `expireIn` and `maxAge`. */
+const LIKE_TTL = /expir|ttl|max[-_]?age|lifetime|^[ep]x(at)?$/i;
+
 /** Checks the options of methods. An option that a method doesn't have only causes one warning, because
  *  programs may pass objects with extra properties. */
 export class OptionCheck {
@@ -61,8 +64,12 @@ export class OptionCheck {
     }
     for (const [name, value] of Object.entries(options)) {
       if (value === undefined || Object.hasOwn(rules, name)) continue;
+      const hint =
+        Object.hasOwn(rules, 'ttl') && LIKE_TTL.test(name)
+          ? " For an expiry, use ttl, as in { ttl: '30m' }."
+          : '';
       this.warnOnce(
-        `${method} ignores the unknown option ${name}. Its options are ${Object.keys(rules).join(', ')}.`,
+        `${method} ignores the unknown option ${name}. Its options are ${Object.keys(rules).join(', ')}.${hint}`,
       );
     }
     for (const name in rules) {

@@ -240,6 +240,7 @@ export class Database extends Values<string> {
   async transaction<R>(run: (tx: TransactionScope) => R | Promise<R>): Promise<R> {
     checkFunction(run, 'the transaction');
     return await transact(this.caller, {
+      method: 'db.transaction',
       conflict: 'other clients kept changing the keys of this transaction',
       body: async (current) => await run(new TransactionScope(this.caller, current)),
     });

@@ -23,7 +23,11 @@ export interface MirrorOptions<T> {
   readonly onCurrent?: () => void;
 }
 
-const OPTIONS: OptionRules<MirrorOptions<unknown>> = { onChange: listener, onProblem: listener, onCurrent: listener };
+const OPTIONS: OptionRules<MirrorOptions<unknown>> = {
+  onChange: listener,
+  onProblem: listener,
+  onCurrent: listener,
+};
 
 /** The keys that a mirror copies. */
 export interface Mirrored<T> {

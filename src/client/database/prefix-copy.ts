@@ -43,7 +43,7 @@ export async function copyPrefix(caller: Caller, prefix: string): Promise<Prefix
   const entries = new Map<string, StoredEntry>();
   let newest = 0;
   try {
-    for await (const entry of storedEntries(caller, pages.flat())) {
+    for await (const entry of storedEntries(caller, 'map.mirror', pages.flat())) {
       entries.set(byteString(entry.key), entry);
       newest = Math.max(newest, entry.revision);
       changes.advance(1);

@@ -3,6 +3,7 @@ import type { Caller } from '../context/caller.ts';
 import { duration, type OptionRules } from '../context/option-check.ts';
 import { NOW_MS, Script } from '../context/script.ts';
 import { type Duration, msOf } from '../duration.ts';
+import { sentBy } from '../requests/method-names.ts';
 
 /** The options of `db.limit`. */
 export interface LimitOptions {
@@ -70,7 +71,10 @@ export async function limit(
   const { count, per } = caller.options.check('limit', options, OPTIONS);
   const args = [countOf(count, 'count'), msOf(per, 'per')];
   const [allowed, remaining, retryAfter] = await caller.call<[number, number, number]>(
-    LIMIT.command(() => log, args),
+    sentBy(
+      'db.limit',
+      LIMIT.command(() => log, args),
+    ),
   );
   return { allowed: allowed === 1, remaining, retryAfter };
 }

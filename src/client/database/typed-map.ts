@@ -24,6 +24,7 @@ import { HeldKey, type HoldOptions } from '../lock/held-key.ts';
 import { Holders } from '../lock/holders.ts';
 import type { Condition } from '../lock/revision-key.ts';
 import type { Argument } from '../requests/argument.ts';
+import { sentBy } from '../requests/method-names.ts';
 import { transactionRequest } from '../requests/transaction.ts';
 import { transact } from '../transactions/transact.ts';
 import type { TransactionRun } from '../transactions/transaction-run.ts';
@@ -134,7 +135,7 @@ export class TypedMap<T, Input = never> {
     const full = this.fullKey(key);
     const write = ['SET', keyOf(full), text];
     const args = this.keepsTtl(options)
-      ? this.keepingTtl(write, options)
+      ? sentBy('map.set', this.keepingTtl(write, options))
       : [...write, ...wordsOf(this.caller, this.withTtl(options))];
     const check = this.check(key, text);
     const pending = isPromise(check) ? check : undefined;
@@ -187,6 +188,7 @@ export class TypedMap<T, Input = never> {
         run.hasWrites && this.holders.has(full)
           ? this.holders.update(full, ...texts, () => run.commit())
           : run.commit(),
+      method: 'map.update',
       keys: [full],
       conflict: `${full}: other clients kept changing it. Nothing was written.`,
       body: async (run) => {
@@ -261,7 +263,11 @@ export class TypedMap<T, Input = never> {
   /** @deprecated Internal: use `entries`, or `db.entry` for a revision. */
   async *entriesWithRevisions(): AsyncGenerator<[string, T, number], void, undefined> {
     for await (const keys of keysWith(this.caller, this.prefix)) {
-      for await (const { key: bytes, revision, value } of storedEntries(this.caller, keys)) {
+      for await (const { key: bytes, revision, value } of storedEntries(
+        this.caller,
+        'map.entries',
+        keys,
+      )) {
         const key = utf8Decode(bytes).slice(this.prefix.length);
         if (value !== null) yield [key, await this.parsed(key, utf8Decode(value)), revision];
       }

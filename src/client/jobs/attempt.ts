@@ -7,6 +7,7 @@ import { Keeper } from '../lock/keeper.ts';
 import { RENEW, type Renewable } from '../lock/lease.ts';
 import type { JobReport } from '../reports.ts';
 import type { Argument } from '../requests/argument.ts';
+import { sentBy } from '../requests/method-names.ts';
 import { transact } from '../transactions/transact.ts';
 import type { TransactionRun } from '../transactions/transaction-run.ts';
 import { TransactionScope } from '../transactions/transaction-scope.ts';
@@ -161,6 +162,7 @@ export class Attempt {
     const conflict = `${claim.name}: other clients keep changing what its transaction reads`;
     try {
       await transact(caller, {
+        method: claim.subject.kind === 'queue' ? 'queue.work' : 'db.every',
         conflict,
         body: (current) => this.body(holding, current, run),
         commit: (current) => this.commit(current),
@@ -325,7 +327,7 @@ export class Attempt {
 
   /** Renews the claim after the earlier commands on its keys, such as a commit. */
   private async renew(command = this.claim.renew()): Promise<boolean> {
-    return (await this.caller.call(command)) === 1;
+    return (await this.caller.call(sentBy('the renewal of', command))) === 1;
   }
 
   private get nowMs(): number {

@@ -4,6 +4,7 @@ import type { Caller } from '../context/caller.ts';
 import type { Write } from '../context/json-values.ts';
 import { type OptionRules, orNull } from '../context/option-check.ts';
 import { type Duration, delayMsOf } from '../duration.ts';
+import { sentBy } from '../requests/method-names.ts';
 import type { TransactionRun } from '../transactions/transaction-run.ts';
 import type { JobState } from './queue-layout.ts';
 import { ADD, COUNT, DESCRIBE, GET, REMOVE, RETRY } from './queue-scripts.ts';
@@ -105,7 +106,7 @@ export class Queue<T, Input = never> {
 
   /** Counts the jobs in each state. */
   async counts(): Promise<JobCounts> {
-    const command = COUNT.command(this.settings.key, [], 'EVAL_RO');
+    const command = sentBy('queue.counts', COUNT.command(this.settings.key, [], 'EVAL_RO'));
     // The read goes through the log, because only a log entry carries the current time, which decides
     // which jobs are due.
     const [waiting, delayed, running, failed] = await this.caller.call<
@@ -116,7 +117,7 @@ export class Queue<T, Input = never> {
 
   /** Looks up a job. @returns null if there is none with this id, as after it has finished */
   async get(id: string): Promise<Job<T> | null> {
-    const command = GET.command(this.settings.key, [idOf(id)], 'EVAL_RO');
+    const command = sentBy('queue.get', GET.command(this.settings.key, [idOf(id)], 'EVAL_RO'));
     type Reply = [keyof JobCounts, score: string, payload: string, state: string | null] | null;
     // It needs the current time, as `counts` does.
     const found = await this.caller.call<Reply>(command, { reads: 'log' });
@@ -153,7 +154,9 @@ export class Queue<T, Input = never> {
     for await (const page of byScore((args) => caller.call(args), key('failed'), '-inf', newest)) {
       while (page.length > 0) {
         const ids = page.map(({ member }) => member);
-        const found = await caller.call<(string | null)[][]>(DESCRIBE.command(key, ids, 'EVAL_RO'));
+        const found = await caller.call<(string | null)[][]>(
+          sentBy('queue.failed', DESCRIBE.command(key, ids, 'EVAL_RO')),
+        );
         for (const [payload, state] of found) {
           const { member: id, score } = page.shift()!;
           const { attempts, error }: JobState = JSON.parse(state ?? '{}');
@@ -168,7 +171,11 @@ export class Queue<T, Input = never> {
 
   /** Queues a failed job again, with all its attempts. @returns false if no failed job has this id */
   async retry(id: string): Promise<boolean> {
-    return (await this.caller.call(RETRY.command(this.settings.key, [idOf(id)]))) === 1;
+    return (
+      (await this.caller.call(
+        sentBy('queue.retry', RETRY.command(this.settings.key, [idOf(id)])),
+      )) === 1
+    );
   }
 
   /**
@@ -176,7 +183,11 @@ export class Queue<T, Input = never> {
    * @returns false if there is no such job
    */
   async remove(id: string): Promise<boolean> {
-    return (await this.caller.call(REMOVE.command(this.settings.key, [idOf(id)]))) === 1;
+    return (
+      (await this.caller.call(
+        sentBy('queue.remove', REMOVE.command(this.settings.key, [idOf(id)])),
+      )) === 1
+    );
   }
 
   /** @deprecated Internal: use `tx.in`. */
@@ -195,7 +206,7 @@ export class Queue<T, Input = never> {
     const { delay, id = caller.newId() } = caller.options.check('add', options, ADD_OPTIONS);
     const delayMs = delayMsOf(delay ?? 0, 'delay');
     const write = settings.payloads.write([payload], ([text]) =>
-      ADD.command(settings.key, [id, text!, delayMs]),
+      sentBy('queue.add', ADD.command(settings.key, [id, text!, delayMs])),
     );
     return { id, write };
   }

@@ -7,6 +7,7 @@ import { type Duration, msOf } from '../duration.ts';
 import { UnknownOutcomeError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 import { checkedSignal } from '../requests/checks.ts';
+import { sentBy } from '../requests/method-names.ts';
 import { callAtLevel8 } from '../transactions/atomic.ts';
 import type { CancelSignal } from '../transport.ts';
 import { Attempt, type Claim, type Ending, INTERRUPTED, type RunContext } from './attempt.ts';
@@ -207,7 +208,7 @@ export class Schedule {
     const holder = caller.host.newOwner();
     const timing = typeof times === 'number' ? [times] : await this.latestAndNext(times);
     const atMs = caller.host.leaseClock.now();
-    const start = START.command(key, [holder, leaseMs, ...timing]);
+    const start = sentBy('db.every', START.command(key, [holder, leaseMs, ...timing]));
     const reply = callAtLevel8<StartReply>(caller, 'a schedule', start);
     const [sleepMs, dropped, started] = await reply.catch(async (error: unknown) => {
       // A start whose reply was lost must not use an attempt.
@@ -229,7 +230,7 @@ export class Schedule {
   }
 
   private async latestAndNext(times: DueTimes): Promise<readonly number[]> {
-    const command = POSITION.command(this.key, []);
+    const command = sentBy('db.every', POSITION.command(this.key, []));
     const [done, now] = await callAtLevel8<[number, number]>(this.caller, 'a schedule', command);
     const latest = times.latest(done, now);
     return [latest, Math.min(times.after(latest), now + SLEEP_MS_MAX)];
@@ -287,7 +288,7 @@ export class Schedule {
   /** Sends a command until the cluster answers. Another instance may have the run by then. */
   private async record(command: readonly Argument[]): Promise<void> {
     try {
-      await this.trouble.persist(() => this.caller.command(command));
+      await this.trouble.persist(() => this.caller.command(sentBy('db.every', command)));
     } catch (error) {
       if (!isFenced(error)) throw error;
     }

@@ -1,5 +1,6 @@
 import { describe, errorFrom } from '../context/caller.ts';
 import type { Argument } from '../requests/argument.ts';
+import { sentBy } from '../requests/method-names.ts';
 import type { Claim, Ending } from './attempt.ts';
 import { isPermanent } from './handler-errors.ts';
 import type { JobState } from './queue-layout.ts';
@@ -95,7 +96,10 @@ export class TakenJob<T> {
   private putBack(changes: Partial<JobState>, place: 'first' | 'failed' | number): Command {
     const { deaths, setbacks } = this.state;
     const next: JobState = { attempts: this.attempt - 1, deaths, setbacks, ...changes };
-    return PUT_BACK.command(this.queue.key, [this.id, this.holder, JSON.stringify(next), place]);
+    return sentBy(
+      'queue.work',
+      PUT_BACK.command(this.queue.key, [this.id, this.holder, JSON.stringify(next), place]),
+    );
   }
 }
 

@@ -9,6 +9,7 @@ import { UnknownOutcomeError } from '../errors.ts';
 import { briefly } from '../lock/holding.ts';
 import type { Argument } from '../requests/argument.ts';
 import { checkedSignal } from '../requests/checks.ts';
+import { sentBy } from '../requests/method-names.ts';
 import { callAtLevel8 } from '../transactions/atomic.ts';
 import type { CancelSignal } from '../transport.ts';
 import { Attempt, INTERRUPTED, type RunContext } from './attempt.ts';
@@ -153,7 +154,7 @@ export class Worker<T = unknown> {
     const idleMs = Math.ceil((IDLE_MS_MAX * (1 + caller.client.transport.random())) / 2);
     const args = [owner, holder, wanted, queue.attempts, queue.leaseMs, idleMs];
     const command = TAKE.command(queue.key, args);
-    const reply = callAtLevel8<TakeReply>(caller, 'a worker', command);
+    const reply = callAtLevel8<TakeReply>(caller, 'a worker', sentBy('queue.work', command));
     const [taken, dead, waitMs] = await reply.catch((error: unknown) => {
       if (error instanceof UnknownOutcomeError) this.doubtful = holder;
       throw error;
@@ -174,7 +175,9 @@ export class Worker<T = unknown> {
     try {
       for await (const page of byScore(read, queue.key('running'), '-inf', '+inf')) {
         const command = HELD_BY.command(queue.key, [holder, ...page.map(({ member }) => member)]);
-        const held = await caller.call<[id: string, state: string][]>(command);
+        const held = await caller.call<[id: string, state: string][]>(
+          sentBy('queue.work', command),
+        );
         const jobs = held.map(([id, state]) => new TakenJob(queue, id, state));
         await Promise.all(jobs.map((job) => caller.command(job.giveBack('first'))));
       }

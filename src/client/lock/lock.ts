@@ -7,6 +7,7 @@ import { type Duration, msOf } from '../duration.ts';
 import { LockLostError, UsageError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 import { checkedSignal } from '../requests/checks.ts';
+import { sentBy } from '../requests/method-names.ts';
 import type { CancelSignal } from '../transport.ts';
 import { acquire } from './acquire.ts';
 import { briefly, type Holding } from './holding.ts';
@@ -82,7 +83,14 @@ export function requirementOf(
     new LockLostError(
       `${holding.name} is no longer held, so nothing was written${holding.wasKeptInVain ? KEPT_IN_VAIN : ''}`,
     );
-  return { caller: holding.caller, lost, command: REQUIRE.command(() => key, [value], 'EVAL_RO') };
+  return {
+    caller: holding.caller,
+    lost,
+    command: sentBy(
+      'tx.require',
+      REQUIRE.command(() => key, [value], 'EVAL_RO'),
+    ),
+  };
 }
 
 /** A lock that this process holds, and renews by itself. */

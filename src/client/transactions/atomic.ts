@@ -5,6 +5,7 @@ import { type PlainReply, plainReply } from '../context/plain-reply.ts';
 import { isFenced } from '../context/script.ts';
 import { ReplyError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
+import { methodOf, sentBy } from '../requests/method-names.ts';
 import {
   type ElementGuard,
   type Guard,
@@ -16,6 +17,8 @@ type Command = readonly Argument[];
 
 /** An ATOMIC transaction, in which a failing command undoes the others. */
 interface Atomic {
+  /** The method of the library that errors name. */
+  readonly method: string;
   readonly commands: readonly Command[];
   readonly guards?: readonly Guard[];
   readonly elements?: readonly ElementGuard[];
@@ -30,9 +33,11 @@ interface Atomic {
  */
 export async function atomic(
   caller: Caller,
-  { commands, elements = [], fences, guards }: Atomic,
+  { commands, elements = [], fences, guards, method }: Atomic,
 ): Promise<RespValue | null> {
-  const answer = await caller.ask([...transactionRequest(commands, guards, elements), 'ATOMIC']);
+  const answer = await caller.ask(
+    sentBy(method, [...transactionRequest(commands, guards, elements), 'ATOMIC']),
+  );
   try {
     return answer.take().value;
   } catch (error) {
@@ -63,7 +68,7 @@ export async function callAtLevel8<R = PlainReply>(
   feature: string,
   command: Command,
 ): Promise<R> {
-  const reply = await atomic(caller, { commands: [command] });
+  const reply = await atomic(caller, { commands: [command], method: methodOf(command) ?? feature });
   if (reply === null) throw belowLevel8(feature);
   return plainReply(repliesOf(reply)![0]!) as R;
 }

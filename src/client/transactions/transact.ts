@@ -21,6 +21,8 @@ import { type KeysAtOnce, readAtOnce, TransactionRun } from './transaction-run.t
  */
 
 export interface Transaction<T> {
+  /** The method of the library that errors name. */
+  readonly method: string;
   /** The keys that `body` will read, if they are known. */
   readonly keys?: readonly Argument[];
   /** The message of the `ConflictError`. */
@@ -43,7 +45,7 @@ export function transact<T>(caller: Caller, transaction: Transaction<T>): Promis
         retry(caller, transaction, awaitProgram, earlier),
       );
     if (transaction.keys !== undefined) return await exclusively(transaction.keys, null);
-    const run = new TransactionRun(caller);
+    const run = new TransactionRun(caller, transaction.method);
     const result = await finish(transaction, run, transaction.body(run), () => {}).finally(
       run.ended.resolve,
     );
@@ -63,21 +65,21 @@ async function retry<T>(
   awaitProgram: AwaitProgram,
   earlier: TransactionRun | null,
 ): Promise<T> {
-  const { body, conflict, keys = [] } = transaction;
+  const { body, conflict, keys = [], method } = transaction;
   let last = earlier;
   let readAhead: Promise<KeysAtOnce> | null = null;
   for (let tries = 0; tries < RETRIES_MAX; tries++) {
     const hasPaused = tries > 0 && readAhead === null;
     if (hasPaused) await caller.timers.pause(retryPauseMs(caller.client, tries));
     const prefetched =
-      last === null ? undefined : await (readAhead ?? readAtOnce(caller, last.keys));
+      last === null ? undefined : await (readAhead ?? readAtOnce(caller, method, last.keys));
     readAhead = null;
-    const run = new TransactionRun(caller, prefetched);
+    const run = new TransactionRun(caller, method, prefetched);
     // The reads come first, so that their latency doesn't count against the time limit of the function.
     await Promise.all(keys.map((key) => run.read(key)));
     const result = await finish(transaction, run, awaitProgram(body(run)), () => {
       if (!hasPaused || !run.hasWrites) return;
-      readAhead = readAtOnce(caller, run.keys);
+      readAhead = readAtOnce(caller, method, run.keys);
       // If the commit succeeds, nothing awaits this read, so its rejection must be handled here.
       readAhead.catch(() => {});
     }).finally(run.ended.resolve);

@@ -8,6 +8,7 @@ import { plainReply } from '../context/plain-reply.ts';
 import { isFenced } from '../context/script.ts';
 import { ReplyError, UsageError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
+import { sentBy } from '../requests/method-names.ts';
 import {
   type Guard,
   repliesOf,
@@ -34,6 +35,7 @@ export class TransactionRun {
   readonly caller: Caller;
   /** `transact` resolves it when this run has committed, conflicted or failed. */
   readonly ended: Settlable<void> = settlable();
+  private readonly method: string;
   private readonly prefetched: KeysAtOnce;
   /** The reads by key name. Two concurrent reads of one key have to return the same value. */
   private readonly reads = new Map<string, Promise<Found>>();
@@ -54,8 +56,9 @@ export class TransactionRun {
   private needsAtomic: string | null = null;
   private isSealed = false;
 
-  constructor(caller: Caller, prefetched: KeysAtOnce = new Map()) {
+  constructor(caller: Caller, method = 'db.transaction', prefetched: KeysAtOnce = new Map()) {
     this.caller = caller;
+    this.method = method;
     this.prefetched = prefetched;
   }
 
@@ -111,9 +114,11 @@ export class TransactionRun {
         `a transaction has to read the collection ${key} before it writes it: afterwards, it can only read single fields or members that it hasn't written`,
       );
     }
-    const replies = await this.caller.atOnce([['KEYREV', key], command]).catch((error: unknown) => {
-      throw withoutDoubt(error);
-    });
+    const replies = await this.caller
+      .atOnce(this.method, [['KEYREV', key], command])
+      .catch((error: unknown) => {
+        throw withoutDoubt(error);
+      });
     const [[revision], reply] = replies.map(plainReply) as [[number], unknown];
     this.queried.add({ key, revision }, command, replies[1]!);
     return reply;
@@ -180,9 +185,10 @@ export class TransactionRun {
     const mayNeedUndo =
       this.needsAtomic !== null || commands.length > 1 || /^eval/i.test(String(commands[0]![0]));
     let reply = this.queried.elements.length > 0 ? await this.sendWithElements(commands) : null;
-    if (mayNeedUndo) reply ??= await atomic(caller, { commands, fences, guards });
+    if (mayNeedUndo)
+      reply ??= await atomic(caller, { commands, fences, guards, method: this.method });
     if (reply === null && this.needsAtomic !== null) throw belowLevel8(this.needsAtomic);
-    reply ??= await caller.command(transactionRequest(commands, guards));
+    reply ??= await caller.command(sentBy(this.method, transactionRequest(commands, guards)));
     const replies = repliesOf(reply);
     if (replies === null) {
       await this.checkRequirements();
@@ -196,7 +202,13 @@ export class TransactionRun {
   private sendWithElements(commands: readonly (readonly Argument[])[]): Promise<RespValue | null> {
     const { elements, wholeKeys } = this.queried;
     const guards = [...this.found.values(), ...wholeKeys.values()];
-    return atomic(this.caller, { commands, elements, fences: this.fences, guards });
+    return atomic(this.caller, {
+      commands,
+      elements,
+      fences: this.fences,
+      guards,
+      method: this.method,
+    });
   }
 
   /** Throws if a required lock is lost, so that the transaction isn't retried after a conflict without
@@ -221,7 +233,11 @@ export class TransactionRun {
       // A revision never comes back, so these checks needn't be one command.
       const checks: Promise<RespValue>[] = [];
       for (let at = 0; at < guards.length; at += KEYS_MAX) {
-        checks.push(this.caller.command(transactionRequest([], guards.slice(at, at + KEYS_MAX))));
+        checks.push(
+          this.caller.command(
+            sentBy(this.method, transactionRequest([], guards.slice(at, at + KEYS_MAX))),
+          ),
+        );
       }
       return (await Promise.all(checks)).every((reply) => repliesOf(reply) !== null);
     } catch (error) {
@@ -231,10 +247,16 @@ export class TransactionRun {
 }
 
 /** Reads keys in one step at the leader. A key that can't be read this way is left out. */
-export async function readAtOnce(caller: Caller, keys: readonly Argument[]): Promise<KeysAtOnce> {
+export async function readAtOnce(
+  caller: Caller,
+  method: string,
+  keys: readonly Argument[],
+): Promise<KeysAtOnce> {
   const found = new Map<string, Found>();
   try {
-    const reply = await caller.command(transactionRequest(keys.map((key) => ['GETREV', key])));
+    const reply = await caller.command(
+      sentBy(method, transactionRequest(keys.map((key) => ['GETREV', key]))),
+    );
     for (const [i, item] of (repliesOf(reply) ?? []).entries()) {
       const key = keys[i]!;
       if (item.kind !== 'error') found.set(nameOf(key), { key, ...valueAndRevisionOf(item) });

@@ -13,27 +13,29 @@ export interface StoredEntry {
 /** Reads keys in pages of a few hundred. Each page shows the data at the time when it is read. */
 export async function* storedEntries(
   caller: Caller,
+  method: string,
   keys: readonly Uint8Array[],
 ): AsyncGenerator<StoredEntry, void> {
   for (let at = 0; at < keys.length; at += KEYS_MAX) {
-    yield* page(caller, keys.slice(at, at + KEYS_MAX));
+    yield* page(caller, method, keys.slice(at, at + KEYS_MAX));
   }
 }
 
 async function* page(
   caller: Caller,
+  method: string,
   keys: readonly Uint8Array[],
 ): AsyncGenerator<StoredEntry, void> {
   const commands = [
     ['MGET', ...keys],
     ['KEYREV', ...keys],
   ];
-  const replies = await caller.atOnce(commands).catch((error: unknown) => {
+  const replies = await caller.atOnce(method, commands).catch((error: unknown) => {
     if (mayBeTooLong(error, keys)) return null;
     throw error;
   });
   if (replies === null) {
-    for (const half of halvesOf(keys)) yield* page(caller, half);
+    for (const half of halvesOf(keys)) yield* page(caller, method, half);
     return;
   }
   const [values, revisions] = replies;

@@ -114,7 +114,7 @@ export class Values<V> {
       const args = ['PEXPIRE', keyOf(key), String(msOf(ttl, 'ttl'))];
       return countIn(await this.caller.ask(args)) === 1;
     }
-    const [existed] = await this.caller.atOnce([
+    const [existed] = await this.caller.atOnce('db.expire', [
       ['EXISTS', keyOf(key)],
       ['PERSIST', keyOf(key)],
     ]);
@@ -123,7 +123,7 @@ export class Values<V> {
 
   /** Reads a value with its revision and expiry. @returns null if the key doesn't exist */
   async entry(key: Plain): Promise<Entry<V> | null> {
-    const [found, expiry] = await this.caller.atOnce([
+    const [found, expiry] = await this.caller.atOnce('db.entry', [
       ['GETREV', keyOf(key)],
       ['PEXPIRETIME', keyOf(key)],
     ]);

@@ -30,7 +30,10 @@ describe('an election', () => {
     const db = cluster.connect();
     const ended = watch(db.elect('chief', {}, () => assert.fail('bug')).ended);
     await cluster.advance('1s');
-    assert.deepEqual([ended.state, warnings], ['rejected', ['the election chief: the candidate has left for good: bug']]);
+    assert.deepEqual(
+      [ended.state, warnings],
+      ['rejected', ['the election chief: the candidate has left for good: bug']],
+    );
     await db.lock('chief', { wait: 0 });
   });
 
