@@ -5,6 +5,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { build } from 'esbuild';
+import { lineMap } from './line-map.mjs';
 
 /** What programs import, by `exports` in package.json. */
 export const LIBRARY = {
@@ -108,13 +109,16 @@ async function bundle(root, options) {
     bundle: true,
     platform: 'node',
     target: 'node20.19',
+    // Names stay, for stack traces. Lines are short, because Node.js prints the one that has thrown.
+    minifyWhitespace: true,
+    lineLimit: 400,
     sourcemap: 'linked',
     sourcesContent: false,
     write: false,
     logLevel: 'silent',
     ...options,
   });
-  return outputFiles;
+  return outputFiles.map(({ path, text }) => ({ path, text: path.endsWith('.map') ? lineMap(text) : text }));
 }
 
 /** The build id, which depends only on the source. */

@@ -9,9 +9,9 @@ const bundle = (name: string) => readFileSync(new URL(`build/bundles/${name}.cjs
 test('the bundle that a node runs has constants, and no module that is loaded on demand', () => {
   const isLazy = (name: string) => bundle(name).includes('__esm(');
   assert.deepEqual([isLazy('dkvs'), isLazy('dkvs-eager')], [true, false]);
-  assert.ok(/^var ENTRY_HEADER_BYTES = 28;$/m.test(bundle('dkvs-eager')));
+  assert.ok(/\bvar ENTRY_HEADER_BYTES=\s*28;/.test(bundle('dkvs-eager')));
 });
 
 test('its classes assign their fields in the constructor, without defining them first', () => {
-  assert.ok(/^var Arena = class \{\n {2}constructor\(/m.test(bundle('dkvs-eager')));
+  assert.ok(/\bvar Arena=\s*class\{\s*constructor\(/.test(bundle('dkvs-eager')));
 });

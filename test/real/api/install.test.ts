@@ -163,6 +163,14 @@ describe('DKVS, installed in an empty project,', () => {
     assert.equal(run(packed, process.execPath, 'main.js', address), 'hello\n');
   });
 
+  it('installs less than 19 MB', () => {
+    const files = readdirSync(join(packed, 'node_modules', 'dkvs'), { recursive: true, withFileTypes: true });
+    const bytes = files
+      .filter((file) => file.isFile() && !file.parentPath.endsWith('compiled'))
+      .reduce((sum, file) => sum + readFileSync(join(file.parentPath, file.name)).length, 0);
+    assert.ok(bytes < 19e6, `${bytes} bytes`);
+  });
+
   it('names source files in stack traces', () => {
     const fails = (place: RegExp, ...args: string[]) =>
       assert.throws(() => run(packed, process.execPath, ...args), { stderr: place });
@@ -177,9 +185,11 @@ describe('DKVS, installed in an empty project,', () => {
       .on('exit', () => process.exit(1))
       .send(null)`;
     fails(/\(src\/api\/embedded\/node-main\.ts:\d+/, '--eval', embedded);
+    const source = readFileSync(join(ROOT, 'src', 'client', 'client.ts'), 'utf8').split('\n');
+    const line = source.findIndex((text) => text.includes('needs at least one node')) + 1;
     for (const load of ["import('dkvs')", "Promise.resolve(require('dkvs'))"]) {
       const library = `${load}.then(({ connect }) => connect([]))`;
-      fails(/dkvs\/src\/[\w/-]+\.ts:\d+/, '--enable-source-maps', '--eval', library);
+      fails(new RegExp(`dkvs/src/client/client.ts:${line}:`), '--enable-source-maps', '--eval', library);
     }
   });
 
