@@ -118,7 +118,10 @@ async function bundle(root, options) {
     logLevel: 'silent',
     ...options,
   });
-  return outputFiles.map(({ path, text }) => ({ path, text: path.endsWith('.map') ? lineMap(text) : text }));
+  return outputFiles.map(({ path, text }) => ({
+    path,
+    text: path.endsWith('.map') ? lineMap(text) : text,
+  }));
 }
 
 /** The build id, which depends only on the source. */

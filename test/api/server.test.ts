@@ -6,7 +6,13 @@ import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
 import { promisify } from 'node:util';
 import { inOptionWords } from '../../src/api/embedded/options.ts';
-import { type EmbeddedNode, NodeError, type NodeLogLine, startNode } from '../../src/api/server.ts';
+import {
+  type EmbeddedNode,
+  NodeError,
+  type NodeLogLine,
+  type NodeOptions,
+  startNode,
+} from '../../src/api/server.ts';
 import { UsageError } from '../../src/client/errors.ts';
 import {
   certificateFiles,
@@ -26,6 +32,12 @@ async function alone(directory: string) {
 }
 
 describe('a node in a program', () => {
+  it('has options whose type takes each form of cluster, and can be indexed', () => {
+    const all: NodeOptions['cluster'][] = [{ n1: 'a:1' }, 'n1=a:1', ['n1=a:1']];
+    const addresses: (string | undefined)[] = all.map((cluster) => cluster?.['n1']);
+    assert.deepEqual(addresses, ['a:1', undefined, undefined]);
+  });
+
   it('serves, stops, and finds its data again', { skip: slow }, async () => {
     const port = await freePorts(1);
     const options = { data: join(root, 'alone'), cluster: { n1: `127.0.0.1:${port}` } };

@@ -68,7 +68,7 @@ export class HeldKey<V> {
       this.change(check, (beforeWrite) => this.key.replace(text, beforeWrite, allows)),
     release: (ready) => {
       this.changed = Promise.allSettled([this.changed, ready]);
-      return this.release();
+      return this.releaseInTime();
     },
   };
 
@@ -133,7 +133,15 @@ export class HeldKey<V> {
    */
   async set(value: V): Promise<boolean> {
     const { check, text } = this.target.encode(value);
+    this.followUnsentCalls();
     return await this.change(check, (beforeWrite) => this.key.set(text, beforeWrite));
+  }
+
+  /** Keeps the next change from overtaking calls on this key that the client still holds back. */
+  private followUnsentCalls(): void {
+    const { caller, name } = this.target;
+    const sent = caller.exclusively(name, undefined, async () => {});
+    this.changed = Promise.allSettled([this.changed, sent]);
   }
 
   /** Runs a write after its check and after the earlier ones, within the client's timeout. */
@@ -167,6 +175,11 @@ export class HeldKey<V> {
   /** Deletes the key, unless another client has written it. @returns false if it was already lost, or
    *  another call has released it */
   async release(): Promise<boolean> {
+    this.followUnsentCalls();
+    return await this.releaseInTime();
+  }
+
+  private async releaseInTime(): Promise<boolean> {
     this.leaving.cancel(null);
     const isDeleted = await this.withinTimeout(this.leave(), () => true);
     const isFirst = !this.isReleaseAnswered;

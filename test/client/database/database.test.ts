@@ -203,7 +203,7 @@ describe('errors', () => {
     db.close();
     assert.match(
       (await failure(db.transaction((tx) => tx.delete('a')))).message,
-      /^TRANSACTION a: the client is closed/,
+      /^db\.transaction a: the client is closed/,
     );
   });
 });

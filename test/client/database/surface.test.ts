@@ -72,6 +72,36 @@ describe('a mistake of the program', () => {
   });
 });
 
+describe('a message', () => {
+  it('names the method that has sent a transaction or script', async () => {
+    const db = (await start({ nodes: 1 })).cluster.connect();
+    await db.set('q:queue:jobs', 1);
+    const added = db.transaction((tx) => tx.in(db.queue('q')).add(1));
+    await assert.rejects(added, /^ReplyError: WRONGTYPE.*\(queue\.add q:/);
+    db.close();
+    for (const [method, command, call] of [
+      ['db.entry', 'TRANSACTION', () => db.entry('a')],
+      ['db.expire', 'TRANSACTION', () => db.expire('a', null)],
+      ['db.limit', 'EVAL', () => db.limit('a', { count: 1, per: 1 })],
+      ['map.set', 'TRANSACTION', () => db.map('', { ttl: 1 }).set('a', 1, { keepTtl: true })],
+      ['queue.counts', 'EVAL_RO', () => db.queue('a').counts()],
+      ['EVAL', 'EVAL', () => db.call('EVAL', '', 1, 'a')],
+    ] as const)
+      await assert.rejects(call(), { command, message: new RegExp(`^${method} a`) });
+  });
+
+  it('recommends ttl for expireIn', async () => {
+    const { cluster, warnings } = await start({ nodes: 1 });
+    await cluster.connect().set('a', 1, { expireIn: 5 } as never);
+    assert.match(warnings.join(), /expireIn.* use ttl/);
+  });
+
+  it('shows how to pass a host and a port', () => {
+    const refusal = { code: 'USAGE', message: /connect\('db1:7001/ };
+    assert.throws(() => connect({ host: '127.0.0.1', port: 1 } as never), refusal);
+  });
+});
+
 describe('a schema', () => {
   it('that is also a function is used as a Standard Schema', { skip: slow }, async () => {
     const db = (await start()).cluster.connect();

@@ -4,6 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
+import { connect } from '../../../src/api/client.ts';
 import { fetchWhole, unanswered } from '../../fetch-whole.ts';
 import { page } from '../../structure/documents.ts';
 import { ROOT } from '../../structure/sources.ts';
@@ -79,6 +80,19 @@ class Service {
     return await this.programs.get(name)!.end(signal);
   }
 
+  /** Kills only the process of an instance's node. @returns the instance */
+  async killNode(name: string): Promise<Program> {
+    const address = `127.0.0.1:${this.firstPort + Number(name.slice(1))}`;
+    await using client = connect([address], { deadlineMs: 60_000 });
+    const info = await client.commandTo(address, ['INFO', 'server']);
+    assert.ok(info.kind === 'bulk');
+    process.kill(
+      Number(/process_id:([1-9]\d*)/.exec(Buffer.from(info.bytes).toString())![1]),
+      'SIGKILL',
+    );
+    return this.programs.get(name)!;
+  }
+
   /** The instances that have kept house. */
   get housekeepers(): readonly string[] {
     return [...this.programs].flatMap(([name, { stdout }]) => {
@@ -93,6 +107,23 @@ class Service {
 }
 
 describe('the service with embedded nodes', () => {
+  it('says why and exits when its node is killed, also without a majority', async () => {
+    const ports = await reservePorts();
+    const service = new Service(ports.first);
+    try {
+      for (const name of ['n1', 'n2', 'n3']) service.start(name);
+      for (const name of ['n1', 'n2']) await service.visit(name, '');
+      for (const name of ['n1', 'n2']) {
+        const instance = await service.killNode(name);
+        assert.equal(await instance.ended(), 1);
+        assert.match(instance.stderr, /dkvs: node-failed: .*SIGKILL/);
+      }
+    } finally {
+      await service.close();
+      ports.release();
+    }
+  });
+
   it('keeps its sessions when an instance is killed, and stops cleanly under load', async () => {
     const ports = await reservePorts();
     const service = new Service(ports.first);

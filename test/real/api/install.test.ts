@@ -164,7 +164,10 @@ describe('DKVS, installed in an empty project,', () => {
   });
 
   it('installs less than 19 MB', () => {
-    const files = readdirSync(join(packed, 'node_modules', 'dkvs'), { recursive: true, withFileTypes: true });
+    const files = readdirSync(join(packed, 'node_modules', 'dkvs'), {
+      recursive: true,
+      withFileTypes: true,
+    });
     const bytes = files
       .filter((file) => file.isFile() && !file.parentPath.endsWith('compiled'))
       .reduce((sum, file) => sum + readFileSync(join(file.parentPath, file.name)).length, 0);
@@ -189,7 +192,12 @@ describe('DKVS, installed in an empty project,', () => {
     const line = source.findIndex((text) => text.includes('needs at least one node')) + 1;
     for (const load of ["import('dkvs')", "Promise.resolve(require('dkvs'))"]) {
       const library = `${load}.then(({ connect }) => connect([]))`;
-      fails(new RegExp(`dkvs/src/client/client.ts:${line}:`), '--enable-source-maps', '--eval', library);
+      fails(
+        new RegExp(`dkvs/src/client/client.ts:${line}:`),
+        '--enable-source-maps',
+        '--eval',
+        library,
+      );
     }
   });
 

@@ -1,0 +1,86 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { slow } from '../../amount.ts';
+import { sleep } from '../jobs/helpers.ts';
+import { worlds } from '../test-world.ts';
+
+const start = worlds();
+
+async function holding(options: object = {}) {
+  const { cluster, warnings } = await start({ nodes: 1 });
+  const [db, other] = [cluster.connect(), cluster.connect()];
+  const map = db.map<number>('i:', options);
+  return { cluster, db, map, me: await map.hold('a', 1, { ttl: '1s' }), other, warnings };
+}
+
+describe('a map whose client holds a key', () => {
+  for (const options of [{}, { ttl: '1s' }]) {
+    it(`keeps it held through set and update, with ${JSON.stringify(options)}`, async () => {
+      const { cluster, db, map, me, other, warnings } = await holding(options);
+      assert.equal(await map.set('a', 2), true);
+      assert.equal(await db.map<number>('').update('i:a', (n) => n + 1), 3);
+      await cluster.advance('2s');
+      assert.deepEqual([await map.get('a'), me.isHeld, warnings], [3, true, []]);
+      db.close();
+      await cluster.advance('1100ms');
+      assert.equal(await other.get('i:a'), null);
+    });
+  }
+
+  it('releases it with delete, or with an update to null', { skip: slow }, async () => {
+    const { cluster, db, map, warnings } = await holding();
+    for (const key of 'abc') await map.hold(key, 1);
+    assert.equal(await map.delete('a'), true);
+    assert.equal(await map.update('b', () => null), null);
+    const { revision } = (await db.entry('i:c'))!;
+    assert.equal(await map.delete('c', { ifRevision: revision - 1 }), false);
+    assert.equal(await map.delete('c', { ifRevision: revision }), true);
+    await cluster.advance('5s');
+    assert.deepEqual([await db.call('DBSIZE'), warnings], [0, []]);
+  });
+
+  it('keeps the order of calls, also with an asynchronous schema', async () => {
+    const schema = async (n: number) => (n > 0 ? n : assert.fail('invalid'));
+    for (const options of [{}, { schema }]) {
+      const { map, me } = await holding(options);
+      const get = () => map.get('a');
+      const calls = [get(), map.set('a', 2), get(), me.set(3), map.set('a', 4), get()];
+      assert.deepEqual(await Promise.all(calls), [1, true, 2, true, true, 4]);
+      if ('schema' in options) await assert.rejects(map.set('a', 0), /invalid/);
+      const last = [map.set('a', 5), get(), map.delete('a'), get()];
+      assert.deepEqual([await Promise.all(last), me.isHeld], [[true, 5, true, null], false]);
+    }
+  });
+
+  it('obeys the conditions of set', async () => {
+    const { db, map, me } = await holding();
+    const { revision: ifRevision } = (await db.entry('i:a'))!;
+    assert.equal(await map.set('a', 2, { ifAbsent: true }), false);
+    assert.equal(await map.set('a', 3, { ifRevision }), true);
+    assert.equal(await map.set('a', 4, { ifRevision }), false);
+    assert.deepEqual([await map.get('a'), await me.release()], [3, true]);
+  });
+
+  it("repeats an update after the holder's change, but not after a renewal", async () => {
+    const { cluster, db, map, me } = await holding();
+    const seen: number[] = [];
+    const updated = map.update('a', async (n) => {
+      await (seen.push(n) === 1 ? me.set(10) : sleep(db, 500));
+      return n + 1;
+    });
+    await cluster.advance('1s');
+    assert.deepEqual(seen, [1, 10]);
+    assert.deepEqual([await updated, await me.release()], [11, true]);
+  });
+
+  it("brings it back if it is absent, and overwrites another's like any client", async () => {
+    const { cluster, map, me, other } = await holding();
+    await other.delete('i:a');
+    assert.equal(await map.set('a', 2), true);
+    await cluster.advance('1s');
+    assert.deepEqual([await map.get('a'), me.isHeld], [2, true]);
+    await other.set('i:a', 7);
+    assert.equal(await map.update('a', (n) => n + 1), 8);
+    assert.deepEqual([await map.set('a', 9), await map.get('a'), me.isHeld], [true, 9, false]);
+  });
+});

@@ -1,0 +1,23 @@
+import assert from 'node:assert/strict';
+import { syncBuiltinESMExports } from 'node:module';
+import os from 'node:os';
+import { performance } from 'node:perf_hooks';
+import { it } from 'node:test';
+import { SleepingClock } from '../../../src/host/sleeping-clock.ts';
+
+it('the clock of leases reads the uptime once a millisecond, and sees a suspension then', (t) => {
+  let [awakeMs, uptimeSeconds] = [0, 0];
+  t.mock.method(Object.getPrototypeOf(performance), 'now', () => awakeMs);
+  const uptime = t.mock.method(os, 'uptime', () => uptimeSeconds);
+  syncBuiltinESMExports();
+  try {
+    const clock = new SleepingClock();
+    for (let i = 0; i < 100; i++) clock.now();
+    assert.equal(uptime.mock.callCount(), 2);
+    [awakeMs, uptimeSeconds] = [1, 60];
+    assert.ok(clock.now() >= 59_000);
+  } finally {
+    t.mock.restoreAll();
+    syncBuiltinESMExports();
+  }
+});
