@@ -317,10 +317,10 @@ export class Attempt {
 
   private async renewWithOthers(): Promise<boolean> {
     const { batches } = Keeper.of(this.caller);
-    const [reply] = await batches.send({
+    const { reply } = await batches.send({
       lease: this,
       kind: 'job',
-      commands: [this.claim.renew()],
+      command: this.claim.renew(),
     });
     return reply?.kind === 'integer' && reply.value === 1;
   }

@@ -68,7 +68,7 @@ class Acquisition {
     const command = (args: readonly Argument[]) => caller.command(args, this.commandOptions());
     const { batches } = Keeper.of(caller);
     const renew = async (args: readonly Argument[]) =>
-      (await batches.send({ lease: this, kind: 'lock', commands: [args] }))[0]!;
+      (await batches.send({ lease: this, kind: 'lock', command: args })).reply!;
     const { json, key, ttlMs } = wanted;
     this.key = new LockKey({ command, renew }, key, ttlMs, caller.host.newOwner(), json);
   }

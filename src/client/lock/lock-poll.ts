@@ -7,7 +7,7 @@ import type { LeaseClock } from './lease.ts';
 /** A client whose reads were slow tries another after this many pauses, in case that was temporary. */
 const MEASURE_AFTER = 8;
 /** Reads are cheap, so their pauses are only this share of those between writes. */
-const PAUSE_SHARE = 0.9;
+const PAUSE_SHARE = 0.8;
 
 /**
  * Lets a waiting client read a lock, which needs no log entry, and write only when it is free.

@@ -1,6 +1,6 @@
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { sizeOfWords } from '../../protocol/resp/request-writer.ts';
-import { type Caller, checkReplies } from '../context/caller.ts';
+import { type Caller, commandError } from '../context/caller.ts';
 import { ReplyError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 import { sentBy } from '../requests/method-names.ts';
@@ -11,21 +11,29 @@ const BATCH_BYTES_MAX = 20_000;
 /** Nodes allow 1,024 guards in a transaction. */
 const BATCH_SIZE_MAX = 250;
 
-/** The commands that extend or end one lease. */
+/** The command that extends or ends one lease. */
 export interface Renewal {
   /** The same object for all renewals of a lease. */
   readonly lease: object;
   /** Only renewals of one kind share a batch, because they tend to be refused together. */
   readonly kind: 'lock' | 'job' | 'held key' | 'release';
-  readonly commands: readonly (readonly Argument[])[];
-  readonly guards?: readonly Guard[];
+  readonly command: readonly Argument[];
+  /** The revision that the key must have. Either all renewals of a kind have one, or none. */
+  readonly guard?: Guard;
   /** The least time for which the client tries. Default: its timeout. */
   readonly deadlineMs?: number;
 }
 
+export interface Renewed {
+  /** The reply to the command; undefined if the guard didn't hold. */
+  readonly reply: RespValue | undefined;
+  /** With a guard, the new revision of its key. */
+  readonly revision: RespValue | undefined;
+}
+
 interface Pending {
   readonly renewal: Renewal;
-  resolve(replies: readonly RespValue[]): void;
+  resolve(renewed: Renewed): void;
   reject(error: unknown): void;
 }
 
@@ -46,20 +54,17 @@ export class RenewalBatches {
     this.caller = caller;
   }
 
-  /** @returns the replies to its commands; none if a guard didn't hold. Throws as a command does */
-  async send(renewal: Renewal): Promise<readonly RespValue[]> {
-    const replies = await new Promise<readonly RespValue[]>((resolve, reject) => {
+  /** Rejects as a command does. */
+  send(renewal: Renewal): Promise<Renewed> {
+    return new Promise((resolve, reject) => {
       if (this.refused.has(renewal.lease)) void this.run([{ renewal, resolve, reject }]);
       else this.add({ renewal, resolve, reject });
     });
-    this.refused.delete(renewal.lease);
-    checkReplies(renewal.commands, replies);
-    return replies;
   }
 
   private add(pending: Pending): void {
-    const { commands, guards, kind } = pending.renewal;
-    const bytes = sizeOfWords(transactionRequest(commands, guards));
+    const { command, guard, kind } = pending.renewal;
+    const bytes = sizeOfWords(command) + 2 * (guard?.key.length ?? 0);
     const batch = this.open.get(kind);
     if (batch && batch.members.length < BATCH_SIZE_MAX && batch.bytes + bytes <= BATCH_BYTES_MAX) {
       batch.members.push(pending);
@@ -88,20 +93,29 @@ export class RenewalBatches {
         return;
       }
     }
-    const rest = [...(replies ?? [])];
-    for (const pending of batch) {
-      if (replies === null && !isAlone) void this.run([pending]);
-      else pending.resolve(rest.splice(0, pending.renewal.commands.length));
-    }
+    if (replies !== null || isAlone) this.settle(batch, replies ?? []);
+    else for (const pending of batch) void this.run([pending]);
+  }
+
+  private settle(batch: readonly Pending[], replies: readonly RespValue[]): void {
+    const last = replies[batch.length];
+    const revisions = last?.kind === 'array' ? last.items : [];
+    batch.forEach(({ reject, renewal, resolve }, i) => {
+      const reply = replies[i];
+      this.refused.delete(renewal.lease);
+      if (reply?.kind === 'error') reject(commandError(renewal.command, reply.text, ''));
+      else resolve({ reply, revision: revisions[i] });
+    });
   }
 
   /** @returns null if a guard didn't hold */
   private async ask(renewals: readonly Renewal[]): Promise<readonly RespValue[] | null> {
     const { caller } = this;
-    const commands = renewals.flatMap((one) => one.commands);
-    const guards = renewals.flatMap((one) => one.guards ?? []);
+    const commands = renewals.map((one) => one.command);
+    const guards = renewals.map((one) => one.guard).filter((guard) => guard !== undefined);
+    if (guards.length > 0) commands.push(['KEYREV', ...guards.map(({ key }) => key)]);
     const deadlineMs = Math.max(...renewals.map((one) => one.deadlineMs ?? caller.timeoutMs));
-    const isPlain = commands.length === 1 && guards.length === 0;
+    const isPlain = commands.length === 1;
     const request = isPlain ? commands[0]! : transactionRequest(commands, guards);
     const action = renewals[0]!.kind === 'release' ? 'release' : 'renewal';
     const name =

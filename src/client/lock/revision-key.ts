@@ -69,14 +69,13 @@ export class RevisionKey {
   /** Extends the TTL. @returns false if the key is lost */
   renew(): Promise<boolean> {
     return this.inOrder(async () => {
-      const { deadlineMs, guards, keeper, key } = this;
+      const { deadlineMs, keeper, key } = this;
       if (this.revision === null) return false;
-      const commands = [
-        ['PEXPIRE', key, String(this.ttlMs)],
-        ['KEYREV', key],
-      ];
-      const renewal = { lease: this, kind: 'held key', commands, guards, deadlineMs } as const;
-      this.revision = revisionIn(await keeper.batches.send(renewal));
+      const command = ['PEXPIRE', key, String(this.ttlMs)];
+      const guard = { key, revision: this.revision };
+      const renewal = { lease: this, kind: 'held key', command, guard, deadlineMs } as const;
+      const { reply, revision } = await keeper.batches.send(renewal);
+      this.revision = revisionAfter(reply, revision);
       return this.revision !== null;
     });
   }
@@ -121,8 +120,12 @@ export class RevisionKey {
     return await this.inOrder(async () => {
       const { keeper, key, revision } = this;
       if (revision === null) return false;
-      const commands = [['DELEX', key, 'IFREV', String(revision)]];
-      const [deleted] = await keeper.batches.send({ lease: this, kind: 'release', commands });
+      const command = ['DELEX', key, 'IFREV', String(revision)];
+      const { reply: deleted } = await keeper.batches.send({
+        lease: this,
+        kind: 'release',
+        command,
+      });
       this.revision = null;
       return deleted?.kind === 'integer' && deleted.value === 1;
     });
@@ -155,11 +158,6 @@ export class RevisionKey {
     return ['SET', this.key, text, 'PX', String(this.ttlMs), ...condition];
   }
 
-  private get guards(): readonly Guard[] {
-    const { key, revision } = this;
-    return revision === null ? [] : [{ key, revision }];
-  }
-
   private get deadlineMs(): number {
     return this.caller.timeoutMs + this.ttlMs;
   }
@@ -168,7 +166,8 @@ export class RevisionKey {
     if (this.revision === null) return false;
     const options = { deadlineMs: this.deadlineMs, hasPriority: isShort(text) };
     const send: Send = (request) => this.caller.askDirectly(request, options);
-    const isWritten = await this.write('set', this.setting(text, 'XX'), send, this.guards);
+    const guards = [{ key: this.key, revision: this.revision }];
+    const isWritten = await this.write('set', this.setting(text, 'XX'), send, guards);
     if (!isWritten) this.revision = null;
     return isWritten;
   }
@@ -190,7 +189,11 @@ export class RevisionKey {
     const replies =
       repliesOf(await send(sentBy(method, transactionRequest(commands, guards)))) ?? [];
     checkReplies(commands, replies);
-    const revision = revisionIn(replies);
+    const [written, revisions] = replies;
+    const revision = revisionAfter(
+      written,
+      revisions?.kind === 'array' ? revisions.items[0] : undefined,
+    );
     this.revision = revision ?? this.revision;
     return revision !== null;
   }
@@ -199,14 +202,17 @@ export class RevisionKey {
 /** A longer value would delay the renewals of all leases, so it gets no priority. */
 const isShort = (text: string): boolean => text.length <= VALUE_BYTES_MAX;
 
-function revisionIn([written, revisions]: readonly RespValue[]): number | null {
+/** The key's revision after a write with this reply; null if it hasn't taken effect. */
+function revisionAfter(
+  written: RespValue | undefined,
+  revision: RespValue | undefined,
+): number | null {
   const isWritten = written?.kind === 'integer' ? written.value === 1 : written?.kind === 'simple';
-  const revision = revisions?.kind === 'array' ? revisions.items[0] : undefined;
   return isWritten && revision?.kind === 'integer' ? Number(revision.value) : null;
 }
 
 /** Whether a command is one that a holder sends periodically: a renewal, or an attempt to return. */
 export const keepsHeldKey = (args: readonly Argument[]): boolean =>
   args[0] === 'TRANSACTION' &&
-  args.at(-2) === 'KEYREV' &&
-  (args.at(-6) === 'PEXPIRE' || args.at(-4) === 'NX');
+  args.includes('KEYREV') &&
+  (args.includes('PEXPIRE') || args.at(-4) === 'NX');

@@ -35,14 +35,18 @@ export function transactionRequest(
   guards: readonly Guard[] = [],
   elements: readonly ElementGuard[] = [],
 ): readonly Argument[] {
-  return [
-    'TRANSACTION',
-    ...guards.flatMap(({ key, revision }) => ['IFREV', key, String(revision)]),
-    ...elements.flatMap(({ read, reply }) =>
-      reply === null ? ['IFNULL', ...read] : ['IFREPLY', ...read, reply],
-    ),
-    ...commands.flatMap((command) => [String(command.length), ...command]),
-  ];
+  // Loops, because `flatMap` would take a quarter of the time of a client with many leases.
+  const words: Argument[] = ['TRANSACTION'];
+  for (const { key, revision } of guards) words.push('IFREV', key, String(revision));
+  for (const { read, reply } of elements) {
+    if (reply === null) words.push('IFNULL', ...read);
+    else words.push('IFREPLY', ...read, reply);
+  }
+  for (const command of commands) {
+    words.push(String(command.length));
+    for (const word of command) words.push(word);
+  }
+  return words;
 }
 
 /** The replies to the commands of a transaction; null if a guard didn't hold. */

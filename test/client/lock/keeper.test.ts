@@ -177,11 +177,13 @@ describe('clients that wait for a lock', { skip: slow }, () => {
     assert.ok(perTurn < 10, `${perTurn}`);
   });
 
+  // Version 0.11 takes 93, 135, 235 and 93 ms. The most distant client polls as it did, so its bound allows
+  // for the scatter of the random pauses.
   for (const [end, roundTripMs, meanMsMax] of [
-    ['release', 2, 1],
-    ['release', 60, 1],
-    ['release', 200, 1],
-    ['expiry', 2, 1],
+    ['release', 2, 93],
+    ['release', 60, 135],
+    ['release', 200, 250],
+    ['expiry', 2, 93],
   ] as const) {
     it(`get it soon after its ${end}, with a delay of ${roundTripMs / 2} ms`, async (t) => {
       const scene = start();

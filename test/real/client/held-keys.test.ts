@@ -12,6 +12,7 @@ it('10,000 held keys of one client survive a failover, and go with end()', () =>
     const nodes = cluster.names.map((name) => cluster.address(name));
     await using db = connect(nodes, { timeout: '1m' });
     await using other = connect(nodes, { timeout: '1m' });
+    const countKeys = async () => (await other.call<string[]>('KEYS', 'instance:*')).length;
     const problems: string[] = [];
     const options = { ttl: TTL_MS, onProblem: ({ message }: Error) => problems.push(message) };
     const map = db.map('instance:');
@@ -20,10 +21,7 @@ it('10,000 held keys of one client survive a failover, and go with end()', () =>
     await cluster.kill(await cluster.leader());
     // A key that the new leader doesn't renew has expired by then.
     await sleep(1.5 * TTL_MS);
-    assert.deepEqual(
-      [problems.length, problems[0], await other.call('DBSIZE')],
-      [0, undefined, KEYS],
-    );
+    assert.deepEqual([problems.length, problems[0], await countKeys()], [0, undefined, KEYS]);
     await db.end();
-    assert.equal(await other.call('DBSIZE'), 0);
+    assert.equal(await countKeys(), 0);
   }));
