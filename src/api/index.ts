@@ -183,7 +183,9 @@ export function connect(
   const given = where ?? env['DKVS_CONNECT'] ?? LOCAL_NODES;
   if (typeof given !== 'string' && !Array.isArray(given)) {
     const example = "connect('db1:7001,db2:7001', { user, password })";
-    throw new UsageError(`the nodes must be a list or text, not ${shown(given)}: write ${example}`);
+    throw new UsageError(
+      `the nodes must be a list, not ${shown(given)}. Text works too, as in ${example}`,
+    );
   }
   const target: ClusterTarget =
     typeof given === 'string' ? parseTarget(given) : { nodes: given, security: {} };

@@ -186,7 +186,7 @@ export class Call {
     const own = node.priority.use();
     if (own !== null) return own;
     const shared = node.connect();
-    if (shared === null || shared.unanswered > 0 || this.silences > 0)
+    if (shared === null || shared.unanswered > 0)
       node.priority.open(() => this.leaveShared(node, shared));
     return shared;
   }
@@ -318,6 +318,7 @@ export class Call {
       return;
     }
     this.silences++;
+    if (this.plan.options.hasPriority) one.node.retireIfUnheard();
     this.conclude(one, { kind: 'lost', reason: "it got the command, but didn't answer in time" });
   }
 

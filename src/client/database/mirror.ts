@@ -103,8 +103,8 @@ export class Mirror<T> implements Iterable<[string, T]> {
 
   /**
    * Whether the copy follows the cluster, for a readiness check. It is false from the report of an outage
-   * (after five to ten seconds) or a refusal until the copy has caught up, while it loads again, and after
-   * `close`.
+   * (after five to ten seconds) or a refusal until the copy has caught up, while it loads again, and
+   * after `close`.
    */
   get isCurrent(): boolean {
     return !this.isBehind && !this.closing.aborted;

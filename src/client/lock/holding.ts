@@ -2,7 +2,7 @@ import { type AbortHandle, type Caller, CLOSED, type HostSignal } from '../conte
 import { Cancellation } from '../context/cancellation.ts';
 import { LockLostError } from '../errors.ts';
 import { Keeper, type Kept } from './keeper.ts';
-import { KEY_CHANGED, Lease, type Renewable } from './lease.ts';
+import { KEY_CHANGED, Lease, RENEW, type Renewable } from './lease.ts';
 import type { LockKey } from './lock-key.ts';
 import type { Taken } from './take.ts';
 
@@ -45,6 +45,9 @@ export class Holding<Key extends Renewable = LockKey> implements Kept {
   private readonly abort: AbortHandle;
   private readonly checkMs: number;
   private readonly keeper: Keeper;
+  private readonly ttlMs: number;
+  /** Whether the lock is still renewed. */
+  private isKept = true;
   /** Whether the release has begun. A renewal may then find the key gone, which is not a loss. */
   private isReleasing = false;
   /** When renewals end, so that a holder that ignores its signal can't keep the lock forever. */
@@ -69,6 +72,7 @@ export class Holding<Key extends Renewable = LockKey> implements Kept {
     this.name = name;
     this.key = key;
     this.token = token;
+    this.ttlMs = ttlMs;
     this.lease = new Lease({ renew: () => this.renew() }, host.leaseClock, ttlMs, atMs, () => {});
     this.abort = host.newAbort();
     this.signal = checkedOnUse(this.abort.signal, () => this.check());
@@ -97,7 +101,8 @@ export class Holding<Key extends Renewable = LockKey> implements Kept {
 
   private endRenewals(reason: unknown): void {
     const { activity } = this.caller;
-    if (!this.keeper.has(this)) return;
+    if (!this.isKept) return;
+    this.isKept = false;
     this.keeper.remove(this);
     this.ending.removeEventListener('abort', this.onEnding);
     this.stop(reason);
@@ -123,50 +128,53 @@ export class Holding<Key extends Renewable = LockKey> implements Kept {
 
   /** Renews the lock if it is time, and aborts the signal if it is lost. */
   check(): void {
-    if (this.keeper.has(this)) this.checkAt(this.caller.host.leaseClock.now(), false);
+    if (this.isKept) this.checkAt(this.caller.host.leaseClock.now(), RENEW);
   }
 
   isRenewalDue(nowMs: number): boolean {
     return this.lease.isRenewalDue(nowMs);
   }
 
-  keep(nowMs: number, isRound: boolean): number {
+  keep(nowMs: number, share: number): number {
     // A closed client can't renew the lock, nor tell the holder later that it has expired.
     if (this.caller.client.isClosed) this.stop(new LockLostError(`${this.name}: ${CLOSED}`));
-    this.checkAt(nowMs, isRound);
+    this.checkAt(nowMs, share);
     return Math.min(this.lease.nextCheckAtMs(nowMs), this.renewsUntilMs + 1);
   }
 
-  private checkAt(nowMs: number, isRound: boolean): void {
-    if (!this.keeper.has(this)) return;
+  private checkAt(nowMs: number, share: number): void {
+    if (!this.isKept) return;
     if ((this.stopped.aborted && this.caller.client.isClosed) || nowMs >= this.renewsUntilMs) {
       this.abandon(this.stopped.reason);
       if (this.isEnding && !this.isReleasing) this.onUnreleased();
       return;
     }
-    const reason = this.lease.check(nowMs, isRound);
+    const reason = this.lease.check(nowMs, share);
     if (reason !== null) this.lose(reason);
   }
 
   /** Notes that the lock is lost, unless it was given up before. */
   lose(reason: string = KEY_CHANGED): void {
     if (this.isReleasing) this.endRenewals(this.stopped.reason);
-    if (!this.keeper.has(this)) return;
+    if (!this.isKept) return;
     this.loss = new LockLostError(`${this.name}: ${reason}`);
     this.abandon(this.loss);
   }
 
   private renew(): Promise<boolean> {
     const renewed = this.key.renew();
-    const ended = () => this.checkSoon();
-    renewed.then(ended, ended);
+    const nextAtMs = this.caller.host.leaseClock.now() + RENEW * this.ttlMs;
+    renewed.then(
+      (isRenewed) => this.checkSoon(isRenewed ? nextAtMs : 0),
+      () => this.checkSoon(),
+    );
     return renewed;
   }
 
-  /** Checks the lease within `checkMs`, unless the lock is no longer renewed. */
-  private checkSoon(): void {
-    if (this.keeper.has(this))
-      this.keeper.checkBy(this.caller.host.leaseClock.now() + this.checkMs);
+  /** Checks the lease within `checkMs`, or by `dueAtMs` if that is later. */
+  private checkSoon(dueAtMs = 0): void {
+    if (!this.isKept) return;
+    this.keeper.checkBy(Math.max(dueAtMs, this.caller.host.leaseClock.now() + this.checkMs));
   }
 }
 

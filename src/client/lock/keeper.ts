@@ -1,20 +1,23 @@
 import type { Timer } from '../../platform/clock.ts';
 import type { Caller } from '../context/caller.ts';
 import { ByteWindow } from './byte-window.ts';
+import { RENEW } from './lease.ts';
 import { RenewalBatches } from './renewal-batches.ts';
 
 /** New values of held keys share the connection of the renewals, so few may be in flight. */
 export const VALUE_BYTES_MAX = 128 * 1024;
+/** Early renewals fill a round up to about this size. A larger one would stall the program. */
+const ROUND_SIZE = 1000;
 
 /** A lease, as its keeper sees it. All times are by the lease clock. */
 export interface Kept {
   isRenewalDue(nowMs: number): boolean;
   /**
    * Renews the lease if it is time, and tells its holder if it is lost.
-   * @param isRound whether other leases are being renewed, so that this one may join them early
+   * @param share of the TTL after which it is time
    * @returns when it needs the next check
    */
-  keep(nowMs: number, isRound: boolean): number;
+  keep(nowMs: number, share: number): number;
 }
 
 const ofClients = new WeakMap<Caller, Keeper>();
@@ -47,10 +50,6 @@ export class Keeper {
     this.checkBy(checkAtMs);
   }
 
-  has(lease: Kept): boolean {
-    return this.leases.has(lease);
-  }
-
   remove(lease: Kept): void {
     this.leases.delete(lease);
     if (this.leases.size > 0) return;
@@ -71,8 +70,10 @@ export class Keeper {
     const nowMs = this.caller.host.leaseClock.now();
     let isRound = false;
     for (const lease of this.leases) isRound ||= lease.isRenewalDue(nowMs);
+    const earlyShare = isRound ? Math.min(1 / 2, ROUND_SIZE / this.leases.size) : 0;
+    const share = RENEW * (1 - earlyShare);
     let nextMs = Number.POSITIVE_INFINITY;
-    for (const lease of this.leases) nextMs = Math.min(nextMs, lease.keep(nowMs, isRound));
+    for (const lease of this.leases) nextMs = Math.min(nextMs, lease.keep(nowMs, share));
     this.checkBy(nextMs);
   }
 }

@@ -19,8 +19,6 @@ const DOUBT = 0.7;
  * has ended before the lock can expire.
  */
 export const GRACE = 0.2;
-/** After this share of its TTL, a lock is renewed together with others that are due. */
-const EARLY = RENEW / 2;
 /** If this share of the TTL passes between two checks, the process has stalled. */
 const STALL = 0.2;
 
@@ -63,10 +61,10 @@ export class Lease {
 
   /**
    * Renews the lock if it is time.
-   * @param isRound whether other locks are being renewed, so that this one may join them early
+   * @param share of the TTL after which it is time. A lower one lets it join the renewals of others
    * @returns why the lock is lost; null while it is held
    */
-  check(nowMs: number = this.clock.now(), isRound = false): string | null {
+  check(nowMs: number = this.clock.now(), share: number = RENEW): string | null {
     if (nowMs - this.checkedAtMs >= STALL * this.ttlMs) this.stalledUntilMs = nowMs;
     this.checkedAtMs = nowMs;
     const ageMs = nowMs - this.renewedAtMs;
@@ -79,7 +77,7 @@ export class Lease {
           : "the cluster hasn't answered in time");
       const age = ageMs < 100 ? `${Math.ceil(ageMs)} ms` : `${(ageMs / 1000).toFixed(1)} s`;
       this.loss ??= `not renewed for ${age}: ${problem}`;
-    } else if (this.isRenewalDue(nowMs, isRound ? EARLY : RENEW)) {
+    } else if (this.isRenewalDue(nowMs, share)) {
       void this.renew(nowMs);
     }
     return this.loss;

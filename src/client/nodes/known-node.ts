@@ -5,7 +5,7 @@ import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import { type Address, formatAddress } from '../address.ts';
 import type { Sessions } from '../requests/write.ts';
 import type { Transport } from '../transport.ts';
-import { type Attempt, Connection, type ConnectionOwner } from './connection.ts';
+import { type Attempt, Connection, type ConnectionOwner, SILENT_MS_MAX } from './connection.ts';
 import type { Finding } from './findings.ts';
 import {
   ASK_HEALTH,
@@ -137,6 +137,12 @@ export class KnownNode implements ConnectionOwner {
     } else if (silentMs > silentAfterMs) return null;
     this.connection ??= this.dial(transport, sessions);
     return this.connection;
+  }
+
+  /** Called when a renewal has met silence. A NAT may have forgotten the shared connection, too. */
+  retireIfUnheard(): void {
+    const { connection } = this;
+    if (connection?.isOpen && !connection.hasHeardWithin(SILENT_MS_MAX)) this.retire(connection);
   }
 
   private retire(connection: Connection): void {

@@ -177,8 +177,8 @@ describe('clients that wait for a lock', { skip: slow }, () => {
     assert.ok(perTurn < 10, `${perTurn}`);
   });
 
-  // Version 0.11 takes 93, 135, 235 and 93 ms. The most distant client polls as it did, so its bound allows
-  // for the scatter of the random pauses.
+  // Version 0.11 takes 93, 135, 235 and 93 ms. The most distant client polls as it did, so its bound
+  // allows for the scatter of the random pauses.
   for (const [end, roundTripMs, meanMsMax] of [
     ['release', 2, 93],
     ['release', 60, 135],
