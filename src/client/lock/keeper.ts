@@ -23,8 +23,9 @@ export interface Kept {
 const ofClients = new WeakMap<Caller, Keeper>();
 
 /**
- * Keeps all leases of a client: its locks, elections, held keys and jobs. One timer checks them all. When
- * a renewal is due, those that would soon follow come early. So leases fall into step, and share commands.
+ * Keeps all leases of a client: its locks, elections, held keys and jobs. One timer checks them all.
+ * When a renewal is due, those that would soon follow come early. So leases fall into step, and share
+ * commands.
  */
 export class Keeper {
   readonly batches: RenewalBatches;
