@@ -86,6 +86,8 @@ export class Client {
   private readonly pendingMax: number;
   private readonly pendingBytesMax: number;
   private pendingBytes = 0;
+  /** The latest write without priority, until it is answered. */
+  private lastWrite: Answer | null = null;
   private readonly hasPatience: boolean;
   /** @internal */
   readonly detailedErrors: boolean;
@@ -266,9 +268,10 @@ export class Client {
     return this.closed;
   }
 
-  /** Whether a command with priority could overtake one on this key; without a key, on any. @internal */
+  /** Whether a command with priority could overtake a write, or a call on this key; without a key, on any.
+   *  @internal */
   hasPending(key?: string): boolean {
-    return this.order.has(key);
+    return this.lastWrite !== null || this.order.has(key);
   }
 
   /** Ends the waits of blocking commands. A pop that is just taking an element still returns it.
@@ -309,8 +312,17 @@ export class Client {
       const { deadlineMs = this.deadlineMs, signal: given, reads = this.reads } = options;
       const signal = checkedSignal(given);
       if (signal?.aborted) throw signal.reason;
-      const answer = new Answer(this, args, signal, resolve);
+      const { onPending } = options;
+      const ended =
+        onPending === undefined
+          ? resolve
+          : (answer: Answer) => {
+              onPending(null);
+              resolve(answer);
+            };
+      const answer = new Answer(this, args, signal, ended);
       answer.call = this.start(args, only, deadlineMs, reads, answer, options);
+      onPending?.(answer.call);
       this.transport.callsChanged?.(1);
       this.pendingBytes += sizeOf(args);
       if (signal !== undefined && answer.call !== null) this.signals.add(signal, answer.call);
@@ -318,7 +330,9 @@ export class Client {
   }
 
   /** Called by each `Answer` when its command has ended. @internal */
-  answered({ args, call, signal }: Answer): void {
+  answered(answer: Answer): void {
+    const { args, call, signal } = answer;
+    if (answer === this.lastWrite) this.lastWrite = null;
     this.transport.callsChanged?.(-1);
     this.pendingBytes -= sizeOf(args);
     if (signal !== undefined && call !== null) this.signals.remove(signal, call);
@@ -366,6 +380,7 @@ export class Client {
         : encodeRequest(args);
     if (hasPriority)
       return this.calls.search(request, { ...options, hasPriority }, deadlineAtMs, recipient, null);
+    if (kind !== 'read' && recipient instanceof Answer) this.lastWrite = recipient;
     const isOrdered = only === null && !(hasLevel && level === 'stale');
     const keys = isOrdered ? keysOf(name, args) : [];
     return keys.length === 0

@@ -1,5 +1,6 @@
 import type { ReadLevel } from '../protocol/read-level.ts';
 import type { Address } from './address.ts';
+import type { PendingCall } from './calls/answer.ts';
 import type { CancelSignal } from './transport.ts';
 
 /** The settings of a low-level client. */
@@ -75,4 +76,6 @@ export interface OwnCommandOptions extends CommandOptions {
   /** Marks the periodic read of a client that waits for a lock. It goes to the leader, which is the first
    *  to know of a release. */
   readonly isPoll?: boolean;
+  /** Called with the command's call when it has begun, and with null when it has ended. */
+  readonly onPending?: (call: PendingCall | null) => void;
 }

@@ -43,6 +43,7 @@ export const STAGES: Readonly<Record<string, TestStage>> = {
   timing: stage(
     [
       'real/cli/explain',
+      'real/client/held-keys',
       'real/redis/sentinel/clients',
       'real/redis/tools',
       'real/replica/half-working',

@@ -30,6 +30,8 @@ const OUTCOMES = {
 export interface PendingCall {
   /** The node that has decided the outcome, if one has. */
   readonly node: Address | null;
+  /** False if giving up now means that nothing is applied; undefined if the call can't tell. */
+  readonly mayBeApplied?: boolean | undefined;
   /** Ends the call at once. Its outcome is unknown if a write may have been sent. */
   giveUp(reason: string): void;
 }

@@ -102,6 +102,10 @@ export class OrderedCall implements Recipient, QueuePosition {
     return this.running?.node ?? null;
   }
 
+  get mayBeApplied(): boolean | undefined {
+    return this.running?.mayBeApplied;
+  }
+
   /** Ends the call at once. Its outcome is unknown if a write may have been sent. */
   giveUp(reason: string): void {
     this.abortReason = reason;

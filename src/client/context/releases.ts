@@ -23,10 +23,25 @@ export class Releases {
   /** The locks whose release has failed in an outage. */
   private readonly owed = new Set<Releasable>();
   private isRetrying = false;
+  /** Settles when the changes of held keys so far have ended; null if none is pending. */
+  private changes: Promise<void> | null = null;
 
   constructor(caller: Caller) {
     this.caller = caller;
     caller.activity.ending.addEventListener('abort', () => void this.retry([...this.owed]));
+  }
+
+  /** Makes later releases wait for this change of a held key, which they would otherwise overtake. */
+  follow(change: Promise<unknown>): void {
+    const changes = Promise.allSettled([this.changes, change]).then(() => {
+      if (this.changes === changes) this.changes = null;
+    });
+    this.changes = changes;
+  }
+
+  /** Runs a release after the changes that were given to `follow` so far. */
+  afterChanges(release: () => Promise<boolean>): Promise<boolean> {
+    return this.changes?.then(release) ?? release();
   }
 
   /** Releases a lock. @returns false if this client didn't hold it @throws the error of the first try */

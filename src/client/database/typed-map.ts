@@ -8,6 +8,7 @@ import { asText } from '../context/codec.ts';
 import { roundedNumberIn } from '../context/exact-numbers.ts';
 import { checkedJsonOf } from '../context/json-values.ts';
 import { anyValue, type OptionRules } from '../context/option-check.ts';
+import { isOutage } from '../context/outage.ts';
 import { plainReply } from '../context/plain-reply.ts';
 import {
   checkUpdatable,
@@ -19,7 +20,7 @@ import {
   withWarning,
 } from '../context/schema.ts';
 import type { Duration } from '../duration.ts';
-import { UsageError, withKey } from '../errors.ts';
+import { ReplyError, UsageError, withKey } from '../errors.ts';
 import { HeldKey, type HoldOptions } from '../lock/held-key.ts';
 import { Holders } from '../lock/holders.ts';
 import type { Condition } from '../lock/revision-key.ts';
@@ -143,7 +144,9 @@ export class TypedMap<T, Input = never> {
     if (!holders.has(full))
       return isSet(write, (await caller.ask(args, undefined, pending)).take().value);
     const otherwise = async () => isSet(write, await caller.askDirectly(args));
-    return await holders.set(full, { text, check: pending }, conditionIn(options), otherwise);
+    return await holders
+      .set(full, { text, check: pending }, conditionIn(options), otherwise)
+      .catch(failingAs(args[0]!));
   }
 
   /**
@@ -246,10 +249,9 @@ export class TypedMap<T, Input = never> {
     const ordinary = () => this.texts.delete(full, options);
     if (!holders.has(full)) return await ordinary();
     if (Object.keys(options ?? {}).length > 0) return await holders.releaseIf(full, ordinary);
-    return await holders.release(
-      full,
-      async () => plainReply(await caller.askDirectly(['DEL', full])) === 1,
-    );
+    return await holders
+      .release(full, async () => plainReply(await caller.askDirectly(['DEL', full])) === 1)
+      .catch(failingAs('DEL'));
   }
 
   /**
@@ -388,12 +390,21 @@ function isSet(write: readonly Argument[], reply: RespValue): boolean {
   return reply.kind !== 'null';
 }
 
-/** The condition of `set`, for a held key. */
-function conditionIn(options: SetOptions): Condition {
+/** The condition of `set`, for a held key; null if it has none. */
+function conditionIn(options: SetOptions): Condition | null {
   const { ifAbsent, ifRevision, ifValue } = options ?? {};
   if (ifRevision !== undefined) return (present) => present?.revision === Number(ifRevision);
   if (ifValue !== undefined) return (present) => present?.text === String(ifValue);
-  return (present) => !ifAbsent || present === null;
+  return ifAbsent ? (present) => present === null : null;
+}
+
+/** Gives the error of a holder's write the `command` that the same call has for any other key. */
+function failingAs(command: Argument): (error: unknown) => never {
+  return (error) => {
+    throw isOutage(error) || error instanceof ReplyError
+      ? Object.assign(error, { command })
+      : error;
+  };
 }
 
 /** Refuses an update that would store a number with other digits than it had. @throws UsageError */

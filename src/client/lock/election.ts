@@ -135,7 +135,9 @@ export class Election {
   /** Handles a failed attempt to take the lock. @returns null if the candidate has left, or can retry */
   private async refused(error: unknown): Promise<null> {
     if (this.leaving.aborted) return null;
-    if (!this.options.retry && clusterFaultIn(error) !== 'no room') throw error;
+    // A collection in the key counts as another holder, as any foreign value does.
+    const isForeign = error instanceof ReplyError && error.replyCode === 'WRONGTYPE';
+    if (!this.options.retry && !isForeign && clusterFaultIn(error) !== 'no room') throw error;
     this.noteTrouble(errorFrom(error));
     await this.caller.timers.pause(REFUSED_PAUSE_MS, this.leaving);
     return null;

@@ -134,7 +134,10 @@ export class HeldKey<V> {
   async set(value: V): Promise<boolean> {
     const { check, text } = this.target.encode(value);
     this.followUnsentCalls();
-    return await this.change(check, (beforeWrite) => this.key.set(text, beforeWrite));
+    const written = this.change(check, (beforeWrite) => this.key.set(text, beforeWrite));
+    // An asynchronous schema may itself wait for a release.
+    if (check === undefined) this.target.caller.releases.follow(written);
+    return await written;
   }
 
   /** Keeps the next change from overtaking calls on this key that the client still holds back. */
@@ -164,7 +167,7 @@ export class HeldKey<V> {
     this.changed = written.catch(() => {});
     await check;
     const isWritten = await this.withinTimeout(written, () => {
-      const mayBeApplied = state === 'sent';
+      const mayBeApplied = state === 'sent' && !this.key.withdraw();
       state = 'late';
       return mayBeApplied;
     });
@@ -198,7 +201,9 @@ export class HeldKey<V> {
     const { caller, name } = this.target;
     if (this.released !== null) return this.released;
     Holders.of(caller).remove(name, this.holder);
-    const released = this.changed.then(() => caller.releases.release(this.key));
+    const { changed, key } = this;
+    const { releases } = caller;
+    const released = releases.afterChanges(() => changed.then(() => releases.release(key)));
     // A listener of the signal may call `release` again.
     this.released = released;
     const reason = this.leaving.reason ?? new LockLostError(`${name} was released`);

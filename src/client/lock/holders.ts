@@ -11,8 +11,8 @@ export interface Encoded {
 /** A held key that hasn't been released. Its calls take effect in their order. */
 export interface Holder {
   written(): Written | null;
-  /** @returns false if the key is another's or the condition doesn't hold, and nothing was written */
-  replace(value: Encoded, allows: Condition): Promise<boolean>;
+  /** @returns false if the condition doesn't hold, or would have to be checked against another's value */
+  replace(value: Encoded, allows: Condition | null): Promise<boolean>;
   /** @param ready the deletion waits until it has settled @returns false if the key was lost */
   release(ready: Promise<unknown>): Promise<boolean>;
 }
@@ -57,12 +57,15 @@ export class Holders {
   set(
     key: string,
     { check, text }: Encoded,
-    allows: Condition,
+    allows: Condition | null,
     otherwise: Otherwise,
   ): Promise<boolean> {
     const write = (ready: Promise<void>) =>
       this.latest(key).replace({ text, check: ready }, allows);
-    return this.inOrder(key, check, write, otherwise);
+    const written = this.inOrder(key, check, write, otherwise);
+    // An asynchronous schema may itself wait for a release.
+    if (check === undefined) this.caller.releases.follow(written);
+    return written;
   }
 
   /** Releases all holders of a key, so that none brings it back. @returns whether it was deleted */

@@ -112,7 +112,8 @@ export class Holding<Key extends Renewable = LockKey> implements Kept {
   /** Releases the lock. @returns false if it was already lost */
   release(this: Holding): Promise<boolean> {
     const reason = new LockLostError('the lock was released');
-    return this.releaseWith(reason, () => this.caller.releases.release(this.key));
+    const { releases } = this.caller;
+    return this.releaseWith(reason, () => releases.afterChanges(() => releases.release(this.key)));
   }
 
   /** Tells the holder to stop, and goes on renewing until the release is answered or has failed. */

@@ -1,4 +1,5 @@
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
+import type { PendingCall } from '../calls/answer.ts';
 import { type Caller, checkReplies } from '../context/caller.ts';
 import { withoutDoubt } from '../context/outage.ts';
 import type { Argument } from '../requests/argument.ts';
@@ -44,6 +45,10 @@ export class RevisionKey {
   /** The revision of this holder's last write; null once the key is known to be another's, or gone. */
   private revision: number | null = null;
   private last: Promise<unknown> = Promise.resolve();
+  /** The pending command that changes the value; null if there is none. */
+  private writing: PendingCall | null = null;
+  /** Whether the deletion has begun. No renewal follows it, even if it fails. */
+  private isDeleting = false;
 
   constructor(caller: Caller, key: string, text: string, ttlMs: number) {
     this.caller = caller;
@@ -70,7 +75,7 @@ export class RevisionKey {
   renew(): Promise<boolean> {
     return this.inOrder(async () => {
       const { deadlineMs, keeper, key } = this;
-      if (this.revision === null) return false;
+      if (this.revision === null || this.isDeleting) return false;
       const command = ['PEXPIRE', key, String(this.ttlMs)];
       const guard = { key, revision: this.revision };
       const renewal = { lease: this, kind: 'held key', command, guard, deadlineMs } as const;
@@ -101,16 +106,28 @@ export class RevisionKey {
     });
   }
 
-  /** Like `set`, but it also writes an absent key, and has no later effect if it returns false. */
-  replace(text: string, beforeWrite: () => void, allows: Condition): Promise<boolean> {
+  /**
+   * Like `set`, but it also writes an absent key, and has no later effect if it returns false.
+   * @param allows null to write in any case, which takes a lost key back as `take` would
+   */
+  replace(text: string, beforeWrite: () => void, allows: Condition | null): Promise<boolean> {
     return this.changing(text, async () => {
       beforeWrite();
       const isWritten =
-        (allows(this.written) && (await this.writeIfOwn(text))) ||
-        (allows(null) && (await this.writeIfAbsent(text)));
+        allows === null
+          ? await this.write('map.set', this.setting(text), this.sender(isShort(text)))
+          : (allows(this.written) && (await this.writeIfOwn(text))) ||
+            (allows(null) && (await this.writeIfAbsent(text)));
       if (isWritten) this.text = text;
       return isWritten;
     });
+  }
+
+  /** Ends the pending change, if it hasn't reached a leader. @returns whether it will never be applied */
+  withdraw(): boolean {
+    if (this.writing?.mayBeApplied !== false) return false;
+    this.writing.giveUp('the call has timed out');
+    return true;
   }
 
   /** Deletes the key, after the client's earlier writes. @returns false if it was lost */
@@ -120,6 +137,7 @@ export class RevisionKey {
     return await this.inOrder(async () => {
       const { keeper, key, revision } = this;
       if (revision === null) return false;
+      this.isDeleting = true;
       const command = ['DELEX', key, 'IFREV', String(revision)];
       const { reply: deleted } = await keeper.batches.send({
         lease: this,
@@ -131,7 +149,7 @@ export class RevisionKey {
     });
   }
 
-  /** Waits for the client's pending calls on one key or on all, by sending a read after them. */
+  /** Waits for the client's pending writes, and its calls on one key or on all, by sending a read after them. */
   private async afterCalls(onKey?: string): Promise<void> {
     const { caller, key } = this;
     if (!caller.client.hasPending(onKey)) return;
@@ -164,8 +182,7 @@ export class RevisionKey {
 
   private async writeIfOwn(text: string): Promise<boolean> {
     if (this.revision === null) return false;
-    const options = { deadlineMs: this.deadlineMs, hasPriority: isShort(text) };
-    const send: Send = (request) => this.caller.askDirectly(request, options);
+    const send = this.sender(isShort(text));
     const guards = [{ key: this.key, revision: this.revision }];
     const isWritten = await this.write('set', this.setting(text, 'XX'), send, guards);
     if (!isWritten) this.revision = null;
@@ -173,9 +190,15 @@ export class RevisionKey {
   }
 
   private writeIfAbsent(text: string): Promise<boolean> {
-    const send: Send = (request) =>
-      this.caller.askDirectly(request, { deadlineMs: this.deadlineMs });
-    return this.write('map.hold', this.setting(text, 'NX'), send);
+    return this.write('map.hold', this.setting(text, 'NX'), this.sender(false));
+  }
+
+  private sender(hasPriority: boolean): Send {
+    const onPending = (call: PendingCall | null) => {
+      this.writing = call;
+    };
+    return (request) =>
+      this.caller.askDirectly(request, { deadlineMs: this.deadlineMs, hasPriority, onPending });
   }
 
   /** Sends a write, and notes its revision. @returns whether it has taken effect */

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { RenewalBatches } from '../../../src/client/lock/renewal-batches.ts';
 import { slow } from '../../amount.ts';
 import { sleep } from '../jobs/helpers.ts';
 import { worlds } from '../test-world.ts';
@@ -73,7 +74,7 @@ describe('a map whose client holds a key', () => {
     assert.deepEqual([await updated, await me.release()], [11, true]);
   });
 
-  it("brings it back if it is absent, and overwrites another's like any client", async () => {
+  it('brings it back if it is absent, and takes it back from another client', async () => {
     const { cluster, map, me, other } = await holding();
     await other.delete('i:a');
     assert.equal(await map.set('a', 2), true);
@@ -81,6 +82,35 @@ describe('a map whose client holds a key', () => {
     assert.deepEqual([await map.get('a'), me.isHeld], [2, true]);
     await other.set('i:a', 7);
     assert.equal(await map.update('a', (n) => n + 1), 8);
-    assert.deepEqual([await map.set('a', 9), await map.get('a'), me.isHeld], [true, 9, false]);
+    assert.deepEqual([await map.set('a', 9), await map.get('a'), me.isHeld], [true, 9, true]);
+    await cluster.advance('2s');
+    assert.deepEqual([await map.get('a'), await me.release(), await map.get('a')], [9, true, null]);
+  });
+
+  it('refuses a set that has reached no node, and never applies it', { skip: slow }, async () => {
+    const { cluster } = await start({ nodes: 1 });
+    const map = cluster.connect({ timeout: '1s' }).map('');
+    const me = await map.hold('a', 1, { ttl: '10m' });
+    cluster.kill('n1');
+    await cluster.advance(500);
+    await assert.rejects(map.set('a', 2), { outcome: 'not-applied', command: 'SET', key: 'a' });
+    cluster.restart('n1');
+    await cluster.advance('5s');
+    assert.deepEqual([await map.get('a'), await me.release()], [1, true]);
+  });
+
+  it('sends no renewal after a release that has failed', { skip: slow }, async (t) => {
+    const { cluster } = await start({ autoAdvance: false, nodes: 1 });
+    const me = await cluster.connect({ timeout: '3s' }).map('').hold('a', 1, { ttl: '15s' });
+    const sent = t.mock.method(RenewalBatches.prototype, 'send').mock;
+    cluster.kill('n1');
+    await cluster.advance(3500);
+    const released = assert.rejects(me.release());
+    await cluster.advance('4s');
+    await released;
+    assert.deepEqual(
+      sent.calls.map((call) => call.arguments[0].kind),
+      ['release'],
+    );
   });
 });

@@ -94,6 +94,31 @@ describe('during a burst of writes on a slow link', { skip: slow }, () => {
       const last = other.withLock('L', () => other.call('EXISTS', 'data:299'));
       assert.deepEqual(await scene.finish(Promise.all([released, last])), [true, 1]);
     });
+
+    it(`a released ${kind} stays until the earlier changes of a held key have arrived`, async () => {
+      const scene = start();
+      const [db, other] = [slowClient(scene, 60), scene.connect()];
+      const map = db.map('');
+      await scene.finish(map.hold('a', 0));
+      const lease = await scene.finish<{ release(): Promise<boolean> }>(
+        kind === 'lock' ? db.lock('L') : map.hold('L', 1),
+      );
+      watch(times(20, (i) => map.set('a', i + 1)));
+      watch(lease.release());
+      assert.equal(await scene.finish(other.withLock('L', () => other.get('a'))), '20');
+    });
+  }
+
+  for (const command of ['SET', 'PUBLISH']) {
+    it(`the change and the release of a held key follow each earlier ${command}`, async () => {
+      const scene = start();
+      const db = slowClient(scene);
+      const me = await scene.finish(db.map('').hold('a', 0));
+      for (const step of [() => me.set(1), () => me.release()]) {
+        const earlier = watch(times(100, (i) => db.call(command, `data:${i}`, VALUE)));
+        assert.notEqual(await scene.finish(step().then(() => earlier.state)), 'pending');
+      }
+    });
   }
 
   it('renewals use the shared connection if the node refuses another', async () => {

@@ -42,16 +42,18 @@ describe('a candidate', () => {
     );
   });
 
-  it('waits while its key has a foreign value, and reports that once', async () => {
-    const { cluster, warnings } = await start({ autoAdvance: false, nodes: 1 });
-    const db = cluster.connect();
-    await db.set('chief', 'maintenance');
-    const election = db.elect('chief', () => {});
-    await cluster.advance('1s');
-    await db.delete('chief');
-    await cluster.advance('300ms');
-    assert.deepEqual([election.isLeader, warnings.length], [true, 1]);
-  });
+  for (const write of ['SET', 'SADD']) {
+    it(`waits while its key has a foreign value from ${write}, and reports that once`, async () => {
+      const { cluster, warnings } = await start({ autoAdvance: false, nodes: 1 });
+      const db = cluster.connect();
+      await db.call(write, 'chief', 'maintenance');
+      const election = db.elect('chief', () => {});
+      await cluster.advance('1s');
+      await db.delete('chief');
+      await cluster.advance(write === 'SET' ? '300ms' : '1100ms');
+      assert.deepEqual([election.isLeader, warnings.length], [true, 1]);
+    });
+  }
 });
 
 it('background tasks report a user that is off for nine seconds, and go on', {
