@@ -103,7 +103,8 @@ export async function runTests(
   const debugOutput = values.inspect ? process.stderr : undefined;
   const isAlone = (file: string) => values.inspect || (stage ?? stageOf(file)).runsAlone;
   const code = await runFiles(files, isAlone, { flags, env, debugOutput }, report);
-  if (values.stage !== undefined && positionals.length === 0 && name === null)
+  const isWhole = code <= 1 && positionals.length === 0 && name === null;
+  if (values.stage !== undefined && isWhole)
     saveTimes(values.stage, report.costs);
   return code;
 }
