@@ -79,6 +79,8 @@ class Acquisition {
     const queue = LockQueue.join(caller, nameOf(wanted.key), place);
     try {
       if (queue.isBusy && wanted.waitMs > 0) await queue.untilFirstAttempt(place);
+      // The only attempt must not overtake this client's own release.
+      else if (queue.isBusy) await caller.releases.afterChanges(async () => true);
       const taken = await this.take(queue, place);
       if (wanted.signal.aborted) throw wanted.signal.reason;
       this.isWaiting = false;

@@ -53,6 +53,17 @@ describe('a map whose client holds a key', () => {
     }
   });
 
+  it('can take a lock again whose release waits for a change', async () => {
+    const { db, map } = await holding();
+    const lock = await db.lock('L');
+    const [, , next] = await Promise.all([
+      map.set('a', 2),
+      lock.release(),
+      db.lock('L', { wait: 0 }),
+    ]);
+    assert.ok(next.token > lock.token);
+  });
+
   it('obeys the conditions of set', async () => {
     const { db, map, me } = await holding();
     const { revision: ifRevision } = (await db.entry('i:a'))!;
