@@ -268,8 +268,8 @@ export class Client {
     return this.closed;
   }
 
-  /** Whether a command with priority could overtake a write, or a call on this key; without a key, on any.
-   *  @internal */
+  /** Whether a command with priority could overtake a write, or a call on this key; without a key,
+   *  on any. @internal */
   hasPending(key?: string): boolean {
     return this.lastWrite !== null || this.order.has(key);
   }
