@@ -104,8 +104,7 @@ export async function runTests(
   const isAlone = (file: string) => values.inspect || (stage ?? stageOf(file)).runsAlone;
   const code = await runFiles(files, isAlone, { flags, env, debugOutput }, report);
   const isWhole = code <= 1 && positionals.length === 0 && name === null;
-  if (values.stage !== undefined && isWhole)
-    saveTimes(values.stage, report.costs);
+  if (values.stage !== undefined && isWhole) saveTimes(values.stage, report.costs);
   return code;
 }
 

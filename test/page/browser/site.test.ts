@@ -43,9 +43,10 @@ async function crawl(home: string): Promise<Record<string, Found>> {
   const found: Record<string, Found> = {};
   const reached = new Set([home]);
   for (const address of reached) {
-    const response = await fetchWhole(address);
+    // biome-ignore lint/style/noRestrictedGlobals: this runs in the browser.
+    const response = await fetch(address);
     const isPage = response.ok && response.headers.get('Content-Type')!.startsWith('text/html');
-    const body = response.text;
+    const body = await response.text();
     const document = new DOMParser().parseFromString(isPage ? body : '', 'text/html');
     const links = [...document.querySelectorAll('[href], [src]')]
       .map((one) => new URL((one.getAttribute('href') ?? one.getAttribute('src'))!, address))
