@@ -12,11 +12,11 @@ export type FeatureLevel = number;
 export const FIRST_FEATURE_LEVEL: FeatureLevel = 1;
 
 /** The level that this build supports. */
-export const FEATURE_LEVEL: FeatureLevel = 11;
+export const FEATURE_LEVEL: FeatureLevel = 12;
 
 /**
  * The level that brings each behaviour. Below it, nodes behave as the older builds do. A command names
- * its own level in its definition, and kv/rules.ts has what only the state machine needs. Levels up to 10
+ * its own level in its definition, and kv/rules.ts has what only the state machine needs. Levels up to 11
  * are released, so their rows never change.
  */
 export const LEVEL_WITH = {
