@@ -21,6 +21,7 @@ export class LoneConnection {
       fullLimits: smallLimits,
       limitNotices: { note() {} },
       view,
+      follower: 'redirect',
       machine: new StateMachine(),
       firstAdministrator: { isAwaited: false },
       stats: { commands: new CommandStats() },

@@ -3,10 +3,12 @@ import type { Address, Stream } from '../../platform/network.ts';
 import type { ProtocolVersion } from '../../protocol/resp/reply-writer.ts';
 import { Identity } from '../access/identity.ts';
 import { Subscribed } from '../messages/subscribed.ts';
+import { type FollowerMode, isOneServer } from '../options.ts';
 import { MEMBER_LIBRARY } from '../requests/member-connection.ts';
 import { routeOf } from '../requests/route.ts';
 import type { ServerMode } from '../sentinel/server-mode.ts';
 import { Transaction } from '../transactions/transaction.ts';
+import type { Isolation } from '../unserved/isolation.ts';
 import type { ClientKind } from '../unserved/table.ts';
 import { type Capabilities, noCapabilities } from './capabilities.ts';
 import {
@@ -28,6 +30,8 @@ export class ClientConnection implements ListedClient, RequestingClient {
   readonly id: number;
   readonly remote: Address;
   readonly activity: Readonly<ClientActivity>;
+  readonly follower: FollowerMode;
+  readonly isolation: Isolation | null;
   private readonly portMode: ServerMode;
   private readonly node: NodeServices;
 
@@ -49,6 +53,8 @@ export class ClientConnection implements ListedClient, RequestingClient {
     this.id = id;
     this.remote = remote;
     this.activity = new ClientActivity(node.now());
+    this.follower = mode === 'single' ? 'standalone' : node.follower;
+    this.isolation = isOneServer(this.follower) ? node.isolation : null;
     this.portMode = mode;
     this.node = node;
     this.identity = new Identity(node.machine, node.firstAdministrator);
@@ -78,10 +84,9 @@ export class ClientConnection implements ListedClient, RequestingClient {
   }
 
   get kind(): ClientKind {
-    const { activity, capabilities, dispatcher, node } = this;
+    const { activity, capabilities, dispatcher, follower, node } = this;
     if (capabilities.codes || this.isOwnClient || dispatcher.wasInline) return 'codes';
-    if (node.sentinel !== null) return 'sentinel';
-    if (this.portMode === 'single') return 'standalone';
+    if (isOneServer(follower)) return follower;
     // With `--follower proxy`, a plain client would report MOVED to its program.
     return activity.hasAskedCluster || routeOf(this, node) !== 'proxy' ? 'cluster' : 'codes';
   }

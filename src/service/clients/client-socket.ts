@@ -308,9 +308,8 @@ export class ClientSocket implements StreamHandlers, SocketControl {
 
   /** Whether a Redis client should connect again, to reach another node or to learn this one's role. */
   private get isDismissed(): boolean {
-    const { isolation, sentinel } = this.node;
-    const { requester, subscribed } = this.connection;
-    if (sentinel !== null) return sentinel.dismisses(this.connection);
+    const { follower, isolation, requester, subscribed } = this.connection;
+    if (follower === 'sentinel') return this.node.sentinel!.dismisses(this.connection);
     return requester.isSentAway || (isolation?.isCutOff === true && !subscribed.isEmpty);
   }
 

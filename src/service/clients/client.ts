@@ -20,6 +20,7 @@ import type { LogReaders } from '../backups/log-readers.ts';
 import type { ChangeReaders } from '../changes/change-readers.ts';
 import type { OtherNodes } from '../messages/other-nodes.ts';
 import type { Subscriber, Subscriptions } from '../messages/subscriptions.ts';
+import type { FollowerMode } from '../options.ts';
 import type { Request, Requester } from '../requests/request.ts';
 import type { Router } from '../requests/router.ts';
 import type { Sentinel } from '../sentinel/sentinel.ts';
@@ -73,6 +74,10 @@ export const newProfile = (): ClientProfile => ({
 export interface Client {
   /** The connection's id. No other member has the same, but the next start of this node will. */
   readonly id: number;
+  /** The mode of the port that the client has connected to. A node's ports can differ in it. */
+  readonly follower: FollowerMode;
+  /** Null unless the clients of that port take the cluster for one server, and stay with one node. */
+  readonly isolation: Isolation | null;
   /** The kind of Redis that the node describes itself as on this connection. */
   readonly mode: ServerMode;
   /** What the client gets if this node can't serve it. */
@@ -197,9 +202,7 @@ export interface NodeParts {
   readonly subscriptions: Subscriptions;
   /** Makes the node act as a Redis Sentinel; null unless it runs with `--follower sentinel`. */
   readonly sentinel: Sentinel | null;
-  /** Null unless Redis clients take the cluster for one server, and stay with one node. */
-  readonly isolation: Isolation | null;
-  /** Asks the other members, for replies about the whole cluster. Null as `isolation` is. */
+  /** Asks the other members, for replies about the whole cluster. Null if no port's mode needs that. */
   readonly otherNodes: OtherNodes | null;
   readonly logins: Logins;
   readonly traces: Traces;

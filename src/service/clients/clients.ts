@@ -14,13 +14,15 @@ import { ReadAhead } from './read-ahead.ts';
  *  another node than the one that has given out the id. */
 const IDS_PER_MEMBER = 10_000_000_000;
 
+type Port = readonly [ServerMode, Address];
+
 /** The open connections of one node. It accepts them, and releases what they hold when they close. */
 export class Clients {
   readonly limits: ClientLimits;
   readonly readAhead: ReadAhead;
   private readonly options: NodeOptions;
   private readonly node: NodeServices;
-  /** The client port, and then the Sentinel port if there is one. */
+  /** The client port, and then the Sentinel port and `listenStandalone`, if the node has them. */
   private readonly listeners: Listener[] = [];
   private readonly open = new Set<ClientConnection>();
   private readonly memberPlaces: MemberPlaces;
@@ -41,6 +43,10 @@ export class Clients {
     return this.listeners[0]!.address;
   }
 
+  get standalonePort(): number {
+    return this.options.listenStandalone ? this.listeners.at(-1)!.address.port : 0;
+  }
+
   /** The open connections, oldest first. */
   get connections(): ReadonlySet<ClientConnection> {
     return this.open;
@@ -59,17 +65,23 @@ export class Clients {
   }
 
   listen(address: Address, done: Listening): void {
+    const { listenStandalone = null } = this.options;
     const port = this.node.sentinel?.port ?? 0;
-    this.listenAs(modeOfClientPort(this.options), address, (error) => {
-      if (error !== null || port === 0) done(error, address);
-      else this.listenAs('sentinel', { host: address.host, port }, done);
-    });
+    const ports: Port[] = [[modeOfClientPort(this.options), address]];
+    if (port !== 0) ports.push(['sentinel', { host: address.host, port }]);
+    if (listenStandalone !== null) ports.push(['single', listenStandalone]);
+    this.listenAt(ports, done);
   }
 
-  private listenAs(mode: ServerMode, address: Address, done: Listening): void {
-    const { network } = this.options;
+  /** Opens the ports in order, and stops at the first error. */
+  private listenAt([first, ...rest]: readonly Port[], done: Listening): void {
+    const [mode, address] = first!;
     const accept = (stream: Stream, remote: Address) => this.accept(stream, remote, mode);
-    this.listeners.push(network.listen(address, accept, (error) => done(error, address)));
+    const listener = this.options.network.listen(address, accept, (error) => {
+      if (error !== null || rest.length === 0) done(error, address);
+      else this.listenAt(rest, done);
+    });
+    this.listeners.push(listener);
   }
 
   private accept(stream: Stream, remote: Address, mode: ServerMode): StreamHandlers {

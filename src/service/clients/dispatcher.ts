@@ -310,7 +310,7 @@ export class Dispatcher implements RequestEntrance {
       return true;
     }
     this.hasChangedChecks ||= changesChecks(spec);
-    const answer = connection.transaction.add(spec, args, node);
+    const answer = connection.transaction.add(spec, args, node, connection.follower);
     if (answer?.kind === 'error') node.stats.commands.rejected(spec);
     else if (answer !== null && spec.where !== 'connection') node.stats.commands.called(spec);
     if (answer !== null) connection.requester.reply(answer);

@@ -17,6 +17,7 @@ import { LogReaders } from '../backups/log-readers.ts';
 import { ChangeReaders } from '../changes/change-readers.ts';
 import { OtherNodes } from '../messages/other-nodes.ts';
 import type { Subscriptions } from '../messages/subscriptions.ts';
+import { type FollowerMode, isOneServer } from '../options.ts';
 import type { Router } from '../requests/router.ts';
 import { Sentinel } from '../sentinel/sentinel.ts';
 import type { ServiceContext } from '../service-context.ts';
@@ -47,7 +48,6 @@ export class NodeServices implements NodeParts {
   readonly waiting: WaitingCommands;
   readonly subscriptions: Subscriptions;
   readonly sentinel: Sentinel | null;
-  readonly isolation: Isolation | null;
   readonly otherNodes: OtherNodes | null;
   readonly logins: Logins;
   readonly traces: Traces;
@@ -68,6 +68,9 @@ export class NodeServices implements NodeParts {
   };
 
   // Only for the parts of a connection.
+  /** The value of `--follower`. A connection goes by `Client.follower` and `Client.isolation`. */
+  readonly follower: FollowerMode;
+  readonly isolation: Isolation | null;
   readonly clients: Clients;
   readonly turns: ClientTurns;
   readonly clock: Clock;
@@ -78,7 +81,7 @@ export class NodeServices implements NodeParts {
 
   constructor(context: ServiceContext, router: Router) {
     const { machine, options, storage, turns, view } = context;
-    const { follower, limits } = options;
+    const { follower = 'redirect', limits, listenStandalone = null } = options;
     const clients = new Clients(options, this);
     this.fullLimits = limits;
     this.view = view;
@@ -90,9 +93,10 @@ export class NodeServices implements NodeParts {
     this.changeReaders = new ChangeReaders(machine);
     this.waiting = new WaitingCommands(context);
     this.subscriptions = context.subscriptions;
-    const isOneServer = follower === 'sentinel' || follower === 'standalone';
-    this.isolation = isOneServer ? new Isolation(context, () => clients.flushAll()) : null;
-    this.otherNodes = isOneServer ? new OtherNodes(context) : null;
+    this.follower = follower;
+    const actsAsOne = isOneServer(follower) || listenStandalone !== null;
+    this.isolation = actsAsOne ? new Isolation(context, () => clients.flushAll()) : null;
+    this.otherNodes = actsAsOne ? new OtherNodes(context) : null;
     this.sentinel =
       follower === 'sentinel'
         ? new Sentinel(context, clients, this.otherNodes!, this.isolation!)

@@ -17,6 +17,7 @@ import type {
   RequestHandler,
   Services,
 } from '../clients/client.ts';
+import { type FollowerMode, isOneServer } from '../options.ts';
 import { catchingUp, needsUpgrade } from '../requests/refusals.ts';
 import { SELECT_REFUSED_MARK } from '../requests/route.ts';
 
@@ -31,18 +32,19 @@ export const mayLackDatabases = ({ machine, view }: Services): boolean =>
 
 /** The database that SELECT chooses with this argument, or why it can't. */
 export function chosenDatabase(
-  { isolation, machine }: Services<'isolation'>,
+  follower: FollowerMode,
+  { machine }: Services,
   word: Uint8Array,
 ): number | ErrorReply {
   const index = parseInt64(byteString(word));
   if (index === null) return notAnInteger;
   if (index >= 0 && index < machine.databaseCount) return Number(index);
   if (machine.databaseCount > 1) return databaseOutOfRange;
-  return isolation === null ? otherDatabase : onlyDatabase;
+  return isOneServer(follower) ? onlyDatabase : otherDatabase;
 }
 
-export const select: ConnectionHandler<'isolation', ConnectedClient> = (client, services, args) => {
-  const database = chosenDatabase(services, args[1]!);
+export const select: ConnectionHandler<never, ConnectedClient> = (client, services, args) => {
+  const database = chosenDatabase(client.follower, services, args[1]!);
   if (typeof database === 'number') {
     client.profile.database = database;
     client.rejectedModes.isSelectRefused = false;

@@ -26,9 +26,10 @@ const subscribing =
   (
     word: string,
     kind: SubscriptionKind,
-  ): ConnectionHandler<'isolation' | 'router' | 'subscriptions', ConnectedClient> =>
+  ): ConnectionHandler<'router' | 'subscriptions', ConnectedClient> =>
   (connection, services, args) => {
-    const { isolation, router, subscriptions } = services;
+    const { isolation } = connection;
+    const { router, subscriptions } = services;
     const names = args.slice(1).map((name) => byteString(name));
     const subscribe = () => {
       const replies: Reply[][] = [];

@@ -8,12 +8,12 @@ import type { Client, RequestingClient, Services } from '../clients/client.ts';
  * @param asked the level in READS; null if the command has none
  */
 export function usualLevelOf(
-  { profile }: Client,
+  { follower, profile }: Client,
   { router, view }: Services<'router'>,
   asked: ReadLevel | null,
 ): ReadLevel {
   const wanted = asked ?? profile.reads ?? (profile.readonly ? 'index' : null);
-  const isHere = view.role === 'leader' || wanted !== null || router.isProxy;
+  const isHere = view.role === 'leader' || wanted !== null || follower !== 'redirect';
   return isHere ? (wanted ?? router.readLevel) : 'log';
 }
 

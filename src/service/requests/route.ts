@@ -15,14 +15,15 @@ const forwarded = new Arena();
  * @param isKeyless whether the command may take the route `keyless`. It is only called on a follower.
  */
 export function routeOf(
-  { capabilities, identity }: Client,
-  { peerAuth, router, view }: Services<'peerAuth' | 'router'>,
+  { capabilities, follower, identity }: Client,
+  { peerAuth, view }: Services<'peerAuth'>,
   isKeyless: () => boolean = () => false,
 ): Route {
-  if (capabilities.redirect && !(capabilities.forward && router.isProxy)) return 'redirect';
+  const isProxy = follower !== 'redirect';
+  if (capabilities.redirect && !(capabilities.forward && isProxy)) return 'redirect';
   // To act for a user, a follower must prove that it is a member, which takes the peer secret.
   if (identity.forEntry !== null && peerAuth === null) return 'redirect';
-  if (router.isProxy) return 'proxy';
+  if (isProxy) return 'proxy';
   return view.role !== 'leader' && isKeyless() ? 'keyless' : 'redirect';
 }
 

@@ -8,7 +8,7 @@ import { clusterDown, type ErrorReply, tryAgain } from '../../protocol/errors.ts
 import type { ReadLevel } from '../../protocol/read-level.ts';
 import type { NodeView } from '../../replica/node-view.ts';
 import type { Turns } from '../../replica/turns.ts';
-import { forwardsAll, type RequestTiming } from '../options.ts';
+import type { RequestTiming } from '../options.ts';
 import type { ServiceContext } from '../service-context.ts';
 import type { Traces } from '../timing/traces.ts';
 import { Forwarder } from './forwarder.ts';
@@ -42,8 +42,6 @@ export class Router {
   readonly readLevel: ReadLevel;
   readonly reads: LocalReads;
   readonly forwarder: Forwarder;
-  /** As a follower, the node forwards commands with keys too (route.ts). */
-  readonly isProxy: boolean;
   /** The requests that wait for a leader or for room in its log, oldest first. */
   private readonly waiting = new Queue<Request>();
   /** The requests that are not answered yet, wherever they are, and the memory that they use. */
@@ -68,7 +66,6 @@ export class Router {
     this.reads = new LocalReads(context, (request) => this.toLog(request));
     this.readLevel = options.reads ?? 'log';
     this.forwarder = new Forwarder(context, proposals, this.reads);
-    this.isProxy = forwardsAll(options);
   }
 
   /** Takes a new request, which is answered later, or at once if too many are pending.

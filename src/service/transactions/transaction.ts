@@ -19,6 +19,7 @@ import type { Identity } from '../access/identity.ts';
 import type { Services } from '../clients/client.ts';
 import { HEAP } from '../clients/heap-use.ts';
 import { chosenDatabase, mayLackDatabases } from '../databases/select.ts';
+import type { FollowerMode } from '../options.ts';
 import { MAY_RUN_SCRIPTS } from '../requests/new-request.ts';
 import { catchingUp, needsUpgrade } from '../requests/refusals.ts';
 
@@ -173,7 +174,8 @@ export class Transaction {
   add(
     spec: CommandSpec,
     args: readonly Uint8Array[],
-    services: Services<'isolation'>,
+    services: Services,
+    follower: FollowerMode,
   ): Reply | null {
     if (ENDING.has(spec.name) || isExecOnce(args)) return null;
     if (spec.name === 'multi' || spec.name === 'watch') return null; // they answer with an error
@@ -192,7 +194,7 @@ export class Transaction {
       return this.refuse(error(`ERR the transaction has more than ${limits.entryBytesMax} bytes`));
     }
     if (spec.where === 'connection') {
-      if (spec.name === 'select') return this.addSelect({ spec, args: kept }, services);
+      if (spec.name === 'select') return this.addSelect({ spec, args: kept }, services, follower);
       this.queue.push({ spec, args: kept });
       return QUEUED;
     }
@@ -211,8 +213,8 @@ export class Transaction {
     return QUEUED;
   }
 
-  private addSelect(local: LocalCommand, services: Services<'isolation'>): Reply {
-    const database = chosenDatabase(services, local.args[1]!);
+  private addSelect(local: LocalCommand, services: Services, follower: FollowerMode): Reply {
+    const database = chosenDatabase(follower, services, local.args[1]!);
     this.isSelectRefused = typeof database !== 'number';
     if (typeof database !== 'number') {
       if (mayLackDatabases(services)) return this.refuse(catchingUp(services.view));
