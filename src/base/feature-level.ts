@@ -75,6 +75,8 @@ export const LEVEL_WITH = {
   rateTrials: 11,
   /** An entry can carry the limit of the members' memory, which acts like `maxmemory`. */
   memoryLimit: 11,
+  /** A leader counts the receivers of a PUBLISH in a follower's session. */
+  publishInSessions: 12,
 } as const satisfies Readonly<Record<string, FeatureLevel>>;
 
 /** Whether this rise marks a new cluster, which gets all databases at once. The leader of any other

@@ -36,12 +36,16 @@ export interface RequestTiming {
    * entry.
    */
   readonly deposedWaitMs: number;
+  /** The longest time from the arrival of a write until its answer, if the client can't be told UNKNOWN.
+   *  Then its connection is closed (unserved/table.ts). */
+  readonly lateWaitMs: number;
 }
 
 export const defaultRequestTiming: RequestTiming = {
   electionWaitMs: 1000,
   outcomeWaitMs: 1800,
   deposedWaitMs: 400,
+  lateWaitMs: 10_000,
 };
 
 /** A `Probe` that also observes reads without a log entry. */

@@ -5,7 +5,7 @@ import { droppedReply, type ErrorReply } from '../../protocol/errors.ts';
 import { RefusalWindow } from '../requests/refusal-window.ts';
 import type { Origin, Request, Requester } from '../requests/request.ts';
 import { FallbackRedirect } from '../unserved/fallback-redirect.ts';
-import { type Answer, answerTo, asLoading } from '../unserved/table.ts';
+import { type Answer, answerTo, asLoading, UNSERVED } from '../unserved/table.ts';
 import type { ClientConnection } from './client-connection.ts';
 import { makesRequest } from './command-delay.ts';
 import type { NodeServices } from './node-services.ts';
@@ -19,6 +19,7 @@ const SHORT_REPLY_BYTES = 4096;
 export class ClientRequester implements Requester {
   // The router's notes about the client (`Requester`).
   lastIndex: Index = INDEX_ZERO;
+  lastWriteIndex: Index = INDEX_ZERO;
   lastRead: Request | null = null;
   readonly counts = { entries: 0, reads: 0 };
 
@@ -47,6 +48,10 @@ export class ClientRequester implements Requester {
 
   get refusalWindow(): RefusalWindow | null {
     return this.connection.capabilities.ordered ? this.window : null;
+  }
+
+  get needsOutcome(): boolean {
+    return UNSERVED.unknown[this.connection.kind] === 'waitThenClose';
   }
 
   /** Whether an earlier command has no reply yet. */
@@ -119,7 +124,7 @@ export class ClientRequester implements Requester {
     }
     const answer = reply.kind === 'error' ? this.answerTo(reply) : 'error';
     this.isSentAway = answer === 'loadingThenClose';
-    if (reply.kind === 'error' && (answer === 'close' || answer === 'closeAtOnce')) {
+    if (reply.kind === 'error' && (answer === 'close' || answer === 'waitThenClose')) {
       if (withheld.push(reply) === 1) {
         node.clients.closesInsteadOf(reply);
         this.replies.withdrawUnsent();

@@ -3,6 +3,7 @@ import { error, type Reply } from '../../base/reply.ts';
 import type { Stream, StreamHandlers } from '../../platform/network.ts';
 import { type ErrorReply, TOO_MANY_CLIENTS, unblockedByClient } from '../../protocol/errors.ts';
 import { oversizedError } from '../../protocol/resp/oversized-error.ts';
+import { usualLevelOf } from '../requests/read-level.ts';
 import { hasTooMuchInput, mustPauseBlocked, tooMuchInput } from './blocked-input.ts';
 import { isLibraryLogin } from './capabilities.ts';
 import type { SocketControl } from './client.ts';
@@ -310,7 +311,16 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   private get isDismissed(): boolean {
     const { follower, isolation, requester, subscribed } = this.connection;
     if (follower === 'sentinel') return this.node.sentinel!.dismisses(this.connection);
-    return requester.isSentAway || (isolation?.isCutOff === true && !subscribed.isEmpty);
+    if (requester.isSentAway) return true;
+    return isolation?.isCutOff === true && (!subscribed.isEmpty || this.isStranded);
+  }
+
+  /** Whether a load balancer would give the client a better node. Stale reads work at this one too. */
+  private get isStranded(): boolean {
+    const { connection, node } = this;
+    if (connection.kind !== 'standalone' || connection.id > node.isolation!.lastStrandedId)
+      return false;
+    return usualLevelOf(connection, node, null) !== 'stale';
   }
 
   /** Whether the client has begun no command or transaction that still needs a reply. */

@@ -1,4 +1,5 @@
 import type { Reply } from '../../base/reply.ts';
+import { isPublish } from '../../kv/commands/command.ts';
 import { hasTooMany } from '../../kv/commands/command-info.ts';
 import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
 import { type CommandSpec, hasKey, resolveCommand } from '../../protocol/commands/command-table.ts';
@@ -11,6 +12,7 @@ import {
   maySetUsers,
   refusalOfNewRules,
 } from '../access/hash-passwords.ts';
+import { addOwnReceivers } from '../messages/own-receivers.ts';
 import { refusalInSubscribedMode } from '../messages/subscribed-mode.ts';
 import { newRequest } from '../requests/new-request.ts';
 import { redirectFormOf } from '../requests/redirects.ts';
@@ -390,7 +392,16 @@ export class Dispatcher implements RequestEntrance {
     if (request.route === 'keyless') this.keyless = request;
     this.requestsHeapBytes += request.traits.heapBytes;
     connection.requester.expect(request);
+    if (request.route !== 'redirect') this.countReceivers(request, spec, args);
     this.node.router.submit(request, spec, args);
+  }
+
+  private countReceivers(request: Request, { name }: ReplicatedCommand, args: Args): void {
+    const { machine, subscriptions, turns, view } = this.node;
+    if (!machine.publications.isHeard || view.role === 'leader' || !isPublish(request.record))
+      return;
+    addOwnReceivers(request, subscriptions, name === 'spublish', args);
+    turns.budget.spend(Math.min(subscriptions.count('pattern'), SLOW_COMMAND_COST));
   }
 
   /** Called when a request has its reply. */

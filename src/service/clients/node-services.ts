@@ -95,7 +95,7 @@ export class NodeServices implements NodeParts {
     this.subscriptions = context.subscriptions;
     this.follower = follower;
     const actsAsOne = isOneServer(follower) || listenStandalone !== null;
-    this.isolation = actsAsOne ? new Isolation(context, () => clients.flushAll()) : null;
+    this.isolation = actsAsOne ? new Isolation(context, clients) : null;
     this.otherNodes = actsAsOne ? new OtherNodes(context) : null;
     this.sentinel =
       follower === 'sentinel'

@@ -149,6 +149,20 @@ export class Subscriptions {
     return !message.isSharded && this.reserved.has(message.channel) ? 0 : this.deliver(message);
   }
 
+  /** How many of this node's clients would get a published message now. */
+  receiversOf({ channel, isSharded, text }: Publication): number {
+    if (!isSharded && this.reserved.has(channel)) return 0;
+    const key = isSharded ? null : keyOfEvent(channel, text);
+    let receivers = 0;
+    const count = (audience: Audience | undefined) => {
+      for (const one of audience?.subscribers ?? []) if (mayReceive(one, key, false)) receivers++;
+    };
+    count(this.audiences[isSharded ? 'shard' : 'channel'].get(channel));
+    for (const audience of isSharded ? [] : this.audiences.pattern.values())
+      if (audience.pattern?.matches(channel) === true) count(audience);
+    return receivers;
+  }
+
   /** Keeps the messages of PUBLISH off these channels, so that no client can forge an announcement. */
   reserve(channels: readonly string[]): void {
     this.reserved = new Set(channels);
@@ -201,10 +215,8 @@ export class Subscriptions {
     const encoded: Record<ProtocolVersion, Uint8Array | null> = { 2: null, 3: null };
     let receivers = 0;
     for (const subscriber of subscribers) {
-      if (subscriber.mode === 'sentinel' && !isAnnouncement) continue;
-      const { protocol, permissions } = subscriber;
-      if (key !== null && permissions?.areFull !== true && !permissions?.mayAccess(key, READ))
-        continue;
+      if (!mayReceive(subscriber, key, isAnnouncement)) continue;
+      const { protocol } = subscriber;
       receivers++;
       const bytes = (encoded[protocol] ??= encode(items, protocol));
       this.machine.spend(WORK_PER_RECEIVER + bytes.length / BYTES_PER_UNIT);
@@ -212,6 +224,13 @@ export class Subscriptions {
     }
     return receivers;
   }
+}
+
+function mayReceive(subscriber: Subscriber, key: string | null, isAnnouncement: boolean): boolean {
+  if (subscriber.mode === 'sentinel' && !isAnnouncement) return false;
+  if (key === null) return true;
+  const { permissions } = subscriber;
+  return permissions !== null && (permissions.areFull || permissions.mayAccess(key, READ));
 }
 
 const EVENT_CHANNEL = /^__key(space|event)@(?:\d|1[0-5])__:/;

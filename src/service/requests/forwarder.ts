@@ -19,6 +19,7 @@ import { forwardsAll, type NodeOptions } from '../options.ts';
 import type { ServiceContext } from '../service-context.ts';
 import { ForwardingTrouble } from './forwarding-trouble.ts';
 import { HeldRequests } from './held-requests.ts';
+import { LateWrites } from './late-writes.ts';
 import { LeaderConnection } from './leader-connection.ts';
 import type { LocalReads } from './local-reads.ts';
 import { OwnResults } from './own-results.ts';
@@ -64,6 +65,8 @@ const LEADS_ELSEWHERE: ReadonlySet<string> = new Set(['REDIRECT', 'MOVED', 'CLUS
  * more is sent until everything in flight is answered, and a command fails instead of being retried
  * if a later one of its client may have had an effect.
  *
+ * A write that fails with an unknown outcome may go on in `LateWrites`.
+ *
  * `OwnResults` may answer a request at any time. The forwarder drops it when it comes across it next.
  */
 export class Forwarder {
@@ -76,6 +79,7 @@ export class Forwarder {
   private readonly proposals: Proposals;
   private readonly reads: LocalReads;
   private readonly sessions: ForwardingSessions;
+  private readonly late: LateWrites;
   /** Requests that have to be sent, oldest first. */
   private waiting = new Queue<Request>();
   private readonly held = new HeldRequests();
@@ -96,8 +100,9 @@ export class Forwarder {
 
   constructor(context: ServiceContext, proposals: Proposals, reads: LocalReads) {
     const { options, turns, view } = context;
-    this.sessions = new ForwardingSessions(context);
+    this.sessions = new ForwardingSessions(context, (write) => this.late.add(write));
     this.ownResults = new OwnResults(context, this.sessions);
+    this.late = new LateWrites(context, this.ownResults);
     this.trouble = new ForwardingTrouble(context);
     this.options = options;
     this.machine = context.machine;
@@ -110,11 +115,11 @@ export class Forwarder {
   submit(request: Request): void {
     assert(request.route !== 'redirect', () => 'a request that is redirected was forwarded');
     request.followReads();
-    if (this.waiting.length > 0 || !this.route(request)) this.waiting.push(request);
+    if (this.isWaiting || !this.route(request)) this.waiting.push(request);
   }
 
   get isWaiting(): boolean {
-    return this.waiting.length > 0;
+    return this.waiting.length > 0 || this.late.hasInquiries;
   }
 
   leaderMayHaveChanged(): void {
@@ -144,9 +149,10 @@ export class Forwarder {
     let atMs = Math.min(
       this.waitingDeadlineMs,
       this.connectAtMs,
+      this.late.nextDeadlineMs,
       this.outcomeDeadlineMs(this.ownResults.waitsSinceMs),
     );
-    if (this.waiting.length > 0 && this.retryAtMs !== null) atMs = Math.min(atMs, this.retryAtMs);
+    if (this.isWaiting && this.retryAtMs !== null) atMs = Math.min(atMs, this.retryAtMs);
     if (this.link === null) return atMs;
     const { openDeadlineMs, owedSinceMs } = this.link;
     return Math.min(atMs, openDeadlineMs, this.outcomeDeadlineMs(owedSinceMs), this.doubtEndsMs);
@@ -188,10 +194,12 @@ export class Forwarder {
     this.checkConnection(nowMs);
     if (this.connectAtMs <= nowMs) this.keepConnected(nowMs);
     this.expireWaiting(nowMs);
-    const { ownResults } = this;
+    const { late, ownResults } = this;
     while (this.outcomeDeadlineMs(ownResults.waitsSinceMs) <= nowMs) ownResults.expireOldest();
+    late.expire(nowMs);
+    if (late.hasInquiries) late.inquire((inquiry) => this.route(inquiry));
     for (let head = this.waiting.peek(); head !== undefined; head = this.waiting.peek()) {
-      if (!this.route(head)) return;
+      if (late.hasInquiries || !this.route(head)) return;
       this.waiting.shift();
     }
   }
@@ -277,10 +285,10 @@ export class Forwarder {
   /** Whether the request needs a session slot, without which a retry could take effect twice. */
   private needsSlot(request: Request): boolean {
     if (request.isRead || !request.mayUseSession || request.sessionSlot !== null) return false;
-    // PUBLISH goes without a session, because only then does the leader reply with the number of
-    // receivers.
-    const isPossible = !hasSession(request) && !isPublish(request.record);
-    return isPossible && this.view.clusterLevel >= LEVEL_WITH.followerSessions;
+    const { clusterLevel } = this.view;
+    // An older leader counts the receivers of a PUBLISH only outside a session.
+    if (clusterLevel < LEVEL_WITH.publishInSessions && isPublish(request.record)) return false;
+    return !hasSession(request) && clusterLevel >= LEVEL_WITH.followerSessions;
   }
 
   /** Whether the connection leads to a member that another leader has replaced. */
@@ -413,6 +421,8 @@ export class Forwarder {
   private hold(request: Request, mayHaveRun: boolean): void {
     const mayHaveEffect = mayHaveRun && !request.isRead;
     request.copyWas(mayHaveEffect ? 'lost' : 'refused');
+    if (request.sessionSlot !== null && request.connection.needsOutcome === true)
+      this.held.remove(request.waitingReads());
     if (mayHaveEffect) this.held.refuse(request.connection, true);
     this.held.add(request);
   }

@@ -1,5 +1,4 @@
-import { overtaken } from './own-results.ts';
-import type { Request, Requester } from './request.ts';
+import { overtaken, type Request, type Requester } from './request.ts';
 
 /**
  * The forwarded requests that have to be sent again, oldest first. They wait here until everything in

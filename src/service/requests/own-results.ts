@@ -1,18 +1,12 @@
 import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
 import { INDEX_ZERO } from '../../base/ids.ts';
 import type { Reply } from '../../base/reply.ts';
-import { timeOf } from '../../kv/commands/command.ts';
+import { isPublish, timeOf } from '../../kv/commands/command.ts';
 import { roughReplyBytes } from '../../kv/commands/reply-size.ts';
 import { clusterErrorCode } from '../../protocol/cluster-error.ts';
-import { tryAgain } from '../../protocol/errors.ts';
 import type { ServiceContext } from '../service-context.ts';
-import { ELSEWHERE, type Request } from './request.ts';
+import { ELSEWHERE, overtaken, type Request } from './request.ts';
 import type { ForwardingSessions } from './session-slot.ts';
-
-/** The reply to a command that can't be retried without changing the order of its client's commands. */
-export const overtaken = tryAgain(
-  'this had to be sent again, but later commands of this connection came first',
-);
 
 interface AwaitedWrite {
   /** The leader's reply, for the case that this node doesn't apply the write in time. */
@@ -56,7 +50,8 @@ export class OwnResults {
     this.current = write;
     if (write === null || write.readBefore === null) return;
     // After a retry, an earlier copy of the write may be in the state already.
-    if (write.isDoubtful || write.index !== INDEX_ZERO) return;
+    if (write.sessionSlot!.result !== null) return;
+    if (write.isDoubtful && write.arrivedMs <= this.installedAtMs) return;
     const { machine, options } = this.context;
     const timeMs = Math.max(machine.clockMs, timeOf(record, ENTRY_HEADER_BYTES));
     // The latest reads come first, because the leader answers the others from an earlier state. More
@@ -80,13 +75,16 @@ export class OwnResults {
     const reads = this.reads.splice(0);
     if (clusterErrorCode(reply) !== '') return;
     for (const one of reads) one.read.answer(one.reply);
-    if (write.index !== INDEX_ZERO) {
-      // This node has become the leader and appended a copy, so `Proposals` answers the request.
+    const awaited = this.awaited.get(write);
+    // Only the leader knows how many of its subscribers have got a message.
+    const needsCount = !write.isDoubtful && isPublish(write.record);
+    // If this node has become the leader and appended a copy, `Proposals` answers the request.
+    if (awaited === undefined && (needsCount || write.index !== INDEX_ZERO)) {
       write.sessionSlot!.result ??= reply;
       return;
     }
     write.connection.lastIndex = ELSEWHERE;
-    this.end(write, reply);
+    this.end(write, needsCount ? awaited!.leaderReply : reply);
   }
 
   /** Called when a snapshot has replaced the state, and may have skipped pending writes. */
@@ -97,6 +95,7 @@ export class OwnResults {
   /** Takes over a write that the leader has applied. */
   await(write: Request, leaderReply: Reply, reads: readonly Request[]): void {
     this.awaited.set(write, { leaderReply, reads, sinceMs: this.context.options.clock.now() });
+    if (write.sessionSlot!.result !== null) this.end(write, leaderReply);
   }
 
   /** Since when the oldest write has waited without progress; Infinity if none waits. */

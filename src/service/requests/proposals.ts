@@ -2,15 +2,19 @@ import { assert } from '../../base/assert.ts';
 import { ENTRY_HEADER_BYTES, type Entry } from '../../base/entry.ts';
 import type { NodeId } from '../../base/ids.ts';
 import { entryBytesMaxAt } from '../../base/limits.ts';
-import { Queue } from '../../base/queue.ts';
 import type { Reply } from '../../base/reply.ts';
 import type { LogPoint } from '../../base/snapshot.ts';
 import { encodeCommand, sessionOf, userOf } from '../../kv/commands/command.ts';
 import { type ErrorReply, notApplied, tooLong, unknownOutcome } from '../../protocol/errors.ts';
 import type { ReplicaView } from '../../replica/reports/replica-view.ts';
 import type { RequestTiming } from '../options.ts';
-import { deletesOnly, diskLow, levelFell, logFull, noLeader } from './refusals.ts';
+import { ProposalQueue } from './proposal-queue.ts';
+import { deletesOnly, diskLow, levelFell, logFull, noLeader, stillUnknown } from './refusals.ts';
 import { isCancellation, type Request } from './request.ts';
+
+/** Whether this is a write whose client can't be told UNKNOWN, or a read before such a write. */
+const awaitsLateAnswer = ({ connection, index }: Request): boolean =>
+  connection.needsOutcome === true && index <= (connection.lastWriteIndex ?? 0);
 
 /**
  * Appends requests to the log of this leader, and answers each when its entry is applied or
@@ -28,7 +32,7 @@ export class Proposals {
   private hasProgress = false;
   /** When `expire` last found that an entry had been applied. */
   private progressMs = Number.NEGATIVE_INFINITY;
-  private readonly queue = new Queue<Request>();
+  private readonly queue = new ProposalQueue();
   private readonly view: ReplicaView;
   private readonly timing: RequestTiming;
 
@@ -62,7 +66,7 @@ export class Proposals {
     }
     if (typeof index !== 'number') return false;
     const term = log!.raft.status.currentTerm;
-    const last = this.queue.length === 0 ? null : this.queue.at(this.queue.length - 1);
+    const last = this.queue.newest;
     assert(
       last === null || term > last.term || (term === last.term && index > last.index),
       () => `entry (${term}, ${index}) proposed after (${last?.term}, ${last?.index})`,
@@ -149,7 +153,15 @@ export class Proposals {
 
   /** When `expire` has something to do next. */
   get nextDeadlineMs(): number {
-    const oldest = this.queue.peek();
+    return Math.min(this.timelyDeadlineMs, this.lateDeadlineMs);
+  }
+
+  private get lateDeadlineMs(): number {
+    return (this.queue.late.peek()?.arrivedMs ?? Number.POSITIVE_INFINITY) + this.timing.lateWaitMs;
+  }
+
+  private get timelyDeadlineMs(): number {
+    const oldest = this.queue.timely.peek();
     if (oldest === undefined) return Number.POSITIVE_INFINITY;
     const { deposedWaitMs } = this.timing;
     const { deposedAtMs, hopefulUntilMs, leader, leaderFoundAtMs } = this.view;
@@ -173,13 +185,19 @@ export class Proposals {
     if (this.hasProgress) this.progressMs = nowMs;
     this.hasProgress = false;
     const { outcomeWaitMs } = this.timing;
-    while (this.nextDeadlineMs <= nowMs) {
-      const request = this.queue.shift()!;
+    while (this.timelyDeadlineMs <= nowMs) {
+      const request = this.queue.timely.shift()!;
+      if (awaitsLateAnswer(request)) {
+        this.queue.late.push(request);
+        continue;
+      }
       const reason =
         this.lateAtMs(request) <= nowMs
           ? `not committed and applied within ${outcomeWaitMs} ms`
           : `not committed and applied before ${this.view.self.name} stopped leading`;
       request.answer(unknownOutcome(reason));
     }
+    while (this.lateDeadlineMs <= nowMs)
+      this.queue.late.shift()!.answer(stillUnknown(this.timing.lateWaitMs));
   }
 }

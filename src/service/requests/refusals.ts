@@ -6,6 +6,7 @@ import {
   NOTHING_APPLIED,
   needsFeatureLevel,
   tryAgain,
+  unknownOutcome,
 } from '../../protocol/errors.ts';
 import { type NoLeader, noLeaderError } from '../../protocol/no-leader.ts';
 import type { Member } from '../../raft/configuration.ts';
@@ -14,6 +15,10 @@ import type { NodeView } from '../../replica/node-view.ts';
 /** The reply to a request that has waited in vain for room in the leader's log. */
 export const logFull = (waitedMs: number): ErrorReply =>
   tryAgain(`log is full: the disks can't keep up (waited ${waitedMs} ms)`);
+
+/** The reply to a write that has waited in vain for a late answer. */
+export const stillUnknown = (waitedMs: number): ErrorReply =>
+  unknownOutcome(`no leader has decided the outcome within ${waitedMs} ms`);
 
 /** The error code that Redis uses when it can't write to its disk. */
 export const DISK_CODE = 'MISCONF';

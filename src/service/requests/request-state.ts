@@ -13,7 +13,7 @@ import { assert } from '../../base/assert.ts';
  *
  * In the upper row, at most one copy can take effect, so a refusal of that copy is true of the request.
  * In the lower row, an earlier copy may have been applied, so a refusal becomes UNKNOWN. No edge leads
- * back up. Every state leads to `answered`.
+ * back up. Every state leads to `answered`. A forwarded write may pass through `late` on that way.
  */
 export type RequestState =
   /** No copy has had an effect, and none is on its way. */
@@ -26,6 +26,8 @@ export type RequestState =
   | 'doubtful'
   | 'resent'
   | 'reappended'
+  /** No further copy is made, and the node asks for the outcome (late-writes.ts). */
+  | 'late'
   | 'answered';
 
 /** What can happen to the latest copy. A `refused` one certainly had no effect; a `lost` one may have. */
@@ -46,4 +48,4 @@ export function stateAfter(state: RequestState, event: CopyEvent): RequestState 
 
 /** Whether an earlier copy may have been applied, whatever happens to the latest one. */
 export const isInDoubt = (state: RequestState): boolean =>
-  state === 'doubtful' || state === 'resent' || state === 'reappended';
+  state === 'doubtful' || state === 'resent' || state === 'reappended' || state === 'late';

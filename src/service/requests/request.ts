@@ -1,13 +1,15 @@
 import { assert } from '../../base/assert.ts';
 import { INDEX_ZERO, type Index, index, TERM_ZERO, type Term } from '../../base/ids.ts';
-import type { Reply } from '../../base/reply.ts';
+import { error, type Reply } from '../../base/reply.ts';
 import { isCancelled } from '../../kv/commands/once.ts';
 import type { Address } from '../../platform/network.ts';
 import { clusterErrorCode } from '../../protocol/cluster-error.ts';
 import { type CommandSpec, commandSlot } from '../../protocol/commands/command-table.ts';
 import {
+  clusterDown,
   type ErrorReply,
   NOT_APPLIED_CODES,
+  NOTHING_APPLIED,
   reasonIn,
   tryAgain,
   unknownOutcome,
@@ -63,8 +65,16 @@ const withDoubt = (reply: Reply): Reply =>
  *  if the reply to that copy was lost. */
 const cancelledInSlot = tryAgain('the disks were almost full when this arrived');
 
+/** The reply to a write that an inquiry has cancelled (late-writes.ts). */
+const neverCommitted = error(`NOTAPPLIED no leader has committed this in time${NOTHING_APPLIED}`);
+
 /** The reply to a request that was withdrawn before any copy could take effect. */
 export const withdrawn: ErrorReply = tryAgain('an earlier command of this connection was refused');
+
+/** The reply to a command that can't be retried without changing the order of its client's commands. */
+export const overtaken = tryAgain(
+  'this had to be sent again, but later commands of this connection came first',
+);
 
 /** Whether the session says that the command was not applied, and never will be. */
 export const isCancellation = (reply: Reply): boolean =>
@@ -83,11 +93,15 @@ export interface Requester {
   /** The index of the last command that this node has appended for the client; 0: none; ELSEWHERE:
    *  the last one was forwarded. */
   lastIndex: Index;
+  /** The index of the last write that this node has appended for the client. */
+  lastWriteIndex?: Index;
   /** The number of the client's unanswered requests: those that go through the log, and reads without an
    *  entry. */
   readonly counts: { entries: number; reads: number };
   /** The client's latest command on a forwarding route, if that is an unanswered plain read. */
   lastRead?: Request | null;
+  /** The client can't be told UNKNOWN, so its writes wait longer for their outcome. */
+  readonly needsOutcome?: boolean | undefined;
   /** Only a client that has sent CLIENT CAPA ordered has one. */
   readonly refusalWindow?: RefusalWindow | null;
   /** The reply to a request of a client that follows MOVED: a redirect if that may help, or else the
@@ -221,6 +235,7 @@ class MutableRequest implements PipelinedCommand {
     this.index = index;
     this.term = term;
     this.connection.lastIndex = index;
+    if (!this.isRead) this.connection.lastWriteIndex = index;
   }
 
   replaceRecord(record: Uint8Array): void {
@@ -287,13 +302,31 @@ class MutableRequest implements PipelinedCommand {
     return reads;
   }
 
-  /** Ends the request with the reply to its latest copy. Must be called exactly once. */
+  /** The reads that wait for the outcome of this write in doubt, to run just before it (own-results.ts).
+   *  They aren't refused at once, because go-redis would then send its whole pipeline again. */
+  waitingReads(): readonly Request[] {
+    return this.isDoubtful
+      ? this.unansweredReads().filter(({ index }) => index === INDEX_ZERO)
+      : [];
+  }
+
+  /** Ends the request with the reply to its latest copy, or passes it on to `LateWrites`. Either way, the
+   *  caller is done with it. */
   answer(given: Reply): void {
     if (this.isAnswered) {
       this.connection.violated('a request was answered twice');
       return;
     }
-    const outcome = this.outcomeOf(given);
+    let outcome = this.outcomeOf(given);
+    if (outcome.kind === 'error' && this.cannotTell(outcome)) {
+      if (this.isRead) outcome = clusterDown(reasonIn(outcome.text));
+      else if (this.mayInquire) {
+        this.state = 'late';
+        this.sessionSlot!.onLate(this);
+        return;
+      }
+    }
+    if (this.readBefore !== null) for (const read of this.waitingReads()) read.answer(overtaken);
     this.state = 'answered';
     this.sessionSlot?.end();
     this.readBefore = null;
@@ -304,9 +337,20 @@ class MutableRequest implements PipelinedCommand {
     if (this.trace === null || !this.trace.answered(this, reply)) this.finish(reply);
   }
 
+  private cannotTell(outcome: ErrorReply): boolean {
+    return clusterErrorCode(outcome) === 'UNKNOWN' && this.connection.needsOutcome === true;
+  }
+
+  /** Whether the session knows the outcome, and wasn't asked yet. A write that is merely `appended` has
+   *  entered the log without its slot. */
+  private get mayInquire(): boolean {
+    return this.sessionSlot !== null && this.state !== 'appended' && this.state !== 'late';
+  }
+
   /** The reply for the client, given the reply to the latest copy and what earlier copies may have
    *  done. */
   private outcomeOf(reply: Reply): Reply {
+    if (this.state === 'late' && isCancellation(reply)) return neverCommitted;
     const known = this.sessionSlot?.result ?? null;
     if (known !== null && clusterErrorCode(reply) !== '') return known;
     // A cancellation in this node's session becomes TRYAGAIN. The client knows nothing of that session,

@@ -25,6 +25,8 @@ import type { Request } from './request.ts';
  *  session for this long. */
 const CROWDED_MS = 1000;
 
+type OnLate = (write: Request) => void;
+
 const nameOf = (id: string, sequence: number): string => `${id} ${sequence}`;
 
 /**
@@ -38,18 +40,21 @@ export class SessionSlot {
   /** The sequence number up to which the latest copy of this write has acknowledged replies, so that the
    *  cluster may forget them. */
   private acknowledged = 0;
-  /** The reply of an earlier copy, if this node applies it after it has appended another as the leader.
-   *  The session may not have stored it. */
+  /** This node's own result, if the write still waits for another reply (own-results.ts). The session may
+   *  not have stored it. */
   result: Reply | null = null;
   /** Identifies the write among those of all sessions. */
   readonly name: string;
+  /** Takes over the write if it needs a late answer. */
+  readonly onLate: OnLate;
   private readonly pending: Map<string, Request>;
 
   /**
    * Takes the next sequence number.
    * @param pending loses the slot's name when the slot ends
    */
-  constructor(session: Session, pending = new Map<string, Request>()) {
+  constructor(session: Session, pending: Map<string, Request>, onLate: OnLate) {
+    this.onLate = onLate;
     this.session = session;
     this.sequence = session.begin();
     this.name = nameOf(session.id, this.sequence);
@@ -106,7 +111,7 @@ export class SessionSlot {
     return encodeCommand(command, undefined, level, this.inRecord, user, scope);
   }
 
-  private get inRecord(): CommandSession {
+  get inRecord(): CommandSession {
     const { sequence, session } = this;
     return { id: parseSessionId(session.id)!, sequence, acknowledged: session.acknowledged };
   }
@@ -145,8 +150,10 @@ export class ForwardingSessions {
   /** Whether the current sessions have followers' ids (kv/sessions/follower-sessions.ts). */
   private hasFollowerIds = false;
   private crowdedUntilMs = 0;
+  private readonly onLate: OnLate;
 
-  constructor(context: ServiceContext) {
+  constructor(context: ServiceContext, onLate: OnLate) {
+    this.onLate = onLate;
     this.context = context;
   }
 
@@ -159,7 +166,7 @@ export class ForwardingSessions {
     if (session === null) return true;
     if (session.unacknowledged >= followerWritesMax(this.context.options.limits.sessions))
       return false;
-    const slot = new SessionSlot(session, this.pending);
+    const slot = new SessionSlot(session, this.pending, this.onLate);
     request.joinSession(slot);
     this.pending.set(slot.name, request);
     return true;

@@ -33,8 +33,10 @@ export type Answer =
   /** No further command runs, and the connection ends in place of the error. If a later command has
    *  already run, the error becomes LOADING, so that its reply can follow. */
   | 'close'
-  /** The connection ends, even if later commands have run: no error of Redis says "perhaps applied". */
-  | 'closeAtOnce';
+  /** No error of Redis says "perhaps applied", so a read is refused, and a write waits for its outcome
+   *  (requests/proposals.ts, late-writes.ts). If it finds none, the connection ends, even if later
+   *  commands have run. */
+  | 'waitThenClose';
 
 const row = (
   cluster: Answer,
@@ -60,7 +62,7 @@ export const UNSERVED = {
   /** Any other TRYAGAIN. */
   overloaded: row('error', 'loading', 'close'),
   /** UNKNOWN: the command may have been applied. */
-  unknown: row('error', 'closeAtOnce', 'closeAtOnce'),
+  unknown: row('error', 'waitThenClose', 'waitThenClose'),
 } as const;
 
 const SETS_UP: ReadonlySet<string> = new Set(['auth', 'hello', 'select']);

@@ -1,5 +1,5 @@
 import { byteString, bytesOf } from '../../base/bytes.ts';
-import type { Index } from '../../base/ids.ts';
+import { INDEX_ZERO, type Index } from '../../base/ids.ts';
 import { unpack } from '../../base/packed-reply.ts';
 import { integer, NULL, NULL_ARRAY, type Reply } from '../../base/reply.ts';
 import { keyPlaces } from '../../kv/commands/command-info.ts';
@@ -106,6 +106,7 @@ export class WaitingCommand implements Deferred, Requester {
   command: BlockingCommand;
   /** The wait queues that this command has joined. `WaitingCommands` sets them. */
   queues: readonly WaitQueue[] = [];
+  lastWriteIndex: Index = INDEX_ZERO;
   /** The `$` arguments whose IDs aren't known yet. */
   private lastIds: readonly LastId[];
   /** The attempt in flight; null if there is none. */
@@ -314,6 +315,10 @@ export class WaitingCommand implements Deferred, Requester {
 
   get origin(): Requester['origin'] {
     return this.client.requester.origin;
+  }
+
+  get needsOutcome(): Requester['needsOutcome'] {
+    return this.client.requester.needsOutcome;
   }
 
   get counts(): Requester['counts'] {

@@ -19,6 +19,14 @@ export const FAULTS: Readonly<Record<string, (site: Site, hold: Hold) => Promise
     await cluster.start('n1');
   },
 
+  async transfer({ cluster }, hold) {
+    for (const name of ['n2', 'n3', 'n1', 'n2']) {
+      await cluster.makeLeader(name);
+      await sleep(500);
+    }
+    await hold(0);
+  },
+
   async 'rolling restart'(site, hold) {
     const { cluster } = site;
     site.loadsSlowly.add('n1');
@@ -46,9 +54,19 @@ export const FAULTS: Readonly<Record<string, (site: Site, hold: Hold) => Promise
     }
   },
 
+  // Longer than a node waits for an ordinary reply, and shorter than it waits for a late one.
+  async 'short stall'({ cluster }, hold) {
+    for (const name of ['n2', 'n3']) cluster.freeze(name);
+    await hold(0);
+    for (const name of ['n2', 'n3']) cluster.thaw(name);
+  },
+
   async 'no majority'({ cluster }, hold) {
     await Promise.all([cluster.kill('n2'), cluster.kill('n3')]);
     await hold(10_000);
     await cluster.startAll();
   },
 };
+
+/** The faults in which the clients' own node dies or freezes, so that they may send a write again. */
+export const LOSES_REPLIES: ReadonlySet<string> = new Set(['killed leader', 'frozen leader']);

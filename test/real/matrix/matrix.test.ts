@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
+import { defaultRequestTiming } from '../../../src/service/options.ts';
 import { amount } from '../../amount.ts';
 import { DKVS } from '../program.ts';
 import { buildRelease, RELEASES } from '../upgrade-build.ts';
-import { FAULTS } from './faults.ts';
+import { FAULTS, LOSES_REPLIES } from './faults.ts';
 import { type Cell, describeCell, type Suffer, withMode } from './matrix.ts';
 import { TRIALS, verdictOf } from './rates.ts';
 import { documentedRows, isWorse, missingClients, missingGoRedis } from './rows.ts';
@@ -19,13 +20,23 @@ const rows = documentedRows().filter(({ client }) => client !== 'go-redis' || !m
 const QUEUES = /^(BullMQ|Celery|RQ|Sidekiq)$/;
 /** The clients that never send a write twice, by docs/from-redis/clients.md. */
 const SEND_ONCE = /^(dkvs|redis-cli) |^node-redis (?!sentinel)|^redis-py (standalone|sentinel)/;
+/** The clients that resend a write after a timeout of their own. */
+const TIMEOUTS_MS: Readonly<Record<string, number>> = {
+  'go-redis': 3000,
+  'redis-rb': 5000,
+  Sidekiq: 5000,
+};
 const ONLY_OF_DKVS = /CLUSTERDOWN|TRYAGAIN|NOTAPPLIED|UNKNOWN|MOVED|REDIRECT/;
 
 function faultsOf(cell: Cell): readonly string[] {
   const { client, mode, promised } = cell.row;
   const errors = Object.keys(cell.errors).join('\n');
   const isSingle = (mode === 'standalone' || mode === 'sentinel') && client !== 'dkvs';
+  const patienceMs = TIMEOUTS_MS[client] ?? defaultRequestTiming.lateWaitMs;
+  const hasCause = LOSES_REPLIES.has(cell.fault) || cell.quickestWrongMs >= patienceMs;
   const checks = {
+    'a write was doubled or falsely refused without a cause that the manual names':
+      isSingle && !hasCause,
     [`the manual says: ${promised[cell.fault]}`]: isWorse(cell.outcome, promised[cell.fault]!),
     // A job can be lost while it is handed to a worker, as with Redis.
     'it has lost a write': cell.lost > 0 && !QUEUES.test(client),

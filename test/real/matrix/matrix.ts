@@ -163,8 +163,10 @@ export async function withMode(
   }
 }
 
-export function describeCell({ doubled, errors, fault, lost, outcome, parts, row }: Cell): string {
-  const figures = `${JSON.stringify(parts)}, ${lost} lost, ${doubled} doubled`;
+export function describeCell(cell: Cell): string {
+  const { doubled, errors, falselyRefused, fault, lost, outcome, parts, row, unservedMs } = cell;
+  const counts = `${lost} lost, ${doubled} doubled, ${falselyRefused} falsely refused`;
+  const figures = `${JSON.stringify(parts)}, ${counts}, served within ${Math.round(unservedMs)} ms`;
   const seen = Object.entries(errors).map(([error, count]) => `\n    ${count} × ${error}`);
   return `${row.mode}, ${row.client}, ${fault}: ${outcome} ${figures}${seen.join('')}`;
 }

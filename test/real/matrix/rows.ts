@@ -36,8 +36,9 @@ export function documentedRows(): readonly Row[] {
     .trim()
     .split('\n')
     .map((line) => line.replace(/[`*]/g, '').slice(2, -2).split(' | '));
+  const columnOf = (fault: string) => header!.findIndex((cell) => cell.split(', ').includes(fault));
   return lines.flatMap((cells) => {
-    const outcomes = Object.keys(FAULTS).map((fault) => [fault, cells[header!.indexOf(fault)]]);
+    const outcomes = Object.keys(FAULTS).map((fault) => [fault, cells[columnOf(fault)]]);
     const row = { mode: cells[0] as FollowerMode, promised: Object.fromEntries(outcomes) };
     return cells[1]!.split(', ').map((client) => ({ ...row, client }));
   });
@@ -67,7 +68,9 @@ export function startUser({ client, mode }: Row, { directory, ports }: Site): Us
   if (client in QUEUES) return new Queue(client as QueueName, directory);
   const command: Command = [...PROGRAMS[client]!, KINDS[mode], ...ports.map(String)];
   const subscriber = client === 'redis-cli' ? [] : (['subscriber'] as const);
-  return new Counter(command, directory, ['old', 'new', ...subscriber]);
+  const isSimple = KINDS[mode] === 'cluster' || client === 'redis-cli' || client === 'dkvs';
+  const forms = isSimple ? ['single'] : ['single', 'multi', 'pipeline'];
+  return new Counter(command, directory, ['old', 'new', ...subscriber], forms);
 }
 
 /** As `missingTool`, for all programs of the matrix but go-redis. */

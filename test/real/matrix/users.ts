@@ -17,6 +17,18 @@ export interface Account {
   readonly lost: number;
   /** Increments or jobs with more than one effect. */
   readonly doubled: number;
+  /** Increments with an effect, although their error says that nothing was applied. */
+  readonly falselyRefused: number;
+  /** How long the quickest doubled or falsely refused attempt took; Infinity if there is none. */
+  readonly quickestWrongMs: number;
+  /** The longest time from an attempt of the long-lived client until it was served again. */
+  readonly unservedMs: number;
+}
+
+interface Attempt {
+  readonly beganMs: number;
+  tookMs: number | null;
+  outcome: 'acknowledged' | 'refused' | 'unknown';
 }
 
 let lastNumber = 0;
@@ -28,8 +40,10 @@ export const nextNumber = (): number => ++lastNumber;
 export abstract class User {
   /** For each part, the number of its latest attempt that has succeeded. */
   readonly served = new Map<Part, number>();
-  /** The attempts since the last account, and whether each was acknowledged. */
-  protected readonly attempts = new Map<number, boolean>();
+  /** The attempts since the last account. */
+  private readonly attempts = new Map<number, Attempt>();
+  private unservedSinceMs: number | null = null;
+  private unservedMs = 0;
   private errors: Record<string, number> = {};
 
   abstract readonly parts: readonly Part[];
@@ -53,18 +67,27 @@ export abstract class User {
   protected abstract effectsOf(attempts: readonly number[], client: Client): Promise<number[]>;
   abstract close(): Promise<void>;
 
-  protected begin(): number {
+  protected begin(part: Part): number {
+    const beganMs = performance.now();
+    if (part === 'old') this.unservedSinceMs ??= beganMs;
     const attempt = nextNumber();
-    this.attempts.set(attempt, false);
+    this.attempts.set(attempt, { beganMs, tookMs: null, outcome: 'unknown' });
     return attempt;
   }
 
   protected succeeded(part: Part, attempt: number): void {
-    this.served.set(part, Math.max(attempt, this.served.get(part) ?? 0));
+    if (attempt <= (this.served.get(part) ?? 0)) return;
+    this.served.set(part, attempt);
+    if (part !== 'old' || this.unservedSinceMs === null) return;
+    this.unservedMs = Math.max(this.unservedMs, performance.now() - this.unservedSinceMs);
+    this.unservedSinceMs = null;
   }
 
-  protected acknowledged(attempt: number): void {
-    if (this.attempts.has(attempt)) this.attempts.set(attempt, true);
+  protected ended(number: number, outcome: Attempt['outcome']): void {
+    const attempt = this.attempts.get(number);
+    if (attempt === undefined || attempt.tookMs !== null) return;
+    attempt.outcome = outcome;
+    attempt.tookMs = performance.now() - attempt.beganMs;
   }
 
   protected failed(part: Part, text: string): void {
@@ -73,15 +96,29 @@ export abstract class User {
   }
 
   async account(client: Client, hasFailed: boolean): Promise<Account> {
-    const { errors, program } = this;
+    const { errors, program, unservedMs } = this;
+    this.unservedMs = 0;
     if (hasFailed) errors[lastLines('it printed last', program.output)] = 1;
     const attempts = [...this.attempts];
     this.attempts.clear();
     this.errors = {};
     const numbers = attempts.map(([attempt]) => attempt);
     const effects = await this.effectsOf(numbers, client);
-    const lost = attempts.filter(([, isDone], at) => isDone && effects[at] === 0).length;
-    return { errors, lost, doubled: effects.filter((count) => count > 1).length };
+    const all = attempts.map(([, attempt], at) => ({ ...attempt, effects: effects[at]! }));
+    const lost = all.filter((one) => one.outcome === 'acknowledged' && one.effects === 0);
+    const doubled = all.filter((one) => one.effects > 1);
+    const refused = all.filter((one) => one.outcome === 'refused' && one.effects > 0);
+    const times = [...doubled, ...refused].map(
+      (one) => one.tookMs ?? performance.now() - one.beganMs,
+    );
+    return {
+      errors,
+      lost: lost.length,
+      doubled: doubled.length,
+      falselyRefused: refused.length,
+      quickestWrongMs: Math.min(...times),
+      unservedMs,
+    };
   }
 }
 
@@ -92,17 +129,21 @@ const eachLine = (program: Program, take: (words: string[]) => void) =>
 const NEW_CLIENT_EVERY_MS = 2000;
 
 /**
- * A program of clients/. For a line `old KEY` or `new KEY`, it increments the key once, and prints
- * `done KEY` or `failed KEY ERROR`. It prints `heard MESSAGE` for each message on the channel `news`.
+ * A program of clients/. For a line `old KEY FORM` or `new KEY FORM`, it increments the key once, and
+ * prints `done KEY` or `failed KEY ERROR`. It prints `heard MESSAGE` for each message on the channel
+ * `news`. With the form `multi` or `pipeline`, it sends GET, PUBLISH and INCR in that way.
  */
 export class Counter extends User {
   readonly parts: readonly Part[];
   protected readonly program: Program;
   private readonly pending = new Map<number, Part>();
+  private readonly forms: readonly string[];
+  private sent = 0;
   private newAtMs = 0;
 
-  constructor(command: Command, cwd: string, parts: readonly Part[]) {
+  constructor(command: Command, cwd: string, parts: readonly Part[], forms: readonly string[]) {
     super();
+    this.forms = forms;
     this.parts = parts;
     this.program = startInGroup(command, cwd);
     eachLine(this.program, ([word, key, ...error]) => {
@@ -111,9 +152,12 @@ export class Counter extends User {
       const part = this.pending.get(attempt);
       if (part === undefined) return;
       this.pending.delete(attempt);
-      if (word === 'failed') this.failed(part, error.join(' '));
-      else {
-        this.acknowledged(attempt);
+      const text = error.join(' ');
+      if (word === 'failed') {
+        this.failed(part, text);
+        this.ended(attempt, text.includes('nothing was applied') ? 'refused' : 'unknown');
+      } else {
+        this.ended(attempt, 'acknowledged');
         this.succeeded(part, attempt);
       }
     });
@@ -129,9 +173,10 @@ export class Counter extends User {
   }
 
   private send(part: Part): void {
-    const attempt = this.begin();
+    const attempt = this.begin(part);
     this.pending.set(attempt, part);
-    this.program.process.stdin!.write(`${part} ${attempt}\n`);
+    const form = this.forms[this.sent++ % this.forms.length];
+    this.program.process.stdin!.write(`${part} ${attempt} ${form}\n`);
   }
 
   protected async effectsOf(attempts: readonly number[], client: Client): Promise<number[]> {
@@ -188,7 +233,7 @@ export class Queue extends User {
   }
 
   private add(part: Part): void {
-    const job = this.begin();
+    const job = this.begin(part);
     const producer = this.producers.get(part) ?? this.startProducer(part);
     this.jobs.set(job, part);
     this.addedAtMs.set(part, Infinity);
@@ -201,7 +246,7 @@ export class Queue extends User {
     this.producers.set(part, producer);
     eachLine(producer, ([word, job]) => {
       if (word !== 'done') return;
-      this.acknowledged(Number(job));
+      this.ended(Number(job), 'acknowledged');
       this.addedAtMs.set(part, performance.now());
       if (part === 'old') return;
       this.producers.delete(part);

@@ -321,7 +321,7 @@ describe('a forwarder', () => {
       write.replaceRecord(
         encodeCommand({ kind: 'incrby', key: bytesOf('n'), delta: 1 }, undefined, 7),
       );
-      write.joinSession(new SessionSlot(new Session(id, 0)));
+      write.joinSession(new SessionSlot(new Session(id, 0), new Map(), () => {}));
       write.copyWas('forwarded');
       write.copyWas(name === 'b' ? 'lost' : 'refused');
       return write;

@@ -107,8 +107,9 @@ describe('a follower that applies a write that it has forwarded', () => {
     const harness = new RequestHarness();
     const [, write] = harness.forward('GET a', 'INCR a');
     write!.copyWas('lost');
+    harness.router.forwarder.ownResults.installed();
     harness.apply(harness.copyOf(write!));
-    harness.expectAnswers('INCR a: 1');
+    harness.expectAnswers('GET a: TRYAGAIN', 'INCR a: 1');
   });
 
   test('answers no read that it has appended to its own log meanwhile', () => {

@@ -17,7 +17,7 @@ function inSession(settings: Partial<NodeOptions> = {}): RequestHarness {
 }
 
 describe("a follower's session", () => {
-  test('numbers the writes of all clients, but not reads, PUBLISH or wrapped commands', () => {
+  test('numbers the writes of all clients, but not reads or wrapped commands', () => {
     const harness = inSession();
     for (const command of ['INCR b', 'GET b', 'PUBLISH c x', 'INCR c']) {
       harness.submit(command, harness.newClient());
@@ -27,8 +27,8 @@ describe("a follower's session", () => {
     harness.expectSent(
       'ONCE S1 2 ACK 1 INCR b',
       'GET b',
-      'PUBLISH c x',
-      'ONCE S1 3 ACK 1 INCR c',
+      'ONCE S1 3 ACK 1 PUBLISH c x',
+      'ONCE S1 4 ACK 1 INCR c',
       'EXPLAIN INCR d',
     );
   });

@@ -24,7 +24,7 @@ describe('with --follower sentinel, a connection', () => {
     { lines: ['CLUSTER SLOTS', 'PING'], replies: [] },
   ];
   for (const role of ['leader', 'follower'] as const) {
-    test(`to a ${role} without a majority ends within 2 s, after the earlier replies`, () => {
+    test(`to a ${role} without a majority ends in time, after the earlier replies`, () => {
       const { world, leader, followers } = started(2);
       const node = role === 'leader' ? leader : followers[0];
       const idle = clientAfter(world, node);
@@ -32,11 +32,15 @@ describe('with --follower sentinel, a connection', () => {
       waiting.send('BRPOP', 'q', '0');
       world.run(50);
       cutOff(world, node);
-      // The first round finds the node in its old role, and the second without a leader.
+      // The first round finds the node in its old role, so its writes are in doubt. The second finds it
+      // without a leader.
       for (const round of [pipelines.slice(0, -1), pipelines]) {
         const clients = round.map(() => clientAfter(world, node));
         for (const [i, { lines }] of round.entries()) clients[i]!.raw(encoded(lines));
-        world.until(() => clients.every(({ closed }) => closed), 2000);
+        world.until(
+          () => clients.every(({ closed }) => closed),
+          round === pipelines ? 2000 : 10_010,
+        );
         assert.deepEqual(
           clients.map(shown),
           round.map(({ replies }) => replies),

@@ -1,4 +1,6 @@
+import { concatBytes } from '../../../src/base/bytes.ts';
 import type { Limits } from '../../../src/base/limits.ts';
+import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { type Node, type SimClient, show, smallLimits, World } from '../../replica/world.ts';
 
 export interface Started {
@@ -40,3 +42,8 @@ export function cutOff(world: World, node: Node): void {
     if (other !== node) world.network.cut(node.member.host, other.member.host);
   }
 }
+
+export const pipeline = (client: SimClient, ...lines: readonly string[]) =>
+  client.raw(concatBytes(lines.map((line) => encodeRequest(line.split(' ')))));
+
+export const codes = (client: SimClient) => shown(client).map((reply) => reply.split(' ')[0]);

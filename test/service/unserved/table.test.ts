@@ -1,19 +1,14 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { concatBytes } from '../../../src/base/bytes.ts';
-import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import type { FollowerMode } from '../../../src/service/options.ts';
 import { type Answer, UNSERVED } from '../../../src/service/unserved/table.ts';
 import { slow } from '../../amount.ts';
 import { type Node, type SimClient, smallLimits, World } from '../../replica/world.ts';
 import { page } from '../../structure/documents.ts';
-import { clientAfter, cutOff, shown, started } from '../sentinel/cluster.ts';
+import { clientAfter, codes, cutOff, pipeline, shown, started } from '../sentinel/cluster.ts';
 
 const inMode = (mode: FollowerMode, limits = smallLimits) =>
   started(1, (world) => (world.follower = mode), limits);
-const pipeline = (client: SimClient, ...lines: readonly string[]) =>
-  client.raw(concatBytes(lines.map((line) => encodeRequest(line.split(' ')))));
-const codes = (client: SimClient) => shown(client).map((reply) => reply.split(' ')[0]);
 
 it('the manual has the table of the code', () => {
   const words: Record<Answer, string | null> = {
@@ -22,7 +17,7 @@ it('the manual has the table of the code', () => {
     loading: 'LOADING',
     loadingThenClose: 'LOADING, then close',
     close: 'close',
-    closeAtOnce: 'close at once',
+    waitThenClose: 'late answer',
   };
   const [table] = /^\| the node \|.*?\n\n/ms.exec(page('docs/reference/errors.md').text)!;
   const rows = table.replaceAll('`', '').trim().split('\n').slice(2);
@@ -145,15 +140,6 @@ describe('a client that reconnects for each MOVED', () => {
 
 describe('a client of a single Redis', () => {
   for (const mode of ['standalone', 'sentinel'] as const) {
-    it(`is disconnected at an unknown outcome with --follower ${mode}`, () => {
-      const { world, leader } = inMode(mode);
-      const client = clientAfter(world, leader);
-      cutOff(world, leader);
-      pipeline(client, 'PING', 'INCR n', 'PING');
-      world.until(() => client.closed, 2000);
-      assert.deepEqual(shown(client), ['+PONG']);
-    });
-
     it(`gets the reply to a command after a refused one with --follower ${mode}`, () => {
       const { world, followers } = inMode(mode);
       const client = clientAfter(world, followers[0]);

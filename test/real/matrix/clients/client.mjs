@@ -11,6 +11,12 @@ const urls = ports.map((port) => `redis://127.0.0.1:${port}`);
 const ignore = () => {};
 const heard = (message) => console.log(`heard ${message}`);
 
+function pipeline(client, key) {
+  client.get(key).catch(ignore);
+  client.publish('other', key).catch(ignore);
+  return client.incr(key);
+}
+
 async function ioredis() {
   const { Cluster, Redis } = await import('ioredis');
   const client = {
@@ -21,7 +27,9 @@ async function ioredis() {
     [kind]()
     .on('error', ignore);
   return {
-    incr: (key) => client.incr(key),
+    single: (key) => client.incr(key),
+    multi: (key) => client.multi().get(key).publish('other', key).incr(key).exec(),
+    pipeline: (key) => pipeline(client, key),
     subscribe: () => client.on('message', (_, message) => heard(message)).subscribe('news'),
     close: () => client.disconnect(),
   };
@@ -38,7 +46,9 @@ async function nodeRedis() {
     .on('error', ignore);
   await client.connect();
   return {
-    incr: (key) => client.incr(key),
+    single: (key) => client.incr(key),
+    multi: (key) => client.multi().get(key).publish('other', key).incr(key).exec(),
+    pipeline: (key) => pipeline(client, key),
     subscribe: () => client.subscribe('news', heard),
     close: () => client.destroy(),
   };
@@ -48,7 +58,7 @@ async function dkvs() {
   const { connect } = await import('dkvs');
   const db = connect(ports.map((port) => `127.0.0.1:${port}`));
   return {
-    incr: (key) => db.increment(key),
+    single: (key) => db.increment(key),
     subscribe: async () => {
       const messages = await db.subscribe('news');
       void (async () => {
@@ -63,18 +73,18 @@ const open = { ioredis, 'node-redis': nodeRedis, dkvs }[library];
 const [old, subscriber] = await Promise.all([open(), open()]);
 await subscriber.subscribe();
 
-async function run(age, key) {
+async function run(age, key, form) {
   const client = age === 'old' ? old : await open();
   try {
-    await client.incr(key);
+    await client[form](key);
   } finally {
     if (client !== old) await client.close();
   }
 }
 
 for await (const line of createInterface({ input: process.stdin })) {
-  const [age, key] = line.split(' ');
-  run(age, key).then(
+  const [age, key, form] = line.split(' ');
+  run(age, key, form).then(
     () => console.log(`done ${key}`),
     (error) => console.log(`failed ${key} ${String(error).replaceAll('\n', ' ')}`),
   );

@@ -39,9 +39,17 @@ def listen(subscriber):
             time.sleep(0.2)
 
 
-def run(age, key):
+def increment(client, key, form):
+    if form == "single":
+        return client.incr(key)
+    commands = client.pipeline(transaction=form == "multi").get(key).publish("other", key).incr(key)
+    if isinstance(reply := commands.execute(raise_on_error=False)[-1], Exception):
+        raise reply
+
+
+def run(age, key, form):
     try:
-        (old if age == "old" else connect()).incr(key)
+        increment(old if age == "old" else connect(), key, form)
         say(f"done {key}")
     except Exception as error:
         say(f"failed {key} {type(error).__name__}: {error}")

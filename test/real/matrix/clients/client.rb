@@ -26,9 +26,14 @@ rescue Redis::BaseConnectionError
 end
 
 $stdin.each_line do |line|
-  Thread.new(*line.split) do |age, key|
+  Thread.new(*line.split) do |age, key, form|
     client = age == 'old' ? old : Redis.new(options)
-    client.incr(key)
+    commands = proc { |to| [to.get(key), to.publish('other', key), to.incr(key)] }
+    case form
+    when 'multi' then client.multi(&commands)
+    when 'pipeline' then client.pipelined(&commands)
+    else client.incr(key)
+    end
     say.call("done #{key}")
   rescue StandardError => e
     say.call("failed #{key} #{e.class}: #{e.message}")

@@ -27,6 +27,23 @@ func connect() redis.UniversalClient {
 	return redis.NewClient(&redis.Options{Addr: nodes[0]})
 }
 
+func increment(ctx context.Context, client redis.UniversalClient, key, form string) error {
+	if form == "single" {
+		return client.Incr(ctx, key).Err()
+	}
+	commands := client.Pipeline()
+	if form == "multi" {
+		commands = client.TxPipeline()
+	}
+	commands.Get(ctx, key)
+	commands.Publish(ctx, "other", key)
+	reply := commands.Incr(ctx, key)
+	if _, err := commands.Exec(ctx); reply.Val() == 0 && reply.Err() == nil {
+		return err
+	}
+	return reply.Err()
+}
+
 func main() {
 	ctx := context.Background()
 	old := connect()
@@ -42,7 +59,7 @@ func main() {
 				client = connect()
 				defer client.Close()
 			}
-			if err := client.Incr(ctx, words[1]).Err(); err != nil {
+			if err := increment(ctx, client, words[1], words[2]); err != nil {
 				fmt.Println("failed", words[1], err)
 			} else {
 				fmt.Println("done", words[1])
