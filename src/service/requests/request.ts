@@ -317,15 +317,14 @@ class MutableRequest implements PipelinedCommand {
       this.connection.violated('a request was answered twice');
       return;
     }
-    let outcome = this.outcomeOf(given);
-    if (outcome.kind === 'error' && this.cannotTell(outcome)) {
-      if (this.isRead) outcome = clusterDown(reasonIn(outcome.text));
-      else if (this.mayInquire) {
-        this.state = 'late';
-        this.sessionSlot!.onLate(this);
-        return;
-      }
+    const found = this.outcomeOf(given);
+    const cannotTell = found.kind === 'error' && this.cannotTell(found);
+    if (cannotTell && this.mayInquire) {
+      this.state = 'late';
+      this.sessionSlot!.onLate(this);
+      return;
     }
+    const outcome = cannotTell && this.isRead ? clusterDown(reasonIn(found.text)) : found;
     if (this.readBefore !== null) for (const read of this.waitingReads()) read.answer(overtaken);
     this.state = 'answered';
     this.sessionSlot?.end();

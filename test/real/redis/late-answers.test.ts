@@ -26,19 +26,32 @@ test('no write of ioredis is doubled or falsely refused, at a node or behind HAP
   await t.test('while both followers hang', async () => {
     await cluster.makeLeader('n1');
     await site.isWhole();
-    const clients = await Promise.all(ports.map(connect));
+    const writes = [
+      { stored: '1', result: 1, send: (to: Redis, key: string) => to.incr(key) },
+      { stored: 'me', result: 'OK', send: (to: Redis, key: string) => to.set(key, 'me', 'NX') },
+      {
+        stored: '-10',
+        result: [[null, -10]],
+        send: (to: Redis, key: string) => to.multi().decrby(key, 10).exec(),
+      },
+    ].flatMap((write) => ports.map((port) => ({ ...write, port })));
+    const clients = await Promise.all(writes.map(({ port }) => connect(port)));
+    let closed = 0;
+    for (const client of clients) client.on('close', () => closed++);
     for (const name of ['n2', 'n3']) cluster.freeze(name);
-    const replies = clients.flatMap((client, at) => [
-      client.incr(`n${at}`),
-      client.multi().decrby(`balance${at}`, 10).exec(),
-      client.set(`lock${at}`, 'me', 'NX'),
-    ]);
-    const thaw = sleep(6000).then(() => ['n2', 'n3'].map((name) => cluster.thaw(name)));
-    const [results] = await Promise.all([Promise.all(replies), thaw]);
-    assert.deepEqual(
-      results,
-      ports.flatMap(() => [1, [[null, -10]], 'OK']),
-    );
+    const pending = writes.map(({ send }, at) => send(clients[at]!, `key${at}`).catch(String));
+    await sleep(6000);
+    const closedInDoubt = closed;
+    for (const name of ['n2', 'n3']) cluster.thaw(name);
+    const replies = await Promise.all(pending);
+    await site.isWhole();
+    assert.equal(closedInDoubt, 0);
+    // The next leader may or may not have the entries.
+    for (const [at, { result, stored }] of writes.entries()) {
+      const value = await clients[0]!.get(`key${at}`);
+      if (value === null) assert.match(`${replies[at]}`, /LOADING .*nothing was applied$/);
+      else assert.deepEqual([value, replies[at]], [stored, result]);
+    }
   });
 
   await t.test('while the leader of their follower is killed', async () => {
