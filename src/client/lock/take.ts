@@ -87,9 +87,13 @@ async function attempt(
     const seen = poll === undefined ? null : await poll.holder();
     if (seen !== null && !key.isOwn(seen)) return { kind: 'locked', holder: seen };
     const atMs = clock.now();
-    const holder = await key.take();
+    const taking = key.take();
+    // The lock is probably free. Reading the token in the same round trip makes up for the poll.
+    const early = poll === undefined ? null : key.revision();
+    early?.catch(() => {});
+    const holder = await taking;
     if (holder !== null) return { kind: 'locked', holder };
-    const token = await key.revision();
+    const token = (await early) ?? (await key.revision());
     const isInTime = () => clock.now() - atMs < ttlMs * RENEW;
     const isTaken = token !== null && isInTime() && (await key.announce(token)) && isInTime();
     return isTaken ? { token, atMs } : { kind: 'late' };

@@ -202,6 +202,28 @@ describe('clients that wait for a lock', { skip: slow }, () => {
     assert.ok(perTurn < 10, `${perTurn}`);
   });
 
+  it('hand it over among 40 clients as quickly as in version 0.11', async (t) => {
+    const scene = start();
+    const gaps: number[] = [];
+    let releasedAtMs = 0;
+    const compete = async (db: Database) => {
+      for (;;) {
+        await db.withLock('L', { wait: '1h' }, async () => {
+          gaps.push(scene.nowMs - releasedAtMs);
+          await sleep(db, 20);
+          releasedAtMs = scene.nowMs;
+        });
+        await sleep(db, 15);
+      }
+    };
+    watch(times(40, () => compete(scene.connect())));
+    assert.ok(await scene.pass(20_000, () => gaps.length === 160));
+    const meanMs = gaps.slice(10).reduce((a, b) => a + b) / 150;
+    t.diagnostic(`${meanMs} ms on average`);
+    // Version 0.11 takes 4.21 ms.
+    assert.ok(meanMs <= 4.21, `${meanMs} ms`);
+  });
+
   // Version 0.11 takes 93, 135, 235 and 93 ms. The most distant client polls as it did, so its bound
   // allows for the scatter of the random pauses.
   for (const [end, roundTripMs, meanMsMax] of [
