@@ -88,6 +88,8 @@ export class Client {
   private pendingBytes = 0;
   /** The latest write without priority, until it is answered. */
   private lastWrite: Answer | null = null;
+  /** Resolves with the answer of `lastWrite`. */
+  private lastWritten: Promise<unknown> | null = null;
   private readonly hasPatience: boolean;
   /** @internal */
   readonly detailedErrors: boolean;
@@ -268,10 +270,28 @@ export class Client {
     return this.closed;
   }
 
-  /** Whether a command with priority could overtake a write, or a call on this key; without a key,
-   *  on any. @internal */
-  hasPending(key?: string): boolean {
-    return this.lastWrite !== null || this.order.has(key);
+  /** Whether a command with priority could overtake a write, or a call on any key. @internal */
+  get hasPending(): boolean {
+    return this.lastWrite !== null || !this.order.isEmpty;
+  }
+
+  /** Resolves when no call on this key is pending; null if none is. @internal */
+  pendingOn(key: string): Promise<void> | null {
+    return this.order.pendingOn(key);
+  }
+
+  /** Resolves when the latest write without priority has ended; null if it has. @internal */
+  get pendingWrite(): Promise<unknown> | null {
+    return this.lastWritten;
+  }
+
+  /** The size of the pending commands on the wire, roughly. @internal */
+  get backlogBytes(): number {
+    return this.pendingBytes - (PENDING_BYTES - FRAMING_BYTES) * this.pendingCount;
+  }
+
+  private get pendingCount(): number {
+    return this.calls.size + this.order.size + this.blocking.pending.size;
   }
 
   /** Ends the waits of blocking commands. A pop that is just taking an element still returns it.
@@ -308,7 +328,8 @@ export class Client {
     options: OwnCommandOptions = {},
     only: string | Address | null = null,
   ): Promise<Answer> {
-    return new Promise((resolve) => {
+    const { lastWrite } = this;
+    const answered = new Promise<Answer>((resolve) => {
       const { deadlineMs = this.deadlineMs, signal: given, reads = this.reads } = options;
       const signal = checkedSignal(given);
       if (signal?.aborted) throw signal.reason;
@@ -327,12 +348,14 @@ export class Client {
       this.pendingBytes += sizeOf(args);
       if (signal !== undefined && answer.call !== null) this.signals.add(signal, answer.call);
     });
+    if (this.lastWrite !== lastWrite) this.lastWritten = answered;
+    return answered;
   }
 
   /** Called by each `Answer` when its command has ended. @internal */
   answered(answer: Answer): void {
     const { args, call, signal } = answer;
-    if (answer === this.lastWrite) this.lastWrite = null;
+    if (answer === this.lastWrite) this.lastWrite = this.lastWritten = null;
     this.transport.callsChanged?.(-1);
     this.pendingBytes -= sizeOf(args);
     if (signal !== undefined && call !== null) this.signals.remove(signal, call);
@@ -352,8 +375,7 @@ export class Client {
     const isUsual = only === null && deadlineMs === this.deadlineMs;
     const options = isUsual ? this.usual[kind] : this.optionsFor(kind, only, deadlineMs);
     const deadlineAtMs = this.transport.clock.now() + deadlineMs;
-    const pending = this.calls.size + this.order.size + this.blocking.pending.size;
-    const isFull = pending >= this.pendingMax || this.pendingBytes > this.pendingBytesMax;
+    const isFull = this.pendingCount >= this.pendingMax || this.pendingBytes > this.pendingBytesMax;
     if (this.closed || (isFull && !hasPriority)) {
       const reason = this.closed ? 'the client is closed' : 'too many commands are pending';
       this.transport.clock.soon(() => recipient.ended({ kind: 'unavailable', reason }));
@@ -405,6 +427,8 @@ export class Client {
 
 /** The memory that a pending command uses besides its arguments. */
 const PENDING_BYTES = 1024;
+/** What the protocol adds to the arguments of a command, roughly. */
+const FRAMING_BYTES = 64;
 
 const sizeOf = (args: readonly Argument[]): number =>
   args.reduce((sum, { length }) => sum + length, PENDING_BYTES);

@@ -34,6 +34,8 @@ export interface PendingCall {
   readonly mayBeApplied?: boolean | undefined;
   /** Ends the call at once. Its outcome is unknown if a write may have been sent. */
   giveUp(reason: string): void;
+  /** Gives the command priority from now on, if the order of its keys allows that. */
+  hurry?(): void;
 }
 
 /** An `Answer` waits for the outcome of one command. It needs this from the client that sent it. */

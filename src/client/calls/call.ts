@@ -45,9 +45,11 @@ export class Call {
   private timer: Timer | null = null;
   /** How many silent connections this call has given up. */
   private silences = 0;
+  private hasPriority: boolean;
 
   constructor(plan: CallPlan) {
     this.plan = plan;
+    this.hasPriority = plan.options.hasPriority;
     this.search = new NodeSearch(plan);
     this.deadline = plan.transport.clock.timer(plan.deadlineAtMs, () => {
       const { current, search, tries } = this;
@@ -80,6 +82,16 @@ export class Call {
   giveUp(reason: string): void {
     if (this.state.kind === 'ended') return;
     this.finish({ kind: this.mayBeApplied ? 'unknown' : 'unavailable', reason });
+  }
+
+  /** Gives the command priority from now on. */
+  hurry(): void {
+    const { current, hasPriority } = this;
+    this.hasPriority = true;
+    if (hasPriority || current === null) return;
+    const { connection, node } = current;
+    if (node.priority.use() !== null) this.leaveShared(node, connection);
+    else node.priority.open(() => this.leaveShared(node, connection));
   }
 
   private enter(next: CallState): void {
@@ -182,7 +194,7 @@ export class Call {
   }
 
   private connectionTo(node: KnownNode): Connection | null {
-    if (!this.plan.options.hasPriority) return node.connect();
+    if (!this.hasPriority) return node.connect();
     const own = node.priority.use();
     if (own !== null) return own;
     const shared = node.connect();
@@ -318,7 +330,7 @@ export class Call {
       return;
     }
     this.silences++;
-    if (this.plan.options.hasPriority) one.node.retireIfUnheard();
+    if (this.hasPriority) one.node.retireIfUnheard();
     this.conclude(one, { kind: 'lost', reason: "it got the command, but didn't answer in time" });
   }
 

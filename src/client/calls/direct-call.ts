@@ -98,6 +98,11 @@ export class DirectCall extends Attempt {
     this.successor.giveUp(reason);
   }
 
+  hurry(): void {
+    this.successor ??= this.handOver(null);
+    this.successor.hurry();
+  }
+
   /**
    * Hands the command over to a `Call`.
    * @param outcome how this attempt ended; null if it is still pending

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts';
+import { type Settlable, settlable } from '../../base/settlable.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { Address } from '../address.ts';
 import type { ClientRequest, Connection } from '../nodes/connection.ts';
@@ -46,6 +47,8 @@ class KeyQueue {
   /** The nodes that have reported no leader since `answeredAtMs`. The next command may lack the time to
    *  find that out again. */
   leaderless: LeaderlessNodes | null = null;
+  /** Resolved when the last command has ended; null if nothing waits for that. */
+  emptied: Settlable<void> | null = null;
 
   constructor(key: string) {
     this.key = key;
@@ -102,8 +105,12 @@ export class OrderedCall implements Recipient, QueuePosition {
     return this.running?.node ?? null;
   }
 
-  get mayBeApplied(): boolean | undefined {
-    return this.running?.mayBeApplied;
+  get mayBeApplied(): boolean {
+    return this.running?.mayBeApplied ?? false;
+  }
+
+  hurry(): void {
+    if (!this.hasOthers) this.running?.hurry();
   }
 
   /** Ends the call at once. Its outcome is unknown if a write may have been sent. */
@@ -180,9 +187,16 @@ export class KeyOrder {
     return this.waiting.size;
   }
 
-  /** Whether a command on this key is pending; without a key, a command on any key. */
-  has(key?: string): boolean {
-    return key === undefined ? this.queues.size > 0 : this.queues.has(key);
+  get isEmpty(): boolean {
+    return this.queues.size === 0;
+  }
+
+  /** Resolves when no command on this key is pending; null if none is. */
+  pendingOn(key: string): Promise<void> | null {
+    const queue = this.queues.get(key);
+    if (queue === undefined) return null;
+    queue.emptied ??= settlable();
+    return queue.emptied.promise;
   }
 
   /**
@@ -255,7 +269,9 @@ export class KeyOrder {
     else previous.next = next;
     if (next === null) queue.last = previous;
     else next.previous = previous;
-    if (queue.first === null) this.queues.delete(queue.key);
+    if (queue.first !== null) return;
+    this.queues.delete(queue.key);
+    queue.emptied?.resolve();
   }
 
   /** Starts a command if the order of its keys allows it. @returns false if it has to wait */

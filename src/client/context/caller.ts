@@ -20,6 +20,7 @@ import { type PlainReply, plainReply } from './plain-reply.ts';
 import { Releases } from './releases.ts';
 import { isPromise } from './schema.ts';
 import { Timers } from './timers.ts';
+import { UnsentCalls } from './unsent-calls.ts';
 
 /** What a `Database` needs from its host, besides a `Transport`. */
 export interface DatabaseHost {
@@ -69,8 +70,7 @@ export class Caller {
   readonly releases: Releases;
   /** The updates and transactions that wait for each other. */
   readonly writers: KeyedMutex;
-  /** The commands that wait for an asynchronous schema, and those that must not overtake them. */
-  private readonly unsent: KeyedMutex;
+  readonly unsent: UnsentCalls;
   private readonly warnedOf = new Set<string>();
   /** The prefix of the ids that this client creates; empty until the first id is needed. */
   private idPrefix = '';
@@ -85,7 +85,7 @@ export class Caller {
     this.timers = new Timers(client.transport, host);
     this.releases = new Releases(this);
     this.writers = new KeyedMutex(this, UPDATE_MS_MAX);
-    this.unsent = new KeyedMutex(this, timeoutMs);
+    this.unsent = new UnsentCalls(this);
   }
 
   get nowMs(): number {
@@ -114,28 +114,10 @@ export class Caller {
     return answer;
   }
 
-  /** Sends a command of a lease. It never waits for a schema or for `exclusively`. */
+  /** Sends a command of a lease. It never waits for `unsent`. */
   async askDirectly(args: readonly Argument[], options?: OwnCommandOptions): Promise<RespValue> {
     const answer = await this.activity.during('command', () => this.client.ask(args, options));
     return answer.take().value;
-  }
-
-  /**
-   * Lets a task with several commands take the place of one in the order of a key: later calls on that
-   * key are sent after it has ended. So the task itself must use `askDirectly`.
-   */
-  exclusively<T>(
-    key: string,
-    check: Promise<unknown> | undefined,
-    task: () => Promise<T>,
-  ): Promise<T> {
-    check?.catch(() => {});
-    return this.activity.during('command', () =>
-      this.unsent.take([nameOf(key)], async (awaitProgram) => {
-        if (check !== undefined) await awaitProgram(check);
-        return await task();
-      }),
-    );
   }
 
   private async askInOrder(
@@ -147,9 +129,14 @@ export class Caller {
     // command, every argument is treated as a key.
     const name = String(args[0]).toLowerCase();
     const keys = (check === undefined ? args.slice(1) : keysOf(name, args)).map(nameOf);
+    const { nowMs, unsent } = this;
+    if (check === undefined && !keys.some((key) => unsent.has(key)))
+      return await this.client.ask(args, options);
     const copy = { ...options };
-    const { answer } = await this.unsent.take(keys, async (awaitProgram) => {
-      if (check !== undefined) await awaitProgram(check);
+    const { answer } = await unsent.exclusively(keys, check, async () => {
+      for (const sent of unsent.changesOf(keys)) await sent;
+      const leftMs = unsent.timeLeftMs(nowMs, copy.deadlineMs);
+      if (leftMs !== undefined) copy.deadlineMs = leftMs;
       // The next command on these keys may go once this one is sent, without waiting for its reply.
       return { answer: this.client.ask(args, copy) };
     });

@@ -45,6 +45,10 @@ export class KeyedMutex {
     return this.last.size === 0;
   }
 
+  has(key: string): boolean {
+    return this.last.has(key);
+  }
+
   /** Runs `task` after all earlier tasks with one of these keys; at once if there is none. */
   async take<T>(
     keys: readonly string[],

@@ -8,7 +8,7 @@ const PAUSE_MS = 1500;
 /** A lock's key in the cluster. */
 interface Releasable {
   /** @returns false if this client didn't hold the lock */
-  release(): Promise<boolean>;
+  release(deadlineMs?: number): Promise<boolean>;
 }
 
 /**
@@ -39,17 +39,24 @@ export class Releases {
     this.changes = changes;
   }
 
-  /** Runs a release after the changes that were given to `follow` so far. */
-  afterChanges(release: () => Promise<boolean>): Promise<boolean> {
+  /** Settles after the changes that were given to `follow` so far; null if none is pending. */
+  get pendingChanges(): Promise<void> | null {
+    return this.changes;
+  }
+
+  /** Like `release`, after `pendingChanges`. In an outage, they share one timeout. */
+  releaseAfterChanges(key: Releasable): Promise<boolean> {
+    const { nowMs, unsent } = this.caller;
+    const release = () => this.release(key, unsent.timeLeftMs(nowMs));
     return this.changes?.then(release) ?? release();
   }
 
   /** Releases a lock. @returns false if this client didn't hold it @throws the error of the first try */
-  release(key: Releasable): Promise<boolean> {
+  release(key: Releasable, deadlineMs?: number): Promise<boolean> {
     return this.caller.activity.during('lock', async () => {
       this.owed.delete(key);
       try {
-        return await key.release();
+        return await key.release(deadlineMs);
       } catch (error) {
         if (isOutage(error)) this.owed.add(key);
         if (!this.isRetrying) void this.keepRetrying();

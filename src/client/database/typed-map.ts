@@ -250,7 +250,7 @@ export class TypedMap<T, Input = never> {
     if (!holders.has(full)) return await ordinary();
     if (Object.keys(options ?? {}).length > 0) return await holders.releaseIf(full, ordinary);
     return await holders
-      .release(full, async () => plainReply(await caller.askDirectly(['DEL', full])) === 1)
+      .delete(full, async () => plainReply(await caller.askDirectly(['DEL', full])) === 1)
       .catch(failingAs('DEL'));
   }
 

@@ -65,7 +65,8 @@ class Acquisition {
     this.caller = caller;
     this.wanted = wanted;
     this.untilMs = this.nowMs + wanted.waitMs;
-    const command = (args: readonly Argument[]) => caller.command(args, this.commandOptions());
+    const command = (args: readonly Argument[], options?: CommandOptions) =>
+      caller.command(args, { ...this.commandOptions(), ...options });
     const { batches } = Keeper.of(caller);
     const renew = async (args: readonly Argument[]) =>
       (await batches.send({ lease: this, kind: 'lock', command: args })).reply!;
@@ -80,7 +81,7 @@ class Acquisition {
     try {
       if (queue.isBusy && wanted.waitMs > 0) await queue.untilFirstAttempt(place);
       // The only attempt must not overtake this client's own release.
-      else if (queue.isBusy) await caller.releases.afterChanges(async () => true);
+      else if (queue.isBusy) await caller.releases.pendingChanges;
       const taken = await this.take(queue, place);
       if (wanted.signal.aborted) throw wanted.signal.reason;
       this.isWaiting = false;

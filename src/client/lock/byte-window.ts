@@ -8,10 +8,8 @@ export class ByteWindow {
   }
 
   async run<T>(bytes: number, task: () => Promise<T>): Promise<T> {
-    await new Promise<void>((start) => {
-      this.waiting.add({ bytes, start });
-      this.admit();
-    });
+    if (this.freeBytes > 0) this.freeBytes -= bytes;
+    else await new Promise<void>((start) => this.waiting.add({ bytes, start }));
     try {
       return await task();
     } finally {

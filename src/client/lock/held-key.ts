@@ -1,4 +1,4 @@
-import { otherConditionIn, textKeyOf } from '../context/arguments.ts';
+import { nameOf, otherConditionIn, textKeyOf } from '../context/arguments.ts';
 import { type Caller, errorFrom, type HostSignal } from '../context/caller.ts';
 import { aborted, Cancellation } from '../context/cancellation.ts';
 import { duration, listener, type OptionRules } from '../context/option-check.ts';
@@ -7,7 +7,6 @@ import { type Duration, msOf } from '../duration.ts';
 import {
   type DkvsError,
   LockLostError,
-  UnavailableError,
   UnknownOutcomeError,
   UsageError,
   withKey,
@@ -56,21 +55,16 @@ export class HeldKey<V> {
   private readonly leaving: Cancellation;
   /** The present or last period in which the key is held without a gap. */
   private holding: Holding<RevisionKey>;
-  /** Settles when all changes so far have ended. It keeps them in order, and the release after them. */
+  /** Settles when all changes so far have ended. The release follows them. */
   private changed: Promise<unknown> = Promise.resolve();
+  /** Resolves when the calls of `set` that wait for a schema are queued; undefined if none waits. */
+  private checked: Promise<unknown> | undefined;
+  private isDeleted = false;
   private released: Promise<boolean> | null = null;
   /** Whether a call of `release` has returned. */
   private isReleaseAnswered = false;
   /** The access of this client's maps. */
-  private readonly holder: Holder = {
-    written: () => this.key.written,
-    replace: ({ check, text }, allows) =>
-      this.change(check, (beforeWrite) => this.key.replace(text, beforeWrite, allows)),
-    release: (ready) => {
-      this.changed = Promise.allSettled([this.changed, ready]);
-      return this.releaseInTime();
-    },
-  };
+  private readonly holder: Holder;
 
   static async open<V>(target: KeyToHold<V>, value: V, given: HoldOptions): Promise<HeldKey<V>> {
     const { caller, mapTtl, name } = target;
@@ -110,6 +104,17 @@ export class HeldKey<V> {
     this.onProblem = taken.onProblem;
     this.holding = this.holdingSince(taken.atMs);
     this.leaving = new Cancellation(target.caller.activity.ending);
+    this.holder = {
+      key,
+      checked: () => this.checked,
+      track: (change) => this.track(change),
+      isDeleted: () => this.isDeleted,
+      deleted: async () => {
+        this.isDeleted = true;
+        this.leaving.cancel(null);
+        await this.withinTimeout(this.leave()).catch(() => {});
+      },
+    };
     Holders.of(target.caller).add(target.name, this.holder);
     if (this.leaving.aborted) this.leave();
     else this.leaving.addEventListener('abort', () => void this.leave());
@@ -133,58 +138,51 @@ export class HeldKey<V> {
    */
   async set(value: V): Promise<boolean> {
     const { check, text } = this.target.encode(value);
-    this.followUnsentCalls();
-    const written = this.change(check, (beforeWrite) => this.key.set(text, beforeWrite));
-    // An asynchronous schema may itself wait for a release.
-    if (check === undefined) this.target.caller.releases.follow(written);
-    return await written;
-  }
-
-  /** Keeps the next change from overtaking calls on this key that the client still holds back. */
-  private followUnsentCalls(): void {
-    const { caller, name } = this.target;
-    const sent = caller.exclusively(name, undefined, async () => {});
-    this.changed = Promise.allSettled([this.changed, sent]);
-  }
-
-  /** Runs a write after its check and after the earlier ones, within the client's timeout. */
-  private async change(
-    check: Promise<unknown> | undefined,
-    write: (beforeWrite: () => void) => Promise<boolean>,
-  ): Promise<boolean> {
     if (this.leaving.aborted) {
       await check;
       return false;
     }
-    let state: 'queued' | 'sent' | 'late' = 'queued';
-    const written = Promise.allSettled([this.changed, check]).then(async () => {
-      await check;
-      return await write(() => {
-        if (state === 'late') throw new UnavailableError('the call has timed out');
-        state = 'sent';
-      });
+    const { caller, name } = this.target;
+    const { nowMs, unsent } = caller;
+    const write = async () => !this.isDeleted && (await this.key.set(text, nowMs));
+    if (check === undefined && this.checked === undefined) {
+      const start = () => unsent.inTurn(nameOf(name), undefined, write);
+      return await this.track(Holders.of(caller).beforeReleases(name, false, start));
+    }
+    // The schema may read this key, so only later changes wait for it.
+    const queued = Promise.allSettled([this.checked, check, this.afterUnsentCalls()])
+      .then(() => check)
+      .then(() => ({ written: write() }));
+    const checked = Promise.allSettled([queued]).then(() => {
+      if (this.checked === checked) this.checked = undefined;
     });
-    this.changed = written.catch(() => {});
-    await check;
-    const isWritten = await this.withinTimeout(written, () => {
-      const mayBeApplied = state === 'sent' && !this.key.withdraw();
-      state = 'late';
-      return mayBeApplied;
-    });
+    this.checked = checked;
+    return await this.track(queued.then(({ written }) => written));
+  }
+
+  /** Waits for the calls on this key that the client still holds back. */
+  private afterUnsentCalls(): Promise<void> {
+    const { caller, name } = this.target;
+    return caller.unsent.inTurn(nameOf(name), undefined, async () => {});
+  }
+
+  private async track(change: Promise<boolean>): Promise<boolean> {
+    this.releaseAfter(change);
+    const result = await this.target.caller.activity.during('lock', () => change);
     if (this.key.written === null) this.holding.lose();
-    return isWritten;
+    return result;
+  }
+
+  private releaseAfter(call: Promise<unknown>): void {
+    this.changed = Promise.allSettled([this.changed, call]).then(() => {});
   }
 
   /** Deletes the key, unless another client has written it. @returns false if it was already lost, or
    *  another call has released it */
   async release(): Promise<boolean> {
-    this.followUnsentCalls();
-    return await this.releaseInTime();
-  }
-
-  private async releaseInTime(): Promise<boolean> {
+    this.releaseAfter(this.afterUnsentCalls());
     this.leaving.cancel(null);
-    const isDeleted = await this.withinTimeout(this.leave(), () => true);
+    const isDeleted = await this.withinTimeout(this.leave());
     const isFirst = !this.isReleaseAnswered;
     this.isReleaseAnswered = true;
     return isDeleted && isFirst;
@@ -203,7 +201,9 @@ export class HeldKey<V> {
     Holders.of(caller).remove(name, this.holder);
     const { changed, key } = this;
     const { releases } = caller;
-    const released = releases.afterChanges(() => changed.then(() => releases.release(key)));
+    const released = Promise.all([releases.pendingChanges, changed]).then(() =>
+      releases.release(key),
+    );
     // A listener of the signal may call `release` again.
     this.released = released;
     const reason = this.leaving.reason ?? new LockLostError(`${name} was released`);
@@ -248,11 +248,8 @@ export class HeldKey<V> {
     return new Holding(caller, { name, ttlMs: this.ttlMs }, this.key, { atMs, token: 0 });
   }
 
-  /**
-   * Waits for a command for the client's timeout. The command itself may go on for longer.
-   * @param giveUp called when the time is over; it returns whether the command may still be applied
-   */
-  private async withinTimeout<T>(result: Promise<T>, giveUp: () => boolean): Promise<T> {
+  /** Waits for a command for the client's timeout. The command itself may go on for longer. */
+  private async withinTimeout<T>(result: Promise<T>): Promise<T> {
     const { caller, name } = this.target;
     let hasEnded = false;
     const watched = result.finally(() => {
@@ -260,8 +257,7 @@ export class HeldKey<V> {
     });
     await caller.activity.during('lock', () => briefly(caller, watched, caller.timeoutMs));
     if (hasEnded) return await result;
-    const Failure = giveUp() ? UnknownOutcomeError : UnavailableError;
-    throw withKey(name, new Failure(`${name}: the cluster hasn't answered in time`));
+    throw withKey(name, new UnknownOutcomeError(`${name}: the cluster hasn't answered in time`));
   }
 
   private report(problem: unknown): void {

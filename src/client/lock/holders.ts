@@ -1,6 +1,7 @@
-import { settlable } from '../../base/settlable.ts';
+import { nameOf } from '../context/arguments.ts';
 import type { Caller } from '../context/caller.ts';
-import type { Condition, Written } from './revision-key.ts';
+import { UnknownOutcomeError } from '../errors.ts';
+import type { Condition, RevisionKey } from './revision-key.ts';
 
 /** A value as JSON, with its schema check if that is still pending. */
 export interface Encoded {
@@ -8,13 +9,17 @@ export interface Encoded {
   readonly check: Promise<unknown> | undefined;
 }
 
-/** A held key that hasn't been released. Its calls take effect in their order. */
+/** A held key that hasn't been released. */
 export interface Holder {
-  written(): Written | null;
-  /** @returns false if the condition doesn't hold, or would have to be checked against another's value */
-  replace(value: Encoded, allows: Condition | null): Promise<boolean>;
-  /** @param ready the deletion waits until it has settled @returns false if the key was lost */
-  release(ready: Promise<unknown>): Promise<boolean>;
+  readonly key: RevisionKey;
+  /** Resolves when the holder's own calls have passed their schema; undefined if they have. */
+  checked(): Promise<unknown> | undefined;
+  /** Notes a change at its call, so that the release follows it. @returns its result */
+  track(change: Promise<boolean>): Promise<boolean>;
+  /** Whether a map has deleted the key. Changes that were called after that find no holder. */
+  isDeleted(): boolean;
+  /** Tells that a map has deleted the key, or may have. Resolves when the holder has left. */
+  deleted(): Promise<void>;
 }
 
 /** The ordinary write, for a key that turns out to be another's. It must use `Caller.askDirectly`. */
@@ -60,27 +65,60 @@ export class Holders {
     allows: Condition | null,
     otherwise: Otherwise,
   ): Promise<boolean> {
-    const write = (ready: Promise<void>) =>
-      this.latest(key).replace({ text, check: ready }, allows);
-    const written = this.inOrder(key, check, write, otherwise);
-    // An asynchronous schema may itself wait for a release.
-    if (check === undefined) this.caller.releases.follow(written);
-    return written;
+    const { nowMs, unsent } = this.caller;
+    const holder = this.latest(key);
+    const checked = allOf(check, holder.checked());
+    const write = async () => {
+      if (holder.isDeleted()) return await otherwise();
+      return (await holder.key.replace(text, nowMs, allows)) || (await otherwise());
+    };
+    return holder.track(
+      this.beforeReleases(key, allows !== null, () =>
+        allows === null
+          ? unsent.inTurn(nameOf(key), checked, write)
+          : unsent.exclusively([nameOf(key)], checked, write),
+      ),
+    );
   }
 
-  /** Releases all holders of a key, so that none brings it back. @returns whether it was deleted */
-  release(key: string, otherwise: Otherwise = async () => false): Promise<boolean> {
-    const holders = [...(this.byKey.get(key) ?? [])];
-    const release = async (ready: Promise<void>) =>
-      (await Promise.all(holders.map((holder) => holder.release(ready)))).includes(true);
-    return this.inOrder(key, undefined, release, otherwise);
+  /** Deletes a key that `has` a holder, and releases it unless that is refused. @returns whether it existed */
+  delete(key: string, otherwise: Otherwise): Promise<boolean> {
+    const { client, nowMs, releases, unsent } = this.caller;
+    const [holder, all] = [this.latest(key), [...this.byKey.get(key)!]];
+    const checked = holder.checked();
+    const after = allOf(releases.pendingChanges, client.pendingWrite);
+    const deletion = async () => {
+      if (holder.isDeleted()) return await otherwise();
+      try {
+        const existed = await holder.key.delete(nowMs, after);
+        for (const one of all) void one.deleted();
+        return existed;
+      } catch (error) {
+        if (error instanceof UnknownOutcomeError) for (const one of all) void one.deleted();
+        throw error;
+      }
+    };
+    return holder.track(
+      this.beforeReleases(key, false, () => unsent.exclusively([nameOf(key)], checked, deletion)),
+    );
+  }
+
+  /**
+   * Starts a change. If it can't be sent at once, later releases wait for it, unless a schema is pending:
+   * that may itself wait for a release.
+   */
+  beforeReleases(key: string, hasSteps: boolean, start: () => Promise<boolean>): Promise<boolean> {
+    const { releases, unsent } = this.caller;
+    const isHeldBack = unsent.has(nameOf(key));
+    const change = start();
+    if ((hasSteps || isHeldBack) && !unsent.awaitsProgram) releases.follow(change);
+    return change;
   }
 
   /** Runs a deletion with a condition, and releases the holders only if it succeeds. */
   async releaseIf(key: string, deletion: () => Promise<boolean>): Promise<boolean> {
     const isDeleted = await deletion();
-    // The key is gone, even if the cluster can't confirm that again.
-    if (isDeleted && this.has(key)) await this.release(key).catch(() => false);
+    if (isDeleted) await Promise.all([...(this.byKey.get(key) ?? [])].map((one) => one.deleted()));
     return isDeleted;
   }
 
@@ -104,28 +142,12 @@ export class Holders {
 
   /** The holder that has written the key last. */
   private latest(key: string): Holder {
-    const revisionOf = (holder: Holder) => holder.written()?.revision ?? 0;
+    const revisionOf = (holder: Holder) => holder.key.written?.revision ?? 0;
     return [...this.byKey.get(key)!].reduce((a, b) => (revisionOf(a) > revisionOf(b) ? a : b));
   }
+}
 
-  /** Gives a write its position both among the holder's calls, and among the client's on that key. */
-  private inOrder(
-    key: string,
-    check: Promise<unknown> | undefined,
-    write: (ready: Promise<void>) => Promise<boolean>,
-    otherwise: Otherwise,
-  ): Promise<boolean> {
-    const started = settlable();
-    const result: Promise<boolean> = this.caller.exclusively(key, check, async () => {
-      started.resolve();
-      await started.promise;
-      return (await written) || (await otherwise());
-    });
-    // If the task never starts, as for an invalid value, the write gets its error.
-    const ready = Promise.race([started.promise, result.then(() => {})]);
-    ready.catch(() => {});
-    const written = write(ready);
-    written.catch(() => {});
-    return result;
-  }
+/** Waits for these promises; undefined if there is none. */
+function allOf(...all: (Promise<unknown> | null | undefined)[]): Promise<unknown> | undefined {
+  return all.some(Boolean) ? Promise.all(all) : undefined;
 }

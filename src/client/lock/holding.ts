@@ -113,7 +113,7 @@ export class Holding<Key extends Renewable = LockKey> implements Kept {
   release(this: Holding): Promise<boolean> {
     const reason = new LockLostError('the lock was released');
     const { releases } = this.caller;
-    return this.releaseWith(reason, () => releases.afterChanges(() => releases.release(this.key)));
+    return this.releaseWith(reason, () => releases.releaseAfterChanges(this.key));
   }
 
   /** Tells the holder to stop, and goes on renewing until the release is answered or has failed. */

@@ -6,7 +6,7 @@ import { announcement, WITHOUT_TOKEN } from './leader.ts';
 
 /** Sends the commands of a lock, as `Client` does. */
 export interface Sender {
-  command(args: readonly Argument[]): Promise<RespValue>;
+  command(args: readonly Argument[], options?: { deadlineMs: number }): Promise<RespValue>;
   /** Sends a renewal. Default: `command`. */
   renew?(args: readonly Argument[]): Promise<RespValue>;
 }
@@ -118,19 +118,21 @@ export class LockKey {
   }
 
   /** Releases the lock, whichever attempt has taken it. @returns false if this client didn't hold it */
-  async release(): Promise<boolean> {
-    if (!this.isValueUnsure) return this.mayBeTaken && (await this.deleteIf(this.value));
+  async release(deadlineMs?: number): Promise<boolean> {
+    if (!this.isValueUnsure)
+      return this.mayBeTaken && (await this.deleteIf(this.value, deadlineMs));
     // The write comes before the read. Once it is applied, the client's session refuses an earlier one
     // that is still on its way.
-    if (await this.deleteIf(this.value || this.owner)) return true;
+    if (await this.deleteIf(this.value || this.owner, deadlineMs)) return true;
     const found = await this.command('GET');
     const text = found.kind === 'bulk' ? utf8Decode(found.bytes) : '';
     if (text.startsWith(this.owner)) await this.deleteIf(text);
     return false;
   }
 
-  private async deleteIf(value: string): Promise<boolean> {
-    const deleted = await this.command('DELEX', 'IFEQ', value);
+  private async deleteIf(value: string, deadlineMs?: number): Promise<boolean> {
+    const options = deadlineMs === undefined ? undefined : { deadlineMs };
+    const deleted = await this.client.command(['DELEX', this.key, 'IFEQ', value], options);
     return deleted.kind === 'integer' && deleted.value === 1;
   }
 
