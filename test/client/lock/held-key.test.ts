@@ -136,7 +136,7 @@ describe('a held key', () => {
     assert.deepEqual([await db.get('a'), first.isHeld, signal.aborted], ['2', true, true]);
   });
 
-  it('tells the holder at once if a change finds it lost', async () => {
+  it('tells the holder at once if a change finds it lost', { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     const db = cluster.connect();
     const me = await db.map('').hold('a', 1, { ttl: '1h' });

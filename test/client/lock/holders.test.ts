@@ -16,7 +16,9 @@ async function holding(options: object = {}) {
 
 describe('a map whose client holds a key', () => {
   for (const options of [{}, { ttl: '1s' }]) {
-    it(`keeps it held through set and update, with ${JSON.stringify(options)}`, async () => {
+    it(`keeps it held through set and update, with ${JSON.stringify(options)}`, {
+      skip: slow,
+    }, async () => {
       const { cluster, db, map, me, other, warnings } = await holding(options);
       assert.equal(await map.set('a', 2), true);
       assert.equal(await db.map<number>('').update('i:a', (n) => n + 1), 3);

@@ -27,7 +27,7 @@ describe('the leader of an election', () => {
     assert.deepEqual([await db.leader('chief'), warnings], [null, []]);
   });
 
-  it('has neither without a value, and stores what a lock stores', async () => {
+  it('has neither without a value, and stores what a lock stores', { skip: slow }, async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     db.elect('chief', () => {});

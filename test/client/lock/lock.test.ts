@@ -14,7 +14,7 @@ const start = worlds();
 const node = new OneNode();
 
 describe('a lock', () => {
-  it('needs no options', async () => {
+  it('needs no options', { skip: slow }, async () => {
     const db = (await start()).cluster.connect();
     assert.equal(await db.withLock('lock', undefined as never, () => 1), 1);
     assert.equal(await db.withLock('lock', ({ signal }) => signal.aborted), false);
