@@ -30,6 +30,7 @@ import { defaultRequestTiming, type NodeOptions } from '../service/options.ts';
 import { Storage } from '../storage/storage.ts';
 import { type OpenDirectory, openDataDirectory } from './directory/data-directory.ts';
 import { clearLeftDirectory, hasLeft } from './directory/left-mark.ts';
+import type { Health } from './health-check.ts';
 import { listenFailure } from './listen-error.ts';
 import { ProblemLog } from './problem-log.ts';
 import { showLoading } from './show-loading.ts';
@@ -54,7 +55,7 @@ type Optional = Pick<
   NodeOptions,
   | ('adminPassword' | 'expectsUsers' | 'follower' | 'isListEditable' | 'limits' | 'prefersLeader')
   | ('raftTiming' | 'reads' | 'requestTiming' | 'sentinelMasters' | 'sentinelPort' | 'trace')
-  | 'setup'
+  | ('listenStandalone' | 'setup')
 >;
 
 /** The settings of `openServer`. */
@@ -102,6 +103,7 @@ export interface RunningServer {
   whyNotReady(): string | null;
   /** Why the cluster can't count on this node's vote yet; null if it can. */
   whyNotVoting(): string | null;
+  health(): Health;
   /** Tells the node where a member is, if the log doesn't know it. */
   locate(member: NodeId, place: Place): void;
   /** All members that this node knows. */
@@ -183,6 +185,7 @@ export async function openServer(settings: ServerSettings): Promise<RunningServe
     leaderContact: () => leaderContact(replica.view),
     whyNotReady: () => whyNotReady(replica.view, replica.service),
     whyNotVoting: () => whyNotVoting(replica.view),
+    health: () => healthOf(replica),
     setCutOff: (isCutOff) => cutOff?.setCutOff(isCutOff),
     locate: (member, place) => replica.locate(member, place),
     members: () => replica.knownMembers,
@@ -190,6 +193,14 @@ export async function openServer(settings: ServerSettings): Promise<RunningServe
     waitingFor: () => replica.waitingFor,
     failure,
     stop,
+  };
+}
+
+function healthOf({ service, view }: Replica): Health {
+  const role = view.role === 'leader' ? 'leader' : 'follower';
+  return {
+    port: service.standalonePort,
+    state: whyNotReady(view, service) === null ? role : 'unready',
   };
 }
 

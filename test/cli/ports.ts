@@ -1,7 +1,7 @@
 import { BLOCK_SIZE, reservePorts } from '../real/ports.ts';
 
 /**
- * The first of up to 19 consecutive ports that no other test uses until this file has ended. Their peer
+ * The first of up to 18 consecutive ports that no other test uses until this file has ended. Their peer
  * ports, 10000 higher, are free too.
  */
 export async function freePorts(count: number): Promise<number> {

@@ -6,6 +6,8 @@ import { fileURLToPath } from 'node:url';
 import type { SlowRelay } from '../../bench/servers/slow-relay.ts';
 import { type ClientTls, connect } from '../../src/api/client.ts';
 import { Writers } from '../../src/cli/demo/writers.ts';
+import { STANDALONE_OFFSET } from '../../src/cli/local/local-ports.ts';
+import { Relay } from '../../src/cli/local/relay.ts';
 import { type NodeExit, Supervisor } from '../../src/cli/local/supervisor.ts';
 import { formatAddress } from '../../src/client/address.ts';
 import type { Client } from '../../src/client/client.ts';
@@ -26,6 +28,8 @@ export interface ClusterOptions {
   readonly proxied?: boolean;
   /** Members and clients reach the nodes through this relay. The cluster closes it. */
   readonly relay?: SlowRelay;
+  /** `start` also serves the one address of `dkvs cluster`, at `standalonePort`. */
+  readonly oneAddress?: boolean;
   /** STEADY_MS by default. */
   readonly electionTimeoutMs?: (name: string) => number;
   /** Additional flags of a node's `serve`. */
@@ -101,6 +105,7 @@ export class Cluster extends Supervisor {
   isClosed = false;
   private readonly loads: Writers[] = [];
   private readonly relay: SlowRelay | null;
+  private oneAddress: Relay | null = null;
   private readonly ports: PortBlock;
   private readonly tls: ClientTls | false;
   private readonly isOver: () => void;
@@ -113,6 +118,9 @@ export class Cluster extends Supervisor {
       await cluster.startAll();
       await cluster.firstWrite();
       await cluster.levelRaised();
+      if (options.oneAddress)
+        cluster.oneAddress = await Relay.listen(cluster.standalonePort, cluster);
+      cluster.oneAddress?.start();
       return cluster;
     } catch (error) {
       await cluster.close();
@@ -147,6 +155,7 @@ export class Cluster extends Supervisor {
         ...(proxy === null ? [] : [`--listen=127.0.0.1:${port}@${peerPort + BEHIND_PROXY}`]),
         ...(relay === null ? [] : [`--listen=127.0.0.1:${port + BEHIND_PROXY}`]),
         `--election-timeout=${options.electionTimeoutMs?.(name) ?? STEADY_MS}ms`,
+        ...(options.oneAddress ? ['--relayed'] : []),
         ...(options.flags?.(name) ?? []),
       ],
       program: (name) => options.program?.(name, directory) ?? SMALL_DKVS,
@@ -163,6 +172,18 @@ export class Cluster extends Supervisor {
     this.client = this.connect();
     const logOf = (name: string) => lastLines(`${name} logged last`, this.log(name));
     this.isOver = explainFailures(() => this.names.map(logOf).join('\n'));
+  }
+
+  get standalonePort(): number {
+    return this.ports.first + STANDALONE_OFFSET;
+  }
+
+  /** Replaces the ports of `dkvs cluster` in an example with the ports of this cluster. */
+  withPorts(text: string): string {
+    return text.replace(
+      /\b70(0[123]|99)\b/g,
+      (port) => `${Number(port) - 7001 + this.ports.first}`,
+    );
   }
 
   /** The first leader may lose its office before it answers. */
@@ -293,6 +314,7 @@ export class Cluster extends Supervisor {
 
   async close(): Promise<void> {
     this.isClosed = true;
+    this.oneAddress?.close();
     this.isOver();
     for (const writers of this.loads) writers.stop().catch(() => {});
     this.client.close();

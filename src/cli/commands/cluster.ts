@@ -35,8 +35,15 @@ import {
   NO_HTTP,
   openLocalPage,
 } from '../local/local-page.ts';
-import { checkPorts, localMembers } from '../local/local-ports.ts';
+import {
+  checkPorts,
+  localMembers,
+  portProblem,
+  STANDALONE_OFFSET,
+  standalonePortOf,
+} from '../local/local-ports.ts';
 import { askedSize, sizeToStart } from '../local/local-size.ts';
+import { Relay } from '../local/relay.ts';
 import {
   exitText,
   type NodeExit,
@@ -64,6 +71,10 @@ export const clusterOptions: readonly OptionSpec[] = [
     '7001',
   ),
   option('data DIR', 'data directory; a later start continues with the same data', './dkvs-data'),
+  option(
+    'standalone-port PORT|off',
+    `port of the one address at which Redis programs see a single server (default: ${STANDALONE_OFFSET} above --port)`,
+  ),
   followerOption,
   sentinelMastersOption,
   option(
@@ -90,10 +101,11 @@ const clusterCommand: CliCommand = {
   group: 'cluster',
   summary: 'Runs a local cluster in one terminal, with one process per node.',
   usage:
-    '[--nodes 1|3|5|7] [--port PORT] [--data DIR] [--follower redirect|proxy|standalone|sentinel] [--reads log|index|stale] [--tls] [--http]',
+    '[--nodes 1|3|5|7] [--port PORT] [--data DIR] [--standalone-port PORT|off] [--reads log|index|stale] [--tls] [--http]',
   description: [
     'Starts the nodes on loopback, prints commands to try, and shows the state of each node. If a node',
     'ends, the others continue. Ctrl-C stops all nodes and keeps the data.',
+    'Redis programs use the printed URL, redis://127.0.0.1:7099, which works whichever node fails.',
     'If the cluster has users, --user names one who may see the state of the nodes.',
   ],
   examples: ['dkvs cluster', 'dkvs cluster --nodes 5 --port 8001 --data /tmp/five'],
@@ -107,6 +119,7 @@ const clusterCommand: CliCommand = {
     return await runCluster({
       members,
       sentinelPort: sentinelPortOf(settings, members),
+      standalonePort: standalonePortOf(settings),
       directory: settings.text('data'),
       flags: [
         `--${followerOption.name}=${followerModeOf(settings)}`,
@@ -148,6 +161,8 @@ export interface LocalClusterOptions {
   readonly flags?: readonly string[];
   /** The Sentinel port of the first node; 0 or absent: the nodes have none. */
   readonly sentinelPort?: number;
+  /** The port of the one address for Redis programs; 0 or absent if it is off. */
+  readonly standalonePort?: number;
   readonly isTls?: boolean;
   /** The port of the live page; null or absent if the page is off. */
   readonly http?: HttpPort | null;
@@ -165,8 +180,17 @@ export async function runCluster(options: LocalClusterOptions): Promise<number> 
   await checkPorts(options.members, `${commandFor(options.io)} cluster`);
   const cluster = new LocalCluster(options);
   if (options.http) await cluster.openPage(options.http);
+  const { standalonePort = 0 } = options;
+  if (standalonePort !== 0) await cluster.openRelay(standalonePort, portsOfNodes(options));
   return await cluster.run();
 }
+
+const portsOfNodes = ({ members, sentinelPort = 0 }: LocalClusterOptions): readonly number[] =>
+  members.flatMap(({ peerPort, port }, i) => [
+    port,
+    peerPort,
+    ...(sentinelPort === 0 ? [] : [sentinelPort + i]),
+  ]);
 
 export function clusterMembers(
   settings: Settings,
@@ -189,6 +213,7 @@ class LocalCluster {
   private readonly client: Client;
   private readonly tls: LocalTls;
   private page: LocalPage | null = null;
+  private relay: Relay | null = null;
   /** Why nodes have ended, by name. */
   private readonly down: Map<string, string> = new Map();
   /** The nodes that have ended by themselves. */
@@ -217,6 +242,7 @@ class LocalCluster {
         '--announce=off',
         '--announce-sentinel=off',
         `--sentinel-port=${sentinelPort === 0 ? 'off' : sentinelPort + members.indexOf(member)}`,
+        ...(this.relay === null ? [] : ['--relayed']),
         ...(flags ?? []),
       ],
       ...nodes,
@@ -237,6 +263,23 @@ class LocalCluster {
     );
   }
 
+  /**
+   * Opens the one address for Redis programs, or warns if its port is taken.
+   * @param reserved the ports that the nodes are about to open
+   */
+  async openRelay(port: number, reserved: readonly number[]): Promise<void> {
+    const warn = (code: string) => {
+      this.io.stderr.write(
+        `dkvs: ${portProblem(port, code)}, so the cluster runs without its address for Redis programs\n` +
+          '  choose another port with --standalone-port\n',
+      );
+      return null;
+    };
+    this.relay = reserved.includes(port)
+      ? warn('EADDRINUSE')
+      : await Relay.listen(port, this.supervisor).catch((error) => warn(error.code));
+  }
+
   /** Runs until Ctrl-C, or until all nodes have ended. @returns the exit code. */
   async run(): Promise<number> {
     const { promise: stopped, resolve: askedToStop } = settlable();
@@ -254,7 +297,9 @@ class LocalCluster {
       this.isStopping = true;
       this.client.close();
       this.page?.close();
+      this.relay?.stopListening();
       await this.supervisor.stopAll();
+      this.relay?.close();
       release();
     }
     if (!this.hasFailed) {
@@ -302,6 +347,9 @@ class LocalCluster {
     // nc can't follow a redirect, so the example command for it needs the leader's address.
     const leader = await this.firstLeader();
     if (this.isStopping) return;
+    const { relay } = this;
+    // The relay chooses a follower, so it must not start before the leader is settled.
+    relay?.start();
     const { members, addresses } = this.supervisor;
     const { port } = members[0]!;
     const dkvs = commandFor(this.io);
@@ -309,9 +357,17 @@ class LocalCluster {
     const file = authority === null ? null : shellWord(resolve(authority));
     const isDefault = port === 7001 && members.length === 3;
     const nodes = members.length === 1 ? 'one node' : `${members.length} nodes`;
+    const redisPort = relay === null ? `-c -p ${port}` : `-p ${relay.port}`;
     const lines = [
       `DKVS: ${nodes} at ${addresses.join(' ')}, data in ${this.directory}`,
       '',
+      ...(relay === null
+        ? []
+        : [
+            `  Give Redis programs this URL${members.length === 1 ? '' : ', which works whichever node fails'}:`,
+            `    ${file === null ? 'redis' : 'rediss'}://${HOST}:${relay.port}`,
+            '',
+          ]),
       ...(this.page === null
         ? []
         : [
@@ -327,14 +383,14 @@ class LocalCluster {
       `    ${dkvs} status`,
       ...(file === null
         ? [
-            `    redis-cli -c -p ${port} set greeting hello`,
+            `    redis-cli ${redisPort} set greeting hello`,
             ...(leader === null
               ? []
               : [
                   `    nc ${HOST} ${leader.port}        while ${leader.name} leads; then type: GET greeting`,
                 ]),
           ]
-        : [`    redis-cli --tls --cacert ${file} -c -p ${port} set greeting hello`]),
+        : [`    redis-cli --tls --cacert ${file} ${redisPort} set greeting hello`]),
       '',
       '  Ctrl-C stops the cluster.',
       '',

@@ -1,5 +1,6 @@
 import { createServer } from 'node:net';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
+import type { Settings } from '../../host/settings/settings.ts';
 import { type MemberAddress, PEER_PORT_OFFSET } from '../../server/settings/member-addresses.ts';
 
 const HOST = '127.0.0.1';
@@ -22,6 +23,20 @@ export function localMembers(firstPort: number, size: number): readonly MemberAd
     port: firstPort + i,
     peerPort: firstPort + i + PEER_PORT_OFFSET,
   }));
+}
+
+/** The default port of the one address is this much higher than the first client port: 7099. */
+export const STANDALONE_OFFSET = 98;
+/** Programs that expect a real Redis at this port must not write to DKVS by accident. */
+const REDIS_PORT = 6379;
+
+/** The port that --standalone-port selects; 0 if it is off. @throws CliError */
+export function standalonePortOf(settings: Settings): number {
+  if (settings.has('standalone-port')) {
+    return settings.isOff('standalone-port') ? 0 : settings.count('standalone-port', 1, 65_535);
+  }
+  const port = settings.count('port', 1, 65_535) + STANDALONE_OFFSET;
+  return port === REDIS_PORT ? port - 1 : port;
 }
 
 /**

@@ -16,8 +16,8 @@ export interface NewNode {
 }
 
 /** The flags that `joinCommand` doesn't copy from the old settings: those that it writes itself, and
- *  `supervised`, which only applied to the process that is ending. */
-const SAID = ['name', 'address', 'join', 'replace', 'data', 'cluster', 'supervised'];
+ *  `supervised` and `relayed`, which only applied to the process that is ending. */
+const SAID = ['name', 'address', 'join', 'replace', 'data', 'cluster', 'supervised', 'relayed'];
 
 /** The command that starts the node, for a POSIX shell. */
 export function joinCommand({ self, join, replaces, dataDirectory, others }: NewNode): string {

@@ -115,6 +115,10 @@ export const serveOptions: readonly OptionSpec[] = [
     'supervised',
     'stop at the end of standard input, that is, when the parent process has ended',
   ),
+  flag(
+    'relayed',
+    'with --supervised: open a further port on loopback, for the one address of dkvs cluster',
+  ),
   option('heartbeat TIME', 'interval of heartbeats from the leader', '50ms'),
   option(
     'election-timeout TIME',
@@ -206,6 +210,7 @@ export function serveSettings(settings: Settings, log: Log, env: Environment): S
       'a single lost heartbeat would start an election: make it at least three times as long',
     );
   }
+  const isSupervised = settings.flag('supervised');
   return {
     self,
     members,
@@ -213,6 +218,8 @@ export function serveSettings(settings: Settings, log: Log, env: Environment): S
     dataDirectory,
     listen: { host: endpoint.host, port: endpoint.port },
     listenPeers: { host: endpoint.host, port: endpoint.peerPort },
+    listenStandalone:
+      isSupervised && settings.flag('relayed') ? { host: '127.0.0.1', port: 0 } : null,
     announced: announcedOf(settings, self),
     http,
     ...secrets,
@@ -238,7 +245,7 @@ export function serveSettings(settings: Settings, log: Log, env: Environment): S
     sentinelMasters: sentinelMastersOf(settings),
     sentinelPort: sentinelPortOf(settings, [endpoint]),
     reads: readLevelOf(settings),
-    isSupervised: settings.flag('supervised'),
+    isSupervised,
   };
 }
 

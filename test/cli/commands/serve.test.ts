@@ -51,6 +51,8 @@ class FakeReplica implements RunningServer {
     return this.waitsFor;
   }
 
+  health = () => ({ port: 0, state: 'unready' }) as const;
+
   readonly cuts: boolean[] = [];
 
   setCutOff(isCutOff: boolean): void {

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
-import { execFileSync } from 'node:child_process';
+import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { after, before, beforeEach, describe, it } from 'node:test';
+import { promisify } from 'node:util';
 import { TypedLine } from '../../../src/cli/demo/inline-connection.ts';
 import { main } from '../../../src/cli/main.ts';
 import { runsAll, slow } from '../../amount.ts';
@@ -54,7 +55,7 @@ describe('the examples in the documentation', () => {
   let addresses: readonly string[];
 
   before(async () => {
-    cluster = await Cluster.start({ flags: () => ['--allow-flushall'] });
+    cluster = await Cluster.start({ oneAddress: true, flags: () => ['--allow-flushall'] });
     await cluster.makeLeader('n1');
     addresses = cluster.addresses;
     process.chdir(directory);
@@ -90,9 +91,6 @@ describe('the examples in the documentation', () => {
     const [other] = cluster.others(leader);
     return { leader: cluster.member(leader), other: cluster.member(other!) };
   }
-
-  const withPorts = (text: string) =>
-    text.replace(/\b700([123])\b/g, (_, node) => String(cluster.members[node - 1]!.port));
 
   function shell(script: string, more: NodeJS.ProcessEnv = {}): Program {
     const PATH = directory + delimiter + process.env['PATH'];
@@ -133,7 +131,7 @@ describe('the examples in the documentation', () => {
 
   const run: Record<CommonLanguage, (lines: readonly string[]) => Promise<void>> = {
     async sh(block) {
-      const lines = block.map((line) => withPorts(line).replace(/^npx /, ''));
+      const lines = block.map((line) => cluster.withPorts(line).replace(/^npx /, ''));
       const isLasting = (line: string) => /^dkvs (cluster|subscribe)\b/.test(line);
       const script = lines.filter((line) => !isLasting(line)).join('\n');
       if (script.includes('redis-cli') && missingTool('redis-cli')) return;
@@ -208,13 +206,13 @@ describe('the examples in the documentation', () => {
     },
 
     async js(lines) {
-      const program = withPorts(lines.join('\n'));
+      const program = cluster.withPorts(lines.join('\n'));
       // Inside the package, where the program can import it by name.
       const file = join(ROOT, 'build', `example-${process.pid}.mjs`);
       writeFileSync(file, program);
       try {
         const env = { ...process.env, DKVS_CONNECT: addresses.join(',') };
-        const printed = execFileSync(process.execPath, [file], { encoding: 'utf8', env });
+        const { stdout: printed } = await promisify(execFile)(process.execPath, [file], { env });
         const expected = lines.flatMap(
           (line) => /console\.log.*; \/\/ (.*)$/.exec(line)?.[1] ?? [],
         );

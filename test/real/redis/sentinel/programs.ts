@@ -46,16 +46,14 @@ export function missingPackage(name: keyof typeof PROBES): string | false {
  */
 export function writeFilesOf(
   path: string,
-  { members }: Cluster,
+  cluster: Cluster,
   adapt = (text: string) => text,
 ): string {
   const directory = mkdtempSync(join(tmpdir(), 'dkvs-page-files-'));
   for (const { lines } of page(path).blocks) {
     const [, name] = /(?:#|\/\/) (\w+\.\w+)/.exec(lines[0]!) ?? [];
     if (name === undefined) continue;
-    const text = lines
-      .join('\n')
-      .replace(/\b700([123])\b/g, (_, node) => String(members[node - 1]!.port));
+    const text = cluster.withPorts(lines.join('\n'));
     writeFileSync(join(directory, name), adapt(text));
   }
   return directory;

@@ -1,0 +1,162 @@
+import assert from 'node:assert/strict';
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
+import { after, before, describe, it } from 'node:test';
+import { connect } from '../../../../src/api/client.ts';
+import type { Client } from '../../../../src/client/client.ts';
+import { askAll } from '../../../../src/client/members/member-reports.ts';
+import { TOKEN_HEADER } from '../../../../src/page/delivery.ts';
+import type { NodeAction } from '../../../../src/page/live-cluster.ts';
+import { fetchWhole } from '../../../fetch-whole.ts';
+import { ROOT } from '../../../structure/sources.ts';
+import { mayMiss, missingTool } from '../../../tools.ts';
+import { until } from '../../../until.ts';
+import { Operator } from '../../operator.ts';
+import type { Program } from '../../program.ts';
+import { STEADY_MS } from '../../timing.ts';
+import { nodeBehind } from '../haproxy.ts';
+import { killGroup, missingPackage, PYTHON, startInGroup } from '../sentinel/programs.ts';
+
+// Five clients with their default settings use the URL that `dkvs cluster` prints. Each counts without
+// end, and prints a line for each number or error. DKVS_ELECTION_TIMEOUT=300ms gives the usual timing.
+
+const PACKAGES = join(ROOT, 'build', 'packages');
+const COUNT = join(ROOT, 'test', 'real', 'redis', 'local-address', 'count.mjs');
+const NAMES = ['n1', 'n2', 'n3'];
+const skip =
+  missingTool('redis-cli', 'sleep') ||
+  missingPackage('python3-redis') ||
+  (!existsSync(join(PACKAGES, 'node_modules', 'bullmq')) &&
+    mayMiss('bullmq', 'npm run packages -- --install was not run'));
+
+const REDIS_PY = `
+import sys, time, redis
+client = redis.from_url(sys.argv[1])
+while True:
+    try:
+        print(client.incr(sys.argv[2]))
+    except redis.ConnectionError as error:
+        print("failed:", error)
+    time.sleep(0.005)
+`;
+/** redis-cli exits when it loses its connection. */
+const REDIS_CLI = 'while :; do redis-cli -u "$0" -r -1 -i 0.005 INCR "$1" 2>&1; sleep 0.1; done';
+
+const linesOf = ({ stdout }: Program) => stdout.split('\n').slice(0, -1);
+const numbersOf = (client: Program) => linesOf(client).map(Number).filter(Boolean);
+
+describe('ordinary Redis programs at the address of dkvs cluster', { skip }, () => {
+  let operator: Operator;
+  let admin: Client;
+  let addresses: readonly string[];
+  let page: URL;
+  let url: URL;
+  let clients: readonly (readonly [name: string, client: Program])[] = [];
+
+  before(async () => {
+    operator = await Operator.create();
+    addresses = NAMES.map((_, i) => operator.address(i));
+    admin = connect(addresses);
+    const port = Number(operator.address(0).split(':')[1]);
+    const cluster = operator.type(
+      `export DKVS_ELECTION_TIMEOUT=\${DKVS_ELECTION_TIMEOUT:-${STEADY_MS}ms}
+      dkvs cluster --port ${port} --http=${port + 5}`,
+    );
+    await cluster.prints(/Ctrl-C/);
+    page = new URL(/http:\S+/.exec(cluster.stdout)![0]);
+    url = new URL(/redis:\S+/.exec(cluster.stdout)![0]);
+    const commands = {
+      ioredis: [process.execPath, COUNT],
+      'node-redis': [process.execPath, COUNT],
+      bullmq: [process.execPath, COUNT],
+      'redis-py': [PYTHON, '-c', REDIS_PY],
+      'redis-cli': ['sh', '-c', REDIS_CLI],
+    } as const;
+    clients = Object.entries(commands).map(([name, command]) => [
+      name,
+      startInGroup([...command, url.href, name], name === 'bullmq' ? PACKAGES : ROOT),
+    ]);
+    await allGoOn();
+  });
+  after(async () => {
+    admin.close();
+    await Promise.all(clients.map(([, client]) => killGroup(client)));
+    await operator.close();
+  });
+
+  /** Presses a button of the live page. */
+  async function act(action: NodeAction, name: string): Promise<void> {
+    const { hash, origin } = page;
+    const headers = { origin, connection: 'close', [TOKEN_HEADER]: hash.slice(1) };
+    const reply = await fetchWhole(`${origin}/nodes/${name}/${action}`, {
+      method: 'POST',
+      headers,
+    });
+    assert.equal(reply.status, 204);
+  }
+
+  /** Waits for more numbers from each client than can have been on their way. */
+  async function allGoOn(): Promise<void> {
+    const waits = clients.map(([name, client]) => {
+      const wanted = numbersOf(client).length + 20;
+      const goesOn = () => {
+        assert.ok(!client.hasEnded, `${name} has exited`);
+        return numbersOf(client).length >= wanted;
+      };
+      return until(goesOn, () => `${name} to go on`);
+    });
+    await Promise.all(waits);
+  }
+
+  /** Waits until all nodes name the same leader. */
+  function leader(): Promise<string> {
+    const agreed = async () => {
+      const named = (await askAll(admin, addresses, 1000)).map(({ status }) => status?.leader);
+      return new Set(named).size === 1 ? (named[0] ?? null) : null;
+    };
+    return until(agreed, () => 'a leader of all nodes');
+  }
+
+  it('see no error at the first kill of the leader, and count exactly', async () => {
+    const name = await leader();
+    assert.notEqual(await nodeBehind(url.host), name);
+    await act('kill', name);
+    await allGoOn();
+    await act('start', name);
+    await allGoOn();
+    for (const [name, client] of clients) {
+      const wrong = linesOf(client).find((line, i) => line !== `${i + 1}`);
+      assert.equal(wrong, undefined, `${name} printed ${wrong}`);
+    }
+  });
+
+  for (const [situation, fault, repair] of [
+    ['killed', 'kill', 'start'],
+    ['frozen', 'freeze', 'continue'],
+    ['cut off', 'cut-off', 'connect'],
+  ] as const) {
+    it(`go on while each node in turn is ${situation}`, async (t) => {
+      for (const left = new Set(NAMES); left.size > 0; ) {
+        const [leading, serving] = [await leader(), await nodeBehind(url.host)];
+        const name = [serving, leading, ...left].find((one) => left.has(one))!;
+        left.delete(name);
+        const startMs = performance.now();
+        await act(fault, name);
+        await allGoOn();
+        const tookMs = Math.round(performance.now() - startMs);
+        t.diagnostic(`${name} ${situation}; ${leading} led, ${serving} served: ${tookMs} ms`);
+        await act(repair, name);
+      }
+    });
+  }
+
+  it('have lost no acknowledged increment, and got no error of a cluster', () => {
+    for (const [name, client] of clients) {
+      assert.doesNotMatch(client.output, /MOVED|REDIRECT|CLUSTERDOWN|TRYAGAIN|NOTAPPLIED|UNKNOWN/);
+      // A job whose reply was lost runs later.
+      if (name === 'bullmq') continue;
+      const rises = numbersOf(client).every((number, i, all) => number > (all[i - 1] ?? 0));
+      assert.ok(rises, `the counter of ${name} went back`);
+    }
+  });
+});
