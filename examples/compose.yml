@@ -11,7 +11,7 @@ x-node: &node
     DKVS_DATA: "/data"
     DKVS_HTTP: "7100"
     DKVS_INSECURE: "true"
-    # docs/from-redis/clients.md says which mode a Redis client needs.
+    # docs/operating/containers.md says which mode a Redis client needs.
     DKVS_FOLLOWER: "${DKVS_FOLLOWER:-redirect}"
   # Healthy means that the node has a leader, the data and a vote.
   healthcheck:

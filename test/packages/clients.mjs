@@ -1,4 +1,4 @@
-// The clients that the packages get, with the settings that docs/from-redis/clients.md recommends.
+// The clients that the packages get, with the settings that docs/from-redis/other-modes.md recommends.
 
 import { Cluster, Redis } from 'ioredis';
 import { createClient, createCluster } from 'redis';
@@ -27,7 +27,7 @@ export async function connected(client) {
   return client;
 }
 
-/** Another client of ioredis with the settings of docs/from-redis/job-queues.md. */
+/** Another client of ioredis with the settings of docs/from-redis/other-modes.md. */
 export function forWorkers(client) {
   const redisOptions = {
     maxRetriesPerRequest: null,

@@ -37,6 +37,7 @@ export function allPages(): readonly Page[] {
   return [
     ...readdirSync(ROOT).filter(isPage),
     ...pagesBelow('docs'),
+    ...pagesBelow('examples/sentinel'),
     ...pagesBelow('test/examples'),
     'bench/results/experiments.md',
     'src/raft/README.md',

@@ -24,9 +24,10 @@ export const OWN_TESTS: Readonly<Record<string, string>> = {
   'docs/building/embedded.md': 'test/real/api/embedded.test.ts',
   'docs/building/recipes.md': 'test/real/redis/recipes.test.ts',
   'docs/from-redis/frameworks.md': 'test/real/redis/sentinel/frameworks.test.ts',
-  'docs/from-redis/job-queues.md': 'test/real/redis/job-queue-page.test.ts',
+  'docs/from-redis/job-queues.md': 'test/real/redis/sentinel/queues.ts',
   'docs/from-redis/migrating.md': 'test/real/redis/migrating.test.ts',
   'docs/from-redis/one-address.md': 'test/real/redis/haproxy.ts',
+  'docs/from-redis/other-modes.md': 'test/real/redis/job-queue-page.test.ts',
   'docs/from-redis/packages.md': 'test/structure/package-table.test.ts',
   'docs/operating/archive.md': 'test/real/recovery/archive.test.ts',
   'docs/operating/beyond-one-cluster.md': 'test/real/redis/sharding.test.ts',
@@ -37,6 +38,8 @@ export const OWN_TESTS: Readonly<Record<string, string>> = {
   'docs/operating/security.md': 'test/real/manual/securing.test.ts',
   'docs/operating/undo.md': 'test/real/recovery/undo.test.ts',
   'docs/reference/low-level-client.md': 'test/real/server/changes.test.ts',
+  'examples/sentinel/frameworks.md': 'test/real/redis/sentinel/frameworks.test.ts',
+  'examples/sentinel/job-queues.md': 'test/real/redis/sentinel/queues.ts',
   'src/raft/README.md': 'test/raft/counter-host.test.ts',
 };
 

@@ -1,7 +1,7 @@
 import { defineConnectionCommands, helpAbout } from './connection-definition.ts';
 
 const sentinel = { flags: ['loading', 'stale'], group: 'cluster' } as const;
-const remark = 'Needs [`--follower sentinel`](../from-redis/sentinel.md).';
+const remark = 'Needs [`--follower sentinel`](../from-redis/other-modes.md#sentinel-clients).';
 
 /** Commands that let clients of Redis Sentinel find the leader. Any master name is accepted. */
 export const sentinelCommands = defineConnectionCommands([

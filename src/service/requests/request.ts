@@ -22,7 +22,7 @@ import { type CopyEvent, isInDoubt, type RequestState, stateAfter } from './requ
 import type { SessionSlot } from './session-slot.ts';
 
 /**
- * The form in which the client wants to be redirected to the leader (docs/from-redis/clients.md).
+ * The form in which the client wants to be redirected to the leader (docs/from-redis/other-modes.md).
  * `member` is a REDIRECT for DKVS's own clients, with both addresses of the leader (redirects.ts).
  */
 export type RedirectForm = 'redirect' | 'moved' | 'member';

@@ -61,8 +61,8 @@ export class Site {
     this.cluster = cluster;
     this.loadsSlowly = loadsSlowly;
     this.ports = mode === 'standalone' ? [port] : ports;
-    this.directory = writeQueueFiles(cluster, (text) => {
-      if (mode === 'standalone') return withOneAddress(text, port);
+    this.directory = writeQueueFiles(cluster, mode === 'standalone' ? mode : 'sentinel', (text) => {
+      if (mode === 'standalone') return text.replaceAll(`${cluster.standalonePort}`, `${port}`);
       return mode === 'sentinel' ? text : withClusterClient(text);
     });
   }
@@ -102,22 +102,7 @@ export class Site {
   }
 }
 
-/** Before 5.4, Celery's kombu stops polling when a connection that has failed earlier is garbage
- *  collected, also with Redis. This has the effect of its correction. */
-const KOMBU_MENDED = 'import redis; redis.Connection.__del__ = lambda self: None';
-
-/** Replaces the settings for Sentinels in a file of docs/from-redis/job-queues.md. */
-function withOneAddress(text: string, port: number): string {
-  const url = `redis://127.0.0.1:${port}`;
-  return text
-    .replace(/sentinel:\/\/[^']+/, url)
-    .replace(/^app\.conf.*$/m, KOMBU_MENDED)
-    .replace(/^SENTINEL = [^}]+\}/m, `REDIS_URL = '${url}'`)
-    .replace("url: 'redis://mymaster', sentinels: sentinels", `url: '${url}'`)
-    .replace("{ sentinels, name: 'mymaster' }", `{ host: '127.0.0.1', port: ${port} }`);
-}
-
-/** Gives BullMQ the cluster client of that page. */
+/** Gives BullMQ the cluster client of docs/from-redis/other-modes.md. */
 const withClusterClient = (text: string): string =>
   text.replace(
     "export const connection = { sentinels, name: 'mymaster' };",

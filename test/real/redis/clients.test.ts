@@ -16,7 +16,7 @@ import { Tap } from './tap.ts';
 // Checks what docs/from-redis/clients.md says about the settings of client libraries.
 
 /**
- * Recommended by docs/from-redis/clients.md. By default, node-redis waits 5 s for a new leader.
+ * Recommended by docs/from-redis/other-modes.md. By default, node-redis waits 5 s for a new leader.
  */
 const quickRefresh = { topologyRefreshOnReconnectionAttemptStrategy: 50 };
 const WRITERS = 4;

@@ -13,14 +13,11 @@ const skip =
   !existsSync(join(cwd, 'node_modules', 'bullmq')) &&
   mayMiss('bullmq', 'npm run packages -- --install was not run');
 
-// sentinel/job-queues.test.ts runs the other programs of the page.
-it('the program for a cluster client on the page "Job queues" runs its job', { skip }, async () => {
-  const { blocks } = page('docs/from-redis/job-queues.md');
+it("the manual's program for BullMQ with a cluster client runs its job", { skip }, async () => {
+  const { blocks } = page('docs/from-redis/other-modes.md');
   const { lines } = blocks.find(({ lines }) => lines[0] === '// queue.mjs')!;
   const cluster = await Cluster.start();
-  const source = lines
-    .join('\n')
-    .replace(/\b700([123])\b/g, (_, node) => String(cluster.members[node - 1]!.port));
+  const source = cluster.withPorts(lines.join('\n'));
   const program = new Program([process.execPath, '--input-type=module', '-e', source], { cwd });
   try {
     await program.prints(/^mail to ann@example\.com$/m);

@@ -19,7 +19,7 @@ describe('a client of Redis Cluster', () => {
       const ports = machines.addresses.map((address) => Number(address.split(':')[1]));
       const drivers = [
         ioredisCluster(ports, { slotsRefreshInterval: REFRESH_MS }),
-        // docs/from-redis/clients.md recommends it.
+        // docs/from-redis/other-modes.md recommends it.
         await nodeRedisCluster(ports, { topologyRefreshOnReconnectionAttemptStrategy: 50 }),
       ];
       const work = (round: string) => Promise.all(drivers.map((driver) => writes(driver, round)));

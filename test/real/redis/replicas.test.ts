@@ -21,7 +21,7 @@ const clients: readonly [
     true,
   ],
 ];
-/** Recommended by docs/from-redis/clients.md. */
+/** Recommended by docs/from-redis/other-modes.md. */
 const quickRefresh = { topologyRefreshOnReconnectionAttemptStrategy: 50 };
 const WRITES = 100;
 

@@ -15,7 +15,7 @@ import { type Command, Program } from '../../program.ts';
 import { buildGoRedis } from '../failover/drivers.ts';
 import { hasDone, missingPackage, PYTHON, RUBY, SOURCES } from './programs.ts';
 
-// Five libraries as clients of Sentinel, with TLS and the limited user of docs/from-redis/sentinel.md.
+// Five libraries as clients of Sentinel, with TLS and the limited user of docs/from-redis/other-modes.md.
 
 const CLIENTS = join(SOURCES, 'clients');
 const directory = mkdtempSync(join(tmpdir(), 'dkvs-sentinel-'));
@@ -40,7 +40,7 @@ describe('clients of Sentinel with TLS and a login', { skip }, () => {
       ...[`--peer-secret-file=${secret}`, '--follower=sentinel', '--sentinel-masters=one,listed'],
     ];
     cluster = await Cluster.start({ flags, tls: { ca } });
-    const { blocks } = page('docs/from-redis/sentinel.md');
+    const { blocks } = page('docs/from-redis/other-modes.md');
     const [user] = blocks.find(({ language }) => language === 'acl')!.lines;
     await cluster.client.command(user!.split(' '));
     await cluster.client.command('ACL SETUSER admin on >pw ~* &* +@all'.split(' '));

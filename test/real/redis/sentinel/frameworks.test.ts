@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { until } from '../../../until.ts';
 import { Cluster } from '../../cluster.ts';
 import { type Command, Program } from '../../program.ts';
+import { nodeBehind } from '../haproxy.ts';
 import { hasDone, missingPackage, PHP, PYTHON, RUBY, SOURCES, writeFilesOf } from './programs.ts';
 
-// The files of docs/from-redis/frameworks.md. The programs catch no errors, and retry nothing themselves,
+// The files of both pages about frameworks. The programs catch no errors, and retry nothing themselves,
 // except that `resume` does what the page says about a leader that hangs.
 
 const skip =
@@ -34,7 +36,7 @@ const WORKER: Command = [
   '--pool=solo',
   '--without-mingle',
 ];
-const PAGE = 'docs/from-redis/frameworks.md';
+const PAGE = 'examples/sentinel/frameworks.md';
 
 /** Lengthens the page's timeouts for a busy machine. */
 const patient = (text: string) => text.replace(/(timeout\W+)\d+/gi, (_, name) => `${name}120`);
@@ -43,7 +45,37 @@ async function allDo(programs: readonly Program[], ...lines: readonly string[]):
   for (const line of lines) await Promise.all(programs.map((program) => hasDone(program, line)));
 }
 
-describe('Laravel, Rails, Django and Celery with their usual databases', { skip }, () => {
+function startIn(cwd: string, command: Command): Program {
+  const env = { ...process.env, PYTHONPATH: cwd, DJANGO_SETTINGS_MODULE: 'settings' };
+  return new Program(command, { cwd, env });
+}
+
+it('frameworks at one address find their data after kill -9 of the leader', { skip }, async (t) => {
+  const cluster = await Cluster.start({ oneAddress: true, flags: () => ['--allow-flushdb=1'] });
+  const cwd = writeFilesOf('docs/from-redis/frameworks.md', cluster);
+  const laravel = readFileSync(join(cwd, 'phpredis.php'), 'utf8');
+  writeFileSync(join(cwd, 'predis.php'), laravel.replaceAll('phpredis', 'predis'));
+  const start = (command: Command) => startIn(cwd, command);
+  const worker = start(WORKER);
+  const queues = [PREDIS, PHPREDIS].map(start);
+  const caches = [...queues, start(RAILS), start(DJANGO)];
+  const all = [...caches, start(CELERY)];
+  t.after(async () => {
+    await Promise.all([worker, ...all].map((program) => program.end('SIGKILL')));
+    await cluster.close();
+  });
+  await allDo(all, 'store first');
+  await allDo(queues, 'push ann');
+  const leader = await cluster.leader();
+  assert.notEqual(await nodeBehind(`127.0.0.1:${cluster.standalonePort}`), leader);
+  await cluster.kill(leader);
+  await cluster.leader(cluster.others(leader));
+  await allDo(all, 'find first', 'store second', 'find second');
+  for (const cache of caches) await allDo([cache], 'store old', 'clear old');
+  await allDo(queues, 'work ann');
+});
+
+describe('Laravel, Rails, Django and Celery as Sentinel clients', { skip }, () => {
   let cluster: Cluster;
   let cwd: string;
   let queues: readonly Program[];
@@ -52,8 +84,7 @@ describe('Laravel, Rails, Django and Celery with their usual databases', { skip 
   const started: Program[] = [];
 
   function start(command: Command): Program {
-    const env = { ...process.env, PYTHONPATH: cwd, DJANGO_SETTINGS_MODULE: 'settings' };
-    started.push(new Program(command, { cwd, env }));
+    started.push(startIn(cwd, command));
     return started.at(-1)!;
   }
 

@@ -1,10 +1,17 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { sleep, until } from '../../../until.ts';
 import { Cluster } from '../../cluster.ts';
 import { DKVS, type Program } from '../../program.ts';
 import { hasDone, killGroup, startInGroup } from './programs.ts';
-import { isRqIdle, missingQueues, QUEUES, type QueueName, writeQueueFiles } from './queues.ts';
+import {
+  isRqIdle,
+  missingQueues,
+  QUEUES,
+  type QueueName,
+  type QueueSetup,
+  writeQueueFiles,
+} from './queues.ts';
 
 // Four job queues with the files of docs/from-redis/job-queues.md share one cluster and one sequence of
 // faults. Each worker prints "mail to N" for the job N.
@@ -21,10 +28,10 @@ class JobQueue {
   /** The jobs 1 to `added` were acknowledged to the producer. */
   private added = 0;
 
-  constructor(name: QueueName, cwd: string) {
+  constructor(name: QueueName, cwd: string, setup: QueueSetup) {
     this.name = name;
     this.worker = startInGroup(QUEUES[name].worker, cwd);
-    this.producer = startInGroup(QUEUES[name].producer, cwd);
+    this.producer = startInGroup([...QUEUES[name].producer, setup], cwd);
   }
 
   /** Adds a job, however long the cluster is unavailable. */
@@ -69,16 +76,14 @@ class JobQueue {
   }
 }
 
-test('workers go on through the death of each node, and without a majority', {
-  skip: missingQueues(),
-}, async (t) => {
+async function runWorkers(t: TestContext, setup: QueueSetup): Promise<void> {
   const cluster = await Cluster.start({
-    flags: () => ['--follower=sentinel'],
+    ...(setup === 'sentinel' ? { flags: () => ['--follower=sentinel'] } : { oneAddress: true }),
     program: () => DKVS,
   });
-  const cwd = writeQueueFiles(cluster);
+  const cwd = writeQueueFiles(cluster, setup);
   const names = ['BullMQ', 'Celery', 'Sidekiq', 'RQ'] as const;
-  const queues = names.map((name) => new JobQueue(name, cwd));
+  const queues = names.map((name) => new JobQueue(name, cwd, setup));
   const [bullmq, celery, sidekiq, rq] = queues as [JobQueue, JobQueue, JobQueue, JobQueue];
   let faults = 0;
 
@@ -132,4 +137,9 @@ test('workers go on through the death of each node, and without a majority', {
     await Promise.all(queues.map((queue) => queue.close()));
     await cluster.close();
   }
-});
+}
+
+for (const setup of ['standalone', 'sentinel'] as const) {
+  const name = `workers go on through the death of each node, and without a majority (${setup})`;
+  test(name, { skip: missingQueues() }, (t) => runWorkers(t, setup));
+}

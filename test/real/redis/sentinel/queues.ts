@@ -39,11 +39,27 @@ export const missingQueues = (): string | false =>
   missingPackage('python3-rq') ||
   missingPackage('ruby-sidekiq');
 
+const PAGES = {
+  standalone: 'docs/from-redis/job-queues.md',
+  sentinel: 'examples/sentinel/job-queues.md',
+};
+export type QueueSetup = keyof typeof PAGES;
+
+/** Before 5.4, Celery's kombu stops polling when a connection that has failed earlier is garbage
+ *  collected, also with Redis. This has the effect of its correction. */
+const KOMBU_MENDED = 'import redis; redis.Connection.__del__ = lambda self: None';
+
 /** @returns the directory in which the workers and producers run */
-export function writeQueueFiles(cluster: Cluster, adapt = (text: string) => text): string {
-  const directory = writeFilesOf('docs/from-redis/job-queues.md', cluster, (text) =>
-    // A job whose reply was lost would otherwise wait for a minute.
-    adapt(text).replace('maxStalledCount:', 'lockDuration: 3000, stalledInterval: 3000, $&'),
+export function writeQueueFiles(
+  cluster: Cluster,
+  setup: QueueSetup,
+  adapt = (text: string) => text,
+): string {
+  const directory = writeFilesOf(PAGES[setup], cluster, (text) =>
+    adapt(text)
+      .replace(/^app = Celery.*redis:.*$/m, `$&\n${KOMBU_MENDED}`)
+      // A job whose reply was lost would otherwise wait for a minute.
+      .replace('maxStalledCount:', 'lockDuration: 3000, stalledInterval: 3000, $&'),
   );
   symlinkSync(MODULES, join(directory, 'node_modules'));
   copyFileSync(`${PRODUCE}.mjs`, join(directory, 'produce.mjs'));
