@@ -1,5 +1,5 @@
 // How `dkvs cluster` checks a node that runs with `--relayed`: it writes the line CHECK to the node's
-// standard input, and the node answers with a line on its standard output. Unlike STATUS, this needs no login.
+// standard input, and the node answers with a line on its standard output. This needs no login.
 
 export const CHECK = 'check';
 

@@ -1,6 +1,6 @@
 import type { Health } from '../../server/health-check.ts';
 
-/** The interval of health checks. Time is counted in checks, so a pause of this process blames no node. */
+/** The interval of health checks. Timeouts count checks, so a pause of this process causes none. */
 export const CHECK_MS = 100;
 /** Followers become ready after their leader. This is how many checks they get for that. */
 export const GRACE_CHECKS = 1000 / CHECK_MS;

@@ -11,7 +11,7 @@ import { until } from '../../../until.ts';
 import { Cluster, USUAL_TIMING } from '../../cluster.ts';
 import { DKVS } from '../../program.ts';
 
-// BullMQ, with the settings of docs/from-redis/other-modes.md, while the leader is killed again and again.
+// BullMQ, with the settings of docs/from-redis/other-modes.md, while the leader is killed repeatedly.
 
 const JOBS = amount('DKVS_JOBS', 200, 1000);
 const KILLS = amount('DKVS_JOB_KILLS', 1, 3);
