@@ -15,8 +15,6 @@ export const LOW_SHARE = 0.25;
 const AVAILABLE_BYTES_MIN = 64 * MIB;
 /** With a heap of this size, a node survives every command. The data itself is outside the heap. */
 export const HEAP_MIB = 256;
-/** A node warns this many days before its certificate expires. */
-export const EXPIRY_DAYS = 14;
 
 /** The facts of a node. One of an older version lacks some. */
 type Facts = Partial<ProblemFacts> & Pick<ProblemFacts, 'name'>;
@@ -42,7 +40,7 @@ export const PROBLEMS: Readonly<Record<string, Row>> = {
   'files-missing': error(
     ({ name, missingFile }) =>
       typeof missingFile === 'string' && [
-        `${missingFile} is no longer in the data directory of ${name}: it was deleted, moved or replaced. So the node acknowledges nothing.`,
+        `${missingFile} is no longer in the data directory of ${name}: it was deleted, moved, replaced or truncated. So the node acknowledges nothing.`,
         'If the file or its directory was only renamed or moved within its disk, put it back, and restart the node: that is enough. ' +
           'A copy may lack the last writes, so otherwise replace the member, ' +
           'or follow docs/operating/recovery.md if a majority is affected. Never restart a majority with empty directories.',
@@ -189,7 +187,7 @@ export const PROBLEMS: Readonly<Record<string, Row>> = {
       ({ name, certificate }) =>
         certificate &&
         certificate.daysLeft >= 0 &&
-        certificate.daysLeft < EXPIRY_DAYS && [
+        certificate.expiring && [
           `The certificate of ${name} in ${certificate.file} expires on ${certificate.expires}.`,
           RENEW,
         ],

@@ -35,6 +35,8 @@ export interface Status extends ProblemFacts {
   /** The cluster has other members, but the node's `--cluster` names only itself. With an empty data
    *  directory, it could begin a second cluster. */
   readonly startsAlone: boolean;
+  /** The node knows a leader, and has applied all that was committed a second ago. */
+  readonly current: boolean;
   /** The node runs with `--prefer-leader`. */
   readonly prefersLeader: boolean;
   /** The name of the leader; null while the node knows none. */
@@ -162,6 +164,8 @@ export interface CertificateFacts {
   readonly expires: string;
   /** Whole days by the node's clock; negative once the certificate has expired. */
   readonly daysLeft: number;
+  /** Less than a quarter of its lifetime is left, and less than 14 days. */
+  readonly expiring: boolean;
   /** Why the node can't use its TLS files as they are now; null if it can. */
   readonly error: Sentence | null;
 }

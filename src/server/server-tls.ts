@@ -42,7 +42,8 @@ export async function loadServerTls(
     const credentials = new Credentials(identity);
     const onNotice = (notice: TlsNotice) => log(noticeLine(notice));
     const policy = new TlsPolicy({ mode, credentials, needsClientCertificate, onNotice });
-    const reloader = new CertificateReloader(files, identity, credentials, hosts, log);
+    const roles = needsClientCertificate ? (['server', 'client'] as const) : (['server'] as const);
+    const reloader = new CertificateReloader(files, identity, credentials, { hosts, roles }, log);
     if (mode === 'optional') log(STILL_OPTIONAL);
     const policyWith = (names: ReadonlyMap<string, string>) =>
       new TlsPolicy({ mode, credentials, names, onNotice });

@@ -1,16 +1,23 @@
 import type { X509Certificate } from 'node:crypto';
 import { checkServerIdentity } from 'node:tls';
 import type { Log, LogLevel, LogLine } from '../../platform/log.ts';
-import { EXPIRY_DAYS } from '../../protocol/problems.ts';
 import type { CertificateFacts } from '../../protocol/status.ts';
 import { type Credentials, certificatesIn } from './credentials.ts';
+import { DAY_MS, type Expiry, expiryOf } from './expiry.ts';
 import { isSameIdentity, type PemFiles, readPemFiles } from './pem-files.ts';
+import { refusalOfOwn, type TlsRole } from './self-check.ts';
 import type { TlsIdentity } from './settings.ts';
-import { tlsDetail } from './trouble.ts';
+import { tlsDetail, tlsTroubleOf } from './trouble.ts';
 
 /** How often the certificate files are read, to see whether they have changed. */
 const LOOK_MS = 5000;
-const DAY_MS = 86_400_000;
+
+/** What a node needs its certificate for. */
+interface Uses {
+  /** The host names or addresses at which members and clients reach this node. */
+  readonly hosts: readonly string[];
+  readonly roles: readonly TlsRole[];
+}
 
 /** What is wrong with a certificate, and what the operator can do. */
 interface Defect {
@@ -25,8 +32,8 @@ interface Defect {
 export class CertificateReloader {
   private readonly files: PemFiles;
   private readonly credentials: Credentials;
-  /** The host names or addresses at which members and clients reach this node. */
   private readonly hosts: readonly string[];
+  private readonly roles: readonly TlsRole[];
   private readonly log: Log;
   private used: TlsIdentity;
   /** The contents of the files at the last attempt to load them. */
@@ -45,13 +52,14 @@ export class CertificateReloader {
     files: PemFiles,
     loaded: TlsIdentity,
     credentials: Credentials,
-    hosts: readonly string[],
+    { hosts, roles }: Uses,
     log: Log,
     lookMs: number = LOOK_MS,
   ) {
     this.files = files;
     this.credentials = credentials;
     this.hosts = [...new Set(hosts)];
+    this.roles = roles;
     this.log = log;
     this.used = loaded;
     this.expiry = expiryOf(loaded, files);
@@ -67,10 +75,11 @@ export class CertificateReloader {
 
   get facts(): CertificateFacts | null {
     if (this.expiry === null) return null;
-    const { atMs, file } = this.expiry;
+    const { atMs, file, warnAtMs } = this.expiry;
     const daysLeft = Math.floor((atMs - Date.now()) / DAY_MS);
     const error = this.readError ?? this.loadError;
-    return { file, expires: new Date(atMs).toISOString(), daysLeft, error };
+    const expiring = Date.now() >= warnAtMs;
+    return { file, expires: new Date(atMs).toISOString(), daysLeft, expiring, error };
   }
 
   stop(): void {
@@ -99,7 +108,9 @@ export class CertificateReloader {
     if (isSameIdentity(found, this.tried) || !(isAsked || isStable)) return;
     this.tried = found;
     try {
-      const defect = this.newDefectOf(found);
+      const defect = await this.newDefectOf(found);
+      // Another look may have found newer files meanwhile.
+      if (this.tried !== found) return;
       if (defect !== null) {
         this.warn('The new TLS certificate', defect, 'The old one stays in use until it expires');
         this.loadError = `the certificate in ${this.files.cert} ${defect.what}`;
@@ -133,7 +144,7 @@ export class CertificateReloader {
 
   /** Why clients and members would refuse a new certificate, although they accept the one in use; null if
    *  they wouldn't. */
-  private newDefectOf(found: TlsIdentity): Defect | null {
+  private async newDefectOf(found: TlsIdentity): Promise<Defect | null> {
     const { files, used } = this;
     const own = ownIn(found);
     if (own === null || !isValid(ownIn(used))) return null;
@@ -143,12 +154,12 @@ export class CertificateReloader {
       const what = `is valid only from ${own.validFrom} until ${own.validTo}`;
       return { what, remedy: "Check this machine's clock, or renew it (dkvs certificates)" };
     }
-    if (isTrusted(found) || !isTrusted(used)) return null;
-    const what = `is from none of the authorities in ${files.ca}`;
-    return {
-      what,
-      remedy: 'Renew it with the right authority, or add its authority to that file first',
-    };
+    for (const role of this.roles) {
+      const refusal = await refusalOfOwn(found, role);
+      if (refusal !== null && (await refusalOfOwn(used, role)) === null)
+        return refused(role, refusal, files);
+    }
+    return null;
   }
 
   private warn(subject: string, { remedy, what }: Defect, consequence: string): void {
@@ -158,7 +169,7 @@ export class CertificateReloader {
 
   private warnOfExpiry(): void {
     const { facts } = this;
-    if (facts === null || facts.daysLeft >= EXPIRY_DAYS) return;
+    if (facts === null || !facts.expiring) return;
     const { daysLeft: days, expires, file } = facts;
     const when = days < 0 ? 'has expired' : `expires in ${days} days`;
     const message = `The TLS certificate of this node ${when} (${expires}): replace ${file}`;
@@ -168,24 +179,18 @@ export class CertificateReloader {
   }
 }
 
-interface Expiry {
-  readonly atMs: number;
-  readonly file: string;
-}
-
-/** The end of the node's certificate, or of its authority if that comes first. */
-function expiryOf({ ca, cert }: TlsIdentity, files: PemFiles): Expiry | null {
-  const endOf = ({ validTo }: X509Certificate) => Date.parse(validTo);
-  const chain = certificatesIn(cert ?? '');
-  const [own] = chain;
-  if (own === undefined) return null;
-  const signers = certificatesIn(ca ?? '').filter(({ publicKey }) =>
-    chain.some((link) => link.verify(publicKey)),
-  );
-  const signersEndMs = Math.max(...signers.map(endOf));
-  return signers.length > 0 && signersEndMs < endOf(own)
-    ? { atMs: signersEndMs, file: files.ca! }
-    : { atMs: endOf(own), file: files.cert! };
+function refused(role: TlsRole, code: string, { ca }: PemFiles): Defect {
+  if (tlsTroubleOf({ code, message: '' }) === 'unknown-authority') {
+    const where = ca ?? 'Node.js';
+    return {
+      what: `is from none of the authorities in ${where}, or an intermediate or the root is missing`,
+      remedy: 'Renew it with the right authority, or add the missing certificates first',
+    };
+  }
+  return {
+    what: `would be refused as a ${role}'s: ${code}`,
+    remedy: `Check the dates of its intermediates, and that it permits ${role}Auth`,
+  };
 }
 
 const wrongHosts = (hosts: readonly string[]): Defect => ({
@@ -196,16 +201,6 @@ const wrongHosts = (hosts: readonly string[]): Defect => ({
 function isNamedIn(identity: TlsIdentity, host: string): boolean {
   const own = ownIn(identity);
   return own === null || checkServerIdentity(host, own.toLegacyObject()) === undefined;
-}
-
-/** Whether one of the node's authorities has signed its chain. True if it has no authorities of its
- *  own. */
-function isTrusted({ ca, cert }: TlsIdentity): boolean {
-  if (ca === undefined || cert === undefined) return true;
-  const authorities = certificatesIn(ca);
-  return certificatesIn(cert).some((link) =>
-    authorities.some(({ publicKey }) => link.verify(publicKey)),
-  );
 }
 
 /** The node's own certificate, which is the first in its chain; null if the node has none. */

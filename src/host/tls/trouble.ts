@@ -23,7 +23,10 @@ const TROUBLES: ReadonlyMap<string, TlsTrouble> = new Map([
 ]);
 
 /** Why a handshake failed on the side that dials. */
-export function tlsTroubleOf({ code = '', message }: NodeJS.ErrnoException): TlsTrouble {
+export function tlsTroubleOf({
+  code = '',
+  message,
+}: Pick<NodeJS.ErrnoException, 'code' | 'message'>): TlsTrouble {
   // Some versions of Node report every error of OpenSSL as EPROTO.
   if (code === 'EPROTO' && message.includes('alert')) return 'tls-failed';
   return TROUBLES.get(code) ?? 'tls-failed';

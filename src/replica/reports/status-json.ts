@@ -31,6 +31,7 @@ export function statusJson(view: NodeView): string {
     firstIndex: figures.firstIndex,
     snapshotIndex: figures.snapshot?.index ?? 0,
     phase: view.phase,
+    current: view.isCurrent,
     startsAlone: figures.startsAlone,
     prefersLeader: figures.prefersLeader,
     leader: view.leader?.name ?? null,

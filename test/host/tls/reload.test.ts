@@ -38,7 +38,7 @@ describe('TLS: certificates that change while a node runs', () => {
       files,
       identity,
       credentials,
-      hosts,
+      { hosts, roles: ['server', 'client'] },
       (line) => lines.push(line),
       lookMs,
     );
@@ -158,9 +158,13 @@ describe('TLS: certificates that change while a node runs', () => {
     assert.equal(used, next.cert);
   });
 
-  it('are announced before they expire', async () => {
+  it('are announced before they expire', async (t) => {
     await start(NEVER_MS);
-    // The certificates of these tests are valid for a day.
+    assert.deepEqual(logged('tls-expiry'), []);
+    // The certificates of these tests have one of their two days left.
+    const laterMs = Date.now() + 0.6 * DAY_MS;
+    t.mock.method(Date, 'now', () => laterMs);
+    await reloader.look(false);
     assert.match(logged('tls-expiry')[0]!.message, /expires in \d days/);
   });
 });

@@ -77,7 +77,7 @@ describe('a node reports its certificate', () => {
 
   it('before and after it expires: in its status, metrics and log, but in no health check', async () => {
     for (const [days, code] of [
-      [20, 'certificate-expiring'],
+      [24, 'certificate-expiring'],
       [31, 'certificate-expired'],
     ] as const) {
       shiftClock(days);
