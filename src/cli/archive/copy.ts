@@ -9,17 +9,18 @@ import { markName } from '../../recovery/archive/file-names.ts';
 import type { ArchiveFolder } from '../../recovery/archive/folder.ts';
 import { guaranteed } from '../output/clean-up.ts';
 import type { Io } from '../output/io.ts';
+import { checkCopy, stamp } from './check-copy.ts';
 import { writeCopyMetrics } from './metrics-file.ts';
 import { isArchive, withFolder } from './open-folder.ts';
-import { archiveReport } from './verify.ts';
+import { archiveReport, reportArchive } from './verify.ts';
 
 const CHUNK_BYTES = 1024 * 1024;
 
 /**
- * `dkvs snapshot copy`: adds the files of an archive to the folder of its cluster below `site`. It never
- * deletes or replaces a file, so a lost, corrupt or replaced archive can't harm the copy.
+ * `dkvs snapshot copy`: adds the files of an archive to the folder of its cluster below `site`. It deletes
+ * nothing and replaces only corrupt files, so a lost, corrupt or replaced archive can't harm the copy.
  * @param metricsFile gets what the copy can restore; null for none
- * @returns the folder of the copy
+ * @returns whether nothing is wrong with the copy
  * @throws CliError
  */
 export async function copyArchive(
@@ -27,7 +28,8 @@ export async function copyArchive(
   site: string,
   metricsFile: string | null,
   io: Io,
-): Promise<string> {
+  isJson: boolean,
+): Promise<boolean> {
   if (!isArchive(path))
     throw usageError(`${path} is not an archive`, 'name the folder of "dkvs backup --follow"');
   if (!existsSync(site)) throw usageError(`${site} doesn't exist`, 'create or mount it first');
@@ -37,10 +39,12 @@ export async function copyArchive(
       'name the folder above it: each cluster gets its own',
     );
   try {
-    const copy = await withFolder(path, (folder) => copyFiles(folder, site, io));
+    const { copy, corrupt, isComplete } = await withFolder(path, (folder) =>
+      copyFiles(folder, site, io),
+    );
     if (metricsFile !== null)
-      writeCopyMetrics(metricsFile, resolve(site), await archiveReport(copy, false));
-    return copy;
+      writeCopyMetrics(metricsFile, resolve(site), await archiveReport(copy, false, corrupt));
+    return (await reportArchive(copy, false, io, isJson, corrupt)) && isComplete;
   } catch (error) {
     const failure = error as NodeJS.ErrnoException;
     if (failure.errno === undefined) throw error;
@@ -49,30 +53,48 @@ export async function copyArchive(
   }
 }
 
-async function copyFiles(folder: ArchiveFolder, site: string, io: Io): Promise<string> {
+interface Copied {
+  /** The folder of the copy. */
+  readonly copy: string;
+  /** Its files that are still corrupt. */
+  readonly corrupt: ReadonlyMap<string, string>;
+  /** False if a corrupt file of the archive was left out. */
+  readonly isComplete: boolean;
+}
+
+async function copyFiles(folder: ArchiveFolder, site: string, io: Io): Promise<Copied> {
   const cluster = folder.files()[0]?.cluster;
   if (cluster === undefined) throw new CliError(ExitCode.Other, `${folder.path} was emptied`);
   const copy = join(site, cluster);
   mkdirSync(copy, { recursive: true, mode: 0o700 });
   syncDirectory(site);
+  const corrupt = await withFolder(copy, (opened) => checkCopy(opened, folder.path));
   let copied = 0;
   // A file that vanishes was merged into a new one, which the next listing has.
   for (let hasVanished = true; hasVanished; ) {
     hasVanished = false;
     const marks = [...folder.marks('accepted'), ...folder.marks('forked')];
     const files = [...folder.files(), ...marks.map((mark) => ({ ...mark, name: markName(mark) }))];
-    for (const { name, cluster: its } of files) {
-      if (its !== cluster || existsSync(join(copy, name))) continue;
+    for (const file of files) {
+      const { name } = file;
+      const to = join(copy, name);
+      if (file.cluster !== cluster || (existsSync(to) && !corrupt.has(name))) continue;
+      if (file.kind === 'log' || file.kind === 'snapshot') await folder.verify(file);
+      if (folder.corrupt.has(name)) continue;
       const source = await openUnlessGone(join(folder.path, name));
       if (source === null) hasVanished = true;
       else {
-        await copyFile(source, join(copy, name)).finally(() => source.close());
+        const existing = corrupt.delete(name) ? 'replace' : 'keep';
+        await copyFile(source, to, existing).finally(() => source.close());
+        if (existing === 'replace') io.stderr.write(`replaced ${to}, which was corrupt\n`);
         copied++;
       }
     }
   }
   io.stderr.write(`copied ${counted(copied, 'file')}\n`);
-  return copy;
+  for (const [name, what] of folder.corrupt)
+    io.stderr.write(`left out ${join(folder.path, name)}, which is corrupt: ${what}\n`);
+  return { copy, corrupt, isComplete: folder.corrupt.size === 0 };
 }
 
 async function openUnlessGone(path: string): Promise<FileHandle | null> {
@@ -87,13 +109,17 @@ async function openUnlessGone(path: string): Promise<FileHandle | null> {
 }
 
 /** The file gets its name only when it is complete and durable. */
-async function copyFile(source: FileHandle, to: string): Promise<void> {
+async function copyFile(
+  source: FileHandle,
+  to: string,
+  existing: 'replace' | 'keep',
+): Promise<void> {
   const pending = new PendingFile(to);
   const discard = guaranteed(() => pending.discard());
   try {
     const chunks = source.createReadStream({ autoClose: false, highWaterMark: CHUNK_BYTES });
     for await (const chunk of chunks) pending.write(chunk);
-    pending.publish('keep');
+    if (pending.publish(existing)) stamp(to, await source.stat());
   } finally {
     discard();
   }

@@ -15,13 +15,19 @@ import { type Io, paint } from '../output/io.ts';
 import { ProgressLine } from '../output/progress-line.ts';
 import { withFolder } from './open-folder.ts';
 
-/** What an archive can restore, and how old its end is. @throws CliError */
+/**
+ * What an archive can restore, and how old its end is.
+ * @param known the files that are already known to be corrupt
+ * @throws CliError
+ */
 export function archiveReport(
   path: string,
   readsFiles: boolean,
+  known: ReadonlyMap<string, string> = new Map(),
   onProgress?: (done: number, all: number) => void,
 ): Promise<ArchiveReport & { readonly ageMs: number | null; readonly aheadMs: number }> {
   return withFolder(path, async (folder) => {
+    for (const [name, what] of known) folder.corrupt.set(name, what);
     const found = await examine(folder, readsFiles, onProgress);
     return { ...found, ...(await ageOf(folder, found.spans.at(-1))) };
   });
@@ -33,10 +39,11 @@ export async function reportArchive(
   readsFiles: boolean,
   io: Io,
   isJson: boolean,
+  known?: ReadonlyMap<string, string>,
 ): Promise<boolean> {
   const progress = new ProgressLine(io);
   const show = (done: number, all: number) => progress.show(`${done} of ${all} files`);
-  const report = await archiveReport(path, readsFiles, show).finally(() => progress.clear());
+  const report = await archiveReport(path, readsFiles, known, show).finally(() => progress.clear());
   const { verdict, cluster, files, bytes, spans, gaps, acceptedGaps, forks, corrupt, aheadMs } =
     report;
   const word = paint(io, io.stdout, verdict === 'ok' ? 'green' : 'red', verdict);

@@ -40,7 +40,7 @@ export const command: CliCommand = {
     'accept marks the present gaps of an archive as known, so that only new damage fails and alerts.',
     'prune deletes from a copy of an archive the files that merged ones replace, and with --keep those',
     'that only older moments need. It verifies the replacements first.',
-    'copy adds the new files of an archive to SITE/CLUSTER-ID, and never deletes or replaces one there.',
+    'copy adds the intact new files of an archive to SITE/CLUSTER-ID, and replaces only corrupt ones there.',
     'These three end like inspect.',
     'With --json, they print one object per line.',
   ],
@@ -78,11 +78,12 @@ export const command: CliCommand = {
         'name an archive, and the folder for its copies',
         'usage: dkvs snapshot copy DIR SITE',
       );
-    const path =
-      action === 'copy'
-        ? await copyArchive(rest[0]!, rest[1]!, metricsFile, io)
-        : onlyArgument(rest, 'name one file or data directory', usage);
     const isJson = settings.flag('json');
+    if (action === 'copy') {
+      const isGood = await copyArchive(rest[0]!, rest[1]!, metricsFile, io, isJson);
+      return isGood ? ExitCode.Ok : ExitCode.Other;
+    }
+    const path = onlyArgument(rest, 'name one file or data directory', usage);
     let code: ExitCode = ExitCode.Ok;
     if (path === '-' && action === 'inspect') {
       throw usageError('inspect needs a file', 'to check a pipe: dkvs snapshot verify -');

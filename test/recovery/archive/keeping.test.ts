@@ -7,6 +7,7 @@ import {
   statSync,
   truncateSync,
   utimesSync,
+  writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
@@ -147,4 +148,42 @@ describe('keeping an archive', { skip: slow }, () => {
     const error = Object.assign(new Error(), { code: 'ENOTSUP', syscall: 'symlink' });
     assert.match(systemText(error), /refuses symbolic links, which the lock needs/);
   });
+});
+
+describe('copying an archive with a corrupt file', { skip: slow }, () => {
+  const flip = (file: string) => {
+    const bytes = readFileSync(file);
+    writeFileSync(file, bytes.with(-9, bytes.at(-9)! ^ 1));
+    // An odd second is never taken for a stamp.
+    utimesSync(file, 1, 1);
+  };
+  const LAST = /^0+12-.*log/;
+  for (const damage of [truncateSync, flip]) {
+    it(`mends the copy after ${damage.name}, or fails if the archive lacks the file`, async () => {
+      const [path, site] = [logOf().archive([0, 12], [12, 20]), newFolder()];
+      const { file: copy } = await snapshot('copy', path, site);
+      damage(fileIn(copy, LAST));
+      assert.equal((await snapshot('copy', path, site)).code, 0);
+      assert.equal((await snapshot('verify', copy)).code, 0);
+      damage(fileIn(copy, LAST));
+      rmSync(fileIn(path, LAST));
+      for (const _ of [1, 2]) {
+        const { code, spans, verdict } = await snapshot('copy', path, site);
+        assert.deepEqual([code, verdict, spans[0].last], [1, 'damaged', 12]);
+      }
+    });
+
+    it(`leaves it out after ${damage.name}, until the archive is mended`, async () => {
+      const [path, site] = [logOf().archive([0, 12], [12, 20]), newFolder()];
+      const intact = readFileSync(fileIn(path, LAST));
+      damage(fileIn(path, LAST));
+      const { code, spans, file: copy } = await snapshot('copy', path, site);
+      assert.deepEqual([code, spans[0].last], [1, 12]);
+      writeFileSync(fileIn(path, LAST), intact);
+      assert.equal((await snapshot('copy', path, site)).code, 0);
+      damage(fileIn(path, LAST));
+      await snapshot('copy', path, site);
+      assert.deepEqual(readFileSync(fileIn(copy, LAST)), intact);
+    });
+  }
 });
