@@ -27,7 +27,7 @@ describe('dkvs status while members change', () => {
         commitIndex: 5,
         lastApplied: 5,
       };
-      return bulk(JSON.stringify({ ...status, phase: 'running', members }));
+      return bulk(JSON.stringify({ ...status, leader, phase: 'running', members }));
     });
     servers.push(server);
     return server;

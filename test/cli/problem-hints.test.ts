@@ -9,7 +9,7 @@ import { FakeIo } from './fake-io.ts';
 
 /** Without `problems`, it is the report of an older node. */
 const report = (name: string, fields: Partial<Status> = {}): MemberReport =>
-  statusIn(`${name}:7001`, new NodeStatus({ name, peerPort: 17_001, ...fields }));
+  statusIn(`${name}:7001`, new NodeStatus({ name, leader: 'n1', peerPort: 17_001, ...fields }));
 
 const healthOf = (reports: readonly MemberReport[]) =>
   statusTable(new FakeIo(), reports)

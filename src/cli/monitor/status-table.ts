@@ -113,7 +113,7 @@ export function lagBehind(
   return ({ lastApplied }) => (lastApplied === null ? null : Math.max(0, ahead - lastApplied));
 }
 
-/** `ok`, or what is wrong with the member. */
+/** What is wrong with the member; `ok` only if its `/health/voter` would pass. */
 function healthOf(report: MemberReport): string {
   const { status, trouble } = report;
   const { problems, role, phase, vote } = status;
@@ -126,7 +126,10 @@ function healthOf(report: MemberReport): string {
   // A node that only listens on loopback never gets beyond `joining`, so the cause says more.
   if (phase !== null && phase !== 'running' && problem?.code !== 'loopback-only') return phase;
   if (problem !== undefined) return problemLabel(problem);
-  return status.behind === true ? 'behind' : 'ok';
+  if (status.leader === null) return 'no leader';
+  if (status.behind === true) return 'behind';
+  if (report.facts?.current !== false) return 'ok';
+  return role === 'leader' ? 'waits for majority' : 'catching up';
 }
 
 export function cell(value: number | null): string {

@@ -96,6 +96,8 @@ export interface MemberFacts {
   readonly announced?: string | undefined;
   /** Whether the member was started as a one-node cluster, although the cluster has other members. */
   readonly startsAlone: boolean;
+  /** Whether its state is recent. Builds before 0.12 don't say. */
+  readonly current?: boolean | null;
   /** What a leader says about its followers. */
   readonly followers?: readonly NodeStatus<FollowerStatus>[];
 }
@@ -484,6 +486,7 @@ export function statusIn(asked: string, fields: NodeStatus): StatusReply {
       peerRefusals: fields.texts('peerRefusals'),
       peerPort: count('peerPort'),
       announced: members.find(({ name }) => name === fields.text('name'))?.announced,
+      current: fields.flag('current'),
       startsAlone: fields.flag('startsAlone') === true,
       followers: fields.list('followers'),
     },
