@@ -24,6 +24,8 @@ export class NodeDisk implements Disk {
   private blockBytes: number | null = null;
   /** The descriptors of the open files, by the name that each must still have. */
   private readonly descriptors = new Map<string, Set<number>>();
+  /** The length of each file when it was last seen. A `DiskFile` can't get shorter. */
+  private readonly lengths = new Map<string, number>();
 
   /**
    * @param directory must exist.
@@ -52,11 +54,13 @@ export class NodeDisk implements Disk {
   }
 
   open(name: string): DiskFile {
+    if (!this.lengths.has(name)) this.noteLength(name);
     return this.openFile('open', name, this.flags);
   }
 
   create(name: string): DiskFile {
     this.check('create', name);
+    this.lengths.delete(name);
     return this.openFile('create', name, 'w+');
   }
 
@@ -65,12 +69,15 @@ export class NodeDisk implements Disk {
     attempt('rename', from, () => fs.renameSync(this.path(from), this.path(to)));
     this.descriptors.delete(from);
     this.descriptors.delete(to);
+    this.lengths.delete(from);
+    this.noteLength(to);
   }
 
   /** Removes a file. Its space is freed when its last descriptor is closed, which takes tens of
    *  milliseconds for a large file, so the closing happens in another thread. */
   remove(name: string): void {
     this.check('remove', name);
+    this.lengths.delete(name);
     attempt('remove', name, () => {
       const descriptor = fs.openSync(this.path(name), 'r');
       fs.unlinkSync(this.path(name));
@@ -103,6 +110,8 @@ export class NodeDisk implements Disk {
   isGone(name: string): boolean {
     try {
       const found = fs.statSync(this.path(name), { bigint: true });
+      if (found.size < (this.lengths.get(name) ?? 0)) return true;
+      this.lengths.set(name, Number(found.size));
       return [...(this.descriptors.get(name) ?? [])].some((descriptor) => {
         const { dev, ino } = fs.fstatSync(descriptor, { bigint: true });
         return dev !== found.dev || ino !== found.ino;
@@ -133,6 +142,14 @@ export class NodeDisk implements Disk {
       open.delete(descriptor);
       if (open.size === 0 && this.descriptors.get(name) === open) this.descriptors.delete(name);
     });
+  }
+
+  private noteLength(name: string): void {
+    try {
+      this.lengths.set(name, fs.statSync(this.path(name)).size);
+    } catch {
+      this.lengths.delete(name);
+    }
   }
 
   private check(operation: string, name: string): void {

@@ -24,8 +24,8 @@ export interface Disk {
   /** How many bytes can still be written; Infinity: unknown. Other programs may fill the same disk. */
   freeBytes(): number;
   /**
-   * Whether this name definitely leads nowhere, or to another file than the one that is open under it.
-   * A disk that can't answer says neither. Absent if no file can vanish.
+   * Whether this name definitely leads nowhere, to another file than the one that is open under it, or to
+   * a truncated one. A disk that can't answer says no. Absent if no file can vanish.
    */
   isGone?(name: string): boolean;
   syncDirectorySync(): void;

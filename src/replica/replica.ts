@@ -407,6 +407,10 @@ export class Replica {
       // Entries that were committed, written and applied have made room in the log for waiting commands.
       service.wakeWaiters();
       driver.carryOut();
+    } else if (this.view.log !== null) {
+      // The node is halted. Stale reads may be the last way to its data.
+      service.work(nowMs);
+      service.wakeWaiters();
     }
     service.endTurn();
     if (this.drain !== null) this.continueStopping(nowMs, this.drain);

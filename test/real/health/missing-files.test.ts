@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, renameSync, rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -22,6 +22,9 @@ const LOSSES: Readonly<Record<string, (directory: string) => void>> = {
   'its directory is emptied': (directory) => remove(directory, ''),
   'its log is deleted': (directory) => remove(directory, 'wal-'),
   'its hard state is deleted': (directory) => remove(directory, 'state.'),
+  'its log is truncated in place': (directory) => {
+    for (const file of filesOf(directory, 'wal-0')) truncateSync(file);
+  },
   'its log is replaced by a copy': (directory) => {
     for (const file of filesOf(directory, 'wal-')) {
       cpSync(file, `${file}.copy`);
