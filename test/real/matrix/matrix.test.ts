@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
 import { defaultRequestTiming } from '../../../src/service/options.ts';
 import { amount } from '../../amount.ts';
+import { ROOT } from '../../structure/sources.ts';
 import { DKVS } from '../program.ts';
 import { buildRelease, RELEASES } from '../upgrade-build.ts';
 import { FAULTS, LOSES_REPLIES } from './faults.ts';
@@ -47,6 +50,15 @@ function faultsOf(cell: Cell): readonly string[] {
   return Object.keys(checks).filter((fault) => checks[fault]);
 }
 
+const recorded: string[] = [];
+
+function record(build: string, cells: readonly Cell[]): void {
+  const folder = join(ROOT, 'build', 'ci');
+  recorded.push(...cells.map((cell) => `${build}: ${describeCell(cell)}\n`));
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(join(folder, 'matrix-cells.txt'), recorded.join(''));
+}
+
 const MODES = new Set(rows.map(({ mode }) => mode));
 const rowsOf = (mode: string) => rows.filter((row) => row.mode === mode);
 
@@ -60,7 +72,7 @@ describe('real clients fare as the manual says', { skip: missingClients(), concu
         for (const fault of Object.keys(FAULTS)) {
           await t.test(fault, async () => {
             const cells = await suffer(fault);
-            for (const cell of cells) t.diagnostic(describeCell(cell));
+            record('this build', cells);
             latest.set(`${mode} ${fault}`, cells);
             const failures = cells.flatMap((cell) =>
               faultsOf(cell).map((failure) => `${describeCell(cell)}\n    but ${failure}`),
@@ -115,7 +127,7 @@ describe(`real clients fare no worse than with ${against}`, { skip }, () => {
           for (const fault of Object.keys(FAULTS)) {
             await t.test(fault, async () => {
               const earlier = await suffer(fault);
-              for (const cell of earlier) t.diagnostic(`${against}: ${describeCell(cell)}`);
+              record(against!, earlier);
               const cells = latest.get(`${mode} ${fault}`)!;
               const worse = cells.filter((cell, at) => isWorse(cell.outcome, earlier[at]!.outcome));
               if (worse.length > 0) differing.set(`${mode} ${fault}`, worse);
