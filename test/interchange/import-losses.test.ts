@@ -1,4 +1,7 @@
 import assert from 'node:assert/strict';
+import { mkdtempSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { defaultLimits } from '../../src/base/limits.ts';
@@ -283,6 +286,12 @@ describe('an RDB file', () => {
     assert.match((await followedBy('REDIS0011')).err, /left out: a second RDB file/);
   });
 
+  it('says that it is from one node of a Valkey cluster', async () => {
+    const slot = (sizes: string) => `\xfa${text('slot-info')}${text(sizes)}`;
+    const { err } = await dryRun(fileOf(slot('1,1,0'), slot('2,1,0')));
+    assert.match(err, /^warning: the file is from one node of a Redis Cluster.*\n0 keys/);
+  });
+
   it('says that it is from one node of a cluster', async () => {
     const { err } = await dryRun(fileOf('\xf4\x01\x01\x00', '\xf4\x02\x01\x00'));
     assert.match(err, /^warning: the file is from one node of a Redis Cluster.*\n0 keys/);
@@ -350,6 +359,15 @@ it('an import names a file of another kind, even with --skip', async () => {
     assert.equal(code, 2);
     assert.match(err, what);
   }
+});
+
+it('an import of a directory says what to import instead', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'dkvs-import-'));
+  assert.match((await dryRun('', directory)).err, /is a directory\n.*name an RDB file/);
+  writeFileSync(join(directory, 'appendonly.aof.manifest'), '');
+  const { code, err } = await dryRun('', directory);
+  assert.equal(code, 2);
+  assert.match(err, /is an append-only directory of Redis\n.*run SAVE in Redis/);
 });
 
 it('an import of an empty input warns that the program before it may have failed', async () => {

@@ -1,4 +1,4 @@
-import { createReadStream } from 'node:fs';
+import { createReadStream, readdirSync } from 'node:fs';
 import { defaultLimits } from '../../base/limits.ts';
 import { counted } from '../../base/texts.ts';
 import type { Client } from '../../client/client.ts';
@@ -12,7 +12,7 @@ import { ClusterTarget, hasSessions } from '../../interchange/import/cluster-tar
 import type { DatabaseChoice } from '../../interchange/import/databases.ts';
 import { DryRun } from '../../interchange/import/dry-run.ts';
 import type { Source } from '../../interchange/import/found.ts';
-import { foundInFile, STANDARD_INPUT } from '../../interchange/import/found-in-file.ts';
+import { foundInFile, SAVE, STANDARD_INPUT } from '../../interchange/import/found-in-file.ts';
 import type { ImportCounts, ImportOptions, Target } from '../../interchange/import/importer.ts';
 import { JoinedSets } from '../../interchange/import/joined-sets.ts';
 import { limitsOf, type SizeLimits, UNKNOWN_LIMITS } from '../../interchange/import/size-limits.ts';
@@ -213,11 +213,18 @@ function report(
   }
 }
 
+const directoryError = (path: string): Error =>
+  readdirSync(path).some((name) => name.endsWith('.manifest'))
+    ? usageError(`${path} is an append-only directory of Redis`, SAVE)
+    : usageError(`${path} is a directory`, 'name an RDB file or an export');
+
 async function* chunksOf(file: string): AsyncGenerator<Uint8Array> {
   try {
     for await (const chunk of createReadStream(file)) yield chunk as Uint8Array;
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === undefined) throw error;
+    const { code } = error as NodeJS.ErrnoException;
+    if (code === undefined) throw error;
+    if (code === 'EISDIR') throw directoryError(file);
     throw usageError(`can't read ${file}: ${systemText(error as NodeJS.ErrnoException)}`);
   }
 }

@@ -12,7 +12,7 @@ import type { SizeLimits } from './size-limits.ts';
 export const STANDARD_INPUT = 'the input';
 
 const WHY_EMPTY = 'the program that wrote it has failed, or it is an export without keys';
-const SAVE = 'run SAVE in Redis, and import its RDB file; or use --from';
+export const SAVE = 'run SAVE in Redis, and import its RDB file; or use --from';
 const UNPACK = 'unpack it, and import the RDB file or the export in it';
 
 /** Files that people take for an RDB file or an export: how they start, what they are, and what to do. */

@@ -157,6 +157,7 @@ class RdbFile {
         return refusedFunctions(FUNCTIONS_NAME.exec(byteString(yield* reader.text()))?.[1] ?? '');
       case Mark.Information: {
         const [name, value] = [yield* reader.text(), yield* reader.text()];
+        if (byteString(name) === 'slot-info') return ONE_SHARD; // Valkey's form of Mark.Slot
         return `${byteString(name)} ${byteString(value)}` === 'aof-base 1' ? AFTER_BASE : null;
       }
       case Mark.Slot:

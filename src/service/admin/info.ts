@@ -112,9 +112,12 @@ function clientFields({
  *  size of the data, which that setting limits. The memory of the process has separate fields. */
 function memoryFields({ view, stats }: Services<'stats'>): Fields {
   const { dataBytes, dataBytesMax, host } = view.figures;
+  const peakBytes = Math.max(stats.dataBytesPeak, dataBytes);
+  const peakPercent = peakBytes === 0 ? 100 : (100 * dataBytes) / peakBytes;
   const data: Fields = [
     ...sizeFields('used_memory', dataBytes),
-    ...sizeFields('used_memory_peak', Math.max(stats.dataBytesPeak, dataBytes)),
+    ...sizeFields('used_memory_peak', peakBytes),
+    ['used_memory_peak_perc', `${peakPercent.toFixed(2)}%`],
     ['used_memory_dataset', dataBytes],
     ...sizeFields('maxmemory', dataBytesMax),
     ['maxmemory_policy', 'noeviction'],

@@ -67,13 +67,14 @@ describe('INFO', () => {
     const client = world.client(world.leader!);
     const memory = () => {
       const info = fieldsOf(client.ask('INFO', 'memory'));
-      return ['used_memory', 'used_memory_peak_human', 'maxmemory'].map((name) => info.get(name));
+      const names = ['used_memory', 'used_memory_peak_human', 'used_memory_peak_perc', 'maxmemory'];
+      return names.map((name) => info.get(name));
     };
     client.ask('CONFIG', 'SET', 'maxmemory', '1000');
-    assert.deepEqual(memory(), ['0', '0B', '1000']);
+    assert.deepEqual(memory(), ['0', '0B', '100.00%', '1000']);
     client.ask('SET', 'k', 'value');
     client.ask('SET', 'k', 'v');
-    assert.deepEqual(memory(), ['66', '70B', '1000']);
+    assert.deepEqual(memory(), ['66', '70B', '94.29%', '1000']);
   });
 
   test('has the memory of the process and of the machine', () => {
