@@ -77,6 +77,8 @@ export const LEVEL_WITH = {
   memoryLimit: 11,
   /** A leader counts the receivers of a PUBLISH in a follower's session. */
   publishInSessions: 12,
+  /** A command may have more keys and arguments, and a transaction more commands and watched keys. */
+  higherCounts: 12,
 } as const satisfies Readonly<Record<string, FeatureLevel>>;
 
 /** Whether this rise marks a new cluster, which gets all databases at once. The leader of any other

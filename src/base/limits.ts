@@ -25,6 +25,8 @@ export interface CommandLimits {
   /** The feature level of the cluster, for the commands of a script, which all nodes parse. Absent: that
    *  of this build. */
   readonly level?: FeatureLevel;
+  /** Without `level`: the feature level whose limits on transactions apply, if it isn't this build's. */
+  readonly countsLevel?: FeatureLevel;
 }
 
 /** The limits on the sessions of clients (kv/sessions/). They are part of the state machine: a node with
@@ -150,7 +152,7 @@ export interface Limits extends CommandLimits {
   readonly clientStrangerGraceMs: number;
   /** The time that a client has to close its side of a connection that the node has ended. */
   readonly clientLingerMs: number;
-  /** The most arguments in one request or transaction. Parsing them is the longest step of a parser. */
+  /** The most arguments in one request or transaction. */
   readonly argumentsMax: number;
   /** The unread replies to a forwarding follower. It computes further long ones itself, or asks again. */
   readonly clientOutputBytesMax: number;
@@ -180,7 +182,7 @@ export const defaultLimits: Limits = {
   keyBytesMax: 8 * KIB,
   valueBytesMax: 4 * MIB,
   entryBytesMax: 12 * MIB,
-  commandKeysMax: 65_536,
+  commandKeysMax: 131_072,
   earlier: {
     valueBytesMax: 1 * MIB,
     entryBytesMax: 3 * MIB,
@@ -230,7 +232,7 @@ export const defaultLimits: Limits = {
   clientStrangerMs: 60_000,
   clientStrangerGraceMs: 1000,
   clientLingerMs: 2000,
-  argumentsMax: 262_144,
+  argumentsMax: 327_680,
   clientOutputBytesMax: 64 * MIB,
   subscriberOutputBytesMax: 32 * MIB,
   clientPauseOutputBytes: 1 * MIB,
@@ -242,6 +244,9 @@ export const defaultLimits: Limits = {
   peerOutputBytesMax: 32 * MIB,
 };
 
+/** The counts that feature level 12 raises. kv/rules.ts has the counts of transactions. */
+export const LOWER_COUNTS = { commandKeysMax: 65_536, argumentsMax: 262_144 } as const;
+
 /**
  * The limits that apply in a cluster of this feature level.
  *
@@ -252,10 +257,17 @@ export const defaultLimits: Limits = {
  * their length when it reads its log.
  */
 export function limitsAt(limits: Limits, level: FeatureLevel): Limits {
-  if (level >= LEVEL_WITH.largerCommands) return limits;
+  if (level >= LEVEL_WITH.higherCounts) return limits;
+  const withLowerCounts = {
+    ...limits,
+    commandKeysMax: Math.min(limits.commandKeysMax, LOWER_COUNTS.commandKeysMax),
+    argumentsMax: Math.min(limits.argumentsMax, LOWER_COUNTS.argumentsMax),
+    countsLevel: LEVEL_WITH.higherCounts - 1,
+  };
+  if (level >= LEVEL_WITH.largerCommands) return withLowerCounts;
   const lower = (name: keyof EarlierLimits) => Math.min(limits[name], limits.earlier[name]);
   return {
-    ...limits,
+    ...withLowerCounts,
     valueBytesMax: lower('valueBytesMax'),
     entryBytesMax: entryBytesMaxAt(limits, level),
     commandKeysMax: lower('commandKeysMax'),

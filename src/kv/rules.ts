@@ -86,9 +86,11 @@ const rules = {
   /** A key that an entry deletes and creates again keeps its place in scans (memory/cell-undo.ts). */
   lastingSerials: true,
   /** The most keys that a transaction may watch, if a command may have as many. */
-  guardsMax: 1024,
+  guardsMax: 16_384,
   /** A transaction may have this many times as many commands as it may watch keys. */
   commandsPerGuard: 16,
+  /** The most commands of a transaction, however many keys it may watch. */
+  commandsMax: 32_768,
   /** All parts of a transaction's replies count against its limit, not only texts in arrays. */
   transactionReplySizes: true,
   /** A script within a transaction within a script can be undone. */

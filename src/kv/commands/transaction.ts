@@ -274,13 +274,17 @@ export function transactionError(
   return bytes > entryBytesMax ? tooLong('transaction', bytes, entryBytesMax) : null;
 }
 
+const countRules = ({ countsLevel, level }: CommandLimits) => rulesAt(level ?? countsLevel);
+
 /** How many keys a transaction may watch. */
-export const guardsMaxOf = ({ commandKeysMax, level }: CommandLimits): number =>
-  Math.min(commandKeysMax, rulesAt(level).guardsMax);
+export const guardsMaxOf = (limits: CommandLimits): number =>
+  Math.min(limits.commandKeysMax, countRules(limits).guardsMax);
 
 /** How many commands a transaction may have. */
-export const commandsMaxOf = (limits: CommandLimits): number =>
-  rulesAt(limits.level).commandsPerGuard * guardsMaxOf(limits);
+export function commandsMaxOf(limits: CommandLimits): number {
+  const { commandsMax, commandsPerGuard } = countRules(limits);
+  return Math.min(commandsMax, commandsPerGuard * guardsMaxOf(limits));
+}
 
 export const tooManyCommands = (commandsMax: number): ErrorReply =>
   error(`ERR too many commands in the transaction; the limit is ${commandsMax}`);

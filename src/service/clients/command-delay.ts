@@ -4,6 +4,7 @@ import { isWord } from '../../kv/commands/keywords.ts';
 import type { CommandSpec } from '../../protocol/commands/command-table.ts';
 import { mayLackDatabases } from '../databases/select.ts';
 import type { Services } from './client.ts';
+import { levelThatAllows, parseWithin } from './level-limits.ts';
 
 /*
  * A healthy node sometimes can't take a command yet: a new cluster gets its feature level a moment after
@@ -84,10 +85,9 @@ function levelOf(
   args: readonly Uint8Array[],
 ): FeatureLevel {
   if (spec.where === 'connection') return LEVELS.get(spec.name) ?? FIRST_FEATURE_LEVEL;
-  const command = spec.parse(args, services.limits);
+  const command = parseWithin(services.limits, spec, args);
   if (command.kind !== 'error') return newestOperation(command).featureLevel;
-  const fitsLater = spec.parse(args, services.fullLimits).kind !== 'error';
-  return fitsLater ? LEVEL_WITH.largerCommands : FIRST_FEATURE_LEVEL;
+  return levelThatAllows(services, spec, args) ?? FIRST_FEATURE_LEVEL;
 }
 
 /** Whether the cluster can be expected to get this level without an operator. Right after an election,

@@ -1,8 +1,9 @@
-import { LEVEL_WITH } from '../../base/feature-level.ts';
+import { type FeatureLevel, LEVEL_WITH } from '../../base/feature-level.ts';
 import type { Reply } from '../../base/reply.ts';
 import type { Log } from '../../platform/log.ts';
 import type { NodeView } from '../../replica/node-view.ts';
 import { stepsToLevel } from '../requests/refusals.ts';
+import { RAISING_LEVELS } from './level-limits.ts';
 
 /*
  * Logs the first refusal for each limit, because some client libraries hide errors from their programs.
@@ -16,8 +17,8 @@ interface Kind {
   /** Matches the part of the error that is logged, which must not contain a client's data. */
   readonly text: RegExp;
   readonly advice: string;
-  /** Whether feature level 8 raises the limit. */
-  readonly rises: boolean;
+  /** The feature levels that raise the limit. */
+  readonly risesAt: readonly FeatureLevel[];
 }
 
 const SPLIT = 'Split the command';
@@ -28,81 +29,85 @@ const KINDS: Readonly<Record<string, Kind>> = {
   keyBytesMax: {
     text: /key is \d+ bytes; the limit is \d+/,
     advice: 'Raise --key-bytes-max on all nodes',
-    rises: false,
+    risesAt: [],
   },
   valueBytesMax: {
     text: /value[a-z ]* is \d+ bytes; the limit is \d+(?= \(--value)|string exceeds maximum allowed size/,
     advice: 'Raise --value-bytes-max on all nodes',
-    rises: true,
+    risesAt: [LEVEL_WITH.largerCommands],
   },
   entryBytesMax: {
     text: new RegExp(`(?:argument \\d+|command|message|script|transaction) (?:${TOO_LONG.source})`),
     advice: `${SPLIT}, or raise --value-bytes-max on all nodes to half of its size`,
-    rises: true,
+    risesAt: [LEVEL_WITH.largerCommands],
   },
-  commandKeysMax: { text: /too many keys: \d+; the limit is \d+/, advice: SPLIT, rises: true },
+  commandKeysMax: {
+    text: /too many keys: \d+; the limit is \d+/,
+    advice: SPLIT,
+    risesAt: RAISING_LEVELS,
+  },
   argumentsMax: {
     text: /too many arguments: \d+; the limit is \d+(?: for a command on the elements of one key)?/,
     advice: SPLIT,
-    rises: true,
+    risesAt: RAISING_LEVELS,
   },
   transactionCommandsMax: {
     text: /too many commands in the transaction; the limit is \d+/,
     advice: 'Split the transaction',
-    rises: false,
+    risesAt: [LEVEL_WITH.higherCounts],
   },
   stepsMax: {
     text: /the script takes more than \d+ steps/,
     advice: 'Raise the limit with CONFIG SET script-steps-max',
-    rises: true,
+    risesAt: [LEVEL_WITH.largerCommands],
   },
   memoryBytesMax: {
     text: /the script (?:uses|allocates) more than \d+ bytes/,
     advice: 'Handle less data in one script',
-    rises: false,
+    risesAt: [],
   },
   entryWorkMax: {
     text: /this would keep all nodes busy for too long/,
     advice: SPLIT,
-    rises: false,
+    risesAt: [],
   },
   replyBytesMax: {
     text: /the (?:reply would be|values together are) longer than \d+ bytes/,
     advice: 'Request fewer elements at once',
-    rises: false,
+    risesAt: [],
   },
   databases: {
     text: /SELECT is not allowed in cluster mode|DKVS has only database 0/,
     advice:
       'A client that ignores this uses database 0. Once all members run version 0.9, CONFIG SET databases 16 ' +
       'adds the others; see docs/building/databases.md for moving keys',
-    rises: false,
+    risesAt: [],
   },
   databaseIndex: {
     text: /DB index is out of range(?!:)/,
     advice: 'Use a number below that of CONFIG GET databases',
-    rises: false,
+    risesAt: [],
   },
   selectPermission: {
     text: /no permissions to run the 'select' command/,
     advice: 'Give the user +select with ACL SETUSER, or use database 0',
-    rises: false,
+    risesAt: [],
   },
   allowFlushall: {
     text: /FLUSHALL and FLUSHDB are not allowed/,
     advice: 'Start all nodes with --allow-flushall, or with --allow-flushdb for single databases',
-    rises: false,
+    risesAt: [],
   },
   allowFlushdb: {
     text: /FLUSHDB is not allowed in database \d+/,
     advice: 'Add that number to --allow-flushdb on all nodes',
-    rises: false,
+    risesAt: [],
   },
   maxmemory: {
     text: /command not allowed when used memory > 'maxmemory'/,
     advice:
       'Delete keys, or raise the limit: CONFIG SET maxmemory if that is set, otherwise the memory of the nodes',
-    rises: false,
+    risesAt: [],
   },
 };
 
@@ -137,15 +142,17 @@ export class LimitNotices {
       if (found === undefined) continue;
       this.unseen.delete(limit);
       const message =
-        `Refused a command: ${found}. ${this.adviceFor(kind)}. ` +
+        `Refused a command: ${found}. ${this.adviceFor(kind, found)}. ` +
         'Further refusals for this limit are not logged';
       this.log({ level: 'warn', event: 'limit-reached', message, fields: { limit } });
     }
   }
 
-  private adviceFor({ advice, rises }: Kind): string {
-    const level = LEVEL_WITH.largerCommands;
-    const steps = rises && this.view.clusterLevel < level ? stepsToLevel(level, this.view) : [];
+  private adviceFor({ advice, risesAt }: Kind, refusal: string): string {
+    const level = risesAt.find((level) => level > this.view.clusterLevel);
+    // No level raises the limit on elements.
+    if (level === undefined || refusal.endsWith('elements of one key')) return advice;
+    const steps = stepsToLevel(level, this.view);
     return steps.length === 0
       ? advice
       : `Feature level ${level} raises the limit: ${steps.join(', ')}`;

@@ -1,5 +1,5 @@
 import { Arena } from '../../base/arena.ts';
-import { FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../../base/feature-level.ts';
+import { FEATURE_LEVEL } from '../../base/feature-level.ts';
 import { type Limits, limitsAt } from '../../base/limits.ts';
 import type { Prng } from '../../base/prng.ts';
 import { sha1Hex } from '../../base/sha1.ts';
@@ -77,7 +77,7 @@ export class NodeServices implements NodeParts {
   readonly firstAdministrator: FirstAdministrator;
   readonly limitNotices: LimitNotices;
   readonly uploads: ForwardedUploads;
-  private readonly earlierLimits: Limits;
+  private readonly limitsByLevel: readonly Limits[];
 
   constructor(context: ServiceContext, router: Router) {
     const { machine, options, storage, turns, view } = context;
@@ -114,13 +114,13 @@ export class NodeServices implements NodeParts {
     this.firstAdministrator = context.firstAdministrator;
     this.limitNotices = new LimitNotices(view, options.log);
     this.uploads = new ForwardedUploads(view);
-    this.earlierLimits = limitsAt(limits, FIRST_FEATURE_LEVEL);
+    this.limitsByLevel = Array.from({ length: FEATURE_LEVEL + 1 }, (_, level) =>
+      limitsAt(limits, level),
+    );
   }
 
   get limits(): Limits {
-    return this.view.clusterLevel < LEVEL_WITH.largerCommands
-      ? this.earlierLimits
-      : this.fullLimits;
+    return this.limitsByLevel[this.view.clusterLevel] ?? this.fullLimits;
   }
 
   get address(): Address {

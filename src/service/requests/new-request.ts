@@ -18,6 +18,7 @@ import type {
   RequestParts,
   Services,
 } from '../clients/client.ts';
+import { levelThatAllows, parseWithin } from '../clients/level-limits.ts';
 import { readLevelOf, usualLevelOf } from './read-level.ts';
 import { redirectFormOf } from './redirects.ts';
 import { needsLargerLimits, needsUpgrade } from './refusals.ts';
@@ -42,13 +43,10 @@ export function newRequest(
 ): Request | ErrorReply {
   const { profile } = connection;
   const { isSelectRefused } = connection.rejectedModes;
-  let command = spec.parse(args, services.limits, profile.database, isSelectRefused);
+  let command = parseWithin(services.limits, spec, args, profile.database, isSelectRefused);
   if (command.kind === 'error') {
-    const { fullLimits, limits, view } = services;
-    const fitsLater =
-      limits !== fullLimits &&
-      spec.parse(args, fullLimits, profile.database, isSelectRefused).kind !== 'error';
-    return fitsLater ? needsLargerLimits(command, view) : command;
+    const later = levelThatAllows(services, spec, args, profile.database, isSelectRefused);
+    return later === null ? command : needsLargerLimits(command, later, services.view);
   }
   const level = services.view.clusterLevel;
   const { needsEntry, opcode } = definitionOf(command);

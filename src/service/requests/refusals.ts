@@ -1,4 +1,4 @@
-import { type FeatureLevel, LEVEL_WITH } from '../../base/feature-level.ts';
+import type { FeatureLevel } from '../../base/feature-level.ts';
 import { error } from '../../base/reply.ts';
 import {
   clusterDown,
@@ -93,10 +93,13 @@ export function needsUpgrade(what: string, level: FeatureLevel, view: NodeView):
   return needsFeatureLevel(what.toUpperCase(), level, steps);
 }
 
-/** The reply to a command that exceeds a limit which feature level 8 raises far enough.
+/** The reply to a command that exceeds a limit which this feature level raises far enough.
  *  @param refusal names the limit that applies now */
-export function needsLargerLimits(refusal: ErrorReply, view: NodeView): ErrorReply {
-  const level = LEVEL_WITH.largerCommands;
+export function needsLargerLimits(
+  refusal: ErrorReply,
+  level: FeatureLevel,
+  view: NodeView,
+): ErrorReply {
   const steps = stepsToLevel(level, view);
   return steps.length === 0
     ? tryAgain(

@@ -141,15 +141,15 @@ export const watch: RequestHandler = (connection, services, args) => {
   if (view.clusterLevel < LEVEL_WITH.transactions) {
     return needsUpgrade('watch', LEVEL_WITH.transactions, view);
   }
-  const watched = transaction.guards.size + args.length - 1;
+  const { database } = connection.profile;
+  const { distinct, watched } = transaction.planWatch(args.slice(1), database);
   const looking =
     watched > guardsMaxOf(limits)
       ? tooManyKeys(watched, guardsMaxOf(limits))
-      : keyrev.parse(args, limits);
+      : keyrev.parse([args[0]!, ...distinct], limits);
   if (looking.kind === 'error') return looking;
-  const keys = args.slice(1).map((key) => key.slice());
+  const keys = distinct.map((key) => key.slice());
   const { guards } = transaction;
-  const { database } = connection.profile;
   const request = convertedRequest(
     connection,
     services,

@@ -136,6 +136,24 @@ export class Transaction {
     this.watchedBytes += key.length;
   }
 
+  /** The keys of a WATCH without repetitions, and how many keys would be watched afterwards. */
+  planWatch(
+    keys: readonly Uint8Array[],
+    database: number,
+  ): { readonly distinct: readonly Uint8Array[]; readonly watched: number } {
+    const names = new Set<string>();
+    const distinct: Uint8Array[] = [];
+    let watched = this.guards.size;
+    for (const key of keys) {
+      const name = fullName(database, byteString(key));
+      if (names.has(name)) continue;
+      names.add(name);
+      distinct.push(key);
+      if (!this.guards.has(name)) watched++;
+    }
+    return { distinct, watched };
+  }
+
   /** The guards for a transaction that begins in this database. */
   guardsFrom(database: number): readonly Guard[] {
     return Array.from(this.guards.values(), (guard) =>

@@ -21,12 +21,13 @@ describe('a command with many keys', () => {
     }
   });
 
-  it("doesn't raise the limits of a transaction in a script", () => {
+  it('leaves the limits of a transaction in a script to the feature level', () => {
     const script = `local a = {} for i = 1, 1025 do a[#a+1] = 'IFREV' a[#a+1] = i a[#a+1] = 0 end
       return redis.call('TRANSACTION', unpack(a))`;
     const replyAt = (level: number) =>
       plain(new TestMachine(defaultLimits, machineOfLevel(level)).runWords(['EVAL', script, '0']));
-    assert.match(String(replyAt(FEATURE_LEVEL)), /^ERR too many keys: 1025; the limit is 1024/);
+    assert.deepEqual(replyAt(FEATURE_LEVEL), []);
+    assert.match(String(replyAt(11)), /^ERR too many keys: 1025; the limit is 1024/);
     // A released build takes the limit from the entry, so below level 8 this one has to do the same.
     assert.deepEqual(replyAt(7), []);
   });

@@ -113,8 +113,8 @@ export const refusedAlone: readonly (readonly [name: string, bytes: string, answ
   ],
   [
     'more arguments than are kept',
-    `*262145\r\n$3\r\nDEL\r\n${'$1\r\nk\r\n'.repeat(262_144)}`,
-    '-ERR too many keys: 262144; the limit is 65536\r\n',
+    `*327681\r\n$3\r\nDEL\r\n${'$1\r\nk\r\n'.repeat(327_680)}`,
+    '-ERR too many keys: 327680; the limit is 131072\r\n',
   ],
   [
     'a value longer than a log entry',

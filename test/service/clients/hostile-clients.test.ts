@@ -214,7 +214,7 @@ describe('clients: a value that is too long', () => {
     for (let i = 0; i < 10; i++) client.say('PING\r\n', 10);
     assert.equal(client.heard, '+PONG\r\n'.repeat(11));
     world.run(5000);
-    assert.equal(greedy.heard, '-ERR too many keys: 500000; the limit is 65536\r\n'.repeat(2));
+    assert.equal(greedy.heard, '-ERR too many keys: 500000; the limit is 131072\r\n'.repeat(2));
   });
 });
 

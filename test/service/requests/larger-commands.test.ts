@@ -106,22 +106,57 @@ describe('with the default limits', () => {
     world.until(() => world.nodes.every(({ machine }) => machine.size === 3), 20_000);
   });
 
-  test('a command has 65,536 keys, and a transaction watches 1,024', { skip: slow }, () => {
-    const world = start(defaultLimits, FEATURE_LEVEL, 1);
+  for (const [level, keysMax, guardsMax, commandsMax, argumentsMax] of [
+    [11, 65_536, 1024, 16_384, 262_144],
+    [12, 131_072, 16_384, 32_768, 327_680],
+  ] as const) {
+    const counts = `${keysMax} keys, ${guardsMax} watched keys and ${commandsMax} commands`;
+    test(`feature level ${level} allows ${counts}`, { skip: slow }, () => {
+      const world = start(defaultLimits, level, 1);
+      const client = world.client(world.leader!);
+      const ask = (words: readonly string[]) => askLong(world, client, words);
+      const advice = level === 11 ? '; feature level 12 raises it: upgrade n1' : '';
+      const tooMany = (what: string, max: number) =>
+        `-ERR too many ${what}: ${max + 1}; the limit is ${max}`;
+
+      const keys = names(keysMax);
+      assert.equal(client.ask('MSET', 'k1', 'v', keys.at(-1)!, 'v'), '+OK');
+      assert.equal(ask(['DEL', ...keys]), ':2');
+      assert.equal(ask(['DEL', 'k', ...keys]), tooMany('keys', keysMax) + advice);
+      assert.match(notices(world.leader!)[0]!.message, level === 11 ? /level 12 raises/ : /Split/);
+      const script = ['EVAL', 'return 1', '0', ...Array<string>(argumentsMax - 2).fill('')];
+      assert.equal(ask(script), tooMany('arguments', argumentsMax) + advice);
+
+      assert.equal(ask(['WATCH', ...names(guardsMax)]), '+OK');
+      assert.equal(ask(['WATCH', 'k0', 'other']), tooMany('keys', guardsMax));
+      const transaction = (guards: number, commands: number) => [
+        'TRANSACTION',
+        ...Array(guards).fill(['IFREV', 'missing', '0']).flat(),
+        ...Array(commands).fill(['2', 'INCR', 'count']).flat(),
+      ];
+      assert.equal(ask(transaction(guardsMax + 1, 1)), tooMany('keys', guardsMax) + advice);
+      assert.equal(
+        ask(transaction(0, commandsMax + 1)),
+        `-ERR too many commands in the transaction; the limit is ${commandsMax}${advice}`,
+      );
+      assert.ok(ask(transaction(guardsMax, commandsMax)).endsWith(`:${commandsMax}]`));
+    });
+  }
+
+  test('a key that is watched again counts once, and keeps its first revision', () => {
+    const world = start({ ...smallLimits, commandKeysMax: 3 }, FEATURE_LEVEL, 1);
     const client = world.client(world.leader!);
-    const keys = names(defaultLimits.commandKeysMax);
-    assert.equal(client.ask('MSET', 'k1', 'v', 'k65535', 'v'), '+OK');
-    assert.equal(askLong(world, client, ['DEL', ...keys]), ':2');
-    assert.equal(
-      askLong(world, client, ['DEL', 'k', ...keys]),
-      '-ERR too many keys: 65537; the limit is 65536',
-    );
-    assert.equal(
-      client.ask('WATCH', ...names(1025)),
-      '-ERR too many keys: 1025; the limit is 1024',
-    );
-    const guards = names(1025).flatMap((key) => ['IFREV', key, '0']);
-    assert.match(client.ask('TRANSACTION', ...guards), /the limit is 1024$/);
+    assert.equal(client.ask('WATCH', 'a', 'b'), '+OK');
+    client.ask('SET', 'a', 'changed');
+    assert.equal(client.ask('WATCH', 'a', 'b', 'c', 'c'), '+OK');
+    client.ask('MULTI');
+    client.ask('SET', 'written', 'v');
+    assert.doesNotMatch(client.ask('EXEC'), /^-/);
+    assert.equal(client.ask('EXISTS', 'written'), ':0');
+
+    client.ask('WATCH', 'a', 'b', 'c');
+    client.ask('SELECT', '1');
+    assert.equal(client.ask('WATCH', 'a'), '-ERR too many keys: 4; the limit is 3');
   });
 
   test('a follower forwards a transaction whose command has more arguments than a call can', {
