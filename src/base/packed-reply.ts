@@ -10,6 +10,7 @@ import {
 } from './bytes.ts';
 import { DOUBLE_BYTES, doubleBytes, readDouble, writeDouble } from './double.ts';
 import { readInt64, writeInt64 } from './int64.ts';
+import { loopStep } from './long-loops.ts';
 import {
   asResult,
   boolean,
@@ -105,6 +106,7 @@ export function writeScore(writer: ByteWriter, value: number): void {
 }
 
 export function writeReply(writer: ByteWriter, reply: Reply): void {
+  loopStep();
   assert(reply.kind !== 'push', () => 'no replicated command returns messages');
   if (reply.kind === 'packed') {
     writer.raw(reply.bytes);
@@ -284,7 +286,10 @@ export class ReplyCursor {
 /** Reads a whole reply as objects. Malformed bytes clear `reader.ok`. */
 export function readReply(reader: ByteReader): Reply {
   const cursor = new ReplyCursor(reader);
-  const read = (): Reply => cursor.read(read);
+  const read = (): Reply => {
+    loopStep();
+    return cursor.read(read);
+  };
   return read();
 }
 
@@ -303,5 +308,8 @@ export function pack(reply: Reply): Reply {
 export function unpack(reply: Reply): Reply {
   if (reply.kind !== 'packed') return reply;
   const cursor = ReplyCursor.of(reply);
-  return cursor.read(() => cursor.readPacked());
+  return cursor.read(() => {
+    loopStep();
+    return cursor.readPacked();
+  });
 }

@@ -124,11 +124,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.memoryLimit = new MemoryLimit(this.raft, context.memory);
     machine.whileBusy = () => {
       context.fatalEntries?.busy();
-      this.sendHeartbeats();
-      const nowMs = this.clock.now();
-      if (nowMs <= this.workingSinceMs + LONG_WORK_MS) return;
-      this.deadlinePause.worked(nowMs);
-      this.commits.commandIsLong();
+      this.stillBusy(this.clock.now() - this.workingSinceMs);
     };
   }
 
@@ -382,6 +378,14 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     if (hasReplayed && this.context.machine.arrange(ARRANGE_WORK_PER_TURN)) {
       this.context.turns.soon();
     }
+  }
+
+  /** Called regularly while a command blocks this node, so that it doesn't count as a fault. */
+  stillBusy(busyMs: number): void {
+    this.sendHeartbeats();
+    if (busyMs <= LONG_WORK_MS) return;
+    this.deadlinePause.worked(this.clock.now());
+    this.commits.commandIsLong();
   }
 
   /**

@@ -16,6 +16,7 @@ import { ApplyNoteFile } from '../storage/state/apply-note.ts';
 import type { IdentityChange } from '../storage/state/hard-state.ts';
 import { Storage } from '../storage/storage.ts';
 import { saveWrongState } from './checks/save-wrong-state.ts';
+import { LONG_WORK_MS } from './deadline-pause.ts';
 import { DiskUpkeep } from './disk-upkeep.ts';
 import { Drain } from './drain.ts';
 import {
@@ -204,6 +205,13 @@ export class Replica {
   /** Sends heartbeats out of turn, from which followers learn the commit index. */
   sendHeartbeats(): void {
     if (!this.closed) this.driver?.sendHeartbeats();
+  }
+
+  /** Called regularly while a long loop blocks the thread. */
+  stillBusy(busyMs: number): void {
+    if (this.closed || this.isHalted) return;
+    this.driver?.stillBusy(busyMs);
+    if (busyMs > LONG_WORK_MS) this.service.stalled(this.clock.now());
   }
 
   /** Hands over the leadership, answers what is pending, and closes everything. Calls back once. */

@@ -73,6 +73,9 @@ export interface Service {
    *  start a turn. */
   readonly wantsTurn: boolean;
 
+  /** Called while a large command blocks this node. The leader isn't to blame for that time. */
+  stalled(nowMs: number): void;
+
   // Events of the log.
 
   leaderMayHaveChanged(): void;

@@ -8,6 +8,7 @@ import { Prng } from '../base/prng.ts';
 import { settlable } from '../base/settlable.ts';
 import { START_ID_BYTES } from '../base/start-history.ts';
 import { utf8Encode } from '../base/utf8.ts';
+import { watchLongLoops } from '../host/blocked-thread.ts';
 import { CutOffNetwork } from '../host/cut-off-network.ts';
 import { SharedLookup } from '../host/lookup.ts';
 import { NodeMemory } from '../host/memory.ts';
@@ -162,13 +163,17 @@ export async function openServer(settings: ServerSettings): Promise<RunningServe
     failed,
   );
   network.connectionWork.whileBusy = () => replica.sendHeartbeats();
+  const unwatch = watchLongLoops(performance, (blockedMs) => replica.stillBusy(blockedMs));
+  void failure.then(unwatch);
   const stop = () =>
     new Promise<void>((resolve) => {
       replica.stop(resolve);
       // A node that was removed from the cluster has stopped by itself, so its removal also resolves the
       // stop.
       void failure.then(({ code }) => code === 'removed' && resolve());
-    }).then(directory.release);
+    })
+      .then(unwatch)
+      .then(directory.release);
   const unheard = await listen(replica, replica.view.self);
   if (unheard !== null) {
     // `stop` never resolves if the replica fails while it is stopping.

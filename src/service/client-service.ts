@@ -122,6 +122,10 @@ export class ClientService implements Service {
     this.context.firstAdministrator.run(this.log);
   }
 
+  stalled(nowMs: number): void {
+    this.router.forwarder.stalled(nowMs);
+  }
+
   wakeWaiters(): void {
     const nowMs = this.context.options.clock.now();
     if (nowMs - this.node.now() > LONG_TURN_MS) this.router.forwarder.stalled(nowMs);

@@ -47,6 +47,7 @@ export const STAGES: Readonly<Record<string, TestStage>> = {
       'real/redis/sentinel/clients',
       'real/redis/tools',
       'real/replica/half-working',
+      'real/replica/largest-commands',
       'real/replica/long-script',
       'real/replica/slow-links',
       'real/server/attacks',

@@ -1,5 +1,6 @@
 import { byteString } from '../../base/bytes.ts';
 import type { FeatureLevel } from '../../base/feature-level.ts';
+import { loopStep } from '../../base/long-loops.ts';
 import { Glob } from '../commands/glob.ts';
 import { rulesAt } from '../earlier/levels.ts';
 import { aclCategories, type PermissionsInfo } from './categories.ts';
@@ -92,6 +93,7 @@ export class Permissions {
   /** Whether a single key pattern of the user allows all of this access to the key. */
   mayAccess(key: string | Uint8Array, access: KeyAccess): boolean {
     for (const pattern of this.keys) {
+      loopStep();
       if ((pattern.access & access) === access && fitsKey(pattern, key)) return true;
     }
     return false;
@@ -124,12 +126,14 @@ export class Permissions {
   }
 
   mayUseChannel(channel: string): boolean {
+    loopStep();
     return this.channels.some((pattern) => fits(pattern, channel));
   }
 
   /** Whether the user may subscribe to a channel pattern. As in Redis, the user's rules must list exactly
    *  this pattern, or allow all channels. */
   maySubscribeToPattern(pattern: string): boolean {
+    loopStep();
     const { channels } = this.user;
     return channels[0] === '*' || channels.includes(pattern);
   }

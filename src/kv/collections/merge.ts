@@ -1,3 +1,4 @@
+import { loopStep } from '../../base/long-loops.ts';
 import type { Work } from '../work.ts';
 import type { Entry } from './entry.ts';
 import type { EntryRange } from './entry-range.ts';
@@ -39,7 +40,10 @@ export function merge(
     if (a === ENDED || b === ENDED) winners[place] = a === ENDED ? b : a;
     else winners[place] = (ranges[a]!.entry.compareTo(ranges[b]!.entry) || a - b) < 0 ? a : b;
   };
-  for (let index = 0; index < length; index++) advance(index);
+  for (let index = 0; index < length; index++) {
+    loopStep();
+    advance(index);
+  }
   for (let place = length - 1; place > 0; place--) play(place);
   for (let first = winners[1]!; first !== ENDED; first = winners[1]!) {
     visit(ranges[first]!.entry, first);

@@ -1,6 +1,7 @@
 import { byteString } from '../../base/bytes.ts';
 import { parseInt64 } from '../../base/int64.ts';
 import type { CommandLimits } from '../../base/limits.ts';
+import { loopStep } from '../../base/long-loops.ts';
 import type { ErrorReply } from '../../base/reply.ts';
 import { rulesAt } from '../earlier/levels.ts';
 import {
@@ -66,6 +67,7 @@ export function keysError(
   if (keys > limits.commandKeysMax) return tooManyKeys(keys, limits.commandKeysMax);
   let bytes = COMMAND_OVERHEAD;
   for (let i = 0; i < args.length; i++) {
+    loopStep();
     const arg = args[i]!;
     const wrong = i % step === 0 ? keyError(arg, limits) : valueError('value', arg, limits);
     if (wrong !== null) return wrong;
@@ -75,7 +77,7 @@ export function keysError(
 }
 
 /** The most arguments of a command on one collection, with its name. It is lower than `argumentsMax`,
- *  because the leader parses each element, such as a score or an ID, and sends no heartbeat meanwhile. */
+ *  because other clients wait while the leader parses each element, such as a score or an ID. */
 const ELEMENTS_MAX = 65_536;
 
 const tooManyElements = (count: number, { level }: CommandLimits): ErrorReply =>
@@ -92,6 +94,7 @@ export function elementsError(
   if (args.length > ELEMENTS_MAX) return tooManyElements(args.length, limits);
   let bytes = COMMAND_OVERHEAD;
   for (let i = 1; i < args.length; i++) {
+    loopStep();
     const wrongValue = i === 1 ? null : valueError('value', args[i]!, limits);
     if (wrongValue !== null) return wrongValue;
     bytes += args[i]!.length + ARGUMENT_OVERHEAD;

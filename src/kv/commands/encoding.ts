@@ -1,6 +1,7 @@
 import { unreachable } from '../../base/assert.ts';
 import { copyBytes, EMPTY_BYTES, readU32, readU64, writeU32, writeU64 } from '../../base/bytes.ts';
 import { type Int64, readInt64, writeInt64 } from '../../base/int64.ts';
+import { loopStep } from '../../base/long-loops.ts';
 
 /**
  * How a command's fields are stored in the log. Strict: `read` accepts only what `write` produces.
@@ -220,7 +221,10 @@ function decodeField(
 
 function keysBytes(keys: FieldTypes['keys']): number {
   let bytes = 4;
-  for (const key of keys) bytes += 4 + key.length;
+  for (const key of keys) {
+    loopStep();
+    bytes += 4 + key.length;
+  }
   return bytes;
 }
 
@@ -236,6 +240,7 @@ function readKeys(bytes: Uint8Array, buffer: ArrayBufferLike, at: number): Uint8
   const keys: Uint8Array[] = [];
   let from = at + 4;
   for (let left = readU32(bytes, at); left > 0; left--) {
+    loopStep();
     const key = readBytes(bytes, buffer, from);
     if (key === null) return null;
     keys.push(key);
@@ -246,7 +251,10 @@ function readKeys(bytes: Uint8Array, buffer: ArrayBufferLike, at: number): Uint8
 
 function pairsBytes(pairs: FieldTypes['pairs']): number {
   let bytes = 4;
-  for (const { key, value } of pairs) bytes += 8 + key.length + value.length;
+  for (const { key, value } of pairs) {
+    loopStep();
+    bytes += 8 + key.length + value.length;
+  }
   return bytes;
 }
 
@@ -263,6 +271,7 @@ function readPairs(bytes: Uint8Array, buffer: ArrayBufferLike, at: number): Pair
   const pairs: Pair[] = [];
   let from = at + 4;
   for (let left = readU32(bytes, at); left > 0; left--) {
+    loopStep();
     const key = readBytes(bytes, buffer, from);
     const value = key === null ? null : readBytes(bytes, buffer, from + 4 + key.length);
     if (key === null || value === null) return null;
@@ -274,6 +283,7 @@ function readPairs(bytes: Uint8Array, buffer: ArrayBufferLike, at: number): Pair
 
 /** Writes a u32 length and the bytes. @returns where they end */
 function writeBytes(record: Uint8Array, at: number, bytes: Uint8Array): number {
+  loopStep();
   writeU32(record, at, bytes.length);
   return copyBytes(bytes, 0, bytes.length, record, at + 4);
 }

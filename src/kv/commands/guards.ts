@@ -2,6 +2,7 @@ import { byteString } from '../../base/bytes.ts';
 import { formatDouble } from '../../base/double.ts';
 import type { FeatureLevel } from '../../base/feature-level.ts';
 import type { CommandLimits } from '../../base/limits.ts';
+import { loopStep } from '../../base/long-loops.ts';
 import { type ErrorReply, error, NULL, OK, type Reply } from '../../base/reply.ts';
 import type { CommandContext } from '../command-context.ts';
 import { rulesAt } from '../earlier/levels.ts';
@@ -44,6 +45,7 @@ export function guardsIn(
   const guards: GuardWords[] = [];
   let end = from;
   while (end < to) {
+    loopStep();
     const at = end;
     const word = args[at]!;
     end += wordCountOf(word, level);

@@ -2,6 +2,7 @@ import { byteString } from '../../base/bytes.ts';
 import { LEVEL_WITH } from '../../base/feature-level.ts';
 import { parseInt64 } from '../../base/int64.ts';
 import type { CommandLimits } from '../../base/limits.ts';
+import { loopStep, mapLong } from '../../base/long-loops.ts';
 import {
   array,
   bulk,
@@ -61,7 +62,10 @@ function parseCall(
   if (keyCount > args.length - 3) return tooManyKeys;
   if (keyCount < 0) return negativeKeys;
   let bytes = COMMAND_OVERHEAD;
-  for (const arg of args) bytes += arg.length + ARGUMENT_OVERHEAD;
+  for (const arg of args) {
+    loopStep();
+    bytes += arg.length + ARGUMENT_OVERHEAD;
+  }
   const { allowFlushall, keyBytesMax, valueBytesMax, entryBytesMax, commandKeysMax } = limits;
   if (bytes > entryBytesMax) return tooLong('command', bytes, entryBytesMax);
   const own = { allowFlushall, keyBytesMax, valueBytesMax, entryBytesMax, commandKeysMax };
@@ -70,7 +74,7 @@ function parseCall(
 
 function callOf(call: CallFields): ScriptCall {
   const { isReadOnly, keyCount, words } = call;
-  const texts = words.map((word) => byteString(word));
+  const texts = mapLong(words, (word) => byteString(word));
   return { isReadOnly, keys: texts.slice(0, keyCount), argv: texts.slice(keyCount), limits: call };
 }
 

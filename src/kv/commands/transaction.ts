@@ -2,6 +2,7 @@ import { assert } from '../../base/assert.ts';
 import { ByteReader, byteString, writeU32, writeU64 } from '../../base/bytes.ts';
 import { FEATURE_LEVEL } from '../../base/feature-level.ts';
 import { type CommandLimits, DATABASES } from '../../base/limits.ts';
+import { loopStep } from '../../base/long-loops.ts';
 import { array, type ErrorReply, error, integer, NULL, OK } from '../../base/reply.ts';
 import { databaseRefusal } from '../access/refusal.ts';
 import { METADATA, READ } from '../access/user.ts';
@@ -67,6 +68,7 @@ const encoding: Encoding<TransactionFields> = {
     writeU32(record, from, guards.length);
     let at = from + 4;
     for (const { database, key, revision } of guards) {
+      loopStep();
       writeU32(record, at, key.length);
       if (database !== undefined) record[at + DATABASE_BYTE] = database + 1;
       record.set(key, at + 4);
@@ -74,6 +76,7 @@ const encoding: Encoding<TransactionFields> = {
       at += ITEM_OVERHEAD + key.length;
     }
     for (const operation of operations) {
+      loopStep();
       writeU32(record, at, operation.length);
       record.set(operation, at + 4);
       at += 4 + operation.length;
@@ -107,6 +110,7 @@ function transactionBytes({ guards, operations }: TransactionFields): number {
 }
 
 function takeSlice(reader: ByteReader, length = reader.u32()): Uint8Array {
+  loopStep();
   const part = reader.slice(length);
   return slice(reader.bytes, reader.at - part.length, reader.at);
 }
@@ -115,6 +119,7 @@ const operationOf = (command: AnyCommand) => operationsByKind.get(command.kind)!
 
 /** A command as it is stored within a transaction. */
 export function encodeOperation<C extends AnyCommand>(command: C): Uint8Array {
+  loopStep();
   const { opcode, encoding } = operationOf(command);
   const bytes = new Uint8Array(1 + encoding.bytes(command));
   bytes[0] = opcode;
@@ -176,6 +181,7 @@ export const transaction: Definition<'transaction', TransactionFields> = defineC
     const operations: Uint8Array[] = [];
     const words = guardsIn(args, limits.level ?? FEATURE_LEVEL);
     for (const guard of words.guards) {
+      loopStep();
       if ('read' in guard) {
         const parsed = parseElementGuard(guard.read, guard.expected, limits);
         if (isError(parsed)) return parsed;
@@ -224,6 +230,7 @@ export const transaction: Definition<'transaction', TransactionFields> = defineC
   apply(state, fields) {
     const { guards, operations } = fields;
     for (const guard of guards) {
+      loopStep();
       const refusal = databaseRefusal(state, guard.database ?? 0);
       if (refusal !== null) return refusal;
       if (!isUnchanged(state, guard)) return NULL;
@@ -238,6 +245,7 @@ export const transaction: Definition<'transaction', TransactionFields> = defineC
     }
     commands.splice(0, checked);
     for (const command of commands) {
+      loopStep();
       const refusal = isSelect(command) ? databaseRefusal(state, command.database) : null;
       if (refusal !== null) return refusal;
     }
@@ -309,6 +317,7 @@ function parseInner(
 
 /** The command that `encodeOperation` has encoded; null if the bytes are malformed. */
 export function commandIn(operation: Uint8Array): AnyCommand | null {
+  loopStep();
   const definition = operationsByCode[operation[0]!];
   assert(definition !== undefined, () => {
     return `a transaction has operation ${operation[0]}, which this build doesn't know: upgrade this node`;
@@ -326,6 +335,7 @@ export function transactionArguments(
   const args: (string | Uint8Array)[] = ['TRANSACTION'];
   for (const guard of guards) args.push('IFREV', guard.key, revisionWord(guard));
   for (const command of commands) {
+    loopStep();
     args.push(String(command.length));
     // The arguments are pushed one by one, because spreading very many would overflow the stack.
     for (const arg of command) args.push(arg);

@@ -1,5 +1,6 @@
 import { ByteReader, ByteWriter, byteString } from '../../base/bytes.ts';
 import { parseInt64 } from '../../base/int64.ts';
+import { loopStep } from '../../base/long-loops.ts';
 import {
   ReplyCursor,
   readReply,
@@ -72,6 +73,7 @@ export class ForwardedReplyReader {
   /** The next reply, or 'more' if bytes are missing. No call may follow a protocol error. */
   next(): Reply | 'more' | ProtocolError {
     do {
+      loopStep();
       const step = this.readElement();
       if (step === 'malformed') return { protocolError: 'ERR Protocol error: an unexpected reply' };
       if (step === 'more') {

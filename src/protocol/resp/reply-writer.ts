@@ -2,6 +2,7 @@ import { unreachable } from '../../base/assert.ts';
 import { copyBytes, EMPTY_BYTES, readU32, WordCopier } from '../../base/bytes.ts';
 import { writeDigits } from '../../base/digits.ts';
 import { formatDouble } from '../../base/double.ts';
+import { loopStep } from '../../base/long-loops.ts';
 import { native } from '../../base/native.ts';
 import { ARRAY, BULK, HEAD_BYTES, type ListKind, ReplyCursor } from '../../base/packed-reply.ts';
 import type { ErrorReply, Reply } from '../../base/reply.ts';
@@ -125,7 +126,7 @@ export class RespWriter {
       case 'array':
       case 'set':
         this.writeHead(reply.kind, reply.items.length);
-        for (const item of reply.items) this.write(item);
+        this.writeAll(reply.items);
         return;
       case 'map':
       case 'pairs':
@@ -151,11 +152,18 @@ export class RespWriter {
       case 'push':
         for (const items of reply.messages) {
           this.writeNumber(this.protocol === 2 ? ASTERISK : GREATER, items.length);
-          for (const item of items) this.write(item);
+          this.writeAll(items);
         }
         return;
       default:
         unreachable(reply);
+    }
+  }
+
+  private writeAll(items: readonly Reply[]): void {
+    for (const item of items) {
+      loopStep();
+      this.write(item);
     }
   }
 
@@ -193,6 +201,7 @@ export class RespWriter {
     let left = cursor.itemCount;
     const arePairsArrays = this.writeHead(list, cursor.count);
     for (; left > 0; left--) {
+      loopStep();
       if (!arePairsArrays) left = this.writePlain(cursor, copier, left);
       else if (left % 2 === 0) this.writeNumber(ASTERISK, 2);
       if (left > 0) this.writeNext(cursor, copier);

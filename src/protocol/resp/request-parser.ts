@@ -1,5 +1,6 @@
 import { byteString } from '../../base/bytes.ts';
 import type { Limits } from '../../base/limits.ts';
+import { loopStep } from '../../base/long-loops.ts';
 import { type ProtocolError, protocolErrors } from '../errors.ts';
 import { InputBuffer, LENGTH_INVALID, LENGTH_MORE, LENGTH_NEGATIVE } from './input-buffer.ts';
 import {
@@ -170,6 +171,7 @@ export class RespParser {
     const { input } = this;
     const { bytes, at, end } = input;
     while (this.argsLeft > 0) {
+      loopStep();
       if (this.bulkLength < 0) {
         const answer = this.readBulkLength();
         if (answer !== null) return answer;
@@ -245,6 +247,7 @@ export class RespParser {
     const { input, offsets } = this;
     const args: Uint8Array[] = [];
     for (let i = 0; i < offsets.length; i += 2) {
+      loopStep();
       args.push(input.slice(input.at + offsets[i]!, input.at + offsets[i + 1]!));
     }
     this.offsets = [];

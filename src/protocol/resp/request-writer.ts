@@ -1,5 +1,6 @@
 import type { Arena } from '../../base/arena.ts';
 import { ByteWriter } from '../../base/bytes.ts';
+import { loopStep } from '../../base/long-loops.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 
 /** A command and its arguments. Strings are sent as UTF-8. */
@@ -28,7 +29,11 @@ export function encodeRequest(words: RequestWords): Uint8Array {
 
 /** Encodes one request as a piece of the arena, which saves two allocations and a copy. */
 export function encodeRequestIn(arena: Arena, words: RequestWords): Uint8Array {
-  const bytes = words.reduce((sum, { length }) => sum + length + WORD_BYTES, WORD_BYTES);
+  let bytes = WORD_BYTES;
+  for (const { length } of words) {
+    loopStep();
+    bytes += length + WORD_BYTES;
+  }
   return write(new ByteWriter(arena.take(bytes)), [words]).view();
 }
 
@@ -46,6 +51,7 @@ function write(out: ByteWriter, requests: readonly (RequestWords | Uint8Array)[]
     }
     writeLength(out, ARRAY, words.length);
     for (const word of words) {
+      loopStep();
       if (typeof word !== 'string') writeBulk(out, word);
       else if (word.length > SHORT_LENGTH_MAX || !writeAscii(out, word)) {
         writeBulk(out, utf8Encode(word));

@@ -1,4 +1,5 @@
 import { LEVEL_WITH } from '../../base/feature-level.ts';
+import { copyAll } from '../../base/long-loops.ts';
 import type { Reply } from '../../base/reply.ts';
 import type { CommandSpec } from '../../protocol/commands/command-table.ts';
 import { catchingUp } from '../requests/refusals.ts';
@@ -26,7 +27,7 @@ export function deferUntilAclApplied(
   if (view.clusterLevel < LEVEL_WITH.users) return null;
   if (view.isLoading) return catchingUp(view);
   if (view.isSettled) return null;
-  const kept = args.map((arg) => arg.slice()); // the input buffer will be reused
+  const kept = copyAll(args); // the input buffer will be reused
   return new AwaitedReply(services.now() + SETTLING_MS, (_nowMs, isLate) => {
     if (view.isSettled) return run(kept);
     return isLate ? catchingUp(view) : null;

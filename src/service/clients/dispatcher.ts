@@ -1,3 +1,4 @@
+import { copyAll } from '../../base/long-loops.ts';
 import type { Reply } from '../../base/reply.ts';
 import { isPublish } from '../../kv/commands/command.ts';
 import { hasTooMany } from '../../kv/commands/command-info.ts';
@@ -215,7 +216,7 @@ export class Dispatcher implements RequestEntrance {
   /** Dispatches the command again when its wait is over. */
   private delay(args: Args, mustWait: (nowMs: number) => boolean): void {
     const { connection, node } = this;
-    this.keep(args.map((arg) => arg.slice()));
+    this.keep(copyAll(args));
     const held = this.postponed!;
     this.postponed = { kind: 'waiting', bytes: held.bytes };
     const check = () => {
@@ -249,7 +250,7 @@ export class Dispatcher implements RequestEntrance {
 
   hold(args: Args): boolean {
     if (!this.connection.requester.owesReplies) return false;
-    this.keep(args.map((arg) => arg.slice())); // the input buffer will be reused
+    this.keep(copyAll(args)); // the input buffer will be reused
     return true;
   }
 

@@ -1,4 +1,5 @@
 import { byteString } from '../../base/bytes.ts';
+import { loopStep, mapLong } from '../../base/long-loops.ts';
 import { array, bulk, error, integer, type Reply } from '../../base/reply.ts';
 import { subcommandUsage } from '../../protocol/errors.ts';
 import type { Client, ConnectionHandler, Services } from '../clients/client.ts';
@@ -73,10 +74,11 @@ export const shardChannels: Handler = listing('shard');
 const counting =
   (kind: 'channel' | 'shard'): Handler =>
   (connection, services, args) => {
-    const names = args.slice(2).map((arg) => byteString(arg));
+    const names = mapLong(args.slice(2), (arg) => byteString(arg));
     return withOtherNodes(connection, services, args, (others) =>
       array(
         names.flatMap((name, i) => {
+          loopStep();
           let count = services.subscriptions.audience(kind, name);
           for (const other of others) count += numberIn(itemsOf(other)[2 * i + 1]);
           return [bulk(name), integer(count)];

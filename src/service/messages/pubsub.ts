@@ -1,4 +1,5 @@
 import { byteString } from '../../base/bytes.ts';
+import { copyAll, loopStep, mapLong } from '../../base/long-loops.ts';
 import { bulk, integer, NULL, push, type Reply } from '../../base/reply.ts';
 import { findCommand } from '../../protocol/commands/command-table.ts';
 import { AwaitedReply } from '../clients/awaited-reply.ts';
@@ -30,10 +31,11 @@ const subscribing =
   (connection, services, args) => {
     const { isolation } = connection;
     const { router, subscriptions } = services;
-    const names = args.slice(1).map((name) => byteString(name));
+    const names = mapLong(args.slice(1), (name) => byteString(name));
     const subscribe = () => {
       const replies: Reply[][] = [];
       for (const name of names) {
+        loopStep();
         subscriptions.subscribe(connection, kind, name);
         replies.push([bulk(word), bulk(name), countOf(connection, kind)]);
         // One command can have enough names to fill the heap.
@@ -44,7 +46,7 @@ const subscribing =
     };
     const canDeliver = () => subscriptions.start.isKnown && isolation?.isCutOff !== true;
     if (canDeliver()) return subscribe();
-    const kept = args.map((arg) => arg.slice()); // the input buffer will be reused
+    const kept = copyAll(args); // the input buffer will be reused
     // Permissions are checked again after the wait. The user may have lost them while there was no
     // subscription yet to end.
     const refusal = () => connection.identity.refusalTo(findCommand(kept[0]!)!, kept);
@@ -58,11 +60,11 @@ const subscribing =
 const unsubscribing =
   (word: string, kind: SubscriptionKind): ConnectionHandler<'subscriptions', ConnectedClient> =>
   (connection, { subscriptions }, args) => {
-    const asked = args.slice(1).map((name) => byteString(name));
+    const asked = mapLong(args.slice(1), (name) => byteString(name));
     const names = asked.length === 0 ? connection.subscribed.names(kind) : asked;
     if (names.length === 0) return push([[bulk(word), NULL, countOf(connection, kind)]]);
     return push(
-      names.map((name) => {
+      mapLong(names, (name) => {
         subscriptions.unsubscribe(connection, kind, name);
         return [bulk(word), bulk(name), countOf(connection, kind)];
       }),

@@ -1,5 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import type { Index } from '../../base/ids.ts';
+import { loopStep } from '../../base/long-loops.ts';
 import { bulk, push, type Reply } from '../../base/reply.ts';
 import type { Permissions } from '../../kv/access/permissions.ts';
 import { READ } from '../../kv/access/user.ts';
@@ -82,8 +83,10 @@ export class Subscriptions {
   /** Removes all subscriptions of a client. */
   leave(subscriber: Subscriber): void {
     for (const kind of KINDS) {
-      for (const name of subscriber.subscribed.names(kind))
+      for (const name of subscriber.subscribed.names(kind)) {
+        loopStep();
         this.unsubscribe(subscriber, kind, name);
+      }
     }
   }
 

@@ -1,4 +1,5 @@
 import { LEVEL_WITH } from '../../base/feature-level.ts';
+import { loopStep, mapLong } from '../../base/long-loops.ts';
 import { array, error, NULL_ARRAY, OK, type Reply } from '../../base/reply.ts';
 import type { CommandSession } from '../../kv/commands/command.ts';
 import type { Command } from '../../kv/commands/definitions.ts';
@@ -148,7 +149,7 @@ export const watch: RequestHandler = (connection, services, args) => {
       ? tooManyKeys(watched, guardsMaxOf(limits))
       : keyrev.parse([args[0]!, ...distinct], limits);
   if (looking.kind === 'error') return looking;
-  const keys = distinct.map((key) => key.slice());
+  const keys = mapLong(distinct, (key) => key.slice());
   const { guards } = transaction;
   const request = convertedRequest(
     connection,
@@ -222,19 +223,21 @@ export function execute(
   }
   if (isAborted) return transactionAborted;
   if (session !== null && queue.some((queued) => !('operation' in queued))) return onlyReplicated;
-  for (const [at, queued] of queue.entries())
+  for (const [at, queued] of queue.entries()) {
+    loopStep();
     if ('limit' in queued) return limitReached(at + 1, queued);
+  }
   const operations = queue.filter((queued) => 'operation' in queued);
   if (operations.length === 0 && guards.length === 0 && session === null) {
     return hasLocal
       ? new LocalCommands(connection, services, queue, heapBytes, null)
       : array(queue as Reply[]);
   }
-  const fields = { guards, operations: operations.map(({ operation }) => operation) };
+  const fields = { guards, operations: mapLong(operations, ({ operation }) => operation) };
   const wrong = transactionError(fields, services.limits);
   if (wrong !== null) return wrong;
   const words = () => {
-    const commands = operations.map((queued) => queued.args);
+    const commands = mapLong(operations, (queued) => queued.args);
     return [...args.slice(0, -1), ...transactionArguments(guards, commands)];
   };
   const request = convertedRequest(

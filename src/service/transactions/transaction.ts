@@ -1,4 +1,5 @@
 import { byteString } from '../../base/bytes.ts';
+import { copyAll, loopStep, mapLong } from '../../base/long-loops.ts';
 import { error, type Reply, simple } from '../../base/reply.ts';
 import { fullName } from '../../kv/changes/awaited-keys.ts';
 import { definitionOf } from '../../kv/commands/definitions.ts';
@@ -130,6 +131,7 @@ export class Transaction {
 
   /** Adds a watched key with its revision. A key that is already watched keeps its first revision. */
   watch(key: Uint8Array, revision: number, database: number): void {
+    loopStep();
     const name = fullName(database, byteString(key));
     if (this.guards.has(name)) return;
     this.guards.set(name, { key, revision, database });
@@ -145,6 +147,7 @@ export class Transaction {
     const distinct: Uint8Array[] = [];
     let watched = this.guards.size;
     for (const key of keys) {
+      loopStep();
       const name = fullName(database, byteString(key));
       if (names.has(name)) continue;
       names.add(name);
@@ -156,7 +159,7 @@ export class Transaction {
 
   /** The guards for a transaction that begins in this database. */
   guardsFrom(database: number): readonly Guard[] {
-    return Array.from(this.guards.values(), (guard) =>
+    return mapLong([...this.guards.values()], (guard) =>
       guard.database === database ? { key: guard.key, revision: guard.revision } : guard,
     );
   }
@@ -178,6 +181,7 @@ export class Transaction {
   /** The hash slot of the first key in the queue; null: no queued command has a key. */
   get firstSlot(): number | null {
     for (const queued of this.queue) {
+      loopStep();
       if (!('operation' in queued)) continue;
       const spec = resolveCommand(queued.args);
       if (!('kind' in spec) && hasKey(spec, queued.args)) return commandSlot(spec, queued.args);
@@ -202,7 +206,7 @@ export class Transaction {
     if (this.isAborted) return QUEUED;
     const commandsMax = commandsMaxOf(limits);
     if (this.queue.length >= commandsMax) return this.refuse(tooManyCommands(commandsMax));
-    const kept = args.map((arg) => arg.slice()); // the input buffer will be reused
+    const kept = copyAll(args); // the input buffer will be reused
     this.queuedArguments += args.length + 1;
     for (const arg of kept) this.queuedBytes += arg.length;
     if (this.queuedArguments > limits.argumentsMax) {
@@ -249,6 +253,7 @@ export class Transaction {
   refusalOfQueued(identity: Identity, usersChanges: number): ErrorReply | null {
     if (usersChanges === this.checkedAt) return null;
     for (const queued of this.queue) {
+      loopStep();
       const spec = 'args' in queued ? resolveCommand(queued.args) : null;
       if (spec === null || 'kind' in spec || !('args' in queued)) continue;
       const refusal = identity.refusalTo(spec, queued.args);

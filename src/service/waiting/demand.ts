@@ -1,4 +1,5 @@
 import { byteString } from '../../base/bytes.ts';
+import { loopStep } from '../../base/long-loops.ts';
 import { fullName } from '../../kv/changes/awaited-keys.ts';
 import { ID_MAX, parseId } from '../../kv/collections/streams/stream-id.ts';
 import type { Want } from '../../kv/commands/blocking/supply.ts';
@@ -19,7 +20,10 @@ export function demandOf(
   parsed: Command,
   database: number,
 ): Demand {
-  const nameOf = (key: Uint8Array) => fullName(database, byteString(key));
+  const nameOf = (key: Uint8Array) => {
+    loopStep();
+    return fullName(database, byteString(key));
+  };
   if (parsed.kind === 'xread') {
     const wants = parsed.streams.map(({ key, value }) => {
       // Until the ID behind `$` is known, no entry counts as coming after it. With `+`, any entry will

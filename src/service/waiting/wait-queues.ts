@@ -1,6 +1,7 @@
 import { unreachable } from '../../base/assert.ts';
 import { byteString } from '../../base/bytes.ts';
 import { ChurnMap } from '../../base/churn-map.ts';
+import { loopStep } from '../../base/long-loops.ts';
 import type { AwaitedKeys } from '../../kv/changes/awaited-keys.ts';
 import type { Want } from '../../kv/commands/blocking/supply.ts';
 import type { Timer } from '../../platform/clock.ts';
@@ -55,6 +56,7 @@ export class WaitQueues {
   }
 
   find(key: string, want: Want): WaitQueue | undefined {
+    loopStep();
     return this.byKey.get(key)?.byWant.get(nameOf(want));
   }
 
@@ -71,6 +73,7 @@ export class WaitQueues {
 
   /** Puts a command at the end of a queue, unless it is already in it. */
   join(key: string, want: Want, waits: WaitingCommand): WaitQueue {
+    loopStep();
     let own = this.byKey.get(key);
     if (own === undefined) {
       own = { byWant: new Map(), byGroup: null };
@@ -94,6 +97,7 @@ export class WaitQueues {
   }
 
   leave(queue: WaitQueue, waits: WaitingCommand): void {
+    loopStep();
     const { commands, key, want } = queue;
     if (!commands.delete(waits) || commands.size > 0) return;
     queue.claimTimer?.cancel();

@@ -1,3 +1,4 @@
+import { copyAll, loopStep } from '../../base/long-loops.ts';
 import type { Reply } from '../../base/reply.ts';
 import { type KeyNews, splitFullName } from '../../kv/changes/awaited-keys.ts';
 import type { Supply } from '../../kv/commands/blocking/supply.ts';
@@ -67,7 +68,7 @@ export class WaitingCommands {
     takes = true,
   ): WaitingCommand | Reply {
     const { clock } = this.context.options;
-    const kept = args.map((arg) => arg.slice());
+    const kept = copyAll(args);
     const parsed = spec.parse(kept, services.limits);
     if (parsed.kind === 'error') return parsed;
     const demand = demandOf(spec, kept, parsed, client.profile.database);
@@ -212,6 +213,7 @@ export class WaitingCommands {
 
   /** Wakes as many commands of a queue as its key can serve. */
   private serve(queue: WaitQueue, { count, claimableAtMs }: Supply, nowMs: number): void {
+    loopStep();
     const claimDelayMs = claimableAtMs - this.logTime.estimate(nowMs);
     this.checkAfter(queue, claimDelayMs, nowMs);
     // If a pending entry can be claimed, at least one command is woken. Its claim changes the key, which

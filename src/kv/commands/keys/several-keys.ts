@@ -1,6 +1,7 @@
 import { byteString } from '../../../base/bytes.ts';
 import { parseInt64 } from '../../../base/int64.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
+import { loopStep } from '../../../base/long-loops.ts';
 import {
   bulk,
   type ErrorReply,
@@ -186,7 +187,10 @@ function parsePairs(
   const wrong = keysError(args.slice(1), 2, limits);
   if (wrong !== null) return wrong;
   const pairs: Pair[] = [];
-  for (let i = 1; i < args.length; i += 2) pairs.push({ key: args[i]!, value: args[i + 1]! });
+  for (let i = 1; i < args.length; i += 2) {
+    loopStep();
+    pairs.push({ key: args[i]!, value: args[i + 1]! });
+  }
   return pairs;
 }
 

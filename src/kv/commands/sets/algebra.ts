@@ -1,5 +1,6 @@
 import { parseInt64 } from '../../../base/int64.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
+import { mapLong } from '../../../base/long-loops.ts';
 import { type ErrorReply, integer, type Reply } from '../../../base/reply.ts';
 import { READ, WRITE } from '../../access/user.ts';
 import type { BlockTree } from '../../collections/block-tree.ts';
@@ -158,7 +159,7 @@ function merged(treeContext: TreeContext, sets: readonly Members[]): BlockTree {
   const last = new Entry();
   merge(
     treeContext.work,
-    sets.map((set) => set.inHashOrder().entries()),
+    mapLong(sets, (set) => set.inHashOrder().entries()),
     (member) => {
       if (member.compareTo(last) === 0) return;
       builder.add(member.bytes, member.from, member.to);

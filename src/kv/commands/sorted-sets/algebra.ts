@@ -1,6 +1,7 @@
 import { byteString, bytesOf } from '../../../base/bytes.ts';
 import { parseInt64 } from '../../../base/int64.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
+import { mapLong } from '../../../base/long-loops.ts';
 import { array, bulk, type ErrorReply, error, integer, NULL_ARRAY } from '../../../base/reply.ts';
 import { READ, READ_WRITE, WRITE } from '../../access/user.ts';
 import type { BlockTree } from '../../collections/block-tree.ts';
@@ -81,7 +82,7 @@ function parseCombine(
     const left = args.length - i - 1;
     if (operation !== DIFF && left >= keys.length && isWord(word, 'weights')) {
       weights = args.slice(i + 1, i + 1 + keys.length);
-      if (weights.some((weight) => parseScore(weight) === null)) return NOT_A_WEIGHT;
+      if (mapLong(weights, (weight) => parseScore(weight)).includes(null)) return NOT_A_WEIGHT;
       i += keys.length;
     } else if (operation !== DIFF && left >= 1 && isWord(word, 'aggregate')) {
       aggregate = AGGREGATES.findIndex((one) => isWord(args[i + 1]!, one));
@@ -90,7 +91,7 @@ function parseCombine(
     } else if (countAt === 1 && isWord(word, 'withscores')) withScores = true;
     else return syntaxError;
   }
-  const pairs = keys.map((key, i) => ({ key, value: weights[i]! }));
+  const pairs = mapLong(keys, (key, i) => ({ key, value: weights[i]! }));
   return keysError(keys, 1, limits) ?? { operation, aggregate, withScores, pairs };
 }
 
@@ -151,7 +152,7 @@ function unite(work: Work, sources: readonly Source[], aggregate: number, found:
   let sum: number | null = null;
   merge(
     work,
-    sorted.map(({ members }) => members.entries()),
+    mapLong(sorted, ({ members }) => members.entries()),
     (member, index) => {
       const { weight, scoreIn } = sorted[index]!;
       const weighted = orZero(weight * scoreIn(member));

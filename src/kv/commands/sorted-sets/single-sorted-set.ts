@@ -1,4 +1,5 @@
 import { formatDouble } from '../../../base/double.ts';
+import { loopStep } from '../../../base/long-loops.ts';
 import {
   array,
   bulk,
@@ -107,6 +108,7 @@ const parseZadd =
     if (has(INCR) && left > 2) return INCR_ONE;
     const pairs: Pair[] = [];
     for (let i = first; i < args.length; i += 2) {
+      loopStep();
       if (parseScore(args[i]!) === null) return notAFloat;
       pairs.push({ key: args[i]!, value: args[i + 1]! });
     }

@@ -2,6 +2,7 @@ import { byteString } from '../../../base/bytes.ts';
 import { FEATURE_LEVEL, type FeatureLevel } from '../../../base/feature-level.ts';
 import { parseInt64 } from '../../../base/int64.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
+import { loopStep } from '../../../base/long-loops.ts';
 import { type ErrorReply, error } from '../../../base/reply.ts';
 import { READ } from '../../access/user.ts';
 import { parseId } from '../../collections/streams/stream-id.ts';
@@ -58,6 +59,7 @@ function optionsOf(
 ): { readonly places: ReadonlyMap<Option, number>; readonly streamsAt: number } | null {
   const places = new Map<Option, number>();
   for (let i = 1; i < args.length - 1; i++) {
+    loopStep();
     const word = args[i]!;
     if (isWord(word, 'streams')) return { places, streamsAt: i };
     const option = (Object.keys(OPTIONS) as Option[]).find((name) => isWord(word, name));
@@ -119,6 +121,7 @@ export function parseRead(
   const half = words.length / 2;
   const streams = words.slice(0, half).map((key, i) => ({ key, value: words[half + i]! }));
   for (const { value: id } of streams) {
+    loopStep();
     const wrong = isGroup ? groupIdError(id) : readIdError(id);
     if (wrong !== null) return wrong;
   }

@@ -1,5 +1,6 @@
 import { byteString, EMPTY_BYTES } from '../../../base/bytes.ts';
 import { parseInt64 } from '../../../base/int64.ts';
+import { loopStep } from '../../../base/long-loops.ts';
 import { array, type ErrorReply, error, integer, NULL, type Reply } from '../../../base/reply.ts';
 import { READ, READ_WRITE } from '../../access/user.ts';
 import type { CommandContext } from '../../command-context.ts';
@@ -56,6 +57,7 @@ function parseSteps(
   const steps: Step[] = [];
   let overflow: Overflow = 'wrap';
   for (let i = 0; i < words.length; ) {
+    loopStep();
     const left = words.length - i - 1;
     if (isWord(words[i]!, 'overflow') && left >= 1) {
       const named = OVERFLOWS.find((name) => isWord(words[i + 1]!, name));

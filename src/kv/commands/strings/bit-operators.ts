@@ -1,4 +1,5 @@
 import { EMPTY_BYTES } from '../../../base/bytes.ts';
+import { loopStep } from '../../../base/long-loops.ts';
 import type { Work } from '../../work.ts';
 
 /** A BITOP operator, which combines the first value with all others, bit by bit. */
@@ -71,6 +72,7 @@ const wordsAt = (at: number, length: number): number =>
 
 /** Copies a piece of a value to `words`, padded to `count` words. @returns `count` */
 function load(work: Work, value: Uint8Array, at: number, count: number): number {
+  loopStep();
   work.measureArithmetic(count / WORDS_PER_UNIT);
   const part = value.subarray(at, at + PIECE_BYTES);
   piece.set(part);
