@@ -1,3 +1,4 @@
+import { loopStep } from '../base/long-loops.ts';
 import { mainKeysOf } from './commands/command-keys.ts';
 import type { Keyspace } from './memory/keyspace.ts';
 
@@ -8,6 +9,7 @@ export class Lookups {
 
   count(keyspace: Keyspace, command: object): void {
     for (const key of mainKeysOf(command)) {
+      loopStep();
       if (keyspace.hasWithoutCost(key)) this.hits++;
       else this.misses++;
     }

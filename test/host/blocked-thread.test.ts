@@ -9,6 +9,7 @@ import { array, OK } from '../../src/base/reply.ts';
 import { watchLongLoops } from '../../src/host/blocked-thread.ts';
 import { keysError } from '../../src/kv/commands/checks.ts';
 import { decodeCommand, encodeCommand } from '../../src/kv/commands/command.ts';
+import { Lookups } from '../../src/kv/lookups.ts';
 import { RespWriter } from '../../src/protocol/resp/reply-writer.ts';
 import { RespParser, requestLimits } from '../../src/protocol/resp/request-parser.ts';
 import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
@@ -44,6 +45,7 @@ test('each stage of a command with many keys reports that it blocks the thread',
     encode: () => encodeCommand({ kind: 'del', keys }),
     forward: () => encodeRequest(keys),
     decode: () => decodeCommand(record, ENTRY_HEADER_BYTES),
+    statistics: () => new Lookups().count({ hasWithoutCost: () => true } as never, { keys }),
     reply: () => new RespWriter().write(array(keys.map(() => OK))),
   };
   let nowMs = 0;

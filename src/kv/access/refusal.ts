@@ -1,5 +1,6 @@
 import { byteString } from '../../base/bytes.ts';
 import { FEATURE_LEVEL, type FeatureLevel } from '../../base/feature-level.ts';
+import { loopStep } from '../../base/long-loops.ts';
 import { type ErrorReply, error } from '../../base/reply.ts';
 import { type CommandInfo, keyPlaces } from '../commands/command-info.ts';
 import { databaseOutOfRange } from '../commands/errors.ts';
@@ -118,6 +119,7 @@ function transactionRefusal(
   }
   let at = end;
   while (at < args.length) {
+    loopStep();
     const count = Number(byteString(args[at]!));
     const command = args.slice(at + 1, at + 1 + count);
     // The parser will refuse this malformed transaction, so there is nothing to check.

@@ -1,5 +1,6 @@
 import { byteString, bytesOf } from '../../base/bytes.ts';
 import { FEATURE_LEVEL, LEVEL_WITH } from '../../base/feature-level.ts';
+import { loopStep } from '../../base/long-loops.ts';
 import { type ErrorReply, error } from '../../base/reply.ts';
 import { sha256 } from '../../base/sha256.ts';
 import { holdsPassword, isDatabaseRule } from '../../kv/access/rules.ts';
@@ -104,6 +105,7 @@ function placesIn(args: readonly Uint8Array[], from: number, to: number): readon
   const places: Place[] = [];
   let at = guardsIn(args, FEATURE_LEVEL, from + 1, to).end;
   while (at < to) {
+    loopStep();
     const count = Number(byteString(args[at]!));
     if (!Number.isSafeInteger(count) || count < 1) break; // the parser refuses it
     places.push(...placesIn(args, at + 1, Math.min(at + 1 + count, to)));

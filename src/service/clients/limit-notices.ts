@@ -1,4 +1,5 @@
 import { type FeatureLevel, LEVEL_WITH } from '../../base/feature-level.ts';
+import { loopStep } from '../../base/long-loops.ts';
 import type { Reply } from '../../base/reply.ts';
 import type { Log } from '../../platform/log.ts';
 import type { NodeView } from '../../replica/node-view.ts';
@@ -138,6 +139,7 @@ export class LimitNotices {
   private noteError(error: string): void {
     const start = error.slice(0, SEARCHED_CHARS);
     for (const [limit, kind] of this.unseen) {
+      loopStep();
       const found = kind.text.exec(start)?.[0];
       if (found === undefined) continue;
       this.unseen.delete(limit);

@@ -238,7 +238,8 @@ export function execute(
   if (wrong !== null) return wrong;
   const words = () => {
     const commands = mapLong(operations, (queued) => queued.args);
-    return [...args.slice(0, -1), ...transactionArguments(guards, commands)];
+    const wrapper: RequestWords = args.slice(0, -1);
+    return wrapper.concat(transactionArguments(guards, commands));
   };
   const request = convertedRequest(
     connection,

@@ -5,7 +5,7 @@ import { defaultLimits } from '../../../src/base/limits.ts';
 import { commandsMaxOf, guardsMaxOf } from '../../../src/kv/commands/transaction.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { USUAL_TIMING, withCluster } from '../cluster.ts';
-import { type Command, DKVS } from '../program.ts';
+import { DKVS } from '../program.ts';
 
 const { argumentsMax, commandKeysMax } = defaultLimits;
 const commandsMax = commandsMaxOf(defaultLimits);
@@ -37,11 +37,9 @@ async function repliesTo(port: number, requests: readonly string[][]): Promise<s
   return (await socket.toArray()).join('');
 }
 
-/** Without V8's optimizer, a node is as slow as on a busy machine. */
-const SLOW_DKVS: Command = [DKVS[0], '--no-opt', ...DKVS.slice(1)];
 const options = {
   ...USUAL_TIMING,
-  program: () => SLOW_DKVS,
+  program: () => DKVS,
   flags: () => ['--follower', 'standalone'],
 };
 
