@@ -41,6 +41,7 @@ import { GrowthLimit } from './space/growth-limit.ts';
 import { MemoryLimit } from './space/memory-limit.ts';
 import { recoveredLevel } from './start/recovered-level.ts';
 import { recoveredRaft } from './start/recovered-raft.ts';
+import { TickDelay } from './tick-delay.ts';
 import { CurrentState } from './time/current-state.ts';
 import { ExpiryTicks } from './time/expiry-ticks.ts';
 import { LogTime } from './time/log-time.ts';
@@ -62,6 +63,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   readonly growth: GrowthLimit;
   readonly currentState: CurrentState;
   readonly deadlinePause: DeadlinePause;
+  readonly tickDelay: TickDelay = new TickDelay();
   readonly commits: CommitWatch;
   readonly yielding: Yielding;
   /** The latest `MemberReport.unreachedVoters`. */
@@ -229,7 +231,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   }
 
   tick(nowMs: number): void {
-    if (this.raft.nextTickMs <= nowMs) {
+    if (this.tickDelay.allowsTick() && this.raft.nextTickMs <= nowMs) {
       this.raft.tick(nowMs);
       if (this.raft.status.role === 'leader') this.logTime.tick(nowMs);
       else this.context.operatorLog.diskSpeed(this.diskSpeed);

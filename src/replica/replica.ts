@@ -11,6 +11,7 @@ import type { Address } from '../platform/network.ts';
 import type { Member, Place } from '../raft/configuration.ts';
 import { contradictedBy } from '../raft/contradiction.ts';
 import type { Message } from '../raft/messages.ts';
+import { slowMsOf } from '../raft/timing.ts';
 import { contradicted } from '../storage/recovery/refusal.ts';
 import { ApplyNoteFile } from '../storage/state/apply-note.ts';
 import type { IdentityChange } from '../storage/state/hard-state.ts';
@@ -211,6 +212,7 @@ export class Replica {
   stillBusy(busyMs: number): void {
     if (this.closed || this.isHalted) return;
     this.driver?.stillBusy(busyMs);
+    if (busyMs > slowMsOf(this.options.raftTiming)) this.driver?.tickDelay.blocked();
     if (busyMs > LONG_WORK_MS) this.service.stalled(this.clock.now());
   }
 
