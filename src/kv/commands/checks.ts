@@ -78,7 +78,7 @@ export function keysError(
 
 /** The most arguments of a command on one collection, with its name. It is lower than `argumentsMax`,
  *  because other clients wait while the leader parses each element, such as a score or an ID. */
-const ELEMENTS_MAX = 65_536;
+export const ELEMENTS_MAX = 65_536;
 
 const tooManyElements = (count: number, { level }: CommandLimits): ErrorReply =>
   tooManyArguments(count, ELEMENTS_MAX, rulesAt(level).elementsAdvice);

@@ -97,11 +97,11 @@ export class WaitQueues {
   }
 
   leave(queue: WaitQueue, waits: WaitingCommand): void {
-    loopStep();
     const { commands, key, want } = queue;
     if (!commands.delete(waits) || commands.size > 0) return;
     queue.claimTimer?.cancel();
     this.queues.delete(queue);
+    loopStep();
     const { byGroup, byWant } = this.byKey.get(key)!;
     byWant.delete(nameOf(want));
     if ('group' in want) {

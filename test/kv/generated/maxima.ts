@@ -1,6 +1,7 @@
 import { byteString } from '../../../src/base/bytes.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
 import { Prng } from '../../../src/base/prng.ts';
+import { ELEMENTS_MAX } from '../../../src/kv/commands/checks.ts';
 import type { ReplicatedCommand } from '../../../src/kv/commands/definitions.ts';
 import { commandsMaxOf } from '../../../src/kv/commands/transaction.ts';
 import { CONSUMERS, GROUP, TYPE_OF_GROUP, TYPES, type Type } from './data.ts';
@@ -92,7 +93,8 @@ export function maximalScenario(seed: number): Scenario {
     intact = spec.isRead ? type : null;
     // The lists of TRANSACTION are nested, so their lengths multiply. LARGEST_ENTRIES has its maximum.
     const isWidest = i === 0 && spec.name !== 'transaction';
-    return [...setup, ...requestsOf(spec, type, isWidest ? commandKeysMax : 400, random)];
+    const wordsMax = spec.keys.last < 0 ? commandKeysMax : ELEMENTS_MAX;
+    return [...setup, ...requestsOf(spec, type, isWidest ? wordsMax : 400, random)];
   });
   return { limits, steps: [...SMALL_SETUP, ...requests].map((request) => ({ request })) };
 }
