@@ -1,7 +1,7 @@
 /**
- * A few pure functions for which the host can provide faster versions. Besides long-loops.ts, they are the
- * only global state in the portable layers. A test checks that both versions agree. A byte string is a
- * JavaScript string with one character per byte (Latin-1), which is a cheap key for maps.
+ * A few pure functions for which the host can provide faster versions. Besides long-loops.ts, they are
+ * the only global state in the portable layers. A test checks that both versions agree. A byte string is
+ * a JavaScript string with one character per byte (Latin-1), which is a cheap key for maps.
  */
 export interface Native {
   /** CRC-32 (IEEE 802.3, reflected) of bytes[from, to), continued from `seed`. */

@@ -87,6 +87,11 @@ export class Durability {
     return oldest === undefined ? 0 : nowMs - Math.max(oldest.sinceMs, this.answeredMs);
   }
 
+  /** Takes this much time off the disk's silence. */
+  excuse(nowMs: number, excusedMs: number): void {
+    this.answeredMs = nowMs - Math.max(0, this.silentMs(nowMs) - excusedMs);
+  }
+
   progressed(nowMs: number): void {
     this.answeredMs = nowMs;
   }

@@ -80,6 +80,11 @@ export class Raft {
     return Math.min(leader.heartbeatTimer.dueMs, leader.catchUp.dueMs, reads.dueMs);
   }
 
+  /** The host was blocked for this long. It couldn't continue a write, so the disk isn't to blame. */
+  hostWasBlocked(nowMs: number, blockedMs: number): void {
+    this.changing.durability.excuse(nowMs, blockedMs);
+  }
+
   /** Time has passed. */
   tick(nowMs: number): void {
     const before = this.state.roleState;

@@ -231,7 +231,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   }
 
   tick(nowMs: number): void {
-    if (this.tickDelay.allowsTick() && this.raft.nextTickMs <= nowMs) {
+    if (this.tickDelay.allowsTick(this.raft, nowMs) && this.raft.nextTickMs <= nowMs) {
       this.raft.tick(nowMs);
       if (this.raft.status.role === 'leader') this.logTime.tick(nowMs);
       else this.context.operatorLog.diskSpeed(this.diskSpeed);

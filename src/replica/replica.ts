@@ -211,9 +211,11 @@ export class Replica {
   /** Called regularly while a long loop blocks the thread. */
   stillBusy(busyMs: number): void {
     if (this.closed || this.isHalted) return;
+    const nowMs = this.clock.now();
     this.driver?.stillBusy(busyMs);
-    if (busyMs > slowMsOf(this.options.raftTiming)) this.driver?.tickDelay.blocked();
-    if (busyMs > LONG_WORK_MS) this.service.stalled(this.clock.now());
+    if (busyMs > slowMsOf(this.options.raftTiming))
+      this.driver?.tickDelay.blockedSince(nowMs - busyMs);
+    if (busyMs > LONG_WORK_MS) this.service.stalled(nowMs);
   }
 
   /** Hands over the leadership, answers what is pending, and closes everything. Calls back once. */

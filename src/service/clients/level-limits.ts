@@ -3,7 +3,7 @@ import { type Limits, LOWER_COUNTS, limitsAt } from '../../base/limits.ts';
 import type { Command, ReplicatedCommand } from '../../kv/commands/definitions.ts';
 import { type ErrorReply, tooManyArguments } from '../../protocol/errors.ts';
 import { guardWordsMax } from '../../protocol/resp/wrapper-words.ts';
-import type { Services } from './client.ts';
+import type { NodeView } from '../../replica/node-view.ts';
 
 /** The feature levels that raise limits on commands, in ascending order. */
 export const RAISING_LEVELS: readonly FeatureLevel[] = [
@@ -31,7 +31,7 @@ export function parseWithin(
 
 /** The next feature level whose limits allow a command that the cluster refuses; null if none does. */
 export function levelThatAllows(
-  { fullLimits, view }: Services,
+  { fullLimits, view }: { readonly fullLimits: Limits; readonly view: NodeView },
   spec: ReplicatedCommand,
   args: readonly Uint8Array[],
   database = 0,
