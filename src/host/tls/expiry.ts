@@ -26,7 +26,7 @@ export function expiryOf({ ca, cert }: TlsIdentity, files: PemFiles): Expiry | n
   const authorities = certificatesIn(ca ?? (chain.length > 0 ? rootCertificates.join('\n') : ''));
   const path = [own];
   for (let link = own; ; path.push(link)) {
-    // As in OpenSSL, a trusted issuer comes first. So an expired cross-signature in the chain is harmless.
+    // As in OpenSSL, a trusted issuer comes first. So an expired cross-signature is harmless.
     const issuer = issuerOf(link, authorities) ?? issuerOf(link, chain);
     if (issuer === undefined || path.includes(issuer) || link.verify(link.publicKey)) break;
     link = issuer;

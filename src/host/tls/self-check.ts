@@ -33,8 +33,8 @@ export async function refusalOfOwn(identity: TlsIdentity, role: TlsRole): Promis
       server.on('tlsClientError', reject);
       client.on('error', reject);
     });
-    const judge = role === 'server' ? client : accepted;
-    return judge.authorized ? null : String(judge.authorizationError);
+    const verifier = role === 'server' ? client : accepted;
+    return verifier.authorized ? null : String(verifier.authorizationError);
   } catch (error) {
     return tlsDetail(error as Error);
   } finally {

@@ -33,7 +33,7 @@ test('dkvs status says ok only for a node that passes /health/voter', { skip: sl
   assert.ok(seen.has('ok') && seen.has('no leader'));
 });
 
-test('dkvs status judges a node by the fields that it sends', async () => {
+test('dkvs status goes by the fields that a node sends', async () => {
   const health = (fields: object) =>
     healthIn(JSON.stringify({ name: 'n1', role: 'follower', phase: 'running', ...fields }));
   assert.equal(await health({ leader: null }), 'no leader');
