@@ -3,7 +3,6 @@ import { error, type Reply } from '../../base/reply.ts';
 import type { Stream, StreamHandlers } from '../../platform/network.ts';
 import { type ErrorReply, TOO_MANY_CLIENTS, unblockedByClient } from '../../protocol/errors.ts';
 import { oversizedError } from '../../protocol/resp/oversized-error.ts';
-import { usualLevelOf } from '../requests/read-level.ts';
 import { hasTooMuchInput, mustPauseBlocked, tooMuchInput } from './blocked-input.ts';
 import { isLibraryLogin } from './capabilities.ts';
 import type { SocketControl } from './client.ts';
@@ -315,12 +314,11 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     return isolation?.isCutOff === true && (!subscribed.isEmpty || this.isStranded);
   }
 
-  /** Whether a load balancer would give the client a better node. Stale reads work at this one too. */
+  /** Whether a load balancer would give the client a better node. After READS STALE, this one still
+   *  serves it, and a new connection would lose that level. */
   private get isStranded(): boolean {
-    const { connection, node } = this;
-    if (connection.kind !== 'standalone' || connection.id > node.isolation!.lastStrandedId)
-      return false;
-    return usualLevelOf(connection, node, null) !== 'stale';
+    const { id, isolation, kind, profile } = this.connection;
+    return kind === 'standalone' && id <= isolation!.lastStrandedId && profile.reads !== 'stale';
   }
 
   /** Whether the client has begun no command or transaction that still needs a reply. */

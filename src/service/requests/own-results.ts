@@ -74,7 +74,12 @@ export class OwnResults {
     if (write === null) return;
     const reads = this.reads.splice(0);
     if (clusterErrorCode(reply) !== '') return;
-    for (const one of reads) one.read.answer(one.reply);
+    if (reads.length > 0) {
+      // An answered read hides the earlier ones from the write, so those are listed first.
+      const waiting = write.waitingReads();
+      for (const one of reads) one.read.answer(one.reply);
+      for (const read of waiting) if (!read.isAnswered) read.answer(overtaken);
+    }
     const awaited = this.awaited.get(write);
     // Only the leader knows how many of its subscribers have got a message.
     const needsCount = !write.isDoubtful && isPublish(write.record);

@@ -13,8 +13,8 @@ import { deletesOnly, diskLow, levelFell, logFull, noLeader, stillUnknown } from
 import { isCancellation, type Request } from './request.ts';
 
 /** Whether this is a write whose client can't be told UNKNOWN, or a read before such a write. */
-const awaitsLateAnswer = ({ connection, index }: Request): boolean =>
-  connection.needsOutcome === true && index <= (connection.lastWriteIndex ?? 0);
+const awaitsLateAnswer = ({ connection, index, isRead }: Request): boolean =>
+  connection.needsOutcome === true && (!isRead || index < (connection.lastWriteIndex ?? 0));
 
 /**
  * Appends requests to the log of this leader, and answers each when its entry is applied or

@@ -4,7 +4,7 @@ import { bytesOf } from '../../../src/base/bytes.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import type { FollowerMode } from '../../../src/service/options.ts';
 import { amount, slow } from '../../amount.ts';
-import type { Node, SimClient, World } from '../../replica/world.ts';
+import { type Node, type SimClient, smallLimits, type World } from '../../replica/world.ts';
 import { clientAfter, codes, cutOff, pipeline, shown, started } from '../sentinel/cluster.ts';
 
 const inMode = (mode: FollowerMode, seed = 1) =>
@@ -122,6 +122,17 @@ it('no command of a pipeline at a follower fails when the leader is killed', { s
     world.run(1000);
     for (const client of clients) assert.deepEqual(shown(client), ['$1', ':2', '$2', ':0', '$2']);
   }
+});
+
+it('reads before a write in doubt are refused if their replies exceed the room', () => {
+  const limits = { ...smallLimits, clientOutputBytesMax: 8192, clientPauseOutputBytes: 4096 };
+  const { world, followers } = started(1, (world) => (world.follower = 'standalone'), limits);
+  const client = clientAfter(world, followers[0], `SET a ${'x'.repeat(900)}`);
+  deafen(world, followers[0]);
+  pipeline(client, ...Array(7).fill('GET a'), 'INCR n');
+  healAfter(world, 2000, client);
+  assert.match(codes(client).join(), /^(-LOADING,)+(\$x+,)+:1$/);
+  assert.equal(followers[0].replica!.service.unanswered, 0);
 });
 
 it('a node that is cut off for 3 s closes the idle connections that it has from a load balancer', () => {
