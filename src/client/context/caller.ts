@@ -133,14 +133,16 @@ export class Caller {
     if (check === undefined && !keys.some((key) => unsent.has(key)))
       return await this.client.ask(args, options);
     const copy = { ...options };
-    const { answer } = await unsent.exclusively(keys, check, async () => {
+    const sending = unsent.exclusively(keys, check, async () => {
       for (const sent of unsent.changesOf(keys)) await sent;
       const leftMs = unsent.timeLeftMs(nowMs, copy.deadlineMs);
       if (leftMs !== undefined) copy.deadlineMs = leftMs;
       // The next command on these keys may go once this one is sent, without waiting for its reply.
       return { answer: this.client.ask(args, copy) };
     });
-    return await answer;
+    // A pending schema may itself wait for a release.
+    if (!unsent.awaitsProgram) this.releases.follow(sending, false);
+    return await (await sending).answer;
   }
 
   /** Sends one command, and returns its reply. */

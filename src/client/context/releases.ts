@@ -11,6 +11,18 @@ interface Releasable {
   release(deadlineMs?: number): Promise<boolean>;
 }
 
+class Pending {
+  /** Resolves when all that was added so far has settled; null if it has. */
+  all: Promise<void> | null = null;
+
+  add(one: Promise<unknown>): void {
+    const all = Promise.allSettled([this.all, one]).then(() => {
+      if (this.all === all) this.all = null;
+    });
+    this.all = all;
+  }
+}
+
 /**
  * Releases the locks that this client has given up, or may have taken without knowing it.
  *
@@ -23,32 +35,35 @@ export class Releases {
   /** The locks whose release has failed in an outage. */
   private readonly owed = new Set<Releasable>();
   private isRetrying = false;
-  /** Settles when the changes of held keys so far have ended; null if none is pending. */
-  private changes: Promise<void> | null = null;
+  private readonly changes = new Pending();
+  private readonly values = new Pending();
 
   constructor(caller: Caller) {
     this.caller = caller;
     caller.activity.ending.addEventListener('abort', () => void this.retry([...this.owed]));
   }
 
-  /** Makes later releases wait for this change of a held key, which they would otherwise overtake. */
-  follow(change: Promise<unknown>): void {
-    const changes = Promise.allSettled([this.changes, change]).then(() => {
-      if (this.changes === changes) this.changes = null;
-    });
-    this.changes = changes;
+  /** Makes later releases wait for this call on a held key, which they would otherwise overtake. */
+  follow(change: Promise<unknown>, setsValue: boolean): void {
+    this.changes.add(change);
+    if (setsValue) this.values.add(change);
+  }
+
+  /** The part of `pendingChanges` that a deletion waits for. Deletions don't wait for each other. */
+  get pendingValues(): Promise<void> | null {
+    return this.values.all;
   }
 
   /** Settles after the changes that were given to `follow` so far; null if none is pending. */
   get pendingChanges(): Promise<void> | null {
-    return this.changes;
+    return this.changes.all;
   }
 
   /** Like `release`, after `pendingChanges`. In an outage, they share one timeout. */
   releaseAfterChanges(key: Releasable): Promise<boolean> {
     const { nowMs, unsent } = this.caller;
     const release = () => this.release(key, unsent.timeLeftMs(nowMs));
-    return this.changes?.then(release) ?? release();
+    return this.changes.all?.then(release) ?? release();
   }
 
   /** Releases a lock. @returns false if this client didn't hold it @throws the error of the first try */

@@ -23,6 +23,7 @@ export type Send = (request: readonly Argument[]) => Promise<RespValue>;
 export type Result = boolean | Error;
 
 export interface Change {
+  /** The value as JSON; empty for a deletion. */
   readonly text: string;
   /** When the program has made the call. */
   readonly sinceMs: number;
@@ -114,7 +115,7 @@ export class ChangeQueue {
     if (!this.isDraining) void this.drain();
     if (!sent.aborted) unsent.queue(nameOf(key), aborted(sent));
     const over = settlable();
-    if (waiting.has(one)) releases.follow(over.promise);
+    if (waiting.has(one)) releases.follow(over.promise, change.text !== '');
     const untilMs = caller.nowMs + (unsent.timeLeftMs(change.sinceMs) ?? timeoutMs);
     const leftMs = () => Math.max(untilMs, this.answeredAtMs + timeoutMs) - caller.nowMs;
     do await timers.pause(Math.max(0, leftMs()), ended);

@@ -147,7 +147,7 @@ export class HeldKey<V> {
     const write = async () => !this.isDeleted && (await this.key.set(text, nowMs));
     if (check === undefined && this.checked === undefined) {
       const start = () => unsent.inTurn(nameOf(name), undefined, write);
-      return await this.track(Holders.of(caller).beforeReleases(name, false, start));
+      return await this.track(Holders.of(caller).beforeReleases(name, 'set', start));
     }
     // The schema may read this key, so only later changes wait for it.
     const queued = Promise.allSettled([this.checked, check, this.afterUnsentCalls()])

@@ -73,7 +73,7 @@ export class Holders {
       return (await holder.key.replace(text, nowMs, allows)) || (await otherwise());
     };
     return holder.track(
-      this.beforeReleases(key, allows !== null, () =>
+      this.beforeReleases(key, allows === null ? 'set' : 'conditional', () =>
         allows === null
           ? unsent.inTurn(nameOf(key), checked, write)
           : unsent.exclusively([nameOf(key)], checked, write),
@@ -86,7 +86,7 @@ export class Holders {
     const { client, nowMs, releases, unsent } = this.caller;
     const [holder, all] = [this.latest(key), [...this.byKey.get(key)!]];
     const checked = holder.checked();
-    const after = allOf(releases.pendingChanges, client.pendingWrite);
+    const after = allOf(releases.pendingValues, client.pendingWrite);
     const deletion = async () => {
       if (holder.isDeleted()) return await otherwise();
       try {
@@ -99,7 +99,9 @@ export class Holders {
       }
     };
     return holder.track(
-      this.beforeReleases(key, false, () => unsent.exclusively([nameOf(key)], checked, deletion)),
+      this.beforeReleases(key, 'delete', () =>
+        unsent.exclusively([nameOf(key)], checked, deletion),
+      ),
     );
   }
 
@@ -107,11 +109,16 @@ export class Holders {
    * Starts a change. If it can't be sent at once, later releases wait for it, unless a schema is pending:
    * that may itself wait for a release.
    */
-  beforeReleases(key: string, hasSteps: boolean, start: () => Promise<boolean>): Promise<boolean> {
+  beforeReleases(
+    key: string,
+    kind: 'set' | 'conditional' | 'delete',
+    start: () => Promise<boolean>,
+  ): Promise<boolean> {
     const { releases, unsent } = this.caller;
     const isHeldBack = unsent.has(nameOf(key));
     const change = start();
-    if ((hasSteps || isHeldBack) && !unsent.awaitsProgram) releases.follow(change);
+    if ((kind === 'conditional' || isHeldBack) && !unsent.awaitsProgram)
+      releases.follow(change, kind !== 'delete');
     return change;
   }
 

@@ -78,6 +78,29 @@ describe('the changes of a held key', { skip: slow }, () => {
     });
   }
 
+  it("don't wait for each other if they delete different keys", async (t) => {
+    const { map, scene, within } = await holding(t);
+    await scene.finish(times(200, (i) => map.hold(`${i}`, i)));
+    const deleted = await within(
+      8 * TRIP_MS,
+      times(200, (i) => map.delete(`${i}`)),
+    );
+    assert.ok(deleted.every(Boolean));
+  });
+
+  it('let no release overtake a write that waits for them', async (t) => {
+    const { db, me, scene } = await holding(t);
+    const lock = await scene.finish(db.lock('door'));
+    const keys = await scene.finish(db.call('DBSIZE'));
+    const calls = Promise.all([
+      db.set('big', 'x'.repeat(30_000)),
+      me.set(1),
+      db.call('EVAL', "return redis.call('DBSIZE') - 1", 0, 'a'),
+      lock.release(),
+    ]);
+    assert.equal((await scene.finish(calls))[2], keys);
+  });
+
   it('are seen by later reads, however long the queue is', async (t) => {
     const { map, me, within } = await holding(t);
     const rounds = times(200, async (i) => {
