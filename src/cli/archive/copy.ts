@@ -94,6 +94,8 @@ async function copyFiles(folder: ArchiveFolder, site: string, io: Io): Promise<C
   io.stderr.write(`copied ${counted(copied, 'file')}\n`);
   for (const [name, what] of folder.corrupt)
     io.stderr.write(`left out ${join(folder.path, name)}, which is corrupt: ${what}\n`);
+  for (const name of corrupt.keys())
+    io.stderr.write(`the archive can't replace the corrupt ${join(copy, name)}: move it away\n`);
   return { copy, corrupt, isComplete: folder.corrupt.size === 0 };
 }
 

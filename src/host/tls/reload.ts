@@ -154,6 +154,8 @@ export class CertificateReloader {
       const what = `is valid only from ${own.validFrom} until ${own.validTo}`;
       return { what, remedy: "Check this machine's clock, or renew it (dkvs certificates)" };
     }
+    // This also protects a node whose `ca` lacks the root, so that it fails every handshake with itself.
+    if (!isSigned(found) && isSigned(used)) return wrongAuthority(files);
     for (const role of this.roles) {
       const refusal = await refusalOfOwn(found, role);
       if (refusal !== null && (await refusalOfOwn(used, role)) === null)
@@ -179,14 +181,19 @@ export class CertificateReloader {
   }
 }
 
-function refused(role: TlsRole, code: string, { ca }: PemFiles): Defect {
-  if (tlsTroubleOf({ code, message: '' }) === 'unknown-authority') {
-    const where = ca ?? 'Node.js';
-    return {
-      what: `is from none of the authorities in ${where}, or an intermediate or the root is missing`,
-      remedy: 'Renew it with the right authority, or add the missing certificates first',
-    };
-  }
+const wrongAuthority = ({ ca }: PemFiles): Defect => ({
+  what: `is from none of the authorities in ${ca ?? 'Node.js'}, or lacks an intermediate or its root`,
+  remedy: 'Renew it with the right authority, or add the missing certificates first',
+});
+
+/** Whether one of the node's own authorities has signed a part of its chain. */
+const isSigned = ({ ca = '', cert = '' }: TlsIdentity): boolean =>
+  certificatesIn(ca).some(({ publicKey }) =>
+    certificatesIn(cert).some((link) => link.verify(publicKey)),
+  );
+
+function refused(role: TlsRole, code: string, files: PemFiles): Defect {
+  if (tlsTroubleOf({ code, message: '' }) === 'unknown-authority') return wrongAuthority(files);
   return {
     what: `would be refused as a ${role}'s: ${code}`,
     remedy: `Check the dates of its intermediates, and that it permits ${role}Auth`,
