@@ -29,6 +29,8 @@ const TIMEOUTS_MS: Readonly<Record<string, number>> = {
   'redis-rb': 5000,
   Sidekiq: 5000,
 };
+/** These close their connections themselves when a new master is announced. */
+const DROP_CONNECTIONS = /^(node-redis|go-redis) sentinel$/;
 const ONLY_OF_DKVS = /CLUSTERDOWN|TRYAGAIN|NOTAPPLIED|UNKNOWN|MOVED|REDIRECT/;
 
 function faultsOf(cell: Cell): readonly string[] {
@@ -36,7 +38,10 @@ function faultsOf(cell: Cell): readonly string[] {
   const errors = Object.keys(cell.errors).join('\n');
   const isSingle = (mode === 'standalone' || mode === 'sentinel') && client !== 'dkvs';
   const patienceMs = TIMEOUTS_MS[client] ?? defaultRequestTiming.lateWaitMs;
-  const hasCause = LOSES_REPLIES.has(cell.fault) || cell.quickestWrongMs >= patienceMs;
+  const hasCause =
+    LOSES_REPLIES.has(cell.fault) ||
+    DROP_CONNECTIONS.test(`${client} ${mode}`) ||
+    cell.quickestWrongMs >= patienceMs;
   const checks = {
     'a write was doubled or falsely refused without a cause that the manual names':
       isSingle && !hasCause,

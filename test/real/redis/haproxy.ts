@@ -16,8 +16,7 @@ export function haproxyConfig(port: number, portsOf: (node: number) => readonly 
     .replace(
       /10\.0\.0\.(\d):7001 port 7100/g,
       (_, node) => `127.0.0.1:${portsOf(Number(node)).join(' port ')}`,
-    )
-    .replace(/10\.0\.0\.(\d):7100/g, (_, node) => `127.0.0.1:${portsOf(Number(node))[1]}`);
+    );
   assert.doesNotMatch(config, /10\.0\.0\./);
   return `${config}\n`;
 }
