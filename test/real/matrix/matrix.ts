@@ -96,8 +96,7 @@ class Run {
   private async prepare(): Promise<void> {
     const { site, users } = this;
     await this.closeUsers();
-    await site.cluster.makeLeader('n1');
-    await site.isWhole();
+    await site.returnToN1();
     for (const row of this.rows) users.set(row, startUser(row, site));
     for (const [row, parts] of await this.unserved(() => true, PATIENCE_MS)) {
       const user = users.get(row)!;

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -93,6 +94,19 @@ export class Site {
     const address = `127.0.0.1:${this.ports[0]}`;
     const ping = () => this.cluster.client.commandTo(address, ['PING']).catch(() => null);
     await until(ping, () => `an answer at ${address}`);
+  }
+
+  /** Makes n1 lead, and waits until new clients reach it again. */
+  async returnToN1(): Promise<void> {
+    await this.cluster.makeLeader('n1');
+    await this.isWhole();
+    if (this.balancer === null) return;
+    const events = (state: string) => this.balancer!.output.split(` is ${state}`).length;
+    await until(
+      () => events('UP') === events('DOWN'),
+      () => 'HAProxy to find all nodes ready',
+    );
+    assert.equal(await nodeBehind(`127.0.0.1:${this.ports[0]}`), 'n1');
   }
 
   async close(): Promise<void> {

@@ -24,8 +24,7 @@ test('no write of ioredis is doubled or falsely refused, at a node or behind HAP
   }
 
   await t.test('while both followers hang', async () => {
-    await cluster.makeLeader('n1');
-    await site.isWhole();
+    await site.returnToN1();
     const writes = [
       { stored: '1', result: 1, send: (to: Redis, key: string) => to.incr(key) },
       { stored: 'me', result: 'OK', send: (to: Redis, key: string) => to.set(key, 'me', 'NX') },
@@ -55,6 +54,7 @@ test('no write of ioredis is doubled or falsely refused, at a node or behind HAP
   });
 
   await t.test('while the leader of their follower is killed', async () => {
+    await site.returnToN1();
     const clients = await Promise.all(ports.map(connect));
     for (const round of [1, 2, 3]) {
       await cluster.makeLeader('n2');
