@@ -114,6 +114,8 @@ spec:
             timeoutSeconds: 2
           resources:
             requests: { cpu: 500m, memory: 512Mi }
+            # The node reads this limit, and refuses more data before it would be killed.
+            limits: { memory: 512Mi }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

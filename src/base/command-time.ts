@@ -80,6 +80,13 @@ export function writeCeiling(bytes: Uint8Array, at: number, ceilingBytes: number
   bytes[place + 1] = (packed >> 8) | HAS_CEILING;
 }
 
+/** The value that `ceilingOf` returns for a ceiling that `writeCeiling` has written. */
+export function roundedCeiling(ceilingBytes: number): number {
+  const payload = new Uint8Array(CEILING_AT + 2).fill(VERSION_WITH_TIME, 0, 1);
+  writeCeiling(payload, 0, ceilingBytes);
+  return Math.min(ceilingBytes, ceilingOf(payload, 0));
+}
+
 /** Like `writeCeiling`, for a limit that acts like `maxmemory`. It needs feature level 11. */
 export function writeMemoryLimit(bytes: Uint8Array, at: number, limitBytes: number): void {
   writeCeiling(bytes, at, limitBytes);

@@ -79,6 +79,8 @@ export const LEVEL_WITH = {
   publishInSessions: 12,
   /** A command may have more keys and arguments, and a transaction more commands and watched keys. */
   higherCounts: 12,
+  /** SET has the option LEASE, with which locks work on a full cluster. */
+  leaseWrites: 12,
 } as const satisfies Readonly<Record<string, FeatureLevel>>;
 
 /** Whether this rise marks a new cluster, which gets all databases at once. The leader of any other

@@ -3,8 +3,8 @@ import { ENTRY_HEADER_BYTES } from '../base/entry.ts';
 import { asResult, error, type Reply } from '../base/reply.ts';
 import type { CommandContext } from './command-context.ts';
 import { type AnyOperation, type Command, definitionWithCode } from './commands/definitions.ts';
-import { outOfMemory } from './commands/errors.ts';
-import { marginEnd } from './memory-margin.ts';
+import { memoryFull, outOfMemory } from './commands/errors.ts';
+import { marginEnd, scriptsEnd } from './memory-margin.ts';
 import type { Rules } from './rules.ts';
 
 /*
@@ -22,6 +22,8 @@ import type { Rules } from './rules.ts';
 
 /** The most bytes that a new key takes besides its name and value. */
 const OVERHEAD_BYTES = 256;
+/** The most bytes that a worker notes about a batch of jobs. */
+const TAKING_BYTES = 32 * 1024;
 
 /**
  * These commands add about as much data as their arguments have, so they run without the cost of an undo.
@@ -64,15 +66,45 @@ export function belowCeiling(
   command: () => Reply,
 ): Reply {
   const limitBytes = memoryLimitOf(record, ENTRY_HEADER_BYTES);
+  if (state.rules.boundedScripts && state.cluster.dataBytes > limitBytes)
+    return inFullMemory(state, limitBytes, record.length, command);
   const isMemory = limitBytes !== Number.POSITIVE_INFINITY;
   const ceilingBytes = isMemory ? marginEnd(limitBytes) : ceilingOf(record, ENTRY_HEADER_BYTES);
   const bytesMax = Math.max(ceilingBytes, state.cluster.dataBytes + record.length + OVERHEAD_BYTES);
-  let reply = isMemory ? asResult(outOfMemory) : aboveCeiling;
+  const lackOfMemory = state.rules.fullMemoryError ? memoryFull : outOfMemory;
+  let reply = isMemory ? asResult(lackOfMemory) : aboveCeiling;
   state.entry.attempt(() => {
     const result = command();
     if (state.cluster.dataBytes > bytesMax) return false;
     reply = result;
     return true;
+  });
+  return reply;
+}
+
+/**
+ * Like `belowCeiling`, if the data is above the memory limit already. `maxmemory` lets a script add data
+ * after its first delete, or with the flag `allow-oom`. That ends here, except for a worker that takes jobs:
+ * it must go on however full the memory is, and it stops when its queue is empty.
+ */
+function inFullMemory(
+  { cluster, entry }: CommandContext,
+  limitBytes: number,
+  recordBytes: number,
+  command: () => Reply,
+): Reply {
+  const bytesBefore = cluster.dataBytes;
+  let reply: Reply = memoryFull;
+  entry.attempt(() => {
+    const hasTaken = entry.takings.watch(() => {
+      reply = command();
+    });
+    const bytesMax = hasTaken
+      ? Math.max(marginEnd(limitBytes), bytesBefore + recordBytes + TAKING_BYTES)
+      : Math.max(scriptsEnd(limitBytes), entry.bytesAllowed(bytesBefore, limitBytes));
+    const fits = cluster.dataBytes <= bytesMax;
+    if (!fits) reply = asResult(memoryFull);
+    return fits;
   });
   return reply;
 }

@@ -256,7 +256,8 @@ export class CommandContext {
         : { type, value: summaryOf(stored), large: stored };
       if (!keepsTtl && this.events.areComplete)
         this.events.notifyOverwritten(key, this.scope.keyspace.typeOf(key), type);
-      this.put(key, item, (keepsTtl ? this.expiryOf(key) : null) ?? NO_EXPIRY);
+      if (keepsTtl) this.writer.put(key, item, this.expiryOf(key) ?? NO_EXPIRY);
+      else this.put(key, item, NO_EXPIRY);
     } else {
       const { set } = this.events.names;
       if (set !== null) this.events.notify(groupOf(type), set, key);
@@ -264,8 +265,10 @@ export class CommandContext {
     }
     // Job workers may exceed `maxmemory` a little, and are recognised by shrinking a collection. Streams
     // don't count, because producers trim a stream when they add to it.
-    if (this.state.dataBytes < dataBytes && type !== ValueType.Stream)
-      this.scope.noteShrunkCollection();
+    if (type === ValueType.Stream) return;
+    const growthBytes = this.state.dataBytes - dataBytes;
+    if (growthBytes < 0) this.scope.noteShrunkCollection();
+    this.scope.takings.note(key, growthBytes);
   }
 
   /** Runs an action that changes only one group of a stream, so that other readers aren't woken. */
@@ -275,6 +278,7 @@ export class CommandContext {
 
   /** Gives a key a value of any type. @param expiresAtMs later than the clock, or NO_EXPIRY */
   put(key: Uint8Array, value: TypedValue, expiresAtMs: number): void {
+    if (value.type !== ValueType.String) this.scope.keyspace.retireValue(key);
     this.writer.put(key, value, expiresAtMs);
   }
 

@@ -4,11 +4,17 @@ import { Prng } from '../base/prng.ts';
 import type { ErrorReply, Reply } from '../base/reply.ts';
 import type { Account } from './access/users.ts';
 import { UpdatedKeys } from './changes/updated-keys.ts';
-import { outOfMemory, ReplyTooLong, replyTooLong, tooMuchWork } from './commands/errors.ts';
+import {
+  memoryFull,
+  outOfMemory,
+  ReplyTooLong,
+  replyTooLong,
+  tooMuchWork,
+} from './commands/errors.ts';
 import { isLongerThan, PAGE_BYTES } from './commands/reply-size.ts';
 import { CopyingUndo } from './earlier/copying-undo.ts';
 import type { Keyspace } from './memory/keyspace.ts';
-import { bytesWithMargin } from './memory-margin.ts';
+import { bytesWithMargin, leasesEnd, Takings } from './memory-margin.ts';
 import { mix } from './murmur3.ts';
 import type { Observers } from './observers.ts';
 import type { ReplicatedState } from './replicated-state.ts';
@@ -46,6 +52,8 @@ export type CommandEntry = Pick<
   | 'random'
   | 'runsScript'
   | 'runsTransaction'
+  | 'noteLease'
+  | 'takings'
   // For commands with long replies:
   | 'replyRoom'
   | 'mayFail'
@@ -59,6 +67,7 @@ export type CommandEntry = Pick<
   | 'attempt'
   | 'undoIfDataGrows'
   | 'isUndoTooLarge'
+  | 'bytesAllowed'
   | 'heldBytes'
   | 'flushPermissions'
   | 'takeScriptTime'
@@ -71,6 +80,7 @@ export type CommandEntry = Pick<
 export class EntryScope {
   /** The savepoints of keys below feature level 9. */
   readonly copyingUndo = new CopyingUndo();
+  readonly takings = new Takings();
   private readonly state: ReplicatedState;
   private readonly observers: Observers;
 
@@ -95,6 +105,7 @@ export class EntryScope {
   private held = 0;
   /** How many random number generators the current entry has used. */
   private draws = 0;
+  private hasLease = false;
 
   // The current command, and what it runs within.
 
@@ -119,6 +130,7 @@ export class EntryScope {
     this.progress.hasShrunkCollection = false;
     this.draws = 0;
     this.held = 0;
+    this.hasLease = false;
     this.updated.reset();
     this.state.work.beginEntry();
   }
@@ -261,7 +273,7 @@ export class EntryScope {
    */
   private failed(reply: ErrorReply, published: number): void {
     if (this.stage === 'preparing') this.observers.publications.truncate(published);
-    const isUndone = this.isGrowthGuarded && reply === outOfMemory;
+    const isUndone = this.isGrowthGuarded && isOutOfMemory(reply);
     assert(this.stage !== 'writing' || isUndone, () => `a command wrote, then said: ${reply.text}`);
   }
 
@@ -327,6 +339,11 @@ export class EntryScope {
   /** Lets the entry use the margin above `maxmemory` (memory-margin.ts). */
   noteShrunkCollection(): void {
     this.progress.hasShrunkCollection = true;
+  }
+
+  /** Lets the entry use the leases' part of that margin. */
+  noteLease(): void {
+    this.hasLease = true;
   }
 
   /** Adds to `heldBytes`, until the entry ends. */
@@ -406,12 +423,12 @@ export class EntryScope {
    */
   undoIfDataGrows(command: () => Reply, bytesBefore: number = this.state.dataBytes): Reply {
     if (!this.state.rules.exactMaxmemory) return outOfMemory;
-    let reply: Reply = outOfMemory;
+    let reply: Reply = this.state.outOfMemory;
     const wasGrowthGuarded = this.isGrowthGuarded;
     this.isGrowthGuarded = true;
     this.attempt(() => {
       const result = command();
-      if (result === outOfMemory || this.state.dataBytes > this.bytesAllowed(bytesBefore))
+      if (isOutOfMemory(result) || this.state.dataBytes > this.bytesAllowed(bytesBefore))
         return false;
       reply = result;
       return true;
@@ -420,9 +437,11 @@ export class EntryScope {
     return reply;
   }
 
-  private bytesAllowed(bytesBefore: number): number {
+  /** How large this entry may make the data, which is above the limit. */
+  bytesAllowed(bytesBefore: number, limitBytes: number = this.state.limitBytes): number {
     const hasMargin = this.progress.hasShrunkCollection && this.state.rules.maxmemoryMargin;
-    return hasMargin ? bytesWithMargin(bytesBefore, this.state.limitBytes) : bytesBefore;
+    const bytes = hasMargin ? bytesWithMargin(bytesBefore, limitBytes) : bytesBefore;
+    return this.hasLease ? Math.max(bytes, leasesEnd(limitBytes)) : bytes;
   }
 
   /** Whether a command that runs above `maxmemory` has changed too much data to keep for an undo, so that
@@ -434,6 +453,8 @@ export class EntryScope {
     );
   }
 }
+
+const isOutOfMemory = (reply: Reply): boolean => reply === outOfMemory || reply === memoryFull;
 
 /** Runs a command. If it throws because it exceeds a limit, the exception becomes its error reply. */
 function catchLimitErrors(command: () => Reply): Reply {

@@ -1,3 +1,5 @@
+import { byteString } from '../base/bytes.ts';
+
 /*
  * Lets workers empty the queue that has filled `maxmemory`.
  *
@@ -5,6 +7,9 @@
  * done. A higher limit for everybody wouldn't help, because producers would fill that too. So the margin
  * above `maxmemory` is open only to an entry that has made a collection smaller, as every worker does
  * when it takes or finishes a job, and only for a few bytes at a time.
+ *
+ * Two other kinds of entries get the first part of the margin, so that they can't lock the workers out:
+ * leases, and the scripts that `maxmemory` doesn't stop (ceiling.ts).
  *
  * These numbers decide the results of commands, so other values need a new feature level.
  */
@@ -24,5 +29,31 @@ export function bytesWithMargin(bytesBefore: number, maxmemory: number): number 
   return Math.max(bytesBefore, Math.min(bytesBefore + MARGIN_STEP_BYTES, marginEnd(maxmemory)));
 }
 
-export const marginEnd = (maxmemory: number): number =>
-  maxmemory + Math.max(MARGIN_BYTES_MIN, maxmemory * MARGIN_SHARE);
+const marginOf = (maxmemory: number): number =>
+  Math.max(MARGIN_BYTES_MIN, maxmemory * MARGIN_SHARE);
+
+export const scriptsEnd = (maxmemory: number): number => maxmemory + marginOf(maxmemory) / 8;
+export const leasesEnd = (maxmemory: number): number => maxmemory + marginOf(maxmemory) / 4;
+export const marginEnd = (maxmemory: number): number => maxmemory + marginOf(maxmemory);
+
+/** Tells whether a command takes jobs: whether it leaves a collection smaller than it has found it, or
+ *  reads new entries for the group of a stream. */
+export class Takings {
+  /** The growth of each changed collection; null unless `watch` runs. */
+  private growths: Map<string, number> | null = null;
+
+  note(key: Uint8Array, growth: number): void {
+    if (this.growths === null) return;
+    const name = byteString(key);
+    this.growths.set(name, (this.growths.get(name) ?? 0) + growth);
+  }
+
+  /** Runs a command. @returns whether it has taken anything */
+  watch(command: () => void): boolean {
+    const growths = new Map<string, number>();
+    this.growths = growths;
+    command();
+    this.growths = null;
+    return [...growths.values()].some((growth) => growth < 0);
+  }
+}

@@ -2,6 +2,8 @@ import { assert } from '../base/assert.ts';
 import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../base/feature-level.ts';
 import { INDEX_ZERO, type Index, type Revision, revision } from '../base/ids.ts';
 import type { StateLimits } from '../base/limits.ts';
+import type { ErrorReply } from '../base/reply.ts';
+import { memoryFull, outOfMemory } from './commands/errors.ts';
 import { databaseCountOf } from './database-count.ts';
 import { rulesAt } from './earlier/levels.ts';
 import { Databases } from './memory/databases.ts';
@@ -29,6 +31,7 @@ export interface ClusterState
     | 'scriptStepsMax'
     | 'dataBytes'
     | 'isOutOfMemory'
+    | 'outOfMemory'
   > {
   readonly databases: { readonly all: readonly Pick<Keyspace, 'database'>[] };
   readonly parts: Readonly<Pick<StateParts, 'users' | 'scripts' | Setting>>;
@@ -128,6 +131,12 @@ export class ReplicatedState {
 
   get isOutOfMemory(): boolean {
     return this.dataBytes > this.limitBytes;
+  }
+
+  /** The error for a command that `limitBytes` refuses. */
+  get outOfMemory(): ErrorReply {
+    const isOfNodes = this.entryLimitBytes < (this.parts.dataBytesMax || Number.POSITIVE_INFINITY);
+    return isOfNodes && this.rules.fullMemoryError ? memoryFull : outOfMemory;
   }
 
   /** Moves on to the entry with this index. */

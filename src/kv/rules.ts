@@ -56,6 +56,12 @@ const rules = {
   exactMaxmemory: true,
   /** Above `maxmemory`, an entry that takes an element from a collection may add a few bytes. */
   maxmemoryMargin: true,
+  /** SET has the option LEASE, which may use a part of that margin. */
+  leaseWrites: true,
+  /** When the nodes' memory is full, a script adds data only within its part of the margin. */
+  boundedScripts: true,
+  /** The error for the nodes' full memory doesn't name `maxmemory`. */
+  fullMemoryError: true,
   /** Commands cost their measured work, and the work of an entry is limited (work.ts). */
   measuredWork: true,
   costs: COSTS,

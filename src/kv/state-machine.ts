@@ -114,6 +114,12 @@ export class StateMachine extends StateView {
     return this.state.databases.arrange(workMax);
   }
 
+  /** Frees the memory between the keys more thoroughly than `arrange`.
+   *  @returns whether there is more to do */
+  closeGaps(workMax: number): boolean {
+    return this.state.databases.all.some((keyspace) => keyspace.closeGaps(workMax));
+  }
+
   /** Continues from the state of a snapshot, which this machine takes over.
    *  @param lastApplied the last entry in the snapshot (§7: lastIncludedIndex) */
   restore(state: RestoredState, lastApplied: Index): void {

@@ -11,7 +11,8 @@ import type { CommandContext } from './command-context.ts';
 import { KeySupply } from './commands/blocking/supply.ts';
 import type { Lookups } from './lookups.ts';
 import type { Item } from './memory/item.ts';
-import { KEY_OVERHEAD_BYTES, type Keyspace } from './memory/keyspace.ts';
+import { KEY_OVERHEAD_BYTES } from './memory/key-overhead.ts';
+import type { Keyspace } from './memory/keyspace.ts';
 import type { Reread, RereadFindings } from './memory/reread.ts';
 import type { Observers } from './observers.ts';
 import { type ChangedSettings, shownSettings } from './redis-settings.ts';
@@ -106,6 +107,21 @@ export abstract class StateView {
   /** The size of the data: the lengths of all keys and values, and a fixed overhead for each key. */
   get dataBytes(): number {
     return this.state.dataBytes;
+  }
+
+  /** About how much memory the data takes, or would after a restart. */
+  get memoryBytes(): number {
+    return this.state.databases.memoryBytes;
+  }
+
+  /** The memory between the keys, which compaction can free. */
+  get gapBytes(): number {
+    return this.state.databases.gapBytes;
+  }
+
+  /** See `TreeContext.retiredBytes`. */
+  get retiredBytes(): number {
+    return this.state.databases.commons.treeContext.retiredBytes;
   }
 
   /** About how long a snapshot of this state is. */

@@ -34,6 +34,7 @@ function textOf({ record, type }: Entry): string {
 function commandText(command: Command): string {
   switch (command.kind) {
     case 'set':
+    case 'setlease':
     case 'setex':
       return `${utf8Decode(command.key)}=${utf8Decode(command.value.subarray(0, 4 * TEXT_MAX))}`;
     case 'incrby':

@@ -13,6 +13,8 @@ const MIB = 2 ** 20;
 export const LOW_SHARE = 0.25;
 /** A node warns if other processes leave less memory than this, however small its data is. */
 const AVAILABLE_BYTES_MIN = 64 * MIB;
+/** A single snapshot may fail after a large delete. This many in a row are a problem. */
+const FAILED_SNAPSHOTS_MIN = 3;
 /** With a heap of this size, a node survives every command. The data itself is outside the heap. */
 export const HEAP_MIB = 256;
 
@@ -76,7 +78,7 @@ export const PROBLEMS: Readonly<Record<string, Row>> = {
   'memory-full': error(
     ({ name, memory }) =>
       memory?.growthBytes === 0 && [
-        `The memory of ${name} is full: ${usage(memory)}. Commands that add data can fail with OOM.`,
+        `The memory of ${name} is full: ${dataUsage(memory)}. Commands that add data can fail with OOM.`,
         'Delete keys, or give the node more memory.',
       ],
   ),
@@ -170,8 +172,22 @@ export const PROBLEMS: Readonly<Record<string, Row>> = {
       memory &&
       memory.growthBytes > 0 &&
       isLow(memory.growthBytes, dataBytes) && [
-        `The memory of ${name} is almost full: ${usage(memory)}, so the data can grow by ${megabytes(memory.growthBytes)} more at most.`,
+        `The memory of ${name} is almost full: ${dataUsage(memory)}, and can grow by ${megabytes(memory.growthBytes)} more at most.`,
         'Give the node more memory, or delete keys.',
+      ],
+  ),
+  'memory-fragmented': warning(
+    ({ name, memory }) =>
+      memory?.fragmented && [
+        `The process of ${name} has almost reached its limit of ${megabytes(memory.limitBytes)}, so its data may take only ${megabytes(memory.dataLimitBytes)}.`,
+        'Restart the node, or give it more memory.',
+      ],
+  ),
+  'snapshots-failing': warning(
+    ({ name, failedSnapshots = 0 }) =>
+      failedSnapshots >= FAILED_SNAPSHOTS_MIN && [
+        `The snapshots of ${name} keep failing, so its log can't shrink, and backups wait.`,
+        'The log of the node says why. Check its disk, or give it more memory.',
       ],
   ),
   'memory-taken': warning(
@@ -246,6 +262,9 @@ function isTaken({ availableBytes, growthBytes }: MemoryFacts, dataBytes = 0): b
 
 const usage = ({ usedBytes, limitBytes }: MemoryFacts): string =>
   `it uses ${megabytes(usedBytes)} of ${megabytes(limitBytes)}`;
+
+const dataUsage = ({ dataLimitBytes, dataUsedBytes, limitBytes }: MemoryFacts): string =>
+  `with a limit of ${megabytes(limitBytes)}, its data takes ${megabytes(dataUsedBytes)} of ${megabytes(dataLimitBytes)}`;
 
 const megabytes = (bytes: number): string => `${Math.floor(bytes / MIB)} MB`;
 

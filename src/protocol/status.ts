@@ -114,6 +114,8 @@ export interface ProblemFacts extends SetupFacts {
   readonly recentFsyncMs: number;
   /** Why the node can't store the snapshot that it needs to catch up; otherwise null. */
   readonly snapshotError: Sentence | null;
+  /** How many of its own snapshots in a row the node has given up. */
+  readonly failedSnapshots: number;
   /** Null, unless the node leads and its commits are seconds late. */
   readonly lateCommits: LateCommits | null;
   /** The time of the cluster and the clocks of the members; null unless the node leads. */
@@ -129,8 +131,14 @@ export interface ProblemFacts extends SetupFacts {
 export interface MemoryFacts {
   /** The memory that the node may use (see `--memory-limit`). */
   readonly limitBytes: number;
-  /** What the node holds, without the pages that it can reuse. */
+  /** About what the node holds, without the memory of its load and the pages that it can reuse. */
   readonly usedBytes: number;
+  /** The memory that the data may take. */
+  readonly dataLimitBytes: number;
+  /** About how much memory the data takes. */
+  readonly dataUsedBytes: number;
+  /** Whether `dataLimitBytes` is lowered, because the process has come close to its limit. */
+  readonly fragmented: boolean;
   /** By how much the data may grow before this node's memory is full. */
   readonly growthBytes: number;
   /** What is left in the node's container or machine, with the pages that it can reuse; null: unknown. */

@@ -26,6 +26,8 @@ export interface CommittedLog {
    *  is skipped. */
   awaits(entry: Entry): boolean;
   applied(entry: Entry, reply: Reply): void;
+  /** Whether the next entry has to wait. The log asks for a turn when that ends. */
+  readonly mustWait?: boolean;
   /** The time in ms. Without it, only counts end a turn. */
   now?(): number;
 }
@@ -103,7 +105,7 @@ export class Applier {
   /** Applies what fits into one turn. @param upTo later entries wait for another call */
   run(upTo: Index = this.commitIndex): void {
     this.last = Math.min(upTo, this.commitIndex) as Index;
-    if (this.held || this.machine.lastApplied >= this.last) return;
+    if (this.held || this.machine.lastApplied >= this.last || this.log.mustWait) return;
     const entries = this.take();
     if (entries === null) return;
     let commandBytes = 0;
@@ -122,6 +124,7 @@ export class Applier {
         commandBytes < this.bytesPerTurnMax &&
         repliedBytes < REPLY_BYTES_PER_TURN &&
         this.machine.work <= workMax &&
+        !this.log.mustWait &&
         this.hasTime();
       if (hasRoom) continue;
       if (i + 1 < entries.length) this.ready = entries.slice(i + 1);

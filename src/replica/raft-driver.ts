@@ -272,6 +272,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.knownLeader = leaderId;
     this.preferred.leaderChanged(leaderId, this.clock.now());
     this.commits.leaderChanged(this.clock.now());
+    this.memoryLimit.leaderChanged();
     const { slowVotesMs } = this;
     if (slowVotesMs !== null) this.context.operatorLog.slowVotes(slowVotesMs);
     this.service.leaderMayHaveChanged();
@@ -375,11 +376,15 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.applier.run(awaitsDisk ? stableIndex : commitIndex);
     this.service.work(nowMs);
     this.logTime.follow(nowMs);
+    this.checks.limitMemory();
+    // Committed entries that wait for a snapshot will be applied, so their requests must not time out.
+    if (this.mustWait && this.context.machine.lastApplied < commitIndex)
+      this.deadlinePause.worked(nowMs);
     // The keys of a restored state are sorted once the node has replayed its own log, however busy it is.
     const hasReplayed = commitIndex > 0 && !this.context.view.isLoading;
-    if (hasReplayed && this.context.machine.arrange(ARRANGE_WORK_PER_TURN)) {
-      this.context.turns.soon();
-    }
+    const { machine, memory, turns } = this.context;
+    if (hasReplayed && machine.arrange(ARRANGE_WORK_PER_TURN)) turns.soon();
+    else if (memory.spareBytes === 0 && machine.closeGaps(ARRANGE_WORK_PER_TURN)) turns.soon();
   }
 
   /** Called regularly while a command blocks this node, so that it doesn't count as a fault. */
@@ -436,6 +441,10 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
         else done(result);
       },
     );
+  }
+
+  get mustWait(): boolean {
+    return this.snapshots.delaysEntries;
   }
 
   awaits(entry: Entry): boolean {

@@ -9,7 +9,7 @@ import type { OperatorLog } from './reports/operator-log.ts';
 import type { ReplicaView } from './reports/replica-view.ts';
 import type { SyncWatch } from './reports/sync-watch.ts';
 import type { DiskRoom } from './space/disk-room.ts';
-import type { MemoryRoom } from './space/memory-room.ts';
+import type { MemoryBudget } from './space/memory-budget.ts';
 import type { Turns } from './turns.ts';
 
 /** What all parts of one replica share. */
@@ -23,7 +23,7 @@ export interface ReplicaContext {
   readonly operatorLog: OperatorLog;
   readonly turns: Turns;
   readonly room: DiskRoom;
-  readonly memory: MemoryRoom;
+  readonly memory: MemoryBudget;
   /** Detects entries that crash the process; null if the node has no process of its own. */
   readonly fatalEntries: FatalEntries | null;
   /** Stops the node at once, after a failure that it can't recover from. */

@@ -47,7 +47,8 @@ import { SyncWatch } from './reports/sync-watch.ts';
 import type { Service } from './service.ts';
 import { LoadingState } from './snapshots/loading-state.ts';
 import { DiskRoom } from './space/disk-room.ts';
-import { MemoryRoom } from './space/memory-room.ts';
+import { MemoryBudget } from './space/memory-budget.ts';
+import { ResidentWatch } from './space/resident-watch.ts';
 import { checkHeap } from './start/heap-size.ts';
 import { openStorage } from './start/open-storage.ts';
 import { buildTooOld, recoveredLevel } from './start/recovered-level.ts';
@@ -97,7 +98,9 @@ export class Replica {
     const hashKey = { low: options.random.u32() | 0, high: options.random.u32() | 0 };
     const state = new LoadingState(hashKey);
     const syncs = new SyncWatch(options.disk, options.clock);
-    const storage = yield* openStorage({ ...options, disk: syncs }, state);
+    const opening = openStorage({ ...options, disk: syncs }, state);
+    const watch = options.memory ? new ResidentWatch(options.memory, options.clock) : null;
+    const storage = yield* watch?.during(opening) ?? opening;
     if (!(storage instanceof Storage)) return storage;
     const machine = new StateMachine(hashKey, options.limits);
     machine.postponeOrder();
@@ -135,7 +138,7 @@ export class Replica {
     this.operatorLog = new OperatorLog(log, () => this.view.members);
     this.turns = new Turns(clock, () => this.turn());
     const room = new DiskRoom(storage, machine, this.turns, options.limits);
-    const memory = new MemoryRoom(options.memory ?? null, machine, clock);
+    const memory = new MemoryBudget(options.memory ?? null, machine, clock);
     this.view = new ReplicaView(
       options,
       self,
@@ -147,7 +150,7 @@ export class Replica {
       this.operatorLog.elections,
     );
     const { operatorLog, turns, view } = this;
-    view.figures.memoryRoom = memory;
+    view.figures.memoryBudget = memory;
     const fail = (failure: Failure) => this.fail(failure);
     const distrust = (proven: Index, failure: Failure) => this.distrustState(proven, failure);
     const parts = { storage, syncs, machine, hashKey, operatorLog, turns, room, memory };
@@ -409,7 +412,7 @@ export class Replica {
     driver?.tick(nowMs);
     service.expire(nowMs);
     if (!this.isHalted) this.upkeep.run(nowMs, this.driver?.raft.status ?? null);
-    this.context.memory.run(nowMs, driver?.snapshots.isLoading);
+    this.context.memory.run(nowMs);
     if (driver !== null) {
       driver.noticeLeader();
       driver.carryOut();

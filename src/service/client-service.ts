@@ -137,6 +137,7 @@ export class ClientService implements Service {
     const { traces, view } = this.context;
     if (traces.isActive) traces.endTurn();
     view.latencies.endTurn();
+    this.node.clients.largeRequests.run();
     this.sendReplies();
   }
 

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { writeCeiling } from '../../src/base/command-time.ts';
+import { writeCeiling, writeMemoryLimit } from '../../src/base/command-time.ts';
 import { ENTRY_HEADER_BYTES, type Entry, EntryType, sealEntry } from '../../src/base/entry.ts';
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { index, term } from '../../src/base/ids.ts';
@@ -18,6 +18,7 @@ interface Envelope {
   readonly database?: number;
   readonly timeMs?: number;
   readonly ceilingBytes?: number;
+  readonly memoryLimitBytes?: number;
   readonly session?: CommandSession;
   readonly user?: CommandUser;
 }
@@ -35,6 +36,8 @@ export function nextEntry(machine: StateMachine, line: string, envelope: Envelop
   });
   stampTime(record, timeMs);
   writeCeiling(record, ENTRY_HEADER_BYTES, ceilingBytes);
+  if (envelope.memoryLimitBytes !== undefined)
+    writeMemoryLimit(record, ENTRY_HEADER_BYTES, envelope.memoryLimitBytes);
   return sealEntry(record, EntryType.Command, term(1), index(machine.lastApplied + 1));
 }
 

@@ -141,12 +141,14 @@ const showValue = (value: Uint8Array): string => quoteStart(value, VALUE_CHARS_M
 export function describeCommand(command: Command): string {
   switch (command.kind) {
     case 'set':
+    case 'setlease':
     case 'setex': {
       const words = ['SET', showKey(command.key), showValue(command.value)];
       if (command.condition !== 'none') words.push(command.condition.toUpperCase());
       if (compares(command.condition)) words.push(showValue(command.comparand));
       if (command.get) words.push('GET');
-      if (command.kind === 'setex') words.push(...describeExpiry(command));
+      if (command.kind !== 'set') words.push(...describeExpiry(command));
+      if (command.kind === 'setlease') words.push('LEASE');
       return words.join(' ');
     }
     case 'transaction': {

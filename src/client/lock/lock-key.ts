@@ -3,6 +3,7 @@ import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { UnknownOutcomeError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 import { announcement, WITHOUT_TOKEN } from './leader.ts';
+import { writeLease } from './lease-write.ts';
 
 /** Sends the commands of a lock, as `Client` does. */
 export interface Sender {
@@ -48,7 +49,7 @@ export class LockKey {
     this.value = value;
     let found: RespValue;
     try {
-      found = await this.command('SET', this.value, 'NX', 'GET', 'PX', this.ttl);
+      found = await this.set(this.value, 'NX', 'GET');
     } catch (error) {
       if (error instanceof UnknownOutcomeError) this.isValueUnsure = true;
       else this.value = earlier;
@@ -61,12 +62,10 @@ export class LockKey {
     if (!text.startsWith(this.owner)) return holder;
     // An earlier attempt took the lock. Its release may still be in flight, so the value has to change.
     this.value = value;
-    const swapped = await this.command('SET', value, 'IFEQ', text, 'PX', this.ttl).catch(
-      (error: unknown) => {
-        this.isValueUnsure = true;
-        throw error;
-      },
-    );
+    const swapped = await this.set(value, 'IFEQ', text).catch((error: unknown) => {
+      this.isValueUnsure = true;
+      throw error;
+    });
     return swapped.kind === 'null' ? await this.take() : null;
   }
 
@@ -86,7 +85,7 @@ export class LockKey {
     if (this.json === undefined) return true;
     const value = `${this.owner}${this.attempts}${announcement(token, this.json)}`;
     try {
-      const swapped = await this.command('SET', value, 'IFEQ', this.value, 'PX', this.ttl);
+      const swapped = await this.set(value, 'IFEQ', this.value);
       this.value = value;
       return swapped.kind !== 'null';
     } catch (error) {
@@ -134,6 +133,10 @@ export class LockKey {
     const options = deadlineMs === undefined ? undefined : { deadlineMs };
     const deleted = await this.client.command(['DELEX', this.key, 'IFEQ', value], options);
     return deleted.kind === 'integer' && deleted.value === 1;
+  }
+
+  private set(...args: readonly string[]): Promise<RespValue> {
+    return writeLease((mark) => this.command('SET', ...args, 'PX', this.ttl, ...mark));
   }
 
   private command(name: string, ...args: readonly string[]): Promise<RespValue> {

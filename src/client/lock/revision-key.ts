@@ -5,6 +5,7 @@ import { sentBy } from '../requests/method-names.ts';
 import { type Guard, repliesOf, transactionRequest } from '../requests/transaction.ts';
 import { ChangeQueue, type Result, type Send } from './change-queue.ts';
 import { Keeper } from './keeper.ts';
+import { writeLease } from './lease-write.ts';
 
 /** A held key as its holder has last written it. */
 export interface Written {
@@ -151,11 +152,13 @@ export class RevisionKey {
 
   /** Writes each value in one transaction, so that a change feed shows them all. */
   private readonly writeAll = async (send: Send, texts: readonly string[]): Promise<Result[]> => {
-    const commands = [...texts.map((text) => this.setting(text)), ['KEYREV', this.key]];
-    const replies = repliesOf(await send(sentBy('map.set', transactionRequest(commands)))) ?? [];
+    const replies = await writeLease(async (mark) => {
+      const commands = [...texts.map((text) => this.setting(text, ...mark)), ['KEYREV', this.key]];
+      return repliesOf(await send(sentBy('map.set', transactionRequest(commands)))) ?? [];
+    });
     return texts.map((text, i) => {
       const reply = replies[i];
-      if (reply?.kind === 'error') return commandError(commands[i]!, reply.text, '');
+      if (reply?.kind === 'error') return commandError(this.setting(text), reply.text, '');
       this.revision = revisionAfter(reply, firstOf(replies.at(-1)));
       this.text = text;
       return true;
@@ -185,11 +188,17 @@ export class RevisionKey {
     send: Send,
     guards: readonly Guard[] = [],
   ): Promise<boolean> {
-    const commands = [command, ['KEYREV', this.key]];
-    const replies =
-      repliesOf(await send(sentBy(method, transactionRequest(commands, guards)))) ?? [];
-    checkReplies(commands, replies);
-    const revision = revisionAfter(replies[0], firstOf(replies[1]));
+    const [written, revisions] = await writeLease(async (mark) => {
+      const commands = [
+        [...command, ...mark],
+        ['KEYREV', this.key],
+      ];
+      const replies =
+        repliesOf(await send(sentBy(method, transactionRequest(commands, guards)))) ?? [];
+      checkReplies(commands, replies);
+      return replies;
+    });
+    const revision = revisionAfter(written, firstOf(revisions));
     this.revision = revision ?? this.revision;
     return revision !== null;
   }
@@ -211,4 +220,4 @@ function revisionAfter(
 export const keepsHeldKey = (args: readonly Argument[]): boolean =>
   args[0] === 'TRANSACTION' &&
   args.includes('KEYREV') &&
-  (args.includes('PEXPIRE') || args.at(-4) === 'NX');
+  (args.includes('PEXPIRE') || args.at(args.at(-4) === 'LEASE' ? -5 : -4) === 'NX');

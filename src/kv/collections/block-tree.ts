@@ -206,6 +206,7 @@ export class BlockTree extends TreeCursor {
   private rewrite(from: number, to: number, edit: BlockEdit): void {
     this.top = rewrite(this.top, from, to, this.context.epoch, (block, first, end) => {
       const blocks = edit(block, first, end);
+      if (blocks[0] !== block) this.context.retire(block);
       this.bytes -= block.length;
       for (const { length } of blocks) this.bytes += length;
       return blocks;
@@ -224,6 +225,7 @@ export class BlockTree extends TreeCursor {
   /** Removes the current entry and those after it in the same block. */
   private removeFromBlock(count: number): void {
     if (count === this.block.count) {
+      this.context.retire(this.block);
       this.bytes -= this.block.length;
       this.changeParents(-count);
       this.replaceNode(this.depth, []);
@@ -247,6 +249,7 @@ export class BlockTree extends TreeCursor {
   /** Begins a change within the current block: makes it changeable, and changes its count. */
   private change(moreBytes: number, moreEntries: number): Block {
     this.changeParents(moreEntries);
+    this.context.retire(this.block);
     this.block = this.changeNode(this.depth, this.block, moreBytes, moreEntries);
     return this.block;
   }

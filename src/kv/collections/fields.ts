@@ -2,11 +2,15 @@ import { EMPTY_BYTES } from '../../base/bytes.ts';
 import { BlockTree } from './block-tree.ts';
 import { Elements } from './elements.ts';
 import { type Entry, entryHash, NO_EXPIRY } from './entry.ts';
+import { treeMemoryBytes } from './footprint.ts';
 import { scan } from './scan.ts';
 import { byExpiry, byHash, EXPIRY_BYTES, HASH_BYTES } from './sort-keys.ts';
 import { Sorter } from './sorter.ts';
 import { PACKED_BYTES_MAX, SHRUNK_BYTES_MAX, type Stored } from './stored.ts';
 import type { TreeContext } from './tree-context.ts';
+
+/** About how much memory a field with a TTL takes in the index. */
+const INDEXED_FIELD_BYTES = 40;
 
 /**
  * The fields of a hash, or the members of a set, which have no values. A small collection is in order of
@@ -42,7 +46,10 @@ export class Fields extends Elements {
     const { tree, index, digest } = this;
     if (!this.isLarge) return tree.packed;
     const hasIndex = index !== null && index.count > 0;
-    return { root: tree.root, index: hasIndex ? index.root : null, bytes: tree.bytes, digest };
+    const { bytes, count, root } = tree;
+    const memoryBytes =
+      treeMemoryBytes(bytes, count, false) + (hasIndex ? index.count * INDEXED_FIELD_BYTES : 0);
+    return { root, index: hasIndex ? index.root : null, bytes, digest, memoryBytes };
   }
 
   /** The element with this name. Valid until the next call of any method, like all entries here. */

@@ -2,6 +2,7 @@ import { EMPTY_BYTES } from '../../base/bytes.ts';
 import type { BlockTree } from './block-tree.ts';
 import { Elements } from './elements.ts';
 import { entryHash } from './entry.ts';
+import { treeMemoryBytes } from './footprint.ts';
 import { ListDigest } from './list-digest.ts';
 import type { RankList } from './rank-list.ts';
 import { PACKED_BYTES_MAX, SHRUNK_BYTES_MAX, type Stored } from './stored.ts';
@@ -22,7 +23,8 @@ export class List extends Elements {
   get stored(): Stored {
     const { tree, digest } = this;
     if (digest === null) return tree.packed;
-    return { root: tree.root, index: null, bytes: tree.bytes, digest: digest.value };
+    const memoryBytes = treeMemoryBytes(tree.bytes, tree.count, true);
+    return { root: tree.root, index: null, bytes: tree.bytes, digest: digest.value, memoryBytes };
   }
 
   /** Inserts an element before the one at this rank. */

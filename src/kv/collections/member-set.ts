@@ -5,7 +5,7 @@ import type { Entry } from './entry.ts';
 import type { EntryRange } from './entry-range.ts';
 import { Fields } from './fields.ts';
 import { HASH_BYTES } from './sort-keys.ts';
-import { PACKED_BYTES_MAX, type Stored } from './stored.ts';
+import { EMPTY_LARGE, PACKED_BYTES_MAX, type Stored } from './stored.ts';
 import type { TreeContext } from './tree-context.ts';
 import { ValueType } from './value-type.ts';
 
@@ -31,7 +31,7 @@ export class Members {
     if (bytes - count * (HASH_BYTES + 1) <= PACKED_BYTES_MAX) return null;
     let digest = 0;
     for (const { hash } of members.entries()) digest = (digest + hash) | 0;
-    return new Members(context, { root, index: null, bytes, digest }, false);
+    return new Members(context, { ...EMPTY_LARGE, root, bytes, digest }, false);
   }
 
   get isSmall(): boolean {

@@ -5,6 +5,7 @@ import { borrowedBlock } from './block.ts';
 import { BlockTree } from './block-tree.ts';
 import { Elements } from './elements.ts';
 import { type Entry, entryHash } from './entry.ts';
+import { treeMemoryBytes } from './footprint.ts';
 import { scan } from './scan.ts';
 import { byHash, byScore, HASH_BYTES, nextScore, readScore, SCORE_BYTES } from './sort-keys.ts';
 import { Sorter } from './sorter.ts';
@@ -55,7 +56,9 @@ export class SortedSet extends Elements {
   get stored(): Stored {
     const { tree, members, digest } = this;
     if (members === null) return tree.packed;
-    return { root: tree.root, index: members.root, bytes: tree.bytes, digest };
+    const { bytes, count, root } = tree;
+    const memoryBytes = treeMemoryBytes(2 * bytes + count * HASH_BYTES, 2 * count, false);
+    return { root, index: members.root, bytes, digest, memoryBytes };
   }
 
   /** The score of a member; undefined if it isn't in the set. */

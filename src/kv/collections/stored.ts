@@ -23,9 +23,17 @@ export interface LargeCollection {
   readonly bytes: number;
   /** A signed 32-bit hash of the content, which doesn't depend on how it is divided into blocks. */
   readonly digest: number;
+  /** About how much memory both trees take (footprint.ts). No result of a command may depend on it. */
+  readonly memoryBytes: number;
 }
 
-export const EMPTY_LARGE: LargeCollection = { root: NO_ENTRIES, index: null, bytes: 0, digest: 0 };
+export const EMPTY_LARGE: LargeCollection = {
+  root: NO_ENTRIES,
+  index: null,
+  bytes: 0,
+  digest: 0,
+  memoryBytes: 0,
+};
 
 /** A collection as the keyspace stores it: packed elements that fit into the key's cell, or a large
  *  collection. */

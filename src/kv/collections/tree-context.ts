@@ -1,6 +1,7 @@
 import type { Savepoint } from '../savepoint.ts';
 import { Work } from '../work.ts';
-import type { Node } from './block.ts';
+import { type Block, isBorrowed, type Node } from './block.ts';
+import { BLOCK_OVERHEAD_BYTES } from './footprint.ts';
 import { Journal } from './journal.ts';
 
 /** The most undo steps of one command, enough for about 50 changed elements. Beyond it, nodes are copied
@@ -23,6 +24,13 @@ const NO_ATTEMPT = -1;
 export class TreeContext {
   epoch = 0;
   work = new Work();
+  /**
+   * A running total of the memory that the state has stopped using, but that a snapshot or the memory
+   * check may still hold: replaced blocks, deleted collections and flushed keys. Nodes differ in it.
+   */
+  retiredBytes = 0;
+  /** No snapshot or memory check holds a node of this epoch, or of a later one. */
+  private heldBelow = 0;
   private readonly journal = new Journal((bytes) =>
     this.work.pulse(bytes / this.work.costs.bytesPerUnit),
   );
@@ -34,6 +42,18 @@ export class TreeContext {
   /** Freezes all existing nodes: later changes copy them first. */
   protect(): void {
     this.journal.age = ++this.epoch;
+  }
+
+  /** Like `protect`, for a reader that keeps its roots while entries are applied. */
+  hold(): void {
+    this.protect();
+    this.heldBelow = this.epoch;
+  }
+
+  /** Called when a tree replaces or removes a block. */
+  retire(block: Block): void {
+    if (block.age < this.heldBelow && block.count > 0 && !isBorrowed(block))
+      this.retiredBytes += block.bytes.length + BLOCK_OVERHEAD_BYTES;
   }
 
   /**

@@ -121,6 +121,7 @@ type Parsed<K, T> =
   | DeleteKeys
   | ({ readonly kind: 'delrev' } & DeleteAtRevision)
   | SetExpiring
+  | ({ readonly kind: 'setlease' } & SetexFields)
   | { readonly kind: 'flushdb' }
   | ({ readonly kind: 'copyto'; readonly database: number } & CopyFields)
   | ({ readonly kind: 'scansorted' } & SortedScan)

@@ -299,6 +299,7 @@ const internalOperations = [
   databases.flushDatabase,
   keys.copyTo,
   sortedScan,
+  set.setLease,
 ] as const;
 
 /** A command of the log. Its byte strings are slices of larger buffers: copy what you keep. */

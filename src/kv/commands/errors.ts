@@ -59,6 +59,10 @@ export const wrongType = error('WRONGTYPE Operation against a key holding the wr
 
 /** The reply to commands with the flag `denyoom` above `ReplicatedState.limitBytes`. */
 export const outOfMemory = error("OOM command not allowed when used memory > 'maxmemory'.");
+/** It begins like Redis's error, which some clients look for. */
+export const memoryFull = error(
+  'OOM command not allowed when used memory > the memory limit of a node: delete keys, or give the nodes more memory',
+);
 /** The error for an invalid expiry time. @param command the command's name, in lower case */
 export const invalidExpireTime = (command: string): ErrorReply =>
   error(`ERR invalid expire time in '${command}' command`);

@@ -9,6 +9,7 @@ import { commandIn } from './transaction.ts';
 export function mayGrow(command: Command): boolean {
   switch (command.kind) {
     case 'set':
+    case 'setlease':
     case 'setex':
       return command.condition !== 'ifeq' || command.value.length > command.comparand.length;
     case 'transaction':

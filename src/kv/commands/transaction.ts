@@ -15,7 +15,6 @@ import { type Encoding, fields as fieldsOf, slice } from './encoding.ts';
 import {
   limitReachedByGuard,
   notAnInteger,
-  outOfMemory,
   syntaxError,
   tooLong,
   tooManyKeys,
@@ -252,7 +251,7 @@ export const transaction: Definition<'transaction', TransactionFields> = defineC
     const needsMemory = commands.some((command) => operationOf(command).needsMemory);
     const isGuarded = needsMemory && state.cluster.isOutOfMemory;
     if (isGuarded && commands.some((command) => operationOf(command).changesSettings))
-      return outOfMemory;
+      return state.cluster.outOfMemory;
     if (isAtomic(fields)) commands.pop();
     const runAll = () =>
       state.rules.wholeTransactions

@@ -7,6 +7,9 @@ const BELOW: Readonly<Record<FeatureLevel, Partial<Rules>>> = {
   12: {
     guardsMax: 1024,
     commandsMax: Number.POSITIVE_INFINITY,
+    leaseWrites: false,
+    boundedScripts: false,
+    fullMemoryError: false,
   },
   11: {
     lastingSerials: false,

@@ -12,6 +12,8 @@ import { SerialMap } from './serial-map.ts';
 export class CollectionTable {
   /** How many keys aren't strings. */
   count = 0;
+  /** The sum of `LargeCollection.memoryBytes`. */
+  memoryBytes = 0;
   /** When the first field of any hash expires, in ms since 1970; Infinity if none does. */
   earliestMs = Number.POSITIVE_INFINITY;
   private readonly large = new SerialMap<LargeCollection>();
@@ -25,6 +27,10 @@ export class CollectionTable {
     return this.large.get(serial);
   }
 
+  memoryOf(serial: number): number {
+    return this.large.get(serial)?.memoryBytes ?? 0;
+  }
+
   /** Records the elements of a key that wasn't a collection before. */
   add(serial: number, type: ValueType, stored: Stored): void {
     this.count++;
@@ -33,15 +39,21 @@ export class CollectionTable {
 
   /** Records the new elements of a key that was a collection before. */
   update(serial: number, type: ValueType, stored: Stored): void {
-    if (stored instanceof Uint8Array) this.large.delete(serial);
-    else this.large.set(serial, stored);
+    this.setLarge(serial, stored instanceof Uint8Array ? null : stored);
     this.setExpiry(serial, type === ValueType.Hash ? firstExpiry(stored) : null);
   }
 
   remove(serial: number): void {
     this.count--;
-    this.large.delete(serial);
+    this.setLarge(serial, null);
     this.setExpiry(serial, null);
+  }
+
+  private setLarge(serial: number, large: LargeCollection | null): void {
+    const before = this.large.get(serial);
+    this.memoryBytes += (large?.memoryBytes ?? 0) - (before?.memoryBytes ?? 0);
+    if (large !== null) this.large.set(serial, large);
+    else if (before !== undefined) this.large.delete(serial);
   }
 
   /** Records when the first field of a hash expires; null if none does. */

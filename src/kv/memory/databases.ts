@@ -62,6 +62,14 @@ export class Databases {
     return bytes;
   }
 
+  get memoryBytes(): number {
+    return this.all.reduce((sum, { memoryBytes }) => sum + memoryBytes, 0);
+  }
+
+  get gapBytes(): number {
+    return this.all.reduce((sum, { gapBytes }) => sum + gapBytes, 0);
+  }
+
   /** The keyspace with the earliest expiry time of a key or field; among equal ones, the first. */
   get nextToExpire(): Keyspace {
     const { all } = this;

@@ -14,7 +14,7 @@ import { Databases } from './databases.ts';
 import { ExpiryOrder } from './expiry-order.ts';
 import type { HashKey } from './half-sip-hash.ts';
 import { KeyOrder } from './key-order.ts';
-import { KEY_OVERHEAD_BYTES } from './keyspace.ts';
+import { KEY_OVERHEAD_BYTES } from './key-overhead.ts';
 import type { KeyspaceParts } from './keyspace-parts.ts';
 import { NumberList } from './number-list.ts';
 import { SerialMap } from './serial-map.ts';

@@ -19,6 +19,7 @@ import { ExpiryOrder } from './expiry-order.ts';
 import type { HashKey } from './half-sip-hash.ts';
 import { dataLength, Item, typeIn } from './item.ts';
 import { KeyOrder } from './key-order.ts';
+import { indexBytesOf, KEY_OVERHEAD_BYTES } from './key-overhead.ts';
 import type { CellWatch, ClearedKeys, KeptItem, KeyspaceParts } from './keyspace-parts.ts';
 import { type Indexes, moveCell, replaceCell } from './move-cell.ts';
 import type { PendingHashes } from './pending-hashes.ts';
@@ -27,12 +28,6 @@ import { rereadKeys } from './reread-keys.ts';
 import { type Address, NOWHERE } from './slab.ts';
 import { SourceView } from './source-view.ts';
 import { LONG_VALUE_BYTES, type ValueEdit } from './value-edit.ts';
-
-/**
- * What a key adds to `dataBytes` besides its own length and that of its value: about what its cell, the
- * table and both orders take. All nodes must count alike, so it can only change with the feature level.
- */
-export const KEY_OVERHEAD_BYTES = 64;
 
 /** What it costs to find a key, besides its bytes (kv/work.ts). */
 const LOOKUP_UNITS = 1 / 16;
@@ -153,16 +148,24 @@ export class Keyspace {
     return this.cells.bytesReserved;
   }
 
+  /** About how much memory the keys and values take, or would after a restart. */
+  get memoryBytes(): number {
+    const indexBytes = indexBytesOf(this.table.size, this.expiries.size);
+    return this.bytesReserved - this.gapBytes + indexBytes + this.collections.memoryBytes;
+  }
+
+  /** The size of the free cells between the keys. */
+  get gapBytes(): number {
+    return this.cells.slab.freeBytes;
+  }
+
   /** The lengths of all keys and values, and `KEY_OVERHEAD_BYTES` for each key. It depends on nothing
    *  else, so it is the same on all nodes. */
   get dataBytes(): number {
     return this.bytes;
   }
 
-  /**
-   * The number of keys ever created. It is part of the state, because the next key gets the next
-   * number.
-   */
+  /** The number of keys ever created. It is part of the state: the next key gets the next number. */
   get keysCreated(): number {
     return this.commons.keysCreated;
   }
@@ -287,7 +290,7 @@ export class Keyspace {
       const stored = large ?? partOf(value, valueFrom, valueTo);
       if (wasString) this.collections.add(serial, type, stored);
       else this.collections.update(serial, type, stored);
-    } else if (!wasString) this.collections.remove(serial);
+    } else if (!wasString) this.removeCollection(serial);
     const keyHash = murmur3(key, keyFrom, keyTo, itemCode(code, this.database));
     const isPending = isHashedLater && valueBytes >= LONG_VALUE_BYTES;
     const content = isPending ? 0 : this.source.hash(value, valueFrom, valueTo, keyHash);
@@ -368,6 +371,7 @@ export class Keyspace {
   clear(): ClearedKeys {
     const { cells, table, order, creation, expiries, sum, bytes, watch } = this;
     const { collections } = this;
+    this.treeContext.retiredBytes += this.memoryBytes;
     this.watch = null;
     this.collections = new CollectionTable();
     this.cells = new Cells();
@@ -485,6 +489,13 @@ export class Keyspace {
     else if (owedWork > 0) this.compact(Math.min(owedWork, ENTRY_COMPACTION_MAX));
   }
 
+  /** Like `arrange`, for a node that is short of memory: it also empties pages that have few gaps. */
+  closeGaps(workMax: number): boolean {
+    if (this.order.isSorting) return this.arrange(workMax);
+    this.cells.slab.sweepThoroughly();
+    return this.cells.slab.needsCompaction && this.compact(workMax);
+  }
+
   private compact(workMax: number): boolean {
     const { indexes } = this;
     return this.cells.slab.compact(workMax, (address) => moveCell(indexes, address));
@@ -522,7 +533,7 @@ export class Keyspace {
   walk(watch: CellWatch): Pick<KeyspaceParts, 'cells' | 'creation' | 'collections'> {
     assert(this.watch === null, () => 'the keyspace is being walked already');
     this.watch = watch;
-    this.treeContext.protect();
+    this.treeContext.hold();
     return { cells: this.cells, creation: this.creation, collections: this.collections };
   }
 
@@ -565,8 +576,20 @@ export class Keyspace {
     this.creation.remove(cells.serial(address));
     this.sum = (this.sum - cells.share(address)) | 0;
     this.bytes -= KEY_OVERHEAD_BYTES + to - from + dataLength(cells, address);
-    if (cells.type(address) !== ValueType.String) this.collections.remove(cells.serial(address));
+    if (cells.type(address) !== ValueType.String) this.removeCollection(cells.serial(address));
     this.order.remove(address, key, from, to);
+  }
+
+  private removeCollection(serial: number): void {
+    this.treeContext.retiredBytes += this.collections.memoryOf(serial);
+    this.collections.remove(serial);
+  }
+
+  /** Precedes a `set` that replaces a key's whole value, instead of changing its elements. */
+  retireValue(key: Uint8Array): void {
+    const address = this.table.lookUp(key);
+    if (address === NOWHERE) return;
+    this.treeContext.retiredBytes += this.collections.memoryOf(this.cells.serial(address));
   }
 
   private get indexes(): Indexes {

@@ -44,7 +44,8 @@ export function* rereadKeys(current: () => RereadParts, findings: RereadFindings
       bytes += KEY_BYTES + cells.keyLength(address) + cells.valueLength(address);
       const elements = collections.largeOf(serial);
       if (elements !== undefined) {
-        treeContext.protect();
+        treeContext.hold();
+        findings.held = { bytes: elements.memoryBytes, retiredBytes: treeContext.retiredBytes };
         const isList = cells.type(address) === ValueType.List + LARGE;
         collection = rereadLarge(isList, elements, findings);
       }
@@ -52,7 +53,11 @@ export function* rereadKeys(current: () => RereadParts, findings: RereadFindings
       if (!isOver) break;
     }
     yield bytes;
-    if (collection !== null) yield* collection;
+    for (const readBytes of collection ?? []) {
+      if (findings.held === null) break;
+      yield readBytes;
+    }
+    findings.held = null;
   }
 }
 

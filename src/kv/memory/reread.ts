@@ -6,8 +6,19 @@
 export class RereadFindings {
   /** How many values differ from their stored hash. */
   count = 0;
+  /** While the walk is within a large collection: its memory, and `TreeContext.retiredBytes` at its start.
+   *  The walk holds that version of the collection. */
+  held: { readonly bytes: number; readonly retiredBytes: number } | null = null;
+  /** Whether the walk has left out no value. */
+  isComplete = true;
   /** By how much the hash of the state would differ if it were made from these values. */
   private sum = 0;
+
+  /** Makes the next step skip the rest of the held collection. */
+  letGo(): void {
+    this.held = null;
+    this.isComplete = false;
+  }
 
   /** Compares the hash that a value has now with the one from when it was written, and records a
    *  mismatch. */

@@ -24,8 +24,10 @@ const LARGE_PAGE_SHARE = 1 / 4096;
 
 /** A page, or the whole slab, is sparse if at most this share of it is in use. */
 const SPARSE_SHARE = 3 / 4;
-/** Between two sweeps, this share of the slab must be freed, so that futile ones are rare. */
-const SWEEP_FREED_SHARE = 1 / 16;
+/** The same for a node that is short of memory. */
+const THOROUGH_SHARE = 31 / 32;
+/** Between two sweeps, this share of the tolerated gaps must be freed, so that futile ones are rare. */
+const SWEEP_FREED_SHARE = 1 / 4;
 const SWEEP_FREED_BYTES_MIN = 16 * 1024;
 /** Moving a cell costs as much as visiting this many, plus one for each `BYTES_PER_UNIT` of its size. */
 const MOVE_UNITS = 16;
@@ -62,6 +64,8 @@ export class Slab {
   private freedBytes = 0;
   /** The sweep has yet to visit the pages up to this number; 0 between sweeps. */
   private sweepAt = 0;
+  /** The sweep empties the pages of which at most this share is in use. */
+  private sweepShare = SPARSE_SHARE;
   /** The page that is being emptied, and the next place in it. Nothing is allocated there. */
   private emptying: Page | null = null;
   private emptyingAt = 0;
@@ -69,6 +73,11 @@ export class Slab {
   /** Memory allocated from the host, in bytes. */
   get bytesReserved(): number {
     return this.reserved;
+  }
+
+  /** The part of `bytesReserved` that is in free cells. */
+  get freeBytes(): number {
+    return this.unused;
   }
 
   /** The start of the cell within its page, in bytes. */
@@ -136,10 +145,7 @@ export class Slab {
     while (work < workMax && this.needsCompaction) {
       if (this.emptying !== null) work += this.empty(this.emptying, workMax - work, move);
       else if (this.sweepAt > 0) this.visit(this.pages[this.sweepAt--]!);
-      else {
-        this.sweepAt = this.pages.length - 1;
-        this.freedBytes = 0;
-      }
+      else this.beginSweep(SPARSE_SHARE);
       work++;
     }
     this.owedWork = this.needsCompaction ? Math.max(0, this.owedWork - work) : 0;
@@ -147,16 +153,32 @@ export class Slab {
   }
 
   get needsCompaction(): boolean {
-    if (this.sweepAt > 0 || this.emptying !== null) return true;
-    const { freedBytes, reserved, unused } = this;
-    const isSparse = reserved - unused <= reserved * SPARSE_SHARE;
-    return isSparse && freedBytes >= Math.max(SWEEP_FREED_BYTES_MIN, reserved * SWEEP_FREED_SHARE);
+    return this.sweepAt > 0 || this.emptying !== null || this.isSparse(SPARSE_SHARE);
+  }
+
+  /** Lets `compact` close smaller gaps than usual. */
+  sweepThoroughly(): void {
+    const followsUsual = this.sweepShare !== THOROUGH_SHARE;
+    if (followsUsual || (this.sweepAt === 0 && this.isSparse(THOROUGH_SHARE)))
+      this.beginSweep(THOROUGH_SHARE);
+  }
+
+  private isSparse(share: number): boolean {
+    const gapBytesMax = this.reserved * (1 - share);
+    if (this.unused < gapBytesMax) return false;
+    return this.freedBytes >= Math.max(SWEEP_FREED_BYTES_MIN, gapBytesMax * SWEEP_FREED_SHARE);
+  }
+
+  private beginSweep(share: number): void {
+    this.sweepAt = this.pages.length - 1;
+    this.sweepShare = share;
+    this.freedBytes = 0;
   }
 
   /** Begins to empty a sparse page, if its cells fit into other pages or into a much smaller one. */
   private visit(page: Page): void {
     const { cells, sizeClass, used } = page;
-    if (used === 0 || used > cells * SPARSE_SHARE) return;
+    if (used === 0 || used > cells * this.sweepShare) return;
     const isOversized =
       page.bytes.length > 2 * Math.max(USUAL_PAGE_BYTES, pageBytesAt(this.reserved));
     if (sizeClass.freeCells < cells && !isOversized) return;

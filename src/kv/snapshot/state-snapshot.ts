@@ -18,8 +18,8 @@ import {
  * state changes: copy on write, cell by cell (keyspace-walk.ts).
  *
  * It needs memory for the bytes that `next` hasn't returned yet: at most the result of one call,
- * plus the items that were overwritten or deleted since that call. FLUSHALL costs nothing, but the old
- * data stays in memory until the walk ends. `fitsInto` bounds both.
+ * plus the items that were overwritten or deleted since that call. Flushed keys and the old blocks of
+ * large collections aren't copied, but they stay in memory until the walk ends.
  */
 export class StateSnapshot {
   /** The revision of the state in this snapshot. */
@@ -33,8 +33,9 @@ export class StateSnapshot {
   private readonly out = new ByteBlocks();
   private readonly room: CopyRoom = { bytesMax: Number.POSITIVE_INFINITY, isExceeded: false };
   private readonly databases: Databases;
-  /** The size of the data in this snapshot. */
-  private readonly dataBytes: number;
+  /** The memory of the data in this snapshot, and `TreeContext.retiredBytes` at its start. */
+  private readonly memoryBytes: number;
+  private readonly retiredBytes: number;
   private isWhole = false;
   private isEnded = false;
 
@@ -48,7 +49,8 @@ export class StateSnapshot {
     const { keysCreated, clockMs } = commons;
     this.revision = revision;
     this.databases = databases;
-    this.dataBytes = databases.dataBytes;
+    this.memoryBytes = databases.memoryBytes;
+    this.retiredBytes = commons.treeContext.retiredBytes;
     const used = all.filter(({ storedSize }) => storedSize > 0);
     const hasOtherDatabases = used.some(({ database }) => database > 0);
     const header = {
@@ -75,16 +77,24 @@ export class StateSnapshot {
     return this.isEnded;
   }
 
+  /** The size of the items that were copied, and that `next` hasn't returned yet. */
+  get copiedBytes(): number {
+    return this.out.length;
+  }
+
+  /** The most memory that the snapshot keeps from being freed, besides its copies. */
+  get retainedBytes(): number {
+    const { retiredBytes } = this.databases.commons.treeContext;
+    return Math.min(this.memoryBytes, retiredBytes - this.retiredBytes);
+  }
+
   /**
-   * Limits the memory for data that the state no longer has. The limit also holds in the middle of the
-   * following entries: the snapshot then gives up rather than copy more.
-   * @returns false if the snapshot has given up, or may hold more. Then the caller must `end` it.
+   * Limits `copiedBytes`, also in the middle of an entry: the snapshot then gives up rather than copy more.
+   * @returns false if it has given up. Then the caller must `end` it.
    */
-  fitsInto(bytesMax: number): boolean {
+  limitCopies(bytesMax: number): boolean {
     this.room.bytesMax = bytesMax;
-    // Flushed keys and the blocks of large collections aren't copied, but they can't be freed either.
-    const deletedBytes = this.dataBytes - this.databases.dataBytes;
-    return !this.room.isExceeded && deletedBytes <= bytesMax;
+    return !this.room.isExceeded;
   }
 
   /**

@@ -10,7 +10,7 @@ export interface MemberReport {
   readonly clockMs: number;
   /** How many bytes of its disk the sender can use (replica/space/disk-room.ts); Infinity if unknown. */
   readonly diskBytes: number;
-  /** How large the data may become in the sender's memory (replica/space/memory-room.ts); Infinity if it
+  /** How large the data may become in the sender's memory (replica/space/memory-budget.ts); Infinity if it
    *  has no limit. */
   readonly dataBytesMax: number;
   /** How long the sender had the entries before it answered, in µs, for EXPLAIN; 0 if unknown. */

@@ -65,9 +65,10 @@ export class InputBuffer {
     this.end += chunk.length;
   }
 
-  /** Copies the unread bytes of a borrowed chunk. Slices of the chunk become invalid. */
-  keep(): void {
-    if (!this.gathered && this.at < this.end) this.gather(0);
+  /** Copies the unread bytes of a borrowed chunk. Slices of the chunk become invalid.
+   *  @param isExact whether to leave no room for more */
+  keep(isExact = false): void {
+    if (!this.gathered && this.at < this.end) this.gather(0, isExact ? 1 : 2);
   }
 
   /** Frees the buffer if everything in it has been read, so an idle connection has none. */
@@ -126,9 +127,9 @@ export class InputBuffer {
   }
 
   /** Moves the unread bytes to the start of a new buffer, with room for at least `more`. */
-  private gather(more: number): void {
+  private gather(more: number, factor = 2): void {
     const unread = this.end - this.at;
-    const gathered = new Uint8Array(Math.max(GATHER_BYTES_MIN, 2 * unread, unread + more));
+    const gathered = new Uint8Array(Math.max(GATHER_BYTES_MIN, factor * unread, unread + more));
     gathered.set(this.bytes.subarray(this.at, this.end));
     this.bytes = gathered;
     this.buffer = gathered.buffer;

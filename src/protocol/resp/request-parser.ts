@@ -107,14 +107,24 @@ export class RespParser {
     return this.offsets.length / 2;
   }
 
+  /** The likely length of the incomplete command, if its missing arguments are like the others; 0 if none
+   *  has begun. */
+  get expectedBytes(): number {
+    if (this.argsLeft === 0) return 0;
+    const { argsLeft, argumentsRead, bulkLength, cursor, limits } = this;
+    const eachBytes = (cursor + bulkLength) / (argumentsRead + 1);
+    return Math.min(limits.requestBytesMax, Math.ceil(eachBytes * (argumentsRead + argsLeft)));
+  }
+
   /** Takes the next chunk of input, at any time. The caller must not change the chunk afterwards. */
   feed(chunk: Uint8Array): void {
     if (this.failed === null) this.input.feed(chunk);
   }
 
-  /** Copies the unread input. Must be called before the chunk that was fed last is reused. */
-  keep(): void {
-    this.input.keep();
+  /** Copies the unread input. Must be called before the chunk that was fed last is reused.
+   *  @param isPaused whether the next chunk won't come soon */
+  keep(isPaused = false): void {
+    this.input.keep(isPaused);
   }
 
   /**

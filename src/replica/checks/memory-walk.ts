@@ -79,6 +79,16 @@ export class MemoryWalk {
     this.intactAt = this.machine.lastApplied;
   }
 
+  /** Skips the collection that is being read, once its old version may hold more memory than this. */
+  limitOldData(bytesMax: number): void {
+    const { findings, machine, walk } = this;
+    const { held } = findings;
+    if (held === null || walk === null) return;
+    if (Math.min(held.bytes, machine.retiredBytes - held.retiredBytes) <= bytesMax) return;
+    findings.letGo();
+    walk.next();
+  }
+
   run(nowMs: number): void {
     if (nowMs >= this.hashesAtMs) {
       this.machine.hash();
@@ -96,7 +106,7 @@ export class MemoryWalk {
       }
       this.walk = null;
       this.lastDifference = this.findings.difference;
-      if (this.lastDifference === 0) this.intactAt = this.begunAt;
+      if (this.lastDifference === 0 && this.findings.isComplete) this.intactAt = this.begunAt;
     });
   }
 }

@@ -71,6 +71,12 @@ export class StateChecks implements CheckFigures {
     if (this.appendsAtMs <= nowMs) this.append(nowMs);
   }
 
+  /** Keeps the memory check from holding too much old data. Must follow the entries of each turn. */
+  limitMemory(): void {
+    const { oldDataBytesMax, spareBytes } = this.context.memory;
+    this.walk.limitOldData((oldDataBytesMax + spareBytes) / 2);
+  }
+
   /** The check whose hash this node reports to the leader; 0 if there is none. */
   get reportedIndex(): Index {
     return this.isWitness ? this.index : INDEX_ZERO;

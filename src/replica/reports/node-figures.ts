@@ -12,7 +12,7 @@ import type { Storage, StorageStats } from '../../storage/storage.ts';
 import type { CheckFigures } from '../checks/check-figures.ts';
 import type { ReplicaOptions } from '../options.ts';
 import type { DiskRoom } from '../space/disk-room.ts';
-import type { MemoryRoom } from '../space/memory-room.ts';
+import type { MemoryBudget } from '../space/memory-budget.ts';
 import type { Latencies } from './latencies.ts';
 import { RecentEvents } from './recent-events.ts';
 
@@ -29,6 +29,7 @@ export interface LogFigures {
   readonly raft: Raft;
   readonly snapshots: {
     readonly isTaking: boolean;
+    readonly failures: number;
     readonly transfers: { readonly error: string | null };
   };
   readonly commits: { readonly late: LateCommits | null };
@@ -57,7 +58,7 @@ export class NodeFigures {
   readonly host: HostFigures | null;
   readonly setup: () => SetupFacts;
   /** The replica sets it once it exists. */
-  memoryRoom: MemoryRoom | null = null;
+  memoryBudget: MemoryBudget | null = null;
   /** The file whose loss has made this node halt; null while it has all of them. The replica sets it. */
   missingFile: string | null = null;
   /** Why the last handshake with a member has failed, until one succeeds. The replica fills it. */
@@ -146,7 +147,7 @@ export class NodeFigures {
 
   /** Null if this node has no memory limit. */
   get memory(): MemoryFacts | null {
-    return this.memoryRoom?.facts ?? null;
+    return this.memoryBudget?.facts ?? null;
   }
 
   get clients(): number {
@@ -170,6 +171,10 @@ export class NodeFigures {
   /** Why this node can't store the snapshot that it needs; otherwise null. */
   get snapshotError(): string | null {
     return this.view.log?.snapshots.transfers.error ?? null;
+  }
+
+  get failedSnapshots(): number {
+    return this.view.log?.snapshots.failures ?? 0;
   }
 
   /** The time of the cluster and the members' clocks; null unless this node leads. */

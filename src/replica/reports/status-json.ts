@@ -89,6 +89,7 @@ export function problemFacts(view: NodeView): ProblemFacts {
     diskSpeed: figures.diskSpeed.condition,
     recentFsyncMs: Math.round(figures.diskSpeed.syncMs),
     snapshotError: figures.snapshotError,
+    failedSnapshots: figures.failedSnapshots,
     lateCommits: figures.lateCommits,
     time: figures.time,
     heapBytesMax: figures.host?.heapBytesMax ?? null,

@@ -88,7 +88,7 @@ export class SnapshotInstaller {
       context.turns.soon();
       return;
     }
-    const oldDataBytes = context.machine.dataBytes;
+    const hadData = context.machine.dataBytes > 0;
     const failure = state.restore(info, context.machine);
     if (failure !== null) {
       context.fail(failure);
@@ -96,6 +96,6 @@ export class SnapshotInstaller {
     }
     this.current = null;
     this.driver.installed(info);
-    context.memory.stateReplaced(oldDataBytes);
+    if (hadData) context.memory.stateDropped();
   }
 }

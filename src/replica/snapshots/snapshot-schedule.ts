@@ -53,9 +53,14 @@ export class SnapshotSchedule implements CompactionHost {
     return this.taker.isTaking || this.installer.isAtWork || this.earlyCompaction.isAtWork;
   }
 
-  /** Whether a snapshot from the leader is being received or installed. */
-  get isLoading(): boolean {
-    return this.transfers.isReceiving || this.installer.isAtWork;
+  /** Whether entries have to wait until the snapshot has advanced (snapshot-pace.ts). */
+  get delaysEntries(): boolean {
+    return this.taker.delaysEntries;
+  }
+
+  /** How many snapshots in a row this node has given up. */
+  get failures(): number {
+    return this.taker.failures;
   }
 
   get nextDeadlineMs(): number {

@@ -2,7 +2,7 @@ import { assert } from '../../base/assert.ts';
 import type { Index } from '../../base/ids.ts';
 import type { Limits } from '../../base/limits.ts';
 import type { Prng } from '../../base/prng.ts';
-import { SNAPSHOT_BYTES_PER_TURN_MAX, SNAPSHOT_PACE } from '../../base/shares.ts';
+import { SNAPSHOT_BYTES_PER_TURN_MAX } from '../../base/shares.ts';
 import type { StateSnapshot } from '../../kv/snapshot/state-snapshot.ts';
 import { StateVerifier } from '../../kv/snapshot/state-verifier.ts';
 import type { StateView } from '../../kv/state-view.ts';
@@ -10,6 +10,7 @@ import type { Raft } from '../../raft/raft.ts';
 import type { SnapshotWriter } from '../../storage/snapshot/snapshot-writer.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { ReplicaContext } from '../replica-context.ts';
+import { SnapshotPace, WORK_PER_BYTE } from './snapshot-pace.ts';
 import type { SnapshotSchedule } from './snapshot-schedule.ts';
 
 /** Encoding the state pauses while more than this many bytes wait to be written. */
@@ -19,11 +20,6 @@ const LATE_PENDING_BYTES_MAX = 6 * SNAPSHOT_BYTES_PER_TURN_MAX;
 /** All nodes apply the same log, so they would take snapshots at the same time. To avoid that, each node
  *  raises its threshold by a random fraction of up to this much. */
 const SPREAD = 0.25;
-/**
- * A snapshot is due when replaying the log would cost five times as much as writing it. This is that
- * threshold per byte of snapshot, in the units of `StateView.work`.
- */
-const WORK_PER_BYTE = 1 / 20;
 /** The delay of the next attempt after a snapshot has failed. */
 const RETRY_MS = 5000;
 /** A shorter delay, used while the log may be waiting for the snapshot to free space. */
@@ -42,10 +38,7 @@ interface Taking {
   readonly begunMs: number;
   /** The value of `StateView.work` when the snapshot began. */
   readonly work: number;
-  /** The size of the entries that were applied since then. */
-  appliedBytes: number;
-  /** The total size of the slices so far. */
-  walkedBytes: number;
+  readonly pace: SnapshotPace;
   phase: 'walking' | 'waiting' | 'finishing';
 }
 
@@ -65,6 +58,8 @@ interface Taking {
 export class SnapshotTaker {
   /** The configuration in force, encoded; null until it is known. */
   configuration: Uint8Array | null = null;
+  /** How many snapshots in a row were given up. */
+  failures = 0;
   private readonly context: ReplicaContext;
   private readonly machine: StateView;
   private readonly storage: Storage;
@@ -95,8 +90,13 @@ export class SnapshotTaker {
     return this.taking !== null;
   }
 
+  get delaysEntries(): boolean {
+    return this.taking?.phase === 'walking' && this.taking.pace.delaysEntries;
+  }
+
   /** When `run` must be called even if no other event asks for a turn. */
   get nextDeadlineMs(): number {
+    if (this.taking?.phase === 'walking') return this.taking.pace.delayEndsMs;
     const mayBegin = this.taking === null && this.configuration !== null && !this.isStuck;
     const waits = mayBegin && this.isWanted && !this.isEarly;
     return waits ? this.notBeforeMs : Number.POSITIVE_INFINITY;
@@ -115,7 +115,7 @@ export class SnapshotTaker {
 
   /** Called for each applied entry, with which a snapshot has to keep pace. */
   applied(bytes: number): void {
-    if (this.taking !== null) this.taking.appliedBytes += bytes;
+    if (this.taking?.phase === 'walking') this.taking.pace.applied(bytes);
   }
 
   /** Does this turn's share of writing a snapshot, or begins one if it is due. */
@@ -218,8 +218,7 @@ export class SnapshotTaker {
       verifier,
       begunMs: nowMs,
       work,
-      appliedBytes: 0,
-      walkedBytes: 0,
+      pace: new SnapshotPace(state, machine, this.context.memory),
       phase: 'walking',
     };
     writer.onDrain = () => this.context.turns.soon();
@@ -237,37 +236,41 @@ export class SnapshotTaker {
   private postpone(untilMs: number): void {
     this.abandon();
     this.context.room.snapshotFailed = true;
+    this.failures++;
     this.notBeforeMs = untilMs;
     // Retry allocating the next log segment, which may have been waiting for the space that this snapshot
     // would have freed.
     this.storage.retryAllocation();
   }
 
-  /** Writes one slice, and more while the snapshot is behind its pace (base/shares.ts). */
+  /** Writes one slice, and more while the snapshot is behind its pace. */
   private walk(taking: Taking, nowMs: number): void {
-    if (!this.fitsIntoMemory(taking)) {
+    const { pace, writer } = taking;
+    if (!pace.fitsIntoMemory(this.limits.entryBytesMax)) {
       this.context.operatorLog.snapshotPostponed('its old values would not fit into the memory');
       this.abandon();
+      this.failures++;
       this.notBeforeMs = nowMs + TIGHT_RETRY_MS;
       return;
     }
-    const { appliedBytes, walkedBytes, work, writer } = taking;
-    const grownBytes = Math.max(appliedBytes, (this.machine.work - work) / WORK_PER_BYTE);
-    const goal = Math.min(SNAPSHOT_PACE * grownBytes, walkedBytes + SNAPSHOT_BYTES_PER_TURN_MAX);
-    if (writer.pendingBytes >= (walkedBytes < goal ? LATE_PENDING_BYTES_MAX : PENDING_BYTES_MAX))
-      return;
-    do this.writeSlice(taking, nowMs);
-    while (this.taking === taking && taking.phase === 'walking' && taking.walkedBytes < goal);
+    const goal = Math.min(pace.goalBytes, pace.walkedBytes + SNAPSHOT_BYTES_PER_TURN_MAX);
+    if (writer.pendingBytes < this.pendingBytesMax(pace.walkedBytes < goal)) {
+      do this.writeSlice(taking, nowMs);
+      while (this.taking === taking && taking.phase === 'walking' && pace.walkedBytes < goal);
+    }
+    pace.review(nowMs);
   }
 
-  /** The longest values always fit, or one that keeps changing would prevent every snapshot. */
-  private fitsIntoMemory({ state }: Taking): boolean {
-    return state.fitsInto(Math.max(this.context.memory.oldDataBytesMax, this.limits.entryBytesMax));
+  private pendingBytesMax(isLate: boolean): number {
+    const { oldDataBytesMax, spareBytes } = this.context.memory;
+    // The writer has two buffers, which grow by doubling.
+    const lateBytes = Math.min(LATE_PENDING_BYTES_MAX, (oldDataBytesMax + spareBytes) / 8);
+    return Math.max(PENDING_BYTES_MAX, isLate ? lateBytes : 0);
   }
 
   private writeSlice(taking: Taking, nowMs: number): void {
     const { state, verifier, writer } = taking;
-    taking.walkedBytes += this.limits.snapshotSliceBytes;
+    taking.pace.walked(this.limits.snapshotSliceBytes, nowMs);
     const bytes = state.next(this.limits.snapshotSliceBytes);
     if (bytes !== null) verifier.add(bytes);
     const defect = bytes === null || verifier.hasFailed ? verifier.defect : null;
@@ -295,6 +298,7 @@ export class SnapshotTaker {
       this.taking = null;
       this.context.room.writing = null;
       this.context.room.snapshotFailed = false;
+      this.failures = 0;
       this.drawDue(taking.work);
       this.snapshots.taken(info, this.context.options.clock.now() - taking.begunMs);
     });

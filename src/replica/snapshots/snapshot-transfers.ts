@@ -73,10 +73,6 @@ export class SnapshotTransfers {
     return failed !== null && failed.index > this.raft.status.commitIndex ? failed.error : null;
   }
 
-  get isReceiving(): boolean {
-    return this.incoming !== null || this.accepted !== null;
-  }
-
   /** Reads the next chunk for a follower. */
   read(request: ReadSnapshot): void {
     const { follower, offset, snapshot } = request;

@@ -2,7 +2,7 @@ import { LEVEL_WITH } from '../../base/feature-level.ts';
 import type { NodeId } from '../../base/ids.ts';
 import type { Raft } from '../../raft/raft.ts';
 import { SILENT_AFTER_MS } from '../node-view.ts';
-import type { MemoryRoom } from './memory-room.ts';
+import type { MemoryBudget } from './memory-budget.ts';
 
 /** The limit is computed again after this time. */
 const VALID_MS = 10;
@@ -11,15 +11,14 @@ const SILENT = -1;
 /** A voter stops no write if its limit is below that of a majority by this share of the leader's memory. */
 const TOO_SMALL_SHARE = 1 / 3;
 
-type Own = Pick<MemoryRoom, 'dataBytesMax' | 'limitBytes'>;
+type Own = Pick<MemoryBudget, 'dataBytesMax' | 'density' | 'limitBytes'>;
 
 /**
  * The largest data for which the voters have the memory. Each member reports its own limit
- * (memory-room.ts), and the leader stamps the lowest into its entries, so that all nodes refuse the same
- * commands.
+ * (memory-budget.ts), and the leader stamps the lowest into its entries, so that all nodes refuse the
+ * same commands.
  *
- * A majority, as for disks, isn't enough: a node survives a full disk, but not a full memory, and equal
- * nodes differ by a tenth of their memory if one of them leads, or has replayed a longer log.
+ * A majority, as for disks, isn't enough: a node survives a full disk, but not a full memory.
  */
 export class MemoryLimit {
   private readonly raft: Raft;
@@ -37,6 +36,13 @@ export class MemoryLimit {
 
   heard(from: NodeId, dataBytesMax: number, nowMs: number): void {
     this.reports.set(from, { bytes: dataBytesMax, heardMs: nowMs });
+  }
+
+  /** Forgets the reports. Members report only to their leader, so old ones may be wrong. */
+  leaderChanged(): void {
+    this.reports.clear();
+    this.sinceMs = null;
+    this.validUntilMs = Number.NEGATIVE_INFINITY;
   }
 
   /** The limit for an entry that this leader appends now; Infinity: none. */
@@ -66,7 +72,8 @@ export class MemoryLimit {
     const limitOf = quorum.reached(own, recent) === SILENT ? last : recent;
     const ofMajority = quorum.reached(own, limitOf);
     const counts = (bytes: number) =>
-      bytes !== SILENT && ofMajority - bytes < TOO_SMALL_SHARE * this.own.limitBytes;
+      bytes !== SILENT &&
+      ofMajority - bytes < TOO_SMALL_SHARE * this.own.limitBytes * this.own.density;
     const voters = [...membership.voters, ...membership.outgoing];
     const limits = voters.map((voter) => (voter === id ? own : limitOf(voter)));
     return Math.min(ofMajority, ...limits.filter(counts));

@@ -259,6 +259,16 @@ export const metrics: readonly Metric[] = [
     ({ status }) => status.object('memory')?.count('limitBytes') ?? null,
   ),
   gauge(
+    'dkvs_memory_data_limit_bytes',
+    'The memory that the data may take.',
+    ({ status }) => status.object('memory')?.count('dataLimitBytes') ?? null,
+  ),
+  gauge(
+    'dkvs_memory_data_used_bytes',
+    'About how much memory the data takes.',
+    ({ status }) => status.object('memory')?.count('dataUsedBytes') ?? null,
+  ),
+  gauge(
     'dkvs_memory_growth_bytes',
     'By how much the data may grow before the memory of the node is full.',
     ({ status }) => status.object('memory')?.count('growthBytes') ?? null,

@@ -123,6 +123,7 @@ function memoryFields({ view, stats }: Services<'stats'>): Fields {
     ['maxmemory_policy', 'noeviction'],
   ];
   if (host === null) return data;
+  const { memory } = view.figures;
   const { usedBytes, residentBytes, residentPeakBytes, systemBytes } = host.memory();
   return [
     ...data,
@@ -131,6 +132,9 @@ function memoryFields({ view, stats }: Services<'stats'>): Fields {
     ['used_memory_rss_peak', residentPeakBytes],
     ['mem_fragmentation_ratio', (residentBytes / usedBytes).toFixed(2)],
     ...sizeFields('total_system_memory', systemBytes),
+    ...sizeFields('memory_limit', memory?.limitBytes ?? 0),
+    ...sizeFields('memory_data_limit', memory?.dataLimitBytes ?? 0),
+    ...sizeFields('memory_data_used', memory?.dataUsedBytes ?? 0),
   ];
 }
 

@@ -51,6 +51,11 @@ export class ClientInput {
     return this.parser.unread + this.backlogBytes;
   }
 
+  /** See `RespParser.expectedBytes`. */
+  get expectedBytes(): number {
+    return this.parser.expectedBytes;
+  }
+
   get heldBytes(): number {
     return this.parser.heldBytes + (this.backlog?.heldBytes ?? 0);
   }
@@ -76,7 +81,7 @@ export class ClientInput {
 
   /** Copies the rest of the last chunk. */
   keep(): void {
-    this.parser.keep();
+    this.parser.keep(this.flow === 'stopped');
   }
 
   /** Gives the parser the next block of the backlog. @returns false if there is none */

@@ -1,13 +1,15 @@
 import type { Limits } from '../../base/limits.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { Log } from '../../platform/log.ts';
+import type { MemoryBudget } from '../../replica/space/memory-budget.ts';
 import type { NodeOptions } from '../options.ts';
 import type { ClientConnection } from './client-connection.ts';
 import { CLIENTS_HEAP_SHARE } from './heap-use.ts';
 import { MemoryAccount } from './memory-account.ts';
 
 const TOO_MUCH = {
-  buffers: 'The incomplete commands and unread replies of all clients exceeded clientsBytesMax',
+  buffers:
+    'The incomplete commands and unread replies of all clients exceeded clientsBytesMax, or their part of the memory limit',
   heap:
     'The open transactions, watched keys, waiting commands and subscriptions of all clients filled their ' +
     'part of the JavaScript heap. Use fewer, or raise --max-old-space-size in NODE_OPTIONS',
@@ -44,6 +46,7 @@ export class ClientLimits {
   private readonly limits: Limits;
   private readonly clock: Clock;
   private readonly log: Log;
+  private readonly memory: MemoryBudget;
   /** Oldest first. */
   private readonly unauthenticated = new Map<ClientConnection, Unauthenticated>();
   private readonly endings = new Map<ClientConnection, Ending>();
@@ -52,7 +55,8 @@ export class ClientLimits {
   private readonly heap: MemoryAccount<ClientConnection>;
   private timer: Timer | null = null;
 
-  constructor({ clock, host, limits, log }: NodeOptions) {
+  constructor({ clock, host, limits, log }: NodeOptions, memory: MemoryBudget) {
+    this.memory = memory;
     this.limits = limits;
     this.clock = clock;
     this.log = log;
@@ -63,7 +67,18 @@ export class ClientLimits {
     );
   }
 
-  /** How much of `clientsBytesMax` is in use. */
+  /** `clientsBytesMax`, or less if the node is short of memory. */
+  get bytesMax(): number {
+    const { clientsBytesMax, entryBytesMax } = this.limits;
+    return Math.min(clientsBytesMax, Math.max(2 * entryBytesMax, this.memory.clientsBytesMax));
+  }
+
+  /** `clientOutputBytesMax`, lowered in the same proportion. */
+  get followerOutputBytesMax(): number {
+    return this.limits.clientOutputBytesMax * (this.bytesMax / this.limits.clientsBytesMax);
+  }
+
+  /** How much of `bytesMax` is in use. */
   get usedBytes(): number {
     return this.ofAll.usedBytes;
   }
@@ -114,8 +129,19 @@ export class ClientLimits {
     const { heap, ofAll, ofUnauthenticated } = this;
     this.record(connection, bytes, heapBytes);
     while (ofUnauthenticated.isExceeded) ofUnauthenticated.greediest!.shed();
-    while (ofAll.isExceeded) this.shed(ofUnauthenticated.greediest ?? ofAll.greediest!, 'buffers');
+    while (this.isExceeded) this.shed(ofUnauthenticated.greediest ?? ofAll.greediest!, 'buffers');
     while (heap.isExceeded) this.shed(heap.greediest!, 'heap');
+  }
+
+  /** One request or reply of the largest size is served however little memory the node has. */
+  private get isExceeded(): boolean {
+    const { limits, ofAll } = this;
+    const excessBytes = ofAll.usedBytes - this.bytesMax;
+    if (excessBytes <= 0) return false;
+    const singleBytesMax = Math.max(limits.clientOutputBytesMax, limits.clientStrangersBytesMax);
+    return (
+      ofAll.isExceeded || excessBytes > Math.min(singleBytesMax, ofAll.usedBy(ofAll.greediest!))
+    );
   }
 
   private record(connection: ClientConnection, bytes: number, heapBytes: number): void {

@@ -148,10 +148,11 @@ export class ClientRequester implements Requester {
     if (socket.isClosed) return;
     node.limitNotices.note(reply);
     this.window.wrote(reply, this.owesReplies, node.now());
-    const { clientOutputBytesMax, clientPauseOutputBytes } = node.fullLimits;
+    const { clientPauseOutputBytes } = node.fullLimits;
     // A follower's shared connection must stay far below that limit. There, a long reply is replaced by
     // an error, and the follower computes it or asks again (requests/own-results.ts).
-    const lacksRoom = capabilities.nowait && output.unsentBytes > clientOutputBytesMax;
+    const lacksRoom =
+      capabilities.nowait && output.unsentBytes > node.clients.limits.followerOutputBytesMax;
     const isDropped = lacksRoom && roughReplyBytes(reply) > SHORT_REPLY_BYTES;
     this.replies.wrote(output.write(isDropped ? droppedReply : reply));
     // A large amount of unread output is charged against the memory limit at once. Smaller amounts are

@@ -49,6 +49,8 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   /** Whether the budget of the turn has run out before the input. */
   private awaitsTurn = false;
   private awaitsFlush = false;
+  /** Whether `LargeRequests` has been asked about the incomplete command. */
+  private isUploading = false;
 
   constructor(connection: ClientConnection, node: NodeServices, stream: Stream) {
     this.charge = new MemoryCharge(connection, node.clients.limits);
@@ -133,6 +135,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
         if (input.hasEnded) this.finish();
         break;
       }
+      if (this.isUploading) this.endUpload();
       if ('args' in item) {
         const { args } = item;
         transaction.arrived(args[0]!);
@@ -244,7 +247,19 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     const { awaited, input, isFull } = this;
     if (this.isBlocked ? mustPauseBlocked(awaited, input.unparsedBytes, isFull) : isFull)
       this.pause();
-    else if (!this.awaitsTurn) input.enter('parsing');
+    else if (!this.awaitsTurn) input.enter(this.mayUpload() ? 'parsing' : 'stopped');
+  }
+
+  private mayUpload(): boolean {
+    const { expectedBytes } = this.input;
+    if (expectedBytes === 0) return true;
+    this.isUploading = true;
+    return this.node.clients.largeRequests.mayRead(this.connection, expectedBytes);
+  }
+
+  private endUpload(): void {
+    this.isUploading = false;
+    this.node.clients.largeRequests.release(this.connection);
   }
 
   private pause(): void {

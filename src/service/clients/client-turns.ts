@@ -4,7 +4,7 @@ import type { ServiceContext } from '../service-context.ts';
 import { type Deferred, type DeferredConnection, DeferredReplies } from './deferred-reply.ts';
 import { TurnBudget } from './turn-budget.ts';
 
-interface Socket extends DeferredConnection {
+export interface Socket extends DeferredConnection {
   /** Continues with the input that has waited. */
   resume(): void;
   /** Sends what this turn has produced. */

@@ -2,10 +2,12 @@ import { assert } from '../../base/assert.ts';
 import type { ErrorReply } from '../../base/reply.ts';
 import type { Address, Listener, Stream, StreamHandlers } from '../../platform/network.ts';
 import type { Listening } from '../../replica/service.ts';
+import type { MemoryBudget } from '../../replica/space/memory-budget.ts';
 import { modeOfClientPort, type NodeOptions } from '../options.ts';
 import type { ServerMode } from '../sentinel/server-mode.ts';
 import { ClientConnection } from './client-connection.ts';
 import { ClientLimits } from './client-limits.ts';
+import { LargeRequests } from './large-requests.ts';
 import { MemberPlaces } from './member-places.ts';
 import type { NodeServices } from './node-services.ts';
 import { ReadAhead } from './read-ahead.ts';
@@ -20,6 +22,7 @@ type Port = readonly [ServerMode, Address];
 export class Clients {
   readonly limits: ClientLimits;
   readonly readAhead: ReadAhead;
+  readonly largeRequests: LargeRequests;
   private readonly options: NodeOptions;
   private readonly node: NodeServices;
   /** The client port, and then the Sentinel port and `listenStandalone`, if the node has them. */
@@ -30,8 +33,9 @@ export class Clients {
   /** The number of commands that closed connections have run. Open connections count their own. */
   private commandsOfClosed = 0;
 
-  constructor(options: NodeOptions, node: NodeServices) {
-    this.limits = new ClientLimits(options);
+  constructor(options: NodeOptions, node: NodeServices, memory: MemoryBudget) {
+    this.limits = new ClientLimits(options, memory);
+    this.largeRequests = new LargeRequests(node, memory);
     this.readAhead = new ReadAhead(options, this.limits);
     this.memberPlaces = new MemberPlaces(options.limits, options.clock);
     this.options = options;
@@ -176,6 +180,7 @@ export class Clients {
     this.limits.left(connection);
     this.memberPlaces.left(connection);
     this.readAhead.release(connection);
+    this.largeRequests.release(connection);
     this.node.backups.letGo(connection);
     connection.socket.deferred?.abandon?.();
     this.node.subscriptions.leave(connection);
@@ -195,5 +200,6 @@ export class Clients {
     for (const connection of this.memberPlaces.undecided.keys()) connection.shed();
     this.limits.close();
     this.readAhead.close();
+    this.largeRequests.close();
   }
 }

@@ -29,6 +29,10 @@ export class MemoryAccount<Connection> {
     return greediest;
   }
 
+  usedBy(connection: Connection): number {
+    return this.held.get(connection) ?? 0;
+  }
+
   set(connection: Connection, bytes: number): void {
     this.totalBytes += bytes - (this.held.get(connection) ?? 0);
     if (bytes === 0) this.held.delete(connection);

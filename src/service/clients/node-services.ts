@@ -82,7 +82,7 @@ export class NodeServices implements NodeParts {
   constructor(context: ServiceContext, router: Router) {
     const { machine, options, storage, turns, view } = context;
     const { follower = 'redirect', limits, listenStandalone = null } = options;
-    const clients = new Clients(options, this);
+    const clients = new Clients(options, this, context.memory);
     this.fullLimits = limits;
     this.view = view;
     this.machine = machine;

@@ -3,9 +3,9 @@ import type { NodeOptions } from '../options.ts';
 import type { ClientConnection } from './client-connection.ts';
 import type { ClientLimits } from './client-limits.ts';
 
-/** The share of `clientsBytesMax` that the backlog of one client may take. */
+/** The share of `ClientLimits.bytesMax` that the backlog of one client may take. */
 const BACKLOG_SHARE = 1 / 4;
-/** No backlog grows while the clients use more than this share of `clientsBytesMax`. */
+/** No backlog grows while the clients use more than this share of it. */
 const CROWDED_SHARE = 3 / 4;
 /** The most that one read from a socket returns. */
 const READ_BYTES = 64 * 1024;
@@ -32,7 +32,6 @@ interface Stall {
 export class ReadAhead {
   private readonly options: NodeOptions;
   private readonly memory: ClientLimits;
-  private readonly bytesMax: number;
   /** The length that each backlog may have after its next read. */
   private readonly reserved = new Map<ClientConnection, number>();
   private reservedBytes = 0;
@@ -42,7 +41,10 @@ export class ReadAhead {
   constructor(options: NodeOptions, memory: ClientLimits) {
     this.options = options;
     this.memory = memory;
-    this.bytesMax = Math.floor(BACKLOG_SHARE * options.limits.clientsBytesMax);
+  }
+
+  private get bytesMax(): number {
+    return Math.floor(BACKLOG_SHARE * this.memory.bytesMax);
   }
 
   /** Reserves memory for one more read into a backlog of this length.
@@ -78,7 +80,7 @@ export class ReadAhead {
     return (
       connection.permissions !== null &&
       this.reservedBytes - this.reservedBy(connection) <= this.bytesMax + READ_BYTES &&
-      this.memory.usedBytes <= CROWDED_SHARE * this.options.limits.clientsBytesMax
+      this.memory.usedBytes <= CROWDED_SHARE * this.memory.bytesMax
     );
   }
 

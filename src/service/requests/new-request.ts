@@ -25,6 +25,12 @@ import { needsLargerLimits, needsUpgrade } from './refusals.ts';
 import { ORDINARY, Request, type Requester, type RequestTraits } from './request.ts';
 import { routeOf, routingOf } from './route.ts';
 
+/** The operations that a client knows as an option of an older command. */
+const OPTION_OF: ReadonlyMap<string, string> = new Map([
+  ['scansorted', 'sorted'],
+  ['setlease', 'lease'],
+]);
+
 /**
  * Parses a replicated command, and makes its request: the log record, the route and the read level.
  * @param inline the command was typed, so the client may be a person, who can read REDIRECT
@@ -56,7 +62,7 @@ export function newRequest(
   const { featureLevel, name } = newestOperation(command);
   if (featureLevel > level) {
     const what = command.kind === 'transaction' ? name : spec.name;
-    return needsUpgrade(name === 'scansorted' ? 'sorted' : what, featureLevel, services.view);
+    return needsUpgrade(OPTION_OF.get(name) ?? what, featureLevel, services.view);
   }
   const session = outer === null ? null : outer.session;
   const route = routeOf(connection, services, () => outer === null && !hasKey(spec, args));

@@ -36,6 +36,7 @@ export class Router {
   private readonly turns: Turns;
   private readonly traces: Traces;
   private readonly view: NodeView;
+  private readonly memory: ServiceContext['memory'];
   readonly timing: RequestTiming;
   private readonly proposals: Proposals;
   /** The read level of clients that don't ask for one. */
@@ -61,6 +62,7 @@ export class Router {
     this.turns = turns;
     this.traces = traces;
     this.view = view;
+    this.memory = context.memory;
     this.timing = options.requestTiming;
     this.proposals = proposals;
     this.reads = new LocalReads(context, (request) => this.toLog(request));
@@ -153,7 +155,7 @@ export class Router {
 
   /** Whether the rest of the budget is kept for clients that have no request pending. */
   get isCrowded(): boolean {
-    return this.usesShare(0.5);
+    return this.usesShare(0.5) || this.pendingBytes > this.memory.clientsBytesMax / 4;
   }
 
   private usesShare(share: number): boolean {
@@ -167,6 +169,10 @@ export class Router {
   /** The number of requests that are not answered yet. */
   get unanswered(): number {
     return this.pendingRequests;
+  }
+
+  get unansweredBytes(): number {
+    return this.pendingBytes;
   }
 
   /** Whether requests are waiting for a leader, or for room in its log. */

@@ -1,4 +1,5 @@
 import type { Prng } from '../../base/prng.ts';
+import { DATA_SHARE_MIN } from '../../replica/space/memory-budget.ts';
 import { Violation } from '../observer.ts';
 import { pick } from '../pick.ts';
 import type { Fault, FaultWorld } from './fault.ts';
@@ -38,7 +39,9 @@ function send(world: FaultWorld, words: string[], done: (error: string | null) =
 function fullMemory(world: FaultWorld): void {
   const { servers } = world;
   const fullBytes = Math.max(...servers.map(({ memory }) => memory.residentBytes())) + ROOM_BYTES;
-  for (const { memory } of servers) memory.limit = (6 / 5) * fullBytes;
+  const usedBytes = Math.max(...servers.map(({ machine }) => machine?.memoryBytes ?? 0));
+  // The reserve is a few kilobytes then, so requests wait for each other, and entries for snapshots.
+  for (const { memory } of servers) memory.limit = (usedBytes + ROOM_BYTES / 2) / DATA_SHARE_MIN;
   const keys: string[] = [];
   let isRefused = false;
   const fill = () => {
@@ -53,6 +56,15 @@ function fullMemory(world: FaultWorld): void {
     if (large !== undefined) throw new Violation('L19', `${large.name} outgrows its memory`);
   };
   for (let atMs = 0; atMs < FILL_MS; atMs += FILL_EVERY_MS) world.later(atMs, fill);
+  world.later(FILL_MS - 200, () => {
+    send(
+      world,
+      ['SET', 'fill:lease', `${world.scheduler.nowMs}`, 'PX', '1000', 'LEASE'],
+      (error) => {
+        if (error?.startsWith('OOM ')) world.later(0, () => refused('a lease'));
+      },
+    );
+  });
   world.later(FILL_MS, () => {
     if (isRefused) world.coverage.count('write refused on full memory');
     for (const server of servers) restart(server);

@@ -1,6 +1,5 @@
 import type { Memory } from '../../platform/memory.ts';
 
-const EMPTY_PROCESS_BYTES = 2 ** 20;
 /** A byte of data takes this many bytes of memory. The node doesn't know the factor. */
 const FACTOR = 2;
 
@@ -25,7 +24,7 @@ export class SimMemory implements Memory {
   }
 
   allocatedBytes(): number {
-    return EMPTY_PROCESS_BYTES + FACTOR * this.dataBytes();
+    return FACTOR * this.dataBytes();
   }
 
   availableBytes(): number {

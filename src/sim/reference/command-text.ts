@@ -50,6 +50,8 @@ export function wordsOf(command: Command): string[] {
     }
     case 'outcome':
       return [];
+    case 'setlease':
+      return [...wordsOf({ ...command, kind: 'setex' }), 'LEASE'];
     case 'setex': {
       const { key, value, expiry, ms } = command;
       return ['SET', byteString(key), byteString(value), ...options(command), ...time(expiry, ms)];
@@ -264,15 +266,17 @@ function normalizedOptions(options: readonly string[]): string[] {
   const condition: string[] = [];
   let time: string[] = [];
   let get = false;
+  let lease: string[] = [];
   for (let at = 0; at < options.length; at++) {
     const word = inCapitals(options[at]!);
     if (word === 'GET') get = true;
+    else if (word === 'LEASE') lease = [word];
     else if (word === 'KEEPTTL') time = [word];
     else if (TIMES.has(word)) time = normalizedTime([word, options[++at]!]);
     else condition.splice(0, condition.length, word);
     if (word === 'IFEQ' || word === 'IFNE' || word === 'IFREV') condition.push(options[++at]!);
   }
-  return [...condition, ...(get ? ['GET'] : []), ...time];
+  return [...condition, ...(get ? ['GET'] : []), ...time, ...lease];
 }
 
 const TIMES: ReadonlySet<string> = new Set(['EX', 'PX', 'EXAT', 'PXAT']);

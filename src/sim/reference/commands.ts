@@ -268,7 +268,7 @@ export function keysWithNewExpiry(words: readonly string[]): readonly string[] {
 }
 
 /** Executes SET key value [NX | XX | IFEQ value | IFNE value | IFREV revision] [GET] [EX seconds | PX ms
- *  | EXAT seconds | PXAT ms | KEEPTTL] */
+ *  | EXAT seconds | PXAT ms | KEEPTTL] [LEASE] */
 function set(store: Store, key: string, value: string, options: readonly string[]): ReplyText {
   const before = store.get(key);
   let allowed = true;
@@ -305,6 +305,8 @@ function set(store: Store, key: string, value: string, options: readonly string[
       case 'IFREV':
         at++;
         allowed = store.revisionOf(key) === Number(options[at]);
+        break;
+      case 'LEASE':
         break;
       case 'KEEPTTL':
         expiresAtMs = store.expiry(key);

@@ -138,7 +138,7 @@ describe('completion', () => {
       ['INCRBY k', ' increment'],
       ['SETRANGE k 0 v', ''],
       ['GETEX k ', '[EX seconds | PX ms | EXAT seconds | PXAT ms | PERSIST]'],
-      ['SET k v NX ', '[GET] [EX seconds | PX ms | EXAT seconds | PXAT ms | KEEPTTL]'],
+      ['SET k v NX ', '[GET] [EX seconds | PX ms | EXAT seconds | PXAT ms | KEEPTTL] [LEASE]'],
       ['DEL a b ', '[key ...]'],
       ['cluster keyslot ', 'key'],
       ['nonsense ', ''],

@@ -221,6 +221,8 @@ describe('a held key', () => {
       await db.map('').hold('a', 1, { ttl: '1s' }),
       await db.map('').hold('b', 1, { ttl: '1s' }),
     ];
+    // This also fills the part of the margin that leases may use.
+    for (const key of ['x', 'y', 'z']) await db.call('SETRANGE', key, 3_000_000, 'x');
     await db.call('CONFIG', 'SET', 'maxmemory', 1);
     await db.delete('b');
     await assert.rejects(me.set('x'.repeat(1000)), /OOM/);

@@ -27,6 +27,12 @@ describe('the old data that a running snapshot holds', () => {
     ['DEL', `DEL ${keys}`, 1000],
     ['DEL of a large collection', 'DEL list', 1000],
     ['LTRIM', 'LTRIM list 0 0', 1000],
+    [
+      'overwrites of elements',
+      `EVAL "for i=0,19 do redis.call('LSET','list',i,ARGV[1]) end" 0 ${VALUE}`,
+      1000,
+    ],
+    ['a replaced collection', 'SORT list ALPHA STORE list', 1000],
     ['FLUSHALL', 'FLUSHALL', 1000],
     ['overwrites', `MSET ${words(KEYS, (at) => `k${at} short`)}`, 1000],
     ['edits that keep the size', forAllKeys("'SETRANGE','k'..i,0,'x'"), 1000],
@@ -38,11 +44,11 @@ describe('the old data that a running snapshot holds', () => {
       const machine = filled();
       const snapshot = machine.beginSnapshot();
       const headerBytes = snapshot.bufferedBytes;
-      assert.equal(snapshot.fitsInto(ROOM_BYTES), true);
+      assert.equal(snapshot.limitCopies(ROOM_BYTES), true);
       assert.notEqual(machine.apply(nextEntry(machine, line, { timeMs })).kind, 'error');
       const copiedBytes = snapshot.bufferedBytes - headerBytes;
       assert.ok(copiedBytes < ROOM_BYTES + VALUE.length + 100, `${copiedBytes} bytes are copied`);
-      assert.equal(snapshot.fitsInto(ROOM_BYTES), false);
+      assert.equal(snapshot.limitCopies(ROOM_BYTES) && snapshot.retainedBytes <= ROOM_BYTES, false);
       snapshot.end();
       assert.equal(restoreMachine(takeAll(machine.beginSnapshot())).hash(), machine.hash());
     });
@@ -51,9 +57,9 @@ describe('the old data that a running snapshot holds', () => {
   it('never completes a stream that has missed a key, even if room returns', () => {
     const machine = filled();
     const snapshot = machine.beginSnapshot();
-    snapshot.fitsInto(ROOM_BYTES);
+    snapshot.limitCopies(ROOM_BYTES);
     applyLines(machine, `DEL ${keys}`);
-    assert.equal(snapshot.fitsInto(Number.POSITIVE_INFINITY), false);
+    assert.equal(snapshot.limitCopies(Number.POSITIVE_INFINITY), false);
     assert.throws(() => takeAll(snapshot), /missed a key/);
   });
 
@@ -63,7 +69,7 @@ describe('the old data that a running snapshot holds', () => {
     const snapshot = machine.beginSnapshot();
     const pieces: Uint8Array[] = [];
     for (let at = KEYS - 1; at >= 0; at--) {
-      assert.equal(snapshot.fitsInto(ROOM_BYTES), true);
+      assert.equal(snapshot.limitCopies(ROOM_BYTES), true);
       applyLines(machine, `SET k${at} ${VALUE}`);
       while (snapshot.bufferedBytes > 0)
         pieces.push(snapshot.next(Math.min(1000, snapshot.bufferedBytes))!.slice());

@@ -84,7 +84,7 @@ test('a cluster that is filled until it refuses survives a restart, and takes wr
   assert.ok(stored.length * VALUE.length > LIMIT_BYTES / 2, `only ${stored.length} values fit`);
   assert.match(
     (await dkvsStatus(cluster)).err,
-    /The memory of n\d is (almost )?full: it uses \d+ MB of 512 MB/,
+    /The memory of n\d is full: with a limit of 512 MB, its data takes \d+ MB of \d+ MB/,
   );
   await cluster.client.command(['LMOVE', 'jobs', 'running', 'LEFT', 'RIGHT']);
   // A backup makes the leader write a snapshot.

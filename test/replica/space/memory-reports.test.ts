@@ -3,13 +3,13 @@ import { test } from 'node:test';
 import { nodeId } from '../../../src/base/ids.ts';
 import { problemsOf } from '../../../src/protocol/problems.ts';
 import type { Raft } from '../../../src/raft/raft.ts';
+import { MemoryBudget } from '../../../src/replica/space/memory-budget.ts';
 import { MemoryLimit } from '../../../src/replica/space/memory-limit.ts';
-import { MemoryRoom } from '../../../src/replica/space/memory-room.ts';
 
 const MIB = 2 ** 20;
 
 test("a node doesn't blame other programs for the pages of its deleted data", () => {
-  const machine = { dataBytes: 150 * MIB, snapshotBytes: 0 };
+  const machine = { dataBytes: 150 * MIB, memoryBytes: 150 * MIB, gapBytes: 0, snapshotBytes: 0 };
   const memory = {
     limitBytes: () => 300 * MIB,
     residentBytes: () => 250 * MIB,
@@ -17,8 +17,9 @@ test("a node doesn't blame other programs for the pages of its deleted data", ()
     availableBytes: () => 50 * MIB,
     collectGarbage() {},
   };
-  const room = new MemoryRoom(memory, machine, { now: () => 0 });
+  const room = new MemoryBudget(memory, machine, { now: () => 0 });
   machine.dataBytes -= 100 * MIB;
+  machine.memoryBytes -= 100 * MIB;
   room.run(1000);
   const { availableBytes, limitBytes, usedBytes } = room.facts!;
   assert.deepEqual(problemsOf({ name: 'n1', memory: room.facts, ...machine }), []);
@@ -33,6 +34,7 @@ test("a leader doesn't count on the memory of a member that has never answered i
   const status = { id: 1, membership, log: { clusterLevel: 11 }, quorum: { reached } };
   const limit = new MemoryLimit({ status } as unknown as Raft, {
     dataBytesMax: 500,
+    density: 1,
     limitBytes: 700,
   });
   limit.heard(small, 100, 5000);

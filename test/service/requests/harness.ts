@@ -134,6 +134,7 @@ export class RequestHarness {
       machine,
       view,
       turns: { soon() {} },
+      memory: { clientsBytesMax: Number.POSITIVE_INFINITY },
       traces: { nextSampleMs: Number.POSITIVE_INFINITY },
       slowLog: { begin() {}, ran() {} },
     } as unknown as ServiceContext;

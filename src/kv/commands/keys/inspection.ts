@@ -2,7 +2,7 @@ import { parseInt64 } from '../../../base/int64.ts';
 import { bulk, integer, NULL } from '../../../base/reply.ts';
 import { METADATA } from '../../access/user.ts';
 import { ValueType } from '../../collections/value-type.ts';
-import { KEY_OVERHEAD_BYTES } from '../../memory/keyspace.ts';
+import { KEY_OVERHEAD_BYTES } from '../../memory/key-overhead.ts';
 import { keyError } from '../checks.ts';
 import { defineCommand } from '../definition.ts';
 import { onlyKey } from '../encoding.ts';

@@ -119,6 +119,7 @@ function readGroup(state: CommandContext, command: GroupRead, minIdleMs: number 
       ? nextEntries(reader, command, claimsAfterMs)
       : heldEntries(reader, parseId(value)!, countMax);
     if (isNew && entries.length > 0) consumer.activeMs = state.clockMs;
+    if (isNew) state.entry.takings.note(key, -entries.length);
     group.saveConsumer(consumer);
     if (!isNew || entries.length > 0) {
       bytes += found.measure.array(entries.length) + entries.bytes;

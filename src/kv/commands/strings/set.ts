@@ -1,12 +1,20 @@
 import { unreachable } from '../../../base/assert.ts';
 import { byteString, EMPTY_BYTES, readU32, writeU32 } from '../../../base/bytes.ts';
+import { LEVEL_WITH } from '../../../base/feature-level.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
 import { bulk, type ErrorReply, NULL, OK, type Reply } from '../../../base/reply.ts';
 import { type KeyAccess, READ_WRITE, WRITE } from '../../access/user.ts';
 import { ValueType } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';
+import { rulesAt } from '../../earlier/levels.ts';
 import { keyError, valueError } from '../checks.ts';
-import { defineAlias, defineCommand, type SetExpiring, type SetFields } from '../definition.ts';
+import {
+  defineAlias,
+  defineCommand,
+  defineOperation,
+  type SetExpiring,
+  type SetFields,
+} from '../definition.ts';
 import {
   CONDITIONS,
   type Comparison,
@@ -121,7 +129,7 @@ export const set = defineCommand({
   name: 'set',
   syntax:
     'SET key value [NX | XX | IFEQ value | IFNE value | IFDEQ digest | IFDNE digest | ' +
-    'IFREV revision] [GET] [EX seconds | PX ms | EXAT seconds | PXAT ms | KEEPTTL]',
+    'IFREV revision] [GET] [EX seconds | PX ms | EXAT seconds | PXAT ms | KEEPTTL] [LEASE]',
   summary: 'Sets the value of a key, optionally only if a condition holds.',
   examples: [
     'set greeting hello',
@@ -136,6 +144,7 @@ export const set = defineCommand({
     'IFREV: only if the key still has this revision, which GETREV returns.',
     "If the condition doesn't hold, nothing changes, and the reply is null instead of OK.",
     'GET: returns the old value, whether or not the condition holds.',
+    'LEASE, which Redis lacks: marks a lock, which may exceed `maxmemory` a little. It needs a TTL.',
   ],
   exits: [SET_EXIT],
   access: accessOfSet,
@@ -151,7 +160,7 @@ export const set = defineCommand({
     const wrong = keyError(key, limits) ?? valueError('value', value, limits);
     if (wrong !== null) return wrong;
     if (args.length === 3) return commandOf(key, value, 'none', EMPTY_BYTES, false);
-    const options = parseOptions(args);
+    const options = parseOptions(args, limits);
     if (options === null) return syntaxError;
     const { condition, operand, get } = options;
     const time = options.expiry.result(NEVER);
@@ -160,6 +169,12 @@ export const set = defineCommand({
       ? parseComparand(condition, operand, limits)
       : EMPTY_BYTES;
     if ('kind' in comparand) return comparand;
+    if (options.isLease) {
+      const isValid = time !== NEVER && time.expiry !== 'keep';
+      return isValid
+        ? { kind: 'setlease', condition, get, ...time, key, value, comparand }
+        : syntaxError;
+    }
     if (time === NEVER && condition !== 'ifrev')
       return commandOf(key, value, condition, comparand, get);
     return { kind: 'setex', condition, get, ...time, key, value, comparand };
@@ -221,6 +236,20 @@ export const setex = defineCommand({
   }),
   parse: (args, limits) => parseSetex('setex', EX, args, limits),
   apply: (state, command) => applySet(state, command, command),
+});
+
+/** SET … LEASE, which may use a part of the margin above `maxmemory` (memory-margin.ts). */
+export const setLease = defineOperation({
+  name: 'setlease',
+  examples: ['set lock me NX PX 10000 LEASE'],
+  featureLevel: LEVEL_WITH.leaseWrites,
+  needsMemory: true,
+  opcode: 57,
+  encoding: setex.encoding,
+  apply(state, command) {
+    state.entry.noteLease();
+    return applySet(state, command, command);
+  },
 });
 
 export const psetex = defineAlias(setex, {
@@ -306,6 +335,7 @@ interface SetOptions {
   operand: Uint8Array;
   expiry: ExpiryOptions;
   get: boolean;
+  isLease: boolean;
 }
 
 /**
@@ -313,9 +343,15 @@ interface SetOptions {
  * an expiry may be repeated.
  * @returns null for a syntax error
  */
-function parseOptions(args: readonly Uint8Array[]): SetOptions | null {
+function parseOptions(args: readonly Uint8Array[], limits: CommandLimits): SetOptions | null {
   const expiry = new ExpiryOptions('set', 'keepttl');
-  const options: SetOptions = { condition: 'none', operand: EMPTY_BYTES, expiry, get: false };
+  const options: SetOptions = {
+    condition: 'none',
+    operand: EMPTY_BYTES,
+    expiry,
+    get: false,
+    isLease: false,
+  };
   for (let i = 3; i < args.length; i++) {
     const word = args[i]!;
     const operand = args[i + 1];
@@ -328,6 +364,8 @@ function parseOptions(args: readonly Uint8Array[]): SetOptions | null {
     } else if (existence !== null) {
       if (options.condition !== 'none' && options.condition !== existence) return null;
       options.condition = existence;
+    } else if (isWord(word, 'lease') && rulesAt(limits.level).leaseWrites) {
+      options.isLease = true;
     } else {
       const comparison = isWord(word, 'ifrev') ? 'ifrev' : comparisonOf(word);
       if (comparison === undefined || options.condition !== 'none') return null;

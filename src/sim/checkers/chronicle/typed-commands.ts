@@ -15,6 +15,7 @@ const MODELLED: ReadonlySet<Command['kind']> = new Set([
   'strlen',
   'set',
   'setex',
+  'setlease',
   'mset',
   'incrby',
   'getdel',

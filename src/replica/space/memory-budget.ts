@@ -1,0 +1,137 @@
+import { roundedCeiling } from '../../base/command-time.ts';
+import type { StateView } from '../../kv/state-view.ts';
+import type { Clock } from '../../platform/clock.ts';
+import type { Memory } from '../../platform/memory.ts';
+import type { MemoryFacts } from '../../protocol/status.ts';
+import { ResidentWatch, STEP_SHARE } from './resident-watch.ts';
+
+// All shares are fractions of the memory limit.
+
+/** The data may take this share, less the memory of a process without data, but at least the second. */
+const DATA_SHARE = 3 / 4;
+export const DATA_SHARE_MIN = 1 / 8;
+const EMPTY_PROCESS_BYTES = 48 * 2 ** 20;
+/** The parts of the reserve for the buffers of clients, and for the old data that a snapshot holds. */
+const CLIENTS_SHARE = 1 / 8;
+const OLD_DATA_SHARE = 1 / 32;
+
+/** How much memory the data may take on a node with this limit. */
+export const dataBudgetOf = (limitBytes: number): number =>
+  Math.floor(Math.max(DATA_SHARE_MIN * limitBytes, DATA_SHARE * limitBytes - EMPTY_PROCESS_BYTES));
+
+type Machine = Pick<StateView, 'dataBytes' | 'gapBytes' | 'memoryBytes' | 'snapshotBytes'>;
+
+/**
+ * Divides the memory of a node (docs/internals/memory.md). The data has a fixed budget, and its use is
+ * estimated from the data alone. The rest is a reserve for clients, snapshots and garbage, which may also
+ * use the part of the budget that the data doesn't.
+ *
+ * The estimate can't see that the allocator fragments. So there is one backstop: if growing data makes a
+ * critical resident size rise further, the budget falls to what the data takes then.
+ *
+ * Without a limit, all amounts are Infinity.
+ */
+export class MemoryBudget {
+  /** How much memory the node may use. */
+  limitBytes = Number.POSITIVE_INFINITY;
+  /** How much of it the data may take. */
+  budgetBytes = Number.POSITIVE_INFINITY;
+  /** The part of that budget that neither the data nor its gaps take. */
+  spareBytes = Number.POSITIVE_INFINITY;
+  /** The largest size of the data that fits, as `maxmemory` counts it. The node reports it to the leader
+   *  (memory-limit.ts). */
+  dataBytesMax = Number.POSITIVE_INFINITY;
+  private readonly memory: Memory | null;
+  private readonly watch: ResidentWatch | null;
+  private readonly machine: Machine;
+  /** The backstop's limit on the budget. It lasts while the resident size is critical. */
+  private backstopBytes = Number.POSITIVE_INFINITY;
+  /** The least that the data has taken since the resident size last rose, or wasn't critical. */
+  private usedBytesMin = Number.POSITIVE_INFINITY;
+
+  /** @param memory null if the node has no process of its own */
+  constructor(memory: Memory | null, machine: Machine, clock: Pick<Clock, 'now'>) {
+    this.memory = memory;
+    this.watch = memory === null ? null : new ResidentWatch(memory, clock);
+    this.machine = machine;
+    this.run(clock.now());
+  }
+
+  /** Measures if it is time to. It needs no timer, because even an idle node takes turns for its disk. */
+  run(nowMs: number): void {
+    const { watch } = this;
+    if (watch === null || nowMs < watch.dueMs) return;
+    const isRising = watch.measure(nowMs);
+    const { dataBytes, gapBytes, memoryBytes } = this.machine;
+    this.limitBytes = watch.limitBytes;
+    this.updateBackstop(isRising, memoryBytes);
+    this.budgetBytes = Math.min(dataBudgetOf(this.limitBytes), this.backstopBytes);
+    const leftBytes = this.budgetBytes - memoryBytes;
+    this.spareBytes = Math.max(0, leftBytes - gapBytes);
+    // An excess isn't converted, so that the margin above the limit is one of memory, whatever the data.
+    const growthBytes = leftBytes > 0 ? leftBytes * this.density : leftBytes;
+    this.dataBytesMax = Math.max(0, Math.floor(dataBytes + growthBytes));
+  }
+
+  private updateBackstop(isRising: boolean, usedBytes: number): void {
+    const { isCritical } = this.watch!;
+    // If the data has grown by much less than the process, the load has caused the rise.
+    const hasGrown = usedBytes - this.usedBytesMin > (STEP_SHARE / 8) * this.limitBytes;
+    if (!isCritical) this.backstopBytes = Number.POSITIVE_INFINITY;
+    else if (isRising && hasGrown) this.backstopBytes = Math.min(this.backstopBytes, usedBytes);
+    if (!isCritical || isRising || usedBytes < this.usedBytesMin) this.usedBytesMin = usedBytes;
+  }
+
+  /** The size of the data for each byte of its memory; at most 1. */
+  get density(): number {
+    const { dataBytes, memoryBytes } = this.machine;
+    return dataBytes < memoryBytes ? dataBytes / memoryBytes : 1;
+  }
+
+  /** The memory for the requests and replies of all clients. */
+  get clientsBytesMax(): number {
+    return CLIENTS_SHARE * this.limitBytes + this.spareBytes;
+  }
+
+  /** The memory that a snapshot may hold for deleted and overwritten data, besides `spareBytes`. */
+  get oldDataBytesMax(): number {
+    return OLD_DATA_SHARE * this.limitBytes;
+  }
+
+  /** See `ResidentWatch.headroomBytes`. */
+  get headroomBytes(): number {
+    return this.watch?.headroomBytes ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Null if there is no limit. */
+  get facts(): MemoryFacts | null {
+    const { budgetBytes, limitBytes, machine, memory } = this;
+    if (memory === null || limitBytes === Number.POSITIVE_INFINITY) return null;
+    const { residentBytes } = this.watch!;
+    const usedBytes = Math.min(residentBytes, machine.memoryBytes + EMPTY_PROCESS_BYTES);
+    const availableBytes = memory.availableBytes() + residentBytes - usedBytes;
+    return {
+      limitBytes,
+      usedBytes,
+      dataLimitBytes: budgetBytes,
+      dataUsedBytes: machine.memoryBytes,
+      fragmented: budgetBytes < dataBudgetOf(limitBytes),
+      growthBytes: Math.max(0, roundedCeiling(this.dataBytesMax) - machine.dataBytes),
+      availableBytes: Number.isFinite(availableBytes) ? Math.max(0, availableBytes) : null,
+    };
+  }
+
+  /** Whether the state of a snapshot of this length fits beside the present one. */
+  holdsSecondState(snapshotBytes: number): boolean {
+    const { machine } = this;
+    // Dropping so little wouldn't help.
+    if (machine.memoryBytes < this.oldDataBytesMax) return true;
+    const factor = Math.max(1, machine.memoryBytes / machine.snapshotBytes);
+    return factor * snapshotBytes <= this.spareBytes;
+  }
+
+  /** Frees a state that was just dropped or replaced. */
+  stateDropped(): void {
+    if (this.limitBytes !== Number.POSITIVE_INFINITY) this.watch?.collect();
+  }
+}

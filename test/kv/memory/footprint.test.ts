@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import type { Clock } from '../../../src/platform/clock.ts';
+import { MemoryWalk } from '../../../src/replica/checks/memory-walk.ts';
+import { applyLines, nextEntry, words } from '../entry-lines.ts';
+import { machineOfLevel, restoreMachine, takeAll } from '../snapshots.ts';
+
+const VALUE = 'v'.repeat(3000);
+const FILL_HASH = `HSET hash ${words(100, (at) => `f${at} ${VALUE}`)}`;
+
+test('the memory of the data counts copies in full, and is the same after an undo and a restart', () => {
+  const machine = machineOfLevel(FEATURE_LEVEL);
+  applyLines(machine, FILL_HASH);
+  const hashBytes = machine.memoryBytes;
+  applyLines(machine, 'COPY hash copy');
+  assert.equal(machine.memoryBytes, 2 * hashBytes);
+  applyLines(
+    machine,
+    `ZADD z 1 ${VALUE}`,
+    `RPUSH l ${VALUE}`,
+    `XADD x 1 f ${VALUE}`,
+    'SET s v PX 9',
+  );
+  const { memoryBytes } = machine;
+  const failing = "redis.call('HDEL','hash','f1') redis.call('DEL','z') error('no')";
+  assert.equal(machine.apply(nextEntry(machine, `EVAL "${failing}" 0`)).kind, 'error');
+  assert.equal(machine.memoryBytes, memoryBytes);
+  assert.equal(restoreMachine(takeAll(machine.beginSnapshot())).memoryBytes, memoryBytes);
+  applyLines(machine, 'DEL hash copy z l x s');
+  assert.equal(machine.memoryBytes, 0);
+});
+
+test('a node that is short of memory closes gaps that the usual compaction leaves', () => {
+  const machine = machineOfLevel(FEATURE_LEVEL);
+  for (let at = 0; at < 1000; at++) applyLines(machine, `SETRANGE k${at} 10000 x`);
+  applyLines(machine, `DEL ${words(200, (at) => `k${5 * at}`)}`);
+  while (machine.arrange(1000));
+  assert.ok(machine.gapBytes > machine.memoryBytes / 5);
+  while (machine.closeGaps(1000));
+  assert.ok(machine.gapBytes < machine.memoryBytes / 20);
+});
+
+test('the memory check skips a collection whose old version takes too much, and then proves nothing', () => {
+  for (const [bytesMax, isProven] of [
+    [1_000_000, true],
+    [100_000, false],
+  ] as const) {
+    const machine = machineOfLevel(FEATURE_LEVEL);
+    const walk = new MemoryWalk(machine, { now: () => 0 } as Clock);
+    applyLines(machine, FILL_HASH);
+    const { lastApplied } = machine;
+    walk.begin();
+    walk.run(0);
+    applyLines(machine, FILL_HASH);
+    walk.limitOldData(bytesMax);
+    while (walk.nextDeadlineMs < Number.POSITIVE_INFINITY) walk.run(walk.nextDeadlineMs);
+    assert.deepEqual([walk.difference, walk.intactAt === lastApplied], [0, isProven]);
+  }
+});

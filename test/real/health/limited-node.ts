@@ -1,0 +1,115 @@
+import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
+import type { TestContext } from 'node:test';
+import { UnknownOutcomeError } from '../../../src/client/errors.ts';
+import { figureIn } from '../../../src/host/memory-limit.ts';
+import { amount } from '../../amount.ts';
+import { Cluster } from '../cluster.ts';
+import { DKVS } from '../program.ts';
+import { statusOf } from './reports.ts';
+
+export const MIB = 2 ** 20;
+export const LIMIT_BYTES = amount('DKVS_MEMORY_MIB', 512) * MIB;
+const NAME = 'n1';
+
+export type Words = readonly string[];
+
+/** A busy machine may take seconds to apply a command. A single node still applies it. */
+function ignoreLate(error: unknown): void {
+  if (!(error instanceof UnknownOutcomeError)) throw error;
+}
+
+/** One real node with `--memory-limit`. Nothing enforces that limit, so the test can see by how much the
+ *  node exceeds it. */
+export class LimitedNode {
+  private readonly cluster: Cluster;
+  private readonly t: TestContext;
+
+  static async start(t: TestContext): Promise<LimitedNode> {
+    const flags = () => [`--memory-limit=${LIMIT_BYTES}`];
+    const cluster = await Cluster.start({ size: 1, program: () => DKVS, flags });
+    t.after(() => cluster.close());
+    return new LimitedNode(cluster, t);
+  }
+
+  private constructor(cluster: Cluster, t: TestContext) {
+    this.cluster = cluster;
+    this.t = t;
+  }
+
+  status(): ReturnType<typeof statusOf> {
+    return statusOf(this.cluster, NAME);
+  }
+
+  async ask(...words: string[]): Promise<string> {
+    return (await this.cluster.ask(NAME, ...words)).text;
+  }
+
+  /**
+   * Sends numbered commands over several connections, until `command` returns null or each has got OOM.
+   * @returns how many were applied
+   */
+  async send(clients: number, command: (i: number) => Words | null): Promise<number> {
+    const { cluster } = this;
+    let [next, applied] = [0, 0];
+    const run = async () => {
+      const client = cluster.connect();
+      try {
+        for (let words = command(next++); words !== null; words = command(next++)) {
+          await client.command(words).catch(ignoreLate);
+          if (applied++ % 64 === 0) this.assertHealthy();
+        }
+      } catch (error) {
+        if (!(error as Error).message.startsWith('OOM ')) throw error;
+      } finally {
+        client.close();
+      }
+    };
+    await Promise.all(Array.from({ length: clients }, run));
+    this.assertHealthy();
+    return applied;
+  }
+
+  /** Like `send`, for this many commands, of which none may be refused. */
+  async sendAll(clients: number, count: number, command: (i: number) => Words): Promise<void> {
+    const applied = await this.send(clients, (i) => (i < count ? command(i) : null));
+    assert.equal(applied, Math.ceil(count), 'a write was refused');
+  }
+
+  /** Sends commands until the node has written the snapshot for a backup. */
+  async sendDuringSnapshot(clients: number, command: (i: number) => Words | null): Promise<void> {
+    const client = this.cluster.connect();
+    let isOver = false;
+    const backup = client.commandTo(this.cluster.address(NAME), ['BACKUP', 'BEGIN']).finally(() => {
+      isOver = true;
+      client.close();
+    });
+    await Promise.all([backup, this.send(clients, (i) => (isOver ? null : command(i)))]);
+  }
+
+  async restart(): Promise<void> {
+    const { cluster } = this;
+    const keys = await cluster.client.command(['DBSIZE']);
+    this.report('before a restart');
+    await cluster.killAll();
+    await cluster.startAll();
+    assert.deepEqual(await cluster.client.command(['DBSIZE']), keys);
+    this.report('after it');
+  }
+
+  report(when: string): void {
+    this.t.diagnostic(`peak ${when}: ${Math.round(this.peakBytes / MIB)} MiB`);
+    this.assertHealthy();
+  }
+
+  private get peakBytes(): number {
+    const status = readFileSync(`/proc/${this.cluster.pid(NAME)}/status`, 'latin1');
+    return 1024 * (figureIn(status, 'VmHWM:')! - figureIn(status, 'RssFile:')!);
+  }
+
+  private assertHealthy(): void {
+    const { peakBytes } = this;
+    assert.ok(peakBytes < LIMIT_BYTES, `the node has used ${Math.round(peakBytes / MIB)} MiB`);
+    assert.equal(this.cluster.log(NAME).match(/snapshot-postponed|client-memory/)?.[0], undefined);
+  }
+}

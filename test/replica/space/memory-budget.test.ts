@@ -1,0 +1,160 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { nodeId } from '../../../src/base/ids.ts';
+import { problemsOf } from '../../../src/protocol/problems.ts';
+import type { Raft } from '../../../src/raft/raft.ts';
+import { MemoryBudget } from '../../../src/replica/space/memory-budget.ts';
+import { MemoryLimit } from '../../../src/replica/space/memory-limit.ts';
+
+const MIB = 2 ** 20;
+
+/** A process of 48 MiB without data, with a limit of 1,200. The test changes its memory, in MiB. */
+class Process {
+  dataBytes = 0;
+  memoryBytes = 0;
+  gapBytes = 0;
+  resident = 48;
+  garbage = 0;
+  private nowMs = 0;
+  readonly budget = new MemoryBudget(
+    {
+      limitBytes: () => 1200 * MIB,
+      residentBytes: () => (this.resident + this.garbage) * MIB,
+      allocatedBytes: () => this.memoryBytes + this.garbage * MIB,
+      availableBytes: () => Number.POSITIVE_INFINITY,
+      collectGarbage: () => {
+        this.garbage = 0;
+      },
+    },
+    this,
+    { now: () => this.nowMs },
+  );
+
+  get snapshotBytes(): number {
+    return this.dataBytes;
+  }
+
+  get problems(): string[] {
+    const facts = { name: 'n1', memory: this.budget.facts, dataBytes: this.dataBytes };
+    return problemsOf(facts).map(({ code }) => code);
+  }
+
+  change(data: number, estimated: number, resident: number): void {
+    this.dataBytes += data * MIB;
+    this.memoryBytes += estimated * MIB;
+    this.resident += resident;
+    this.nowMs += 100;
+    this.budget.run(this.nowMs);
+  }
+
+  /** Adds data while the budget allows it. @returns how much */
+  fill(estimatedPerByte: number, residentPerByte: number): number {
+    const before = this.dataBytes;
+    while (this.dataBytes < this.budget.dataBytesMax)
+      this.change(1, estimatedPerByte, residentPerByte);
+    return (this.dataBytes - before) / MIB;
+  }
+}
+
+describe('the budget of the data', () => {
+  it('ends at three quarters of the limit, whatever a byte of data takes', () => {
+    for (const factor of [1, 2, 4]) {
+      const process = new Process();
+      process.fill(factor, factor);
+      assert.deepEqual([process.resident, process.problems], [900, ['memory-full']]);
+    }
+  });
+
+  it('is reported as full as soon as the rounded limit in an entry refuses writes', () => {
+    const process = new Process();
+    process.change(800.1, 851.5, 851);
+    assert.deepEqual(process.problems, ['memory-full']);
+  });
+
+  it('returns with deletes, whether the process keeps the pages or gives them back', () => {
+    for (const resident of [0, 1]) {
+      const process = new Process();
+      process.fill(1, 1);
+      process.change(-50, -50, -50 * resident);
+      assert.equal(process.fill(1, resident), 50);
+    }
+  });
+
+  it("ends before the limit if the process can't reuse the pages, and returns with more deletes", () => {
+    const process = new Process();
+    process.fill(1, 1);
+    process.change(-600, -600, 0);
+    process.fill(1, 1);
+    assert.ok(process.resident > 1150 && process.resident < 1165);
+    assert.deepEqual(process.problems, ['memory-full', 'memory-fragmented']);
+    process.change(-200, -200, 0);
+    assert.equal(process.fill(1, 0), 200);
+    process.change(0, 0, -100);
+    assert.deepEqual(process.problems, []);
+  });
+
+  it('is not lost to a peak that had nothing to do with the data', () => {
+    const process = new Process();
+    process.change(0, 0, 1120);
+    assert.equal(process.fill(1, 0), 852);
+  });
+
+  it('is kept free of garbage only near the limit', () => {
+    const process = new Process();
+    process.garbage = 100;
+    process.change(700, 700, 700);
+    assert.equal(process.garbage, 100);
+    process.change(100, 100, 100);
+    assert.equal(process.garbage, 0);
+  });
+
+  it('holds a second state if both fit into it', () => {
+    const process = new Process();
+    assert.equal(process.budget.holdsSecondState(900 * MIB), true);
+    process.change(126, 252, 252);
+    assert.equal(process.budget.holdsSecondState(300 * MIB), true);
+    assert.equal(process.budget.holdsSecondState(301 * MIB), false);
+  });
+});
+
+describe("the limit in a leader's entries", () => {
+  const [second, third] = [nodeId(2), nodeId(3)];
+  function leader(clusterLevel: number): MemoryLimit {
+    const reached = (own: number, read: (peer: number) => number) =>
+      [own, read(second), read(third)].sort((a, b) => a - b)[1];
+    const membership = { voters: [1, second, third], outgoing: [] };
+    const status = { id: 1, membership, log: { clusterLevel }, quorum: { reached } };
+    return new MemoryLimit({ status } as unknown as Raft, {
+      dataBytesMax: 500,
+      density: 1,
+      limitBytes: 600,
+    });
+  }
+
+  it('is what the fullest voter that answers can hold', () => {
+    const limit = leader(11);
+    limit.heard(second, 520, 0);
+    limit.heard(third, 510, 0);
+    limit.heard(nodeId(4), 400, 0);
+    assert.equal(limit.at(0), 500, 'the leader counts, and a learner does not');
+    limit.heard(third, 380, 100);
+    assert.equal(limit.at(100), 380);
+    limit.heard(second, 520, 2000);
+    assert.equal(limit.at(2000), 500);
+  });
+
+  it('ignores a voter with far less than the majority of those that answer', () => {
+    const limit = leader(11);
+    assert.equal(limit.at(0), 500);
+    limit.heard(second, 100, 0);
+    limit.heard(third, 300, 0);
+    assert.equal(limit.at(100), 300);
+    limit.heard(second, 100, 2000);
+    assert.equal(limit.at(2000), 100);
+    assert.equal(limit.at(4000), 300);
+  });
+
+  it('needs feature level 11', () => {
+    assert.equal(leader(10).at(0), Number.POSITIVE_INFINITY);
+  });
+});
