@@ -14,6 +14,9 @@ const EMPTY_PROCESS_BYTES = 48 * 2 ** 20;
 /** The parts of the reserve for the buffers of clients, and for the old data that a snapshot holds. */
 const CLIENTS_SHARE = 1 / 8;
 const OLD_DATA_SHARE = 1 / 32;
+/** The backstop leaves the data this part of its budget, until the resident size passes LAST_SHARE. */
+const ASSURED_PART = 7 / 8;
+const LAST_SHARE = 23 / 24;
 
 /** How much memory the data may take on a node with this limit. */
 export const dataBudgetOf = (limitBytes: number): number =>
@@ -74,11 +77,13 @@ export class MemoryBudget {
   }
 
   private updateBackstop(isRising: boolean, usedBytes: number): void {
-    const { isCritical } = this.watch!;
+    const { isCritical, limitBytes, residentBytes } = this.watch!;
+    const assuredPart = residentBytes > LAST_SHARE * limitBytes ? 0 : ASSURED_PART;
+    const stopBytes = Math.max(usedBytes, Math.floor(assuredPart * dataBudgetOf(limitBytes)));
     // If the data has grown by much less than the process, the load has caused the rise.
-    const hasGrown = usedBytes - this.usedBytesMin > (STEP_SHARE / 8) * this.limitBytes;
+    const hasGrown = usedBytes - this.usedBytesMin > (STEP_SHARE / 8) * limitBytes;
     if (!isCritical) this.backstopBytes = Number.POSITIVE_INFINITY;
-    else if (isRising && hasGrown) this.backstopBytes = Math.min(this.backstopBytes, usedBytes);
+    else if (isRising && hasGrown) this.backstopBytes = Math.min(this.backstopBytes, stopBytes);
     if (!isCritical || isRising || usedBytes < this.usedBytesMin) this.usedBytesMin = usedBytes;
   }
 

@@ -12,8 +12,8 @@ const GARBAGE_SHARE = 1 / 32;
 const COLLECT_PAUSE_FACTOR = 3;
 /** Garbage and snapshots may fill the memory up to this share. */
 const HEADROOM_SHARE = 11 / 12;
-/** Above this share, the process is close to being killed. It collects at each further step. */
-const CRITICAL_SHARE = 23 / 24;
+/** Above this share, the process has little left for its load. It collects at each further step. */
+const CRITICAL_SHARE = 7 / 8;
 export const STEP_SHARE = 1 / 128;
 /** How often a busy node measures, with less and with more than half of its memory in use. */
 const MEASURE_MS = 100;

@@ -89,8 +89,14 @@ describe('the budget of the data', () => {
     assert.deepEqual(process.problems, ['memory-full', 'memory-fragmented']);
     process.change(-200, -200, 0);
     assert.equal(process.fill(1, 0), 200);
-    process.change(0, 0, -100);
+    process.change(0, 0, -200);
     assert.deepEqual(process.problems, []);
+  });
+
+  it('ends early enough for the load if the data takes more than its estimate', () => {
+    const process = new Process();
+    process.fill(1, 1.25);
+    assert.ok(process.resident > 1050 && process.resident < 1065);
   });
 
   it('is not lost to a peak that had nothing to do with the data', () => {
