@@ -40,7 +40,7 @@ function fullMemory(world: FaultWorld): void {
   const { servers } = world;
   const fullBytes = Math.max(...servers.map(({ memory }) => memory.residentBytes())) + ROOM_BYTES;
   const usedBytes = Math.max(...servers.map(({ machine }) => machine?.memoryBytes ?? 0));
-  // The reserve is a few kilobytes then, so requests wait for each other, and entries for snapshots.
+  // The reserve is a few kilobytes then, so entries wait for snapshots.
   for (const { memory } of servers) memory.limit = (usedBytes + ROOM_BYTES / 2) / DATA_SHARE_MIN;
   const keys: string[] = [];
   let isRefused = false;
