@@ -15,7 +15,7 @@ const ATTEMPTS_TO_BLAME = 2;
 const NO_NOTE: ApplyNote = { index: 0, opcode: 0, attempts: 0 };
 /** Commands that are as quick as those with Redis's flag `fast`. A replay doesn't note them on disk
  *  before it applies them. */
-const QUICK: readonly string[] = ['set', 'setex', 'mset', 'del', 'tick'];
+const QUICK: readonly string[] = ['set', 'setex', 'setlease', 'mset', 'del', 'tick'];
 
 /**
  * Names an entry that ends the process whenever it is applied. Every start replays it, so an operator has

@@ -29,7 +29,7 @@ export function mayShrink(command: Command): boolean {
 }
 
 /** These may be needed for deleting, but not with long arguments. */
-const ONLY_IF_SHORT: readonly Command['kind'][] = ['set', 'setex', 'script|load'];
+const ONLY_IF_SHORT: readonly Command['kind'][] = ['set', 'setex', 'setlease', 'script|load'];
 
 /** How many of a command's `bytes` in the log delete nothing. */
 export function ballastBytes(command: Command, bytes: number): number {

@@ -9,8 +9,10 @@ const REQUESTS_SHARE = 1 / 16;
 /** A request is large if it takes more than one read from its socket. */
 const LARGE_BYTES = 64 * 1024;
 /** An upload has stalled if less than this share of it arrives between two checks. */
-const PROGRESS_SHARE = 1 / 16;
-const CHECK_MS = 250;
+const PROGRESS_SHARE = 1 / 64;
+const CHECK_MS = 100;
+/** An upload that takes longer than that counts less, because it isn't copied while it arrives. */
+const SLOW_WEIGHT = 1 / 8;
 
 type Node = Services<'router'> & { readonly clock: Clock; readonly turns: ClientTurns };
 
@@ -23,8 +25,11 @@ interface Connection {
 }
 
 interface Upload {
-  /** The expected length of the request; 0 once it has stalled. */
+  /** The expected length of the request. */
   bytes: number;
+  /** The part of it that is reserved; 0 once it has stalled. */
+  weight: number;
+  readonly sinceMs: number;
   /** How much the connection had received at the last check. */
   inputBytes: number;
 }
@@ -58,10 +63,11 @@ export class LargeRequests {
   mayRead(connection: Connection, bytes: number): boolean {
     const upload = this.admitted.get(connection);
     if (upload !== undefined) {
-      if (upload.bytes > 0) this.reserve(upload, bytes);
+      this.reserve(upload, bytes, upload.weight);
       return true;
     }
     if (!this.waiting.has(connection) && !this.isLarge(connection, bytes)) return true;
+    if (this.waiting.size === 0 && !this.hasRoom) this.discountSlow();
     const isAdmitted = this.waiting.size === 0 && this.hasRoom;
     if (isAdmitted) this.admit(connection, bytes);
     else {
@@ -73,7 +79,8 @@ export class LargeRequests {
 
   /** Called when the request is complete, or its connection has closed. */
   release(connection: Connection): void {
-    this.reservedBytes -= this.admitted.get(connection)?.bytes ?? 0;
+    const upload = this.admitted.get(connection);
+    if (upload !== undefined) this.reserve(upload, 0, 0);
     this.admitted.delete(connection);
     this.waiting.delete(connection);
   }
@@ -114,13 +121,27 @@ export class LargeRequests {
   }
 
   private admit(connection: Connection, bytes: number): void {
-    this.admitted.set(connection, { bytes, inputBytes: Number.NEGATIVE_INFINITY });
+    const sinceMs = this.node.clock.now();
+    this.admitted.set(connection, {
+      bytes,
+      weight: 1,
+      sinceMs,
+      inputBytes: Number.NEGATIVE_INFINITY,
+    });
     this.reservedBytes += bytes;
   }
 
-  private reserve(upload: Upload, bytes: number): void {
-    this.reservedBytes += bytes - upload.bytes;
+  private reserve(upload: Upload, bytes: number, weight: number): void {
+    this.reservedBytes += weight * bytes - upload.weight * upload.bytes;
     upload.bytes = bytes;
+    upload.weight = weight;
+  }
+
+  private discountSlow(): void {
+    const nowMs = this.node.clock.now();
+    for (const upload of this.admitted.values())
+      if (upload.weight === 1 && upload.sinceMs + CHECK_MS <= nowMs)
+        this.reserve(upload, upload.bytes, SLOW_WEIGHT);
   }
 
   private checkLater(): void {
@@ -133,9 +154,10 @@ export class LargeRequests {
   }
 
   private check(): void {
+    this.discountSlow();
     for (const [{ activity }, upload] of this.admitted) {
       if (activity.inputBytes < upload.inputBytes + PROGRESS_SHARE * upload.bytes)
-        this.reserve(upload, 0);
+        this.reserve(upload, upload.bytes, 0);
       upload.inputBytes = activity.inputBytes;
     }
     if (this.reservedBytes === 0 && this.waiting.size > 0) this.admitOldest();

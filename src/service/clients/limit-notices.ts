@@ -105,7 +105,7 @@ const KINDS: Readonly<Record<string, Kind>> = {
     risesAt: [],
   },
   maxmemory: {
-    text: /command not allowed when used memory > 'maxmemory'/,
+    text: /command not allowed when used memory > (?:'maxmemory'|the memory limit of a node)/,
     advice:
       'Delete keys, or raise the limit: CONFIG SET maxmemory if that is set, otherwise the memory of the nodes',
     risesAt: [],

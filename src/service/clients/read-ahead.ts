@@ -3,9 +3,9 @@ import type { NodeOptions } from '../options.ts';
 import type { ClientConnection } from './client-connection.ts';
 import type { ClientLimits } from './client-limits.ts';
 
-/** The share of `ClientLimits.bytesMax` that the backlog of one client may take. */
+/** The share of `clientsBytesMax` that the backlog of one client may take. */
 const BACKLOG_SHARE = 1 / 4;
-/** No backlog grows while the clients use more than this share of it. */
+/** No backlog grows while the clients use more than this share of `ClientLimits.bytesMax`. */
 const CROWDED_SHARE = 3 / 4;
 /** The most that one read from a socket returns. */
 const READ_BYTES = 64 * 1024;
@@ -44,7 +44,9 @@ export class ReadAhead {
   }
 
   private get bytesMax(): number {
-    return Math.floor(BACKLOG_SHARE * this.memory.bytesMax);
+    const usualBytes = BACKLOG_SHARE * this.options.limits.clientsBytesMax;
+    // All backlogs together may take twice as much.
+    return Math.floor(Math.min(usualBytes, (CROWDED_SHARE / 2) * this.memory.bytesMax));
   }
 
   /** Reserves memory for one more read into a backlog of this length.

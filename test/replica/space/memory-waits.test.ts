@@ -119,6 +119,19 @@ describe('large requests on a node with little memory', () => {
     world.until(() => uploads.every(({ replies }) => replies.length === 1), 100);
   });
 
+  it("don't wait for a few slow uploads", () => {
+    const { world, node, client, limitTo } = start();
+    limitTo(2 * MIB);
+    const uploads = [1, 2, 3].map(() => world.client(node));
+    for (let at = 0; at < 3 * HEAD_BYTES; at += HEAD_BYTES, world.run(100))
+      for (const upload of uploads) upload.raw(request.subarray(at, at + HEAD_BYTES));
+    for (const part of [request.subarray(0, HEAD_BYTES), request.subarray(HEAD_BYTES)]) {
+      client.raw(part);
+      world.run(20);
+    }
+    assert.deepEqual(client.replies.map(show), ['+OK']);
+  });
+
   it('continue when the earlier clients leave', () => {
     const { world, uploads, last } = begin();
     for (const upload of uploads) upload.abandon();
