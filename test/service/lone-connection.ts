@@ -15,7 +15,7 @@ export class LoneConnection {
   isPaused = false;
   readonly connection: ClientConnection;
 
-  constructor(view?: NodeView) {
+  constructor(view = { role: 'leader' } as NodeView) {
     const node = {
       limits: smallLimits,
       fullLimits: smallLimits,
