@@ -51,7 +51,7 @@ describe('dkvs status while members change', () => {
     leader = null;
     const io = new FakeIo();
     assert.equal(await main(['status', '--connect', n1.address], io), 5);
-    assert.match(io.stdout.text, /^n1 .* ok$/m);
+    assert.match(io.stdout.text, /^n1 .* no leader$/m);
     assert.match(io.stdout.text, /^n4 .* no vote yet$/m);
     assert.match(
       io.stderr.text,

@@ -9,7 +9,7 @@ import { FakeIo } from './fake-io.ts';
 
 /** Without `problems`, it is the report of an older node. */
 const report = (name: string, fields: Partial<Status> = {}): MemberReport =>
-  statusIn(`${name}:7001`, new NodeStatus({ name, leader: 'n1', peerPort: 17_001, ...fields }));
+  statusIn(`${name}:7001`, new NodeStatus({ name, peerPort: 17_001, ...fields }));
 
 const healthOf = (reports: readonly MemberReport[]) =>
   statusTable(new FakeIo(), reports)
@@ -20,7 +20,7 @@ test('dkvs status names slow and stalled disks', () => {
   const reports = [
     report('n1', { diskSpeed: 'slow', recentFsyncMs: 700 }),
     report('n2', { diskSpeed: 'stalled', recentFsyncMs: 2000 }),
-    report('n3'),
+    report('n3', { leader: 'n1' }),
   ];
   const [slow, stalled, ...others] = problemHints(reports);
   assert.match(slow!, /^Slow fsync on n1 \(700 ms\)\./);

@@ -40,7 +40,7 @@ export const command: CliCommand = {
     'accept marks the present gaps of an archive as known, so that only new damage fails and alerts.',
     'prune deletes from a copy of an archive the files that merged ones replace, and with --keep those',
     'that only older moments need. It verifies the replacements first.',
-    'copy adds the intact new files of an archive to SITE/CLUSTER-ID, and replaces only corrupt ones there.',
+    'copy adds the intact new files of an archive to SITE/CLUSTER-ID, and replaces only corrupt ones.',
     'These three end like inspect.',
     'With --json, they print one object per line.',
   ],

@@ -126,7 +126,7 @@ function healthOf(report: MemberReport): string {
   // A node that only listens on loopback never gets beyond `joining`, so the cause says more.
   if (phase !== null && phase !== 'running' && problem?.code !== 'loopback-only') return phase;
   if (problem !== undefined) return problemLabel(problem);
-  if (status.leader === null) return 'no leader';
+  if (status.leader === null && role !== 'leader') return 'no leader';
   if (status.behind === true) return 'behind';
   if (report.facts?.current !== false) return 'ok';
   return role === 'leader' ? 'waits for majority' : 'catching up';

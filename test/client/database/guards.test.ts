@@ -93,7 +93,7 @@ describe('guards on elements at a real node', { skip: slow }, () => {
     assert.equal(await runsOf(db, writesMuch, 'HSET large c 2'), 2);
     const writesOften: Read = async (tx) => {
       await tx.in(h).getMany(Array.from({ length: 9000 }, (_, i) => `${i}`));
-      for (let i = 0; i < 9000; i++) tx.increment('often');
+      for (let i = 0; i < 24_000; i++) tx.increment('often');
     };
     assert.equal(await runsOf(db, writesOften, 'HSET large c 3'), 2);
   });

@@ -124,6 +124,8 @@ describe('a job keeps its attempts', { skip: slow }, () => {
     const db = cluster.connect();
     const queue = db.queue('q', { attempts: 1 });
     await queue.add(1);
+    // This also fills the part of the margin that leases may use.
+    for (const key of ['x', 'y', 'z']) await db.call('SETRANGE', key, 3_000_000, 'x');
     await db.call('CONFIG', 'SET', 'maxmemory', 1);
     const problems: Error[] = [];
     queue.work((_, { tx }) => db.withLock('lock', () => tx.increment('done')), {
@@ -133,6 +135,7 @@ describe('a job keeps its attempts', { skip: slow }, () => {
     assert.match(problems[0]!.message, /^OOM/);
     assert.ok(problems.length <= 6);
     await db.call('CONFIG', 'SET', 'maxmemory', 0);
+    await db.call('DEL', 'x', 'y', 'z');
     await cluster.advance('10s');
     assert.deepEqual([await db.get('done'), await allKeys(db)], ['1', ['done']]);
   });

@@ -40,7 +40,8 @@ describe('an election', () => {
   it('waits while the cluster is out of memory', { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     const db = cluster.connect();
-    await db.set('filler', 1);
+    // This also fills the part of the margin that leases may use.
+    for (const key of ['x', 'y', 'z']) await db.call('SETRANGE', key, 3_000_000, 'x');
     await db.command(['CONFIG', 'SET', 'maxmemory', 1]);
     const election = db.elect('chief', {}, () => {});
     await cluster.advance('3s');
