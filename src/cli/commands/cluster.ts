@@ -216,7 +216,7 @@ class LocalCluster {
   private relay: Relay | null = null;
   /** Why nodes have ended, by name. */
   private readonly down: Map<string, string> = new Map();
-  /** The nodes that have ended by themselves. */
+  /** The nodes that have ended by themselves, and weren't started again. */
   private readonly failed: Set<string> = new Set();
   private isStarted = false;
   private isStopping = false;
@@ -246,6 +246,10 @@ class LocalCluster {
         ...(flags ?? []),
       ],
       ...nodes,
+      onPid: (name, pid) => {
+        this.failed.delete(name);
+        nodes?.onPid?.(name, pid);
+      },
       onExit: (name, exit) => this.nodeEnded(name, exit),
       onLogLine: (name, line) => this.logged(name, line),
     });
@@ -448,8 +452,7 @@ class LocalCluster {
     if (!this.isStarted || this.isStopping) return;
     const reason = exit.wanted ? 'killed in the live page' : exitText(exit);
     this.down.set(name, reason);
-    if (exit.wanted) this.failed.delete(name);
-    else this.failed.add(name);
+    if (!exit.wanted) this.failed.add(name);
     this.panel.say(paint(this.io, this.io.stdout, 'red', `${name} has ended: ${reason}`));
   }
 }

@@ -47,6 +47,7 @@ const numbersOf = (client: Program) => linesOf(client).map(Number).filter(Boolea
 
 describe('ordinary Redis programs at the address of dkvs cluster', { skip }, () => {
   let operator: Operator;
+  let cluster: Program;
   let admin: Client;
   let addresses: readonly string[];
   let page: URL;
@@ -58,7 +59,7 @@ describe('ordinary Redis programs at the address of dkvs cluster', { skip }, () 
     addresses = NAMES.map((_, i) => operator.address(i));
     admin = connect(addresses);
     const port = Number(operator.address(0).split(':')[1]);
-    const cluster = operator.type(
+    cluster = operator.type(
       `export DKVS_ELECTION_TIMEOUT=\${DKVS_ELECTION_TIMEOUT:-${STEADY_MS}ms}
       dkvs cluster --port ${port} --http=${port + 5}`,
     );
@@ -93,6 +94,15 @@ describe('ordinary Redis programs at the address of dkvs cluster', { skip }, () 
       headers,
     });
     assert.equal(reply.status, 204);
+  }
+
+  /** Unlike the page's button, this looks like a crash to `dkvs cluster`. */
+  async function killFromOutside(name: string): Promise<void> {
+    const info = await operator.run(
+      `redis-cli -u redis://${addresses[NAMES.indexOf(name)]} INFO server`,
+    );
+    process.kill(Number(/process_id:(\d+)/.exec(info)![1]), 'SIGKILL');
+    await cluster.prints(new RegExp(`${name} has ended: killed by SIGKILL`));
   }
 
   /** Waits for more numbers from each client than can have been on their way. */
@@ -141,7 +151,7 @@ describe('ordinary Redis programs at the address of dkvs cluster', { skip }, () 
         const name = [serving, leading, ...left].find((one) => left.has(one))!;
         left.delete(name);
         const startMs = performance.now();
-        await act(fault, name);
+        await (fault === 'kill' ? killFromOutside(name) : act(fault, name));
         await allGoOn();
         const tookMs = Math.round(performance.now() - startMs);
         t.diagnostic(`${name} ${situation}; ${leading} led, ${serving} served: ${tookMs} ms`);
