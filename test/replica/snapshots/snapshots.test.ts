@@ -5,6 +5,7 @@ import type { Limits } from '../../../src/base/limits.ts';
 import { Raft } from '../../../src/raft/raft.ts';
 import type { ReplicaContext } from '../../../src/replica/replica-context.ts';
 import { SnapshotInstaller } from '../../../src/replica/snapshots/snapshot-installer.ts';
+import { DATA_SHARE_MIN } from '../../../src/replica/space/memory-budget.ts';
 import { slow } from '../../amount.ts';
 import { type Node, type SimClient, show, smallLimits, World } from '../world.ts';
 
@@ -438,11 +439,11 @@ describe('a follower that receives a snapshot', () => {
     skip: slow,
   }, (t) => {
     const { world, follower, other } = farBehind();
-    const { dataBytes } = world.leader!.machine;
+    let limitBytes = (2 * world.leader!.machine.memoryBytes) / DATA_SHARE_MIN;
     // The new state takes half of the memory, long before it counts as the node's data.
     let usedBytes = 0;
     follower.memory = {
-      limitBytes: () => 2 * dataBytes,
+      limitBytes: () => limitBytes,
       residentBytes: () => usedBytes,
       allocatedBytes: () => usedBytes,
       availableBytes: () => Number.POSITIVE_INFINITY,
@@ -454,7 +455,7 @@ describe('a follower that receives a snapshot', () => {
     stallLastStep(t);
     world.until(() => follower.machine.hasDroppedKeys);
     world.run(200);
-    usedBytes = dataBytes;
+    usedBytes = limitBytes / 2;
     const client = world.client(world.leader!);
     const write = () => {
       for (const untilMs = world.scheduler.nowMs + 500; world.scheduler.nowMs < untilMs; ) {
@@ -466,7 +467,7 @@ describe('a follower that receives a snapshot', () => {
     t.mock.restoreAll();
     write();
     agree(world);
-    usedBytes = 2 * dataBytes;
+    limitBytes /= 4;
     world.run(1000);
     assert.match(client.ask('SET', 'b', '1'), /^-OOM/);
   });
@@ -475,8 +476,8 @@ describe('a follower that receives a snapshot', () => {
     skip: slow,
   }, (t) => {
     const { world, follower } = farBehind();
-    const limitBytes = 20 * world.leader!.machine.dataBytes;
-    let usedBytes = 0;
+    let limitBytes = 20 * world.leader!.machine.memoryBytes;
+    let [usedBytes, collections] = [0, 0];
     for (const node of [world.leader!, ...world.followers, follower]) {
       const used = () => (node === follower ? usedBytes : limitBytes * (2 / 3));
       node.memory = {
@@ -484,7 +485,7 @@ describe('a follower that receives a snapshot', () => {
         residentBytes: used,
         allocatedBytes: used,
         availableBytes: () => Number.POSITIVE_INFINITY,
-        collectGarbage() {},
+        collectGarbage: () => void (collections += Number(node === follower)),
       };
       if (node === follower) continue;
       world.kill(node);
@@ -505,14 +506,15 @@ describe('a follower that receives a snapshot', () => {
     world.run(1000);
     const client = world.client(world.leader!);
     assert.equal(client.ask('SET', 'a', '1'), '+OK');
+    collections = 0;
     t.mock.restoreAll();
     agree(world);
     world.run(1000);
+    assert.ok(collections > 0, 'the old state is free');
+    assert.equal(client.ask('SET', 'c', '1'), '+OK', 'the resident size alone refuses nothing');
+    limitBytes /= 4;
+    world.run(1000);
     assert.match(client.ask('SET', 'b', '1'), /^-OOM/);
-    assert.ok(
-      follower.replica!.view.figures.memory!.usedBytes < usedBytes,
-      'the old state is free',
-    );
   });
 
   test('opens no second file for a question that arrived just before the end', {

@@ -106,7 +106,8 @@ export class RequestHarness {
   readonly proposals: Proposals;
   readonly router: Router;
   readonly services: Services<RequestParts>;
-  readonly client = this.newClient();
+  readonly client: RequestingClient & Requester;
+  private readonly follower: string;
   handlers: StreamHandlers | null = null;
   private readonly commands = new Map<Request, string>();
   private readonly events: string[] = [];
@@ -129,6 +130,8 @@ export class RequestHarness {
       network: { connect: (to: Address, handlers: StreamHandlers) => this.dial(to, handlers) },
       ...settings,
     };
+    this.follower = options.follower;
+    this.client = this.newClient();
     const context = {
       options,
       machine,
@@ -153,6 +156,7 @@ export class RequestHarness {
       get requester() {
         return this;
       },
+      follower: this.follower,
       profile: newProfile(),
       capabilities: { redirect: false, forward: false },
       identity: { forEntry: null, refusalTo: () => null },
