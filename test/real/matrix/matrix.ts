@@ -63,7 +63,11 @@ class Run {
   }
 
   /** Lets every part make new attempts. @returns the parts of each row that haven't succeeded */
-  private async unserved(isExpected: Expectation, patienceMs = SERVED_MS.expected) {
+  private async unserved(
+    isExpected: Expectation,
+    patienceMs = SERVED_MS.expected,
+    othersMs = SERVED_MS.otherwise,
+  ) {
     const { site, users } = this;
     const sinceMs = performance.now();
     const isWithin = (ms: number) => performance.now() - sinceMs < ms;
@@ -74,7 +78,7 @@ class Run {
     this.isExpected = isExpected;
     while (
       (isWithin(patienceMs) && hasAny((row, part) => this.isAwaited(row, part))) ||
-      (isWithin(SERVED_MS.otherwise) && hasAny((row, part) => this.isUnserved(row, part)))
+      (isWithin(othersMs) && hasAny((row, part) => this.isUnserved(row, part)))
     ) {
       this.publish();
       await sleep(2 * TICK_MS);
@@ -95,9 +99,14 @@ class Run {
   /** Makes n1 lead, and starts all clients anew, so that no fault inherits from the one before. */
   private async prepare(): Promise<void> {
     const { site, users } = this;
+    const isFirst = users.size === 0;
     await this.closeUsers();
     await site.returnToN1();
-    for (const row of this.rows) users.set(row, startUser(row, site));
+    for (const row of this.rows) {
+      users.set(row, startUser(row, site));
+      // New nodes are slow. Beside twenty starting programs, they can miss an election timeout.
+      if (isFirst) await this.unserved((one) => one === row, PATIENCE_MS, 0);
+    }
     for (const [row, parts] of await this.unserved(() => true, PATIENCE_MS)) {
       const user = users.get(row)!;
       const { errors } = await user.account(site.cluster.client, true);
