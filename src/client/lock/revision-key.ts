@@ -116,7 +116,7 @@ export class RevisionKey {
   }
 
   /**
-   * Deletes the key, whoever has it. Unlike `release`, it has no later effect if it is refused.
+   * Deletes the key, even if another client holds it. Unlike `release`, a refusal is final.
    * @param after the writes that it must not overtake
    * @returns whether the key existed
    */
