@@ -50,6 +50,7 @@ function brokenRule(state: RaftState): string | null {
     return 'S20: the latest configuration in the log is in force';
   if (configurations.since > lastIndex) return 'S20: it is in the log';
   if (role === 'candidate' && state.votedFor !== state.id) return 'S2: a candidate has voted';
+  if (role === 'candidate' && !state.mayCampaign) return 'S20: only a voter campaigns';
   return null;
 }
 

@@ -81,6 +81,8 @@ export function handleTimeoutNow(state: RaftState, nowMs: number, request: Timeo
   // A suspect must not campaign. The leader sent this request before this node restarted with a corrupt
   // log.
   if (state.isSuspect) return;
+  // A leader that yields doesn't send its log first, so this node may lack the entry that promotes it.
+  if (!state.mayCampaign) return;
   // The node already campaigns, or its disk is broken and it can't lead (L10).
   if (state.role !== 'follower' || state.isStorageStalled(nowMs)) return;
   // A leader with an older build doesn't know that this node is still loading its data. This node ignores

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts';
+import { isVoter } from '../../raft/membership.ts';
 import { CLUSTER_ID_BYTES } from '../../base/cluster-id.ts';
 import { FEATURE_LEVEL } from '../../base/feature-level.ts';
 import { incarnation, nodeId } from '../../base/ids.ts';
@@ -100,6 +101,17 @@ const STEPS: Readonly<Record<string, Step>> = {
     isPossible: leads,
     take: (cluster, { id }, settings) =>
       cluster.act(id, (raft) => raft.transferLeadership(NOW_MS, nodeId(numberOf(settings, 'to')))),
+  },
+  // nominate 1 to=2: it yields, and asks a voter to campaign, whatever the voter's log lacks.
+  nominate: {
+    isPossible: (node, settings) =>
+      leads(node) && isVoter(node.up.state.membership, nodeId(numberOf(settings, 'to'))),
+    take: (cluster, { id: from }, settings) =>
+      cluster.act(from, (raft) => {
+        const to = nodeId(numberOf(settings, 'to'));
+        raft.yieldLeadership(NOW_MS);
+        raft.state.outbox.send({ kind: 'TimeoutNow', from, to, term: raft.state.currentTerm });
+      }),
   },
   // abandon 1: its transfer times out.
   abandon: {

@@ -99,6 +99,16 @@ export const PROFILES: Readonly<Record<string, Profile>> = {
     },
     { steps: { 'heartbeat 1': 1 } },
   ),
+  // Node 4 is nominated with or without the entry that gives it a vote.
+  nominees: profile(
+    {
+      model: 'nodes=4 members=3 batch=1',
+      opening: [...LED, 'change 1 voters=(1,2,4)'],
+      candidates: { 2: [4] },
+      steps: { 'nominate 1 to=4': 1 },
+    },
+    { steps: { 'restart 4': 1 } },
+  ),
   snapshots: profile(
     {
       opening: [...LED, 'propose 1'],

@@ -38,6 +38,7 @@ const MUST_HAPPEN: Record<string, readonly string[]> = {
   restarts: ['ReadRoundResponse term=1 round=1', 'ReadRound term=2 round=1', '2 commits up to 3'],
   // Entry 3 is the joint configuration, and 4 the final one. Only `five-members` can lose one of them.
   members: ['1 commits up to 4', '1 commits up to 6', '3 becomes leader'],
+  nominees: ['1->4 TimeoutNow', '4 commits up to 5'],
   snapshots: ['3 resets its log to 2/1', 'InstallSnapshot term=2'],
   installs: ['persist 1', '1 resets its log to 2/2', '1 appends 3..3'],
   suspects: ['2 is reinstated in term 1', '2 is reinstated in term 2'],
