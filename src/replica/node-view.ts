@@ -37,6 +37,8 @@ export interface NodeView {
    *  leader. Null if they are enough, or if the number isn't known. */
   readonly reachableMembers: number | null;
   readonly phase: Phase;
+  /** The file whose loss has halted this node; null while it has all its files. */
+  readonly missingFile: string | null;
   /** The node is new, or hasn't yet applied all entries that were known to be committed when it
    *  started. */
   readonly isLoading: boolean;
@@ -137,9 +139,5 @@ export const silenceMaxMs = ({ electionTimeoutMinMs }: RaftTiming): number =>
 export const isSilent = ({ lastHeardMs }: FollowerView): boolean =>
   lastHeardMs === null || lastHeardMs >= SILENT_AFTER_MS;
 
-/**
- * `joining`: the directory is new. The node neither votes nor acknowledges before enough other
- * members have confirmed that its name was never used. `stopping`: the node was told to stop.
- * `closed`: it has closed its connections, and at most waits for its disk.
- */
+/** The state of a node (lifecycle.ts), as STATUS names it. A halted node keeps its last phase. */
 export type Phase = 'joining' | 'running' | 'stopping' | 'closed';

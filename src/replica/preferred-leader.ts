@@ -51,8 +51,8 @@ export class PreferredLeader {
       view.isCurrent &&
       view.storageSpace === 'ok' &&
       room.growthBytes > 0 &&
-      view.figures.diskSpeed.condition === 'ok' &&
-      !view.figures.checks.differing.includes(view.self.name)
+      view.figures.log.diskSpeed.condition === 'ok' &&
+      !view.figures.log.checks.differing.includes(view.self.name)
     );
   }
 

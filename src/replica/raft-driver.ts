@@ -76,7 +76,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   private readonly applier: Applier;
   private readonly promises: PromisedMessages;
   readonly logTime: LogTime;
-  private readonly expiryTicks: ExpiryTicks;
+  readonly expiryTicks: ExpiryTicks;
   private readonly preferred: PreferredLeader;
   private readonly memoryLimit: MemoryLimit;
   readonly checks: StateChecks;
@@ -231,28 +231,10 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   }
 
   tick(nowMs: number): void {
-    if (this.tickDelay.allowsTick(this.raft, nowMs) && this.raft.nextTickMs <= nowMs) {
-      this.raft.tick(nowMs);
-      if (this.raft.status.role === 'leader') this.logTime.tick(nowMs);
-      else this.context.operatorLog.diskSpeed(this.diskSpeed);
-    }
-    this.commits.run(nowMs);
-    this.yielding.run(nowMs);
-    this.snapshots.transfers.run(nowMs);
-    if (this.expiryTicks.nextMs <= nowMs) this.expiryTicks.append(nowMs);
-    if (this.checks.nextDeadlineMs <= nowMs) this.checks.run(nowMs);
-    if (this.diskCheck.nextDeadlineMs <= nowMs) this.diskCheck.run(nowMs);
-  }
-
-  get nextDeadlineMs(): number {
-    const { checks, commits, diskCheck, expiryTicks, raft, snapshots } = this;
-    const checkMs = Math.min(
-      checks.nextDeadlineMs,
-      diskCheck.nextDeadlineMs,
-      commits.nextDeadlineMs,
-      this.yielding.nextDeadlineMs,
-    );
-    return Math.min(raft.nextTickMs, expiryTicks.nextMs, checkMs, snapshots.nextDeadlineMs);
+    if (!this.tickDelay.allowsTick(this.raft, nowMs) || nowMs < this.raft.nextTickMs) return;
+    this.raft.tick(nowMs);
+    if (this.raft.status.role === 'leader') this.logTime.tick(nowMs);
+    else this.context.operatorLog.diskSpeed(this.diskSpeed);
   }
 
   /** Whether the driver has work for a turn of the main loop. */

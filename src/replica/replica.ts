@@ -1,14 +1,12 @@
 import { assert } from '../base/assert.ts';
-import type { LevelHistory } from '../base/feature-level.ts';
 import { type Index, indexPlus, NOBODY, type NodeId } from '../base/ids.ts';
 import { checkLimits } from '../base/limits.ts';
 import type { Loading } from '../base/loading.ts';
-import type { HashKey } from '../kv/memory/half-sip-hash.ts';
+import type { PeriodicList } from '../base/periodic.ts';
 import { StateMachine } from '../kv/state-machine.ts';
 import type { Clock } from '../platform/clock.ts';
-import type { DiskError } from '../platform/disk.ts';
 import type { Address } from '../platform/network.ts';
-import type { Member, Place } from '../raft/configuration.ts';
+import type { Member } from '../raft/configuration.ts';
 import { contradictedBy } from '../raft/contradiction.ts';
 import type { Message } from '../raft/messages.ts';
 import { slowMsOf } from '../raft/timing.ts';
@@ -31,14 +29,16 @@ import {
 } from './failure.ts';
 import { FatalEntries } from './fatal-entries.ts';
 import { FileWatch } from './file-watch.ts';
+import { isActive, isOpen, legalEdges, type NodeState, phaseOf } from './lifecycle.ts';
 import { featureLevelOf, type ReplicaOptions } from './options.ts';
 import { Admission } from './peers/admission.ts';
 import { connectMsOf } from './peers/connect-time.ts';
 import { Joining } from './peers/first-start.ts';
-import { DurableIdentityStore, firstMembersOf } from './peers/identity-store.ts';
+import { DurableIdentityStore } from './peers/identity-store.ts';
 import { DIALED_WITHIN_MS } from './peers/peer-dialer.ts';
 import { Peers } from './peers/peers.ts';
 import { tlsRefusal } from './peers/tls-refusal.ts';
+import { periodicWork } from './periodic-work.ts';
 import { RaftDriver } from './raft-driver.ts';
 import type { ReplicaContext } from './replica-context.ts';
 import { OperatorLog } from './reports/operator-log.ts';
@@ -52,7 +52,6 @@ import { ResidentWatch } from './space/resident-watch.ts';
 import { checkHeap } from './start/heap-size.ts';
 import { openStorage } from './start/open-storage.ts';
 import { buildTooOld, recoveredLevel } from './start/recovered-level.ts';
-import { startConfiguration } from './start/start-configuration.ts';
 import { Turns } from './turns.ts';
 
 /** The kind of connections that an address of a node accepts. */
@@ -62,8 +61,7 @@ export type Audience = 'clients' | 'members';
  * One replica: the consensus core, the log on disk and the state machine, driven by one loop.
  *
  * Input (messages, commands, finished writes, time) only changes the state of the core and asks for
- * a turn. A turn carries out the core's effects, applies what is committed, and sends the replies.
- * So everything that arrived together takes one write to disk and one message to each follower.
+ * a `turn`. So everything that arrived together takes one write to disk and one message to each follower.
  */
 export class Replica {
   readonly view: ReplicaView;
@@ -78,15 +76,11 @@ export class Replica {
   private readonly joining: Joining;
   private readonly upkeep: DiskUpkeep;
   private readonly files: FileWatch;
-  /** Drives the consensus core; null until this node may vote. */
-  private driver: RaftDriver | null = null;
-  /** Whether the replica was closed, by `stop` or by a failure. All later input is ignored. */
-  private closed = false;
+  private state: NodeState = { kind: 'joining', driver: null };
+  private periodic: PeriodicList;
   /** A member of the cluster to which this node belonged before it lost its directory. */
   private acquaintance: Member | null = null;
   private whenStopped: (() => void) | null = null;
-  /** Tracks the graceful shutdown; null until `stop` is called. */
-  private drain: Drain | null = null;
 
   /** Opens the data directory, or creates it if it is empty. Nothing is served before `start`.
    *  @param serve makes what serves the clients */
@@ -106,62 +100,43 @@ export class Replica {
     machine.postponeOrder();
     const failure = state.restore(storage.recovered.snapshot, machine);
     if (failure !== null) return failure;
-    const level = recoveredLevel(storage, machine);
-    const tooOld = buildTooOld(featureLevelOf(options), level);
+    const tooOld = buildTooOld(featureLevelOf(options), recoveredLevel(storage, machine));
     if (tooOld !== null) return tooOld;
-    const { members } = startConfiguration(storage);
-    const isSelf = ({ id }: Member) => id === storage.state.nodeId;
-    const self = members.find(isSelf) ?? firstMembersOf(storage).find(isSelf);
-    assert(self !== undefined, () => `${options.name} is not a member`);
-    return new Replica(options, self, members, storage, syncs, machine, hashKey, level, serve);
+    return new Replica(options, { storage, syncs, machine, hashKey }, serve);
   }
 
   private constructor(
     options: ReplicaOptions,
-    self: Member,
-    members: readonly Member[],
-    storage: Storage,
-    syncs: SyncWatch,
-    machine: StateMachine,
-    hashKey: HashKey,
-    recoveredLevel: LevelHistory,
+    opened: Pick<ReplicaContext, 'storage' | 'syncs' | 'machine' | 'hashKey'>,
     serve: (context: ReplicaContext) => Service,
   ) {
+    const { machine, storage } = opened;
     const { clock } = options;
     this.options = options;
     this.clock = clock;
     this.storage = storage;
     const log: ReplicaOptions['log'] = (line) => {
-      this.view.figures.events.note(line, self.name);
+      this.view.figures.events.note(line, options.name);
       options.log(line);
     };
     this.operatorLog = new OperatorLog(log, () => this.view.members);
     this.turns = new Turns(clock, () => this.turn());
     const room = new DiskRoom(storage, machine, this.turns, options.limits);
     const memory = new MemoryBudget(options.memory ?? null, machine, clock);
-    this.view = new ReplicaView(
-      options,
-      self,
-      members,
-      storage,
-      machine,
-      room,
-      recoveredLevel,
-      this.operatorLog.elections,
-    );
-    const { operatorLog, turns, view } = this;
-    view.figures.memoryBudget = memory;
+    const { operatorLog, turns } = this;
+    const parts = { ...opened, options, operatorLog, turns, room, memory };
+    const view = new ReplicaView(parts, operatorLog.elections, this);
+    this.view = view;
     const fail = (failure: Failure) => this.fail(failure);
     const distrust = (proven: Index, failure: Failure) => this.distrustState(proven, failure);
-    const parts = { storage, syncs, machine, hashKey, operatorLog, turns, room, memory };
     const notes = new ApplyNoteFile(options.disk);
     const fatalEntries =
       options.host === undefined
         ? null
         : new FatalEntries(notes, clock, operatorLog, storage.recovered.lastIndex);
-    this.context = { options, view, ...parts, fatalEntries, fail, distrust };
+    this.context = { ...parts, view, fatalEntries, fail, distrust };
     this.service = serve(this.context);
-    const others = members.filter(({ id }) => id !== self.id);
+    const others = view.members.filter(({ id }) => id !== view.self.id);
     this.joining = this.makeJoining(
       new Admission(others, storage.state.admitted, options.isListEditable),
     );
@@ -169,16 +144,21 @@ export class Replica {
     this.files = new FileWatch(
       storage,
       (name) => options.disk.isGone?.(name) === true,
-      (info) => this.driver?.snapshots.replaceMissing(info),
+      (info) => this.state.driver?.snapshots.replaceMissing(info),
     );
     this.peers = this.makePeers(others);
-    view.parts = this;
+    this.periodic = periodicWork(this.state, this.service, this.upkeep, memory);
     storage.onPersisted = (sequence) => {
-      this.driver?.persisted(sequence);
+      if (this.state.kind === 'halted') return;
+      this.state.driver?.persisted(sequence);
       this.upkeep.wrote(clock.now());
       this.heardSomething();
     };
-    storage.onFatal = (error) => this.fail(brokenDisk(error));
+    storage.onFatal = ({ code, message }) => {
+      const failure = diskFailed(`the disk failed: ${message}`, code);
+      if (this.state.kind === 'closed') this.state.onDiskError(failure);
+      else this.fail(failure);
+    };
     options.probe?.opened(storage, machine);
   }
 
@@ -208,16 +188,16 @@ export class Replica {
 
   /** Sends heartbeats out of turn, from which followers learn the commit index. */
   sendHeartbeats(): void {
-    if (!this.closed) this.driver?.sendHeartbeats();
+    if (isActive(this.state)) this.state.driver?.sendHeartbeats();
   }
 
   /** Called regularly while a long loop blocks the thread. */
   stillBusy(busyMs: number): void {
-    if (this.closed || this.isHalted) return;
+    if (!isActive(this.state)) return;
+    const { driver } = this.state;
     const nowMs = this.clock.now();
-    this.driver?.stillBusy(busyMs);
-    if (busyMs > slowMsOf(this.options.raftTiming))
-      this.driver?.tickDelay.blockedSince(nowMs - busyMs);
+    driver?.stillBusy(busyMs);
+    if (busyMs > slowMsOf(this.options.raftTiming)) driver?.tickDelay.blockedSince(nowMs - busyMs);
     if (busyMs > LONG_WORK_MS) this.service.stalled(nowMs);
   }
 
@@ -226,33 +206,31 @@ export class Replica {
     // A node that was removed from the cluster may be stopping already. Then `done` is called when that
     // shutdown ends.
     this.whenStopped = done;
-    if (this.drain !== null) return;
-    if (this.isHalted) {
+    const { kind, driver } = this.state;
+    if (kind === 'halted') {
       // Nothing is left to hand over, and files that are gone need no closing.
       this.close();
       done();
-      return;
+    } else if (kind === 'joining' || kind === 'running') {
+      this.enter({ kind: 'draining', driver, drain: new Drain(this.clock.now()) });
+      this.service.stopListening();
+      driver?.raft.transferLeadership(this.clock.now(), null);
+      this.turns.soon();
     }
-    this.view.phase = 'stopping';
-    this.drain = new Drain(this.clock.now());
-    this.service.stopListening();
-    this.driver?.raft.transferLeadership(this.clock.now(), null);
-    this.turns.soon();
   }
 
-  get clientAddress(): Address {
-    return this.service.address;
+  private enter(next: NodeState): void {
+    const { kind } = this.state;
+    assert(legalEdges[kind].includes(next.kind), () => `a ${kind} node can't become ${next.kind}`);
+    this.state = next;
+    this.periodic = periodicWork(next, this.service, this.upkeep, this.context.memory);
+    this.view.follow(phaseOf(next), next.driver, next.kind === 'halted' ? next.missingFile : null);
   }
 
   /** All members that this node knows, by its log or because they have introduced themselves. */
   get knownMembers(): readonly Member[] {
     const { acquaintance, view } = this;
     return acquaintance === null ? view.members : [...view.members, acquaintance];
-  }
-
-  /** Tells this node a member's current address, which may differ from the one in the log. */
-  locate(member: NodeId, place: Place): void {
-    this.peers.locate(member, place);
   }
 
   /** The members that a first start still waits for, by name; empty once this node may vote. */
@@ -265,16 +243,14 @@ export class Replica {
   /** Starts the consensus core. From then on this node may vote, acknowledge entries and append to its
    *  log. */
   private startCore(): void {
-    if (this.closed || this.isHalted) return;
-    const { options, view } = this;
-    assert(this.driver === null, () => 'the core is started twice');
+    if (!isActive(this.state)) return;
+    const { options, state } = this;
+    assert(state.driver === null, () => 'the core is started twice');
     assert(this.storage.state.established, () => 'the core is started before the node may vote');
     const driver = new RaftDriver(this.context, this.peers, this.service);
-    this.driver = driver;
-    view.log = driver;
-    this.service.started(driver);
+    this.enter(state.kind === 'draining' ? { ...state, driver } : { kind: 'running', driver });
+    this.service.started();
     options.probe?.coreStarted(driver.raft.state);
-    if (view.phase === 'joining') view.phase = 'running';
     options.onEstablished?.();
     this.turns.soon();
   }
@@ -286,13 +262,9 @@ export class Replica {
    */
   private beginJoining(): void {
     const isAlone = this.view.members.length === 1 && !this.storage.state.established;
-    if (!isAlone) {
-      this.joining.begin();
-      return;
-    }
-    this.clock.timer(this.clock.now() + DIALED_WITHIN_MS, () => {
-      if (!this.closed) this.joining.begin();
-    });
+    const begin = () => isActive(this.state) && this.joining.begin();
+    if (isAlone) this.clock.timer(this.clock.now() + DIALED_WITHIN_MS, begin);
+    else begin();
   }
 
   private makeJoining(admission: Admission): Joining {
@@ -323,24 +295,24 @@ export class Replica {
       events: {
         onMessage: (message) => {
           if (this.stopsIfContradicted(message)) return;
-          this.driver?.step(message);
+          this.state.driver?.step(message);
           this.answerPeer();
         },
         onPartialMessage: (partial) => {
-          this.driver?.raft.receiving(clock.now(), partial);
+          this.state.driver?.raft.receiving(clock.now(), partial);
           this.answerPeer();
         },
-        onBusy: (peer) => this.driver?.deadlinePause.heardBusy(peer, clock.now()),
+        onBusy: (peer) => this.state.driver?.deadlinePause.heardBusy(peer, clock.now()),
         onConnected: (peer, incarnation, featureLevel) => {
           operatorLog.peerConnected(peer);
           this.view.figures.peerRefusals.delete(peer);
-          this.driver?.raft.peerSupports(peer, featureLevel);
-          this.driver?.raft.peerConnected(clock.now(), peer, incarnation);
+          this.state.driver?.raft.peerSupports(peer, featureLevel);
+          this.state.driver?.raft.peerConnected(clock.now(), peer, incarnation);
           this.turns.soon();
         },
         onDisconnected: (peer) => {
           operatorLog.peerLost(peer);
-          this.driver?.raft.peerSupports(peer, 0);
+          this.state.driver?.raft.peerSupports(peer, 0);
         },
         onUnreached: (peer, at, trouble) => {
           operatorLog.peerUnreached(peer, at, trouble);
@@ -348,11 +320,11 @@ export class Replica {
           if (text !== null) this.view.figures.peerRefusals.set(peer, text);
         },
         onProcessGone: (peer, incarnation) => {
-          this.driver?.raft.peerProcessGone(clock.now(), peer, incarnation);
+          this.state.driver?.raft.peerProcessGone(clock.now(), peer, incarnation);
           this.turns.soon();
         },
         onAdmission: (peer, known) => {
-          if (!this.closed) this.joining.heard(peer, known);
+          if (isActive(this.state)) this.joining.heard(peer, known);
         },
         onDisowned: (peer, text) => this.onDisowned(peer, text),
         onKnownElsewhere: (name, place) => {
@@ -373,10 +345,9 @@ export class Replica {
   // The main loop.
 
   private answerPeer(): void {
-    if (this.driver !== null) {
-      if (!this.ownsDirectory()) return;
-      this.driver.answer();
-    }
+    const { driver } = this.state;
+    if (driver !== null && !this.ownsDirectory()) return;
+    driver?.answer();
     this.heardSomething();
   }
 
@@ -394,32 +365,30 @@ export class Replica {
    * and a command may wait for room in the log.
    */
   private heardSomething(): void {
-    const isIdle =
-      this.driver !== null &&
-      this.drain === null &&
-      !this.service.wantsTurn &&
-      !this.driver.wantsTurn;
-    if (isIdle) this.turns.at(this.nextDeadlineMs);
+    const { service, state } = this;
+    const isIdle = state.kind === 'running' && !service.wantsTurn && !state.driver.wantsTurn;
+    if (isIdle) this.turns.at(this.periodic.nextDeadlineMs);
     else this.turns.soon();
   }
 
   private turn(): void {
-    if (!this.isHalted && !this.ownsDirectory()) return;
+    // 1. Check that the data directory is still this node's, and still there.
+    if (isActive(this.state) && !this.ownsDirectory()) return;
     const nowMs = this.clock.now();
-    if (!this.isHalted && this.drain === null) this.haltFor(this.files.run(nowMs));
-    const { driver, service } = this;
+    if (isOpen(this.state)) this.haltFor(this.files.run(nowMs));
+    const { driver } = this.state;
+    const { service } = this;
+    // 2. Run the commands that were deferred, and the periodic work.
     service.beginTurn();
-    driver?.tick(nowMs);
-    service.expire(nowMs);
-    if (!this.isHalted) this.upkeep.run(nowMs, this.driver?.raft.status ?? null);
-    this.context.memory.run(nowMs);
+    this.periodic.run(nowMs);
     if (driver !== null) {
+      // 3. Replicate: send and write what the core asks for.
       driver.noticeLeader();
       driver.carryOut();
       // The disk may just have failed, and then this node must do nothing more (D5).
-      if (this.closed || this.isHalted) return;
+      if (!isActive(this.state)) return;
+      // 4. Apply committed entries. That frees space in the log for commands that wait.
       driver.work(nowMs);
-      // Entries that were committed, written and applied have made room in the log for waiting commands.
       service.wakeWaiters();
       driver.carryOut();
     } else if (this.view.log !== null) {
@@ -427,23 +396,13 @@ export class Replica {
       service.work(nowMs);
       service.wakeWaiters();
     }
+    // 5. Reply.
     service.endTurn();
-    if (this.drain !== null) this.continueStopping(nowMs, this.drain);
-    this.turns.at(this.nextDeadlineMs);
+    if (this.state.kind === 'draining') this.continueDraining(nowMs, this.state.drain);
+    this.turns.at(this.periodic.nextDeadlineMs);
   }
 
-  private get nextDeadlineMs(): number {
-    return Math.min(
-      this.driver?.nextDeadlineMs ?? Number.POSITIVE_INFINITY,
-      this.service.nextDeadlineMs,
-      this.isHalted ? Number.POSITIVE_INFINITY : this.upkeep.nextDeadlineMs,
-      this.drain?.wakeAtMs ?? Number.POSITIVE_INFINITY,
-    );
-  }
-
-  private get isHalted(): boolean {
-    return this.view.figures.missingFile !== null;
-  }
+  // Halting and shutdown.
 
   /**
    * Leaves the cluster for good if a file is missing, and from then on only tells clients why. The
@@ -451,11 +410,8 @@ export class Replica {
    */
   private haltFor(missingFile: string | null): void {
     if (missingFile === null) return;
-    const { driver, storage } = this;
-    this.view.figures.missingFile = missingFile;
-    this.driver = null;
-    storage.onPersisted = () => {};
-    storage.onFatal = () => {};
+    const { driver } = this.state;
+    this.enter({ kind: 'halted', driver: null, missingFile, lastPhase: this.view.phase });
     driver?.raft.resign(this.clock.now());
     driver?.close();
     this.peers.close();
@@ -463,33 +419,28 @@ export class Replica {
     this.turns.soon();
   }
 
-  // Shutdown.
-
   /** Stops this node after the cluster has removed it. Its clients still get their pending replies. */
   private leave(): void {
-    if (this.closed || this.drain !== null) return;
-    this.stop(() => this.options.onFatal(removed(this.view.self.name)));
+    if (isOpen(this.state)) this.stop(() => this.options.onFatal(removed(this.view.self.name)));
   }
 
-  private continueStopping(nowMs: number, drain: Drain): void {
+  private continueDraining(nowMs: number, drain: Drain): void {
     // Retry the leadership transfer, because an earlier one may have failed on a slow disk. The call does
     // nothing while a transfer is in progress.
-    this.driver?.raft.transferLeadership(nowMs, null);
+    this.state.driver?.raft.transferLeadership(nowMs, null);
     if (!drain.isOver(nowMs, this.view, this.service)) return;
-    this.close();
-    // The last writes may fail, and then the storage's `close` never calls back. So report such a failure
-    // directly.
-    this.storage.onFatal = (error) => this.options.onFatal(brokenDisk(error));
+    // The last writes may fail, and then the storage's `close` never calls back.
+    this.close(this.options.onFatal);
     this.storage.close(() => this.whenStopped!());
   }
 
-  private close(): void {
-    this.closed = true;
-    this.view.phase = 'closed';
+  private close(onDiskError: (failure: Failure) => void = () => {}): void {
+    const { kind, driver } = this.state;
+    this.enter({ kind: 'closed', driver, onDiskError });
     this.turns.close();
-    this.driver?.close();
+    driver?.close();
     this.service.close();
-    if (!this.isHalted) this.peers.close();
+    if (kind !== 'halted') this.peers.close();
   }
 
   /**
@@ -503,21 +454,18 @@ export class Replica {
    * error doesn't change the reported failure.
    */
   private onDisowned(from: NodeId, text: string): void {
-    if (this.closed) return;
+    if (!isActive(this.state)) return;
     const lost = this.options.claim?.verify() ?? null;
-    if (lost !== null) {
-      this.fail(lost);
-      return;
-    }
-    this.endAfter({ disowned: true }, disowned(this.nameOf(from), text));
+    if (lost !== null) this.fail(lost);
+    else this.endAfter({ disowned: true }, disowned(this.nameOf(from), text));
   }
 
   /** Stops this node because its state is wrong. The state is saved, so that it can be compared with the
    *  right one. */
   private distrustState(proven: Index, failure: Failure): void {
-    const { context, driver, storage } = this;
-    if (this.closed || driver === null) return;
-    const { machine } = context;
+    const { driver } = this.state;
+    if (!isActive(this.state) || driver === null) return;
+    const { machine, storage } = this.context;
     const { configuration } = driver.snapshots;
     const term = driver.raft.status.log.termAt(machine.lastApplied);
     this.endAfter({ distrustedFrom: indexPlus(proven, 1) }, failure, (done) => {
@@ -528,8 +476,8 @@ export class Replica {
   /** Stops this node for good if the message shows that its leader lacks a committed entry. A later start
    *  could get a snapshot instead, which would replace the only copy of that entry. */
   private stopsIfContradicted(message: Message): boolean {
-    if (this.driver === null || this.closed) return false;
-    const contradictedAt = contradictedBy(this.driver.raft.status, message);
+    if (this.state.driver === null || !isActive(this.state)) return false;
+    const contradictedAt = contradictedBy(this.state.driver.raft.status, message);
     if (contradictedAt === 0) return false;
     this.endAfter({ contradictedAt }, failureOf(contradicted(this.view.self.name, contradictedAt)));
     return true;
@@ -544,22 +492,21 @@ export class Replica {
     failure: Failure,
     last: (done: () => void) => void = (done) => done(),
   ): void {
-    this.close();
+    let hasEnded = false;
     const end = () => {
-      this.storage.onFatal = () => {};
-      this.options.onFatal(failure);
+      if (!hasEnded) this.options.onFatal(failure);
+      hasEnded = true;
     };
-    this.storage.onFatal = end;
+    this.close(end);
     this.storage.saveIdentity(change, () => last(end));
   }
 
   /** Stops this node at once. After a failure, it may send no vote or acknowledgement until it has
    *  restarted successfully (D5). */
   private fail(reason: Failure): void {
-    if (this.closed || this.isHalted) return;
     // An operation on a path may fail before the regular look has noticed why.
-    if (reason.code === 'disk' && this.drain === null) this.haltFor(this.files.look());
-    if (this.isHalted) return;
+    if (reason.code === 'disk' && isOpen(this.state)) this.haltFor(this.files.look());
+    if (!isActive(this.state)) return;
     this.close();
     this.options.onFatal(reason);
   }
@@ -567,8 +514,4 @@ export class Replica {
   private nameOf(id: NodeId): string {
     return this.view.memberOf(id)?.name ?? `member ${id}`;
   }
-}
-
-function brokenDisk(error: DiskError): Failure {
-  return diskFailed(`the disk failed: ${error.message}`, error.code);
 }

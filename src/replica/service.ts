@@ -1,5 +1,6 @@
 import type { Entry } from '../base/entry.ts';
 import type { Index, NodeId, Term } from '../base/ids.ts';
+import type { Periodic } from '../base/periodic.ts';
 import type { Reply } from '../base/reply.ts';
 import type { SnapshotInfo } from '../base/snapshot.ts';
 import type { Address } from '../platform/network.ts';
@@ -50,7 +51,7 @@ export interface Service {
   listen(address: Address, done: Listening): void;
   stopListening(): void;
   /** Called once, when this node may vote and has a log to append to. */
-  started(log: ReplicaLog): void;
+  started(): void;
   /** Closes all client connections for good. */
   close(): void;
 
@@ -58,8 +59,8 @@ export interface Service {
 
   /** Runs the commands that were deferred to the next turn. */
   beginTurn(): void;
-  /** Answers the requests that have timed out. */
-  expire(nowMs: number): void;
+  /** The service's rows of the periodic work. */
+  readonly timeouts: readonly Periodic[];
   /** Called after the turn has applied committed entries. */
   work(nowMs: number): void;
   /** Retries the commands that wait for room in the log. */
@@ -67,8 +68,6 @@ export interface Service {
   /** Sends the replies. */
   endTurn(): void;
 
-  /** When the service needs its next turn. */
-  readonly nextDeadlineMs: number;
   /** Whether a client is waiting for something that any event may bring about, so that every event must
    *  start a turn. */
   readonly wantsTurn: boolean;

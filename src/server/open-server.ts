@@ -182,7 +182,7 @@ export async function openServer(settings: ServerSettings): Promise<RunningServe
   }
   new ProblemLog(replica.view, settings.log).start();
   return {
-    address: replica.clientAddress,
+    address: replica.service.address,
     self: replica.view.self,
     clusterId: () => replica.view.clusterId,
     hasLeader: () => replica.view.leader !== null,
@@ -192,7 +192,7 @@ export async function openServer(settings: ServerSettings): Promise<RunningServe
     whyNotVoting: () => whyNotVoting(replica.view),
     health: () => healthOf(replica),
     setCutOff: (isCutOff) => cutOff?.setCutOff(isCutOff),
-    locate: (member, place) => replica.locate(member, place),
+    locate: (member, place) => replica.peers.locate(member, place),
     members: () => replica.knownMembers,
     joined,
     waitingFor: () => replica.waitingFor,

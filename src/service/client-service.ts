@@ -1,5 +1,6 @@
 import { type Entry, EntryType } from '../base/entry.ts';
 import { type Index, TERM_ZERO, type Term } from '../base/ids.ts';
+import type { Periodic } from '../base/periodic.ts';
 import { integer, type Reply } from '../base/reply.ts';
 import type { SnapshotInfo } from '../base/snapshot.ts';
 import { isPublish } from '../kv/commands/command.ts';
@@ -102,19 +103,26 @@ export class ClientService implements Service {
   // The replica calls these methods in each turn, which is one pass of its event loop.
 
   beginTurn(): void {
-    const { backups, limits, stats, turns } = this.node;
-    const nowMs = turns.readClock();
-    backups.expire(nowMs);
-    stats.rate.sample(nowMs);
+    const { limits, stats, turns } = this.node;
+    stats.rate.sample(turns.readClock());
     turns.begin(limits.commandsPerTurnMax);
   }
 
-  expire(nowMs: number): void {
+  get timeouts(): readonly Periodic[] {
     const { proposals, router } = this;
     const { reads } = router;
-    if (reads.nextDeadlineMs <= nowMs) reads.expire(nowMs);
-    proposals.expire(nowMs);
-    if (router.nextDeadlineMs <= nowMs) router.expire(nowMs);
+    const { backups, changeReaders, turns, waiting } = this.node;
+    return [
+      { dueMs: () => backups.nextDeadlineMs, run: (nowMs) => backups.expire(nowMs) },
+      { dueMs: () => reads.nextDeadlineMs, run: (nowMs) => reads.expire(nowMs) },
+      { dueMs: () => proposals.nextDeadlineMs, run: (nowMs) => proposals.expire(nowMs) },
+      {
+        dueMs: () => router.nextDeadlineMs,
+        run: (nowMs) => router.nextDeadlineMs <= nowMs && router.expire(nowMs),
+      },
+      // These end with the replies, because an entry of this turn may still serve them.
+      { dueMs: () => Math.min(waiting.nextDeadlineMs, turns.wakeAtMs, changeReaders.wakeAtMs) },
+    ];
   }
 
   work(nowMs: number): void {
@@ -150,14 +158,6 @@ export class ClientService implements Service {
     if (changeReaders.proceed(turns.now())) this.context.turns.soon();
     waiting.answer(turns.now());
     turns.flush();
-  }
-
-  get nextDeadlineMs(): number {
-    const { proposals, router } = this;
-    const { backups, changeReaders, turns, waiting } = this.node;
-    const waitsMs = Math.min(turns.wakeAtMs, changeReaders.wakeAtMs, waiting.nextDeadlineMs);
-    const requestsMs = Math.min(proposals.nextDeadlineMs, router.nextDeadlineMs);
-    return Math.min(requestsMs, router.reads.nextDeadlineMs, waitsMs, backups.nextDeadlineMs);
   }
 
   get wantsTurn(): boolean {

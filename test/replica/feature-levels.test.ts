@@ -70,7 +70,7 @@ describe('a cluster of different builds', () => {
     world.node('n3').featureLevel = 1;
     world.startAll();
     const { replica } = world.elect();
-    const { driver } = replica as unknown as { driver: RaftDriver };
+    const driver = replica!.view.log as RaftDriver;
     const { lastIndex } = driver.raft.status.log;
     assert.equal(driver.propose(encodeCommand(setCommand('k', 'v'), undefined, 2)), 'outdated');
     assert.equal(driver.propose(encodeCommand(setCommand('k', 'v'))), lastIndex + 1);
@@ -89,7 +89,7 @@ describe('a cluster of different builds', () => {
     // Such a record may have waited while the level has fallen, because its entry was truncated.
     const sadd = encodeOperation({ kind: 'sadd', key: bytesOf('b'), members: [bytesOf('1')] });
     const transaction = { kind: 'transaction', guards: [], operations: [sadd] } as const;
-    const { driver } = leader.replica as unknown as { driver: RaftDriver };
+    const driver = leader.replica!.view.log as RaftDriver;
     assert.equal(driver.propose(encodeCommand(transaction, undefined, 6)), 'outdated');
   });
 

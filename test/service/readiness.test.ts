@@ -15,7 +15,7 @@ const leader = {
   leader: n1,
   term: 7,
   storageSpace: 'ok',
-  figures: { missingFile: null },
+  missingFile: null,
   reachableMembers: null,
   followers: [heard(2, 30), heard(3, null)],
 };
@@ -38,7 +38,7 @@ const cases: readonly (readonly [string, object, string | null])[] = [
   ],
   [
     'has lost its log',
-    { role: 'follower', leader: null, figures: { missingFile: 'wal-1' } },
+    { role: 'follower', leader: null, missingFile: 'wal-1' },
     'n1 knows of no leader in term 7; wal-1 is no longer in the data directory of n1.',
   ],
   ['is new', { phase: 'joining' }, 'n1 is new and waits for the other members.'],

@@ -1,7 +1,6 @@
 import { INDEX_ZERO, type Index, indexPlus, type NodeId } from '../../base/ids.ts';
 import type { SnapshotInfo } from '../../base/snapshot.ts';
 import type { ExpiryFigures, StateView } from '../../kv/state-view.ts';
-import type { Clock } from '../../platform/clock.ts';
 import type { HostFigures } from '../../platform/process-figures.ts';
 import type { TimeReport } from '../../protocol/cluster-time.ts';
 import type { LateCommits } from '../../protocol/late-commits.ts';
@@ -26,7 +25,6 @@ export interface DiskSpeed {
 
 /** The statistics that exist only once the consensus core runs. */
 export interface LogFigures {
-  readonly raft: Raft;
   readonly snapshots: {
     readonly isTaking: boolean;
     readonly failures: number;
@@ -40,12 +38,31 @@ export interface LogFigures {
   readonly slowVotesMs: number | null;
 }
 
-/** What the statistics need from `ReplicaView`. */
+const WHILE_JOINING: LogFigures = {
+  snapshots: { isTaking: false, failures: 0, transfers: { error: null } },
+  commits: { late: null },
+  checks: { agreedIndex: INDEX_ZERO, differing: [] },
+  diskCheck: { finishedAtMs: null },
+  logTime: { report: () => null },
+  diskSpeed: { condition: 'ok', syncMs: 0 },
+  slowVotesMs: null,
+};
+
+export interface FigureSources {
+  readonly options: ReplicaOptions;
+  readonly storage: Storage;
+  readonly machine: StateView;
+  readonly room: DiskRoom;
+  readonly memory: MemoryBudget;
+}
+
+/** The parts of `ReplicaView` that the statistics need. */
 interface ViewParts {
   readonly members: readonly Member[];
   readonly latencies: Latencies;
+  readonly raft: Raft | null;
   readonly log: LogFigures | null;
-  readonly parts: { readonly service: { readonly clients: number } } | null;
+  readonly parts: { readonly service: { readonly clients: number } };
 }
 
 /**
@@ -57,29 +74,16 @@ export class NodeFigures {
   /** Statistics about the process; null if the node has no process of its own. */
   readonly host: HostFigures | null;
   readonly setup: () => SetupFacts;
-  /** The replica sets it once it exists. */
-  memoryBudget: MemoryBudget | null = null;
-  /** The file whose loss has made this node halt; null while it has all of them. The replica sets it. */
-  missingFile: string | null = null;
   /** Why the last handshake with a member has failed, until one succeeds. The replica fills it. */
   readonly peerRefusals: Map<NodeId, string> = new Map();
   readonly events: RecentEvents;
   readonly prefersLeader: boolean;
   private readonly view: ViewParts;
-  private readonly storage: Storage;
-  private readonly machine: StateView;
-  private readonly room: DiskRoom;
-  private readonly clock: Clock;
+  private readonly sources: FigureSources;
   private readonly startedMs: number;
-  private readonly isGivenAlone: boolean;
 
-  constructor(
-    options: ReplicaOptions,
-    view: ViewParts,
-    storage: Storage,
-    machine: StateView,
-    room: DiskRoom,
-  ) {
+  constructor(sources: FigureSources, view: ViewParts) {
+    const { options } = sources;
     this.host = options.host ?? null;
     this.setup =
       options.setup ??
@@ -92,12 +96,8 @@ export class NodeFigures {
     this.events = new RecentEvents(options.clock);
     this.prefersLeader = options.prefersLeader === true;
     this.view = view;
-    this.storage = storage;
-    this.machine = machine;
-    this.room = room;
-    this.clock = options.clock;
+    this.sources = sources;
     this.startedMs = options.clock.now();
-    this.isGivenAlone = options.members.length === 1;
   }
 
   /** The latency of the commands that this node has answered as the leader. */
@@ -108,121 +108,87 @@ export class NodeFigures {
   /** The cluster has other members, but this node was started as if it were alone. With an empty data
    *  directory, it could begin a second cluster. */
   get startsAlone(): boolean {
-    return this.isGivenAlone && this.view.members.length > 1;
+    return this.sources.options.members.length === 1 && this.view.members.length > 1;
   }
 
   /** The member that has this node's vote in this term; null: none. */
   get votedFor(): Member | null {
-    const id = this.view.log?.raft.status.votedFor;
+    const id = this.view.raft?.status.votedFor;
     return this.view.members.find((member) => member.id === id) ?? null;
   }
 
   /** Entries up to here are on the disk of this node. */
   get durableIndex(): Index {
-    return this.view.log?.raft.status.stableIndex ?? this.storage.recovered.lastIndex;
+    return this.view.raft?.status.stableIndex ?? this.sources.storage.recovered.lastIndex;
   }
 
   get revision(): number {
-    return this.machine.revision;
+    return this.sources.machine.revision;
   }
 
   get keys(): number {
-    return this.machine.size;
+    return this.sources.machine.size;
   }
 
   get expiry(): ExpiryFigures {
-    return this.machine.expiry;
+    return this.sources.machine.expiry;
   }
 
   /** The size of the data as the limit counts it: the lengths of keys and values, and a fixed overhead
    *  for each key. */
   get dataBytes(): number {
-    return this.machine.dataBytes;
+    return this.sources.machine.dataBytes;
   }
 
   /** The cluster's limit on the size of the data, in bytes; 0 if there is no limit. */
   get dataBytesMax(): number {
-    return this.machine.dataBytesMax;
+    return this.sources.machine.dataBytesMax;
   }
 
   /** Null if this node has no memory limit. */
   get memory(): MemoryFacts | null {
-    return this.memoryBudget?.facts ?? null;
+    return this.sources.memory.facts;
   }
 
   get clients(): number {
-    return this.view.parts?.service.clients ?? 0;
+    return this.view.parts.service.clients;
   }
 
-  get diskSpeed(): DiskSpeed {
-    return this.view.log?.diskSpeed ?? { condition: 'ok', syncMs: 0 };
-  }
-
-  /** How long this leader had to wait for its votes; null if that was quick, or it doesn't lead. */
-  get slowVotesMs(): number | null {
-    return this.view.log?.slowVotesMs ?? null;
-  }
-
-  /** Null while commits are on time, or this node doesn't lead. */
-  get lateCommits(): LateCommits | null {
-    return this.view.log?.commits.late ?? null;
-  }
-
-  /** Why this node can't store the snapshot that it needs; otherwise null. */
-  get snapshotError(): string | null {
-    return this.view.log?.snapshots.transfers.error ?? null;
-  }
-
-  get failedSnapshots(): number {
-    return this.view.log?.snapshots.failures ?? 0;
+  get log(): LogFigures {
+    return this.view.log ?? WHILE_JOINING;
   }
 
   /** The time of the cluster and the members' clocks; null unless this node leads. */
   get time(): TimeReport | null {
-    return this.view.log?.logTime.report(this.clock.now()) ?? null;
+    return this.log.logTime.report(this.sources.options.clock.now());
   }
 
   /** The free space on the disk of this node; Infinity: unknown. */
   get diskFreeBytes(): number {
-    return this.room.freeBytes;
+    return this.sources.room.freeBytes;
   }
 
   /** By how much the data of this node may grow before its disk is too small; Infinity: unknown. */
   get growthBytes(): number {
-    return this.room.growthBytes;
+    return this.sources.room.growthBytes;
   }
 
   /** The first entry in the log of this node. If the log is empty, the index after the last one. */
   get firstIndex(): Index {
-    return indexPlus(this.storage.base.index, 1);
+    return indexPlus(this.sources.storage.base.index, 1);
   }
 
   /** The newest durable snapshot of this node; null if there is none. */
   get snapshot(): SnapshotInfo | null {
-    return this.storage.snapshots.newest;
-  }
-
-  /** A snapshot is being taken. */
-  get isTakingSnapshot(): boolean {
-    return this.view.log?.snapshots.isTaking ?? false;
+    return this.sources.storage.snapshots.newest;
   }
 
   /** The time since the start of this process. */
   get uptimeMs(): number {
-    return this.clock.now() - this.startedMs;
-  }
-
-  /** The comparison of this node's data with that of the others. */
-  get checks(): CheckFigures {
-    return this.view.log?.checks ?? { agreedIndex: INDEX_ZERO, differing: [] };
-  }
-
-  /** When this node last finished verifying its files, in ms since 1970; null: not since its start. */
-  get diskCheckedAtMs(): number | null {
-    return this.view.log?.diskCheck.finishedAtMs ?? null;
+    return this.sources.options.clock.now() - this.startedMs;
   }
 
   get storageStats(): Readonly<StorageStats> {
-    return this.storage.stats;
+    return this.sources.storage.stats;
   }
 }

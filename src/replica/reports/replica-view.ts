@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.ts';
 import { hex } from '../../base/bytes.ts';
 import { type FeatureLevel, LEVEL_WITH, type LevelHistory } from '../../base/feature-level.ts';
 import { INDEX_ZERO, type Index, NOBODY, type NodeId, nodeId, type Term } from '../../base/ids.ts';
@@ -19,27 +20,34 @@ import {
   type Phase,
   SILENT_AFTER_MS,
 } from '../node-view.ts';
-import { featureLevelOf, type ReplicaOptions } from '../options.ts';
+import { featureLevelOf } from '../options.ts';
+import { firstMembersOf } from '../peers/identity-store.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { ReplicaLog, Service } from '../service.ts';
-import type { DiskRoom } from '../space/disk-room.ts';
+import { recoveredLevel } from '../start/recovered-level.ts';
+import { startConfiguration } from '../start/start-configuration.ts';
 import type { CurrentState } from '../time/current-state.ts';
 import { Latencies } from './latencies.ts';
-import { type LogFigures, NodeFigures } from './node-figures.ts';
+import { type FigureSources, type LogFigures, NodeFigures } from './node-figures.ts';
 
 /** A follower is behind if committed entries take this long to reach it. */
 const BEHIND_MS = 1000;
 
+type Log = ReplicaLog & LogFigures & { readonly currentState: CurrentState };
+
+/** The parts of a replica that need its view. They exist once the replica is constructed. */
+type LaterParts = Readonly<{ peers: Peers; service: Service }>;
+
 /** Implements `NodeView` by reading each value on request from the component that has it. Unlike the
  *  interface, it also exposes the log, for the few parts that append to it. */
 export class ReplicaView implements NodeView {
-  /** The replica's log; null until this node may vote. */
-  log: (ReplicaLog & LogFigures & { readonly currentState: CurrentState }) | null = null;
-  /** The parts of the replica that are created after this view, because they need it. Null until they
-   *  exist. */
-  parts: { readonly peers: Peers; readonly service: Service } | null = null;
-  readonly latencies: Latencies;
+  /** The replica's log; null until this node may vote. It stays readable when the node halts. */
+  log: Log | null = null;
+  raft: Raft | null = null;
   phase: Phase = 'joining';
+  missingFile: string | null = null;
+  readonly parts: LaterParts;
+  readonly latencies: Latencies;
   readonly featureLevel: FeatureLevel;
   readonly elections: ElectionCounts;
   readonly figures: NodeFigures;
@@ -55,33 +63,35 @@ export class ReplicaView implements NodeView {
   private readonly machine: StateView;
   private readonly clock: Clock;
 
-  constructor(
-    options: ReplicaOptions,
-    self: Member,
-    members: readonly Member[],
-    storage: Storage,
-    machine: StateView,
-    room: DiskRoom,
-    recoveredLevel: LevelHistory,
-    elections: ElectionCounts,
-  ) {
+  constructor(sources: FigureSources, elections: ElectionCounts, parts: LaterParts) {
+    const { machine, options, storage } = sources;
     const { clock } = options;
+    const { members } = startConfiguration(storage);
+    const self = [...members, ...firstMembersOf(storage)].find(
+      ({ id }) => id === storage.state.nodeId,
+    );
+    assert(self !== undefined, () => `${options.name} is not a member`);
+    this.parts = parts;
     this.featureLevel = featureLevelOf(options);
     this.announced = options.announced;
     this.givenPlace = options.place ?? null;
-    this.recoveredLevel = recoveredLevel;
+    this.recoveredLevel = recoveredLevel(storage, machine);
     this.firstSelf = self;
     this.firstMembers = members;
     this.elections = elections;
-    this.figures = new NodeFigures(options, this, storage, machine, room);
+    this.figures = new NodeFigures(sources, this);
     this.storage = storage;
     this.machine = machine;
     this.clock = clock;
     this.latencies = new Latencies(clock);
   }
 
-  get raft(): Raft | null {
-    return this.log === null ? null : this.log.raft;
+  /** Takes the values that are derived from the node's state, whenever that changes. */
+  follow(phase: Phase, log: Log | null, missingFile: string | null): void {
+    this.phase = phase;
+    this.missingFile ??= missingFile;
+    this.log ??= log;
+    this.raft = this.log?.raft ?? null;
   }
 
   get members(): readonly Member[] {
@@ -127,32 +137,32 @@ export class ReplicaView implements NodeView {
     const leaderId = this.raft?.status.leaderId ?? NOBODY;
     return leaderId === NOBODY
       ? null
-      : (this.parts?.peers.located(leaderId) ?? this.memberOf(leaderId));
+      : (this.parts.peers.located(leaderId) ?? this.memberOf(leaderId));
   }
 
   announcedBy(member: NodeId): Announced | null {
     // An older build names the member addresses, and clients must get the same from all nodes.
     if (this.clusterLevel < LEVEL_WITH.announcedAddresses) return NOTHING_ANNOUNCED;
     if (member === this.firstSelf.id) return this.announced ?? NOTHING_ANNOUNCED;
-    return this.parts?.peers.announcedBy(member) ?? null;
+    return this.parts.peers.announcedBy(member);
   }
 
   isConnectedTo(member: NodeId): boolean {
-    return member === this.firstSelf.id || this.parts?.peers.isOpen(member) === true;
+    return member === this.firstSelf.id || this.parts.peers.isOpen(member);
   }
 
   reachedAt(member: NodeId): Address | null {
-    return this.parts?.peers.reachedAt(member) ?? null;
+    return this.parts.peers.reachedAt(member);
   }
 
   get unreachedVoters(): readonly Member[] {
     const isReached = (id: NodeId) =>
-      this.isConnectedTo(id) && this.parts!.peers.located(id) !== null;
+      this.isConnectedTo(id) && this.parts.peers.located(id) !== null;
     return this.voters.filter(({ id }) => id !== this.firstSelf.id && !isReached(id));
   }
 
   troubleWith(member: NodeId): string | null {
-    return this.parts?.peers.troubleWith(member) ?? null;
+    return this.parts.peers.troubleWith(member);
   }
 
   get hopefulUntilMs(): number {

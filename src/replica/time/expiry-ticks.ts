@@ -25,7 +25,7 @@ export class ExpiryTicks {
     this.time = time;
   }
 
-  /** When to call `append`; Infinity if no tick is needed. */
+  /** When the next tick is due; Infinity if none is needed. */
   get nextMs(): number {
     const { earliestExpiryMs, lastApplied } = this.machine;
     if (earliestExpiryMs === Number.POSITIVE_INFINITY) return earliestExpiryMs;
@@ -35,7 +35,8 @@ export class ExpiryTicks {
     return Math.max(this.time.whenMs(earliestExpiryMs), this.pausedUntilMs);
   }
 
-  append(nowMs: number): void {
+  run(nowMs: number): void {
+    if (nowMs < this.nextMs) return;
     const { machine, driver } = this;
     const outcome = driver.propose(encodeCommand({ kind: 'tick' }, undefined, LEVEL_WITH.logTime));
     // An entry removes a limited number of expired keys. If the last entry has left some, the next tick

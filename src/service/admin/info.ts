@@ -153,7 +153,7 @@ function persistenceFields({ view }: Services): Fields {
   const { batches, bytes, syncs, segments, lastSyncMs } = view.figures.storageStats;
   return [
     ['loading', view.isLoading && !canPassOn ? 1 : 0],
-    ['rdb_bgsave_in_progress', view.figures.isTakingSnapshot ? 1 : 0],
+    ['rdb_bgsave_in_progress', view.figures.log.snapshots.isTaking ? 1 : 0],
     ['aof_enabled', 1],
     ['aof_rewrite_in_progress', 0],
     ['aof_last_write_status', view.storageSpace === 'ok' ? 'ok' : 'err'],

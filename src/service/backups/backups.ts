@@ -77,7 +77,7 @@ export class Backups {
       (atMs, isLate) => {
         const { newest } = files;
         if (newest !== null && newest.index >= index) return this.hold(owner, newest, atMs);
-        if (view.figures.missingFile !== null)
+        if (view.missingFile !== null)
           return noBackup(`${view.self.name} has lost files, and can't take a snapshot`);
         if (isLate) {
           const state = `${view.self.name} has applied ${view.lastApplied}, and ${index} is asked for`;

@@ -70,7 +70,7 @@ export const whyNoLeader = (view: NodeView): NoLeader => ({
   voters: view.voters.length,
   reached: view.reachableMembers,
   isDiskFull: view.storageSpace === 'full',
-  ...(view.figures.missingFile !== null && { missingFile: view.figures.missingFile }),
+  ...(view.missingFile !== null && { missingFile: view.missingFile }),
   corrupt: view.suspects.map(({ name }) => name),
 });
 

@@ -1,5 +1,4 @@
 import { assert } from '../../base/assert.ts';
-import { isVoter } from '../../raft/membership.ts';
 import { CLUSTER_ID_BYTES } from '../../base/cluster-id.ts';
 import { FEATURE_LEVEL } from '../../base/feature-level.ts';
 import { incarnation, nodeId } from '../../base/ids.ts';
@@ -7,6 +6,7 @@ import { defaultLimits } from '../../base/limits.ts';
 import { encodeConfiguration } from '../../raft/configuration.ts';
 import { joint, whole } from '../../raft/configuration-change.ts';
 import { startElection } from '../../raft/election/election.ts';
+import { isVoter } from '../../raft/membership.ts';
 import type { Message } from '../../raft/messages.ts';
 import { becomeFollower } from '../../raft/roles.ts';
 import { CoreCluster } from '../core/core-cluster.ts';

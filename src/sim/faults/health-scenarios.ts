@@ -115,7 +115,7 @@ function vanishedFiles(world: FaultWorld, random: Prng): void {
       if (server.run !== run || server.replica === null) throw violated('has ended');
       const { view } = server.replica;
       if (view.lastIndex !== lastIndex || view.role === 'leader') throw violated('takes entries');
-      if (view.figures.missingFile === null) throw violated('reports no problem');
+      if (view.missingFile === null) throw violated('reports no problem');
       restart(server);
     });
   });

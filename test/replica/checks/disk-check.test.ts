@@ -59,7 +59,7 @@ function skipVerification({ mock }: TestContext): void {
   mock.getter(StateVerifier.prototype, 'defect', () => null);
 }
 
-const checkedAt = (node: Node) => node.replica!.view.figures.diskCheckedAtMs;
+const checkedAt = (node: Node) => node.replica!.view.figures.log.diskCheck.finishedAtMs;
 
 describe('a running node', () => {
   test('repairs every file in which a bit has changed', { skip: slow }, () => {
@@ -122,7 +122,7 @@ describe('a running node', () => {
       const events = node.logs.slice(logged).map(({ event }) => event);
       assert.equal(events.filter((event) => event === 'snapshot-missing').length, count);
       assert.ok(!events.includes('snapshot-damaged'));
-      assert.equal(node.replica!.view.figures.missingFile, null);
+      assert.equal(node.replica!.view.missingFile, null);
       assert.equal(filesOf(node, 'snapshot-0').length, 3 - count);
       const { stateHash } = node.replica!.view;
       world.kill(node);

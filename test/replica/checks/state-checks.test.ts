@@ -16,8 +16,8 @@ const limits = { ...smallLimits, stateCheckMs: 2000 };
 const machineOf = (node: Node): StateMachine =>
   (node.replica as unknown as { context: { machine: StateMachine } }).context.machine;
 
-const differingOf = (node: Node) => node.replica?.view.figures.checks.differing ?? [];
-const agreedOf = (node: Node) => node.replica!.view.figures.checks.agreedIndex;
+const differingOf = (node: Node) => node.replica?.view.figures.log.checks.differing ?? [];
+const agreedOf = (node: Node) => node.replica!.view.figures.log.checks.agreedIndex;
 
 function worldOf(seed: number, size: number, more: Partial<Limits> = {}, level?: number): World {
   const world = new World(seed, size, { ...limits, ...more });

@@ -63,13 +63,13 @@ describe('the entry that removes expired keys', () => {
 
   test('is followed by a pause, unless it was appended and expired keys were left', () => {
     const { driver, machine, ticks } = idleLeader();
-    ticks.append(400);
+    ticks.run(400);
     assert.equal(ticks.nextMs, 440);
     machine.clockMs = 500;
-    ticks.append(440);
+    ticks.run(440);
     assert.equal(ticks.nextMs, 440);
     driver.propose = () => 'overloaded';
-    ticks.append(440);
+    ticks.run(440);
     assert.equal(ticks.nextMs, 480);
   });
 });

@@ -81,7 +81,7 @@ export class RequestHarness {
     clusterLevel: FEATURE_LEVEL,
     elections: { leaders: 1 },
     storageSpace: 'ok',
-    figures: { missingFile: null },
+    missingFile: null,
     reachableMembers: null,
     lastApplied: 1,
     stateAgeMs: 0 as number | null,

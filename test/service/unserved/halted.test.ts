@@ -31,7 +31,7 @@ for (const role of ['leader', 'follower'] as const) {
       const node = role === 'leader' ? leader : followers[0];
       clientAfter(world, node, 'SET a 1');
       node.disk.isMoved = true;
-      world.until(() => node.replica!.view.figures.missingFile !== null);
+      world.until(() => node.replica!.view.missingFile !== null);
       return { world, node };
     }
 
