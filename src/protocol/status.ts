@@ -35,8 +35,8 @@ export interface Status extends ProblemFacts {
   /** The cluster has other members, but the node's `--cluster` names only itself. With an empty data
    *  directory, it could begin a second cluster. */
   readonly startsAlone: boolean;
-  /** The node knows a leader, and has applied all that was committed a second ago. */
-  readonly current: boolean;
+  /** Why `/health/voter` fails, such as `catching up`; null if it passes. */
+  readonly notVoting: string | null;
   /** The node runs with `--prefer-leader`. */
   readonly prefersLeader: boolean;
   /** The name of the leader; null while the node knows none. */

@@ -32,6 +32,9 @@ export interface ReplicaLog {
   timeMs(nowMs: number): number;
 }
 
+/** A row of service/unserved/causes.ts, with its sentence for this node. */
+export type Cause = Readonly<{ name: string; text: string }>;
+
 /** @param error null, or the operating system's code for why the node can't listen at `address` */
 export type Listening = (error: string | null, address: Address) => void;
 
@@ -46,8 +49,8 @@ export interface Service {
   readonly standalonePort: number;
   /** The number of connected clients. */
   readonly clients: number;
-  /** Why this follower can't forward commands to its leader; null if it can, or needn't. */
-  readonly forwardingTrouble: string | null;
+  /** Why this node can't take writes, or stand in for another voter; null if it can. */
+  whyCantServe(duty: 'writes' | 'votes'): Cause | null;
   listen(address: Address, done: Listening): void;
   stopListening(): void;
   /** Called once, when this node may vote and has a log to append to. */

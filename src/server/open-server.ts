@@ -25,7 +25,6 @@ import { defaultTiming } from '../raft/timing.ts';
 import type { Failure } from '../replica/failure.ts';
 import type { NodeView } from '../replica/node-view.ts';
 import { Replica } from '../replica/replica.ts';
-import { whyNotReady, whyNotVoting } from '../service/admin/readiness.ts';
 import { openNode } from '../service/open-node.ts';
 import { defaultRequestTiming, type NodeOptions } from '../service/options.ts';
 import { Storage } from '../storage/storage.ts';
@@ -188,8 +187,8 @@ export async function openServer(settings: ServerSettings): Promise<RunningServe
     hasLeader: () => replica.view.leader !== null,
     hasVote: () => replica.view.voters.some(({ id }) => id === replica.view.self.id),
     leaderContact: () => leaderContact(replica.view),
-    whyNotReady: () => whyNotReady(replica.view, replica.service),
-    whyNotVoting: () => whyNotVoting(replica.view),
+    whyNotReady: () => replica.service.whyCantServe('writes')?.text.concat('.') ?? null,
+    whyNotVoting: () => replica.service.whyCantServe('votes')?.text.concat('.') ?? null,
     health: () => healthOf(replica),
     setCutOff: (isCutOff) => cutOff?.setCutOff(isCutOff),
     locate: (member, place) => replica.peers.locate(member, place),
@@ -205,7 +204,7 @@ function healthOf({ service, view }: Replica): Health {
   const role = view.role === 'leader' ? 'leader' : 'follower';
   return {
     port: service.standalonePort,
-    state: whyNotReady(view, service) === null ? role : 'unready',
+    state: service.whyCantServe('writes') === null ? role : 'unready',
   };
 }
 

@@ -8,7 +8,7 @@ import type { Address } from '../platform/network.ts';
 import type { ReceivedMessage } from '../protocol/peer/member-report.ts';
 import type { Effects } from '../raft/effects.ts';
 import type { ReplicaContext } from '../replica/replica-context.ts';
-import type { Listening, ReplicaLog, Service } from '../replica/service.ts';
+import type { Cause, Listening, ReplicaLog, Service } from '../replica/service.ts';
 import { FirstAdministrator } from './access/first-administrator.ts';
 import { LostPermissionsNotice } from './access/lost-permissions-notice.ts';
 import { OpenClusterNotice } from './access/open-cluster-notice.ts';
@@ -20,6 +20,7 @@ import { Router } from './requests/router.ts';
 import type { ServiceContext } from './service-context.ts';
 import { SlowLog } from './timing/slow-log.ts';
 import { Traces } from './timing/traces.ts';
+import { type Duty, whyCantServe } from './unserved/causes.ts';
 
 /** A turn that takes longer than this has run a slow script or command. */
 const LONG_TURN_MS = 200;
@@ -69,8 +70,8 @@ export class ClientService implements Service {
     return this.node.connections.size;
   }
 
-  get forwardingTrouble(): string | null {
-    return this.router.forwarder.whyUnusable;
+  whyCantServe(duty: Duty): Cause | null {
+    return whyCantServe(this.node, duty);
   }
 
   listen(address: Address, done: Listening): void {

@@ -113,7 +113,8 @@ export function lagBehind(
   return ({ lastApplied }) => (lastApplied === null ? null : Math.max(0, ahead - lastApplied));
 }
 
-/** What is wrong with the member; `ok` only if its `/health/voter` would pass. */
+/** The member's worst condition. It is `ok` only if the node says that its `/health/voter` passes; for
+ *  a build before 0.12, the other fields decide. */
 function healthOf(report: MemberReport): string {
   const { status, trouble } = report;
   const { problems, role, phase, vote } = status;
@@ -128,8 +129,7 @@ function healthOf(report: MemberReport): string {
   if (problem !== undefined) return problemLabel(problem);
   if (status.leader === null && role !== 'leader') return 'no leader';
   if (status.behind === true) return 'behind';
-  if (report.facts?.current !== false) return 'ok';
-  return role === 'leader' ? 'waits for majority' : 'catching up';
+  return report.facts?.notVoting ?? 'ok';
 }
 
 export function cell(value: number | null): string {

@@ -96,8 +96,8 @@ export interface MemberFacts {
   readonly announced?: string | undefined;
   /** Whether the member was started as a one-node cluster, although the cluster has other members. */
   readonly startsAlone: boolean;
-  /** Whether its state is recent. Builds before 0.12 don't say. */
-  readonly current?: boolean | null;
+  /** Why its `/health/voter` fails. Builds before 0.12 don't say. */
+  readonly notVoting?: string | null;
   /** What a leader says about its followers. */
   readonly followers?: readonly NodeStatus<FollowerStatus>[];
 }
@@ -486,7 +486,7 @@ export function statusIn(asked: string, fields: NodeStatus): StatusReply {
       peerRefusals: fields.texts('peerRefusals'),
       peerPort: count('peerPort'),
       announced: members.find(({ name }) => name === fields.text('name'))?.announced,
-      current: fields.flag('current'),
+      notVoting: fields.text('notVoting'),
       startsAlone: fields.flag('startsAlone') === true,
       followers: fields.list('followers'),
     },

@@ -10,6 +10,7 @@ import type { Raft } from '../../raft/raft.ts';
 import type { Storage, StorageStats } from '../../storage/storage.ts';
 import type { CheckFigures } from '../checks/check-figures.ts';
 import type { ReplicaOptions } from '../options.ts';
+import type { Service } from '../service.ts';
 import type { DiskRoom } from '../space/disk-room.ts';
 import type { MemoryBudget } from '../space/memory-budget.ts';
 import type { Latencies } from './latencies.ts';
@@ -62,7 +63,7 @@ interface ViewParts {
   readonly latencies: Latencies;
   readonly raft: Raft | null;
   readonly log: LogFigures | null;
-  readonly parts: { readonly service: { readonly clients: number } };
+  readonly parts: { readonly service: Pick<Service, 'clients' | 'whyCantServe'> };
 }
 
 /**
@@ -152,6 +153,10 @@ export class NodeFigures {
 
   get clients(): number {
     return this.view.parts.service.clients;
+  }
+
+  get notVoting(): string | null {
+    return this.view.parts.service.whyCantServe('votes')?.name ?? null;
   }
 
   get log(): LogFigures {

@@ -31,7 +31,7 @@ export function statusJson(view: NodeView): string {
     firstIndex: figures.firstIndex,
     snapshotIndex: figures.snapshot?.index ?? 0,
     phase: view.phase,
-    current: view.isCurrent,
+    notVoting: figures.notVoting,
     startsAlone: figures.startsAlone,
     prefersLeader: figures.prefersLeader,
     leader: view.leader?.name ?? null,

@@ -27,6 +27,7 @@ import { isInSubscribedMode } from '../messages/subscribed-mode.ts';
 import { usualLevelOf } from '../requests/read-level.ts';
 import { catchingUp, noLeader } from '../requests/refusals.ts';
 import { redisModeOf } from '../sentinel/server-mode.ts';
+import { whyCantServe } from '../unserved/causes.ts';
 
 // The commands that set up a connection.
 
@@ -40,16 +41,23 @@ export const CLIENT_TEXT_MAX = 256;
  * that has passed. So PING gets the refusal that a command would get without waiting. But not before the
  * node's first leader: a script may wait for PONG before it starts the next node.
  */
-function refusalOfPing(client: ListedClient, services: Services<'router'>): ErrorReply | null {
-  const { router, view } = services;
+function refusalOfPing(
+  client: ListedClient,
+  services: Services<'isolation' | 'router'>,
+): ErrorReply | null {
+  const { view } = services;
   if (client.kind !== 'standalone' || client.activity.lastCommand?.name !== 'ping') return null;
   if (view.elections.leaders === 0 || usualLevelOf(client, services, null) === 'stale') return null;
-  if (client.isolation!.isCutOff || view.hopefulUntilMs <= services.now()) return noLeader(view);
-  const { whyUnusable } = router.forwarder;
-  return whyUnusable === null ? null : clusterDown(whyUnusable);
+  const cause = whyCantServe(services, 'pings');
+  if (cause === null) return null;
+  return cause.name === "can't forward" ? clusterDown(cause.text) : noLeader(view);
 }
 
-export const ping: ConnectionHandler<'router', ListedClient> = (connection, services, args) => {
+export const ping: ConnectionHandler<'isolation' | 'router', ListedClient> = (
+  connection,
+  services,
+  args,
+) => {
   const refusal = refusalOfPing(connection, services);
   if (refusal !== null) return refusal;
   const message = args.length === 1 ? null : bulk(byteString(args[1]!));

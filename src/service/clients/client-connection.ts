@@ -8,7 +8,6 @@ import { MEMBER_LIBRARY } from '../requests/member-connection.ts';
 import { routeOf } from '../requests/route.ts';
 import type { ServerMode } from '../sentinel/server-mode.ts';
 import { Transaction } from '../transactions/transaction.ts';
-import type { Isolation } from '../unserved/isolation.ts';
 import type { ClientKind } from '../unserved/table.ts';
 import { type Capabilities, noCapabilities } from './capabilities.ts';
 import {
@@ -31,7 +30,7 @@ export class ClientConnection implements ListedClient, RequestingClient {
   readonly remote: Address;
   readonly activity: Readonly<ClientActivity>;
   readonly follower: FollowerMode;
-  readonly isolation: Isolation | null;
+  readonly seesOneServer: boolean;
   private readonly portMode: ServerMode;
   private readonly node: NodeServices;
 
@@ -54,7 +53,7 @@ export class ClientConnection implements ListedClient, RequestingClient {
     this.remote = remote;
     this.activity = new ClientActivity(node.now());
     this.follower = mode === 'single' ? 'standalone' : node.follower;
-    this.isolation = isOneServer(this.follower) ? node.isolation : null;
+    this.seesOneServer = isOneServer(this.follower);
     this.portMode = mode;
     this.node = node;
     this.identity = new Identity(node.machine, node.firstAdministrator);

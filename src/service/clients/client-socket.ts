@@ -3,6 +3,7 @@ import { error, type Reply } from '../../base/reply.ts';
 import type { Stream, StreamHandlers } from '../../platform/network.ts';
 import { type ErrorReply, TOO_MANY_CLIENTS, unblockedByClient } from '../../protocol/errors.ts';
 import { oversizedError } from '../../protocol/resp/oversized-error.ts';
+import { isDismissed } from '../unserved/dismissal.ts';
 import { hasTooMuchInput, mustPauseBlocked, tooMuchInput } from './blocked-input.ts';
 import { isLibraryLogin } from './capabilities.ts';
 import type { SocketControl } from './client.ts';
@@ -296,7 +297,9 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   flush(): void {
     const { connection, input } = this;
     const { dispatcher, output, requester } = connection;
-    if (this.isDismissed && !connection.isOwnClient && this.isIdle) this.finish();
+    const mustGo =
+      requester.isSentAway || (connection.seesOneServer && isDismissed(connection, this.node));
+    if (mustGo && !connection.isOwnClient && this.isIdle) this.finish();
     this.awaitsFlush = false;
     if (this.state === 'closed') return;
     output.send();
@@ -319,21 +322,6 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   /** Whether the reply to a further command may be sent. */
   get takesReplies(): boolean {
     return this.state === 'open' || this.state === 'ending';
-  }
-
-  /** Whether a Redis client should connect again, to reach another node or to learn this one's role. */
-  private get isDismissed(): boolean {
-    const { follower, isolation, requester, subscribed } = this.connection;
-    if (follower === 'sentinel') return this.node.sentinel!.dismisses(this.connection);
-    if (requester.isSentAway) return true;
-    return isolation?.isCutOff === true && (!subscribed.isEmpty || this.isStranded);
-  }
-
-  /** Whether a load balancer would give the client a better node. After READS STALE, this one still
-   *  serves it, and a new connection would lose that level. */
-  private get isStranded(): boolean {
-    const { id, isolation, kind, profile } = this.connection;
-    return kind === 'standalone' && id <= isolation!.lastStrandedId && profile.reads !== 'stale';
   }
 
   /** Whether the client has begun no command or transaction that still needs a reply. */

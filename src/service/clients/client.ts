@@ -76,8 +76,8 @@ export interface Client {
   readonly id: number;
   /** The mode of the port that the client has connected to. A node's ports can differ in it. */
   readonly follower: FollowerMode;
-  /** Null unless the clients of that port take the cluster for one server, and stay with one node. */
-  readonly isolation: Isolation | null;
+  /** Whether the clients of that port take the cluster for one server, and stay with one node. */
+  readonly seesOneServer: boolean;
   /** The kind of Redis that the node describes itself as on this connection. */
   readonly mode: ServerMode;
   /** What the client gets if this node can't serve it. */
@@ -202,6 +202,8 @@ export interface NodeParts {
   readonly subscriptions: Subscriptions;
   /** Makes the node act as a Redis Sentinel; null unless it runs with `--follower sentinel`. */
   readonly sentinel: Sentinel | null;
+  /** Null if no port has clients that take the cluster for one server. */
+  readonly isolation: Isolation | null;
   /** Asks the other members, for replies about the whole cluster. Null if no port's mode needs that. */
   readonly otherNodes: OtherNodes | null;
   readonly logins: Logins;

@@ -48,6 +48,7 @@ export class NodeServices implements NodeParts {
   readonly waiting: WaitingCommands;
   readonly subscriptions: Subscriptions;
   readonly sentinel: Sentinel | null;
+  readonly isolation: Isolation | null;
   readonly otherNodes: OtherNodes | null;
   readonly logins: Logins;
   readonly traces: Traces;
@@ -68,9 +69,8 @@ export class NodeServices implements NodeParts {
   };
 
   // Only for the parts of a connection.
-  /** The value of `--follower`. A connection goes by `Client.follower` and `Client.isolation`. */
+  /** The value of `--follower`. A connection goes by `Client.follower`. */
   readonly follower: FollowerMode;
-  readonly isolation: Isolation | null;
   readonly clients: Clients;
   readonly turns: ClientTurns;
   readonly clock: Clock;
@@ -98,9 +98,7 @@ export class NodeServices implements NodeParts {
     this.isolation = actsAsOne ? new Isolation(context, clients) : null;
     this.otherNodes = actsAsOne ? new OtherNodes(context) : null;
     this.sentinel =
-      follower === 'sentinel'
-        ? new Sentinel(context, clients, this.otherNodes!, this.isolation!)
-        : null;
+      follower === 'sentinel' ? new Sentinel(context, clients, this.otherNodes!, this) : null;
     this.logins = new Logins(context, () => turns.soon());
     this.traces = context.traces;
     this.slowLog = context.slowLog;

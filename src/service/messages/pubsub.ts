@@ -4,6 +4,7 @@ import { bulk, integer, NULL, push, type Reply } from '../../base/reply.ts';
 import { findCommand } from '../../protocol/commands/command-table.ts';
 import { AwaitedReply } from '../clients/awaited-reply.ts';
 import type { ConnectedClient, ConnectionHandler } from '../clients/client.ts';
+import { whyCantServe } from '../unserved/causes.ts';
 import type { SubscriptionKind } from './subscribed.ts';
 
 // The commands that subscribe and unsubscribe. Messages are delivered by subscriptions.ts.
@@ -20,16 +21,15 @@ function countOf({ subscribed }: ConnectedClient, kind: SubscriptionKind): Reply
  * other commands do. After that it accepts the subscription, as Redis does without a master, and
  * disconnects the client once there is a leader, because messages may have been missed.
  *
- * A node that is cut off may disconnect its subscribers (unserved/isolation.ts). New ones wait too, or
+ * A node that is cut off may disconnect its subscribers (unserved/dismissal.ts). New ones wait too, or
  * they would reconnect in a tight loop.
  */
 const subscribing =
   (
     word: string,
     kind: SubscriptionKind,
-  ): ConnectionHandler<'router' | 'subscriptions', ConnectedClient> =>
+  ): ConnectionHandler<'isolation' | 'router' | 'subscriptions', ConnectedClient> =>
   (connection, services, args) => {
-    const { isolation } = connection;
     const { router, subscriptions } = services;
     const names = mapLong(args.slice(1), (name) => byteString(name));
     const subscribe = () => {
@@ -44,7 +44,9 @@ const subscribing =
       }
       return push(replies);
     };
-    const canDeliver = () => subscriptions.start.isKnown && isolation?.isCutOff !== true;
+    const canDeliver = () =>
+      subscriptions.start.isKnown &&
+      (!connection.seesOneServer || whyCantServe(services, 'connections') === null);
     if (canDeliver()) return subscribe();
     const kept = copyAll(args); // the input buffer will be reused
     // Permissions are checked again after the wait. The user may have lost them while there was no

@@ -4,12 +4,10 @@ import type { Member } from '../../raft/configuration.ts';
 import { asAnnounced, hasKnownAddress } from '../admin/client-addresses.ts';
 import { nodeName } from '../admin/cluster-details.ts';
 import type { OtherNodes } from '../messages/other-nodes.ts';
-import type { Subscribed } from '../messages/subscribed.ts';
 import type { ServiceContext } from '../service-context.ts';
-import type { Isolation } from '../unserved/isolation.ts';
-import { Announcements, type Instance, wantsAnnouncements } from './announcements.ts';
+import { type ServingNode, whyCantServe } from '../unserved/causes.ts';
+import { Announcements, type Instance } from './announcements.ts';
 import { SentinelPorts } from './sentinel-ports.ts';
-import type { ServerMode } from './server-mode.ts';
 
 /*
  * With `--follower sentinel`, a cluster looks like one Redis that Sentinels watch. That is the only form
@@ -18,7 +16,7 @@ import type { ServerMode } from './server-mode.ts';
  * - Every node names the leader as the master (sentinel-commands.ts), and announces changes
  *   (announcements.ts).
  * - A client looks for the master only when its connection ends. So a node ends the connections that
- *   belong elsewhere (`dismisses`). Until then it forwards their commands (requests/route.ts).
+ *   belong elsewhere (unserved/dismissal.ts). Until then it forwards their commands (requests/route.ts).
  * - A connection ends where it would get an error that Redis never sends (unserved/table.ts).
  * - PUBSUB counts the subscribers of all nodes (messages/other-nodes.ts).
  * - With `--sentinel-port`, the Sentinel and the master have a port each (server-mode.ts).
@@ -34,15 +32,12 @@ const CHECK_MS = 250;
 interface Connections {
   /** The id of the newest connection. */
   readonly lastId: number;
-  /** Makes every connection ask `dismisses` again. */
+  /** Makes every connection check whether it has to end. */
   flushAll(): void;
 }
 
 interface Connection {
   readonly id: number;
-  readonly mode: ServerMode;
-  readonly subscribed: Subscribed;
-  readonly activity: { readonly lastCommand: { readonly name: string } | null };
 }
 
 /** What one node does as a Sentinel, apart from answering the command SENTINEL. */
@@ -60,7 +55,7 @@ export class Sentinel {
   private readonly askedEarly = new WeakSet<object>();
   /** Since when this node has had no connection to each of the members that are down. */
   private downSinceMs: ReadonlyMap<NodeId, number> = new Map();
-  private readonly isolation: Isolation;
+  private readonly node: ServingNode;
   private timer: Timer | null = null;
   private readonly otherPorts: SentinelPorts;
   private readonly context: ServiceContext;
@@ -70,7 +65,7 @@ export class Sentinel {
     context: ServiceContext,
     connections: Connections,
     otherNodes: OtherNodes,
-    isolation: Isolation,
+    node: ServingNode,
   ) {
     const { options, subscriptions, view } = context;
     this.context = context;
@@ -79,11 +74,11 @@ export class Sentinel {
     this.port = options.sentinelPort ?? 0;
     this.announcements = new Announcements(subscriptions, options.clock, this.masterNames);
     this.otherPorts = new SentinelPorts(view, otherNodes);
-    this.isolation = isolation;
+    this.node = node;
   }
 
   get isCutOff(): boolean {
-    return this.isolation.isCutOff;
+    return whyCantServe(this.node, 'connections') !== null;
   }
 
   /** Checks the members now, and regularly until `close`. */
@@ -122,7 +117,8 @@ export class Sentinel {
     if (this.lastLeader === null) this.askedEarly.add(connection);
   }
 
-  private hasOldRole(connection: Connection): boolean {
+  /** Whether this node's role has changed since the client connected, or asked for it. */
+  hasOldRole(connection: Connection): boolean {
     if (connection.id <= this.lastIdInOldRole) return true;
     return this.askedEarly.has(connection) && this.context.view.role === 'leader';
   }
@@ -175,19 +171,5 @@ export class Sentinel {
     const nowMs = options.clock.now();
     const downMs = isDown ? Math.round(nowMs - (this.downSinceMs.get(id) ?? nowMs)) : 0;
     return { role, name, host, port, runId: nodeName(view, member), isDown, downMs };
-  }
-
-  /**
-   * Whether a Redis client has to look for the master again: this node's role has changed since it has
-   * connected, or it waits for messages that can't reach this node. StackExchange.Redis keeps connections
-   * to replicas, and reads a role when it connects. A client that uses this node as its Sentinel stays.
-   */
-  dismisses(connection: Connection): boolean {
-    const { mode, subscribed } = connection;
-    const { lastCommand } = connection.activity;
-    if (!this.hasOldRole(connection) && !(this.isCutOff && !subscribed.isEmpty)) return false;
-    // Before its first command, a connection may turn out to be anything.
-    if (mode === 'sentinel' || lastCommand === null) return false;
-    return !lastCommand.name.startsWith('sentinel|') && !wantsAnnouncements(subscribed);
   }
 }

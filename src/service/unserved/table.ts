@@ -4,7 +4,7 @@ import { clusterErrorCode } from '../../protocol/cluster-error.ts';
 /*
  * What a client gets from a node that can't serve it. The code that refuses a command only makes one of
  * DKVS's errors. `UNSERVED` says what becomes of that error, and docs/reference/errors.md shows the same
- * table. `/health/ready` fails for the first two rows (admin/readiness.ts).
+ * table. `/health/ready` fails for the first two rows (causes.ts).
  *
  * Two facts shape the table. Programs written for a single Redis exit after an error that Redis never
  * sends, but survive LOADING and a closed connection. And many clients resend their unanswered commands

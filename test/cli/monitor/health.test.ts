@@ -5,7 +5,6 @@ import { statusTable } from '../../../src/cli/monitor/status-table.ts';
 import type { Client } from '../../../src/client/client.ts';
 import { askStatus } from '../../../src/client/members/member-reports.ts';
 import { statusJson } from '../../../src/replica/reports/status-json.ts';
-import { whyNotVoting } from '../../../src/service/admin/readiness.ts';
 import { slow } from '../../amount.ts';
 import { cutOff, started } from '../../service/sentinel/cluster.ts';
 import { FakeIo } from '../fake-io.ts';
@@ -25,7 +24,7 @@ test('dkvs status says ok only for a node that passes /health/voter', { skip: sl
     for (let ms = 0; ms < 1000; ms += 5, world.run(5)) {
       for (const { replica } of world.nodes) {
         const health = await healthIn(statusJson(replica!.view));
-        if (health === 'ok') assert.equal(whyNotVoting(replica!.view), null);
+        if (health === 'ok') assert.equal(replica!.service.whyCantServe('votes'), null);
         seen.add(health);
       }
     }
@@ -38,5 +37,5 @@ test('dkvs status goes by the fields that a node sends', async () => {
     healthIn(JSON.stringify({ name: 'n1', role: 'follower', phase: 'running', ...fields }));
   assert.equal(await health({ leader: null }), 'no leader');
   assert.equal(await health({ leader: 'n2' }), 'ok');
-  assert.equal(await health({ leader: 'n2', current: false }), 'catching up');
+  assert.equal(await health({ leader: 'n2', notVoting: 'catching up' }), 'catching up');
 });

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { TOO_MANY_CLIENTS } from '../../../src/protocol/errors.ts';
-import { whyNotReady, whyNotVoting } from '../../../src/service/admin/readiness.ts';
 import { slow } from '../../amount.ts';
 import { type Node, smallLimits, type World } from '../../replica/world.ts';
 import { clientAfter, shown, started } from '../sentinel/cluster.ts';
 
 const standalone = (secret: Uint8Array | null, limits = smallLimits) =>
   started(1, (world) => Object.assign(world, { follower: 'standalone', secret }), limits);
-const unready = ({ replica }: Node) => whyNotReady(replica!.view, replica!.service);
+const unready = ({ replica }: Node) =>
+  replica!.service.whyCantServe('writes')?.text.concat('.') ?? null;
 
 function handOver(world: World, from: Node, to: Node): void {
   clientAfter(world, from, `TRANSFER ${to.member.name}`);
@@ -27,7 +27,10 @@ describe("a follower that hears its leader, but can't forward", () => {
     assert.match(unready(follower)!, why);
     assert.match(follower.logs.find(({ event }) => event === 'forwarding')!.message, why);
     assert.match(world.client(follower).ask('SET', 'a', '1'), /^-LOADING n\d can't forward/);
-    assert.deepEqual([whyNotVoting(follower.replica!.view), unready(next)], [null, null]);
+    assert.deepEqual(
+      [follower.replica!.service.whyCantServe('votes'), unready(next)],
+      [null, null],
+    );
     world.until(() => unready(follower) === null, 4000);
     assert.equal(world.client(follower).ask('SET', 'a', '1'), '+OK');
   });

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import type { NodeView } from '../../src/replica/node-view.ts';
-import { whyNotReady, whyNotVoting } from '../../src/service/admin/readiness.ts';
+import { type Duty, type ServingNode, whyCantServe } from '../../../src/service/unserved/causes.ts';
 
 const [n1, n2, n3] = [1, 2, 3].map((id) => ({ id, name: `n${id}` }));
 const heard = (id: number, lastHeardMs: number | null) => ({ id, lastHeardMs });
@@ -10,6 +9,7 @@ const leader = {
   self: n1,
   voters: [n1, n2, n3],
   suspects: [],
+  suspect: false,
   phase: 'running',
   role: 'leader',
   leader: n1,
@@ -20,7 +20,10 @@ const leader = {
   followers: [heard(2, 30), heard(3, null)],
 };
 
-const service = { forwardingTrouble: null };
+function why(duty: Duty, view: object) {
+  const node = { view, router: { forwarder: { whyUnusable: null } } } as ServingNode;
+  return whyCantServe(node, duty)?.text.concat('.') ?? null;
+}
 
 const cases: readonly (readonly [string, object, string | null])[] = [
   ['leads with a majority', {}, null],
@@ -48,7 +51,7 @@ const cases: readonly (readonly [string, object, string | null])[] = [
 describe('whether a client of a node can write, if the node', () => {
   for (const [name, changes, reason] of cases) {
     it(name, () => {
-      assert.equal(whyNotReady({ ...leader, ...changes } as unknown as NodeView, service), reason);
+      assert.equal(why('writes', { ...leader, ...changes }), reason);
     });
   }
 });
@@ -63,9 +66,9 @@ describe('whether a rolling update can go on, if the node', () => {
     ['lags', { isCurrent: false }, 'n1 is catching up.'],
   ] as const) {
     it(name, () => {
-      const view = { ...follower, ...changes } as unknown as NodeView;
-      assert.equal(whyNotReady(view, service), null);
-      assert.equal(whyNotVoting(view), reason);
+      const view = { ...follower, ...changes };
+      assert.equal(why('writes', view), null);
+      assert.equal(why('votes', view), reason);
     });
   }
 });

@@ -1,0 +1,31 @@
+import type { ListedClient, Services } from '../clients/client.ts';
+import { wantsAnnouncements } from '../sentinel/announcements.ts';
+import { whyCantServe } from './causes.ts';
+
+type Node = Services<'isolation' | 'router' | 'sentinel'>;
+
+/**
+ * Whether a client that takes the cluster for one Redis has to connect again, to reach another node or to
+ * learn this node's role. StackExchange.Redis keeps connections to replicas, and reads a role only when
+ * it connects.
+ */
+export function isDismissed(client: ListedClient, node: Node): boolean {
+  const needsAnotherNode =
+    (!client.subscribed.isEmpty || isStranded(client, node)) &&
+    whyCantServe(node, 'connections') !== null;
+  if (client.follower !== 'sentinel') return needsAnotherNode;
+  return (needsAnotherNode || node.sentinel!.hasOldRole(client)) && !mayUseAsSentinel(client);
+}
+
+/** Whether a load balancer would give the client a better node. After READS STALE, this one still
+ *  serves it, and a new connection would lose that level. */
+const isStranded = (client: ListedClient, { isolation }: Node): boolean =>
+  client.id <= isolation!.lastStrandedId &&
+  client.kind === 'standalone' &&
+  client.profile.reads !== 'stale';
+
+/** Before its first command, a connection may turn out to be anything. */
+function mayUseAsSentinel({ activity: { lastCommand }, mode, subscribed }: ListedClient): boolean {
+  if (mode === 'sentinel' || lastCommand === null) return true;
+  return lastCommand.name.startsWith('sentinel|') || wantsAnnouncements(subscribed);
+}
