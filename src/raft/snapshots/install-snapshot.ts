@@ -66,6 +66,9 @@ export function snapshotReceived(
   if (isDropped) {
     // A leader commits entries only by counting replicas (§5.4.2), never because of a snapshot.
     if (state.role !== 'leader') commitHeld(state, snapshot);
+    // That may have committed the removal of this node, which ends its campaign.
+    if (state.role !== 'leader' && !state.mayCampaign)
+      becomeFollower(state, nowMs, state.currentTerm, 'was removed');
   } else {
     // S4, S6: a leader has all committed entries, and never changes its log.
     assert(state.role !== 'leader', () => `S6: a leader lacks ${snapshot.index}, a snapshot's`);
