@@ -38,6 +38,9 @@ export const SNAPSHOT_PACE = 2;
 /** The most bytes of a snapshot that a turn writes to keep that pace. */
 export const SNAPSHOT_BYTES_PER_TURN_MAX: number = 2 * 1024 * 1024;
 
+/** The most bytes that the memory check reads in a turn, to finish a collection that is being changed. */
+export const CHECK_BYTES_PER_TURN_MAX: number = 1024 * 1024;
+
 /** A follower that is catching up may receive this multiple of the log's growth, so its lag shrinks. */
 export const CATCH_UP_PACE = 2;
 /** A read from disk takes at least a turn, so a leader reads this many chunks of a snapshot at once. */

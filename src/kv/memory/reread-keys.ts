@@ -45,7 +45,8 @@ export function* rereadKeys(current: () => RereadParts, findings: RereadFindings
       const elements = collections.largeOf(serial);
       if (elements !== undefined) {
         treeContext.hold();
-        findings.held = { bytes: elements.memoryBytes, retiredBytes: treeContext.retiredBytes };
+        const { retiredBytes } = treeContext;
+        findings.held = { bytes: elements.memoryBytes, retiredBytes, readBytes: 0 };
         const isList = cells.type(address) === ValueType.List + LARGE;
         collection = rereadLarge(isList, elements, findings);
       }
@@ -55,6 +56,7 @@ export function* rereadKeys(current: () => RereadParts, findings: RereadFindings
     yield bytes;
     for (const readBytes of collection ?? []) {
       if (findings.held === null) break;
+      findings.held.readBytes += readBytes;
       yield readBytes;
     }
     findings.held = null;

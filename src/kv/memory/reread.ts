@@ -6,9 +6,9 @@
 export class RereadFindings {
   /** How many values differ from their stored hash. */
   count = 0;
-  /** While the walk is within a large collection: its memory, and `TreeContext.retiredBytes` at its start.
-   *  The walk holds that version of the collection. */
-  held: { readonly bytes: number; readonly retiredBytes: number } | null = null;
+  /** While the walk is within a large collection: its memory, `TreeContext.retiredBytes` at its start,
+   *  and how much of it was read. The walk holds that version of the collection. */
+  held: { readonly bytes: number; readonly retiredBytes: number; readBytes: number } | null = null;
   /** Whether the walk has left out no value. */
   isComplete = true;
   /** By how much the hash of the state would differ if it were made from these values. */

@@ -1,4 +1,5 @@
 import { INDEX_ZERO, type Index } from '../../base/ids.ts';
+import { CHECK_BYTES_PER_TURN_MAX } from '../../base/shares.ts';
 import { type Reread, RereadFindings } from '../../kv/memory/reread.ts';
 import type { StateView } from '../../kv/state-view.ts';
 import type { Clock } from '../../platform/clock.ts';
@@ -79,14 +80,21 @@ export class MemoryWalk {
     this.intactAt = this.machine.lastApplied;
   }
 
-  /** Skips the collection that is being read, once its old version may hold more memory than this. */
+  /**
+   * Keeps the old version of the collection that is being read from holding more memory than this. The
+   * walk hurries, so that it is halfway when half of that is used. If writes outrun it, it skips the rest.
+   */
   limitOldData(bytesMax: number): void {
     const { findings, machine, walk } = this;
     const { held } = findings;
-    if (held === null || walk === null) return;
-    if (Math.min(held.bytes, machine.retiredBytes - held.retiredBytes) <= bytesMax) return;
-    findings.letGo();
-    walk.next();
+    if (held === null || walk === null || held.bytes <= bytesMax) return;
+    const usedShare = (machine.retiredBytes - held.retiredBytes) / bytesMax;
+    if (usedShare > 1) {
+      findings.letGo();
+      this.step(walk);
+    }
+    const goalBytes = Math.min(usedShare * held.bytes, held.readBytes + CHECK_BYTES_PER_TURN_MAX);
+    while (findings.held === held && held.readBytes < goalBytes) this.step(walk);
   }
 
   run(nowMs: number): void {
@@ -98,15 +106,17 @@ export class MemoryWalk {
     if (walk === null || nowMs < this.pauses.untilMs) return;
     const isLate = WALK_MS * this.readBytes < (nowMs - this.begunAtMs) * this.machine.dataBytes;
     this.pauses.pauseFactor = isLate ? LATE_PAUSE_FACTOR : PAUSE_FACTOR;
-    this.pauses.slice(() => {
-      const step = walk.next();
-      if (step.done !== true) {
-        this.readBytes += step.value;
-        return;
-      }
-      this.walk = null;
-      this.lastDifference = this.findings.difference;
-      if (this.lastDifference === 0 && this.findings.isComplete) this.intactAt = this.begunAt;
-    });
+    this.pauses.slice(() => this.step(walk));
+  }
+
+  private step(walk: Reread): void {
+    const step = walk.next();
+    if (step.done !== true) {
+      this.readBytes += step.value;
+      return;
+    }
+    this.walk = null;
+    this.lastDifference = this.findings.difference;
+    if (this.lastDifference === 0 && this.findings.isComplete) this.intactAt = this.begunAt;
   }
 }

@@ -58,3 +58,18 @@ test('the memory check skips a collection whose old version takes too much, and 
     assert.deepEqual([walk.difference, walk.intactAt === lastApplied], [0, isProven]);
   }
 });
+
+test('the memory check finishes a busy collection before its old version takes too much', () => {
+  const machine = machineOfLevel(FEATURE_LEVEL);
+  const walk = new MemoryWalk(machine, { now: () => 0 } as Clock);
+  applyLines(machine, FILL_HASH);
+  const { lastApplied } = machine;
+  walk.begin();
+  walk.run(0);
+  for (let at = 0; at < 100; at++) {
+    applyLines(machine, `HSET hash f${at} ${VALUE}`);
+    walk.limitOldData(100_000);
+  }
+  while (walk.nextDeadlineMs < Number.POSITIVE_INFINITY) walk.run(walk.nextDeadlineMs);
+  assert.equal(walk.intactAt, lastApplied);
+});
