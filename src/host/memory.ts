@@ -1,10 +1,18 @@
-import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import type { Memory } from '../platform/memory.ts';
 import { figureIn, type MemoryPool, memoryPool, textOf } from './memory-limit.ts';
 
 /** The limit is read again after this time, because a container can be resized while it runs. */
 const POOL_VALID_MS = 2000;
+/** The share of the limit for each half of V8's young generation, and the most that V8 gives it. */
+const SEMI_SPACE_SHARE = 1 / 32;
+const SEMI_SPACE_BYTES_MAX = 64 * 2 ** 20;
+
+function semiSpaceBytes(): number {
+  const space = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
+  return space === undefined ? 0 : space.space_used_size + space.space_available_size;
+}
 
 /** The memory of this process. */
 export class NodeMemory implements Memory {
@@ -12,6 +20,7 @@ export class NodeMemory implements Memory {
   private pool: MemoryPool = memoryPool();
   private available = this.pool.availableBytes();
   private readAtMs = performance.now();
+  private mayHeapGrow = true;
   private collect: (() => void) | null = null;
 
   /** @param givenBytes the limit from `--memory-limit`; null: that of the cgroup or the machine */
@@ -46,7 +55,19 @@ export class NodeMemory implements Memory {
       setFlagsFromString('--no-concurrent-array-buffer-sweeping');
       this.collect = runInNewContext('gc') as () => void;
     }
+    // Without this flag, V8 leaves the gaps in its pages.
+    setFlagsFromString('--optimize-for-size');
     this.collect();
+    setFlagsFromString('--no-optimize-for-size');
+  }
+
+  /** The maximum of the young generation is fixed at the start, but its doubling can be switched off. */
+  limitHeap(): void {
+    const bytesMax = SEMI_SPACE_SHARE * this.limitBytes();
+    const mayGrow = bytesMax >= SEMI_SPACE_BYTES_MAX || 2 * semiSpaceBytes() <= bytesMax;
+    if (mayGrow === this.mayHeapGrow) return;
+    this.mayHeapGrow = mayGrow;
+    setFlagsFromString(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`);
   }
 
   private refresh(): void {

@@ -10,4 +10,6 @@ export interface Memory {
   availableBytes(): number;
   /** Frees the garbage now. The process does nothing else meanwhile. */
   collectGarbage(): void;
+  /** Keeps the runtime's space for new objects in proportion to the limit. Call it regularly. */
+  limitHeap?(): void;
 }

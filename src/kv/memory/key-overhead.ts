@@ -5,7 +5,7 @@
 export const KEY_OVERHEAD_BYTES = 64;
 
 /** About how much memory a key takes outside its cell: in the table and both orders, and with a TTL. */
-const INDEX_BYTES = 40;
+const INDEX_BYTES = 48;
 const EXPIRY_INDEX_BYTES = 16;
 
 export const indexBytesOf = (keys: number, expiringKeys: number): number =>

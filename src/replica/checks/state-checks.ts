@@ -73,8 +73,8 @@ export class StateChecks implements CheckFigures {
 
   /** Keeps the memory check from holding too much old data. Must follow the entries of each turn. */
   limitMemory(): void {
-    const { oldDataBytesMax, spareBytes } = this.context.memory;
-    this.walk.limitOldData((oldDataBytesMax + spareBytes) / 2);
+    const { lendableBytes, oldDataBytesMax } = this.context.memory;
+    this.walk.limitOldData((oldDataBytesMax + lendableBytes) / 2);
   }
 
   /** The check whose hash this node reports to the leader; 0 if there is none. */

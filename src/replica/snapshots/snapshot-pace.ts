@@ -50,9 +50,8 @@ export class SnapshotPace {
     this.machine = machine;
     this.memory = memory;
     this.start = { snapshotBytes, work };
-    // Clients use the spare memory too, and freed blocks leave holes in it.
-    const spareBytes = Math.min(memory.spareBytes, Math.max(0, memory.headroomBytes));
-    this.ceilingBytes = memoryBytes + spareBytes / 2;
+    // Clients use the spare memory too.
+    this.ceilingBytes = memoryBytes + memory.lendableBytes / 2;
   }
 
   /** The value that `walkedBytes` should have by now. */
@@ -98,9 +97,9 @@ export class SnapshotPace {
   }
 
   private get isBehind(): boolean {
-    const { headroomBytes, oldDataBytesMax, spareBytes } = this.memory;
+    const { lendableBytes, oldDataBytesMax } = this.memory;
     const lagBytes = Math.max(this.state.copiedBytes, this.owedBytes - this.walkedBytes);
-    return lagBytes > (oldDataBytesMax + Math.min(spareBytes, Math.max(0, headroomBytes))) / 4;
+    return lagBytes > (oldDataBytesMax + lendableBytes) / 4;
   }
 
   private chargeRetained(): void {

@@ -262,9 +262,9 @@ export class SnapshotTaker {
   }
 
   private pendingBytesMax(isLate: boolean): number {
-    const { oldDataBytesMax, spareBytes } = this.context.memory;
+    const { lendableBytes, oldDataBytesMax } = this.context.memory;
     // The writer has two buffers, which grow by doubling.
-    const lateBytes = Math.min(LATE_PENDING_BYTES_MAX, (oldDataBytesMax + spareBytes) / 8);
+    const lateBytes = Math.min(LATE_PENDING_BYTES_MAX, (oldDataBytesMax + lendableBytes) / 8);
     return Math.max(PENDING_BYTES_MAX, isLate ? lateBytes : 0);
   }
 

@@ -14,9 +14,8 @@ const EMPTY_PROCESS_BYTES = 48 * 2 ** 20;
 /** The parts of the reserve for the buffers of clients, and for the old data that a snapshot holds. */
 const CLIENTS_SHARE = 1 / 8;
 const OLD_DATA_SHARE = 1 / 32;
-/** The backstop leaves the data this part of its budget, until the resident size passes LAST_SHARE. */
+/** The backstop leaves the data this part of its budget, while the process has headroom. */
 const ASSURED_PART = 7 / 8;
-const LAST_SHARE = 23 / 24;
 
 /** How much memory the data may take on a node with this limit. */
 export const dataBudgetOf = (limitBytes: number): number =>
@@ -77,8 +76,8 @@ export class MemoryBudget {
   }
 
   private updateBackstop(isRising: boolean, usedBytes: number): void {
-    const { isCritical, limitBytes, residentBytes } = this.watch!;
-    const assuredPart = residentBytes > LAST_SHARE * limitBytes ? 0 : ASSURED_PART;
+    const { headroomBytes, isCritical, limitBytes } = this.watch!;
+    const assuredPart = headroomBytes < 0 ? 0 : ASSURED_PART;
     const stopBytes = Math.max(usedBytes, Math.floor(assuredPart * dataBudgetOf(limitBytes)));
     // If the data has grown by much less than the process, the load has caused the rise.
     const hasGrown = usedBytes - this.usedBytesMin > (STEP_SHARE / 8) * limitBytes;
@@ -93,12 +92,18 @@ export class MemoryBudget {
     return dataBytes < memoryBytes ? dataBytes / memoryBytes : 1;
   }
 
-  /** The memory for the requests and replies of all clients. */
-  get clientsBytesMax(): number {
-    return CLIENTS_SHARE * this.limitBytes + this.spareBytes;
+  /** The spare memory that clients and old data may use. Deleted data leaves holes that may be too small
+   *  for them, so it counts only as far as the process can still grow. */
+  get lendableBytes(): number {
+    return Math.min(this.spareBytes, Math.max(0, this.headroomBytes));
   }
 
-  /** The memory that a snapshot may hold for deleted and overwritten data, besides `spareBytes`. */
+  /** The memory for the requests and replies of all clients. */
+  get clientsBytesMax(): number {
+    return CLIENTS_SHARE * this.limitBytes + this.lendableBytes;
+  }
+
+  /** The memory that a snapshot may hold for deleted and overwritten data, besides `lendableBytes`. */
   get oldDataBytesMax(): number {
     return OLD_DATA_SHARE * this.limitBytes;
   }

@@ -49,6 +49,7 @@ export class ResidentWatch {
 
   /** @returns whether the size is critical, and has risen by another step in spite of a collection */
   measure(nowMs: number): boolean {
+    this.memory.limitHeap?.();
     this.limitBytes = this.memory.limitBytes();
     this.residentBytes = this.memory.residentBytes();
     if (this.isRising || this.hasGarbage(nowMs)) this.collect();

@@ -85,7 +85,7 @@ describe('the budget of the data', () => {
     process.fill(1, 1);
     process.change(-600, -600, 0);
     process.fill(1, 1);
-    assert.ok(process.resident > 1150 && process.resident < 1165);
+    assert.ok(process.resident > 1100 && process.resident < 1115);
     assert.deepEqual(process.problems, ['memory-full', 'memory-fragmented']);
     process.change(-200, -200, 0);
     assert.equal(process.fill(1, 0), 200);
@@ -103,6 +103,14 @@ describe('the budget of the data', () => {
     const process = new Process();
     process.change(0, 0, 1120);
     assert.equal(process.fill(1, 0), 852);
+  });
+
+  it('is lent to clients only as far as the process can grow', () => {
+    const process = new Process();
+    assert.equal(process.budget.clientsBytesMax / MIB, 150 + 852);
+    process.fill(1, 1);
+    process.change(-600, -600, 0);
+    assert.equal(process.budget.clientsBytesMax / MIB, 150 + 200);
   });
 
   it('is kept free of garbage only near the limit', () => {
