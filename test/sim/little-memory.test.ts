@@ -1,0 +1,63 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { prepareForRuns } from '../../src/cli/sim/fast-runs.ts';
+import { SnapshotPace } from '../../src/replica/snapshots/snapshot-pace.ts';
+import { LargeRequests } from '../../src/service/clients/large-requests.ts';
+import { allCheckers } from '../../src/sim/checkers/checkers.ts';
+import { restart } from '../../src/sim/faults/scenario-steps.ts';
+import type { Plan } from '../../src/sim/plan.ts';
+import { World } from '../../src/sim/world.ts';
+import { amount, slow } from '../amount.ts';
+import { quietPlan } from './quiet-plan.ts';
+
+prepareForRuns();
+
+const KIB = 1024;
+/** The values fill most of the data's budget, and two or three of them fit in flight. */
+const LIMIT_BYTES = 1024 * KIB;
+const VALUE_BYTES = 4 * KIB;
+const KEYS = 22;
+const BURSTS_MS = [1000, 1400, 1800, 3400];
+
+function planWithUploads(seed: number): Plan {
+  const plan = quietPlan(3, seed);
+  return {
+    ...plan,
+    limits: {
+      ...plan.limits,
+      valueBytesMax: VALUE_BYTES,
+      entryBytesMax: 3 * VALUE_BYTES,
+      batchBytesMax: 4 * VALUE_BYTES,
+      snapshotLogBytesMin: 32 * KIB,
+      snapshotSliceBytes: 256,
+    },
+    pipe: { ...plan.pipe, chunkBytesMax: KIB, splitChance: 0.5 },
+  };
+}
+
+for (let seed = 1; seed <= amount('DKVS_MEMORY_SEEDS', 1, 2, 8); seed++) {
+  test(`requests that wait for memory are served, with seed ${seed}`, { skip: slow }, (t) => {
+    const reads = t.mock.method(LargeRequests.prototype, 'mayRead').mock;
+    const slices = t.mock.method(SnapshotPace.prototype, 'walked').mock;
+    const world = new World(planWithUploads(seed), allCheckers());
+    for (const { memory } of world.servers) memory.limit = LIMIT_BYTES;
+    const burst = (outcomes: string[]) => {
+      for (let key = 0; key < KEYS; key++) {
+        const words = ['SET', `fill:${key}`, `${world.nowMs}`.padEnd(VALUE_BYTES, '.')];
+        world.workload.sendTo(world.leader!.member, words, 1000, ({ kind }) => outcomes.push(kind));
+      }
+    };
+    const outcomes: string[] = [];
+    for (const atMs of BURSTS_MS) world.later(atMs, () => burst(outcomes));
+    // The leader restarts in the middle of one more burst.
+    world.later(2200, () => burst([]));
+    world.later(2205, () => restart(world.leader!));
+    world.run();
+    assert.deepEqual(outcomes, Array(KEYS * BURSTS_MS.length).fill('reply'));
+    assert.ok(
+      reads.calls.filter(({ result }) => !result).length > KEYS,
+      'few requests have waited',
+    );
+    assert.ok(slices.callCount() > 0, 'no snapshot was taken');
+  });
+}
