@@ -4,7 +4,7 @@ import { asResult, error, type Reply } from '../base/reply.ts';
 import type { CommandContext } from './command-context.ts';
 import { type AnyOperation, type Command, definitionWithCode } from './commands/definitions.ts';
 import { memoryFull, outOfMemory } from './commands/errors.ts';
-import { marginEnd, scriptsEnd } from './memory-margin.ts';
+import { marginEnd } from './memory-margin.ts';
 import type { Rules } from './rules.ts';
 
 /*
@@ -22,8 +22,6 @@ import type { Rules } from './rules.ts';
 
 /** The most bytes that a new key takes besides its name and value. */
 const OVERHEAD_BYTES = 256;
-/** The most bytes that a worker notes about a batch of jobs. */
-const TAKING_BYTES = 32 * 1024;
 
 /**
  * These commands add about as much data as their arguments have, so they run without the cost of an undo.
@@ -67,7 +65,7 @@ export function belowCeiling(
 ): Reply {
   const limitBytes = memoryLimitOf(record, ENTRY_HEADER_BYTES);
   if (state.rules.boundedScripts && state.cluster.dataBytes > limitBytes)
-    return inFullMemory(state, limitBytes, record.length, command);
+    return inFullMemory(state, limitBytes, command);
   const isMemory = limitBytes !== Number.POSITIVE_INFINITY;
   const ceilingBytes = isMemory ? marginEnd(limitBytes) : ceilingOf(record, ENTRY_HEADER_BYTES);
   const bytesMax = Math.max(ceilingBytes, state.cluster.dataBytes + record.length + OVERHEAD_BYTES);
@@ -84,13 +82,11 @@ export function belowCeiling(
 
 /**
  * Like `belowCeiling`, if the data is above the memory limit already. `maxmemory` lets a script add data
- * after its first delete, or with the flag `allow-oom`. That ends here, except for a worker that takes jobs:
- * it must go on however full the memory is, and it stops when its queue is empty.
+ * after its first delete, or with the flag `allow-oom`. Here that needs the margin or an overdraft.
  */
 function inFullMemory(
   { cluster, entry }: CommandContext,
   limitBytes: number,
-  recordBytes: number,
   command: () => Reply,
 ): Reply {
   const bytesBefore = cluster.dataBytes;
@@ -99,10 +95,7 @@ function inFullMemory(
     const hasTaken = entry.takings.watch(() => {
       reply = command();
     });
-    const bytesMax = hasTaken
-      ? Math.max(marginEnd(limitBytes), bytesBefore + recordBytes + TAKING_BYTES)
-      : Math.max(scriptsEnd(limitBytes), entry.bytesAllowed(bytesBefore, limitBytes));
-    const fits = cluster.dataBytes <= bytesMax;
+    const fits = entry.admitGrowth(bytesBefore, limitBytes, hasTaken);
     if (!fits) reply = asResult(memoryFull);
     return fits;
   });

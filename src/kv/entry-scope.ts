@@ -14,9 +14,10 @@ import {
 import { isLongerThan, PAGE_BYTES } from './commands/reply-size.ts';
 import { CopyingUndo } from './earlier/copying-undo.ts';
 import type { Keyspace } from './memory/keyspace.ts';
-import { bytesWithMargin, leasesEnd, Takings } from './memory-margin.ts';
+import { bytesWithMargin, firstPartEnd, marginEnd, Takings } from './memory-margin.ts';
 import { mix } from './murmur3.ts';
 import type { Observers } from './observers.ts';
+import { Borrower, repaid, totalOf, withLoan } from './overdrafts.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 import { allOf, fieldsOf, type Savepoint } from './savepoint.ts';
 import { microsecondsOf, nextScriptTime } from './script-time.ts';
@@ -52,7 +53,7 @@ export type CommandEntry = Pick<
   | 'random'
   | 'runsScript'
   | 'runsTransaction'
-  | 'noteLease'
+  | 'writeLease'
   | 'takings'
   // For commands with long replies:
   | 'replyRoom'
@@ -67,7 +68,9 @@ export type CommandEntry = Pick<
   | 'attempt'
   | 'undoIfDataGrows'
   | 'isUndoTooLarge'
-  | 'bytesAllowed'
+  | 'admitGrowth'
+  | 'leasedBytes'
+  | 'noteAllowOom'
   | 'heldBytes'
   | 'flushPermissions'
   | 'takeScriptTime'
@@ -99,13 +102,16 @@ export class EntryScope {
     /** Whether the entry has changed a key, and so has already incremented the revision. */
     hasChanged: false,
     hasShrunkCollection: false,
+    leasedBytes: 0,
   };
   private readonly updated = new UpdatedKeys();
   /** The heap bytes that the current entry holds, not counting those of savepoints (see `heldBytes`). */
   private held = 0;
   /** How many random number generators the current entry has used. */
   private draws = 0;
-  private hasLease = false;
+  private allowsOom = false;
+  /** The value of `unborrowedBytes` before the entry; 0 if there was no overdraft. */
+  private unborrowedBefore = 0;
 
   // The current command, and what it runs within.
 
@@ -130,7 +136,9 @@ export class EntryScope {
     this.progress.hasShrunkCollection = false;
     this.draws = 0;
     this.held = 0;
-    this.hasLease = false;
+    this.progress.leasedBytes = 0;
+    this.allowsOom = false;
+    this.unborrowedBefore = this.state.parts.overdrafts === null ? 0 : this.unborrowedBytes;
     this.updated.reset();
     this.state.work.beginEntry();
   }
@@ -153,6 +161,16 @@ export class EntryScope {
   end(): void {
     this.state.parts.history.settle(this.state.revision);
     this.state.databases.limitPendingHashes();
+    if (this.state.parts.overdrafts !== null) this.repay();
+  }
+
+  private repay(): void {
+    const freedBytes = this.unborrowedBefore - this.unborrowedBytes;
+    this.state.update({ overdrafts: repaid(this.state.parts.overdrafts, freedBytes) });
+  }
+
+  private get unborrowedBytes(): number {
+    return this.state.dataBytes - totalOf(this.state.parts.overdrafts);
   }
 
   /**
@@ -341,9 +359,43 @@ export class EntryScope {
     this.progress.hasShrunkCollection = true;
   }
 
-  /** Lets the entry use the leases' part of that margin. */
-  noteLease(): void {
-    this.hasLease = true;
+  /** Notes a script with the flag `allow-oom`. */
+  noteAllowOom(): void {
+    this.allowsOom = true;
+  }
+
+  /** Runs the write of a lease. If the leases have memory left, no limit counts the bytes that it adds. */
+  writeLease(write: () => Reply): Reply {
+    const { state } = this;
+    const bytesBefore = state.dataBytes;
+    const reply = write();
+    const bytes = state.dataBytes - bytesBefore;
+    if (bytes > 0 && this.admit(Borrower.Lease, bytes, state.limitBytes))
+      this.progress.leasedBytes += bytes;
+    return reply;
+  }
+
+  /** The bytes that `writeLease` has admitted in this entry. */
+  get leasedBytes(): number {
+    return this.progress.leasedBytes;
+  }
+
+  /** Decides whether an entry above the memory limit may keep the data that it has added. */
+  admitGrowth(bytesBefore: number, limitBytes: number, hasTaken: boolean): boolean {
+    const bytes = this.state.dataBytes - this.leasedBytes - bytesBefore;
+    const script = this.allowsOom ? Borrower.AllowOomScript : null;
+    return bytes <= 0 || this.admit(hasTaken ? Borrower.Worker : script, bytes, limitBytes);
+  }
+
+  /** Admits added bytes within the margin, or else as an overdraft. @returns false if neither has room */
+  private admit(borrower: Borrower | null, bytes: number, limitBytes: number): boolean {
+    const { state } = this;
+    const end = borrower === Borrower.Worker ? marginEnd : firstPartEnd;
+    if (state.dataBytes <= end(limitBytes)) return true;
+    if (borrower === null) return false;
+    const overdrafts = withLoan(state.parts.overdrafts, borrower, bytes, limitBytes);
+    if (overdrafts !== null) state.update({ overdrafts });
+    return overdrafts !== null;
   }
 
   /** Adds to `heldBytes`, until the entry ends. */
@@ -419,9 +471,12 @@ export class EntryScope {
    * Runs a command while the data is above `maxmemory`. A command that leaves more data than before is
    * undone, unless it may use the margin for job workers (memory-margin.ts).
    * @param command returns `outOfMemory` if it can't be finished
-   * @param bytesBefore for a command of a script, the size of the data when the script started
+   * @param bytesBefore the size of the data without `leasedBytes`; in a script, when the script started
    */
-  undoIfDataGrows(command: () => Reply, bytesBefore: number = this.state.dataBytes): Reply {
+  undoIfDataGrows(
+    command: () => Reply,
+    bytesBefore: number = this.state.dataBytes - this.leasedBytes,
+  ): Reply {
     if (!this.state.rules.exactMaxmemory) return outOfMemory;
     let reply: Reply = this.state.outOfMemory;
     const wasGrowthGuarded = this.isGrowthGuarded;
@@ -438,10 +493,13 @@ export class EntryScope {
   }
 
   /** How large this entry may make the data, which is above the limit. */
-  bytesAllowed(bytesBefore: number, limitBytes: number = this.state.limitBytes): number {
-    const hasMargin = this.progress.hasShrunkCollection && this.state.rules.maxmemoryMargin;
-    const bytes = hasMargin ? bytesWithMargin(bytesBefore, limitBytes) : bytesBefore;
-    return this.hasLease ? Math.max(bytes, leasesEnd(limitBytes)) : bytes;
+  private bytesAllowed(bytesBefore: number): number {
+    const { limitBytes, parts, rules } = this.state;
+    const bytes = bytesBefore + this.leasedBytes;
+    if (!this.progress.hasShrunkCollection || !rules.maxmemoryMargin) return bytes;
+    // While takings are watched, `admitGrowth` applies the memory limit at the end of the entry.
+    const maxmemory = parts.dataBytesMax || Number.POSITIVE_INFINITY;
+    return bytesWithMargin(bytes, this.takings.isWatching ? maxmemory : limitBytes);
   }
 
   /** Whether a command that runs above `maxmemory` has changed too much data to keep for an undo, so that

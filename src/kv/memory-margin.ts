@@ -9,7 +9,7 @@ import { byteString } from '../base/bytes.ts';
  * when it takes or finishes a job, and only for a few bytes at a time.
  *
  * Two other kinds of entries get the first part of the margin, so that they can't lock the workers out:
- * leases, and the scripts that `maxmemory` doesn't stop (ceiling.ts).
+ * leases, and the scripts that `maxmemory` doesn't stop (ceiling.ts). Beyond the margin, see overdrafts.ts.
  *
  * These numbers decide the results of commands, so other values need a new feature level.
  */
@@ -32,8 +32,9 @@ export function bytesWithMargin(bytesBefore: number, maxmemory: number): number 
 const marginOf = (maxmemory: number): number =>
   Math.max(MARGIN_BYTES_MIN, maxmemory * MARGIN_SHARE);
 
-export const scriptsEnd = (maxmemory: number): number => maxmemory + marginOf(maxmemory) / 8;
-export const leasesEnd = (maxmemory: number): number => maxmemory + marginOf(maxmemory) / 4;
+/** The size of the margin's first part, and of each overdraft. */
+export const partOfMargin = (maxmemory: number): number => marginOf(maxmemory) / 8;
+export const firstPartEnd = (maxmemory: number): number => maxmemory + partOfMargin(maxmemory);
 export const marginEnd = (maxmemory: number): number => maxmemory + marginOf(maxmemory);
 
 /** Tells whether a command takes jobs: whether it leaves a collection smaller than it has found it, or
@@ -41,6 +42,10 @@ export const marginEnd = (maxmemory: number): number => maxmemory + marginOf(max
 export class Takings {
   /** The growth of each changed collection; null unless `watch` runs. */
   private growths: Map<string, number> | null = null;
+
+  get isWatching(): boolean {
+    return this.growths !== null;
+  }
 
   note(key: Uint8Array, growth: number): void {
     if (this.growths === null) return;

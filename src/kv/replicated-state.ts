@@ -160,7 +160,9 @@ export class ReplicatedState {
   }
 
   /** Replaces the parts that are named. */
-  update(values: Partial<Pick<StateParts, Setting | 'removals' | 'scriptTimeUs'>>): void {
+  update(
+    values: Partial<Pick<StateParts, Setting | 'overdrafts' | 'removals' | 'scriptTimeUs'>>,
+  ): void {
     Object.assign(this.currentParts, values);
     if (values.settings !== undefined) this.adoptSettings();
   }

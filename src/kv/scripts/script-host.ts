@@ -94,7 +94,7 @@ class ScriptHost implements ScriptEngine {
   /** Whether `maxmemory` restricts the script. As in Redis, it does if the data is above the limit when
    *  the script starts, and only until the script has run a write command that needs no memory. */
   private lacksMemory = false;
-  /** The size of the data when the script started. */
+  /** The size of the data when the script started, without the entry's leases. */
   private bytesBefore = 0;
   /** The steps of the current script that stand for work which its commands have counted already. */
   private paidSteps = 0;
@@ -151,7 +151,8 @@ class ScriptHost implements ScriptEngine {
     };
     this.isReadOnly = call.isReadOnly || flags?.['no-writes'] === true;
     this.lacksMemory = state.cluster.isOutOfMemory && flags?.['allow-oom'] !== true;
-    this.bytesBefore = state.cluster.dataBytes;
+    if (flags?.['allow-oom'] === true) state.entry.noteAllowOom();
+    this.bytesBefore = state.cluster.dataBytes - state.entry.leasedBytes;
     this.paidSteps = 0;
     const { keys, argv } = call;
     const seed = this.nextSeed();

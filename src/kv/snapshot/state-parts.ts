@@ -5,6 +5,7 @@ import { Users } from '../access/users.ts';
 import { History } from '../changes/history.ts';
 import { EVENTS_MAX } from '../changes/key-events.ts';
 import { mix, murmur3 } from '../murmur3.ts';
+import { decodeOverdrafts, encodeOverdrafts, type Overdrafts } from '../overdrafts.ts';
 import { type ChangedSettings, decodeSettings, encodeSettings } from '../redis-settings.ts';
 import { Removals } from '../removals.ts';
 import { allOf, fieldsOf, type Savepoint } from '../savepoint.ts';
@@ -23,6 +24,8 @@ const OWNERS = 25;
 /** The part that a restore adds when it resets the time, from feature level 9. */
 const SESSIONS_FROM = 26;
 const DATA_BYTES_MAX = 30;
+/** The part that exists while data beyond the memory's margin is owed, from feature level 12. */
+const OVERDRAFTS = 35;
 const SCRIPTS = 40;
 /** The part with the last TIME reply in a script. It exists from feature level 8. */
 const SCRIPT_TIME = 45;
@@ -44,6 +47,7 @@ export interface StateParts {
   readonly sessionsFrom: number;
   /** The `maxmemory` limit on the size of the data, in bytes; 0 means no limit. */
   dataBytesMax: number;
+  overdrafts: Overdrafts;
   readonly scripts: ScriptCache;
   /** The latest reply of TIME in a script (script-time.ts). */
   scriptTimeUs: bigint;
@@ -64,6 +68,7 @@ export const noParts = (): StateParts => ({
   sessions: new Sessions(),
   sessionsFrom: 0,
   dataBytesMax: 0,
+  overdrafts: null,
   scripts: new ScriptCache(),
   scriptTimeUs: NO_SCRIPT_TIME,
   unsettledSince: null,
@@ -99,7 +104,8 @@ export function partsDigest(parts: StateParts): number {
   const { sessions, dataBytesMax, scripts, scriptTimeUs, keyEvents, settings, users } = parts;
   const time =
     scriptTimeUs === NO_SCRIPT_TIME ? 0 : murmur3(encodeScriptTime(scriptTimeUs), 0, 8, 4);
-  const limit = dataBytesMax === 0 ? 0 : mix(1, dataBytesMax);
+  const owed = parts.overdrafts?.reduce((hash, bytes) => mix(hash, bytes), 7) ?? 0;
+  const limit = owed + (dataBytesMax === 0 ? 0 : mix(1, dataBytesMax));
   const events = keyEvents === 0 ? 0 : mix(2, keyEvents);
   const texts = encodeSettings(settings);
   const others = texts.length === 0 ? 0 : murmur3(texts, 0, texts.length, 3);
@@ -123,6 +129,9 @@ export function encodeParts(state: StateParts): readonly StatePart[] {
     parts.push({ tag: SESSIONS_FROM, bytes: encodeU64(state.sessionsFrom) });
   }
   if (dataBytesMax > 0) parts.push({ tag: DATA_BYTES_MAX, bytes: encodeU64(dataBytesMax) });
+  if (state.overdrafts !== null) {
+    parts.push({ tag: OVERDRAFTS, bytes: encodeOverdrafts(state.overdrafts) });
+  }
   if (scripts.size > 0) parts.push({ tag: SCRIPTS, bytes: scripts.encode() });
   if (state.scriptTimeUs !== NO_SCRIPT_TIME) {
     parts.push({ tag: SCRIPT_TIME, bytes: encodeScriptTime(state.scriptTimeUs) });
@@ -162,7 +171,7 @@ export function decodeParts(parts: readonly StatePart[]): StateParts {
   const state = noParts();
   let { removals, sessions, dataBytesMax, scripts, scriptTimeUs, keyEvents, settings, users } =
     state;
-  let { permissionHistory, sessionsFrom, unsettledSince } = state;
+  let { overdrafts, permissionHistory, sessionsFrom, unsettledSince } = state;
   const history: Uint8Array[] = [];
   const owners = parts.find(({ tag }) => tag === OWNERS)?.bytes;
   const further = parts.find(({ tag }) => tag === FURTHER_REMOVALS)?.bytes;
@@ -172,6 +181,7 @@ export function decodeParts(parts: readonly StatePart[]): StateParts {
     else if (tag === OWNERS || tag === FURTHER_REMOVALS) continue;
     else if (tag === SESSIONS_FROM) sessionsFrom = decodeU64(bytes) ?? malformed('sessions');
     else if (tag === DATA_BYTES_MAX) dataBytesMax = decodeU64(bytes) ?? malformed('limits');
+    else if (tag === OVERDRAFTS) overdrafts = decodeOverdrafts(bytes) ?? malformed('limits');
     else if (tag === SCRIPTS) scripts = ScriptCache.decode(bytes) ?? malformed('scripts');
     else if (tag === SCRIPT_TIME) scriptTimeUs = decodeScriptTime(bytes) ?? malformed('times');
     else if (tag === UNSETTLED) unsettledSince = revision(decodeU64(bytes) ?? malformed('times'));
@@ -186,6 +196,7 @@ export function decodeParts(parts: readonly StatePart[]): StateParts {
   const changes = History.decode(history) ?? malformed('changes');
   return {
     ...{ removals, sessions, dataBytesMax, scripts, scriptTimeUs, keyEvents, settings, users },
+    overdrafts,
     sessionsFrom,
     unsettledSince,
     permissionHistory,

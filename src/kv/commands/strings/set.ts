@@ -246,10 +246,7 @@ export const setLease = defineOperation({
   needsMemory: true,
   opcode: 57,
   encoding: setex.encoding,
-  apply(state, command) {
-    state.entry.noteLease();
-    return applySet(state, command, command);
-  },
+  apply: (state, command) => state.entry.writeLease(() => applySet(state, command, command)),
 });
 
 export const psetex = defineAlias(setex, {
