@@ -364,7 +364,7 @@ export class EntryScope {
     this.allowsOom = true;
   }
 
-  /** Runs the write of a lease. If the leases have memory left, no limit counts the bytes that it adds. */
+  /** Runs the write of a lease. If the leases have memory left, no limit counts its bytes. */
   writeLease(write: () => Reply): Reply {
     const { state } = this;
     const bytesBefore = state.dataBytes;

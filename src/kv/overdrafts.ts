@@ -5,7 +5,7 @@ import { partOfMargin } from './memory-margin.ts';
  * Keeps locks and queues working when the data is beyond their margin (memory-margin.ts), because other
  * writes have used it up, or because the limit has fallen.
  *
- * No single entry shows whether it belongs to a worker or to an endless loop. So the state counts what each
+ * No single entry shows whether a worker or an endless loop has sent it. So the state counts what each
  * kind of entry has added beyond its margin. That overdraft is limited, and deleted data repays it.
  *
  * These numbers decide the results of commands, so other values need a new feature level.

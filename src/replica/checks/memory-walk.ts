@@ -82,7 +82,7 @@ export class MemoryWalk {
 
   /**
    * Keeps the old version of the collection that is being read from holding more memory than this. The
-   * walk hurries, so that it is halfway when half of that is used. If writes outrun it, it skips the rest.
+   * walk hurries to be halfway when half of that is used. If writes outrun it, it skips the rest.
    */
   limitOldData(bytesMax: number): void {
     const { findings, machine, walk } = this;
