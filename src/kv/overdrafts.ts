@@ -36,7 +36,7 @@ export function withLoan(
   return bytes > STEP_SHARE * leftBytes ? null : owed.with(borrower, owed[borrower]! + bytes);
 }
 
-/** Repays the smallest overdraft first, so that an endless loop doesn't get the bytes of released locks. */
+/** Repays the smallest overdraft first, so that no endless loop gets the bytes of released locks. */
 export function repaid(overdrafts: Overdrafts, freedBytes: number): Overdrafts {
   if (overdrafts === null || freedBytes >= totalOf(overdrafts)) return null;
   if (freedBytes <= 0) return overdrafts;

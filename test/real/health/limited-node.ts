@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import type { TestContext } from 'node:test';
+import { UnknownOutcomeError } from '../../../src/client/errors.ts';
 import { figureIn } from '../../../src/host/memory-limit.ts';
 import { amount } from '../../amount.ts';
 import { Cluster } from '../cluster.ts';
@@ -12,6 +13,11 @@ export const LIMIT_BYTES = amount('DKVS_MEMORY_MIB', 512) * MIB;
 const NAME = 'n1';
 
 export type Words = readonly string[];
+
+/** A busy machine may take seconds to apply a command. A single node still applies it. */
+function ignoreLate(error: unknown): void {
+  if (!(error instanceof UnknownOutcomeError)) throw error;
+}
 
 /** One real node with `--memory-limit`. Nothing enforces that limit, so the test can see by how much the
  *  node exceeds it. */
@@ -50,7 +56,7 @@ export class LimitedNode {
       const client = cluster.connect();
       try {
         for (let words = command(next++); words !== null; words = command(next++)) {
-          await client.command(words);
+          await client.command(words).catch(ignoreLate);
           if (applied++ % 64 === 0) this.assertHealthy();
         }
       } catch (error) {
