@@ -95,7 +95,9 @@ export class LargeRequests {
   }
 
   private get bytesMax(): number {
-    return REQUESTS_SHARE * this.memory.clientsBytesMax;
+    const { clientsBytesMax, headroomBytes } = this.memory;
+    // Long copies rarely fit into the allocator's holes, so they make the process grow.
+    return REQUESTS_SHARE * Math.min(clientsBytesMax, Math.max(clientsBytesMax / 8, headroomBytes));
   }
 
   private isLarge({ capabilities, permissions, socket }: Connection, bytes: number): boolean {
