@@ -1,5 +1,7 @@
+import { bullmqCase } from './bullmq.ts';
 import { ADD, FINISH, queueKey, TAKE } from './product.ts';
 
+/** Its words have one character per byte. */
 export type Command = readonly string[];
 
 /** A load. Its *operation* is one command, or the commands of one job. */
@@ -12,6 +14,9 @@ export interface Case {
   readonly operations: number;
   /** What each client sends first. */
   readonly firstCommand?: Command;
+  /** The commands that one client sends before all operations, and after them. */
+  readonly before?: readonly Command[];
+  readonly after?: readonly Command[];
   /** The commands of the operation with this number. */
   readonly commands: (n: number) => readonly Command[];
 }
@@ -36,6 +41,15 @@ function job(n: number): Command[] {
     TAKE.command(keyOf, ['worker', holder, 1, 3, 30_000, 30_000]),
     FINISH.command(keyOf, [id, holder]),
   ] as Command[];
+}
+
+const HSET_SCRIPT = "return redis.call('HSET', KEYS[1], ARGV[1], ARGV[2])";
+const field = (n: number): Command => [`hash:${n % 64}`, `field:${(n >> 6) % 64}`, value(n)];
+
+/** One client waits for an element, and the next one pushes it. */
+function popOrPush(n: number): Command[] {
+  const list = `list:${(n >> 1) % 64}`;
+  return [n % 2 === 0 ? ['BRPOP', list, '0'] : ['RPUSH', list, value(n)]];
 }
 
 /** Creates all keys, before the first case. */
@@ -65,7 +79,19 @@ export const CASES: readonly Case[] = [
     clients: 64,
     pipeline: 1,
     operations: 4096,
-    commands: (n) => [['HSET', `hash:${n % 64}`, `field:${(n >> 6) % 64}`, value(n)]],
+    commands: (n) => [['HSET', ...field(n)]],
   },
   { title: 'job -c 16', clients: 16, pipeline: 1, operations: 512, commands: job },
+  {
+    title: 'EVAL of HSET -c 64',
+    clients: 64,
+    pipeline: 1,
+    operations: 4096,
+    commands: (n) => [['EVAL', HSET_SCRIPT, '1', ...field(n)]],
+  },
+  { title: 'BRPOP or RPUSH -c 50', clients: 50, pipeline: 1, operations: 4096, commands: popOrPush },
 ];
+
+/** @param packages the folder in which BullMQ is installed; empty to leave its case out */
+export const casesWith = (packages: string): readonly Case[] =>
+  packages === '' ? CASES : [...CASES, bullmqCase(packages)];

@@ -13,9 +13,9 @@ interface Batch {
 }
 
 function batchOf(commands: readonly Command[]): Batch {
-  const bulk = (word: string) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`;
+  const bulk = (word: string) => `$${word.length}\r\n${word}\r\n`;
   const text = commands.map((words) => `*${words.length}\r\n${words.map(bulk).join('')}`).join('');
-  return { bytes: new TextEncoder().encode(text), replies: commands.length };
+  return { bytes: new Uint8Array(Buffer.from(text, 'latin1')), replies: commands.length };
 }
 
 /** The clients of a case. Their commands are encoded in advance, so that they add little to the count. */
@@ -53,11 +53,13 @@ export class Clients {
     });
     this.awaited = load.clients;
     this.awaitReplies();
+    this.runOnce(load.before);
   }
 
   /** Sends at least this many operations, and waits for their replies. @returns how many it has sent */
   run(operations: number): number {
-    const batches = Math.ceil(operations / this.load.pipeline);
+    // An even number, because a blocking pop needs the push after it.
+    const batches = 2 * Math.ceil(operations / this.load.pipeline / 2);
     this.sentMax += batches;
     for (const i of this.clients.keys()) this.sendNext(i);
     this.awaitReplies();
@@ -65,12 +67,22 @@ export class Clients {
   }
 
   close(): void {
+    this.runOnce(this.load.after);
     for (const { stream } of this.clients) stream.destroy();
+  }
+
+  private runOnce(commands: readonly Command[] | undefined): void {
+    if (commands === undefined) return;
+    this.send(0, batchOf(commands));
+    this.awaitReplies();
   }
 
   private sendNext(i: number): void {
     if (this.sent === this.sentMax) return;
-    const { bytes, replies } = this.batches[this.sent++ % this.batches.length]!;
+    this.send(i, this.batches[this.sent++ % this.batches.length]!);
+  }
+
+  private send(i: number, { bytes, replies }: Batch): void {
     const client = this.clients[i]!;
     client.awaited = replies;
     this.awaited += replies;

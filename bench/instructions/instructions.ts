@@ -1,12 +1,13 @@
 import { join } from 'node:path';
 import { assert } from '../../src/base/assert.ts';
 import { usageError } from '../../src/host/exit.ts';
+import { hasBullmq, PACKAGES } from '../jobs/packages.ts';
 import { type BenchContext, type Benchmark, count, text } from '../runner/benchmark.ts';
 import { perSecond, type Report, table } from '../runner/report.ts';
 import { titleOf } from '../servers/checkout.ts';
 import { bundleProgram } from './bundle.ts';
 import { countAtMarks } from './cachegrind.ts';
-import { CASES } from './cases.ts';
+import { casesWith } from './cases.ts';
 
 /** A case fails if it needs more than this above the other commit. */
 const GROWTH_PERCENT_MAX = 3;
@@ -28,10 +29,13 @@ export const instructions: Benchmark = {
   run,
 };
 
+const packages = (): string => (hasBullmq() ? PACKAGES : '');
+
 async function run(context: BenchContext): Promise<Report> {
   const { settings } = context;
   const only = new RegExp(settings.has('only') ? settings.text('only') : '');
-  const titles = CASES.map(({ title }) => title).filter((title) => only.test(title));
+  if (!hasBullmq()) context.progress('without BullMQ: run `npm run packages -- --install`');
+  const titles = casesWith(packages()).map(({ title }) => title).filter((title) => only.test(title));
   if (titles.length === 0) throw usageError(`--only ${only.source} matches no case`);
   if (!settings.has('against')) return report(titles, await measure(context, null, titles), null);
   const commit = settings.text('against');
@@ -49,7 +53,7 @@ async function measure(
   const share = context.settings.count('length', 1, 1000) / 100;
   context.progress(`counting in ${commit ?? 'this tree'}`);
   const directory = join(context.directory, commit === null ? 'after' : 'before');
-  const argv = [await bundleProgram(directory, commit), String(share), ...titles];
+  const argv = [await bundleProgram(directory, commit), String(share), packages(), ...titles];
   const { printed, marks } = await countAtMarks(context, join(directory, 'counts'), argv);
   assert(marks.length === 2 * titles.length, () => `cachegrind has recorded ${marks.length} marks`);
   const operations = JSON.parse(printed) as readonly number[];

@@ -1,8 +1,8 @@
-// The measured process. Arguments: the share of each case's operations to run, and the titles of the
-// cases. It prints how many operations it has measured in each, as JSON.
+// The measured process. Arguments: the share of each case's operations to run, the folder of BullMQ, and
+// the titles of the cases. It prints how many operations it has measured in each, as JSON.
 
 import process from 'node:process';
-import { CASES, FILL } from './cases.ts';
+import { casesWith, FILL } from './cases.ts';
 import { Clients } from './clients.ts';
 import { startCluster } from './cluster.ts';
 import { Loop } from './loop.ts';
@@ -10,7 +10,7 @@ import { markCount } from './mark.ts';
 import { InstantNetwork } from './network.ts';
 import { inlineMore } from './product.ts';
 
-const [share, ...titles] = process.argv.slice(2);
+const [share, packages, ...titles] = process.argv.slice(2);
 inlineMore(Number.POSITIVE_INFINITY);
 const loop = new Loop();
 const network = new InstantNetwork(loop);
@@ -20,7 +20,8 @@ const fill = new Clients(loop, network, leader, FILL);
 fill.run(FILL.operations);
 fill.close();
 
-const measured = CASES.filter(({ title }) => titles.includes(title)).map((load) => {
+const cases = casesWith(packages!).filter(({ title }) => titles.includes(title));
+const measured = cases.map((load) => {
   const clients = new Clients(loop, network, leader, load);
   const operations = load.operations * Number(share);
   clients.run(1.5 * operations);

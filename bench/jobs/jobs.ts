@@ -1,5 +1,4 @@
 import { execFile } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
@@ -9,11 +8,11 @@ import { type Contender, startDkvs, startRedisWithWait } from '../peers/contende
 import { type BenchContext, type Benchmark, count } from '../runner/benchmark.ts';
 import { perSecond, type Report, spread, table } from '../runner/report.ts';
 import { missingRedisTools } from '../servers/redis.ts';
+import { hasBullmq, PACKAGES } from './packages.ts';
 import type { Result, Task } from './task.ts';
 
 const BULLMQ = fileURLToPath(new URL('bullmq-program.js', import.meta.url));
 const QUEUE = fileURLToPath(new URL('queue-program.js', import.meta.url));
-const PACKAGES = fileURLToPath(new URL('../../packages/', import.meta.url));
 const BACKLOG_PORTS = 60;
 
 export const jobs: Benchmark = {
@@ -45,7 +44,7 @@ async function measure(context: BenchContext): Promise<Report> {
   const concurrency = settings.count('concurrency', 1, 10_000);
   const rounds = settings.count('rounds', 1, 1000);
   const backlog = settings.count('backlog', 1, 1e7);
-  if (!existsSync(join(PACKAGES, 'node_modules', 'bullmq'))) {
+  if (!hasBullmq()) {
     throw usageError('BullMQ is not installed', 'run `npm run packages -- --install`');
   }
   const missing = await missingRedisTools(['redis-server']);

@@ -7,12 +7,13 @@ import process from 'node:process';
 import { after, describe, it } from 'node:test';
 import { bundleProgram } from '../../bench/instructions/bundle.ts';
 import { instructionsIn } from '../../bench/instructions/cachegrind.ts';
-import { CASES } from '../../bench/instructions/cases.ts';
+import { CASES, casesWith } from '../../bench/instructions/cases.ts';
 import { Clients } from '../../bench/instructions/clients.ts';
 import { startCluster } from '../../bench/instructions/cluster.ts';
 import { report } from '../../bench/instructions/instructions.ts';
 import { Loop } from '../../bench/instructions/loop.ts';
 import { InstantNetwork } from '../../bench/instructions/network.ts';
+import { hasBullmq, PACKAGES } from '../../bench/jobs/packages.ts';
 import { slow } from '../amount.ts';
 import { missingRelease, RELEASES } from '../real/upgrade-build.ts';
 import { ROOT } from '../structure/sources.ts';
@@ -28,7 +29,7 @@ describe('the benchmark of instructions', () => {
     const leader = startCluster(loop, network);
     for (const load of CASES) {
       const few = { ...load, clients: 2, operations: 16 };
-      assert.equal(new Clients(loop, network, leader, few).run(16), 16);
+      assert.equal(new Clients(loop, network, leader, few).run(32), 32);
     }
     const wrong = { ...CASES[0]!, operations: 1, commands: () => [['INCR', 'hash:0']] };
     assert.throws(() => new Clients(loop, network, leader, wrong).run(1), /WRONGTYPE/);
@@ -57,8 +58,9 @@ describe('the benchmark of instructions', () => {
 
   it('runs the source of that release', { skip: slow || missingRelease(PREVIOUS) }, async () => {
     const program = await bundleProgram(join(scratch, 'before'), PREVIOUS);
-    const titles = CASES.map(({ title }) => title);
-    const printed = execFileSync(process.execPath, [program, '0.01', ...titles], {
+    const packages = hasBullmq() ? PACKAGES : '';
+    const titles = casesWith(packages).map(({ title }) => title);
+    const printed = execFileSync(process.execPath, [program, '0.01', packages, ...titles], {
       encoding: 'utf8',
     });
     assert.equal(JSON.parse(printed).length, titles.length);
