@@ -61,6 +61,11 @@ const recursions: readonly string[] = [
   nested('if n then ', 'return 1 + f(n)', ' end', 45),
   nested('for i = 1, 2 do ', 'local t = {f(n)}', ' end', 45),
   nested('for _ in pairs({1}) do repeat do ', 'local n = #f(n)', ' end until nil end', 20),
+  nested('type(', 'f(n)', ', 1, 1)', 40),
+  nested('type(1, ', 'f(n)', ')', 40),
+  nested('(""):rep(', 'f(n)', ', 1, 1)', 40),
+  `local function f() return ${'{'.repeat(40)}f()${', 1, 1}'.repeat(40)} end f()`,
+  `local function f() return ${'{a = '.repeat(40)}f()${'}'.repeat(40)} end f()`,
   'local function f() return pcall(f) end return f()',
   'local function f() table.sort({3, 2, 1}, f) end f()',
   "local function f() return (('x'):gsub('x', f)) end return f()",
@@ -112,6 +117,16 @@ describe('a limit', () => {
         replyText(evaluate(source, { edition, limits: { stepsMax: 100_000 } }));
       assert.equal(textIn(2), 'nil', source);
       assert.match(textIn(3), /more than 100000 steps/, source);
+    }
+  });
+
+  it('ends recursion through calls with tables, which take two frames for one level', () => {
+    for (const open of ['type{1, 1, ', 'type{a = ', '(""):rep{a = ']) {
+      assert.match(
+        replyText(evaluate(nested(open, 'f(n)', '}', 40))),
+        /^-ERR stack overflow/,
+        open,
+      );
     }
   });
 

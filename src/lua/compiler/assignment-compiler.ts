@@ -1,41 +1,44 @@
 import { unreachable } from '../../base/assert.ts';
 import { setIndex } from '../runtime/operations.ts';
 import type { LuaValue } from '../runtime/values.ts';
-import type { Assignable, Expression, Statement, Variable } from '../syntax/ast.ts';
+import type { Assignable, Expression, Statement } from '../syntax/ast.ts';
 import { ExpressionCompiler } from './expression-compiler.ts';
 import type { Frame, Run } from './frame.ts';
 import { siteOf } from './sites.ts';
 
 /** Gives a variable or field a value. */
-export type Assign = (frame: Frame, value: LuaValue) => void;
+type Assign = (frame: Frame, value: LuaValue) => void;
 
 type Field = Assignable & { readonly kind: 'index' };
 
 /** Compiles everything that gives variables and fields their values. */
 export abstract class AssignmentCompiler extends ExpressionCompiler {
   protected local({ variables, values }: Statement & { kind: 'local' }): Run {
-    const [value] = values;
-    const declare = variables.map(declaration);
     this.addParts(variables.length);
-    if (variables.length === 1 && values.length === 1) return this.one(declare[0]!, value!);
+    if (variables.length === 1 && values.length === 1) {
+      const variable = variables[0]!;
+      const evaluate = this.expression(values[0]!);
+      return (frame) => {
+        frame.declare(variable, evaluate(frame));
+        return undefined;
+      };
+    }
     const evaluate = this.values(values);
     return (frame) => {
       const results = evaluate(frame);
-      frame.machine.copyValues(declare.length);
-      for (let i = 0; i < declare.length; i++) declare[i]!(frame, results[i]);
+      frame.machine.copyValues(variables.length);
+      for (let i = 0; i < variables.length; i++) frame.declare(variables[i]!, results[i]);
       return undefined;
     };
   }
 
   protected localFunction({ variable, body }: Statement & { kind: 'local function' }): Run {
-    const declare = declaration(variable);
-    const assign = variableAssignment(variable);
     const closure = this.closure(body);
     return (frame) => {
       // A local function's variable is declared before the function is created, so that the function can
       // call itself.
-      declare(frame, undefined);
-      assign(frame, closure(frame));
+      frame.declare(variable, undefined);
+      frame.assign(variable, closure(frame));
       return undefined;
     };
   }
@@ -98,8 +101,10 @@ export abstract class AssignmentCompiler extends ExpressionCompiler {
 
   private assign(target: Exclude<Assignable, Field>): Assign {
     switch (target.kind) {
-      case 'local':
-        return variableAssignment(target.variable);
+      case 'local': {
+        const { variable } = target;
+        return (frame, value) => frame.assign(variable, value);
+      }
       case 'upvalue': {
         const { index } = target;
         return (frame, value) => {
@@ -116,24 +121,4 @@ export abstract class AssignmentCompiler extends ExpressionCompiler {
         return unreachable(target);
     }
   }
-}
-
-/** Creates a variable. Each run of the declaration creates a new one, so closures don't share it. */
-export function declaration({ slot, isCaptured }: Variable): Assign {
-  if (isCaptured) {
-    return (frame, value) => {
-      frame.boxes[slot] = { value };
-    };
-  }
-  return (frame, value) => {
-    frame.locals[slot] = value;
-  };
-}
-
-function variableAssignment(variable: Variable): Assign {
-  if (!variable.isCaptured) return declaration(variable);
-  const { slot } = variable;
-  return (frame, value) => {
-    frame.boxes[slot]!.value = value;
-  };
 }

@@ -10,6 +10,7 @@ import {
 import type { Machine } from '../runtime/machine.ts';
 import type { LuaTable } from '../runtime/table.ts';
 import {
+  type Box,
   isTrue,
   type LuaFunction,
   type LuaValue,
@@ -17,7 +18,8 @@ import {
   NOTHING,
 } from '../runtime/values.ts';
 import type { Block, FunctionBody, Statement } from '../syntax/ast.ts';
-import { AssignmentCompiler, declaration } from './assignment-compiler.ts';
+import { AssignmentCompiler } from './assignment-compiler.ts';
+import { CompiledBlock } from './block.ts';
 import { BREAK, type Evaluate, Frame, type Run } from './frame.ts';
 import { genericFor, numericFor, repeatLoop, whileLoop } from './loops.ts';
 import { siteOf } from './sites.ts';
@@ -54,61 +56,49 @@ class Compiler extends AssignmentCompiler {
     const sources = body.upvalues.map(({ source }) => source);
     return ({ machine, upvalues, boxes }) => {
       machine.allocate(FUNCTION_BYTES * (1 + sources.length));
-      const own = sources.map((from) =>
-        typeof from === 'number' ? upvalues[from]! : boxes[from.slot]!,
-      );
+      const own = new Array<Box>(sources.length);
+      for (let i = 0; i < own.length; i++) {
+        const from = sources[i]!;
+        own[i] = typeof from === 'number' ? upvalues[from]! : boxes[from.slot]!;
+      }
       return machine.memory.hold(machine.newFunction(create(own), HEAP.function, own));
     };
   }
 
   /** Compiles a function definition. The result creates a closure of that function from its upvalues. */
-  private creator({ parameters, hasVarargs, arg, nesting, upvalues, body }: FunctionBody): Create {
+  private creator(definition: FunctionBody): Create {
+    const { parameters, hasVarargs, arg, nesting, slotCount, upvalues, body } = definition;
     const count = parameters.length;
     const variables = arg === null ? parameters : [...parameters, arg.variable];
     const boxed = variables.filter(({ isCaptured }) => isCaptured).map(({ slot }) => slot);
     this.parts += 2 + count + upvalues.length;
-    const run = this.block(body);
+    const block = this.block(body);
     return (own) => (machine, args) => {
       machine.enter(nesting);
       const { memory } = machine;
       const { mark } = memory;
       machine.holdList(args);
       machine.copyValues(count);
-      const locals: LuaValue[] = [];
-      for (let i = 0; i < count; i++) locals.push(args[i]);
+      const locals = new Array<LuaValue>(slotCount);
+      for (let i = 0; i < count; i++) locals[i] = args[i];
       const varargs = hasVarargs ? args.slice(count) : NOTHING;
-      if (arg !== null) locals.push(arg.isTable ? argTable(machine, varargs) : undefined);
+      if (arg?.isTable) locals[count] = argTable(machine, varargs);
       const frame = new Frame(machine, locals, own, varargs);
-      for (const slot of boxed) frame.boxes[slot] = { value: locals[slot] };
+      for (let i = 0; i < boxed.length; i++) frame.boxes[boxed[i]!] = { value: locals[boxed[i]!] };
       memory.holdAll(frame);
-      const results = run(frame);
+      const results = block.run(frame);
       memory.release(mark);
       machine.leave(nesting);
       return results ?? NOTHING;
     };
   }
 
-  /** Compiles a block. The steps of all its statements are charged to the script's budget when the block
-   *  starts. */
-  private block(block: Block): Run {
+  private block(block: Block): CompiledBlock {
     const { statementParts } = this;
     const [statements, cost] = this.priced(() => block.map((each) => this.wholeStatement(each)));
     this.statementParts = statementParts;
     this.parts++;
-    return (frame) => {
-      const { machine } = frame;
-      const { memory } = machine;
-      const { mark } = memory;
-      machine.step(cost);
-      memory.countIfDue();
-      for (let i = 0; i < statements.length; i++) {
-        const completion = statements[i]!(frame);
-        if (completion !== undefined) return completion;
-        memory.release(mark);
-        memory.countIfDue();
-      }
-      return undefined;
-    };
+    return new CompiledBlock(statements, cost);
   }
 
   /** Compiles a statement. A long one reserves memory for the values of its parts while it runs, because
@@ -144,19 +134,16 @@ class Compiler extends AssignmentCompiler {
         return this.localFunction(statement);
       case 'assignment':
         return this.assignment(statement);
-      case 'call statement': {
-        const call = this.call(statement.call);
-        return (frame) => {
-          call(frame);
-          return undefined;
-        };
-      }
+      case 'call statement':
+        return this.call(statement.call, 'none');
       case 'return':
         return this.values(statement.values);
       case 'break':
         return () => BREAK;
-      case 'do':
-        return this.block(statement.body);
+      case 'do': {
+        const block = this.block(statement.body);
+        return (frame) => block.run(frame);
+      }
       case 'if':
         return this.if(statement);
       default:
@@ -171,8 +158,9 @@ class Compiler extends AssignmentCompiler {
     }));
     const rest = this.block(otherwise);
     return (frame) => {
-      for (const { condition, body } of compiled) if (isTrue(condition(frame))) return body(frame);
-      return rest(frame);
+      let at = 0;
+      while (at < compiled.length && !isTrue(compiled[at]!.condition(frame))) at++;
+      return (at < compiled.length ? compiled[at]!.body : rest).run(frame);
     };
   }
 
@@ -189,12 +177,11 @@ class Compiler extends AssignmentCompiler {
           limit: this.expression(statement.limit),
           step: this.expression(statement.step),
         };
-        return numericFor(declaration(statement.variable), range, body, statement.line);
+        return numericFor(statement.variable, range, body, statement.line);
       }
       case 'generic for': {
         const values = this.values(statement.values);
-        const declare = statement.variables.map(declaration);
-        return genericFor(declare, values, body, siteOf(statement.line));
+        return genericFor(statement.variables, values, body, siteOf(statement.line));
       }
       default:
         return unreachable(statement);

@@ -1,9 +1,21 @@
 import { unreachable } from '../../base/assert.ts';
-import { TABLE_BYTES, TABLE_ITEM_BYTES } from '../limits.ts';
-import { callHandlerOf, index, type Site } from '../runtime/operations.ts';
+import { TABLE_BYTES } from '../limits.ts';
+import type { Machine } from '../runtime/machine.ts';
+import { index } from '../runtime/operations.ts';
+import type { LuaTable } from '../runtime/table.ts';
 import { type LuaValue, type LuaValues, NOTHING } from '../runtime/values.ts';
 import type { Call, Expression, Field, FunctionBody } from '../syntax/ast.ts';
+import {
+  type CompiledCall,
+  functionCall,
+  listTable,
+  methodCall,
+  type OperandList,
+  type Results,
+  valueList,
+} from './calls.ts';
 import type { Evaluate, EvaluateAll, Frame } from './frame.ts';
+import { Leaf, type Operand } from './operand.ts';
 import { binary, unary } from './operators.ts';
 import { siteOf } from './sites.ts';
 
@@ -29,46 +41,45 @@ export abstract class ExpressionCompiler {
   }
 
   protected expression(expression: Expression): Evaluate {
+    const operand = this.operand(expression);
+    return typeof operand === 'function' ? operand : operand.toClosure();
+  }
+
+  private operand(expression: Expression): Operand {
     this.cost++;
     this.addParts(1);
     switch (expression.kind) {
-      case 'constant': {
-        const { value } = expression;
-        return () => value;
-      }
+      case 'constant':
+        return new Leaf('constant', 0, expression.value);
       case 'local': {
         const { slot, isCaptured } = expression.variable;
-        if (!isCaptured) return (frame) => frame.locals[slot];
-        return ({ machine, boxes }) => machine.memory.hold(boxes[slot]!.value);
+        return new Leaf(isCaptured ? 'captured' : 'local', slot);
       }
-      case 'upvalue': {
-        const { index: at } = expression;
-        return ({ machine, upvalues }) => machine.memory.hold(upvalues[at]!.value);
-      }
+      case 'upvalue':
+        return new Leaf('upvalue', expression.index);
+      case 'parentheses':
+        return this.operand(expression.inner);
       case 'global': {
         const { name, line } = expression;
         const site = { line, names: [] };
         return ({ machine }) => index(machine, machine.environment.globals, name, site);
       }
       case 'index': {
-        const object = this.expression(expression.object);
-        const key = this.expression(expression.key);
+        const object = this.operand(expression.object);
+        const key = this.operand(expression.key);
         const site = siteOf(expression.line, expression.object);
         return (frame) => {
-          const { machine } = frame;
-          return machine.memory.hold(index(machine, object(frame), key(frame), site));
+          const from = typeof object === 'function' ? object(frame) : object.read(frame);
+          const at = typeof key === 'function' ? key(frame) : key.read(frame);
+          return frame.machine.memory.hold(index(frame.machine, from, at, site));
         };
       }
       case 'varargs':
         return (frame) => frame.varargs[0];
-      case 'call': {
-        const call = this.call(expression);
-        return (frame) => frame.machine.memory.hold(call(frame)[0]);
-      }
+      case 'call':
+        return this.call(expression, 'first');
       case 'function':
         return this.closure(expression.body);
-      case 'parentheses':
-        return this.expression(expression.inner);
       case 'binary': {
         const { operator, line, left, right } = expression;
         const site = siteOf(line, left, right);
@@ -88,45 +99,35 @@ export abstract class ExpressionCompiler {
   /** Compiles a list of expressions that yields all their values. Only the last expression can yield more
    *  than one. */
   protected values(list: readonly Expression[]): EvaluateAll {
-    const last = list.at(-1);
-    if (last === undefined) return () => NOTHING;
-    const rest = this.severalValues(last);
-    if (rest !== undefined) {
-      if (list.length === 1) return rest;
-      const first = list.slice(0, -1).map((expression) => this.expression(expression));
-      return (frame) => joined(frame, first, rest);
-    }
-    const all = list.map((expression) => this.expression(expression));
-    const [a, b] = all as [Evaluate, Evaluate];
-    if (all.length === 1) return (frame) => [a(frame)];
-    if (all.length === 2) return (frame) => [a(frame), b(frame)];
-    return (frame) => all.map((evaluate) => evaluate(frame));
+    return valueList(this.operands(list));
   }
 
-  protected call({ callee, method, args, line }: Call): EvaluateAll {
+  protected call<K extends keyof Results>(
+    { callee, method, args, line }: Call,
+    wanted: K,
+  ): CompiledCall<K> {
     this.addParts(1);
-    const object = this.expression(callee);
-    const values = this.values(args);
-    if (method !== undefined) return methodCall(object, method, values, siteOf(line, callee));
     const site = siteOf(line, callee);
-    return (frame) => {
-      const { machine } = frame;
-      const target = object(frame);
-      const given = values(frame);
-      const run = typeof target === 'function' ? target : callHandlerOf(machine, target, site);
-      machine.goTo(line);
-      return run(machine, given);
-    };
+    return method === undefined
+      ? functionCall(this.operand(callee), this.operands(args), site, wanted)
+      : methodCall(this.expression(callee), method, this.operands(args), site, wanted);
+  }
+
+  private operands(list: readonly Expression[]): OperandList {
+    const last = list.at(-1);
+    const rest = last && this.severalValues(last);
+    const singles = rest === undefined ? list : list.slice(0, -1);
+    return { singles: singles.map((each) => this.operand(each)), rest };
   }
 
   private severalValues(expression: Expression): EvaluateAll | undefined {
-    if (expression.kind === 'call') return this.call(expression);
+    if (expression.kind === 'call') return this.call(expression, 'all');
     return expression.kind === 'varargs' ? (frame) => frame.varargs : undefined;
   }
 
   private table(fields: readonly Field[], line: number): Evaluate {
     if (fields.every(({ key }) => key === undefined)) {
-      return this.list(fields.map(({ value }) => value));
+      return listTable(this.operands(fields.map(({ value }) => value)));
     }
     const last = fields.at(-1)!;
     const rest = last.key === undefined ? this.severalValues(last.value) : undefined;
@@ -135,55 +136,46 @@ export abstract class ExpressionCompiler {
       value: this.expression(value),
     }));
     return (frame) => {
-      const { machine } = frame;
-      machine.allocate(TABLE_BYTES);
-      const table = machine.memory.hold(machine.newTable());
-      const items: LuaValue[] = [];
-      for (const { key, value } of compiled) {
-        if (key === undefined) items.push(value(frame));
-        else {
-          const [at, item] = [key(frame), value(frame)];
-          machine.goTo(line);
-          machine.set(table, at, item);
-        }
+      const table = new TableBuilder(frame, line);
+      for (let i = 0; i < compiled.length; i++) {
+        if (compiled[i]!.key === undefined) table.add(compiled[i]!.value(frame));
+        else table.set(compiled[i]!.key!(frame), compiled[i]!.value(frame));
       }
-      // There may be too many values to spread them into one call of `push`.
-      if (rest !== undefined) for (const item of rest(frame)) items.push(item);
-      machine.copyValues(items.length);
-      // As in Lua, positional items override fields with the same numeric key.
-      for (const [i, item] of items.entries()) machine.set(table, i + 1, item);
-      return table;
-    };
-  }
-
-  private list(items: readonly Expression[]): Evaluate {
-    const values = this.values(items);
-    return (frame) => {
-      const list = [...values(frame)];
-      const { machine } = frame;
-      machine.allocate(TABLE_BYTES + TABLE_ITEM_BYTES * list.length);
-      return machine.memory.hold(machine.newTable(list));
+      return table.finish(rest === undefined ? NOTHING : rest(frame));
     };
   }
 }
 
-function methodCall(object: Evaluate, name: string, values: EvaluateAll, site: Site): EvaluateAll {
-  const methodSite = { line: site.line, names: [`method '${name}'`] };
-  return (frame) => {
-    const { machine } = frame;
-    const self = object(frame);
-    const target = machine.memory.hold(index(machine, self, name, site));
-    const given = [self, ...values(frame)];
-    const run = typeof target === 'function' ? target : callHandlerOf(machine, target, methodSite);
-    machine.goTo(site.line, 'method');
-    return run(machine, given);
-  };
-}
+/** The table of a constructor with keys, while its fields are evaluated. */
+class TableBuilder {
+  private readonly machine: Machine;
+  private readonly line: number;
+  private readonly table: LuaTable;
+  private readonly items: LuaValue[] = [];
 
-function joined(frame: Frame, first: readonly Evaluate[], rest: EvaluateAll): LuaValues {
-  const values: LuaValue[] = first.map((evaluate) => evaluate(frame));
-  const more = rest(frame);
-  frame.machine.step(more.length);
-  for (const value of more) values.push(value);
-  return values;
+  constructor({ machine }: Frame, line: number) {
+    machine.allocate(TABLE_BYTES);
+    this.machine = machine;
+    this.line = line;
+    this.table = machine.memory.hold(machine.newTable());
+  }
+
+  add(item: LuaValue): void {
+    this.items.push(item);
+  }
+
+  set(key: LuaValue, value: LuaValue): void {
+    this.machine.goTo(this.line);
+    this.machine.set(this.table, key, value);
+  }
+
+  finish(lastItems: LuaValues): LuaTable {
+    const { items, machine, table } = this;
+    // There may be too many values to spread them into one call of `push`.
+    for (const item of lastItems) items.push(item);
+    machine.copyValues(items.length);
+    // As in Lua, positional items override fields with the same numeric key.
+    for (let i = 0; i < items.length; i++) machine.set(table, i + 1, items[i]);
+    return table;
+  }
 }

@@ -1,5 +1,6 @@
 import type { Machine } from '../runtime/machine.ts';
 import type { Box, LuaValue, LuaValues } from '../runtime/values.ts';
+import type { Variable } from '../syntax/ast.ts';
 
 /** The variables of one call of a function. */
 export class Frame {
@@ -16,6 +17,17 @@ export class Frame {
     this.locals = locals;
     this.upvalues = upvalues;
     this.varargs = varargs;
+  }
+
+  /** Creates a variable. Each run of a declaration creates a new one, so closures don't share it. */
+  declare({ slot, isCaptured }: Variable, value: LuaValue): void {
+    if (isCaptured) this.boxes[slot] = { value };
+    else this.locals[slot] = value;
+  }
+
+  assign({ slot, isCaptured }: Variable, value: LuaValue): void {
+    if (isCaptured) this.boxes[slot]!.value = value;
+    else this.locals[slot] = value;
   }
 }
 

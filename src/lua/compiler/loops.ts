@@ -1,19 +1,20 @@
 import { callHandlerOf, type Site, toNumber } from '../runtime/operations.ts';
 import { isTrue, type LuaValue } from '../runtime/values.ts';
-import type { Assign } from './assignment-compiler.ts';
+import type { Variable } from '../syntax/ast.ts';
+import type { CompiledBlock } from './block.ts';
 import { BREAK, type Evaluate, type EvaluateAll, type Frame, type Run } from './frame.ts';
 
 /**
  * Builds a `while` loop.
  * @param cost the steps that one evaluation of the condition costs
  */
-export function whileLoop(condition: Evaluate, cost: number, body: Run): Run {
+export function whileLoop(condition: Evaluate, cost: number, body: CompiledBlock): Run {
   return (frame) => {
     const { memory } = frame.machine;
     for (const { mark } = memory; ; memory.release(mark)) {
       frame.machine.step(cost);
       if (!isTrue(condition(frame))) return undefined;
-      const completion = body(frame);
+      const completion = body.run(frame);
       if (completion !== undefined) return completion === BREAK ? undefined : completion;
     }
   };
@@ -23,11 +24,11 @@ export function whileLoop(condition: Evaluate, cost: number, body: Run): Run {
  * Builds a `repeat … until` loop.
  * @param cost the steps that one evaluation of the condition costs
  */
-export function repeatLoop(body: Run, condition: Evaluate, cost: number): Run {
+export function repeatLoop(body: CompiledBlock, condition: Evaluate, cost: number): Run {
   return (frame) => {
     const { memory } = frame.machine;
     for (const { mark } = memory; ; memory.release(mark)) {
-      const completion = body(frame);
+      const completion = body.run(frame);
       if (completion !== undefined) return completion === BREAK ? undefined : completion;
       frame.machine.step(cost);
       if (isTrue(condition(frame))) return undefined;
@@ -41,7 +42,12 @@ export interface Range {
   readonly step: Evaluate;
 }
 
-export function numericFor(declare: Assign, range: Range, body: Run, line: number): Run {
+export function numericFor(
+  variable: Variable,
+  range: Range,
+  body: CompiledBlock,
+  line: number,
+): Run {
   const bound = (frame: Frame, value: LuaValue, name: string): number => {
     const number = toNumber(frame.machine, value);
     if (number !== undefined) return number;
@@ -54,8 +60,8 @@ export function numericFor(declare: Assign, range: Range, body: Run, line: numbe
     const limit = bound(frame, last, 'limit');
     const step = bound(frame, by, 'step');
     for (let i = start; step > 0 ? i <= limit : i >= limit; i += step) {
-      declare(frame, i);
-      const completion = body(frame);
+      frame.declare(variable, i);
+      const completion = body.run(frame);
       if (completion !== undefined) return completion === BREAK ? undefined : completion;
     }
     return undefined;
@@ -67,9 +73,9 @@ export function numericFor(declare: Assign, range: Range, body: Run, line: numbe
  * @param values yields the iterator, its state, and its first control value
  */
 export function genericFor(
-  declare: readonly Assign[],
+  variables: readonly Variable[],
   values: EvaluateAll,
-  body: Run,
+  body: CompiledBlock,
   site: Site,
 ): Run {
   return (frame) => {
@@ -86,9 +92,9 @@ export function genericFor(
       control = results[0];
       if (control === undefined) return undefined;
       machine.holdList(results);
-      machine.copyValues(declare.length);
-      for (let i = 0; i < declare.length; i++) declare[i]!(frame, results[i]);
-      const completion = body(frame);
+      machine.copyValues(variables.length);
+      for (let i = 0; i < variables.length; i++) frame.declare(variables[i]!, results[i]);
+      const completion = body.run(frame);
       if (completion !== undefined) return completion === BREAK ? undefined : completion;
     }
   };

@@ -24,9 +24,11 @@ const SEQUENCES = Array.from(
   (_, code) => ESCAPES[String.fromCharCode(code)] ?? `\\u${code.toString(16).padStart(4, '0')}`,
 );
 
+// biome-ignore lint/suspicious/noControlCharactersInRegex: JSON escapes them.
+const ESCAPED = /["\\/\x00-\x1f\x7f]/g;
+
 const escaped = (text: string): string =>
-  // biome-ignore lint/suspicious/noControlCharactersInRegex: JSON escapes them.
-  text.replace(/["\\/\x00-\x1f\x7f]/g, (char) => SEQUENCES[char.charCodeAt(0)]!);
+  text.search(ESCAPED) < 0 ? text : text.replace(ESCAPED, (char) => SEQUENCES[char.charCodeAt(0)]!);
 
 /** Encodes Lua values as JSON, like Redis's `cjson.encode`. The keys of an object keep the order that
  *  they have in the table. */

@@ -30,6 +30,7 @@ const converters = (settingsOf: SettingsOf): Readonly<Record<string, Native>> =>
 });
 
 const firstSettings = newJsonSettings(1);
+const defaultSettings = newJsonSettings();
 
 /** Each run has its own settings. Unlike in Redis, a script can't change those of the next script. */
 const settingsOfRuns = new WeakMap<Machine, JsonSettings>();
@@ -66,7 +67,14 @@ const functionsFor = (settingsOf: SettingsOf): Readonly<Record<string, Native>> 
 
 const constants = { _NAME: 'cjson', _VERSION: '2.1.0', null: jsonNull };
 
-const laterLibrary = library(functionsFor(settingsOfRun), constants);
+const laterLibrary = library(
+  {
+    ...functionsFor(settingsOfRun),
+    // These only read the settings, so the run needs no copy of its own.
+    ...converters(({ machine }) => settingsOfRuns.get(machine) ?? defaultSettings),
+  },
+  constants,
+);
 
 export const jsonLibraries: Readonly<Record<Edition, LuaTable>> = {
   1: library(

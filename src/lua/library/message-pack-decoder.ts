@@ -25,7 +25,7 @@ export class MessagePackDecoder {
 
   decode(): LuaValue {
     this.machine.step(1);
-    const form = this.take(1).charCodeAt(0);
+    const form = this.text.charCodeAt(this.skip(1));
     if (form < 0x80) return form;
     if (form < 0x90) return this.table(form & 0xf, true);
     if (form < 0xa0) return this.table(form & 0xf, false);
@@ -77,7 +77,11 @@ export class MessagePackDecoder {
   }
 
   private integer(size: number, isSigned: boolean): number {
-    return integerOf(this.take(size), isSigned);
+    if (isSigned) return integerOf(this.take(size), true);
+    let value = 0;
+    for (let at = this.skip(size); at < this.at; at++)
+      value = 256 * value + this.text.charCodeAt(at);
+    return value;
   }
 
   private string(length: number): string {
@@ -108,10 +112,14 @@ export class MessagePackDecoder {
   }
 
   private take(length: number): string {
-    const end = this.at + length;
-    if (end > this.text.length) throw this.machine.error('Missing bytes in input.');
-    const part = this.text.slice(this.at, end);
-    this.at = end;
-    return part;
+    return this.text.slice(this.skip(length), this.at);
+  }
+
+  /** Passes over some bytes. @returns where they start */
+  private skip(length: number): number {
+    const { at } = this;
+    if (at + length > this.text.length) throw this.machine.error('Missing bytes in input.');
+    this.at += length;
+    return at;
   }
 }

@@ -4,11 +4,30 @@ import { floatOf } from './floats.ts';
 const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
 const HEXADECIMAL = /^([+-]?)0x([\da-f]*)(?:\.([\da-f]*))?(?:p([+-]?\d+))?$/i;
 const NAMED = /^([+-]?)(?:(inf(?:inity)?)|nan)$/i;
+/** The digits of the greatest safe integer. */
+export const SAFE_DIGITS_MAX = 16;
+
 /**
  * Reads a number as C's `strtod` does, with spaces around it.
  * @returns undefined if the text isn't a number
  */
 export function parseNumber(text: string): number | undefined {
+  return plainInteger(text) ?? anyNumber(text);
+}
+
+/** The value of a text that has only digits, if it is a safe integer. Most texts are. */
+function plainInteger(text: string): number | undefined {
+  if (text.length === 0 || text.length > SAFE_DIGITS_MAX) return undefined;
+  let value = 0;
+  for (let i = 0; i < text.length; i++) {
+    const digit = text.charCodeAt(i) - 0x30;
+    if (digit < 0 || digit > 9) return undefined;
+    value = 10 * value + digit;
+  }
+  return value <= Number.MAX_SAFE_INTEGER ? value : undefined;
+}
+
+function anyNumber(text: string): number | undefined {
   const bare = withoutSpaces(text);
   if (DECIMAL.test(bare)) return Number(bare);
   const hexadecimal = HEXADECIMAL.exec(bare);

@@ -7,18 +7,22 @@ const RANGE = 2 ** 31 - 1;
 
 /** The generator behind `math.random`. It uses the algorithm of lrand48, as Redis does. */
 export class Random {
-  private state = SEED_LOW;
+  private start = 0;
+  /** Null until the first number after seeding, because few scripts need one. */
+  private state: bigint | null = null;
 
   /**
    * Restarts the generator.
    * @param seed a signed 32-bit integer
    */
   seed(seed: number): void {
-    this.state = (BigInt(seed >>> 0) << 16n) | SEED_LOW;
+    this.start = seed;
+    this.state = null;
   }
 
   /** The next random number, uniformly distributed in [0, 1). */
   next(): number {
+    this.state ??= (BigInt(this.start >>> 0) << 16n) | SEED_LOW;
     this.state = (this.state * MULTIPLIER + INCREMENT) & MASK;
     return (Number(this.state >> 17n) % RANGE) / RANGE;
   }

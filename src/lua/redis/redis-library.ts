@@ -1,6 +1,4 @@
-import { Arena } from '../../base/arena.ts';
 import { bytesOf } from '../../base/bytes.ts';
-import { native } from '../../base/native.ts';
 import type { Reply } from '../../base/reply.ts';
 import { sha1Hex } from '../../base/sha1.ts';
 import type { Edition } from '../edition.ts';
@@ -12,6 +10,7 @@ import type { Machine } from '../runtime/machine.ts';
 import { toNumber } from '../runtime/operations.ts';
 import { LuaTable } from '../runtime/table.ts';
 import type { LuaValue, LuaValues } from '../runtime/values.ts';
+import { ArgumentCache } from './argument-cache.ts';
 import { ReplyConverter, type RespVersion } from './replies.ts';
 
 /** Runs a Redis command for a script. The arguments include the command's name. The implementation must
@@ -38,7 +37,7 @@ export function redisLibrary(
   settings: ScriptSettings,
   edition: Edition,
 ): LuaTable {
-  const arena = new Arena();
+  const cache = new ArgumentCache();
   const setresp = (call: NativeCall): LuaValues => {
     settings.respVersion = respVersionOf(call);
     return [];
@@ -46,7 +45,7 @@ export function redisLibrary(
   const run = (call: NativeCall): LuaValue => {
     const { machine } = call;
     const { mark } = machine.memory;
-    const args = commandArguments(call, arena);
+    const args = commandArguments(call, cache);
     if (typeof args === 'string') return errorTable(machine, args);
     const reply = callCommand(args, machine);
     machine.memory.release(mark);
@@ -94,27 +93,34 @@ export function redisLibrary(
  * Converts the arguments of `redis.call` to bytes.
  * @returns an error if they aren't valid for a command
  */
-function commandArguments({ args, machine }: NativeCall, arena: Arena): Uint8Array[] | string {
+function commandArguments(
+  { args, machine }: NativeCall,
+  cache: ArgumentCache,
+): Uint8Array[] | string {
   if (args.length === 0) return 'ERR Please specify at least one argument for this redis lib call';
-  const texts: string[] = [];
-  for (const value of args) {
+  const texts = new Array<string>(args.length);
+  for (let i = 0; i < args.length; i++) {
+    const value = args[i];
     machine.heartbeat.count(typeof value === 'number' ? FRACTION_STEPS : 1);
-    if (typeof value === 'string') texts.push(value);
-    else if (typeof value === 'number') texts.push(general(value, ARGUMENT_DIGITS));
+    if (typeof value === 'string') texts[i] = value;
+    else if (typeof value === 'number') texts[i] = general(value, ARGUMENT_DIGITS);
     else return 'ERR Lua redis lib command arguments must be strings or integers';
   }
   let bytes = 0;
-  for (const text of texts) {
-    machine.allocateString(text.length);
-    bytes += HEAP.argument + text.length;
+  for (let i = 0; i < texts.length; i++) {
+    const { length } = texts[i]!;
+    machine.allocateString(length);
+    bytes += HEAP.argument + length;
   }
   machine.memory.reserve(bytes);
-  return texts.map((text) => {
+  const converted: Uint8Array[] = new Array(texts.length);
+  for (let i = 0; i < texts.length; i++) {
+    const text = texts[i]!;
     machine.heartbeat.countBytes(text.length);
-    const argument = arena.take(text.length);
-    native.writeByteString(argument, 0, text);
-    return argument;
-  });
+    // Without a limit on memory, a short string may be a slice of a huge one.
+    converted[i] = machine.memory.isLimited ? cache.bytesOf(text) : cache.uncached(text);
+  }
+  return converted;
 }
 
 const errorTable = (machine: Machine, text: string): LuaTable =>

@@ -103,8 +103,8 @@ export class ScriptRunner {
     let result: ScriptResult;
     try {
       memory.setHostBytes(hostBytes);
-      globals.set('KEYS', memory.hold(machine.newTable([...keys])));
-      globals.set('ARGV', memory.hold(machine.newTable([...argv])));
+      globals.set('KEYS', memory.hold(machine.newTable(keys.slice())));
+      globals.set('ARGV', memory.hold(machine.newTable(argv.slice())));
       result = this.resultOf(run(script, machine), machine, sha);
     } catch (error) {
       if (!(error instanceof LimitExceeded)) throw error;
@@ -113,7 +113,10 @@ export class ScriptRunner {
     // KEYS and ARGV are replaced to free their memory, because the script may have stored its data in
     // them. Older editions keep them, because an outer script that has run this one continues with these
     // tables.
-    if (memory.isLimited) for (const name of ['KEYS', 'ARGV']) globals.set(name, new LuaTable());
+    if (memory.isLimited) {
+      globals.set('KEYS', new LuaTable());
+      globals.set('ARGV', new LuaTable());
+    }
     forgetLastMatch();
     return result;
   }

@@ -1,5 +1,5 @@
 import { BYTES_BETWEEN_COUNTS, HEAP, SLICE_LENGTH } from '../limits.ts';
-import { flatCopy } from '../text/flat-copy.ts';
+import { flatCopy, SHARED_LENGTH_MIN } from '../text/flat-copy.ts';
 import { JOINED_PARTS_MAX, joinMany } from '../text/slices.ts';
 import { LimitExceeded } from './errors.ts';
 import type { Heartbeat } from './heartbeat.ts';
@@ -104,6 +104,14 @@ export class Memory {
         ? joinMany(this.heartbeat, parts, separator, length)
         : parts.join(separator);
     return this.isLimited && longest === length ? flatCopy(text) : text;
+  }
+
+  /** Like `join`, for two parts. JavaScript's `+` is faster, but a long result keeps both alive. */
+  concatenate(left: string, right: string): string {
+    const length = left.length + right.length;
+    if (length >= SHARED_LENGTH_MIN) return this.join([left, right]);
+    this.addString(length);
+    return left + right;
   }
 
   /** Sets how much memory the state machine holds on behalf of the script, for example to undo its

@@ -48,6 +48,18 @@ function typeError(
 /** Reads `object[key]`, and follows metamethods. */
 export function index(machine: Machine, object: LuaValue, key: LuaValue, site: Site): LuaValue {
   if (typeof key === 'string') machine.read(key);
+  if (!(object instanceof LuaTable) || object.metatable !== undefined)
+    return indexWithMetatable(machine, object, key, site);
+  machine.compareKeys(object, key);
+  return object.get(key);
+}
+
+function indexWithMetatable(
+  machine: Machine,
+  object: LuaValue,
+  key: LuaValue,
+  site: Site,
+): LuaValue {
   let from = object;
   for (let i = 0; i < METATABLE_CHAIN_MAX; i++) {
     let handler: LuaValue;
@@ -133,9 +145,7 @@ export function concatenate(machine: Machine, a: LuaValue, b: LuaValue, site: Si
   if (left !== undefined && right !== undefined) {
     machine.allocateString(left.length + right.length);
     const { memory } = machine;
-    // JavaScript's `+` copies nothing, but keeps both operands alive. So a script with a memory limit
-    // uses `join` instead.
-    return memory.isLimited ? memory.hold(memory.join([left, right])) : left + right;
+    return memory.isLimited ? memory.hold(memory.concatenate(left, right)) : left + right;
   }
   const handler = binaryHandler(machine, a, b, '__concat');
   if (handler !== undefined) return callHandler(machine, handler, a, b, site);

@@ -165,8 +165,11 @@ export class LuaTable {
 
   private addItem(value: LuaValue): void {
     const { items } = this;
-    if (items.length < EXACT_ITEMS_MAX) this.items = items.toSpliced(items.length, 0, value);
-    else items.push(value);
+    if (items.length < EXACT_ITEMS_MAX) {
+      this.items = new Array<LuaValue>(items.length + 1);
+      for (let i = 0; i < items.length; i++) this.items[i] = items[i];
+      this.items[items.length] = value;
+    } else items.push(value);
   }
 
   private isItem(key: LuaValue): boolean {

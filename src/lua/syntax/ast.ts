@@ -21,6 +21,8 @@ export interface FunctionBody {
   /** The implicit variable `arg` of a vararg function, which is Lua's old form of `...`; null if there is
    *  none. It holds a table of the extra arguments, or nil if the function uses `...` itself. */
   readonly arg: { readonly variable: Variable; readonly isTable: boolean } | null;
+  /** The number of slots that the function's variables use. */
+  readonly slotCount: number;
   readonly upvalues: readonly Upvalue[];
   readonly body: Block;
   /** How deeply the function's syntax is nested. That bounds the JavaScript stack that a call takes. */

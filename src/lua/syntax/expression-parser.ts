@@ -142,7 +142,8 @@ export abstract class ExpressionParser {
     this.scope = outer;
     const nesting = scope.deepest - outerNesting + 1;
     const arg = variable && { variable, isTable: !scope.usesVarargs };
-    return { parameters, hasVarargs, arg, upvalues: scope.upvalues, body, nesting };
+    const { slotCount, upvalues } = scope;
+    return { parameters, hasVarargs, arg, slotCount, upvalues, body, nesting };
   }
 
   /** Runs `parse` at a deeper level of nesting, which is limited. */

@@ -101,7 +101,7 @@ export class Lexer {
     const from = this.at;
     while (isNamePart(this.source.charCodeAt(this.at))) this.at++;
     const text = this.source.slice(from, this.at);
-    return KEYWORDS.has(text) ? this.token(text, text) : this.token('<name>', text, text);
+    return KEYWORDS.has(text) ? this.token(text, text) : this.token('<name>', text, flatCopy(text));
   }
 
   private number(): Token {
@@ -170,7 +170,7 @@ export class Lexer {
   private longString(level: number): Token {
     const from = this.at;
     const value = this.longText(level, 'string');
-    return this.token('<string>', this.source.slice(from, this.at), value);
+    return this.token('<string>', this.source.slice(from, this.at), flatCopy(value));
   }
 
   /** Reads a long string or comment up to its closing bracket. Every line end becomes LF, and one right

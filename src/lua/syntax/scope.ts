@@ -19,6 +19,8 @@ export class FunctionScope {
   loops = 0;
   /** The deepest nesting of syntax within the function. */
   deepest = 0;
+  /** The most variables that were visible at the same time. */
+  slotCount = 0;
 
   constructor(tokens: TokenReader, outer?: FunctionScope, hasVarargs = true, line?: number) {
     this.tokens = tokens;
@@ -30,6 +32,7 @@ export class FunctionScope {
   declare(name: string): Variable {
     const variable = { name, slot: this.visible.length, isCaptured: false };
     this.visible.push(variable);
+    this.slotCount = Math.max(this.slotCount, this.visible.length);
     this.check(this.visible.length, LOCALS_MAX, 'local variables');
     return variable;
   }

@@ -1,5 +1,5 @@
 /** V8 shares memory only between strings of at least this length, and copies shorter ones. */
-const SHARED_LENGTH_MIN = 13;
+export const SHARED_LENGTH_MIN = 13;
 
 /**
  * Returns an equal string that takes only its own length in memory. In V8, a slice keeps alive the whole
