@@ -30,6 +30,7 @@ export const nodeNative: Native = {
     return bytes[from] === 0 && isSame;
   },
   byteString(bytes, from, to) {
+    if (to - from === 1) return String.fromCharCode(bytes[from]!);
     return latin1Slice.call(bytes, from, to);
   },
   writeByteString(into, at, text) {

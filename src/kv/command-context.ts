@@ -24,6 +24,7 @@ import type { Work } from './work.ts';
 /** What commands may do with the keyspace directly. Changes go through `CommandContext`. */
 export type KeyspaceReader = Pick<
   Keyspace,
+  | 'index'
   | 'size'
   | 'storedSize'
   | 'keysCreated'

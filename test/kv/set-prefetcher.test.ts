@@ -27,7 +27,7 @@ test('each key of a long run of SETs is prefetched once, before it is applied', 
   const entries = keys.map((key, i) => setAt(i + 1, key));
   const hashed: string[] = [];
   let prefetched = 0;
-  const index: Keyspace['index'] = {
+  const index: Pick<Keyspace['index'], 'hash' | 'prefetch'> = {
     hash: (record, from, to) => hashed.push(String.fromCharCode(...record.subarray(from, to))),
     prefetch(_hashes, count) {
       prefetched += count;

@@ -73,6 +73,21 @@ export function run<T>(
   command: T,
   replyRoom?: number,
 ): Reply {
+  if (definition.valueType === null) return checkAndApply(definition, state, command, replyRoom);
+  // A command looks its key up several times.
+  const { index } = state.keyspace;
+  index.pin((command as OneKey).key);
+  const reply = checkAndApply(definition, state, command, replyRoom);
+  index.unpin();
+  return reply;
+}
+
+function checkAndApply<T>(
+  definition: Operation<string, T>,
+  state: CommandContext,
+  command: T,
+  replyRoom: number | undefined,
+): Reply {
   state.events.useNames(definition.events ?? PLAIN_EVENTS);
   if (definition.isRead) state.entry.countLookups(command as object);
   const { valueType } = definition;

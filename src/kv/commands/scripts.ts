@@ -127,7 +127,7 @@ export const evaluate = defineCommand({
     return 'kind' in call ? call : { kind: 'eval', ...call };
   },
   apply(state, command) {
-    const source = byteString(command.script);
+    const source = state.scriptEngine.sourceOf(command.script);
     const sha = state.scriptEngine.check(source);
     if (typeof sha !== 'string') return sha;
     state.cluster.parts.scripts.evaluate(sha, source);

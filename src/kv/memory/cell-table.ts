@@ -29,6 +29,11 @@ export class CellTable {
    *  and comparing the key is quicker than hashing it again. */
   private recent: Address = NOWHERE;
   private recentHash = 0;
+  /** The key of the running command, which is recognised without reading its bytes (`pin`). */
+  private pinned: Uint8Array | null = null;
+  private pinnedHash = 0;
+  /** The cell of that key, or NOWHERE; null if the table has changed since it was looked up. */
+  private pinnedCell: Address | null = null;
 
   constructor(cells: Cells, hashKey: HashKey) {
     this.cells = cells;
@@ -41,7 +46,19 @@ export class CellTable {
     return this.count;
   }
 
+  /** Makes repeated look-ups of this array faster. Its bytes must not change until `unpin`. */
+  pin(key: Uint8Array): void {
+    this.pinnedHash = this.hash(key, 0, key.length);
+    this.pinned = key;
+    this.pinnedCell = null;
+  }
+
+  unpin(): void {
+    this.pinned = null;
+  }
+
   hash(key: Uint8Array, from: number, to: number): number {
+    if (key === this.pinned && to - from === key.length) return this.pinnedHash;
     const { cells, recent } = this;
     if (recent !== NOWHERE && cells.hasKey(recent, key, from, to)) return this.recentHash;
     return halfSipHash(key, from, to, this.hashKey);
@@ -49,6 +66,10 @@ export class CellTable {
 
   /** The cell of a key, or NOWHERE. */
   lookUp(key: Uint8Array): Address {
+    if (key === this.pinned) {
+      this.pinnedCell ??= this.find(this.pinnedHash, key, 0, key.length);
+      return this.pinnedCell;
+    }
     const { cells, recent } = this;
     if (recent !== NOWHERE && cells.hasKey(recent, key, 0, key.length)) return recent;
     return this.find(halfSipHash(key, 0, key.length, this.hashKey), key, 0, key.length);
@@ -87,6 +108,7 @@ export class CellTable {
   add(hash: number, address: Address): void {
     const shard = hash >>> SHARD_SHIFT;
     this.count++;
+    this.pinnedCell = null;
     const count = ++this.counts[shard]!;
     let pairs = this.shards[shard]!;
     if (3 * count > pairs.length) pairs = this.resize(shard, Math.max(PAIRS_MIN, pairs.length));
@@ -97,6 +119,7 @@ export class CellTable {
   move(hash: number, from: Address, to: Address): void {
     const pairs = this.shards[hash >>> SHARD_SHIFT]!;
     pairs[placeOf(pairs, hash, from) + 1] = to;
+    this.pinnedCell = null;
     this.recent = NOWHERE;
   }
 
@@ -105,6 +128,7 @@ export class CellTable {
     const pairs = this.shards[shard]!;
     close(pairs, placeOf(pairs, hash, address));
     this.count--;
+    this.pinnedCell = null;
     this.recent = NOWHERE;
     const count = --this.counts[shard]!;
     if (pairs.length > 2 * PAIRS_MIN && 16 * count < pairs.length) {

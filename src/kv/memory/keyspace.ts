@@ -89,8 +89,8 @@ export class Keyspace {
     this.bytes = parts.dataBytes;
   }
 
-  /** What a prefetch needs of the hash table. Valid until the next change. */
-  get index(): Pick<CellTable, 'hash' | 'prefetch'> {
+  /** The methods of the hash table that speed up later look-ups. A flush replaces the table. */
+  get index(): Pick<CellTable, 'hash' | 'prefetch' | 'pin' | 'unpin'> {
     return this.table;
   }
 

@@ -4,6 +4,7 @@ import { array, bulk, error, OK, PONG, type Reply } from '../../base/reply.ts';
 import { databaseRefusal } from '../access/refusal.ts';
 import type { CommandContext } from '../command-context.ts';
 import { wrongArity } from '../commands/errors.ts';
+import { isWord } from '../commands/keywords.ts';
 
 const wrongCount = error('ERR Wrong number of args calling Redis command from script');
 const noIndex = error('ERR value is not an integer or out of range');
@@ -27,20 +28,15 @@ export const isNodeCommand = (name: Uint8Array): boolean => nodeCommands.has(nam
 /** Answers TIME, PING, ECHO and SELECT, which aren't replicated commands but are allowed in scripts.
  *  @returns null for any other command */
 export function plainCommand(args: readonly Uint8Array[], state: CommandContext): Reply | null {
+  const name = args[0]!;
+  if (isWord(name, 'time'))
+    return args.length === 1 ? timeOf(state.entry.takeScriptTime()) : wrongCount;
   const operand = args[1] === undefined ? '' : byteString(args[1]);
-  switch (nameOf(args[0]!)) {
-    case 'time':
-      return args.length === 1 ? timeOf(state.entry.takeScriptTime()) : wrongCount;
-    case 'ping':
-      if (args.length > 2) return wrongArity('ping');
-      return args.length === 1 ? PONG : bulk(operand);
-    case 'echo':
-      return args.length === 2 ? bulk(operand) : wrongCount;
-    case 'select':
-      return args.length === 2 ? select(state, operand) : wrongCount;
-    default:
-      return null;
-  }
+  if (isWord(name, 'echo')) return args.length === 2 ? bulk(operand) : wrongCount;
+  if (isWord(name, 'select')) return args.length === 2 ? select(state, operand) : wrongCount;
+  if (!isWord(name, 'ping')) return null;
+  if (args.length > 2) return wrongArity('ping');
+  return args.length === 1 ? PONG : bulk(operand);
 }
 
 /** Changes the database for the rest of the script. */

@@ -12,6 +12,8 @@ export interface ScriptCall {
 
 /** Runs scripts on a state (script-host.ts). */
 export interface ScriptEngine {
+  /** Converts a source to a byte string. */
+  sourceOf(bytes: Uint8Array): string;
   /** @returns an error reply if the source isn't a valid script, else its SHA-1 */
   check(source: string): Reply | string;
   /** Runs a script that `check` accepts. */

@@ -25,6 +25,7 @@ import type { TransactionFields } from '../commands/transaction.ts';
 import { mix } from '../murmur3.ts';
 import { type Compiled, CompiledScripts } from './compiled-scripts.ts';
 import { isNodeCommand, plainCommand } from './plain-commands.ts';
+import { RecentSources } from './recent-sources.ts';
 import type { ScriptCall, ScriptEngine } from './script-call.ts';
 import { readShebang } from './shebang.ts';
 
@@ -67,7 +68,7 @@ function oversizedError(
   { entryBytesMax }: CommandLimits,
 ): ErrorReply | null {
   let bytes = 0;
-  for (const arg of args) bytes += arg.length;
+  for (let i = 0; i < args.length; i++) bytes += args[i]!.length;
   return bytes > entryBytesMax ? tooLong('command', bytes, entryBytesMax) : null;
 }
 
@@ -89,6 +90,7 @@ class ScriptHost implements ScriptEngine {
   /** The step limit with which the current script runner was created. */
   private stepsMax = 0;
   private compiled = new CompiledScripts();
+  private readonly sources = new RecentSources();
   private limits: CommandLimits | null = null;
   private isReadOnly = false;
   /** Whether `maxmemory` restricts the script. As in Redis, it does if the data is above the limit when
@@ -120,6 +122,10 @@ class ScriptHost implements ScriptEngine {
       { ...scriptLimits[edition], stepsMax: this.stepsMax },
       () => state.work.whileBusy(),
     );
+  }
+
+  sourceOf(bytes: Uint8Array): string {
+    return this.sources.of(bytes);
   }
 
   check(source: string): Reply | string {
@@ -234,8 +240,7 @@ class ScriptHost implements ScriptEngine {
     const spec = replicatedCommand(args);
     // Nodes of an older build don't know the command, and all have to come to the same result.
     if (spec === undefined || spec.featureLevel > state.cluster.featureLevel) {
-      if (isNodeCommand(args[0]!)) return notAllowed;
-      return plainCommand(args, state) ?? unknownCommand;
+      return plainCommand(args, state) ?? (isNodeCommand(args[0]!) ? notAllowed : unknownCommand);
     }
     if (!arityFits(spec, args.length)) return wrongCount;
     if (spec.flags.includes('noscript')) return notAllowed;
@@ -248,7 +253,7 @@ class ScriptHost implements ScriptEngine {
     if (isReadOnly && !spec.isRead) return onlyReads;
     const isLimited = this.lacksMemory && spec.flags.includes('denyoom');
     if (isLimited && !state.rules.exactMaxmemory) return outOfMemory;
-    if (!isLimited && spec.flags.includes('write')) this.lacksMemory = false;
+    if (this.lacksMemory && !isLimited && spec.flags.includes('write')) this.lacksMemory = false;
     if (hasTooMany(spec, args.length)) return wrongArity(spec.name);
     const oversized = state.rules.limitOnScriptCommands ? oversizedError(args, this.limits!) : null;
     const command =

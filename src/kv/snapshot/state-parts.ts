@@ -7,7 +7,7 @@ import { EVENTS_MAX } from '../changes/key-events.ts';
 import { mix, murmur3 } from '../murmur3.ts';
 import { type ChangedSettings, decodeSettings, encodeSettings } from '../redis-settings.ts';
 import { Removals } from '../removals.ts';
-import { allOf, fieldsOf, type Savepoint } from '../savepoint.ts';
+import type { Savepoint } from '../savepoint.ts';
 import { decodeScriptTime, encodeScriptTime, NO_SCRIPT_TIME } from '../script-time.ts';
 import { ScriptCache } from '../scripts/script-cache.ts';
 import { Sessions } from '../sessions/sessions.ts';
@@ -90,7 +90,16 @@ export function savepointOf(parts: StateParts): Savepoint {
     users: parts.users.savepoint(),
     history: parts.history.savepoint(),
   };
-  return allOf([fieldsOf(parts), ...Object.values(mutable)]);
+  const saved = { ...parts };
+  return {
+    commit() {
+      for (const name in mutable) mutable[name as MutablePart].commit?.();
+    },
+    rollBack() {
+      Object.assign(parts, saved);
+      for (const savepoint of Object.values(mutable)) savepoint.rollBack();
+    },
+  };
 }
 
 /** What the parts add to the digest of the state. Removals and the histories are left out, because they

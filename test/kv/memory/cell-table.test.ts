@@ -68,3 +68,22 @@ test('a moved cell is found at its new address', () => {
   assert.equal(find('k500'), to);
   assert.equal(find('k501') !== NOWHERE, true);
 });
+
+test('the look-up of a pinned key follows its cell when it is added, moved and removed', () => {
+  const { add, cells, remove, table } = worldOf((own, key) => own.hash(key, 0, key.length));
+  const key = bytesOf('pinned');
+  const hashOfPart = table.hash(key, 0, 3);
+  table.pin(key);
+  assert.equal(table.hash(key, 0, 3), hashOfPart);
+  assert.equal(table.lookUp(key), NOWHERE);
+  const first = add('pinned');
+  assert.equal(table.lookUp(key), first);
+  const second = cells.create(key, 0, key.length, 0, 1);
+  table.move(table.hash(key, 0, key.length), first, second);
+  assert.equal(table.lookUp(key), second);
+  remove('pinned');
+  assert.equal(table.lookUp(key), NOWHERE);
+  table.unpin();
+  key.set(bytesOf('reused'));
+  assert.equal(add('reused'), table.lookUp(key));
+});

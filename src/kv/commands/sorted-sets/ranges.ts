@@ -46,7 +46,7 @@ const [RANK, SCORE, MEMBER] = [0, 1, 2] as const;
 function rangeError(kind: number, min: Uint8Array, max: Uint8Array): ErrorReply | null {
   if (kind === SCORE) return isRange('score', min, max) ? null : NOT_SCORES;
   if (kind === MEMBER) return isRange('member', min, max) ? null : NOT_MEMBERS;
-  const areIntegers = [min, max].every((end) => parseInt64(byteString(end)) !== null);
+  const areIntegers = parseInt64(byteString(min)) !== null && parseInt64(byteString(max)) !== null;
   return areIntegers ? null : notAnInteger;
 }
 
@@ -92,20 +92,21 @@ function parseRange(
   at: number,
   { by: presetBy, isReversed: presetReversed, stores }: Preset,
 ): RangeFields | ErrorReply {
-  const [key, start, stop, ...options] = args.slice(at) as [Uint8Array, Uint8Array, Uint8Array];
+  const key = args[at]!;
+  const start = args[at + 1]!;
+  const stop = args[at + 2]!;
   let by = presetBy;
   let isReversed = presetReversed;
   let withScores = false;
   let offset: Int64 = 0;
   let limit: Int64 = -1;
-  for (let i = 0; i < options.length; i++) {
-    const word: Uint8Array = options[i]!;
+  for (let i = at + 3; i < args.length; i++) {
+    const word = args[i]!;
     if (stores !== true && isWord(word, 'withscores')) withScores = true;
-    else if (isWord(word, 'limit') && options.length - i > 2) {
-      const [first, second] = [options[i + 1]!, options[i + 2]!].map((text) =>
-        parseInt64(byteString(text)),
-      );
-      if (first == null || second == null) return notAnInteger;
+    else if (isWord(word, 'limit') && args.length - i > 2) {
+      const first = parseInt64(byteString(args[i + 1]!));
+      const second = parseInt64(byteString(args[i + 2]!));
+      if (first === null || second === null) return notAnInteger;
       offset = first;
       limit = second;
       i += 2;
@@ -153,7 +154,10 @@ const parseZrange =
   (args, limits) => {
     const range = parseRange(args, 1, preset);
     if ('kind' in range) return range;
-    return elementsError(args, limits) ?? { kind: 'zrange', ...range };
+    // Spreading the range would take longer than parsing it.
+    const { by, isReversed, withScores, offset, limit, key, min, max } = range;
+    const wrong = elementsError(args, limits);
+    return wrong ?? { kind: 'zrange', by, isReversed, withScores, offset, limit, key, min, max };
   };
 
 export const zrange = defineCommand({

@@ -1,6 +1,7 @@
 import { byteString } from '../../../base/bytes.ts';
-import { parseNumber } from '../../../lua/numbers/parse-number.ts';
+import { parseNumber, SAFE_DIGITS_MAX } from '../../../lua/numbers/parse-number.ts';
 import type { SortedSet } from '../../collections/sorted-set.ts';
+import { isWord } from '../keywords.ts';
 import type { Ranks } from '../ranks.ts';
 
 /** How scores and their limits are written in commands. */
@@ -18,19 +19,16 @@ export function parseScore(bytes: Uint8Array): number | null {
   return digitsIn(bytes, 0, bytes.length) ?? parseScoreText(byteString(bytes));
 }
 
-/** An integer with up to this many digits is always exact as a double. */
-const EXACT_DIGITS = 15;
-
 /** The number in bytes[from, to) if it consists of a few digits, as most scores do; otherwise null. */
 export function digitsIn(bytes: Uint8Array, from: number, to: number): number | null {
-  if (from === to || to - from > EXACT_DIGITS) return null;
+  if (from === to || to - from > SAFE_DIGITS_MAX) return null;
   let value = 0;
   for (let at = from; at < to; at++) {
     const digit = bytes[at]! - 0x30;
     if (digit < 0 || digit > 9) return null;
     value = 10 * value + digit;
   }
-  return value;
+  return value <= Number.MAX_SAFE_INTEGER ? value : null;
 }
 
 /** `parseScore` for a byte string. */
@@ -59,6 +57,10 @@ interface ScoreLimit {
 
 export function parseScoreLimit(bytes: Uint8Array): ScoreLimit | null {
   const isOpen = bytes[0] === OPEN;
+  const whole = digitsIn(bytes, isOpen ? 1 : 0, bytes.length);
+  if (whole !== null) return { score: whole, isOpen };
+  if (isWord(bytes, '-inf')) return { score: Number.NEGATIVE_INFINITY, isOpen };
+  if (isWord(bytes, '+inf')) return { score: Number.POSITIVE_INFINITY, isOpen };
   const text = byteString(bytes, isOpen ? 1 : 0);
   const score = text === '' ? 0 : numberIn(text);
   return score === null || /\s$/.test(text) ? null : { score, isOpen };
