@@ -196,6 +196,14 @@ export const ratios: readonly Ratio[] = [
   { family: sortedSets, size: 10_000, commands: 'ZADD a # member:#' },
   { family: lists, size: 10_000, commands: `LPUSH a ${VALUE}` },
   { family: streams, size: 10_000, commands: `XADD a * field ${VALUE}` },
+  {
+    family: hashes,
+    size: 10_000,
+    commands: "EVAL return(redis.call('HSET',KEYS[1],ARGV[1],'v')) 1 a field:#",
+    title: 'EVAL of one HSET',
+  },
+  { family: lists, size: 10_000, commands: 'RPUSH a x; BRPOP a 1' },
+  { family: keys, size: 10_000, commands: 'SCAN 0 COUNT 10' },
   ...[10, 1000].flatMap((size) => [
     { family: hashes, size, commands: 'HGETALL a' },
     { family: lists, size, commands: 'LRANGE a 0 -1' },

@@ -120,9 +120,9 @@ class Failover {
         ...table(
           ['', 'p50', 'p90', 'p99', 'max'],
           [
+            row('longest gap between two acknowledgements of a writer', gap),
             row('until the first acknowledged write that began later', unavailable),
             ...this.phases.summaries.map(([title, summary]) => row(title, summary)),
-            row('longest gap between two acknowledgements of a writer', gap),
           ],
         ),
         '',

@@ -60,6 +60,8 @@ export function bullmqCase(packages: string): Case {
     ],
     commands: (n) => [add(n + BACKLOG), finish(n)],
     // BullMQ's scripts report a failure as a number, which the clients don't read.
-    after: [['EVAL', `assert(redis.call('LLEN', KEYS[1]) == ${BACKLOG - 1})`, '1', `${PREFIX}wait`]],
+    after: [
+      ['EVAL', `assert(redis.call('LLEN', KEYS[1]) == ${BACKLOG - 1})`, '1', `${PREFIX}wait`],
+    ],
   };
 }

@@ -89,7 +89,13 @@ export const CASES: readonly Case[] = [
     operations: 4096,
     commands: (n) => [['EVAL', HSET_SCRIPT, '1', ...field(n)]],
   },
-  { title: 'BRPOP or RPUSH -c 50', clients: 50, pipeline: 1, operations: 4096, commands: popOrPush },
+  {
+    title: 'BRPOP or RPUSH -c 50',
+    clients: 50,
+    pipeline: 1,
+    operations: 4096,
+    commands: popOrPush,
+  },
 ];
 
 /** @param packages the folder in which BullMQ is installed; empty to leave its case out */

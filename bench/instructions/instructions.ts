@@ -35,7 +35,9 @@ async function run(context: BenchContext): Promise<Report> {
   const { settings } = context;
   const only = new RegExp(settings.has('only') ? settings.text('only') : '');
   if (!hasBullmq()) context.progress('without BullMQ: run `npm run packages -- --install`');
-  const titles = casesWith(packages()).map(({ title }) => title).filter((title) => only.test(title));
+  const titles = casesWith(packages())
+    .map(({ title }) => title)
+    .filter((title) => only.test(title));
   if (titles.length === 0) throw usageError(`--only ${only.source} matches no case`);
   if (!settings.has('against')) return report(titles, await measure(context, null, titles), null);
   const commit = settings.text('against');

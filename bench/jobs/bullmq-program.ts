@@ -1,4 +1,5 @@
 import { createRequire } from 'node:module';
+import { SharedWait } from './shared-wait.ts';
 import { measureQueue, task } from './task.ts';
 
 const { concurrency, packages, port, replicas } = task;
@@ -8,10 +9,12 @@ const { Redis } = load('ioredis');
 
 /** BullMQ never sends WAIT, so its client does. */
 class WaitingRedis extends Redis {
+  private readonly replicated = new SharedWait(() => this['wait'](replicas, 0));
+
   sendCommand(command: { readonly name: string }, ...rest: readonly unknown[]): Promise<unknown> {
     const reply: Promise<unknown> = super.sendCommand(command, ...rest);
     if (replicas === 0 || !command.name.startsWith('eval')) return reply;
-    return Promise.all([reply, this['wait'](replicas, 0)]).then(([result]) => result);
+    return Promise.all([reply, this.replicated.next()]).then(([result]) => result);
   }
 }
 

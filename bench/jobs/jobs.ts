@@ -91,7 +91,7 @@ async function measure(context: BenchContext): Promise<Report> {
   return {
     lines: [
       `${perSecond(jobCount)} jobs that do nothing, ${concurrency} at a time: median (min-max)`,
-      'Three servers of each system. Redis has appendfsync always; WAIT follows each script.',
+      'Three servers of each system. Redis has appendfsync always; one WAIT per event-loop pass.',
       '',
       ...table(head, rows.map(cells)),
       ...(costs(own).length === 0 ? [] : ['', comparison()]),

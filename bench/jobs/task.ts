@@ -9,7 +9,7 @@ export interface Task {
   readonly jobs: number;
   /** This many jobs are added, or processed, at the same time. */
   readonly concurrency: number;
-  /** After each script, the client waits for this many replicas of Redis. */
+  /** A script counts as done once this many replicas of Redis have it. */
   readonly replicas: number;
   /** The process of the leader; null if its CPU time isn't measured. */
   readonly leaderPid: number | null;

@@ -33,7 +33,8 @@ export const replication: Benchmark = {
     ),
     text('clients', 'N,N,…', 'numbers of clients, increasing', '1,64'),
     count('rounds', 'N', 'measurements of each server', 3),
-    count('seconds', 'S', 'duration of a measurement', 2),
+    // The median of short rounds can leave out snapshots and full collections.
+    count('seconds', 'S', 'duration of a measurement', 10),
     count('bytes', 'N', 'length of the values', 256),
   ],
   quick: { rounds: '1', seconds: '1' },
