@@ -107,6 +107,8 @@ const rules = {
   // Scripts.
 
   luaEdition: NEWEST_EDITION as Edition,
+  /** Chains of operators within each other count towards a script's limits on depth. */
+  limitOnScriptFrames: true,
   /** The work of a script's commands counts once against its entry, and not again as steps. */
   scriptsPayOnce: true,
   /** TIME counts microseconds, and never returns the same time twice. */

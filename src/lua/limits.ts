@@ -32,6 +32,8 @@ export interface ScriptLimits {
   readonly countsSearches: boolean;
   /** Whether `Machine.work` costs steps. */
   readonly countsAllWork: boolean;
+  /** Whether the real depth of expressions is limited (compiler/stack-frames.ts). */
+  readonly countsFrames: boolean;
 }
 
 const firstLimits: ScriptLimits = {
@@ -45,6 +47,7 @@ const firstLimits: ScriptLimits = {
   numberBytesMax: 128,
   countsSearches: false,
   countsAllWork: false,
+  countsFrames: false,
 };
 
 const secondLimits: ScriptLimits = {
@@ -64,6 +67,7 @@ export const scriptLimits: Readonly<Record<Edition, ScriptLimits>> = {
     stepsAdvice: ' (CONFIG SET script-steps-max raises the limit)',
     memoryBytesMax: 128 * MIB,
     countsAllWork: true,
+    countsFrames: true,
   },
 };
 

@@ -52,7 +52,7 @@ export function compile(
   limits: ScriptLimits = scriptLimits[edition],
 ): Script | InvalidScript {
   try {
-    return { kind: 'script', ...compileScript(parse(source, limits, edition)) };
+    return { kind: 'script', ...compileScript(parse(source, limits, edition), limits) };
   } catch (error) {
     if (error instanceof LuaSyntaxError) return { kind: 'invalid', reason: error.message };
     throw error;

@@ -87,6 +87,7 @@ class ScriptHost implements ScriptEngine {
   private readonly state: CommandContext;
   private runner: ScriptRunner;
   private edition: Edition = 1;
+  private countsFrames = false;
   /** The step limit with which the current script runner was created. */
   private stepsMax = 0;
   private compiled = new CompiledScripts();
@@ -119,7 +120,7 @@ class ScriptHost implements ScriptEngine {
     return new ScriptRunner(
       (args, machine) => this.execute(args, machine),
       edition,
-      { ...scriptLimits[edition], stepsMax: this.stepsMax },
+      { ...scriptLimits[edition], stepsMax: this.stepsMax, countsFrames: this.countsFrames },
       () => state.work.whileBusy(),
     );
   }
@@ -187,8 +188,9 @@ class ScriptHost implements ScriptEngine {
 
   private compile(source: string): Compiled | Reply {
     const { entry, state } = this;
-    const edition = state.rules.luaEdition;
-    if (edition !== this.edition) {
+    const { luaEdition: edition, limitOnScriptFrames } = state.rules;
+    if (edition !== this.edition || limitOnScriptFrames !== this.countsFrames) {
+      this.countsFrames = limitOnScriptFrames;
       this.edition = edition;
       this.runner = this.newRunner();
       this.compiled = new CompiledScripts();

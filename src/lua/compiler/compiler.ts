@@ -2,6 +2,7 @@ import { unreachable } from '../../base/assert.ts';
 import {
   FUNCTION_BYTES,
   HEAP,
+  type ScriptLimits,
   SHORT_LIST_LENGTH,
   TABLE_BYTES,
   TABLE_ENTRY_BYTES,
@@ -23,13 +24,20 @@ import { CompiledBlock } from './block.ts';
 import { BREAK, type Evaluate, Frame, type Run } from './frame.ts';
 import { genericFor, numericFor, repeatLoop, whileLoop } from './loops.ts';
 import { siteOf } from './sites.ts';
+import { StackFrames } from './stack-frames.ts';
+
+/** The JavaScript frames of a block, with the statement that is running in it. */
+const BLOCK_FRAMES = 3;
 
 /**
  * Turns a parsed script into a function.
  * @returns the function, and an estimate of the memory that it takes
  */
-export function compileScript(body: FunctionBody): { main: LuaFunction; heapBytes: number } {
-  const compiler = new Compiler();
+export function compileScript(
+  body: FunctionBody,
+  limits: ScriptLimits,
+): { main: LuaFunction; heapBytes: number } {
+  const compiler = new Compiler(new StackFrames(limits.countsFrames));
   const main = compiler.script(body);
   return { main, heapBytes: compiler.parts * HEAP.code };
 }
@@ -67,12 +75,13 @@ class Compiler extends AssignmentCompiler {
 
   /** Compiles a function definition. The result creates a closure of that function from its upvalues. */
   private creator(definition: FunctionBody): Create {
-    const { parameters, hasVarargs, arg, nesting, slotCount, upvalues, body } = definition;
+    const { parameters, hasVarargs, arg, slotCount, upvalues, body } = definition;
     const count = parameters.length;
     const variables = arg === null ? parameters : [...parameters, arg.variable];
     const boxed = variables.filter(({ isCaptured }) => isCaptured).map(({ slot }) => slot);
     this.parts += 2 + count + upvalues.length;
-    const block = this.block(body);
+    const [block, levels] = this.frames.measure(() => this.block(body));
+    const nesting = Math.max(definition.nesting, levels);
     return (own) => (machine, args) => {
       machine.enter(nesting);
       const { memory } = machine;
@@ -95,7 +104,9 @@ class Compiler extends AssignmentCompiler {
 
   private block(block: Block): CompiledBlock {
     const { statementParts } = this;
+    this.frames.enter(BLOCK_FRAMES);
     const [statements, cost] = this.priced(() => block.map((each) => this.wholeStatement(each)));
+    this.frames.leave(BLOCK_FRAMES);
     this.statementParts = statementParts;
     this.parts++;
     return new CompiledBlock(statements, cost);

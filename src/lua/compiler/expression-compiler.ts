@@ -18,6 +18,12 @@ import type { Evaluate, EvaluateAll, Frame } from './frame.ts';
 import { Leaf, type Operand } from './operand.ts';
 import { binary, unary } from './operators.ts';
 import { siteOf } from './sites.ts';
+import type { StackFrames } from './stack-frames.ts';
+
+type LeafExpression = Extract<Expression, { kind: 'constant' | 'local' | 'upvalue' }>;
+
+const isLeaf = (expression: Expression): expression is LeafExpression =>
+  expression.kind === 'constant' || expression.kind === 'local' || expression.kind === 'upvalue';
 
 /**
  * Turns expressions into JavaScript functions. Each one passes its value to `Memory.hold`
@@ -32,6 +38,11 @@ export abstract class ExpressionCompiler {
    *  current statement without its nested blocks. */
   parts = 0;
   protected statementParts = 0;
+  protected readonly frames: StackFrames;
+
+  constructor(frames: StackFrames) {
+    this.frames = frames;
+  }
 
   protected abstract closure(body: FunctionBody): Evaluate;
 
@@ -41,59 +52,65 @@ export abstract class ExpressionCompiler {
   }
 
   protected expression(expression: Expression): Evaluate {
-    const operand = this.operand(expression);
-    return typeof operand === 'function' ? operand : operand.toClosure();
+    if (isLeaf(expression)) return this.leaf(expression).toClosure();
+    this.cost++;
+    this.addParts(1);
+    this.frames.enter();
+    try {
+      switch (expression.kind) {
+        case 'parentheses':
+          return this.expression(expression.inner);
+        case 'global': {
+          const { name, line } = expression;
+          const site = { line, names: [] };
+          return ({ machine }) => index(machine, machine.environment.globals, name, site);
+        }
+        case 'index': {
+          const object = this.operand(expression.object);
+          const key = this.operand(expression.key);
+          const site = siteOf(expression.line, expression.object);
+          return (frame) => {
+            const from = typeof object === 'function' ? object(frame) : object.read(frame);
+            const at = typeof key === 'function' ? key(frame) : key.read(frame);
+            return frame.machine.memory.hold(index(frame.machine, from, at, site));
+          };
+        }
+        case 'varargs':
+          return (frame) => frame.varargs[0];
+        case 'call':
+          return this.call(expression, 'first');
+        case 'function':
+          return this.closure(expression.body);
+        case 'binary': {
+          const { operator, line, left, right } = expression;
+          const site = siteOf(line, left, right);
+          return binary(operator, this.expression(left), this.expression(right), site);
+        }
+        case 'unary': {
+          const { operator, line, operand } = expression;
+          return unary(operator, this.expression(operand), siteOf(line, operand));
+        }
+        case 'table':
+          return this.table(expression.fields, expression.line);
+        default:
+          return unreachable(expression);
+      }
+    } finally {
+      this.frames.leave();
+    }
+  }
+
+  private leaf(expression: LeafExpression): Leaf {
+    this.cost++;
+    this.addParts(1);
+    if (expression.kind === 'constant') return new Leaf('constant', 0, expression.value);
+    if (expression.kind === 'upvalue') return new Leaf('upvalue', expression.index);
+    const { slot, isCaptured } = expression.variable;
+    return new Leaf(isCaptured ? 'captured' : 'local', slot);
   }
 
   private operand(expression: Expression): Operand {
-    this.cost++;
-    this.addParts(1);
-    switch (expression.kind) {
-      case 'constant':
-        return new Leaf('constant', 0, expression.value);
-      case 'local': {
-        const { slot, isCaptured } = expression.variable;
-        return new Leaf(isCaptured ? 'captured' : 'local', slot);
-      }
-      case 'upvalue':
-        return new Leaf('upvalue', expression.index);
-      case 'parentheses':
-        return this.operand(expression.inner);
-      case 'global': {
-        const { name, line } = expression;
-        const site = { line, names: [] };
-        return ({ machine }) => index(machine, machine.environment.globals, name, site);
-      }
-      case 'index': {
-        const object = this.operand(expression.object);
-        const key = this.operand(expression.key);
-        const site = siteOf(expression.line, expression.object);
-        return (frame) => {
-          const from = typeof object === 'function' ? object(frame) : object.read(frame);
-          const at = typeof key === 'function' ? key(frame) : key.read(frame);
-          return frame.machine.memory.hold(index(frame.machine, from, at, site));
-        };
-      }
-      case 'varargs':
-        return (frame) => frame.varargs[0];
-      case 'call':
-        return this.call(expression, 'first');
-      case 'function':
-        return this.closure(expression.body);
-      case 'binary': {
-        const { operator, line, left, right } = expression;
-        const site = siteOf(line, left, right);
-        return binary(operator, this.expression(left), this.expression(right), site);
-      }
-      case 'unary': {
-        const { operator, line, operand } = expression;
-        return unary(operator, this.expression(operand), siteOf(line, operand));
-      }
-      case 'table':
-        return this.table(expression.fields, expression.line);
-      default:
-        return unreachable(expression);
-    }
+    return isLeaf(expression) ? this.leaf(expression) : this.expression(expression);
   }
 
   /** Compiles a list of expressions that yields all their values. Only the last expression can yield more
@@ -121,8 +138,12 @@ export abstract class ExpressionCompiler {
   }
 
   private severalValues(expression: Expression): EvaluateAll | undefined {
-    if (expression.kind === 'call') return this.call(expression, 'all');
-    return expression.kind === 'varargs' ? (frame) => frame.varargs : undefined;
+    if (expression.kind === 'varargs') return (frame) => frame.varargs;
+    if (expression.kind !== 'call') return undefined;
+    this.frames.enter();
+    const call = this.call(expression, 'all');
+    this.frames.leave();
+    return call;
   }
 
   private table(fields: readonly Field[], line: number): Evaluate {

@@ -25,7 +25,7 @@ export interface FunctionBody {
   readonly slotCount: number;
   readonly upvalues: readonly Upvalue[];
   readonly body: Block;
-  /** How deeply the function's syntax is nested. That bounds the JavaScript stack that a call takes. */
+  /** How deeply the function's syntax is nested. A call is charged at least this call depth. */
   readonly nesting: number;
 }
 
