@@ -55,7 +55,7 @@ export function replicationFiles(run = JSON.parse(read(RUN)), page = read(PAGE))
 function stepsOf(one, many) {
   return one.steps.map(({ name, title, command, p50Ms, p50MsByRound }, i) => {
     const { perSecond, perSecondByRound } = many.steps[i];
-    const [latency, throughput] = [milliseconds(p50Ms), rounded(perSecond, 3)];
+    const [latency, throughput] = [milliseconds(p50Ms), rounded(perSecond, 2)];
     return {
       name,
       title,
@@ -73,13 +73,13 @@ function stepsOf(one, many) {
 
 const rangeOf = (values) => [Math.min(...values), Math.max(...values)];
 
-/** The cells with the median and the range of three nodes' share of the floor's throughput. */
+/** The cells with three nodes' share of the floor's median throughput, and its range by round. */
 function sharesOf({ shareOfFloor, steps }) {
   const [floor, three] = ['floor', '3'].map((wanted) => steps.find(({ name }) => name === wanted));
   if (shareOfFloor === null) throw mismatch(`${RUN} lacks the floor or three nodes`);
   const shares = three.perSecondByRound.map((rate, round) => rate / floor.perSecondByRound[round]);
   const range = rangeOf(shares).map((share) => share.toFixed(2));
-  return [shareOfFloor.toFixed(2), range.join(' to ')];
+  return [(three.perSecond / floor.perSecond).toFixed(2), range.join(' to ')];
 }
 
 function answerOf(steps) {

@@ -49,8 +49,8 @@ describe('the page about the cost of replication', () => {
     run.results.loads[0]!.steps[1]!.p50Ms = 777;
     run.results.loads[1]!.steps[1]!.perSecond = 7_654_321;
     const [page, chart] = replicationFiles(run).values();
-    assert.match(page!, /^\| one node \| 780 ms \| 7,650,000 \| a crash/m);
-    assert.match(chart!, />780 ms<.*>7,650,000</s);
+    assert.match(page!, /^\| one node \| 780 ms \| 7,700,000 \| a crash/m);
+    assert.match(chart!, />780 ms<.*>7,700,000</s);
   });
 
   it('has a chart with the range of each latency and throughput', () => {
