@@ -4,7 +4,7 @@ import { native } from '../../base/native.ts';
 
 const SLOT_BITS = 9;
 const CACHED_LENGTH_MAX = 64;
-/** The cache is emptied after this many new bytes, because each entry keeps a block of the arena alive. */
+/** The cache is emptied after this many new bytes, because entries keep the blocks of the arena. */
 const BYTES_BETWEEN_RESETS = 256 * 1024;
 
 /**
