@@ -25,7 +25,8 @@ import { measureStalls } from './stalls.ts';
  *  warm-up. */
 const COLD: Effort = { warmUpMs: 150, roundMs: 20, rounds: 4, requestsMax: 4096 };
 const WARM: Effort = { warmUpMs: 20, roundMs: 15, rounds: 3, requestsMax: 1024 };
-const RATIO: Effort = { warmUpMs: 400, roundMs: 60, rounds: 7, requestsMax: 65_536 };
+/** The warm-up includes the CPU time of the compiler, which needs seconds for the Lua interpreter. */
+const RATIO: Effort = { warmUpMs: 4000, roundMs: 60, rounds: 7, requestsMax: 65_536 };
 
 /** V8 optimizes a function at once instead of in another thread. So the warm-up ends after the same
  *  requests, however busy the machine is. The code that it produces is the same. */
