@@ -12,7 +12,7 @@ import {
 import { dirname, join, sep } from 'node:path';
 import process from 'node:process';
 import { build } from 'vitepress';
-import { checkout } from '../scripts/freshness.mjs';
+import { checkout } from './checkout.mjs';
 import { homePage } from './home.mjs';
 import { LIBRARY, libraryReference } from './library.mjs';
 import { sidebarOf } from './navigation.mjs';

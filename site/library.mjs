@@ -13,7 +13,7 @@ import {
   makeRecursiveVisitor,
   UnknownType,
 } from 'typedoc';
-import { checkout } from '../scripts/freshness.mjs';
+import { checkout } from './checkout.mjs';
 
 /** The folder of the generated pages. The manual's page of the same name gets the list of exports. */
 export const LIBRARY = 'docs/reference/library';

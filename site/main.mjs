@@ -5,7 +5,7 @@ import { rm } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { extname, posix, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { checkout } from '../scripts/freshness.mjs';
+import { checkout } from './checkout.mjs';
 
 const PORT = 7091;
 const FOLDER = 'build/site';

@@ -4,7 +4,7 @@
 
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, posix } from 'node:path';
-import { checkout } from '../scripts/freshness.mjs';
+import { checkout } from './checkout.mjs';
 
 /** Code, which stays as it is, or the target of a link. */
 const CODE_OR_LINK = /^ *(`{3,})[\s\S]*?^ *\1$|`[^`]*`|\]\((?![a-z]+:)([^)#\s]+)/gm;
