@@ -6,8 +6,8 @@ import { hasOtherSettings } from '../host/settings/environment.ts';
 import type { OptionSpec } from '../host/settings/options.ts';
 import { exactArguments } from '../host/settings/process-text.ts';
 import { checkPaths, commonOptions, resolveSettings } from '../host/settings/settings.ts';
-import { connectHint, misplacedUrlHint } from './arguments/address-flags.ts';
-import { argumentText, parseArguments } from './arguments/arguments.ts';
+import { checkShortHelp, connectHint, misplacedUrlHint } from './arguments/address-flags.ts';
+import { argumentText, type ParsedArguments, parseArguments } from './arguments/arguments.ts';
 import { commandPosition, isFlag } from './arguments/command-position.ts';
 import { type CliCommand, type CommandArguments, dataSyntax, takesPaths } from './command.ts';
 import { type CommandTable, commandTable } from './commands.ts';
@@ -69,9 +69,12 @@ async function withConnectHint(
   if (hint === '') return error;
   const all = await table.all();
   const [command] = words.flatMap((word) => all.filter(({ name }) => name === word.toLowerCase()));
-  const connects = command?.options.some(({ name }) => name === 'connect') ?? true;
-  return connects ? new CliError(error.exitCode, error.message, hint) : error;
+  if (command !== undefined && !connects(command)) return error;
+  return new CliError(error.exitCode, error.message, hint);
 }
+
+const connects = ({ options }: CliCommand): boolean =>
+  options.some(({ name }) => name === 'connect');
 
 interface Call {
   readonly command: CliCommand;
@@ -90,8 +93,11 @@ async function callOf(
   const at = isFlag(texts[0]) ? commandPosition(texts, await table.all(), NAMELESS) : 0;
   const [name, topic] = texts.slice(at);
   const isShortHelp = name === '-h' && connectHint(texts) === '';
-  if (isShortHelp || (texts[0] === '--help' && !(await isCommand(name, table))))
-    return overview(await table.all());
+  if (isShortHelp || (texts[0] === '--help' && !(await isCommand(name, table)))) {
+    const all = await table.all();
+    checkShortHelp(texts, ['help', 'version', 'data', ...all.map((one) => one.name)], true);
+    return overview(all);
+  }
   if (name === '-V' || name === 'version' || texts.slice(0, at).includes('--version'))
     return `dkvs ${version()}\n`;
   if (name === 'help') {
@@ -103,8 +109,11 @@ async function callOf(
   const command = await find(name ?? NAMELESS, table);
   const specs = [...command.options, ...commonOptions];
   const rest = [...argv.slice(0, at), ...argv.slice(at + 1)];
-  const { flags, positionals: words } = parseArguments(rest, specs, dataSyntax(command));
-  if (flags.has('help')) return commandHelp(command);
+  const { flags, positionals: words } = argumentsOf(command, rest, specs);
+  if (flags.has('help')) {
+    checkShortHelp(rest.map(argumentText), command.actions ?? [], connects(command));
+    return commandHelp(command);
+  }
   const invalid = words.find((word) => typeof word !== 'string');
   if (invalid !== undefined && command.takesBytes !== true) {
     throw usageError(`the argument ${quote(Buffer.from(invalid))} isn't valid UTF-8`);
@@ -116,6 +125,22 @@ async function callOf(
   if (takesPaths(command)) checkPaths(positionals, 'an argument', 'a file or directory');
   const args = { settings, words, positionals, allCommands: () => table.all() };
   return { command, args, isJson: flags.has('json') };
+}
+
+/** A wrong flag of a data command also gets the usage, because its options are words: `EX 10`. */
+function argumentsOf(
+  command: CliCommand,
+  argv: readonly Argument[],
+  specs: readonly OptionSpec[],
+): ParsedArguments {
+  const syntax = dataSyntax(command);
+  try {
+    return parseArguments(argv, specs, syntax);
+  } catch (error) {
+    if (syntax === '' || !(error instanceof CliError)) throw error;
+    const hints = [error.hint, `usage: dkvs ${command.name} ${syntax}`];
+    throw usageError(error.message, hints.filter((hint) => hint !== '').join('\n  '));
+  }
 }
 
 /** The command that `dkvs` runs if the command line names none. */

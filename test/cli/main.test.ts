@@ -97,6 +97,24 @@ describe('flags before the command', () => {
   });
 });
 
+describe('-h without a host', () => {
+  const lines = [
+    '-h',
+    '-h backup',
+    'backup -h',
+    'backup file -h --json',
+    'member -h add',
+    'get -h -- k',
+  ];
+  for (const line of [...lines, 'backup -h localhost --help']) {
+    it(`prints help and exits with 0: dkvs ${line}`, async () => {
+      const { code, out, err } = await dkvs(...line.split(' '));
+      assert.deepEqual([code, err], [0, '']);
+      assert.match(out, /usage/i);
+    });
+  }
+});
+
 describe('a usage error', () => {
   const cases: [string[], RegExp][] = [
     [['gte', 'k'], /unknown command "gte"\n {2}did you mean `get`\?/],
@@ -124,6 +142,20 @@ describe('a usage error', () => {
     [['cluster', '--value-bytes-max', '65mb'], /must be a size from 1 byte to 64mb/],
     [['-p', '7002'], /write --connect 127.0.0.1:7002\n/],
     [['-h', '::1', '-p', '7002', 'ping'], /write --connect \[::1\]:7002\n/],
+    [['backup', 'file', '-h', 'localhost'], /-h asks for help.*\n.* --connect localhost:7001\n/],
+    [['backup', '-h', 'localhost', '-p', '7002', 'file'], /write --connect localhost:7002\n/],
+    [['backup', 'file', '-h', 'localhost:7002'], /write --connect localhost:7002\n/],
+    [['backup', 'file', '-h', ''], /write --connect HOST:PORT\n/],
+    [['-h', 'localhost'], /write --connect localhost:7001\n/],
+    [['-h', '::1', 'get', 'k'], /write --connect \[::1\]:7001\n/],
+    [['--timeout', '1s', '-h', 'localhost', 'ping'], /write --connect localhost:7001\n/],
+    [['set', 'k', 'v', '-h', 'localhost'], /write --connect localhost:7001\n/],
+    [['del', 'k', '-h', 'localhost'], /--connect/],
+    [['serve', '-h', 'localhost'], /takes no host\n {2}--help lists the flags/],
+    [
+      ['set', 'k', 'v', '--ttl', '10s'],
+      /--ttl\n.*as data.*\n {2}usage: dkvs set key value .*EX seconds/,
+    ],
     [['--port', '7002', 'get', 'k'], /unknown flag --port\n.* --connect 127.0.0.1:7002\n/],
     [['get', 'k', '-p', '7002'], /write --connect 127.0.0.1:7002\n/],
     [['status', '--host=localhost'], /write --connect localhost:7001\n/],

@@ -1,3 +1,4 @@
+import { usageError } from '../../host/exit.ts';
 import { formatAddress } from '../../platform/network.ts';
 
 /** The hint for an error that quotes one of these arguments, if that is a URL; otherwise empty. */
@@ -16,16 +17,46 @@ export function misplacedUrlHint(argv: readonly string[], message: string): stri
  * @returns a hint for a command line that has failed; empty if it has no such flag
  */
 export function connectHint(argv: readonly string[]): string {
-  const end = argv.indexOf('--');
-  const line = (end < 0 ? argv : argv.slice(0, end)).join('\0');
+  const line = beforeData(argv).join('\0');
   const given = (flags: string, value: string) =>
     new RegExp(`(?:^|\0)(?:${flags})[\0=](${value})(?:\0|$)`).exec(line)?.[1];
   // The URL isn't repeated, because it may contain a password.
   if (given('-u|--ur[il]', '\\w+://[^\0]*') !== undefined) return 'pass the URL with --connect';
   const port = given('-p|--port', '\\d+');
-  // Without a port, -h asks for help.
+  // Without a port, -h may be data. `checkShortHelp` handles it where it is a flag.
   const host = given(port === undefined ? '--host' : '-h|--host', '[\\w:][\\w.:-]*');
   if (port === undefined && host === undefined) return '';
   const address = formatAddress({ host: host ?? '127.0.0.1', port: Number(port ?? 7001) });
-  return `to choose a node, write --connect ${address}`;
+  return chooseNode(address);
 }
+
+/**
+ * Refuses `-h HOST` on a command line that would print help. A script that was written for redis-cli would
+ * otherwise do nothing, and exit with 0.
+ * @param topics the words that can follow `-h` in a request for help, as in `dkvs -h backup`
+ * @param connects whether the command has --connect
+ * @throws CliError
+ */
+export function checkShortHelp(
+  argv: readonly string[],
+  topics: readonly string[],
+  connects: boolean,
+): void {
+  const words = beforeData(argv);
+  if (words.includes('--help')) return;
+  const host = words[words.lastIndexOf('-h') + 1];
+  if (host === undefined || host.startsWith('-') || topics.includes(host.toLowerCase())) return;
+  const hint = connects ? chooseNode(addressOf(host)) : '--help lists the flags';
+  throw usageError('-h asks for help, and takes no host', hint);
+}
+
+/** Any other text than a host or an address isn't repeated, because it may contain a password. */
+function addressOf(host: string): string {
+  if (/^[\w.-]+:\d+$/.test(host)) return host;
+  return /^[\w.:-]+$/.test(host) ? formatAddress({ host, port: 7001 }) : 'HOST:PORT';
+}
+
+const chooseNode = (address: string): string => `to choose a node, write --connect ${address}`;
+
+const beforeData = (argv: readonly string[]): readonly string[] =>
+  argv.includes('--') ? argv.slice(0, argv.indexOf('--')) : argv;

@@ -81,7 +81,7 @@ function flagsAsData(words: readonly Word[], syntax: string): ReadonlySet<Word> 
     } else if (word === '-h' && isOpenEnded(syntax)) {
       throw usageError(
         '-h can mean help or data here',
-        'write --help for help, or put `--` before the arguments to pass it as data',
+        'write --help for help or --connect for a host, or put `--` before the arguments to pass it as data',
       );
     }
   }

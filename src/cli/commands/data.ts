@@ -8,6 +8,7 @@ import type { ExitRule } from '../../kv/commands/exit-rules.ts';
 import { xxh3Hex } from '../../kv/commands/strings/xxh3.ts';
 import { type CommandSpec, commands } from '../../protocol/commands/command-table.ts';
 import { TOPICS, topicNames } from '../../protocol/commands/help.ts';
+import { isWrongArity, syntaxError } from '../../protocol/errors.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { CliCommand, CommandArguments } from '../command.ts';
 import { connectOptions, readLevelOf, readsOption, withClient } from '../connect.ts';
@@ -111,6 +112,8 @@ function usageOf({ name, syntax }: CommandSpec): string {
   return syntax.slice(name.length + 1);
 }
 
+const usageLine = (spec: CommandSpec): string => `usage: dkvs ${spec.name} ${usageOf(spec)}`;
+
 async function runDataCommand(
   spec: CommandSpec,
   { settings, words }: CommandArguments,
@@ -146,10 +149,13 @@ const ageText = (ageMs: StaleReply['ageMs']): string =>
     : `this state is at most ${ageMs} ms old`;
 
 /** Rethrows the error of a command. If the command defines an exit code for this error reply, as RENAME
- *  does for a missing key, it throws a CliError with that code instead. */
-function throwFor({ exits }: CommandSpec, error: unknown): never {
+ *  does for a missing key, it throws a CliError with that code instead. A syntax error gets the usage. */
+function throwFor(spec: CommandSpec, error: unknown): never {
   const text = error instanceof ReplyError ? error.message : undefined;
-  const rule = exits.find(({ reply }) => reply === text);
+  if (text !== undefined && (text.startsWith(syntaxError.text) || isWrongArity(text))) {
+    throw usageError(text, usageLine(spec));
+  }
+  const rule = spec.exits.find(({ reply }) => reply === text);
   throw rule === undefined ? error : new CliError(rule.code, text!);
 }
 
@@ -160,7 +166,7 @@ function checkArity(spec: CommandSpec, count: number): void {
   const max = arity >= 0 ? arity : argumentsMax === 0 ? Number.POSITIVE_INFINITY : argumentsMax;
   if (count >= min && count <= max) return;
   const problem = count < min ? 'too few arguments' : 'too many arguments';
-  throw usageError(problem, `usage: dkvs ${spec.name} ${usageOf(spec)}`);
+  throw usageError(problem, usageLine(spec));
 }
 
 /**

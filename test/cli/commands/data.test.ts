@@ -238,7 +238,12 @@ describe('information about a node', () => {
 describe('a failure', () => {
   const cases: [string, string, number, RegExp][] = [
     ['an error reply', "-ERR value isn't an integer\r\n", 1, /dkvs: ERR value isn't an integer/],
-    ['a mistyped command', '-ERR syntax error\r\n', 2, /ERR syntax error/],
+    [
+      'a mistyped command',
+      '-ERR syntax error\r\n',
+      2,
+      /ERR syntax error\n {2}usage: dkvs incr key\n/,
+    ],
     ['a lost majority', '-CLUSTERDOWN no leader\r\n', 5, /No leader: .* Nothing was written\./],
     [
       'an open end',
