@@ -62,6 +62,8 @@ const LOOK_MS = 500;
 /** The greeting waits at most this long for the first leader. */
 const FIRST_LEADER_MS = 10_000;
 const FIRST_LEADER_LOOK_MS = 50;
+/** Restarts the nodes that are down. A key can't do that: a background job that reads its terminal stops. */
+const RESTART_SIGNAL = 'USR2';
 
 export const clusterOptions: readonly OptionSpec[] = [
   option('nodes 1|3|5|7', 'number of nodes; a later start finds it in the data directory', '3'),
@@ -104,7 +106,7 @@ const clusterCommand: CliCommand = {
     '[--nodes 1|3|5|7] [--port PORT] [--data DIR] [--standalone-port PORT|off] [--reads log|index|stale] [--tls] [--http]',
   description: [
     'Starts the nodes on loopback, prints commands to try, and shows the state of each node. If a node',
-    'ends, the others continue. Ctrl-C stops all nodes and keeps the data.',
+    'ends, the others continue, and a printed command restarts it. Ctrl-C stops all and keeps the data.',
     'Redis programs use the printed URL, redis://127.0.0.1:7099, which works whichever node fails.',
     'If the cluster has users, --user names one who may see the state of the nodes.',
   ],
@@ -304,6 +306,7 @@ class LocalCluster {
       this.relay?.stopListening();
       await this.supervisor.stopAll();
       this.relay?.close();
+      process.off(`SIG${RESTART_SIGNAL}`, this.restartNodes);
       release();
     }
     if (!this.hasFailed) {
@@ -362,6 +365,8 @@ class LocalCluster {
     const isDefault = port === 7001 && members.length === 3;
     const nodes = members.length === 1 ? 'one node' : `${members.length} nodes`;
     const redisPort = relay === null ? `-c -p ${port}` : `-p ${relay.port}`;
+    const leaderPid =
+      leader === null || members.length === 1 ? null : this.supervisor.pid(leader.name);
     const lines = [
       `DKVS: ${nodes} at ${addresses.join(' ')}, data in ${this.directory}`,
       '',
@@ -396,6 +401,7 @@ class LocalCluster {
           ]
         : [`    redis-cli --tls --cacert ${file} ${redisPort} set greeting hello`]),
       '',
+      ...(leaderPid === null ? [] : [`  To see a failover, kill the leader: kill -9 ${leaderPid}`]),
       '  Ctrl-C stops the cluster.',
       '',
     ];
@@ -454,7 +460,23 @@ class LocalCluster {
     this.down.set(name, reason);
     if (!exit.wanted) this.failed.add(name);
     this.panel.say(paint(this.io, this.io.stdout, 'red', `${name} has ended: ${reason}`));
+    if (!this.hasFailed) this.offerRestart();
   }
+
+  /** Until the first offer, the signal ends this process as usual, which tools such as nodemon rely on. */
+  private offerRestart(): void {
+    const signal = `SIG${RESTART_SIGNAL}` as const;
+    if (!process.listeners(signal).includes(this.restartNodes))
+      process.on(signal, this.restartNodes);
+    const button = this.page === null ? '' : 'press Start in the live page, or ';
+    this.panel.say(`  To restart it, ${button}run: kill -${RESTART_SIGNAL} ${process.pid}`);
+  }
+
+  private readonly restartNodes = (): void => {
+    if (this.isStopping) return;
+    // `nodeEnded` reports a node that fails to start.
+    this.supervisor.startAll().catch(() => {});
+  };
 }
 
 /** The message of a JSON log line with level error; null for any other line. */
