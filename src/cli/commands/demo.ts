@@ -17,6 +17,7 @@ import { followRedirect, killLeader, startNodes } from '../demo/failover-steps.t
 import { Ledger } from '../demo/ledger.ts';
 import { compareAllLogs, interruptWrite } from '../demo/log-steps.ts';
 import { loseMajority, loseUnknownWrite } from '../demo/majority-steps.ts';
+import { cutOffLeader } from '../demo/partition-step.ts';
 import { Transcript } from '../demo/transcript.ts';
 import { Writers } from '../demo/writers.ts';
 import { checkPorts, freeMembers, localMembers } from '../local/local-ports.ts';
@@ -36,8 +37,8 @@ export const command: CliCommand = {
   usage: '[--fast] [--keep] [--port PORT]',
   description: [
     'Starts three nodes on this machine, as real processes with real files. It kills the leader under',
-    'load, then two of three nodes, and simulates a power failure during a write. It measures what',
-    'clients see, and compares every reply with the data in the cluster.',
+    'load, cuts the next one off, kills two of three nodes, and simulates a power failure during a write.',
+    'It measures what clients see, and compares every reply with the data in the cluster.',
     'The demo takes about half a minute. It exits with 1 if a write was lost or a check failed. Ctrl-C',
     'stops it and all its processes.',
   ],
@@ -70,6 +71,7 @@ const steps = [
   startNodes,
   followRedirect,
   killLeader,
+  cutOffLeader,
   loseMajority,
   loseUnknownWrite,
   interruptWrite,

@@ -87,13 +87,13 @@ export class DemoCluster extends Supervisor {
     return await this.until(`a reply from ${name}`, () => this.ask(name));
   }
 
-  /** Waits for a leader. */
-  async leader(): Promise<{ readonly name: string; readonly term: number }> {
+  /** Waits for a leader of a later term than `afterTerm`. */
+  async leader(afterTerm = 0): Promise<{ readonly name: string; readonly term: number }> {
     return await this.until('a leader', async () => {
       const running = this.members.filter(({ name }) => this.isRunning(name));
       const reports = await askAll(this.client, running.map(formatAddress), ASK_MS);
       const { name = null, term = null } = leaderAmong(reports) ?? {};
-      return name === null || term === null ? null : { name, term };
+      return name === null || term === null || term <= afterTerm ? null : { name, term };
     });
   }
 
@@ -138,6 +138,14 @@ export class DemoCluster extends Supervisor {
         return null;
       }
     });
+  }
+
+  /** The level at which the leader reads for a client that asks for none. */
+  async readLevel(leader: string): Promise<string> {
+    const reply = await this.client.commandTo(formatAddress(this.member(leader)), ['READS']);
+    const level = reply.kind === 'array' ? reply.items[0] : undefined;
+    if (level?.kind !== 'bulk') throw new Error(`${leader} didn't name its read level`);
+    return Buffer.from(level.bytes).toString();
   }
 
   get(key: string): Promise<string | null> {

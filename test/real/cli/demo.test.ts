@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { describe, it } from 'node:test';
 import { main } from '../../../src/cli/main.ts';
 import { FakeIo } from '../../cli/fake-io.ts';
@@ -54,6 +54,19 @@ describe('dkvs demo', () => {
     assert.equal(io.listeners, 0);
     assert.equal(existsSync(directoryOf(io)), false);
     assert.deepEqual(processesOf(directoryOf(io)), []);
+  });
+
+  it('fails at the partition if the nodes serve stale reads', async (t) => {
+    process.env['DKVS_READS'] = 'stale';
+    t.after(() => delete process.env['DKVS_READS']);
+    const io = new FakeIo();
+    const code = await main(['demo', '--fast', `--port=${await freePorts(3)}`], io);
+    rmSync(directoryOf(io), { recursive: true, force: true });
+    assert.match(
+      io.stdout.text,
+      /← "\$3\\r\\nold\\r\\n"\n.*FAILED: the old leader serves no stale data/,
+    );
+    assert.equal(code, 1);
   });
 
   it('ends on Ctrl-C, and leaves no process or file', async () => {
