@@ -7,7 +7,7 @@ import { Inputs, STAMPS, Stamp } from './stamps.mjs';
 
 /** What decides how sources become outputs. */
 const TOOLS =
-  /^(package-lock|tsconfig\.base)\.json$|^scripts\/(build|bundle|line-map|modules|patch|playground|types)\.mjs$/;
+  /^(package-lock|tsconfig\.base)\.json$|^scripts\/(build|bundle|line-map|modules|patch|playground.*|types)\.mjs$/;
 
 /**
  * The functions are loaded on demand, because loading esbuild takes longer than finding nothing to do.

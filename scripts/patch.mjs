@@ -2,7 +2,7 @@
 
 /**
  * @param {string} text a unified diff, perhaps after other text
- * @returns {{ path: string, hunks: { before: string, after: string }[] }[]} by changed file
+ * @returns {{ path: string, hunks: { before: string, after: string, lines: string[] }[] }[]} by changed file
  */
 export function readPatch(text) {
   return text
@@ -20,7 +20,7 @@ export function readPatch(text) {
               .filter((line) => line[0] !== sign)
               .map((line) => line.slice(1))
               .join('\n');
-          return { before: without('+'), after: without('-') };
+          return { before: without('+'), after: without('-'), lines };
         });
       return { path, hunks };
     });
@@ -33,22 +33,50 @@ export function readPatch(text) {
  */
 export function patched(source, hunks) {
   return hunks.reduce((text, { before, after }) => {
-    const [found, wanted] = [codeLines(text), codeLines(before)];
-    const starts = [...found.keys()].filter((start) =>
-      wanted.every(({ code }, i) => found[start + i]?.code === code),
-    );
-    if (starts.length !== 1) {
-      throw new Error(
-        `a patch fits in ${starts.length} places instead of one; it looks for:\n${before}`,
-      );
-    }
-    const [first, last] = [found[starts[0]].at, found[starts[0] + wanted.length - 1].at];
+    const places = placesOf(text, before);
+    const [first, last] = [places[0], places.at(-1)];
     const planted = codeLines(after).map(({ line }) => line);
     return text
       .split('\n')
       .toSpliced(first, last - first + 1, ...planted)
       .join('\n');
   }, source);
+}
+
+/**
+ * The lines of the source that a hunk covers, with their comments, and the lines that it adds.
+ * @returns {{ sign: ' ' | '-' | '+', number: number | null, text: string }[]} an added line has no number
+ * @throws as `patched` does
+ */
+export function changedLines(source, { before, lines }) {
+  const all = source.split('\n');
+  const places = placesOf(source, before);
+  const shown = [];
+  let at = places[0];
+  for (const line of lines.filter((one) => !NO_CODE.test(one.slice(1)))) {
+    if (line[0] === '+') {
+      shown.push({ sign: '+', number: null, text: line.slice(1) });
+      continue;
+    }
+    for (const place = places.shift(); at <= place; at++) {
+      shown.push({ sign: at === place ? line[0] : ' ', number: at + 1, text: all[at] });
+    }
+  }
+  return shown;
+}
+
+/** For each line of code in `before`, its index among the lines of `text`. */
+function placesOf(text, before) {
+  const [found, wanted] = [codeLines(text), codeLines(before)];
+  const starts = [...found.keys()].filter((start) =>
+    wanted.every(({ code }, i) => found[start + i]?.code === code),
+  );
+  if (starts.length !== 1) {
+    throw new Error(
+      `a patch fits in ${starts.length} places instead of one; it looks for:\n${before}`,
+    );
+  }
+  return wanted.map((_, i) => found[starts[0] + i].at);
 }
 
 /** Tests each line alone, because a hunk may begin or end inside a comment. */

@@ -11,11 +11,13 @@ import { parseArgs } from 'node:util';
 import { build } from 'esbuild';
 import { checkout } from './freshness.mjs';
 import { patched, readPatch } from './patch.mjs';
+import { codePages, removedCode } from './playground-code.mjs';
 
 const WORKER = 'src/playground-page/worker.ts';
 const FILES = {
   'icon.svg': 'src/page/icon.svg',
   'board.css': 'src/playground-page/board.css',
+  'code.css': 'src/playground-page/code.css',
   'panels.css': 'src/playground-page/panels.css',
   'playground.css': 'src/playground-page/playground.css',
 };
@@ -44,15 +46,34 @@ export async function bundlePlayground(root) {
     entryPoints: [{ in: 'src/playground-page/main.ts', out: 'main' }],
   });
   const read = (file) => readFileSync(join(root, file), 'utf8');
-  const html = read('src/playground-page/index.html').replace('POLICY', PLAYGROUND_POLICY);
+  const html = (name) => read(`src/playground-page/${name}`).replace('POLICY', PLAYGROUND_POLICY);
+  const switches = await switchesIn(root);
+  const pages = [
+    [
+      'index.html',
+      html('index.html').replace('<!-- removed -->', () => removedCode(root, switches)),
+    ],
+    ...codePages(root, switches, html('code.html')),
+  ];
   return [
     ...files,
     ...Object.entries(FILES).map(([name, file]) => ({
       path: join(folder, name),
       text: read(file),
     })),
-    { path: join(folder, 'index.html'), text: html },
+    ...pages.map(([name, text]) => ({ path: join(folder, name), text })),
   ];
+}
+
+/** @returns {Promise<import('./playground-code.mjs').Switch[]>} */
+async function switchesIn(root) {
+  const { RULES } = await importSource(root, 'src/playground/rules.ts');
+  return Object.entries(RULES).map(([name, { patch, text }]) => {
+    const [change] = readPatch(
+      readFileSync(join(root, 'test', 'mutants', `${patch}.patch`), 'utf8'),
+    );
+    return { name, text, ...change };
+  });
 }
 
 /** Loads a source file, so that this part of the build depends on no other. */
@@ -69,12 +90,9 @@ async function importSource(root, file) {
  * @param {import('esbuild').BuildOptions & { entryPoints: object[] }} options
  */
 export async function bundleClusters(root, entry, { entryPoints, ...options }) {
-  const { RULES } = await importSource(root, 'src/playground/rules.ts');
   const importers = importersBelow(join(root, entry));
   const builds = new Map(
-    Object.entries(RULES).map(([name, { patch }]) => {
-      const text = readFileSync(join(root, 'test', 'mutants', `${patch}.patch`), 'utf8');
-      const [{ hunks, path }] = readPatch(text);
+    (await switchesIn(root)).map(({ name, hunks, path }) => {
       const module = join(root, path);
       return [name, { module, hunks, changed: dependentsOf(module, importers) }];
     }),

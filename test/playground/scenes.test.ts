@@ -54,6 +54,15 @@ describe('each scene', () => {
     });
   }
 
+  it("figure-8 has the paper's numbers for its nodes", { skip: slow }, () => {
+    const player = playerOf('figure-8');
+    checkCaptions(player);
+    assert.match(
+      player.simulation.captions.map(({ text }) => text).join(' '),
+      /^n1 leads.* only n2.* n5 wins .* n3 and n4.* n1 is back.* to n3.* n5 wins/,
+    );
+  });
+
   it('shows each caption long enough to read it, at any speed', { skip: slow }, () => {
     const session = new Session('scene=replication');
     session.receive({ kind: 'speed', speed: 100 });

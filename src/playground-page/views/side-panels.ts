@@ -55,6 +55,10 @@ export function showLinks({ cuts, nodes }: View, canAdd: boolean, act: Do): void
 
 /** The rules that can be switched off. Each opens the scene that shows why it exists. */
 export function showRules(without: RuleName | null, open: StoryActions['open']): void {
+  // The build has written a section with each rule's code into the page.
+  for (const code of document.querySelectorAll<HTMLElement>('.removed')) {
+    code.toggleAttribute('hidden', code.dataset['rule'] !== without);
+  }
   redraw(byId('rules'), without, () =>
     (Object.keys(RULES) as RuleName[]).map((name) => {
       const isOff = name === without;

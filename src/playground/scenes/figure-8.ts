@@ -3,7 +3,7 @@ import type { Scene } from './scene.ts';
 
 export const figure8: Scene = {
   title: 'Figure 8',
-  idea: 'An entry on a majority is not always committed: Figure 8 of the Raft paper.',
+  idea: 'An entry on a majority is not always committed: Figure 8 of the Raft paper, with n1 as S1.',
   cluster: {
     nodes: 5,
     // The leader sends entries one at a time, each after the previous one was acknowledged.
@@ -15,14 +15,11 @@ export const figure8: Scene = {
   rule: { name: 'count-own-term', offer: 'Let leaders count old entries' },
   haste: 1.8,
   *play(director) {
+    // The paper's S1 to S5.
+    const [first, second, third, fourth, rival] = ['n1', 'n2', 'n3', 'n4', 'n5'] as const;
+    yield () => director.names.every((name) => director.core(name) !== null);
+    yield* director.elect(first);
     yield* director.ready();
-    const first = director.leader!;
-    const [second, third, fourth, rival] = director.others(first) as [
-      string,
-      string,
-      string,
-      string,
-    ];
     const at = director.lastIndexOf(first) + 1;
     const holds = (name: string) => (director.core(name)?.stableIndex ?? 0) >= at;
 

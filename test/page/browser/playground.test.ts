@@ -9,6 +9,7 @@ import { type Browser, chromium, type Page } from 'playwright-core';
 import { Player } from '../../../src/playground/player.ts';
 import { RULES, type RuleName } from '../../../src/playground/rules.ts';
 import { SCENE_NAMES, sceneOf } from '../../../src/playground/scenes/scenes.ts';
+import { page as fileAt } from '../../structure/documents.ts';
 import { missingTool, pathOfTool } from '../../tools.ts';
 import { PATIENCE_MS } from '../../until.ts';
 import { checkAccessibility } from '../accessibility.ts';
@@ -145,6 +146,20 @@ describe('the playground in a browser', { skip: missingTool('chromium') }, () =>
     assert.ok(bottom <= screen.height && width <= screen.width, `${width}×${bottom}: ${caption}`);
   }
 
+  /** Checks that the page shows the lines that the rule's patch removes, and links to them in their file. */
+  async function checkRemovedCode(rule: RuleName): Promise<void> {
+    const patch = fileAt(`test/mutants/${RULES[rule].patch}.patch`).text;
+    const removed = patch.match(/(?<=^-)(?!--).*/gm)!;
+    const shown = page.locator('.removed:visible');
+    assert.deepEqual(await shown.locator('del').allTextContents(), removed);
+    const path = (await shown.getByRole('link').textContent())!;
+    await shown.getByRole('link').click();
+    assert.equal(await page.textContent(':target'), removed[0]);
+    await page.waitForLoadState();
+    const lines = await page.locator('.code > *').allTextContents();
+    assert.equal(lines.join('\n'), fileAt(path).text.trimEnd());
+  }
+
   describe('while nothing plays by itself', () => {
     before(() => page.emulateMedia({ reducedMotion: 'reduce' }));
     after(async () => {
@@ -177,6 +192,7 @@ describe('the playground in a browser', { skip: missingTool('chromium') }, () =>
         await stepThrough(checkFit);
         await page.locator('.verdict').waitFor();
         assert.match(page.url(), new RegExp(`scene=${sceneOf(rule)}&without=${rule}`));
+        await checkRemovedCode(rule);
         assert.deepEqual(offences, []);
       });
     }
