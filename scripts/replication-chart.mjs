@@ -1,5 +1,6 @@
 // The chart of docs/reference/replication-cost.md: one row for each step, with its latency in the
-// left panel and its throughput in the right one. A thin line with ends shows the range of the rounds.
+// upper panel and its throughput in the lower one. A thin line with ends shows the range of the rounds.
+// The panels are stacked, so that a phone shows the text at nearly its full size.
 
 import * as Plot from '@observablehq/plot';
 import { parseHTML } from 'linkedom';
@@ -17,12 +18,12 @@ import { parseHTML } from 'linkedom';
  * @property {string} throughput likewise `perSecond`
  */
 
-const ROW_PX = 27;
-const TOP_PX = 40;
-const BOTTOM_PX = 56;
-const TITLES_PX = 176;
-const LATENCY_PX = 500;
-const THROUGHPUT_PX = 320;
+const ROW_PX = 22;
+const TOP_PX = 36;
+const BOTTOM_PX = 30;
+const TITLES_PX = 170;
+const WIDTH_PX = 400;
+const NOTE_LINE_PX = 16;
 const HEADINGS = { SET: 'Writes (grey: not DKVS)', GET: 'Reads on three nodes' };
 
 /**
@@ -52,27 +53,35 @@ export function chartOf(steps, { oneClient, manyClients, ranges, description }) 
     heading,
     ...steps.filter((step) => step.command === command).map(({ title }) => title),
   ]);
-  const height = TOP_PX + rows.length * ROW_PX + BOTTOM_PX;
+  const panelPx = TOP_PX + rows.length * ROW_PX + BOTTOM_PX;
   const frame = {
     document,
-    height,
+    width: WIDTH_PX,
+    height: panelPx,
+    marginLeft: TITLES_PX,
+    marginRight: 68,
     marginTop: TOP_PX,
     marginBottom: BOTTOM_PX,
     style: { fontSize: '13px' },
     y: { type: 'band', domain: rows, axis: null, padding: 0.35 },
   };
-  const left = latencyPanel(steps, frame, `Latency with ${oneClient}, logarithmic scale`);
-  const right = throughputPanel(steps, frame, `Commands per second with ${manyClients}`);
-  right.setAttribute('x', LATENCY_PX);
-  const width = LATENCY_PX + THROUGHPUT_PX;
+  const upper = latencyPanel(steps, frame, `Latency with ${oneClient}, logarithmic scale`);
+  const lower = throughputPanel(steps, frame, `Commands per second with ${manyClients}`);
+  lower.setAttribute('y', panelPx);
+  const note = ranges.match(/\S.{0,52}(?= |$)/g);
+  const [width, height] = [WIDTH_PX, 2 * panelPx + (note.length + 1) * NOTE_LINE_PX];
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" role="img">`,
     `<title>${description}</title>`,
     `<style>${STYLE}\n</style>`,
     `<rect class="background" x="0.5" y="0.5" width="${width - 1}" height="${height - 1}" rx="6"/>`,
-    markupOf(left),
-    markupOf(right),
-    `<text x="14" y="${height - 12}" fill="currentColor" font-family="system-ui, sans-serif" font-size="12">${ranges}</text>`,
+    markupOf(upper),
+    markupOf(lower),
+    '<g fill="currentColor" font-family="system-ui, sans-serif" font-size="12">',
+    ...note.map(
+      (line, i) => `<text x="14" y="${2 * panelPx + (i + 1) * NOTE_LINE_PX}">${line}</text>`,
+    ),
+    '</g>',
     '</svg>\n',
   ].join('\n');
 }
@@ -82,17 +91,11 @@ function latencyPanel(steps, frame, heading) {
   const latencies = steps.flatMap(({ p50MsRange }) => p50MsRange);
   const domain = [Math.min(...latencies) / 1.6, Math.max(...latencies)];
   const ticks = [0.01, 0.1, 1, 10, 100].filter((ms) => ms >= domain[0] && ms <= domain[1]);
-  const margin = { frameAnchor: 'left', textAnchor: 'start', dx: 14 - TITLES_PX };
   return Plot.plot({
     ...frame,
-    width: LATENCY_PX,
-    marginLeft: TITLES_PX,
-    marginRight: 64,
     x: { type: 'log', domain, ticks, tickFormat: (ms) => `${ms} ms`, grid: true, label: null },
     marks: [
-      headingOf(heading),
-      Plot.text(Object.values(HEADINGS), { ...margin, y: (text) => text, fontWeight: 'bold' }),
-      Plot.text(steps, { ...margin, y: 'title', text: 'title' }),
+      ...labelsOf(steps, heading),
       Plot.ruleY(steps, {
         y: 'title',
         x1: domain[0],
@@ -109,12 +112,9 @@ function latencyPanel(steps, frame, heading) {
 function throughputPanel(steps, frame, heading) {
   return Plot.plot({
     ...frame,
-    width: THROUGHPUT_PX,
-    marginLeft: 14,
-    marginRight: 72,
     x: { ticks: 3, tickFormat: compact, grid: true, label: null },
     marks: [
-      headingOf(heading),
+      ...labelsOf(steps, heading),
       Plot.barX(steps, { x: 'perSecond', y: 'title', fill: colourOf }),
       ...rangeMarks(steps, 'perSecondRange', 'throughput'),
     ],
@@ -134,8 +134,14 @@ function rangeMarks(steps, range, label) {
 
 const compact = (count) => count.toLocaleString('en-US', { notation: 'compact' });
 
-const headingOf = (text) =>
-  Plot.text([text], { frameAnchor: 'top-left', dy: -24, fontWeight: 'bold' });
+function labelsOf(steps, heading) {
+  const margin = { frameAnchor: 'left', textAnchor: 'start', dx: 14 - TITLES_PX };
+  return [
+    Plot.text([heading], { ...margin, frameAnchor: 'top-left', dy: -20, fontWeight: 'bold' }),
+    Plot.text(Object.values(HEADINGS), { ...margin, y: (text) => text, fontStyle: 'italic' }),
+    Plot.text(steps, { ...margin, y: 'title', text: 'title' }),
+  ];
+}
 
 /**
  * Leaves out Plot's style sheet, which is for HTML. Coordinates are rounded, because the last digits

@@ -81,6 +81,14 @@ describe('the page about the cost of replication', () => {
     }
   });
 
+  it('has a chart whose labels have at least 10 px in the 312 px of a small phone', () => {
+    const [, chart] = replicationFiles().values();
+    const [width, font] = [/width="(\d+)"/, /font-size: ?(\d+)px/].map((one) =>
+      Number(one.exec(chart!)![1]),
+    );
+    assert.ok((font! * 312) / width! >= 10, `${font} px in ${width} px`);
+  });
+
   it('keeps no old figures for a step that the run lacks', () => {
     const run = savedRun();
     for (const load of run.results.loads) {
