@@ -33,11 +33,10 @@ export function withPackageTable(page, results) {
   return page.replace(SECTION, (_, open, close) => `${open}${table}${close}`);
 }
 
-/** The longest recovery; empty if the package doesn't support the client. */
+/** Empty if the package doesn't support the client. */
 function cellOf(result) {
   if (result === undefined) return '';
-  if (result.problem !== null) return '**fails**';
-  return `${(Math.max(...result.recoveriesMs) / 1000).toFixed(1)} s`;
+  return result.problem === null ? 'works' : '**fails**';
 }
 
 export function writePackageTable() {

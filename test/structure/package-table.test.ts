@@ -39,7 +39,7 @@ test('a package that failed once is shown as failing', () => {
     withPackageTable('<!-- packages -->\n<!-- /packages -->', [
       { ...result, recoveriesMs: [90, 310, 200], problem },
     ]);
-  assert.match(tableOf(null), /^\| redlock \| 4\.2\.0 \| 0\.3 s \| {2}\| {2}\| {2}\|$/m);
+  assert.match(tableOf(null), /^\| redlock \| 4\.2\.0 \| works \| {2}\| {2}\| {2}\|$/m);
   assert.match(tableOf('no reply'), /^\| redlock \| 4\.2\.0 \| \*\*fails\*\* \|/m);
 });
 
