@@ -21,7 +21,7 @@ jobs:
     outputs:
       names: ${{ steps.list.outputs.names }}
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
       - id: list
         run: echo "names=$(.ci/run "$SIZE" --list | jq -Rnc '[inputs]')" >> "$GITHUB_OUTPUT"
 
@@ -41,7 +41,7 @@ jobs:
       options: --init
     timeout-minutes: 120
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # The upgrade tests build the released versions from their commits.
           fetch-depth: 0
