@@ -23,8 +23,8 @@ const PLAYGROUND_PAGE = 'docs/start/playground.md';
 /** With a target, so that VitePress doesn't look for a page of its own. */
 const PLAYGROUND_BUTTON =
   '<p><a class="button" href="../../playground/" target="_self">Open the playground</a></p>';
-/** Follows the playground's list of scenes. Without the site, the playground has no manual to link to. */
-const MANUAL_LINK = '<a href="../docs/start/playground.html">Manual</a>';
+const GUIDE =
+  '<p>The <a href="../src/raft/">guide to the core</a> leads from each rule to its code.</p>';
 
 const read = (path) => readFileSync(join(checkout, path), 'utf8');
 
@@ -46,11 +46,10 @@ export async function buildSite(base) {
   try {
     writeFiles(scratch, await sources(scratch, base));
     await build(scratch);
-    const playground = read('build/playground/index.html').replace('</select>', `$&${MANUAL_LINK}`);
+
     return new Map([
       ...filesIn(join(scratch, '.vitepress', 'dist'), ''),
-      ...filesIn(join(checkout, 'build', 'playground'), 'playground/'),
-      ['playground/index.html', playground],
+      ...filesIn(join(checkout, 'build', 'playground'), 'playground/').map(withManual),
     ]);
   } finally {
     process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
@@ -64,6 +63,13 @@ export function writeFiles(folder, files) {
     mkdirSync(dirname(join(folder, path)), { recursive: true });
     writeFileSync(join(folder, path), content);
   }
+}
+
+/** By itself, the playground can only say where the manual is. On the site, it links to it. */
+function withManual([path, content]) {
+  if (!path.endsWith('.html')) return [path, content];
+  const html = String(content).replace('code.html#manual', '../docs/start/playground.html');
+  return [path, html.replace(/<p id="manual">.*?<\/p>/s, GUIDE)];
 }
 
 function filesIn(folder, prefix) {
@@ -85,8 +91,7 @@ async function sources(scratch, base) {
   const site = { base, description: JSON.parse(read('package.json')).description, sidebar };
   const config = `import { configOf } from '../../../config.mjs';
     export default configOf(${JSON.stringify(site)});`;
-  const theme = `export { default } from 'vitepress/theme-without-fonts';
-    import '../../../../site.css';`;
+  const theme = `export { siteTheme as default } from '../../../../theme.mjs';`;
   return [
     ...collectPages(generated),
     ['public/icon.svg', read('src/page/icon.svg')],

@@ -1,6 +1,7 @@
 // The settings of VitePress. They make it read Markdown as GitHub does, so that a page is right in both.
 
 import { firstLinkOf } from './navigation.mjs';
+import { miniSearch } from './search.mjs';
 import { fittingTables } from './tables.mjs';
 
 const PLAYGROUND = { text: 'Playground', link: '/playground/', target: '_self', noIcon: true };
@@ -33,13 +34,7 @@ export function configOf({ base, description, sidebar }) {
       outline: [2, 3],
       search: {
         provider: 'local',
-        options: {
-          detailedView: true,
-          miniSearch: {
-            options: { tokenize: wordsOf },
-            searchOptions: { boostDocument: weightOf, fuzzy: typosIn },
-          },
-        },
+        options: { detailedView: true, miniSearch },
       },
     },
     vite: { logLevel: 'error', build: { reportCompressedSize: false } },
@@ -91,25 +86,4 @@ function adaptMarkdown(markdown) {
   const fitting = rules.code_inline;
   rules.code_inline = (...args) =>
     fitting(...args).replace(/(?<=[> ])--[a-z][a-z-]*/g, '<span class="flag">$&</span>');
-}
-
-// VitePress sends the source of the functions below to the browser, so they can't use anything else here.
-
-/** Leaves out what every question has. A name such as `peer-secret-file` also counts as a whole. */
-function wordsOf(text) {
-  const common = /^(a|an|and|are|can|do|does|how|i|in|is|it|my|of|the|to|what|)$/i;
-  const words = text.split(/[^\p{L}\p{N}]+/u).filter((word) => !common.test(word));
-  return [...words, ...(text.match(/\b[a-z\d]+([-_][a-z\d]+)+/gi) ?? [])];
-}
-
-/** One typo, and none in short words, or `lock` would find `clock` and `block`. */
-function typosIn(word) {
-  return word.length > 5 ? 1 : false;
-}
-
-/** The guides come before the many short sections of the library, and before pages for maintainers. */
-function weightOf(address) {
-  if (address.includes('/reference/library')) return 0.3;
-  if (/\/docs\/(start|building|from-redis|operating|reference)\//.test(address)) return 1;
-  return 0.4;
 }

@@ -24,7 +24,12 @@ export function homePage(readme, sidebar) {
       { text: 'Open the playground', link: '/playground/', target: '_self', theme: 'alt' },
     ],
   };
-  const settings = { layout: 'home', title: 'DKVS', titleTemplate: hero.text, hero, features };
+  // theme.mjs shows the README's first commands and its picture.
+  const [, needs, block] = /^(.*)\n\n```sh\n([^`]*)\n```/m.exec(readme);
+  const commands = block.split('\n').map((line) => line.split(/ +# /));
+  const [, caption] = /!\[(.*)\]\(docs\/playground\.png\)/.exec(readme);
+  const page = { layout: 'home', title: 'DKVS', titleTemplate: hero.text };
+  const settings = { ...page, hero, features, needs, commands, caption };
   // The cards take the place of that table.
   const text = readme.replace(/^# .*/, '## Try it').replace(/^\| part \|.*\n(\|.*\n)+/m, '');
   return `---\n${JSON.stringify(settings)}\n---\n\n${text}`;

@@ -10,6 +10,7 @@ import { page as pageOfManual } from '../../structure/documents.ts';
 import { ROOT } from '../../structure/sources.ts';
 import { missingTool, pathOfTool } from '../../tools.ts';
 import { PATIENCE_MS } from '../../until.ts';
+import { QUESTIONS } from './questions.ts';
 
 /** Runs `npm run site` below a base path, as on GitHub Pages. The first run installs the site's tools. */
 
@@ -138,7 +139,9 @@ describe('the site in a browser', { skip: missingTool('chromium') }, () => {
         .filter((link) => {
           const [file, anchor] = link.split('#');
           const { status, anchors } = found[file!]!;
-          return status !== 200 || (anchor && !anchors.includes(decodeURIComponent(anchor)));
+          // In the playground, the fragment chooses a scene.
+          const isAnchor = anchor && file !== `${home}playground/`;
+          return status !== 200 || (isAnchor && !anchors.includes(decodeURIComponent(anchor)));
         })
         .map((link) => `${address} links to ${link}`),
     );
@@ -210,6 +213,7 @@ describe('the site in a browser', { skip: missingTool('chromium') }, () => {
     const sections = {
       authentication: 'operating/security.html#users-and-authentication',
       ECONNREFUSED: 'reference/errors.html#connection-refused',
+      KEYS: 'reference/commands.html#keys',
       CAS: guards,
       'compare and swap': guards,
       'compare-and-set': guards,
@@ -224,6 +228,37 @@ describe('the site in a browser', { skip: missingTool('chromium') }, () => {
     for (const words of Object.keys(sections))
       firsts[words] = (await search(words))[0]!.replace('docs/', '');
     assert.deepEqual(firsts, sections);
+  });
+
+  for (const [question, answer] of Object.entries(QUESTIONS)) {
+    it(`answers "${question}" in its first three results`, async () => {
+      assert.match((await search(question)).slice(0, 3).join('\n'), answer);
+    });
+  }
+
+  it('has the two commands and a picture on its first screen', async () => {
+    for (const screen of [PHONE, LAPTOP]) {
+      await page.setViewportSize(screen);
+      await open('');
+      assert.deepEqual(await page.locator('.commands code').allTextContents(), [
+        'npm start',
+        'npm test',
+      ]);
+      for (const part of ['.commands', '.VPHero img']) {
+        const { y, height } = (await page.locator(part).boundingBox())!;
+        assert.ok(
+          height > 50 && y + height / 2 < screen.height,
+          `${part} at ${y}, ${height} px high`,
+        );
+      }
+    }
+  });
+
+  it('leads from the playground to its code, and on to the guide', async () => {
+    await page.goto(`${home}playground/`);
+    await page.getByRole('link', { name: 'real code' }).click();
+    await page.getByRole('link', { name: 'guide to the core' }).click();
+    await page.waitForURL(`${home}src/raft/`);
   });
 
   it('opens the playground from the home page and from its page, and leads back', async () => {

@@ -1,0 +1,157 @@
+// How the site's search reads a question and ranks the sections. test/page/browser/questions.ts has examples.
+// If a question misses, first use its words in the manual; add a synonym if they don't fit there.
+
+/** The settings of MiniSearch. */
+export const miniSearch = {
+  options: { tokenize: wordsOf, processTerm: stemOf },
+  searchOptions: {
+    // Only a function's own source reaches the browser, so this one contains the two that it calls.
+    tokenize: new Function('text', `return [...(${synonymsOf})(text), ...(${wordsOf})(text)];`),
+    boostDocument: weightOf,
+    boostTerm: importanceOf,
+    fuzzy: typosIn,
+    prefix: mayBeUnfinished,
+    weights: { fuzzy: 0.15, prefix: 0.2 },
+  },
+};
+
+// VitePress sends the source of the functions below to the browser, so they can't use anything else here.
+
+/** The manual's words for those in a question. A heading among them leads to its section. */
+function synonymsOf(question) {
+  const synonyms = {
+    'addresses and ports':
+      'remote\\w*|bind|firewall|expose|(another|other) (machine|host|computer)s?',
+    alternatives: 'vs|versus|competitors?|comparison|compared?(?= (to|with))|zookeeper|consul',
+    backup: 'back(ing)? up',
+    'change feed': 'notif\\w+|cdc|(watch|listen).* changes?',
+    changelog: 'release notes|what.?s new',
+    'client library': 'sdk|typescript|javascript|node\\.?js',
+    clocks: 'ntp|skew|drift',
+    collections: 'data (types?|structures?)|leaderboards?',
+    'command line': 'cli|shell',
+    concepts: 'how does (it|dkvs|replication|raft) work|overview',
+    'connection refused': '(can.?t|cannot|unable to) connect',
+    crashes: 'dies|dead|(goes|is|are|went) down|offline',
+    databases: 'namespaces?|\\w*tenan\\w+',
+    delete: 'wipe|erase|purge|clear',
+    docker: 'podman',
+    durable: 'persist\\w*|durability|surviv\\w* .*(reboot|restart|crash)',
+    'exactly once': 'idempoten\\w+|duplicates?',
+    'export and import': 'dump|bulk|csv|seed data',
+    failover: 'high(ly)? availab\\w+|ha',
+    failures: 'troubleshoot\\w*|broken|not working|(won.?t|doesn.?t|fails to) start',
+    'getting started': 'quick ?start|tutorial|hello world',
+    incr: 'counters?|increment\\w*',
+    'keys that expire': 'expiry|expiration|(a|with|set) ttl|time to live',
+    kubernetes: 'k8s|helm',
+    language: 'golang|spring|dotnet|kotlin|scala|elixir|flask|fastapi|lettuce',
+    'late commits': 'slow|sluggish',
+    leader: 'primary',
+    licence: 'license|open source|is (it|dkvs) free',
+    'limit the size of the data': 'evict\\w*|lru|lfu',
+    'locks and elections': 'mutex',
+    'limits for clients': '(many|max\\w*) (connections|clients)',
+    logs: 'log (files?|levels?|output)|logging|debug\\w*|verbose',
+    lose: 'loss',
+    macos: 'mac|osx|operating systems?|platforms?',
+    majority: 'quorum',
+    'maximum size': 'max|biggest|largest|how (big|large)',
+    member: '(add|remov|replac|join)\\w* .*(node|server|machine|replica)s?',
+    memory: 'ram|how much (memory|data)',
+    'metrics and health': 'grafana|prometheus|datadog|observability',
+    migrating: 'migration|(mov|switch|copy|import)\\w* .*from redis',
+    'missing commands': 'unsupported|commands? .*supported|supported commands',
+    node: 'servers?|instances?|replicas?',
+    objects: 'json|documents?|serializ\\w+',
+    'one address': 'load balanc\\w+|connection string|nginx',
+    partition: 'netsplit|network split|cap theorem',
+    performance: 'speed|faster|benchmarks?|[qrt]ps|ops|per second',
+    permissions: 'rbac|access control|read.only user|restrict\\w*',
+    production: 'deploy\\w*|systemd|daemon|(at|on) (boot|startup)|as a service',
+    'pub sub': 'publish\\w*|broadcast\\w*',
+    queues: 'background (jobs?|tasks?|work)|delayed|dead letter',
+    'rate limits': 'throttl\\w+|quotas?',
+    'read consistency': 'consistent|eventual\\w*|read your writes|outdated',
+    recipes: 'examples?|samples?|use cases?',
+    'recover a cluster': 'disaster|(lost|no) quorum|quorum (is )?los[st]',
+    schedules: 'cron|periodic\\w*|recurring|nightly|daily|every (night|day|hour|minute)',
+    scripts: 'stored procedures?|lua',
+    security: 'secure|harden\\w*|at rest',
+    'serverless functions': 'lambda|vercel|cloud functions?',
+    settings: 'configur\\w+|env|environment variables?',
+    'several regions': 'data ?cent(er|re)s?|geo.?replication|wan',
+    sharding: 'scal(e|ing|ability)|horizontal\\w*',
+    sizing: 'hardware|requirements|capacity',
+    stop: 'shut ?down',
+    'the memory limit': 'out of memory|oom',
+    tls: 'ssl|https|encrypt\\w*',
+    transactions: 'atomic\\w*|acid',
+    ui: 'gui|web interface|admin panel',
+    'undo a mistake': 'accident\\w*|undelete|revert',
+    upgrade: 'downgrade|new(er)? version|downtime|rolling|update (dkvs|the cluster)',
+    'users and authentication': 'log ?in|credentials?',
+  };
+  const isAsked = (word) => new RegExp(`\\b(${synonyms[word]})\\b`, 'i').test(question);
+  return Object.keys(synonyms)
+    .filter(isAsked)
+    .flatMap((words) => [...words.split(' '), `=${words}`]);
+}
+
+/**
+ * Leaves out what every question has. A name such as `peer-secret-file` also counts as a whole. So does
+ * a short text, after a `=`, so that `KEYS` finds the section with exactly that heading.
+ */
+function wordsOf(text) {
+  const common =
+    `a about an and are as at be by can could did do does for from has have how i if in into is
+    it its me my of on or our s should t that the there this to up use using want was we what when which why will
+    with would you your`.split(/\s+/);
+  const words = text
+    .split(/[^\p{L}\p{N}]+/u)
+    .filter((word) => word !== '' && !common.includes(word.toLowerCase()));
+  const names = text.match(/\b[a-z\d]+([-_][a-z\d]+)+/gi) ?? [];
+  const whole = /^.{1,30}$/.test(text.trim()) ? [`=${text.trim()}`] : [];
+  return [...names, ...words, ...whole];
+}
+
+/** Cuts English endings, so that `deleting` finds `deletes`. */
+function stemOf(word) {
+  const lower = word.toLowerCase();
+  if (/^(redis|moved|settings?|cases?)$|[^a-z]/.test(lower)) return lower;
+  return lower
+    .replace(/(?<=...)ie[sd]$/, 'y')
+    .replace(/(?<=..[^su])s$/, '')
+    .replace(/(?<=..([gmnpt]))\1(ing|ed)$|(?<=[aeiouy].*[^e])(ing|ed)$|(?<=...)e$/, '');
+}
+
+/** These stems say little about a question's topic. */
+function importanceOf(word) {
+  return /^(data|dkv|get|mak|need|run|support|tak|work|enabl|allow|happen|possibl|way|best)$/.test(
+    word,
+  )
+    ? 0.3
+    : 1;
+}
+
+/** One typo, and none in short words, or `lock` would find `clock` and `block`. */
+function typosIn(word) {
+  return word.length > 5 && !word.startsWith('=') ? 1 : false;
+}
+
+/** The reader may still be typing the last word, which the whole text follows. */
+function mayBeUnfinished(_, at, words) {
+  return at >= words.length - 2;
+}
+
+/** Guides come before generated pages, and before those for maintainers. */
+function weightOf(address, word) {
+  if (address.includes('/reference/library')) return 0.15;
+  if (word.startsWith('=') && address.includes('/reference/command')) return 1;
+  if (
+    /\/reference\/(commands|command-line|metrics|permissions|status)\.|#upgrade-to-/.test(address)
+  )
+    return 0.5;
+  if (/\/docs\/(start|building|from-redis|operating|reference)\//.test(address)) return 1;
+  return 0.35;
+}
