@@ -463,7 +463,7 @@ class LocalCluster {
     if (!this.hasFailed) this.offerRestart();
   }
 
-  /** Until the first offer, the signal ends this process as usual, which tools such as nodemon rely on. */
+  /** Until the first offer, the signal ends this process as usual, which nodemon relies on. */
   private offerRestart(): void {
     const signal = `SIG${RESTART_SIGNAL}` as const;
     if (!process.listeners(signal).includes(this.restartNodes))

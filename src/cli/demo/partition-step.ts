@@ -13,7 +13,7 @@ export async function cutOffLeader(context: DemoContext): Promise<void> {
   const { name: old, term } = await cluster.leader();
   const others = cluster.others(old);
   const line = await TypedLine.open(cluster.member(old));
-  // If the node steps down all the same, it refuses a client without a level, and the read proves nothing.
+  // A node that has stepped down refuses any client without a level, which would prove nothing.
   const level = await cluster.readLevel(old);
   transcript.tell(`a client connects to ${old}, the leader, and keeps its default read level:`);
   await ask(transcript, line, `READS ${level.toUpperCase()}`);
