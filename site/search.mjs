@@ -25,6 +25,7 @@ function synonymsOf(question) {
     alternatives: 'vs|versus|competitors?|comparison|compared?(?= (to|with))|zookeeper|consul',
     backup: 'back(ing)? up',
     'change feed': 'notif\\w+|cdc|(watch|listen).* changes?',
+    'change addresses': '(ip|hostname).* chang\\w+|(new|chang\\w+) .*(ip|hostname)',
     changelog: 'release notes|what.?s new',
     'client library': 'sdk|typescript|javascript|node\\.?js',
     clocks: 'ntp|skew|drift',
@@ -42,6 +43,7 @@ function synonymsOf(question) {
     failover: 'high(ly)? availab\\w+|ha',
     failures: 'troubleshoot\\w*|broken|not working|(won.?t|doesn.?t|fails to) start',
     'getting started': 'quick ?start|tutorial|hello world',
+    healthy: 'is (up|running|alive)|health ?checks?',
     incr: 'counters?|increment\\w*',
     'keys that expire': 'expiry|expiration|(a|with|set) ttl|time to live',
     kubernetes: 'k8s|helm',
@@ -60,9 +62,10 @@ function synonymsOf(question) {
     member: '(add|remov|replac|join)\\w* .*(node|server|machine|replica)s?',
     memory: 'ram|how much (memory|data)',
     'metrics and health': 'grafana|prometheus|datadog|observability',
-    migrating: 'migration|(mov|switch|copy|import)\\w* .*from redis',
+    migrating: 'migration|existing redis|(mov|switch|copy|import)\\w* .*from redis',
     'missing commands': 'unsupported|commands? .*supported|supported commands',
     node: 'servers?|instances?|replicas?',
+    'nodes inside your service': 'embed\\w*|in.process',
     objects: 'json|documents?|serializ\\w+',
     'one address': 'load balanc\\w+|connection string|nginx',
     partition: 'netsplit|network split|cap theorem',
@@ -75,6 +78,7 @@ function synonymsOf(question) {
     'read consistency': 'consistent|eventual\\w*|read your writes|outdated',
     recipes: 'examples?|samples?|use cases?',
     'recover a cluster': 'disaster|(lost|no) quorum|quorum (is )?los[st]',
+    scan: 'patterns?|wildcards?|iterat\\w+',
     schedules: 'cron|periodic\\w*|recurring|nightly|daily|every (night|day|hour|minute)',
     scripts: 'stored procedures?|lua',
     security: 'secure|harden\\w*|at rest',
@@ -83,7 +87,7 @@ function synonymsOf(question) {
     'several regions': 'data ?cent(er|re)s?|geo.?replication|wan',
     sharding: 'scal(e|ing|ability)|horizontal\\w*',
     sizing: 'hardware|requirements|capacity',
-    stop: 'shut ?down',
+    stop: 'shut ?down|maintenance',
     'the memory limit': 'out of memory|oom',
     tls: 'ssl|https|encrypt\\w*',
     transactions: 'atomic\\w*|acid',
@@ -146,6 +150,7 @@ function mayBeUnfinished(_, at, words) {
 
 /** Guides come before generated pages, and before those for maintainers. */
 function weightOf(address, word) {
+  if (address.includes('/start/questions')) return 2;
   if (address.includes('/reference/library')) return 0.15;
   if (word.startsWith('=') && address.includes('/reference/command')) return 1;
   if (
