@@ -2,7 +2,7 @@
 
 /**
  * @param {string} text a unified diff, perhaps after other text
- * @returns {{ path: string, hunks: { before: string, after: string, lines: string[] }[] }[]} by changed file
+ * @returns {{ path: string, hunks: { before: string, after: string, lines: string[] }[] }[]} by file
  */
 export function readPatch(text) {
   return text

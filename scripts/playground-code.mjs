@@ -5,7 +5,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
 import { changedLines } from './patch.mjs';
 
-/** @typedef {{ name: string, text: string, path: string, hunks: object[] }} Switch a rule and its patch */
+/** @typedef {{ name: string, text: string, path: string, hunks: object[] }} Switch a rule's patch */
 
 const CORE = 'src/raft';
 const TAGS = { ' ': 'span', '-': 'del', '+': 'ins' };

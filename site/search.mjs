@@ -1,4 +1,4 @@
-// How the site's search reads a question and ranks the sections. test/page/browser/questions.ts has examples.
+// How the search reads a question and ranks sections. test/page/browser/questions.ts has examples.
 // If a question misses, first use its words in the manual; add a synonym if they don't fit there.
 
 /** The settings of MiniSearch. */
@@ -108,8 +108,8 @@ function synonymsOf(question) {
  */
 function wordsOf(text) {
   const common =
-    `a about an and are as at be by can could did do does for from has have how i if in into is
-    it its me my of on or our s should t that the there this to up use using want was we what when which why will
+    `a about an and are as at be by can could did do does for from has have how i if in into
+    is it its me my of on or our s should t that the there this to up use using want was we what when which why will
     with would you your`.split(/\s+/);
   const words = text
     .split(/[^\p{L}\p{N}]+/u)
