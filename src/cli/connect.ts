@@ -49,7 +49,7 @@ export function databaseOf(settings: Settings): number | undefined {
 }
 
 /** The one database that an export or import is about; null if none is named. Many URLs end with /0 by
- *  habit, which is no choice. @throws CliError */
+ *  habit, which is not a choice. @throws CliError */
 export const chosenDatabase = (settings: Settings): number | null =>
   databaseOf(settings) || (settings.isTyped(databaseOption.name) ? 0 : null);
 

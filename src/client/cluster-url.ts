@@ -82,7 +82,7 @@ export function databaseInOptions(
 ): number | undefined {
   if (given === undefined || given === null) return undefined;
   if (typeof given === 'number' || /^-?\d+$/.test(String(given))) return databaseNumber(given);
-  warn('connect ignores the option database, because it is no number.');
+  warn('connect ignores the option database, because it is not a number.');
   return undefined;
 }
 

@@ -110,13 +110,14 @@ export class Leader {
     return log.termAt(commitIndex) === currentTerm;
   }
 
-  /** Null if `peer` is no member. */
+  /** Null if `peer` is not a member. */
   progressOf(peer: NodeId): Progress | null {
     for (const progress of this.followers) if (progress.peer === peer) return progress;
     return null;
   }
 
-  /** The progress of a message's sender; null if that is no member, or one of its earlier processes. */
+  /** The progress of a message's sender; null if that is not a member, or one of its earlier
+   *  processes. */
   senderOf({ from, incarnation }: Extract<Message, { incarnation: number }>): Progress | null {
     const progress = this.progressOf(from);
     return progress?.isOfThisIncarnation(incarnation, this.state.log.lastIndex) ? progress : null;

@@ -69,8 +69,8 @@ export interface RaftOptions {
 }
 
 /**
- * Everything one node knows. What only one role needs is in `roleState`, and the rest outlives a change of
- * role. The rules are in the other files of this folder, one file for each part of the paper.
+ * Everything one node knows. What only one role needs is in `roleState`, and the rest outlives a change
+ * of role. The rules are in the other files of this folder, one file for each part of the paper.
  */
 export class RaftState {
   readonly id: NodeId;
@@ -329,7 +329,8 @@ export class RaftState {
     return null;
   }
 
-  /** What this leader knows about a follower; null if this node doesn't lead or `peer` is no follower. */
+  /** What this leader knows about a follower; null if this node doesn't lead or `peer` is not a
+   *  follower. */
   progressOf(peer: NodeId): Progress | null {
     return this.asLeader?.progressOf(peer) ?? null;
   }

@@ -103,7 +103,8 @@ export class FatalEntries {
   threw(error: unknown): void {
     const entry = this.entry!;
     const operation = operationOf(entry);
-    // An unknown command comes from a newer build. That is no bug, and its error already says what to do.
+    // An unknown command comes from a newer build. That is not a bug, and its error already says what to
+    // do.
     if (operation === undefined) return;
     this.note(entry);
     this.operatorLog.entryThrew(entry.index, printedName(operation), String(error));

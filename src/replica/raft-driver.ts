@@ -471,7 +471,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   private onConfiguration(at: Index, payload: Uint8Array): void {
     const { storage, view } = this.context;
     const configuration = decodeConfiguration(payload);
-    assert(configuration !== null, () => `entry ${at} is no configuration`);
+    assert(configuration !== null, () => `entry ${at} is not a configuration`);
     this.snapshots.configuration = payload;
     if (view.clusterId === hex(configuration.clusterId)) return;
     storage.saveIdentity({ clusterId: configuration.clusterId }, () =>

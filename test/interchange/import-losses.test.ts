@@ -72,7 +72,7 @@ describe('a collection that is left out with --skip', () => {
     'no first line': lines(list(['b'], { offset: 1, more: true }), list(['z'], { offset: 2 })),
     'a missing line': lines(first, list(['z'], { offset: 2 })),
     'lines of different types': lines(first, { key: 'k', set: ['z'] }),
-    'a score that is no number': lines(
+    'a score that is not a number': lines(
       { key: 'k', zset: { a: '1' }, more: true },
       { key: 'k', zset: { b: 'much' }, more: true },
       { key: 'k', zset: { c: '3' } },

@@ -17,7 +17,7 @@ test('the manual lists every problem with its severity, in the order of urgency'
   assert.deepEqual(severities, severities.toSorted());
 });
 
-test('a fact that a node does not report is no problem', () => {
+test('a fact that a node does not report is not a problem', () => {
   assert.deepEqual(problemsOf({ name: 'n1' }), []);
 });
 

@@ -545,7 +545,7 @@ test('a single voter elects itself at once, after its own disk write', () => {
   assert.equal(harness.raft(1).status.role, 'leader');
 });
 
-test('messages for other nodes, and answers of nodes that are no members, are ignored', () => {
+test('messages for other nodes, and answers of nodes that are not members, are ignored', () => {
   const harness = Harness.started();
   const before = harness.raft(1).nextTickMs;
   harness.act(1, (raft) => raft.step(0, preVoteResponse(9, 1, 5, false)));

@@ -92,7 +92,7 @@ export class RecordedClients {
       if (!isUnknown && !(error instanceof UnavailableError)) throw error;
       const isExpected = isUnknown && this.clients.indexOf(client) % 2 === 1;
       if (!isExpected) this.failures.push(`${input.join(' ')}: ${error.message}`);
-      // A command that certainly wasn't applied is no part of the history.
+      // A command that certainly wasn't applied is not part of the history.
       if (!isUnknown) return null;
       const returnedAt = Number.POSITIVE_INFINITY;
       this.history.push({ client: name, input, output: null, invokedAt, returnedAt });

@@ -190,7 +190,7 @@ describe('dkvs recover --skip', () => {
     assert.deepEqual(types, [EntryType.Noop]);
   });
 
-  it('refuses what is no command of the log', async () => {
+  it('refuses what is not a command of the log', async () => {
     const whole = new Member().send('SET a 1').save();
     const covered = new Member().send('SET a 1').fillSegments().snapshot('compacted').save();
     for (const [directory, entry, why] of [

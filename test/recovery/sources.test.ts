@@ -182,7 +182,7 @@ describe('dkvs recover with several sources', { skip: slow }, () => {
     assert.equal((await recover(directory, digits().archive())).value, '0123456789');
   });
 
-  it('refuses another cluster, another history, and a file that is no backup', async () => {
+  it('refuses another cluster, another history, and a file that is not a backup', async () => {
     const [foreign, text] = [newPath(), newPath()];
     writeFileSync(foreign, backupOf([['a', 'b']]));
     writeFileSync(text, 'hello');

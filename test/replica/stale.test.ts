@@ -169,7 +169,7 @@ describe('an old copy of a data directory', () => {
     world.start(victim);
     assertRefused(world, victim, 2);
     world.run(3000);
-    assert.notEqual(one!.replica!.view.role, 'leader', 'alone, it is no majority');
+    assert.notEqual(one!.replica!.view.role, 'leader', 'alone, it is not a majority');
     world.start(two!);
     assertGoesOn(world, victim);
   });

@@ -262,7 +262,7 @@ test('refuses to start without an intact slot of the hard state', () => {
   none.delete('wal-next');
   none.delete('state.0');
   none.delete('state.1');
-  assert.ok(!Storage.isEmpty(worldOf(none).disk), 'and it is no first start either');
+  assert.ok(!Storage.isEmpty(worldOf(none).disk), 'and it is not a first start either');
   assert.equal(refused(worldOf(none), limits).kind, 'missing');
 });
 

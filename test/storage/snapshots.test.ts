@@ -145,7 +145,7 @@ test('sends a follower the bytes of the file in complete pieces', () => {
     assert.equal(readChunks(run, other, 100), 'gone');
   }
   run.storage.snapshots.readChunk(info, 5, 100, (result) => assert.equal(result, 'gone'));
-  assert.equal(run.storage.snapshots.newest, info, 'a bad question is no damage');
+  assert.equal(run.storage.snapshots.newest, info, 'a bad question is not damage');
 });
 
 test('never returns corrupt pieces, and stops using the snapshot', { skip: slow }, () => {

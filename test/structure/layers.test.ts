@@ -225,7 +225,7 @@ describe('a module', () => {
     );
   });
 
-  it('is no barrel', () => {
+  it('is not a barrel', () => {
     const wrong = sources.filter(({ code }) => {
       const rest = code.replace(/(?:^|\n)\s*(?:import|export)[^;]*?\bfrom\s*''\s*;/g, '');
       return rest.trim() === '';

@@ -16,6 +16,7 @@ const REPLACED: readonly (readonly [RegExp, string])[] = [
   [/NO_DEADLINE/, 'NO_EXPIRY'],
   [/BlockAge/i, 'TreeContext'],
   [/\brefusalOf\b|(class|interface|type) (Stage|Past|Detour)\b/, 'a name that says what it is'],
+  [/(?<![tT]here )is no (member|pair)/, 'is not a'],
 ];
 
 /** The released names that have one of these words. The glossary explains them. */

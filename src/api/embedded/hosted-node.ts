@@ -71,7 +71,7 @@ export class HostedNode {
     const { serve, server } = this;
     try {
       if (serve === null || server === null || server.waitingFor().length > 0) {
-        throw new Error("the node can't leave, because it is no member of a cluster yet");
+        throw new Error("the node can't leave, because it is not a member of a cluster yet");
       }
       this.isLeaving = true;
       await leaveCluster(server, serve.self.name, timeoutMs);
@@ -158,7 +158,7 @@ async function adviseList(server: StartedServer, serve: ServeSettings): Promise<
 function readyNode(server: StartedServer, { join, members, self, tls }: ServeSettings): ReadyNode {
   const address = formatAddress(server.address);
   const known = server.members();
-  // A listed node that is no member may belong to another cluster.
+  // A listed node that is not a member may belong to another cluster.
   const listed = members.filter(({ name }) => known.some((member) => member.name === name));
   const others =
     join?.nodes.map((node) => node.replace(/@\d+$/, '')) ?? othersThan(self.name, listed);

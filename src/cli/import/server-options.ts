@@ -69,7 +69,7 @@ async function tlsOf(settings: Settings, isTls: boolean): Promise<SecureContext 
   }
 }
 
-/** Removes what `URL` tolerates, such as a fragment or an empty port. Empty if the text is no URL. */
+/** Removes what `URL` tolerates, such as a fragment or an empty port. Empty if the text is not a URL. */
 const normalized = (text: string): string => {
   if (!URL.canParse(text)) return '';
   const url = new URL(text);

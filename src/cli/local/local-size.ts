@@ -37,7 +37,7 @@ export function sizeToStart(settings: Settings, warn: (text: string) => void): n
       'leave out --nodes to continue with it, or give the new cluster another --data directory',
     );
   }
-  const result = asked > stored / 2 ? '' : ', which is no majority and will refuse commands';
+  const result = asked > stored / 2 ? '' : ', which is not a majority and will refuse commands';
   warn(`${holds}; starting only ${asked}${result}. Leave out --nodes to start all.`);
   return asked;
 }
@@ -53,7 +53,8 @@ function storedSize(directory: string): number | null {
   return SIZES.findLast((size) => size <= count) ?? null;
 }
 
-/** The members at a node's first start. Empty if its hard state is corrupt, which the node will report. */
+/** The members at a node's first start. Empty if its hard state is corrupt, which the node will
+ *  report. */
 function firstMembersIn(path: string): readonly string[] {
   const disk = new NodeDisk(path, 'read');
   try {

@@ -10,7 +10,7 @@ import type { MemberAddress } from '../../server/settings/member-addresses.ts';
 const ASK_MS_MAX = 5000;
 
 /**
- * Warns if a member doesn't answer at the address that it was moved to. That is no error, because a
+ * Warns if a member doesn't answer at the address that it was moved to. That is not an error, because a
  * member may be moved before it starts there.
  * @param before the members before the move
  * @returns the lines of the warning; empty if the member answers

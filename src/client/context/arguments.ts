@@ -75,7 +75,7 @@ export function pairsOf<T>(value: Pairs<T>, name: string): (readonly [string, T]
   if (typeof value === 'object' && value !== null && Symbol.iterator in value) {
     return Array.from(value as Iterable<readonly [string, T]>, (pair) => {
       if (Array.isArray(pair) && pair.length === 2) return [pair[0], pair[1]] as const;
-      throw new UsageError(`${rule}, but one element is no pair`);
+      throw new UsageError(`${rule}, but one element is not a pair`);
     });
   }
   if (isRecord(value) && !(Symbol.asyncIterator in value)) return Object.entries(value);

@@ -59,7 +59,7 @@ export class OptionCheck {
   ): Options {
     const checked: Record<string, unknown> = {};
     if (typeof options !== 'object' || options === null) {
-      if (options) this.warnOnce(`${method} ignores its options, because they are no object.`);
+      if (options) this.warnOnce(`${method} ignores its options, because they are not an object.`);
       return checked as Options;
     }
     for (const [name, value] of Object.entries(options)) {

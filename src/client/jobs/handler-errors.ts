@@ -12,7 +12,7 @@ export class PostponeError extends Error {
   readonly code = 'JOB_POSTPONED';
   readonly delayMs: number;
 
-  /** @throws UsageError if the delay is no duration */
+  /** @throws UsageError if the delay is not a duration */
   constructor(delay: Duration) {
     const delayMs = delayMsOf(delay, 'the delay');
     super(`postponed by ${delayMs} ms`);

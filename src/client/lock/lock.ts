@@ -17,7 +17,8 @@ import { KEY_CHANGED } from './lease.ts';
 export interface LockOptions {
   /**
    * The lock frees itself this long after its process has stopped or lost the cluster. Default: 10 s.
-   * It is no time limit: a task that hangs keeps the lock. docs/building/client.md shows how to set one.
+   * It is not a time limit: a task that hangs keeps the lock. docs/building/client.md shows how to set
+   * one.
    */
   readonly ttl?: Duration;
   /** How long to wait for the lock; 0 makes one attempt. Default: no limit. */
@@ -59,7 +60,7 @@ const KEPT_IN_VAIN =
 /**
  * The command that fails unless the lock is still held.
  * @param ended the end of the transaction, until which `withLock` keeps the lock
- * @throws UsageError if it is no lock
+ * @throws UsageError if it is not a lock
  */
 export function requirementOf(
   held: Held,

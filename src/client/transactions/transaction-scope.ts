@@ -91,7 +91,7 @@ export class TransactionScope {
     if (typeof target?.viewIn !== 'function') {
       throw new UsageError('tx.in needs a map, a collection or a queue');
     }
-    // Every target has its client in this field, which is no part of its public type.
+    // Every target has its client in this field, which is not part of its public type.
     const { caller = this.caller } = target as { readonly caller?: Caller };
     this.checkOwner(caller, 'tx.in got a map, collection or queue');
     return target.viewIn(this.run, this);

@@ -99,7 +99,7 @@ async function findHolderByProcess(
     pid: owner.pid,
     remedy:
       `If ${directory} is a copy, start it as root or as the user that runs process ${owner.pid}: then ` +
-      'DKVS can tell the two apart. If it is no copy, this node is running already.',
+      'DKVS can tell the two apart. If it is not a copy, this node is running already.',
   };
 }
 

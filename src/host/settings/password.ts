@@ -52,7 +52,7 @@ function inFile(file: string): Uint8Array {
   return new Uint8Array(given);
 }
 
-/** @throws CliError if these contents of a file are no password */
+/** @throws CliError if these contents of a file are not a password */
 export function checkPasswordFile(given: Buffer, file: string): void {
   if (/^(\xff\xfe|\xfe\xff)/.test(given.toString('latin1', 0, 2))) {
     throw usageError(`the password file ${file} is UTF-16`, 'save it as UTF-8');

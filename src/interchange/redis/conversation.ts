@@ -43,7 +43,7 @@ export function accepted(reply: ServerReply): ServerReply {
 export const isDenied = (reply: ServerReply): boolean =>
   reply instanceof ServerError && reply.text.startsWith('NOPERM');
 
-/** The text of a reply as a byte string; empty if it is no text. */
+/** The text of a reply as a byte string; empty if it is not text. */
 export const textIn = (reply: ServerReply | undefined): string =>
   reply instanceof Uint8Array ? byteString(reply) : '';
 

@@ -27,7 +27,7 @@ export function* readHead(input: ByteInput): Reading<ReplyHead> {
   const bytes: number[] = [];
   for (let byte = yield* input.byte(); byte !== LF; byte = yield* input.byte()) {
     bytes.push(byte);
-    if (bytes.length > LINE_BYTES_MAX) throw new MalformedInput('it is no reply of Redis');
+    if (bytes.length > LINE_BYTES_MAX) throw new MalformedInput('it is not a reply of Redis');
   }
   const line = byteString(Uint8Array.from(bytes));
   return { type: line[0] ?? '', text: line.slice(1, -1) };
@@ -43,7 +43,7 @@ export function* readRest(input: ByteInput, { type, text }: ReplyHead): Reading<
   if (type === '-') return new ServerError(text);
   const number = Number(text);
   if (!Number.isInteger(number) || !':$*'.includes(type)) {
-    throw new MalformedInput('it is no reply of Redis');
+    throw new MalformedInput('it is not a reply of Redis');
   }
   if (type === ':') return number;
   if (number < 0) return null;

@@ -97,7 +97,7 @@ export class ServerKeys {
     const outer = yield* readHead(input);
     if (outer.type !== '*') {
       accepted(yield* readRest(input, outer));
-      throw new MalformedInput('it is no reply to EXEC');
+      throw new MalformedInput('it is not a reply to EXEC');
     }
     const expiryMs = Number(accepted(yield* readReply(input)));
     const head = yield* readHead(input);
@@ -105,7 +105,7 @@ export class ServerKeys {
     if (head.type === '$' && head.text === '-1') return;
     if (head.type !== '$') {
       accepted(yield* readRest(input, head));
-      throw new MalformedInput('it is no reply to DUMP');
+      throw new MalformedInput('it is not a reply to DUMP');
     }
     const end = input.position + Number(head.text);
     const isKnown = yield* this.payload(key, expiryMs < 0 ? null : originMs + expiryMs);

@@ -17,7 +17,7 @@ export interface RecordedChange {
 }
 
 /**
- * Tells a replay which keys an entry has changed. Unlike the change feed, it is no part of the state, so
+ * Tells a replay which keys an entry has changed. Unlike the change feed, it is not part of the state, so
  * it works at every feature level and for entries of any size. Nodes have none.
  */
 export class ChangeRecorder {

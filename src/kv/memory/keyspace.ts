@@ -333,7 +333,7 @@ export class Keyspace {
   hashOldest(): void {
     const address = this.cells.pending.oldest;
     const difference = hashAgain(this.cells, address, this.database);
-    // A cell that a savepoint keeps is no part of the sum.
+    // A cell that a savepoint keeps is not part of the sum.
     if (this.table.lookUp(this.keyAt(address)) === address) this.sum = (this.sum + difference) | 0;
   }
 

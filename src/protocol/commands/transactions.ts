@@ -44,7 +44,7 @@ export const transactionCommands = defineConnectionCommands([
     syntax: 'WATCH key [key ...]',
     remark:
       'After a WATCH that was refused, EXEC returns EXECABORT. A missing key also counts as changed when ' +
-      'another key of its hash slot is removed. An APPEND of an empty value is no change.',
+      'another key of its hash slot is removed. An APPEND of an empty value is not a change.',
     complexity: 'O(1) for every key.',
   },
   {

@@ -48,7 +48,7 @@ const PROVES_NOT_SUSPECT: Record<Message['kind'], boolean> = {
   ReadIndexResponse: true,
 };
 
-/** Notes that the sender is no suspect, if its message proves that. */
+/** Notes that the sender is not a suspect, if its message proves that. */
 export function noteNotSuspect(state: RaftState, { from, kind }: Message): void {
   if (PROVES_NOT_SUSPECT[kind]) state.peer(from)?.noteSuspect(false);
 }

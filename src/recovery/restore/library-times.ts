@@ -32,13 +32,13 @@ export function shiftLibraryTimes(state: CommandContext, key: Uint8Array, byMs: 
   state.saveCollection(key, type, shifted);
 }
 
-/** The score 0 is no time: it puts an interrupted job first. */
+/** The score 0 is not a time: it puts an interrupted job first. */
 const shiftedJob = ([id, timeUs]: Scored, byMs: number): Scored => [
   id,
   timeUs === 0 ? 0 : timeUs + 1000 * byMs,
 ];
 
-/** @returns null if this is no member of a rate limit */
+/** @returns null if this is not a member of a rate limit */
 function shiftedCall([member, score]: Scored, byMs: number): Scored | null {
   const [, prefix, timeMs, number] = LIMITED_CALL.exec(member) ?? [];
   if (score !== 0 || timeMs === undefined) return null;

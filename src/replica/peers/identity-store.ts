@@ -110,7 +110,7 @@ export class DurableIdentityStore implements IdentityStore {
       const nonMember = members.find((member) => !all.includes(member.name));
       if (nonMember === undefined || isListEditable) return null;
       return refuse(
-        `${nonMember.name} in --cluster is no member of the cluster in this data directory`,
+        `${nonMember.name} in --cluster is not a member of the cluster in this data directory`,
         `To add ${nonMember.name}, leave it out here, and start it with --join and an empty directory. If ` +
           'this is another cluster, correct --data.',
       );

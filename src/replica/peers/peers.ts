@@ -134,7 +134,7 @@ export class Peers {
     link.send(this.encoder.encode(message, link.featureLevel, report));
   }
 
-  /** Sends a frame that is no message of Raft, if the link to the peer is open. */
+  /** Sends a frame that is not a message of Raft, if the link to the peer is open. */
   sendFrame(peer: NodeId, frame: Uint8Array): void {
     this.links.get(peer)?.send(frame);
   }

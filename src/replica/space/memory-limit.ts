@@ -8,7 +8,8 @@ import type { MemoryBudget } from './memory-budget.ts';
 const VALID_MS = 10;
 /** Stands for the limit of a member that has stopped answering. */
 const SILENT = -1;
-/** A voter stops no write if its limit is below that of a majority by this share of the leader's memory. */
+/** A voter stops no write if its limit is below that of a majority by this share of the leader's
+ *  memory. */
 const TOO_SMALL_SHARE = 1 / 3;
 
 type Own = Pick<MemoryBudget, 'dataBytesMax' | 'density' | 'limitBytes'>;
@@ -56,7 +57,7 @@ export class MemoryLimit {
   }
 
   /**
-   * The voters that answer must hold the data without the others. If they are no majority, silent ones
+   * The voters that answer must hold the data without the others. If they are not a majority, silent ones
    * count with their last report. A member that has made none counts like this node.
    */
   private lowest(nowMs: number): number {

@@ -22,7 +22,7 @@ import { listMembers } from './member-list.ts';
 // - Without data, it begins a first start. That needs the consent of every listed node, which only nodes
 //   with the same list and no other cluster give. If one refuses, and has a cluster, the node joins that.
 //   It has never voted, so it can discard what it has written. A silent node may have a cluster, so there
-//   is no timeout.
+//   is not a timeout.
 // - After it has left, it can only join.
 
 const ASK_MS = 2000;

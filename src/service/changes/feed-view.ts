@@ -12,7 +12,7 @@ export class FeedView {
   readonly permissions: Permissions;
   /** Whether the user may read no key with the prefix, so that there is nothing to search. */
   readonly isEmpty: boolean;
-  /** Whether a rule that is no prefix decides, so that every longer prefix is searched too. */
+  /** Whether a rule that is not a prefix decides, so that every longer prefix is searched too. */
   readonly isMixed: boolean;
   /** Null if the user may read all keys with the prefix. */
   readonly filter: KeyFilter | null;

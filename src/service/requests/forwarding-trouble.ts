@@ -4,8 +4,8 @@ import type { MemberContext } from './member-connection.ts';
 
 /**
  * Notices that a follower can't forward, although it hears its leader. Only connections that fail to open
- * count, so a slow request or an overloaded leader is no trouble. They must fail for as long as a command
- * would wait, which outlasts the replacement of a dead leader.
+ * count, so a slow request or an overloaded leader is not trouble. They must fail for as long as a
+ * command would wait, which outlasts the replacement of a dead leader.
  */
 export class ForwardingTrouble {
   private readonly context: MemberContext;

@@ -103,7 +103,7 @@ export class Sentinel {
       return;
     }
     if ((leader.id === self.id) !== (this.lastLeader?.id === self.id)) {
-      // The first election after a start is no failover, so most clients have nothing to learn.
+      // The first election after a start is not a failover, so most clients have nothing to learn.
       if (this.lastLeader !== null) this.lastIdInOldRole = this.connections.lastId;
       this.connections.flushAll();
     }

@@ -143,7 +143,8 @@ export const PROFILES: Readonly<Record<string, Profile>> = {
     },
     { steps: { 'heartbeat 1': 1 } },
   ),
-  // In the next four, `timeout` makes pre-candidates, which `campaign` skips, while messages are in flight.
+  // In the next four, `timeout` makes pre-candidates, which `campaign` skips, while messages are in
+  // flight.
   'late-transfers': profile(
     { candidates: { 2: [2] }, steps: { 'transfer 1 to=2': 1, 'timeout 2': 1 } },
     { steps: { propose: 1, 'timeout 3': 1 } },
@@ -204,7 +205,7 @@ export const PROFILES: Readonly<Record<string, Profile>> = {
     },
     { steps: { 'restart 2': 1 } },
   ),
-  // Among five, a leader and one follower are no majority, so the follower's read needs a round.
+  // Among five, a leader and one follower are not a majority, so the follower's read needs a round.
   'five-reads': profile(
     {
       model: 'nodes=5',

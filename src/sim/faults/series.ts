@@ -101,7 +101,7 @@ export const SERIES: Readonly<Record<string, ScenarioSeries>> = {
   },
   clocks: {
     runs: 1,
-    // With fewer nodes, the wrong clocks are no majority of those that elect a leader.
+    // With fewer nodes, the wrong clocks are not a majority of those that elect a leader.
     sizes: [5],
     everyMs: 5000,
     kinds: CLOCK_SCENARIO_KINDS,

@@ -65,7 +65,7 @@ function makeOperator(world: OperatedWorld, fleet: Fleet, host: string, random: 
     scenarios: fleetScenarios(fleet),
     pauseMaxMs: PAUSE_MAX_MS,
     invoke: () => {
-      throw new Error('changes of the members are no operations of clients');
+      throw new Error('changes of the members are not operations of clients');
     },
   });
 }

@@ -69,7 +69,7 @@ export function replyAboutSet(store: CollectionStore, words: readonly string[]):
   }
 }
 
-/** Executes SADD. A set is sorted by number until it gets a member that is no integer, or becomes
+/** Executes SADD. A set is sorted by number until it gets a member that is not an integer, or becomes
  *  large. */
 function add(store: CollectionStore, key: string, added: readonly string[]): number {
   const { entries, type } = store.collection(key) ?? { entries: [] };

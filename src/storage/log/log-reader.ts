@@ -65,7 +65,7 @@ export class LogReader {
 
   read(request: ReadRequest): void {
     const row = this.index.find(request.from);
-    // The entry is gone if it was compacted. That is no error: the caller learns of a compaction only
+    // The entry is gone if it was compacted. That is not an error: the caller learns of a compaction only
     // after the files are removed.
     if (row === null) request.done([]);
     else new Reading(this, request, this.nearest(row, request.from)).readChunk(0);

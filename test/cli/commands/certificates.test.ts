@@ -149,7 +149,7 @@ describe('dkvs certificates', () => {
     assert.deepEqual(read(), [peerSecret, password]);
   });
 
-  it('refuses what is no host', async () => {
+  it('refuses what is not a host', async () => {
     for (const host of ['10.0.0.1:7001', '[::1]', 'a b', 'x;y']) {
       const { code, error } = await run(directory, `--hosts=${host}`);
       assert.equal(code, 2);

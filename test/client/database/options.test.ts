@@ -61,7 +61,7 @@ describe('an option', () => {
   it('that is passed without an object causes a warning', { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     await cluster.connect().withLock('lock', '1h' as never, run);
-    assert.deepEqual(warnings, ['lock ignores its options, because they are no object.']);
+    assert.deepEqual(warnings, ['lock ignores its options, because they are not an object.']);
   });
 
   it('of connect is checked', () => {

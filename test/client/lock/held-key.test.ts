@@ -88,7 +88,7 @@ describe('a held key', () => {
     for (const reason of reasons) assert.match(reason, /was suspended/);
   });
 
-  it('is no change for a mirror that loads its copy again', { skip: slow }, async () => {
+  it('is not a change for a mirror that loads its copy again', { skip: slow }, async () => {
     const { cluster } = await start();
     const map = cluster.connect().map('i:');
     await map.hold('a', 1, { ttl: '1s' });

@@ -119,7 +119,7 @@ describe('SCAN for a user with hidden keys', () => {
     assert.deepEqual(kv.plain('SCAN 0 MATCH user:*'), ['0', []]);
   });
 
-  it('is unsorted only where a rule that is no prefix decides', { skip: slow }, () => {
+  it('is unsorted only where a rule that is not a prefix decides', { skip: slow }, () => {
     const kv = machineFor('~app:* ~*:public', keys);
     assert.deepEqual(kv.plain('SCAN 0 MATCH app:* SORTED'), ['0', ['app:1', 'app:2']]);
     assert.deepEqual(kv.plain('SCAN 0 MATCH user:* SORTED'), ['910', []]);

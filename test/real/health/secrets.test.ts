@@ -46,7 +46,7 @@ test('a node warns while the file of its peer secret is missing or changed, and 
   });
 });
 
-test('a rotation and a new password are no problem, but a password that a start refuses is', async (t) => {
+test('a rotation and a new password are not a problem, but a password that a start refuses is', async (t) => {
   const files = filesWith(t, SECRET, 'new', 'old', 'password');
   const [peerSecret, oldPeerSecret, adminPassword] = files as [string, string, string];
   const watch = new SecretWatch({ peerSecret, oldPeerSecret, adminPassword }, Buffer.from(SECRET));

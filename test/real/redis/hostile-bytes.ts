@@ -4,7 +4,7 @@ export const hostileBytes: readonly (readonly [name: string, bytes: string])[] =
   ['a count of 2^31', '*2147483648\r\n'],
   ['a count of 30 digits', `*${'1'.repeat(30)}\r\n`],
   ['no count', '*\r\n'],
-  ['a count that is no number', '*a\r\n'],
+  ['a count that is not a number', '*a\r\n'],
   ['a count with an exponent', '*1e3\r\n'],
   ['a count with a plus', '*+1\r\n$4\r\nPING\r\n'],
   ['a count of minus zero', '*-0\r\nPING\r\n'],

@@ -43,7 +43,7 @@ describe('an import into Redis, which keeps the writes of a failed script', {
 
   const entry = ['XADD', '1-1', 'a', 'b'];
   for (const [what, line] of [
-    ['a score that is no number', { zset: { a: 'nan' } }],
+    ['a score that is not a number', { zset: { a: 'nan' } }],
     ['a stream whose ids decrease', { stream: [entry, ['XADD', '0-1', 'a', 'b']] }],
   ] as const) {
     it(`keeps the old key at ${what}`, async () => {

@@ -53,7 +53,7 @@ describe('a data directory', () => {
     assert.equal(wrongMembers.code, 1);
     assert.match(
       wrongMembers.stderr,
-      /^dkvs: n9 in --cluster is no member of the cluster in this data directory\nTo add n9/m,
+      /^dkvs: n9 in --cluster is not a member of the cluster in this data directory\nTo add n9/m,
     );
     await cluster.start(VICTIM);
     await cluster.caughtUp([VICTIM]);

@@ -16,7 +16,7 @@ const cases: readonly (readonly [
   ['one is missing', { a: 1, c: 1 }, three, 1, []],
   ['half of those that are there', { a: 1, b: 2 }, three, null, ['a', 'b']],
   [
-    'half is no majority',
+    'half is not a majority',
     { a: 1, b: 1, c: 2, d: 2 },
     [['a', 'b', 'c', 'd']],
     null,

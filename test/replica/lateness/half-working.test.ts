@@ -251,7 +251,7 @@ describe('a leader with late commits stays', { skip: slow }, () => {
     assert.deepEqual([yields(world), lateCommits(leader)?.cause], [0, 'links']);
   });
 
-  it('if the other voters are no majority', () => {
+  it('if the other voters are not a majority', () => {
     const world = new DistantWorld(FAST);
     world.kill(world.followers[0]!);
     const leader = slowUplink(world);

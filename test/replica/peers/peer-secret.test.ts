@@ -405,7 +405,7 @@ describe('peers that share a secret: an unknown host at the address of a member'
     const world = posing((stream, chunk) => stream.write(chunk.slice()));
     world.run(1000);
     const lines = world.node(1).events.take();
-    assert.deepEqual(lines, ['refused n2 SECRET_WRONG'], 'a Hello of its own is no proof of n2');
+    assert.deepEqual(lines, ['refused n2 SECRET_WRONG'], 'a Hello of its own is not proof of n2');
     assert.equal(world.node(1).directory.bindings.size, 0);
   });
 

@@ -162,7 +162,7 @@ describe('SLOWLOG', () => {
     );
   });
 
-  it('refuses a wrong count, and a user who is no administrator', () => {
+  it('refuses a wrong count, and a user who is not an administrator', () => {
     const client = withSlowCommands();
     for (const reply of askAll(client, 'SLOWLOG GET -2', 'SLOWLOG GET x'))
       assert.equal(reply, '-ERR count should be greater than or equal to -1');

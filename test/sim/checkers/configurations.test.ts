@@ -105,7 +105,7 @@ describe('S24: members change as asked', () => {
     const leaving = withoutMember(learning, nodeId(2));
     ask(harness, 'REMOVE n2', leaving);
     const next = withoutMember(finished(leaving), six);
-    catches('S24', () => commit(harness, next), /n6 \(6\) is no member any more/);
+    catches('S24', () => commit(harness, next), /n6 \(6\) is not a member any more/);
   });
 
   test('a member leaves before its successor has a vote', () => {

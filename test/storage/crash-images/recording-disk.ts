@@ -19,7 +19,7 @@ export type Operation =
   | { readonly kind: 'sync-names'; readonly covers: number };
 
 /**
- * Thrown by any call once the process is to be killed. It is no DiskError, so the code under test
+ * Thrown by any call once the process is to be killed. It is not a DiskError, so the code under test
  * can't handle it.
  */
 export class Killed extends Error {

@@ -122,7 +122,7 @@ export class ExpiryOptions {
 
   /**
    * Reads the expiry option at this position.
-   * @returns how many arguments it takes; 0 if it is no expiry option or contradicts an earlier one
+   * @returns how many arguments it takes; 0 if it is not an expiry option or contradicts an earlier one
    */
   take(args: readonly Uint8Array[], at: number): number {
     const time = timeOptionOf(args[at]!);

@@ -123,7 +123,7 @@ export class MemberChecker extends Checker {
       const hasSucceeded = !hadVote || after.voters.includes(heir.id);
       if (hasSucceeded && (request.leaving.has(id) || request.name === name)) return;
     }
-    const what = isThere ? 'loses its vote' : 'is no member any more';
+    const what = isThere ? 'loses its vote' : 'is not a member any more';
     throw new Violation('S24', `${name} (${id}) ${what}, but no operator has asked for that`);
   }
 
