@@ -345,5 +345,5 @@ export class ByteWriter {
   }
 }
 
-/** The bytes of a file or a stream, in pieces of any size. */
+/** The bytes of a file or a stream, in chunks of any size. */
 export type Chunks = AsyncIterable<Uint8Array>;

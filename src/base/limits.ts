@@ -79,7 +79,7 @@ export interface Limits extends CommandLimits {
   /** The most unanswered AppendEntries messages to one follower. Each turn sends one, so it must exceed
    *  the turns in a round trip. */
   readonly inflightMessagesMax: number;
-  /** The size of the entries or snapshot pieces in the unanswered messages to one follower. */
+  /** The size of the entries or snapshot chunks in the unanswered messages to one follower. */
   readonly inflightBytesMax: number;
   /** The total size of a leader's uncommitted entries. Above this, clients have to wait, and then get
    *  TRYAGAIN. */
@@ -305,7 +305,7 @@ export function checkLimits(limits: Limits): void {
   holds(limits.snapshotSliceBytes >= 1, 'snapshotSliceBytes >= 1');
   holds(
     limits.peerFrameBytesMax >= limits.snapshotChunkBytesMax + KIB,
-    'peerFrameBytesMax holds a piece of a snapshot',
+    'peerFrameBytesMax holds a chunk of a snapshot',
   );
   holds(limits.catchUpBytesPerSecond >= KIB, 'catchUpBytesPerSecond >= KIB');
   holds(limits.inflightMessagesMax >= 1, 'inflightMessagesMax >= 1');

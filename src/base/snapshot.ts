@@ -19,7 +19,7 @@ export interface ConfigurationPoint {
  *  lastIncludedTerm). */
 export interface SnapshotInfo extends LogPoint {
   /** A random number below 2^53. Snapshots that two nodes write at the same index have the same
-   *  state, but different bytes: the id tells whether two pieces belong to the same file. */
+   *  state, but different bytes: the id tells whether two chunks belong to the same file. */
   readonly id: number;
   /** The length of the file. */
   readonly bytes: number;

@@ -3,10 +3,10 @@ import { Queue } from './queue.ts';
 /** Besides two round trips, the data in flight may take this long to arrive. */
 const SLACK_MS = 100;
 
-interface Piece {
+interface Chunk {
   readonly end: number;
   readonly sentMs: number;
-  /** The bytes that were in flight once this piece was sent. */
+  /** The bytes that were in flight once this chunk was sent. */
   readonly inflightBytes: number;
 }
 
@@ -18,9 +18,9 @@ interface Piece {
 export class TransferWindow {
   /** The receiver has every byte before this offset. */
   offset: number;
-  /** The end of the last piece that was sent. */
+  /** The end of the last chunk that was sent. */
   sentOffset: number;
-  private readonly pieces = new Queue<Piece>();
+  private readonly chunks = new Queue<Chunk>();
   private readonly bytesMax: number;
   private bytes: number;
   private roundTripMs: number;
@@ -37,26 +37,26 @@ export class TransferWindow {
     this.bytesMax = bytesMax;
   }
 
-  /** Whether another piece may be sent. One is always allowed, whatever its size. */
+  /** Whether another chunk may be sent. One is always allowed, whatever its size. */
   get hasRoom(): boolean {
     return this.sentOffset - this.offset < Math.min(this.bytes, this.bytesMax);
   }
 
   sent(nowMs: number, end: number): void {
     this.sentOffset = end;
-    this.pieces.push({ end, sentMs: nowMs, inflightBytes: end - this.offset });
+    this.chunks.push({ end, sentMs: nowMs, inflightBytes: end - this.offset });
   }
 
   acknowledged(nowMs: number, offset: number): void {
-    const { pieces } = this;
+    const { chunks } = this;
     this.offset = Math.max(this.offset, offset);
     this.sentOffset = Math.max(this.sentOffset, offset);
-    while (pieces.length > 0 && pieces.peek()!.end <= offset) {
-      const { inflightBytes, sentMs } = pieces.shift()!;
+    while (chunks.length > 0 && chunks.peek()!.end <= offset) {
+      const { inflightBytes, sentMs } = chunks.shift()!;
       const tookMs = Math.max(1, nowMs - sentMs);
       this.roundTripMs = Math.min(this.roundTripMs, tookMs);
       const fitting = (inflightBytes * (2 * this.roundTripMs + SLACK_MS)) / tookMs;
-      // A piece that was in time never shrinks the window: the sender may have had little to send.
+      // A chunk that was in time never shrinks the window: the sender may have had little to send.
       this.bytes = fitting < inflightBytes ? fitting : Math.max(this.bytes, fitting);
     }
   }

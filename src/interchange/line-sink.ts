@@ -6,8 +6,8 @@ import { bytesIn } from '../kv/collections/stored.ts';
 import { ValueType } from '../kv/collections/value-type.ts';
 import { LARGE } from '../kv/memory/cells.ts';
 import type { StateItemReader } from '../kv/snapshot/state-item-reader.ts';
+import { CollectionChunks, type Element } from './collection-chunks.ts';
 import { type ExportedKey, encodeLine } from './json-lines.ts';
-import { type Element, Pieces } from './pieces.ts';
 import { StreamCommands } from './stream-commands.ts';
 
 const OUTPUT_CHARS = 64 * 1024;
@@ -16,12 +16,12 @@ const LINE_BYTES = 64 * 1024;
 /** A line has at most this many commands about the groups of a stream. */
 const STREAM_COMMANDS_MAX = 500;
 
-/** A collection that is being exported. Its elements may arrive in several pieces. */
+/** A collection that is being exported. Its elements may arrive in several chunks. */
 interface OpenKey extends Pick<ExportedKey, 'key' | 'expiresAtMs'> {
   readonly database: number;
   /** The type of the collection, as its number in the snapshot. */
   readonly type: number;
-  readonly elements: Pieces;
+  readonly elements: CollectionChunks;
   /** How many bytes of the collection's elements are still to come. */
   bytesLeft: number;
   /** Turns a stream into the commands that recreate it; null for other types. */
@@ -33,7 +33,7 @@ const TYPES = [null, 'hash', 'set', 'set', 'zset', 'list', 'stream'] as const;
 
 /**
  * Yields copies of packed elements.
- * @param type the collection's type number in the snapshot, also for a piece of a large collection
+ * @param type the collection's type number in the snapshot, also for a chunk of a large collection
  */
 function* elementsOf(packed: Uint8Array, type: number): Generator<Element, void> {
   const name = TYPES[type & ~LARGE]!;
@@ -77,13 +77,13 @@ export class LineSink {
   write(): void {}
 
   item(item: StateItemReader): void {
-    const { bytes, keyFrom, keyTo, valueTo, header, serial, type, isPiece } = item;
+    const { bytes, keyFrom, keyTo, valueTo, header, serial, type, isChunk } = item;
     // An expired key may still be in the snapshot, but no longer exists for clients, so it isn't
     // exported.
-    if (!isPiece && item.expiresAtMs !== 0 && item.expiresAtMs <= header!.clockMs) return;
+    if (!isChunk && item.expiresAtMs !== 0 && item.expiresAtMs <= header!.clockMs) return;
     const expiresAtMs = item.expiresAtMs === 0 ? null : item.expiresAtMs;
     const value = bytes.subarray(keyTo, valueTo);
-    if (isPiece) {
+    if (isChunk) {
       const owner = this.large.get(serial);
       if (owner !== undefined && this.take(owner, value)) this.large.delete(serial);
     } else {
@@ -101,7 +101,7 @@ export class LineSink {
           key: key.slice(),
           type,
           expiresAtMs,
-          elements: new Pieces(TYPES[type & ~LARGE]!),
+          elements: new CollectionChunks(TYPES[type & ~LARGE]!),
           bytesLeft: isLarge ? bytesIn(bytes, keyTo) : value.length,
           stream: (type & ~LARGE) === ValueType.Stream ? new StreamCommands() : null,
         };

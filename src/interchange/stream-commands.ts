@@ -3,7 +3,7 @@ import { type Entry, packedEntries } from '../kv/collections/entry.ts';
 import { PartReader } from '../kv/collections/streams/parts.ts';
 import { Kind } from '../kv/collections/streams/record-keys.ts';
 import { fieldsIn, idTextIn } from '../kv/collections/streams/stream.ts';
-import type { Element } from './pieces.ts';
+import type { Element } from './collection-chunks.ts';
 
 /** Turns a stream in a snapshot into the commands that recreate it. The entries must be added first, but
  *  a snapshot stores the consumer groups before them, so the groups are held back until the end. */

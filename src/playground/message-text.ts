@@ -97,7 +97,7 @@ export function sayMessage(message: Message): string {
     case 'TimeoutNow':
       return 'Take over';
     case 'InstallSnapshot':
-      return message.bytes.length > 0 ? 'Piece of a snapshot' : 'How much do you have?';
+      return message.bytes.length > 0 ? 'Chunk of a snapshot' : 'How much do you have?';
     case 'InstallSnapshotResponse':
       return `I have ${message.offset} bytes`;
     case 'SuspectResponse':

@@ -36,7 +36,7 @@ export interface ReadEntries {
   readonly bytesMax: number;
 }
 
-/** A follower needs a piece of a snapshot. The host reads it and calls `raft.snapshotRead`. There
+/** A follower needs a chunk of a snapshot. The host reads it and calls `raft.snapshotRead`. There
  *  is at most one such request at a time, which limits memory. */
 export interface ReadSnapshot {
   readonly follower: NodeId;
@@ -47,7 +47,7 @@ export interface ReadSnapshot {
 }
 
 /**
- * The leader has sent a piece of a snapshot. An empty piece only asks how much of the snapshot has
+ * The leader has sent a chunk of a snapshot. An empty chunk only asks how much of the snapshot has
  * arrived. The host keeps one incomplete snapshot at a time. It appends the bytes if they follow what it
  * has, and drops them otherwise. Then it calls `raft.chunkTaken`, or `raft.snapshotReceived` once the
  * snapshot is complete, verified and durable.
@@ -58,7 +58,7 @@ export interface ReceivedChunk {
   readonly offset: number;
   /** Whether the leader's commits wait for this node. */
   readonly isAwaited: boolean;
-  /** The bytes of the piece. The host owns them from now on. */
+  /** The bytes of the chunk. The host owns them from now on. */
   readonly bytes: Uint8Array;
 }
 

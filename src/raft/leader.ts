@@ -43,7 +43,7 @@ export class Leader {
   transfer: Transfer | null = null;
   readonly catchUp = new CatchUp();
   readonly lateCommits = new LateCommits();
-  /** The follower for which a piece of a snapshot was read last. The others come first next time. */
+  /** The follower for which a chunk of a snapshot was read last. The others come first next time. */
   lastSnapshotReader: NodeId = NOBODY;
 
   constructor(state: RaftState, nowMs: number) {

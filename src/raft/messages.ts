@@ -117,9 +117,9 @@ export interface Reinstate extends Addressed<'Reinstate'> {
 }
 
 /**
- * §7, Figure 13: a piece of a snapshot, for a follower that needs entries the log no longer has.
+ * §7, Figure 13: a chunk of a snapshot, for a follower that needs entries the log no longer has.
  * Without bytes, it asks how much the follower has received, at the start of a transfer or after a
- * piece may have been lost.
+ * chunk may have been lost.
  */
 export interface InstallSnapshot extends Addressed<'InstallSnapshot'> {
   readonly snapshot: SnapshotInfo;
@@ -127,7 +127,7 @@ export interface InstallSnapshot extends Addressed<'InstallSnapshot'> {
   readonly offset: number;
   /** Whether commits wait for the receiver. Always false from builds that don't report it. */
   readonly isAwaited: boolean;
-  /** The piece itself, which consists of whole blocks of the snapshot file. */
+  /** The chunk itself, which consists of whole blocks of the snapshot file. */
   readonly bytes: Uint8Array;
 }
 
@@ -143,7 +143,7 @@ export interface InstallSnapshotResponse extends Addressed<'InstallSnapshotRespo
   readonly snapshotId: number;
   /** The sender has every byte of the snapshot before this offset. */
   readonly offset: number;
-  /** The end offset of the piece that this message answers, so that a late answer is recognized. */
+  /** The end offset of the chunk that this message answers, so that a late answer is recognized. */
   readonly sentOffset: number;
 }
 
@@ -154,7 +154,7 @@ export interface PartialMessage {
   readonly term: Term;
   /** The message continues the log after this entry; 0 for a snapshot. */
   readonly prevLogIndex: Index;
-  /** The offset in the snapshot's file up to which the piece has arrived; null for entries. */
+  /** The offset in the snapshot's file up to which the chunk has arrived; null for entries. */
   readonly snapshotOffset: number | null;
 }
 

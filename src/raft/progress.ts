@@ -21,8 +21,8 @@ import type { SnapshotSending } from './snapshots/snapshot-sending.ts';
  * and repeats it with each heartbeat.
  * `replicate`: the logs agree up to matchIndex. Entries are pipelined, and nextIndex is ahead of
  * what has been acknowledged.
- * `snapshot`: the follower needs entries that the log no longer has. It receives a snapshot, piece
- * by piece (§7).
+ * `snapshot`: the follower needs entries that the log no longer has. It receives a snapshot, chunk
+ * by chunk (§7).
  */
 export type ProgressState = 'probe' | 'replicate' | 'snapshot';
 

@@ -116,7 +116,7 @@ export class RaftState {
   readonly reads = new ReadRounds();
   /** On a slow link, a follower may time out in the middle of a snapshot, and then follow again. */
   readonly receiving = new ReceivingState();
-  /** The piece of a snapshot that the host is reading. It answers even after a step-down. */
+  /** The chunk of a snapshot that the host is reading. It answers even after a step-down. */
   readonly snapshotRead = new PendingRead<ReadSnapshot>();
 
   constructor(options: RaftOptions) {

@@ -32,7 +32,7 @@ export const strikeOf = (kind: string): string => `struck at the newest level: $
 export class Coverage extends Observer {
   readonly counts = new Map<string, number>();
   private readonly committed = new Map<number, number>();
-  private readonly pieces = new Set<string>();
+  private readonly chunks = new Set<string>();
   private readonly lastSegment = new Map<number, number>();
   private featureLevel: FeatureLevel = FIRST_FEATURE_LEVEL;
   /** For each read, the term in which its node received it. */
@@ -82,7 +82,7 @@ export class Coverage extends Observer {
         if (message.entries.length > 0) this.appended(node, message.entries[0]!);
         return;
       case 'InstallSnapshot':
-        this.piece(node, message);
+        this.chunk(node, message);
         return;
       case 'PreVoteResponse':
         if (!message.voteGranted) this.count('pre-vote refused');
@@ -187,12 +187,12 @@ export class Coverage extends Observer {
     }
   }
 
-  private piece(node: SimNode, { to, snapshot, offset, bytes }: InstallSnapshot): void {
-    // An empty piece of a snapshot only asks how much the follower has.
+  private chunk(node: SimNode, { to, snapshot, offset, bytes }: InstallSnapshot): void {
+    // An empty chunk of a snapshot only asks how much the follower has.
     if (bytes.length === 0) return;
-    const piece = `${node.id} ${to} ${snapshot.id} ${offset}`;
-    if (this.pieces.has(piece)) this.count('piece of a snapshot sent again');
-    this.pieces.add(piece);
+    const chunk = `${node.id} ${to} ${snapshot.id} ${offset}`;
+    if (this.chunks.has(chunk)) this.count('chunk of a snapshot sent again');
+    this.chunks.add(chunk);
   }
 
   private appended(node: SimNode, first: Entry): void {

@@ -92,7 +92,7 @@ export const MUST_HAPPEN: readonly string[] = [
   'snapshot taken',
   'log truncated after a snapshot',
   'snapshot installed',
-  'piece of a snapshot sent again',
+  'chunk of a snapshot sent again',
   'start from a snapshot',
   'start from the older snapshot',
   'install finished by a start',

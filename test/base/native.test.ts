@@ -26,7 +26,7 @@ test('both versions of CRC-32 agree on every range and seed', () => {
   );
 });
 
-test('CRC-32 can be computed in pieces', () => {
+test('CRC-32 can be computed in chunks', () => {
   fc.assert(
     fc.property(bytes, fc.nat(1200), (all, at) => {
       const middle = Math.min(at, all.length);

@@ -167,7 +167,7 @@ export function diskConformance(under: DiskUnderTest): void {
     );
   });
 
-  test(`${name}: writes and reads large pieces completely`, async () => {
+  test(`${name}: writes and reads large chunks completely`, async () => {
     const disk = under.make();
     const file = disk.create('a');
     const large = new Uint8Array(3 * 1024 * 1024 + 7);

@@ -161,15 +161,15 @@ describe('a line of an export', () => {
     }
   });
 
-  it('may arrive in pieces, end with CR LF, and lack the last line end', async () => {
+  it('may arrive in chunks, end with CR LF, and lack the last line end', async () => {
     const text = 'añb\r\n\nlast';
     for (let size = 1; size <= text.length; size++) {
-      async function* pieces() {
+      async function* chunks() {
         const bytes = Buffer.from(text);
         for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
       }
       const read: string[] = [];
-      for await (const { number, text } of linesOf(pieces())) read.push(`${number} ${text}`);
+      for await (const { number, text } of linesOf(chunks())) read.push(`${number} ${text}`);
       assert.deepEqual(read, ['1 añb', '2 ', '3 last']);
     }
   });

@@ -105,19 +105,19 @@ describe('a collection that is left out with --skip', () => {
 });
 
 describe('the temporary key of a large collection', () => {
-  const pieces = (key: string) => [
+  const chunks = (key: string) => [
     { key, list: ['a'], more: true },
     { key, list: ['b'] },
   ];
 
-  /** Imports a list in two pieces, and returns the key under which it was built. */
+  /** Imports a list in two chunks, and returns the key under which it was built. */
   async function temporaryKeyOf(key: string, answer: Answer): Promise<string> {
     let temporary = '';
     const watching: Answer = (args) => {
       if (args[0] === 'EVAL') temporary ||= args[3]!;
       return answer(args);
     };
-    const { code, err } = await importThrough(watching, lines(...pieces(key)));
+    const { code, err } = await importThrough(watching, lines(...chunks(key)));
     assert.equal(code, 0, err);
     return temporary;
   }
@@ -128,7 +128,7 @@ describe('the temporary key of a large collection', () => {
       for (const isInSource of [false, true]) {
         const kv = newKv();
         if (!isInSource) kv.run(`RPUSH ${key} mine`);
-        const input = lines(...(isInSource ? [{ key, list: ['mine'] }] : []), ...pieces('k'));
+        const input = lines(...(isInSource ? [{ key, list: ['mine'] }] : []), ...chunks('k'));
         assert.equal((await importInto(kv, input)).code, 0);
         assert.deepEqual(kv.plain(`LRANGE ${key} 0 -1`), ['mine']);
         assert.deepEqual([kv.plain('LRANGE k 0 -1'), kv.plain('DBSIZE')], [['a', 'b'], 2]);
@@ -187,7 +187,7 @@ describe('the count that a source states', () => {
 
   for (const type of ['list', 'set']) {
     it(`shows that another client has deleted an unfinished ${type}`, async () => {
-      const piece = (element: string, more: boolean) => ({ key: 'k', [type]: [element], more });
+      const chunk = (element: string, more: boolean) => ({ key: 'k', [type]: [element], more });
       for (const before of [2, 3, 4]) {
         const kv = newKv();
         kv.run('SET k old');
@@ -197,7 +197,7 @@ describe('the count that a source states', () => {
             kv.run(`DEL ${kv.plain('KEYS k:*:unfinished-import')}`);
           return answerOf(kv)(args);
         };
-        const input = lines(piece('a', true), piece('b', true), piece('c', false));
+        const input = lines(chunk('a', true), chunk('b', true), chunk('c', false));
         const { code, err } = await importThrough(deleting, input);
         assert.deepEqual([code, kv.plain('KEYS *'), kv.plain('GET k')], [1, ['k'], 'old']);
         assert.match(err, /it has \d elements instead of \d/);

@@ -21,10 +21,10 @@ function newKv(limits: Partial<StateLimits>, level = FEATURE_LEVEL): TestMachine
 
 /** The same state from a snapshot, which divides collections into other blocks and has to load. */
 function copyOf({ machine }: TestMachine, limits: Partial<StateLimits> = {}): TestMachine {
-  const pieces = takeAll(machine.beginSnapshot());
+  const chunks = takeAll(machine.beginSnapshot());
   return new TestMachine(
     {},
-    restoreMachine(pieces, machine.lastApplied, { ...defaultLimits, ...limits }),
+    restoreMachine(chunks, machine.lastApplied, { ...defaultLimits, ...limits }),
   );
 }
 

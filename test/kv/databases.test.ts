@@ -78,13 +78,13 @@ describe('databases', () => {
     run(15, 'RPOP l');
     run(15, 'MOVE b 2');
     run(1, 'FLUSHDB');
-    const pieces = takeAll(snapshot, 100);
-    assert.equal(pieces[0]![0], 3, 'a version that older builds refuse');
+    const chunks = takeAll(snapshot, 100);
+    assert.equal(chunks[0]![0], 3, 'a version that older builds refuse');
     const verifier = new StateVerifier();
-    for (const piece of pieces) verifier.add(piece);
+    for (const chunk of chunks) verifier.add(chunk);
     assert.equal(verifier.defect, null);
     const copy = machine(new StateMachine());
-    copy.state.restore(restoreState(pieces), state.lastApplied);
+    copy.state.restore(restoreState(chunks), state.lastApplied);
     assert.deepEqual([read(copy.run), copy.state.hash()], before);
     const findings = new RereadFindings();
     for (const _ of copy.state.reread(findings));

@@ -144,8 +144,8 @@ it('a snapshot keeps TTLs, and the keys expire in the same order after it', () =
   const kv = new TestMachine({}, machine);
   kv.clockMs = NOW;
   for (let i = 0; i < 500; i++) kv.run(`SET key:${i} v${i % 3 === 0 ? '' : ` PX ${1 + (i % 7)}`}`);
-  const pieces = takeAll(machine.beginSnapshot());
-  const restored = restoreMachine(pieces);
+  const chunks = takeAll(machine.beginSnapshot());
+  const restored = restoreMachine(chunks);
   assert.deepEqual(contentOf(restored), contentOf(machine));
   const twin = new TestMachine({}, restored);
   for (const one of [kv, twin]) {

@@ -52,7 +52,7 @@ class Restarted {
   machine = new StateMachine(OTHER_HASH_KEY, LIMITS);
   restarts = 0;
   private snapshot: StateSnapshot | null = null;
-  private pieces: Uint8Array[] = [];
+  private chunks: Uint8Array[] = [];
   private begunAt = index(0);
   private since: Entry[] = [];
 
@@ -64,8 +64,8 @@ class Restarted {
     const reply = this.machine.apply(entry);
     if (this.snapshot === null) return reply;
     this.since.push(entry);
-    const piece = this.snapshot.next(1 + random.below(4000));
-    if (piece !== null) this.pieces.push(piece.slice());
+    const chunk = this.snapshot.next(1 + random.below(4000));
+    if (chunk !== null) this.chunks.push(chunk.slice());
     else this.restart();
     return reply;
   }
@@ -74,11 +74,11 @@ class Restarted {
     const hash = this.machine.hash();
     this.machine = new StateMachine(OTHER_HASH_KEY, LIMITS);
     if (this.restarts % 2 === 1) raiseLevel(this.machine, FEATURE_LEVEL);
-    this.machine.restore(restoreState(this.pieces), this.begunAt);
+    this.machine.restore(restoreState(this.chunks), this.begunAt);
     for (const entry of this.since) this.machine.apply(entry);
     assert.equal(this.machine.hash(), hash, 'a snapshot and the log after it give another state');
     this.snapshot = null;
-    this.pieces = [];
+    this.chunks = [];
     this.since = [];
     this.restarts++;
   }

@@ -57,17 +57,17 @@ export function contentOf(machine: StateMachine): unknown {
 
 /** Reads the rest of a snapshot. */
 export function takeAll(snapshot: StateSnapshot, bytesMax = 64 * 1024): Uint8Array[] {
-  const pieces: Uint8Array[] = [];
-  for (let piece = snapshot.next(bytesMax); piece !== null; piece = snapshot.next(bytesMax)) {
-    pieces.push(piece.slice());
+  const chunks: Uint8Array[] = [];
+  for (let chunk = snapshot.next(bytesMax); chunk !== null; chunk = snapshot.next(bytesMax)) {
+    chunks.push(chunk.slice());
   }
-  return pieces;
+  return chunks;
 }
 
 /** @throws MalformedState */
-export function restoreState(pieces: Iterable<Uint8Array>, workMax = 1e9): RestoredState {
+export function restoreState(chunks: Iterable<Uint8Array>, workMax = 1e9): RestoredState {
   const restorer = new StateRestorer(OTHER_HASH_KEY);
-  for (const piece of pieces) restorer.add(piece);
+  for (const chunk of chunks) restorer.add(chunk);
   for (;;) {
     const state = restorer.finish(workMax);
     if (state !== null) return state;
@@ -76,18 +76,18 @@ export function restoreState(pieces: Iterable<Uint8Array>, workMax = 1e9): Resto
 
 /** A new machine with the state of a snapshot. */
 export function restoreMachine(
-  pieces: Iterable<Uint8Array>,
+  chunks: Iterable<Uint8Array>,
   lastApplied = 1000,
   limits?: StateLimits,
 ): StateMachine {
   const machine = new StateMachine(OTHER_HASH_KEY, limits);
-  machine.restore(restoreState(pieces), index(lastApplied));
+  machine.restore(restoreState(chunks), index(lastApplied));
   return machine;
 }
 
-/** Joins the pieces to one stream, as in a file. */
-export function streamOf(pieces: readonly Uint8Array[]): Uint8Array {
-  return Uint8Array.from(pieces.flatMap((piece) => [...piece]));
+/** Joins the chunks to one stream, as in a file. */
+export function streamOf(chunks: readonly Uint8Array[]): Uint8Array {
+  return Uint8Array.from(chunks.flatMap((chunk) => [...chunk]));
 }
 
 export const keyOf = (bytes: Uint8Array): string => byteString(bytes);
@@ -103,18 +103,18 @@ interface StateItem {
 }
 
 /**
- * The items of a state, read from pieces of its stream that can be cut anywhere. They are in order
+ * The items of a state, read from chunks of its stream that can be cut anywhere. They are in order
  * of creation, except for items that changed while the snapshot was written. Large collections have only
  * their summaries.
  * @throws MalformedState if the stream is malformed or incomplete.
  */
-export function* stateItems(pieces: Iterable<Uint8Array>): Generator<StateItem, void> {
+export function* stateItems(chunks: Iterable<Uint8Array>): Generator<StateItem, void> {
   const reader = new StateItemReader();
-  for (const piece of pieces) {
-    reader.push(piece);
+  for (const chunk of chunks) {
+    reader.push(chunk);
     while (reader.next()) {
       const { bytes, keyFrom, keyTo, valueTo, modRevision, serial, expiresAtMs } = reader;
-      if (!reader.isPiece)
+      if (!reader.isChunk)
         yield {
           key: bytes.slice(keyFrom, keyTo),
           value: bytes.slice(keyTo, valueTo),

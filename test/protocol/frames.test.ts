@@ -48,7 +48,7 @@ function appendEntries(prev: number, entries: readonly Entry[], its = 9): Append
   };
 }
 
-/** A piece of a snapshot of 1000 bytes. */
+/** A chunk of a snapshot of 1000 bytes. */
 function installSnapshot(offset: number, bytes: Uint8Array): InstallSnapshot {
   const snapshot = { index: index(40), term: term(8), id: 2 ** 53 - 1, bytes: 1000 };
   return {
@@ -491,7 +491,7 @@ describe('frames: AppendEntries', () => {
 });
 
 describe('frames: invalid ones', () => {
-  it('are rejected if a piece of a snapshot is damaged, outside the file or of a later term', () => {
+  it('are rejected if a chunk of a snapshot is damaged, outside the file or of a later term', () => {
     const piece = installSnapshot(700, new Uint8Array(300).fill(7));
     const forgedPiece = (change: (bytes: Uint8Array) => void) => defectOf(forged(piece, change));
     assert.match(

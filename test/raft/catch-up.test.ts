@@ -63,7 +63,7 @@ describe('a follower that is far behind', () => {
     assert.equal(lag(harness), 0);
   });
 
-  test('gains on a log that grows by many pieces during each read from disk', () => {
+  test('gains on a log that grows by many chunks during each read from disk', () => {
     const limits = { ...defaultLimits, catchUpBytesPerSecond: 1024 };
     const [catchUp, log] = [{ grownCost: 0 }, { lastIndex: 0 }];
     const leader = { catchUp, state: { limits, log } } as Leader;
@@ -78,7 +78,7 @@ describe('a follower that is far behind', () => {
     assert.deepEqual(reads.slice(2), [4_000_000, 4000, 0]);
   });
 
-  test('receives the next piece when it is due', () => {
+  test('receives the next chunk when it is due', () => {
     const harness = withLaggard();
     pass(harness, 1000);
     const waits = new Set<number>();
@@ -180,13 +180,13 @@ describe('a follower that is far behind', () => {
     assert.equal(lag(harness), 0, 'needed, and there');
   });
 
-  test('receives one piece for each heartbeat if it drops them all, as with a full disk', () => {
+  test('receives one chunk for each heartbeat if it drops them all, as with a full disk', () => {
     const harness = withLaggard({ snapshotChunkBytesMax: 100, catchUpBytesPerSecond: 1e9 });
     harness.snapshots.apply(1);
     harness.snapshots.write(1, 3000);
     harness.snapshots.publish(1);
     harness.snapshots.compact(1, true);
-    let pieces = 0;
+    let chunks = 0;
     for (let heartbeat = 0; heartbeat < 10; heartbeat++) {
       harness.timeout(1);
       for (let exchange = 0; exchange < 20; exchange++) {
@@ -194,12 +194,12 @@ describe('a follower that is far behind', () => {
         harness.deliverAll();
         for (const chunk of harness.node(3).chunks.splice(0)) {
           // The first window is sent before the leader knows of the trouble.
-          if (chunk.bytes.length > 0 && heartbeat > 0) pieces++;
+          if (chunk.bytes.length > 0 && heartbeat > 0) chunks++;
           harness.act(3, (raft) => raft.chunkTaken(chunk, 0));
         }
       }
     }
-    assert.ok(pieces >= 5 && pieces <= 9, `${pieces} pieces`);
+    assert.ok(chunks >= 5 && chunks <= 9, `${chunks} chunks`);
   });
 });
 

@@ -63,9 +63,9 @@ test('a late refusal of an entry that has yet to be sent again starts no probe',
 test('a snapshot of entries that wait for the disk is acknowledged whole, after the sync', () => {
   const node = Solo.follower();
   node.hear(appendEntries(2, 1, 1, [1, 1], [entryOf(2, 1)]));
-  const piece = { snapshot: snapshotOf(2), offset: 0, bytes: new Uint8Array(0) };
+  const chunk = { snapshot: snapshotOf(2), offset: 0, bytes: new Uint8Array(0) };
   assert.match(
-    node.hearFrom(2, 'InstallSnapshot', piece).join(),
+    node.hearFrom(2, 'InstallSnapshot', chunk).join(),
     /^later 2 AppendEntriesResponse .*=2/,
   );
 });

@@ -83,8 +83,8 @@ test('L16: only bytes beyond the furthest point of any snapshot in this term are
   const { harness, raft } = waiting();
   const isProgress = (snapshotOffset: number, ofTerm = 1) => {
     harness.nowMs += 100;
-    const piece = { ...partial, term: term(ofTerm), prevLogIndex: index(0), snapshotOffset };
-    harness.act(2, () => raft.receiving(harness.nowMs, piece));
+    const chunk = { ...partial, term: term(ofTerm), prevLogIndex: index(0), snapshotOffset };
+    harness.act(2, () => raft.receiving(harness.nowMs, chunk));
     return harness.messages.splice(0).some(({ kind }) => kind === 'ReceiveProgress');
   };
   assert.deepEqual(
@@ -99,11 +99,11 @@ test('L16: only bytes beyond the furthest point of any snapshot in this term are
   assert.equal(isProgress(20, 2), true, 'so does a new term');
 });
 
-test('a partial piece of a snapshot tells how far the file has arrived', () => {
+test('a partial chunk of a snapshot tells how far the file has arrived', () => {
   const snapshot = { index: index(9), term: term(1), id: 7, bytes: 5000 };
-  const piece = { snapshot, offset: 1000, bytes: new Uint8Array(100) };
+  const chunk = { snapshot, offset: 1000, bytes: new Uint8Array(100) };
   const frame = new FrameEncoder().encode(
-    { kind: 'InstallSnapshot', isAwaited: false, ...partial, ...piece },
+    { kind: 'InstallSnapshot', isAwaited: false, ...partial, ...chunk },
     FEATURE_LEVEL,
   );
   const reader = new FrameReader(defaultLimits);

@@ -101,13 +101,13 @@ class Script {
     compact: ({ words: [id, which] }) => {
       this.harness.snapshots.compact(Number(id), which === 'newest');
     },
-    // slice 1 [bytes=40]: its host reads the piece that is asked for; 0 bytes: it fails.
+    // slice 1 [bytes=40]: its host reads the chunk that is asked for; 0 bytes: it fails.
     slice: ({ words, settings }) => {
       this.harness.snapshots.answerRead(Number(words[0]), Number(settings.get('bytes') ?? 1e9));
     },
-    // take 3: its host takes the oldest piece that has come.
+    // take 3: its host takes the oldest chunk that has come.
     take: ({ words }) => this.harness.snapshots.takeChunk(Number(words[0])),
-    // slow: pieces wait for `slice` and `take`, whatever else is done at once.
+    // slow: chunks wait for `slice` and `take`, whatever else is done at once.
     slow: () => {
       this.harness.snapshots.areSlow = true;
     },

@@ -40,7 +40,7 @@ function connect(harness: Harness, id: number): void {
   harness.settle();
 }
 
-/** Everything is delivered, and the piece that lies with the follower's host is taken. */
+/** Everything is delivered, and the chunk that lies with the follower's host is taken. */
 function take(harness: Harness, id = 3): void {
   harness.deliverAll();
   harness.snapshots.takeChunk(id);
@@ -71,7 +71,7 @@ describe('a leader that sends a snapshot', () => {
     assert.equal(harness.raft(1).state.asLeader!.transfer?.to, 2);
   });
 
-  test('reads one piece at a time, for each follower in turn', () => {
+  test('reads one chunk at a time, for each follower in turn', () => {
     const harness = behind(5);
     connect(harness, 4);
     for (const id of [3, 4]) take(harness, id);
@@ -85,7 +85,7 @@ describe('a leader that sends a snapshot', () => {
     assert.deepEqual(readFor(), [3]);
   });
 
-  test('never sends a piece of one snapshot as part of another', () => {
+  test('never sends a chunk of one snapshot as part of another', () => {
     const harness = behind();
     take(harness);
     const { snapshotReads } = harness.node(1);

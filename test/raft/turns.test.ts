@@ -36,7 +36,7 @@ const hearsFrom2 =
   (kind: Message['kind'], fields: object): Input =>
   (node) =>
     hears(node.message(2, kind, fields))(node);
-const piece = { snapshot: snapshotOf(5), offset: 0, bytes: new Uint8Array(1) };
+const chunk = { snapshot: snapshotOf(5), offset: 0, bytes: new Uint8Array(1) };
 
 for (const [who, make] of Object.entries(situations)) {
   test(`${who} wants no turn after an input that changes nothing`, () => {
@@ -60,7 +60,7 @@ const work: readonly [who: keyof typeof situations, what: string, Input][] = [
   ['a leader with an open read', 'its answer', hearsFrom2('ReadRoundResponse', { round: 1 })],
   ['a follower', 'a commit', hears(appendEntries(2, 1, 1, [1, 1], [], 1))],
   ['a follower', 'a new term', hears(requestVoteResponse(3, 1, 2, false))],
-  ['a follower', 'a piece of a snapshot', hearsFrom2('InstallSnapshot', piece)],
+  ['a follower', 'a chunk of a snapshot', hearsFrom2('InstallSnapshot', chunk)],
   ['a follower with an open read', 'a repeated request', hears(appendEntries(2, 1, 1, [1, 1]))],
 ];
 for (const [who, what, input] of work) {

@@ -26,8 +26,8 @@ const files = [101, 102].map((id) => backupOf(pairs, { id, blockBytes: BLOCK_BYT
 interface FakeNode {
   readonly file: Uint8Array;
   readonly id: number;
-  /** Its reply to a READ instead of the piece; null: none. @param at counts the READs from 0. */
-  readonly read?: (at: number, piece: Buffer) => Buffer | string | null;
+  /** Its reply to a READ instead of the chunk; null: none. @param at counts the READs from 0. */
+  readonly read?: (at: number, chunk: Buffer) => Buffer | string | null;
   /** If set, BEGIN gets no reply, and neither does a STATUS for which it returns true. */
   readonly frozen?: () => boolean;
 }
@@ -68,7 +68,7 @@ async function cluster(...followers: readonly FakeNode[]): Promise<string> {
 }
 
 function serve(
-  { file, id, read = (_, piece) => piece, frozen }: FakeNode,
+  { file, id, read = (_, chunk) => chunk, frozen }: FakeNode,
   status: () => string,
 ): Answer {
   let count = 0;
@@ -85,14 +85,14 @@ function serve(
     assert.equal(args[0], `${id}`, 'the id of its own snapshot');
     const offset = Number(args[1]);
     const end = offset === 0 ? HEADER_BYTES : Math.min(offset + BLOCK_BYTES + 8, file.length);
-    const said = read(count++, Buffer.from(file.subarray(offset, pieceEnd(file, offset, end))));
+    const said = read(count++, Buffer.from(file.subarray(offset, chunkEnd(file, offset, end))));
     if (said === null || typeof said === 'string') return said;
     return Buffer.concat([Buffer.from(`$${said.length}\r\n`), said, Buffer.from('\r\n')]);
   };
 }
 
 /** The last block is shorter than the others, and the footer has 32 bytes. */
-function pieceEnd(file: Uint8Array, offset: number, end: number): number {
+function chunkEnd(file: Uint8Array, offset: number, end: number): number {
   const footerAt = file.length - 32;
   return offset < footerAt ? Math.min(end, footerAt) : file.length;
 }
@@ -150,15 +150,15 @@ describe('dkvs backup', () => {
   const faults: [string, NonNullable<FakeNode['read']>, RegExp][] = [
     [
       'a corrupt byte',
-      (at, piece) => {
-        if (at === 3) piece[40]! ^= 1;
-        return piece;
+      (at, chunk) => {
+        if (at === 3) chunk[40]! ^= 1;
+        return chunk;
       },
       /block 2 is corrupt/,
     ],
-    ['half a piece', (at, piece) => (at === 3 ? piece.subarray(0, 50) : piece), /half a piece/],
-    ['an error', (at, piece) => (at === 3 ? '-NOBACKUP idle\r\n' : piece), /NOBACKUP idle/],
-    ['nothing', (at, piece) => (at === 3 ? '$0\r\n\r\n' : piece), /no piece/],
+    ['half a chunk', (at, chunk) => (at === 3 ? chunk.subarray(0, 50) : chunk), /half a chunk/],
+    ['an error', (at, chunk) => (at === 3 ? '-NOBACKUP idle\r\n' : chunk), /NOBACKUP idle/],
+    ['nothing', (at, chunk) => (at === 3 ? '$0\r\n\r\n' : chunk), /no chunk/],
   ];
   for (const [what, read, why] of faults) {
     it(`starts again from another node after ${what}`, async () => {
@@ -202,7 +202,7 @@ describe('dkvs backup', () => {
   });
 
   it('leaves no file after Ctrl-C', async () => {
-    const silent = { ...first, read: (at: number, piece: Buffer) => (at >= 5 ? null : piece) };
+    const silent = { ...first, read: (at: number, chunk: Buffer) => (at >= 5 ? null : chunk) };
     const io = new FakeIo();
     const path = newPath();
     const running = main(['backup', path, await cluster(silent)], io);
@@ -245,7 +245,7 @@ describe('dkvs backup', () => {
     assert.deepEqual(Buffer.compare(io.stdout.bytes, files[0]!), 0);
     const failing = {
       ...first,
-      read: (at: number, piece: Buffer) => (at === 3 ? '-ERR\r\n' : piece),
+      read: (at: number, chunk: Buffer) => (at === 3 ? '-ERR\r\n' : chunk),
     };
     const { code, err } = await backup('-', await cluster(failing, second));
     assert.equal(code, 5);
@@ -267,7 +267,7 @@ describe('dkvs backup', () => {
     const running = main(['backup', '-', await cluster(first)], io);
     await until(
       () => io.stdout.bytes.length > 0,
-      () => 'the first piece',
+      () => 'the first chunk',
     );
     assert.deepEqual(reads, ['101 0']);
     for (const count of [2, 3]) {

@@ -53,10 +53,10 @@ async function restore({ machine }: TestMachine, ...flags: readonly string[]) {
 async function reset(old: TestMachine): Promise<TestMachine> {
   const { code, err, file } = await restore(old, RESET);
   assert.equal(code, 0, err);
-  const pieces: Uint8Array[] = [];
-  await readSnapshotFile(file, { onPayload: (payload) => pieces.push(payload.slice()) });
+  const chunks: Uint8Array[] = [];
+  await readSnapshotFile(file, { onPayload: (payload) => chunks.push(payload.slice()) });
   const machine = new StateMachine();
-  machine.restore(restoreState(pieces), old.machine.lastApplied);
+  machine.restore(restoreState(chunks), old.machine.lastApplied);
   assert.equal(machine.clockMs, NOW_MS);
   return new TestMachine({}, machine);
 }

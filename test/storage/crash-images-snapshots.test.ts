@@ -124,7 +124,7 @@ class Work {
       ? this.committed + 1 + random.below(length - this.committed)
       : length + 1 + random.below(4);
     const hardState = this.nextTerm();
-    // The node learns the leader's term with the first piece or with the last.
+    // The node learns the leader's term with the first chunk or with the last.
     const isKnown = random.chance(0.5);
     if (isKnown) life.persist({ hardState });
     const meta = { index: index(at), term: hardState.currentTerm, id: this.newId(), configuration };

@@ -45,7 +45,7 @@ function sample() {
   return image;
 }
 
-test('lists all pieces in order and changes nothing', () => {
+test('lists all parts in order and changes nothing', () => {
   const image = sample();
   const world = worldOf(image);
   const before = world.disk.operations;

@@ -140,7 +140,7 @@ test('has a longer header for a large configuration', () => {
   assert.equal(defectOf(bytes), null);
 });
 
-test('is divided into chunks of complete pieces', () => {
+test('is divided into chunks of complete parts', () => {
   for (const length of [0, 5, 10, 25, 30, 95]) {
     const { bytes, shape } = fileOf(meta, new Uint8Array(length).fill(1), BLOCK);
     for (const bytesMax of [1, 17, 18, 36, 40, 512, 530, 560, 2000]) {
@@ -149,10 +149,9 @@ test('is divided into chunks of complete pieces', () => {
         const end = chunkEnd(shape, from, bytesMax);
         assert.ok(end > from && end <= bytes.length, `${from} of ${bytes.length}: ${end}`);
         if (end - from > bytesMax) {
-          const piece =
-            from === 0 ? 512 : Math.min(18, bytes.length - SNAPSHOT_FOOTER_BYTES - from);
-          const isOne = end - from === piece || end - from === SNAPSHOT_FOOTER_BYTES;
-          assert.ok(isOne, `one piece at ${from}: ${end}`);
+          const part = from === 0 ? 512 : Math.min(18, bytes.length - SNAPSHOT_FOOTER_BYTES - from);
+          const isOne = end - from === part || end - from === SNAPSHOT_FOOTER_BYTES;
+          assert.ok(isOne, `one part at ${from}: ${end}`);
         }
         if (from > 0 && from < bytes.length - SNAPSHOT_FOOTER_BYTES) {
           assert.equal(blockNumberAt(shape, from), blocks);
@@ -163,8 +162,8 @@ test('is divided into chunks of complete pieces', () => {
       }
     }
     for (const inside of [1, 511, 513, bytes.length - 1, bytes.length, -1]) {
-      const isPiece = inside === bytes.length - SNAPSHOT_FOOTER_BYTES;
-      if (!isPiece) assert.equal(chunkEnd(shape, inside, 100), 0, `${inside}`);
+      const isPart = inside === bytes.length - SNAPSHOT_FOOTER_BYTES;
+      if (!isPart) assert.equal(chunkEnd(shape, inside, 100), 0, `${inside}`);
     }
   }
 });

@@ -66,7 +66,7 @@ test('keeps two snapshots, and the log after the older one', () => {
   assert.deepEqual(readLog(again), logOf([...all, ...more].slice(base)));
 });
 
-test('writes pieces of any length as one stream, and counts the pending bytes', {
+test('writes chunks of any length as one stream, and counts the pending bytes', {
   skip: slow,
 }, () => {
   const { run } = withLog(9);
@@ -131,7 +131,7 @@ test('never removes log entries that no durable snapshot has (D-7)', () => {
   compact(run, 20);
 });
 
-test('sends a follower the bytes of the file in complete pieces', () => {
+test('sends a follower the bytes of the file in complete chunks', () => {
   const { disk, run } = withLog(9);
   const info = take(run, 9);
   const file = disk.image().get(snapshotName(info.index))!;
@@ -148,7 +148,7 @@ test('sends a follower the bytes of the file in complete pieces', () => {
   assert.equal(run.storage.snapshots.newest, info, 'a bad question is not damage');
 });
 
-test('never returns corrupt pieces, and stops using the snapshot', { skip: slow }, () => {
+test('never returns corrupt chunks, and stops using the snapshot', { skip: slow }, () => {
   const { disk, run } = withLog(30);
   const older = take(run, 9);
   const info = take(run, 20);
@@ -195,8 +195,8 @@ test('reads a snapshot asynchronously, and reports corruption', () => {
       const before = concatBytes(blocks).length;
       run.later.run();
       if (result !== undefined) break;
-      const piece = concatBytes(blocks).length - before;
-      assert.ok(piece < 200_000, `piece by piece, and not ${piece} bytes`);
+      const chunk = concatBytes(blocks).length - before;
+      assert.ok(chunk < 200_000, `chunk by chunk, and not ${chunk} bytes`);
       readMore();
     }
     return { blocks, result };
@@ -232,7 +232,7 @@ test('keeps a pinned snapshot until it is unpinned', () => {
   snapshots.unpin(first);
 });
 
-test('discards a received snapshot after an unexpected piece', () => {
+test('discards a received snapshot after an unexpected chunk', () => {
   const { disk, run } = withLog(5);
   const good = leaderFile(90, 2);
   const flipped = good.bytes.slice();
@@ -269,7 +269,7 @@ test('discards a received snapshot after an unexpected piece', () => {
   assert.equal(receive(run, good), true);
 });
 
-test('accepts pieces faster than the disk writes them, and removes them when aborted', () => {
+test('accepts chunks faster than the disk writes them, and removes them when aborted', () => {
   const { disk, run } = withLog(5);
   const good = leaderFile(90, 2);
   const receiver = run.storage.snapshots.receive(good.snapshot);

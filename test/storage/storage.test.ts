@@ -320,7 +320,7 @@ function countReads(disk: SimDisk): { count: number; bytes: number } {
   return reads;
 }
 
-test('reads little of a long log twice when it is read in pieces', { skip: slow }, () => {
+test('reads little of a long log twice when it is read in chunks', { skip: slow }, () => {
   const { disk, later, run } = create({
     ...smallLimits,
     segmentBytes: 2 ** 23,
@@ -352,7 +352,7 @@ test('reads little of a long log twice when it is read in pieces', { skip: slow 
   assert.ok(reads.bytes < 1.3 * gotBytes, `${reads.bytes} bytes read for ${gotBytes}`);
 });
 
-test('a read continues where the last one ended, however small its pieces', () => {
+test('a read continues where the last one ended, however small its chunks', () => {
   const { disk, later, run } = create({ ...smallLimits, segmentBytes: 2 ** 17, readAheadBytes: 0 });
   const count = 100;
   for (let at = 1; at <= count; at++) run.persistNow({ entries: entries(at, at, 1) });

@@ -78,17 +78,17 @@ export async function runImport(
     leaveOut(place, why);
   }
 
-  async function take(piece: FoundKey): Promise<void> {
-    const { database = 0, key, content } = piece.key;
+  async function take(chunk: FoundKey): Promise<void> {
+    const { database = 0, key, content } = chunk.key;
     // Only one database has keys in flight, so its limits apply to all, and its failure ends the import.
     if (open(database) !== current) await current.importer.end();
     current = open(database);
     const { collections, importer } = current;
-    if (collections.skips(piece)) return;
-    const why = whyTooLong(piece.key, options.limits) ?? collections.add(piece);
-    if (why === null) return await importer.take(piece);
+    if (collections.skips(chunk)) return;
+    const why = whyTooLong(chunk.key, options.limits) ?? collections.add(chunk);
+    if (why === null) return await importer.take(chunk);
     const hasMore = content.type !== 'string' && content.hasMore;
-    await refuse({ place: piece.place, why, refusedKey: key, database, hasMore });
+    await refuse({ place: chunk.place, why, refusedKey: key, database, hasMore });
   }
 
   try {

@@ -17,7 +17,7 @@ export interface Output {
   /** Writes data, and never throws. The bytes must not change before `flushed` has resolved. */
   write(data: string | Uint8Array): void;
   /**
-   * Resolves when everything so far is written. A long output must await this between its pieces,
+   * Resolves when everything so far is written. A long output must await this between its chunks,
    * or a slow reader would make it fill the memory.
    * @throws OutputLost if standard output can't be written any more. Standard error never throws.
    */
@@ -28,7 +28,7 @@ export interface Output {
 
 export interface Input {
   readonly isTty: boolean;
-  /** The input in the pieces in which it arrives. Can be read only once. */
+  /** The input in the chunks in which it arrives. Can be read only once. */
   chunks(): AsyncIterable<Uint8Array>;
 }
 

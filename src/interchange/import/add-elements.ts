@@ -131,7 +131,7 @@ export function lengthAfter(before: Length, { type, elements, expiries }: Collec
   return { least: least - expiries.length, most };
 }
 
-/** Splits a piece of a collection into parts that each fit into one command. Returns at least one
+/** Splits a chunk of a collection into parts that each fit into one command. Returns at least one
  *  part. */
 export function partsOf({ type, elements, expiries }: Collection): readonly Collection[] {
   const newPart = () => ({

@@ -8,20 +8,20 @@ interface OpenCollection {
   readonly type: CollectionType;
   /** The number of the collection's elements that were found so far. */
   readonly count: number;
-  /** How many parts of the source had been unreadable when the collection's last piece was found. */
+  /** How many parts of the source had been unreadable when the collection's last chunk was found. */
   readonly unreadable: number;
 }
 
-/** Tracks the collections that a source has in several pieces, so that each is imported whole or not at
- *  all. The pieces of different collections can be interleaved. */
+/** Tracks the collections that a source has in several chunks, so that each is imported whole or not at
+ *  all. The chunks of different collections can be interleaved. */
 export class OpenCollections {
   private readonly open = new Map<string, OpenCollection>();
-  /** The keys of refused collections whose last piece is still to come. */
+  /** The keys of refused collections whose last chunk is still to come. */
   private readonly refused = new Set<string>();
   /** How many parts of the source couldn't be read. */
   private unreadable = 0;
 
-  /** Whether this is a piece of a collection that was refused. It must not be imported. */
+  /** Whether this is a chunk of a collection that was refused. It must not be imported. */
   skips({ key: { key, content } }: FoundKey): boolean {
     if (this.refused.size === 0) return false;
     const name = byteString(key);
@@ -31,8 +31,8 @@ export class OpenCollections {
   }
 
   /**
-   * Records the next key or piece of a collection.
-   * @returns why it doesn't continue the earlier pieces of its key; null if it does
+   * Records the next key or chunk of a collection.
+   * @returns why it doesn't continue the earlier chunks of its key; null if it does
    */
   add({ key: { key, content } }: FoundKey): string | null {
     if (content.type === 'string' && this.open.size === 0) return null;

@@ -1,7 +1,7 @@
 import { byteString, bytesOf } from '../../base/bytes.ts';
 import { formatDouble } from '../../base/double.ts';
+import { type Element, plainElement } from '../collection-chunks.ts';
 import type { CollectionType } from '../json-lines.ts';
-import { type Element, plainElement } from '../pieces.ts';
 import { MalformedInput, type Reading, type ReadingEach } from './byte-input.ts';
 import { intsetTexts, listpackTexts, ziplistTexts, zipmapTexts } from './packed.ts';
 import type { RdbReader } from './rdb-reader.ts';

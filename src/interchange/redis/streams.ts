@@ -7,7 +7,7 @@ import {
   type StreamId,
   sequenceOf,
 } from '../../kv/collections/streams/stream-id.ts';
-import type { Element } from '../pieces.ts';
+import type { Element } from '../collection-chunks.ts';
 import { checkCount, MalformedInput, type Reading, type ReadingEach } from './byte-input.ts';
 import { type Format, packedTexts } from './elements.ts';
 import { listpackTexts } from './packed.ts';

@@ -1,14 +1,14 @@
+import { CollectionChunks } from '../collection-chunks.ts';
 import type { Content } from '../json-lines.ts';
-import { Pieces } from '../pieces.ts';
 import { MalformedInput, MORE, type Reading, type ReadingEach } from './byte-input.ts';
 import { formatOf } from './elements.ts';
 import type { RdbReader } from './rdb-reader.ts';
 import { streamFormatOf } from './streams.ts';
 import { moduleName, skipArray, skipModuleParts } from './unsupported-values.ts';
 
-/** A collection is read in pieces of about this size. */
-const PIECE_BYTES = 64 * 1024;
-const PIECE_ELEMENTS = 1000;
+/** A collection is read in chunks of about this size. */
+const CHUNK_BYTES = 64 * 1024;
+const CHUNK_ELEMENTS = 1000;
 
 const STRING = 0;
 const MODULE = 7;
@@ -32,7 +32,7 @@ export class UnknownFormat extends MalformedInput {
 }
 
 /**
- * Reads a value. Collections come in pieces. The value is read to its end even if one of its texts is too
+ * Reads a value. Collections come in chunks. The value is read to its end even if one of its texts is too
  * long.
  * @param code the number of the value's format
  * @throws MalformedInput
@@ -45,16 +45,16 @@ export function* readValue(
   const isShared = code <= SHARED_MAX || !isValkey;
   const format = formatOf(code, isValkey) ?? (isShared ? streamFormatOf(code) : undefined);
   if (format !== undefined) {
-    const pieces = new Pieces(format.type);
+    const chunks = new CollectionChunks(format.type);
     for (const element of format.read(reader)) {
       if (element === MORE) yield MORE;
       else {
-        const isFull = pieces.bytes >= PIECE_BYTES || pieces.count >= PIECE_ELEMENTS;
-        if (isFull) yield pieces.take(true);
-        pieces.add(element);
+        const isFull = chunks.bytes >= CHUNK_BYTES || chunks.count >= CHUNK_ELEMENTS;
+        if (isFull) yield chunks.take(true);
+        chunks.add(element);
       }
     }
-    yield pieces.take(false);
+    yield chunks.take(false);
   } else if (code === STRING) {
     yield { type: 'string', value: yield* reader.text() };
   } else {

@@ -71,7 +71,8 @@ export const visited = {
 };
 
 /** The result of a read: the next changes, or the oldest revision that is left if the requested one was
- *  dropped. `isCut`: the limit on the search has ended it, not a further change or the end of the history. */
+ *  dropped. `isCut`: the limit on the search has ended it, not a further change or the end of the
+ *  history. */
 export type Changes =
   | { readonly changes: readonly Change[]; readonly next: Revision; readonly isCut?: true }
   | { readonly begin: Revision };
@@ -390,7 +391,7 @@ export class History {
     return Math.max(0, low);
   }
 
-  /** Encodes the history for a snapshot: its first revision as u64, then the records. The returned pieces
+  /** Encodes the history for a snapshot: its first revision as u64, then the records. The returned chunks
    *  never change. */
   encode(): readonly Uint8Array[] {
     if (!this.isRecording) return [];
@@ -404,11 +405,11 @@ export class History {
   }
 
   /**
-   * Restores a history from the pieces that `encode` returned, and takes ownership of them.
+   * Restores a history from the chunks that `encode` returned, and takes ownership of them.
    * @returns null if they are malformed
    */
-  static decode(pieces: readonly Uint8Array[]): History | null {
-    const [head, ...records] = pieces;
+  static decode(chunks: readonly Uint8Array[]): History | null {
+    const [head, ...records] = chunks;
     const history = new History();
     if (head === undefined) return history;
     if (head.length !== 8) return null;

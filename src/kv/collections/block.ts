@@ -65,7 +65,7 @@ export function borrowedBlock(packed: Uint8Array): Block | null {
 
 export const isBorrowed = (node: Node): boolean => node.age === -1 && node !== NO_ENTRIES;
 
-/** The packed entries in or below a node, in pieces that never change after `TreeContext.protect`. */
+/** The packed entries in or below a node, in chunks that never change after `TreeContext.protect`. */
 export function* blocksOf(node: Node): Generator<Uint8Array, void> {
   if (!node.isBlock) for (const child of node.children) yield* blocksOf(child);
   else if (node.length > 0) yield node.bytes.subarray(0, node.length);

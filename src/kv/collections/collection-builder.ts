@@ -6,9 +6,9 @@ import { Records } from './streams/records.ts';
 import type { TreeContext } from './tree-context.ts';
 import { ValueType } from './value-type.ts';
 
-/** A large collection that is read from a snapshot, piece by piece. */
+/** A large collection that is read from a snapshot, chunk by chunk. */
 export interface CollectionBuilder {
-  /** Adds the next piece of packed elements. @returns false if the piece is malformed */
+  /** Adds the next chunk of packed elements. @returns false if the chunk is malformed */
   append(packed: Uint8Array): boolean;
   readonly stored: Stored;
 }

@@ -143,9 +143,9 @@ export class Fields extends Elements {
   }
 
   /**
-   * Adds the next piece of a large collection that is read from a snapshot. It must have begun as
+   * Adds the next chunk of a large collection that is read from a snapshot. It must have begun as
    * `EMPTY_LARGE`.
-   * @returns false if the piece is malformed.
+   * @returns false if the chunk is malformed.
    */
   append(packed: Uint8Array): boolean {
     const { tree } = this;

@@ -150,7 +150,7 @@ export class SortedSet extends Elements {
     return 0;
   }
 
-  /** Adds the next piece from a snapshot. @returns false if it is malformed */
+  /** Adds the next chunk from a snapshot. @returns false if it is malformed */
   append(packed: Uint8Array): boolean {
     const { tree } = this;
     const from = tree.count;

@@ -42,13 +42,13 @@ export class DatabasesBuilder {
     this.databases = new Databases(hashKey);
   }
 
-  /** Adds the item or piece that the reader has just read. @throws MalformedState */
+  /** Adds the item or chunk that the reader has just read. @throws MalformedState */
   add(item: StateItemReader): void {
     const { builders, databases, hashKey, partial } = this;
-    if (item.isPiece) {
+    if (item.isChunk) {
       const { bytes, keyTo, serial, valueTo } = item;
       const isValid = partial.get(serial)?.elements.append(bytes.slice(keyTo, valueTo));
-      if (isValid !== true) throw new MalformedState(`a malformed piece of item ${serial}`);
+      if (isValid !== true) throw new MalformedState(`a malformed chunk of item ${serial}`);
       return;
     }
     builders[item.database] ??= new KeyspaceBuilder(

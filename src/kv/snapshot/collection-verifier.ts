@@ -6,7 +6,7 @@ import { bytesIn, SUMMARY_BYTES } from '../collections/stored.ts';
 import { isValueType, ValueType } from '../collections/value-type.ts';
 import { murmur3 } from '../murmur3.ts';
 
-/** Checks the pieces of a large collection as a load does (collections/collection-builder.ts), but keeps
+/** Checks the chunks of a large collection as a load does (collections/collection-builder.ts), but keeps
  *  none. */
 export class CollectionVerifier {
   private readonly type: ValueType;
@@ -32,12 +32,12 @@ export class CollectionVerifier {
     this.bytesLeft = bytesIn(summary, 0);
   }
 
-  /** Whether all pieces have come. */
+  /** Whether all chunks have come. */
   get isWhole(): boolean {
     return this.bytesLeft === 0;
   }
 
-  /** @returns false if the piece is malformed, or the elements contradict the summary */
+  /** @returns false if the chunk is malformed, or the elements contradict the summary */
   add(packed: Uint8Array): boolean {
     const { count: rank, entry, expected } = this;
     for (let at = 0; at < packed.length; at = entry.to, this.count++) {

@@ -26,7 +26,7 @@ export interface CopyRoom {
 
 interface LargeElements {
   readonly serial: number;
-  readonly pieces: Iterator<Uint8Array, void>;
+  readonly chunks: Iterator<Uint8Array, void>;
 }
 
 /**
@@ -124,16 +124,16 @@ export class KeyspaceWalk implements CellWatch {
   private writeElements(bytes: number): void {
     const { head, out, unwritten } = this;
     while (unwritten.length > 0 && out.length < bytes) {
-      const { serial, pieces } = unwritten[0]!;
-      const { done, value: piece } = pieces.next();
+      const { serial, chunks } = unwritten[0]!;
+      const { done, value: chunk } = chunks.next();
       if (done === true) {
         unwritten.shift();
         continue;
       }
       let at = writeVarint(head, writeVarint(head, 0, 0), 0);
-      at = writeVarint(head, writeVarint(head, at, serial), piece.length);
+      at = writeVarint(head, writeVarint(head, at, serial), chunk.length);
       out.append(head, 0, at);
-      out.append(piece, 0, piece.length);
+      out.append(chunk, 0, chunk.length);
     }
   }
 
@@ -159,6 +159,6 @@ export class KeyspaceWalk implements CellWatch {
     if (--this.itemsLeft === 0) this.end();
     const serial = cells.serial(address);
     const large = this.collections.largeOf(serial);
-    if (large !== undefined) this.unwritten.push({ serial, pieces: blocksOf(large.root) });
+    if (large !== undefined) this.unwritten.push({ serial, chunks: blocksOf(large.root) });
   }
 }

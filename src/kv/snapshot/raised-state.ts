@@ -58,10 +58,10 @@ export class RaisedState {
     this.itemsTo = stateBytes - STREAM_TRAILER_BYTES;
   }
 
-  /** Returns the items in the next piece of the old stream, which can be cut anywhere. */
-  items(piece: Uint8Array): Uint8Array {
+  /** Returns the items in the next chunk of the old stream, which can be cut anywhere. */
+  items(chunk: Uint8Array): Uint8Array {
     const { position, itemsFrom, itemsTo } = this;
-    this.position += piece.length;
-    return piece.subarray(Math.max(0, itemsFrom - position), Math.max(0, itemsTo - position));
+    this.position += chunk.length;
+    return chunk.subarray(Math.max(0, itemsFrom - position), Math.max(0, itemsTo - position));
   }
 }

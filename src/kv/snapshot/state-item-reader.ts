@@ -19,8 +19,8 @@ import {
 const VARINT_BYTES_MAX = 8;
 
 /**
- * Reads the items of a state from its stream (state-stream.ts). The pieces of the stream can be cut
- * anywhere: push a piece, then call `next` until it returns false. The reader keeps only the start
+ * Reads the items of a state from its stream (state-stream.ts). The chunks of the stream can be cut
+ * anywhere: push a chunk, then call `next` until it returns false. The reader keeps only the start
  * of an item whose rest hasn't arrived. It creates no object per item; its fields contain the
  * current one.
  *
@@ -46,25 +46,25 @@ export class StateItemReader {
   expiresAtMs = 0;
   /** The type of the item's value (`Cells.type`). */
   type = 0;
-  /** The database of the item's key. A piece doesn't set it. */
+  /** The database of the item's key. A chunk doesn't set it. */
   database = 0;
-  /** Whether the current item is a piece of an earlier one, a large collection with this serial. Then
+  /** Whether the current item is a chunk of an earlier one, a large collection with this serial. Then
    *  bytes[keyTo, valueTo) has packed elements, and there is no key. */
-  isPiece = false;
+  isChunk = false;
   /** The item's share in the digest of the keyspace. */
   share = 0;
 
   private head: StateHeader | null = null;
   private itemsLeft = 0;
-  /** The total length of the pieces of large collections that are still to come. */
-  private pieceBytesLeft = 0;
+  /** The total length of the chunks of large collections that are still to come. */
+  private chunkBytesLeft = 0;
   /** How many bytes of the stream haven't been pushed yet; null unless its length is known. A salvage
-   *  uses it to find where the pieces of large collections end. */
+   *  uses it to find where the chunks of large collections end. */
   private unpushedBytes: number | null;
   private readonly lastInOrder: number[] = new Array(DATABASES).fill(0);
   private sum = 0;
   private isEnded = false;
-  /** The unread bytes of earlier pieces. */
+  /** The unread bytes of earlier chunks. */
   private readonly rest = new ByteWriter(0);
   // The unread bytes are bytes[at, end), and `cursor` is the position of the next field.
   private at = 0;
@@ -93,17 +93,17 @@ export class StateItemReader {
     return this.sum;
   }
 
-  /** Adds the next piece. The caller can reuse it after `next` has returned false. */
-  push(piece: Uint8Array): void {
-    if (this.unpushedBytes !== null) this.unpushedBytes -= piece.length;
+  /** Adds the next chunk. The caller can reuse it after `next` has returned false. */
+  push(chunk: Uint8Array): void {
+    if (this.unpushedBytes !== null) this.unpushedBytes -= chunk.length;
     if (this.at < this.end || this.rest.length > 0) {
       this.keepRest();
-      this.rest.raw(piece);
+      this.rest.raw(chunk);
       this.bytes = this.rest.bytes;
       this.end = this.rest.length;
     } else {
-      this.bytes = piece;
-      this.end = piece.length;
+      this.bytes = chunk;
+      this.end = chunk.length;
     }
     this.view = viewOf(this.bytes);
     this.at = 0;
@@ -111,18 +111,18 @@ export class StateItemReader {
 
   /**
    * Reads the next item into the fields.
-   * @returns false if the next piece is needed, or the stream has ended.
+   * @returns false if the next chunk is needed, or the stream has ended.
    */
   next(): boolean {
     if (this.head === null && !this.readHeader()) return this.wait();
-    if (this.itemsLeft > 0 || this.hasPieces) return this.readItem() || this.wait();
+    if (this.itemsLeft > 0 || this.hasChunks) return this.readItem() || this.wait();
     if (!this.isEnded && !this.readTrailer()) return this.wait();
     if (this.at < this.end) throw new MalformedState('there are bytes after its end');
     return this.wait();
   }
 
-  private get hasPieces(): boolean {
-    if (this.unpushedBytes === null) return this.pieceBytesLeft > 0;
+  private get hasChunks(): boolean {
+    if (this.unpushedBytes === null) return this.chunkBytesLeft > 0;
     return this.unpushedBytes + this.end - this.at > STREAM_TRAILER_BYTES;
   }
 
@@ -132,7 +132,7 @@ export class StateItemReader {
     return false;
   }
 
-  /** Copies the unread bytes, so that the piece can be reused. */
+  /** Copies the unread bytes, so that the chunk can be reused. */
   private keepRest(): void {
     const { rest, at, end } = this;
     if (this.bytes === rest.bytes) {
@@ -162,7 +162,7 @@ export class StateItemReader {
     const hasCollections = featureLevel >= LEVEL_WITH.collections;
     const step = this.varint();
     const stray = step === 0 ? this.varint() : 0;
-    if (step + stray === 0 && hasCollections) return !this.isShort && this.readPiece();
+    if (step + stray === 0 && hasCollections) return !this.isShort && this.readChunk();
     if (this.itemsLeft === 0) throw new MalformedState('there are more items than keys');
     let modRevision = this.varint();
     let expiresAtMs = 0;
@@ -197,9 +197,9 @@ export class StateItemReader {
     this.expiresAtMs = expiresAtMs;
     this.type = type;
     this.database = database;
-    this.isPiece = false;
+    this.isChunk = false;
     this.itemsLeft--;
-    if (type >= LARGE) this.pieceBytesLeft += this.summaryBytes(keyTo, valueLength);
+    if (type >= LARGE) this.chunkBytesLeft += this.summaryBytes(keyTo, valueLength);
     this.keyFrom = this.cursor;
     this.keyTo = keyTo;
     this.valueTo = valueTo;
@@ -213,20 +213,20 @@ export class StateItemReader {
   }
 
   /** Reads some elements of a large collection. */
-  private readPiece(): boolean {
+  private readChunk(): boolean {
     const serial = this.varint();
     const length = this.varint();
     if (this.isShort) return false;
-    if (length === 0 || (length > this.pieceBytesLeft && this.unpushedBytes === null)) {
-      throw new MalformedState(`a piece of ${length} bytes where ${this.pieceBytesLeft} are left`);
+    if (length === 0 || (length > this.chunkBytesLeft && this.unpushedBytes === null)) {
+      throw new MalformedState(`a chunk of ${length} bytes where ${this.chunkBytesLeft} are left`);
     }
     if (this.cursor + length > this.end) return false;
-    this.isPiece = true;
+    this.isChunk = true;
     this.serial = serial;
     this.keyFrom = this.cursor;
     this.keyTo = this.cursor;
     this.valueTo = this.cursor + length;
-    this.pieceBytesLeft -= length;
+    this.chunkBytesLeft -= length;
     this.at = this.valueTo;
     return true;
   }

@@ -22,7 +22,7 @@ export interface RestoredState {
 
 /**
  * Builds a state from its stream (state-stream.ts) in short steps, while the node still serves the
- * old state. First it takes the pieces as they arrive, then it does the work that needs all of
+ * old state. First it takes the chunks as they arrive, then it does the work that needs all of
  * them. Every method throws a MalformedState if the stream is malformed, and the restorer can't be
  * used afterwards.
  *
@@ -48,10 +48,10 @@ export class StateRestorer {
     return this.reader.header;
   }
 
-  /** Adds the next piece of the stream, which can be cut anywhere. The restorer doesn't keep it. */
-  add(piece: Uint8Array): void {
+  /** Adds the next chunk of the stream, which can be cut anywhere. The restorer doesn't keep it. */
+  add(chunk: Uint8Array): void {
     const { reader, builder } = this;
-    reader.push(piece);
+    reader.push(chunk);
     while (reader.next()) builder.add(reader);
     if (this.parts === null && reader.header !== null) {
       this.parts = decodeParts(reader.header.parts);
@@ -59,7 +59,7 @@ export class StateRestorer {
   }
 
   /**
-   * Continues the work after the last piece. Call it until it returns the state.
+   * Continues the work after the last chunk. Call it until it returns the state.
    * @param workMax the approximate amount of work, in cells of 10 to 100 ns each.
    * @returns null if there is more to do.
    */

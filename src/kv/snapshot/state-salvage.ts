@@ -9,8 +9,8 @@ import { decodeParts, partsDigest } from './state-parts.ts';
 import type { RestoredState } from './state-restorer.ts';
 import { MalformedState } from './state-stream.ts';
 
-/** Passes the whole stream of a state to `onPiece`, as often as it is called. */
-export type ReadStream = (onPiece: (piece: Uint8Array) => void) => void;
+/** Passes the whole stream of a state to `onChunk`, as often as it is called. */
+export type ReadStream = (onChunk: (chunk: Uint8Array) => void) => void;
 
 export interface SalvagedState {
   readonly state: RestoredState;
@@ -25,8 +25,8 @@ export interface SalvagedState {
  */
 export function salvageState(read: ReadStream, hashKey: HashKey): SalvagedState {
   let streamBytes = 0;
-  read((piece) => {
-    streamBytes += piece.length;
+  read((chunk) => {
+    streamBytes += chunk.length;
   });
   const broken = findBroken(read, streamBytes);
   const builder = new DatabasesBuilder(hashKey);
@@ -46,10 +46,10 @@ export function salvageState(read: ReadStream, hashKey: HashKey): SalvagedState 
 /** Finds the large collections that contradict their summaries. @returns their keys, by serial */
 function findBroken(read: ReadStream, streamBytes: number): ReadonlyMap<number, string> {
   const large = new Map<number, { key: string; elements: CollectionVerifier | null }>();
-  visitItems(read, streamBytes, ({ bytes, isPiece, keyFrom, keyTo, serial, type, valueTo }) => {
+  visitItems(read, streamBytes, ({ bytes, isChunk, keyFrom, keyTo, serial, type, valueTo }) => {
     const value = bytes.subarray(keyTo, valueTo);
     const known = large.get(serial);
-    if (!isPiece && type >= LARGE) {
+    if (!isChunk && type >= LARGE) {
       const elements = CollectionVerifier.of(type - LARGE, value);
       large.set(serial, { key: byteString(bytes, keyFrom, keyTo), elements });
     } else if (known?.elements?.add(value) === false) known.elements = null;
@@ -64,8 +64,8 @@ function visitItems(
   visit: (item: StateItemReader) => void,
 ): StateItemReader {
   const reader = new StateItemReader(streamBytes);
-  read((piece) => {
-    reader.push(piece);
+  read((chunk) => {
+    reader.push(chunk);
     while (reader.next()) visit(reader);
   });
   if (!reader.ended) throw new MalformedState('it ends early');

@@ -27,7 +27,7 @@ export class StateSnapshot {
   /** The walks of the databases that may not be complete yet. Only the first one advances. */
   private readonly walks: KeyspaceWalk[];
   private readonly hash: number;
-  /** The pieces of the header that `next` hasn't returned yet. */
+  /** The chunks of the header that `next` hasn't returned yet. */
   private header: Uint8Array[];
   /** The bytes after the header that `next` hasn't returned yet. */
   private readonly out = new ByteBlocks();
@@ -89,7 +89,8 @@ export class StateSnapshot {
   }
 
   /**
-   * Limits `copiedBytes`, also in the middle of an entry: the snapshot then gives up rather than copy more.
+   * Limits `copiedBytes`, also in the middle of an entry: the snapshot then gives up rather than copy
+   * more.
    * @returns false if it has given up. Then the caller must `end` it.
    */
   limitCopies(bytesMax: number): boolean {
@@ -124,10 +125,10 @@ export class StateSnapshot {
   }
 
   private takeHeader(bytesMax: number): Uint8Array {
-    const piece = this.header[0]!;
-    if (piece.length > bytesMax) this.header[0] = piece.subarray(bytesMax);
+    const chunk = this.header[0]!;
+    if (chunk.length > bytesMax) this.header[0] = chunk.subarray(bytesMax);
     else this.header.shift();
-    return piece.subarray(0, bytesMax);
+    return chunk.subarray(0, bytesMax);
   }
 
   /** Writes further keys to the stream until this many bytes are buffered. */

@@ -4,20 +4,20 @@ import { type Revision, revision } from '../../base/ids.ts';
 import { mix, murmur3 } from '../murmur3.ts';
 
 /*
- * A state as a stream of bytes, which arrives in pieces of any length. Fixed fields are little-endian;
+ * A state as a stream of bytes, which arrives in chunks of any length. Fixed fields are little-endian;
  * a varint has 7 bits per byte, the lowest first, and no more bytes than it needs.
  *
  *   header   version u8 · revision u64 · keysCreated u64 · count u64
  *            version 2 adds: featureLevel u32 · clock u64 · length u32 of all parts · parts, each
  *              tag u16 · length u32 · bytes
  *   items    `count` times
- *              step varint           how far its serial is above that of its database's last item with a step
- *              serial varint         only if the step is 0: the item is out of creation order
+ *              step varint           how far its serial is above that of its database's last item with a
+ *              step serial varint         only if the step is 0: the item is out of creation order
  *              0, 0, code varint     the type (level 7) and database (level 9), unless `itemCode` is 0
  *              0, expiry varint      only if the key has a TTL, in ms since 1970; version 2
  *              modRevision, keyLength, valueLength varint
  *              key, value            the value of a large collection is its summary
- *            among them the pieces of large collections, in order and after their items
+ *            among them the chunks of large collections, in order and after their items
  *              0, 0, serial varint   of the key
  *              length varint · packed elements
  *   trailer  hash u32: see `trailerHash`
@@ -76,7 +76,7 @@ export interface StatePart {
   readonly bytes: Uint8Array;
 }
 
-/** Encodes the header of a state. The result is in pieces, because the header's parts can be large. */
+/** Encodes the header of a state. The result is in chunks, because the header's parts can be large. */
 export function encodeStateHeader(header: StateHeader): Uint8Array[] {
   const { featureLevel, clockMs, parts } = header;
   const hasParts = featureLevel > FIRST_FEATURE_LEVEL;
@@ -89,11 +89,11 @@ export function encodeStateHeader(header: StateHeader): Uint8Array[] {
   if (!hasParts) return [writer.view()];
   const length = parts.reduce((sum, { bytes }) => sum + PART_HEADER_BYTES + bytes.length, 0);
   writer.u32(featureLevel).u64(clockMs).u32(length);
-  const pieces = [writer.view()];
+  const chunks = [writer.view()];
   for (const { tag, bytes } of parts) {
-    pieces.push(new ByteWriter(PART_HEADER_BYTES).u16(tag).u32(bytes.length).view(), bytes);
+    chunks.push(new ByteWriter(PART_HEADER_BYTES).u16(tag).u32(bytes.length).view(), bytes);
   }
-  return pieces;
+  return chunks;
 }
 
 /** The length of the header at the start of bytes[at, end); 0 if more bytes are needed to tell.

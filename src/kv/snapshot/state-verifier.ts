@@ -27,7 +27,7 @@ export class StateVerifier {
   /** The highest serial of the items that came out of order. */
   private lastStray = 0;
   private readonly serial = new Uint8Array(8);
-  /** The large collections whose pieces haven't all arrived yet, by their serials. */
+  /** The large collections whose chunks haven't all arrived yet, by their serials. */
   private readonly open = new Map<number, { key: string; elements: CollectionVerifier }>();
   private found: string | null = null;
   private isUnknown = false;
@@ -37,18 +37,18 @@ export class StateVerifier {
     this.hashKey = hashKey;
   }
 
-  /** Adds the next piece of the stream. */
-  add(piece: Uint8Array): void {
+  /** Adds the next chunk of the stream. */
+  add(chunk: Uint8Array): void {
     if (this.found !== null || this.isUnknown) return;
     const { reader } = this;
     try {
-      reader.push(piece);
+      reader.push(chunk);
       while (reader.next()) {
-        if (reader.isPiece) this.checkPiece();
+        if (reader.isChunk) this.checkChunk();
         else this.checkItem();
       }
       if (reader.header !== null) this.seen ??= this.checkHeader(reader.header);
-      // The duplicate may be any key of the piece, so the text names none.
+      // The duplicate may be any key of the chunk, so the text names none.
       if (this.seen?.keys.hasDuplicate)
         this.found = new MalformedState('a key is in it twice').message;
     } catch (error) {
@@ -105,7 +105,7 @@ export class StateVerifier {
     }
   }
 
-  private checkPiece(): void {
+  private checkChunk(): void {
     const { bytes, keyTo, serial, valueTo } = this.reader;
     const elements = this.open.get(serial)?.elements;
     if (elements?.add(bytes.subarray(keyTo, valueTo)) !== true) {

@@ -32,7 +32,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
   lastIncludedIndex: 'the snapshot replaces entries up to here',
   lastIncludedTerm: 'the term of that entry',
   offset: 'the position in the snapshot',
-  done: 'whether this is the last piece',
+  done: 'whether this is the last chunk',
   round: 'numbers the confirmations (added by DKVS)',
 };
 /** A pre-vote and its grant name a term that no node has begun yet. */

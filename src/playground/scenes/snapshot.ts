@@ -38,7 +38,7 @@ export const snapshot: Scene = {
       ({ fields }) => fields['data'] !== undefined && fields['data'] !== '0 bytes',
     );
     yield* director.say(
-      `${away} needs entry ${last + 1}, which ${leader} no longer has. So ${leader} sends its snapshot with InstallSnapshot, one piece at a time.`,
+      `${away} needs entry ${last + 1}, which ${leader} no longer has. So ${leader} sends its snapshot with InstallSnapshot, one chunk at a time.`,
     );
     yield () => director.core(away)!.appliedIndex > last;
     const { index } = director.core(away)!.snapshot!;

@@ -20,7 +20,7 @@ import {
   type Unproven,
 } from './frames.ts';
 import { handshakeFields } from './handshake-fields.ts';
-import { type FixedFrame, fieldBytes, readFields, readPieceOffset } from './message-fields.ts';
+import { type FixedFrame, fieldBytes, readChunkOffset, readFields } from './message-fields.ts';
 import { type PeerProof, PROOF_BYTES } from './peer-proof.ts';
 
 const PING: Frame = { kind: 'Ping' };
@@ -30,7 +30,7 @@ const ARENA_BYTES = 256 * 1024;
 
 /**
  * Reads frames from the chunks of a stream. A frame within one chunk is decoded in place. It is
- * copied only if it contains entries or a piece of a snapshot, which are slices of that copy. For
+ * copied only if it contains entries or a chunk of a snapshot, which are slices of that copy. For
  * an incomplete frame, the reader allocates at most twice the size of what has arrived.
  */
 export class FrameReader {
@@ -73,7 +73,7 @@ export class FrameReader {
     return frame;
   }
 
-  /** Once `next` has returned null: the message whose entries or piece of a snapshot are incomplete. Null
+  /** Once `next` has returned null: the message whose entries or chunk of a snapshot are incomplete. Null
    *  if there is none, or its fields haven't passed their checksum yet. */
   get partialMessage(): PartialMessage | null {
     const { partial, partialBytes } = this;
@@ -89,7 +89,7 @@ export class FrameReader {
       to: read.u32() as NodeId,
       term: read.u64() as Term,
       prevLogIndex: hasEntries ? (read.u64() as Index) : INDEX_ZERO,
-      snapshotOffset: hasEntries ? null : readPieceOffset(read) + bodyBytes,
+      snapshotOffset: hasEntries ? null : readChunkOffset(read) + bodyBytes,
     };
     return read.ok ? message : null;
   }
@@ -105,7 +105,7 @@ export class FrameReader {
       return null;
     }
     this.at = at + needed;
-    // A frame is copied only if entries or a piece of a snapshot follow its fields.
+    // A frame is copied only if entries or a chunk of a snapshot follow its fields.
     const known = fieldBytes.get(chunk[at + 8]!);
     const stays = known !== undefined && needed > FRAME_HEADER_BYTES + known + chunk[at + 10]!;
     if (!stays) return this.decode(chunk, at, at + needed);

@@ -35,7 +35,7 @@ const ZEROS = new Uint8Array(500);
 
 /**
  * The fields of each frame, in the order of their bytes. Later versions add fields with `since` after
- * them. Entries and the piece of a snapshot follow the fields.
+ * them. Entries and the chunk of a snapshot follow the fields.
  *
  * The two messages that every write needs are built as plain object literals, for speed. The others use
  * `Object.assign`, which takes as long as reading all fields. A spread with further properties would take
@@ -155,7 +155,7 @@ const fieldsOf: {
     Object.assign(addressed(fields, message), {
       snapshot: snapshot(fields, message.snapshot),
       offset: fields.u64(message.offset),
-      bytes: checkedPiece(fields, message.bytes),
+      bytes: checkedChunk(fields, message.bytes),
       isAwaited: fields.since(11).flag(message.isAwaited),
     }),
   InstallSnapshotResponse: (fields, message) =>
@@ -231,14 +231,14 @@ const snapshot = (fields: FieldStream, { index, term, id, bytes }: SnapshotInfo)
 });
 
 /** Reads the offset of an incomplete InstallSnapshot, whose fields up to the term were read. */
-export function readPieceOffset(read: ByteReader): number {
+export function readChunkOffset(read: ByteReader): number {
   // The four fields of `snapshot` come first.
   read.slice(4 * 8);
   return read.u64();
 }
 
-/** Writes or verifies the checksum of a snapshot piece, which is one of the frame's fields. */
-function checkedPiece(fields: FieldStream, bytes: Uint8Array): Uint8Array {
+/** Writes or verifies the checksum of a snapshot chunk, which is one of the frame's fields. */
+function checkedChunk(fields: FieldStream, bytes: Uint8Array): Uint8Array {
   const crc = native.crc32(bytes, 0, bytes.length, 0);
   if (fields.u32(crc) !== crc) fields.reject('a wrong checksum of its bytes');
   return bytes;
@@ -261,10 +261,10 @@ export function writeFields(fields: FieldStream, frame: FixedFrame, report = NO_
 
 /**
  * Reads the fields of a frame. The caller adds the entries of an AppendEntries.
- * @param piece the bytes that follow the fields of InstallSnapshot
+ * @param chunk the bytes that follow the fields of InstallSnapshot
  */
-export function readFields(fields: FieldStream, kind: Kind, piece: Uint8Array): ReceivedFrame {
-  const blank = { kind, snapshot: {}, entries: [], bytes: piece };
+export function readFields(fields: FieldStream, kind: Kind, chunk: Uint8Array): ReceivedFrame {
+  const blank = { kind, snapshot: {}, entries: [], bytes: chunk };
   return (fieldsOf[kind] as AnyFields)(fields, blank, NO_REPORT);
 }
 

@@ -76,7 +76,7 @@ export class Pace {
 
   /**
    * How much the next read from disk must ask for to keep pace with the log. A read takes at least a
-   * turn, in which a busy leader appends far more than a small piece. It may return only half.
+   * turn, in which a busy leader appends far more than a small chunk. It may return only half.
    */
   nextReadBytes({ catchUp: { grownCost }, state: { limits, log } }: Leader): number {
     const before = this.atRead;
@@ -128,7 +128,7 @@ export function rateAllows(leader: Leader, nowMs: number, progress: Progress): b
   return false;
 }
 
-/** Like `rateAllows`, for a piece of a snapshot, which costs the leader little. Its receiver loads it at
+/** Like `rateAllows`, for a chunk of a snapshot, which costs the leader little. Its receiver loads it at
  *  once, and a learner has nothing else to do. */
 export function rateAllowsSnapshot(leader: Leader, nowMs: number, progress: Progress): boolean {
   if (isVoter(leader.state.membership, progress.peer)) return rateAllows(leader, nowMs, progress);

@@ -149,7 +149,7 @@ function sendPipelined(leader: Leader, nowMs: number, progress: Progress, batche
       readBack(leader, progress);
       return;
     }
-    const entries = batches.from(progress.nextIndex, pieceBytesMax(leader, progress));
+    const entries = batches.from(progress.nextIndex, chunkBytesMax(leader, progress));
     sendEntries(leader, progress, entries);
   }
   if (progress.nextIndex > log.lastIndex) progress.caughtUp();
@@ -206,7 +206,7 @@ class Batches {
 
 /** Handling a large message would delay other followers and clients, so a follower that is catching
  *  up gets small ones. */
-function pieceBytesMax({ state }: Leader, { isCatchingUp }: Progress): number {
+function chunkBytesMax({ state }: Leader, { isCatchingUp }: Progress): number {
   const { appendEntriesBytesMax, readBackBytesMax } = state.limits;
   return isCatchingUp ? Math.min(appendEntriesBytesMax, readBackBytesMax) : appendEntriesBytesMax;
 }
@@ -220,7 +220,7 @@ function readBack(leader: Leader, progress: Progress): void {
     follower: progress.peer,
     from: progress.nextIndex,
     to: indexPlus(state.log.firstIndexInMemory, -1),
-    bytesMax: Math.max(pieceBytesMax(leader, progress), progress.pace.nextReadBytes(leader)),
+    bytesMax: Math.max(chunkBytesMax(leader, progress), progress.pace.nextReadBytes(leader)),
   };
   state.outbox.reads.push(entriesRead.begin(request));
 }
@@ -248,11 +248,11 @@ export function entriesRead(
     ({ index, term }, i) => index !== request.from + i || !state.log.matches(index, term),
   );
   if (end === 0) progress.readEnded(true);
-  else sendInPieces(leader, progress, end < 0 ? entries : entries.slice(0, end));
+  else sendInChunks(leader, progress, end < 0 ? entries : entries.slice(0, end));
 }
 
 /** Sends as many messages as the entries need, and as the follower's window takes. */
-function sendInPieces(leader: Leader, progress: Progress, entries: readonly Entry[]): void {
+function sendInChunks(leader: Leader, progress: Progress, entries: readonly Entry[]): void {
   const { appendEntriesBytesMax, inflightBytesMax } = leader.state.limits;
   for (let to = 0; to < entries.length && progress.hasRoom(inflightBytesMax); ) {
     const from = to;

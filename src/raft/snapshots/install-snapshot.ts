@@ -26,11 +26,11 @@ export function handleInstallSnapshot(
   }
 }
 
-/** The host has handled a piece, and has every byte of the snapshot before `offset`. */
+/** The host has handled a chunk, and has every byte of the snapshot before `offset`. */
 export function chunkTaken(state: RaftState, chunk: ReceivedChunk, offset: number): void {
   const { snapshot, from } = chunk;
   assert(offset <= snapshot.bytes, () => `${offset} bytes of a snapshot of ${snapshot.bytes}`);
-  // Don't answer if the sender of the piece no longer leads.
+  // Don't answer if the sender of the chunk no longer leads.
   if (state.asFollower?.leaderId !== from) return;
   if (isHeld(state, snapshot)) {
     commitHeld(state, snapshot);
@@ -52,7 +52,7 @@ export function chunkTaken(state: RaftState, chunk: ReceivedChunk, offset: numbe
 
 /**
  * Called when a received snapshot is complete, verified and durable. All that it contains is committed,
- * whatever the term and the sender of its last piece were.
+ * whatever the term and the sender of its last chunk were.
  * @returns whether the snapshot replaces the log. If not, the host can remove it.
  */
 export function snapshotReceived(

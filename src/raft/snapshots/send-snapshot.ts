@@ -10,16 +10,16 @@ import type { RaftState } from '../state.ts';
 import { SnapshotSending } from './snapshot-sending.ts';
 
 // How a leader sends a snapshot to a follower that needs entries the log no longer has (§7). It
-// asks how much of the snapshot the follower has, and then pipelines the pieces within a window. The
+// asks how much of the snapshot the follower has, and then pipelines the chunks within a window. The
 // transfer ends when the follower acknowledges the snapshot's index.
 
 /** Continues the snapshot transfer to one follower. Called once in each turn while the follower is in the
- *  state `snapshot`. The pieces are requested from disk by `readSnapshots`. */
+ *  state `snapshot`. The chunks are requested from disk by `readSnapshots`. */
 export function sendSnapshot(leader: Leader, nowMs: number, progress: Progress): void {
   const sending = sendingTo(leader, progress);
   if (leader.heartbeatDue) sendHeartbeat(leader, progress);
   if (sending.beginTurn(nowMs, leader.heartbeatDue))
-    sendPiece(leader, progress, sending, EMPTY_BYTES);
+    sendChunk(leader, progress, sending, EMPTY_BYTES);
 }
 
 /**
@@ -53,7 +53,7 @@ function sendHeartbeat({ state }: Leader, progress: Progress): void {
   });
 }
 
-function sendPiece(
+function sendChunk(
   leader: Leader,
   progress: Progress,
   sending: SnapshotSending,
@@ -68,7 +68,7 @@ function sendPiece(
   outbox.send({ kind: 'InstallSnapshot', from, to, term, snapshot, offset, isAwaited, bytes });
 }
 
-/** Asks the host for the next piece of a snapshot. The host reads one piece at a time, for one
+/** Asks the host for the next chunk of a snapshot. The host reads one chunk at a time, for one
  *  follower after the other. */
 export function readSnapshots(leader: Leader, nowMs: number): void {
   const { followers, lastSnapshotReader, state } = leader;
@@ -92,7 +92,7 @@ export function readSnapshots(leader: Leader, nowMs: number): void {
   }
 }
 
-/** Sends a piece that was read from disk, if the follower still needs it. */
+/** Sends a chunk that was read from disk, if the follower still needs it. */
 export function snapshotRead(
   state: RaftState,
   request: ReadSnapshot,
@@ -116,7 +116,7 @@ export function snapshotRead(
     () => `${bytes.length} bytes at ${request.offset} of a snapshot of ${request.snapshot.bytes}`,
   );
   const isWanted = sending.window !== null && sending.sentOffset === request.offset;
-  if (isWanted) sendPiece(leader, progress, sending, bytes);
+  if (isWanted) sendChunk(leader, progress, sending, bytes);
 }
 
 /** The follower has acknowledged entries, and may no longer need a snapshot. */

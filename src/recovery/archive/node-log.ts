@@ -6,8 +6,8 @@ import { ReplyError } from '../../client/errors.ts';
 import type { Line } from '../../client/nodes/line.ts';
 import type { LogExtent } from '../../protocol/log-extent.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
+import { READ_MS, snapshotChunks } from '../backup/chunk-requests.ts';
 import { announcedIn, bytesIn, isNodesFault, NodeFailed } from '../backup/node-replies.ts';
-import { READ_MS, snapshotPieces } from '../backup/piece-requests.ts';
 import type { SnapshotStream } from '../backup/snapshot-stream.ts';
 import type { Range } from './catalog.ts';
 import { CorruptLog, decodeEntries, type LogBlock } from './log-blocks.ts';
@@ -123,6 +123,6 @@ export async function* existingSnapshot(
   stream: SnapshotStream,
 ): AsyncGenerator<Uint8Array> {
   const announced = announcedIn(await session.ask(['BACKUP', 'OPEN', `${index}`], READ_MS));
-  yield* snapshotPieces(session, announced, stream);
+  yield* snapshotChunks(session, announced, stream);
   if (stream.end().snapshot.index !== index) throw new NodeFailed('it sent another snapshot');
 }

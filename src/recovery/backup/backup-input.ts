@@ -4,7 +4,7 @@ import { decodeConfiguration, type Member } from '../../raft/configuration.ts';
 import type { Snapshot } from '../../storage/snapshot/snapshot-file.ts';
 import { type SnapshotListener, SnapshotStream, type WholeSnapshot } from './snapshot-stream.ts';
 
-/** The size of one read from a backup file. No piece of a snapshot is larger. */
+/** The size of one read from a backup file. No part of a snapshot is larger. */
 export const READ_BYTES = 1024 * 1024;
 
 /** A backup that can be read several times: once to verify it, and again to use it. */

@@ -12,8 +12,8 @@ import type { Clock, Timer } from '../../platform/clock.ts';
 import { interrupted, type RecoveryError, unavailable } from '../error.ts';
 import { allowedAmong, type RunningCluster } from '../sources/running-cluster.ts';
 import { acknowledgedPoint } from './acknowledged-point.ts';
+import { READ_MS, snapshotChunks } from './chunk-requests.ts';
 import { type Announced, announcedIn, isNodesFault, NodeFailed } from './node-replies.ts';
-import { READ_MS, snapshotPieces } from './piece-requests.ts';
 import { SnapshotStream, type WholeSnapshot } from './snapshot-stream.ts';
 
 /** Time limit for a node to write its snapshot, as long as it answers status requests meanwhile. */
@@ -118,7 +118,7 @@ export class BackupFetcher {
     try {
       const announced = await this.begin(session, reachedAt(node), point);
       const stream = new SnapshotStream({ onItem: (item) => sink.item?.(item) });
-      for await (const bytes of snapshotPieces(session, announced, stream)) {
+      for await (const bytes of snapshotChunks(session, announced, stream)) {
         sink.write(bytes);
         progress.received(stream.offset, announced.bytes);
         await this.untilTaken(session, announced.id);

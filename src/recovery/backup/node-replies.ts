@@ -44,7 +44,7 @@ export function announcedIn(reply: RespValue): Announced {
 /** Returns the bytes in a reply, of which there is at least one. @throws as `announcedIn` */
 export function bytesIn(reply: RespValue): Uint8Array {
   throwIfError(reply);
-  if (reply.kind !== 'bulk' || reply.bytes.length === 0) throw new NodeFailed('it sent no piece');
+  if (reply.kind !== 'bulk' || reply.bytes.length === 0) throw new NodeFailed('it sent no chunk');
   return reply.bytes;
 }
 

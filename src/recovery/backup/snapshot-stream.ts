@@ -8,7 +8,7 @@ import { SnapshotVerifier } from '../../storage/snapshot/snapshot-verifier.ts';
 /** Thrown when a file is corrupt, incomplete or not a snapshot. */
 export class CorruptSnapshot extends Error {
   override readonly name = 'CorruptSnapshot';
-  /** Where the corrupt piece begins in the file. */
+  /** Where the corrupt part begins in the file. */
   readonly offset: number;
   /** The number of the corrupt block, from 0; null for the header, the footer or a missing end. */
   readonly block: number | null;
@@ -46,7 +46,7 @@ export class SnapshotStream {
     this.contents = listener.onItem === undefined ? new StateVerifier() : null;
   }
 
-  /** Where the next piece begins in the file. */
+  /** Where the next part begins in the file. */
   get offset(): number {
     return this.verifier.offset;
   }
@@ -65,9 +65,9 @@ export class SnapshotStream {
   }
 
   /**
-   * Verifies all complete pieces (header, blocks, footer) at the start of `bytes`, which must begin at
+   * Verifies all complete parts (header, blocks, footer) at the start of `bytes`, which must begin at
    * `offset` in the file.
-   * @returns the total length of these pieces.
+   * @returns the total length of these parts.
    * @throws CorruptSnapshot
    */
   take(bytes: Uint8Array): number {

@@ -64,7 +64,7 @@ export async function loadStart(
     const file = new SnapshotVerifier();
     const blocks: Uint8Array[] = [];
     for await (const block of blocksOf(source, start, file)) blocks.push(new Uint8Array(block));
-    const { state, lostKeys } = salvageState((onPiece) => blocks.forEach(onPiece), hashKey);
+    const { state, lostKeys } = salvageState((onChunk) => blocks.forEach(onChunk), hashKey);
     return adopt(state, file, lostKeys.map(quotedKey));
   };
   for (const start of starts) {

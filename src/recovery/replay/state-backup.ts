@@ -30,10 +30,10 @@ export async function writeBackup(
     );
   };
   const id = 1 + monitor.random(ID_BYTES).reduce((sum, byte) => 256 * sum + byte, 0);
-  for (const piece of piecesOf(state, id, verify)) {
+  for (const chunk of chunksOf(state, id, verify)) {
     await monitor.pause('', sink.flushed?.());
-    stream.take(piece);
-    sink.write(piece);
+    stream.take(chunk);
+    sink.write(chunk);
   }
   return stream.end();
 }
@@ -43,7 +43,7 @@ export function asBackup(state: PastState, name: string): BackupInput {
   return {
     name,
     async *chunks() {
-      yield* piecesOf(state, 1);
+      yield* chunksOf(state, 1);
     },
   };
 }
@@ -52,15 +52,15 @@ export function asBackup(state: PastState, name: string): BackupInput {
  * Yields the header, the blocks and the footer of a state's snapshot file.
  * @param verify sees each part of the state before it is encoded, and null after the last
  */
-function* piecesOf(
+function* chunksOf(
   { configuration, last, machine }: PastState,
   id: number,
   verify: (part: Uint8Array | null) => void = () => {},
 ): Generator<Uint8Array> {
-  const pieces: Uint8Array[] = [];
+  const chunks: Uint8Array[] = [];
   const meta = { ...last, id, configuration };
-  const encoder = new SnapshotEncoder(meta, SNAPSHOT_BLOCK_BYTES_MAX, (piece) =>
-    pieces.push(piece.slice()),
+  const encoder = new SnapshotEncoder(meta, SNAPSHOT_BLOCK_BYTES_MAX, (chunk) =>
+    chunks.push(chunk.slice()),
   );
   const snapshot = machine.beginSnapshot();
   for (;;) {
@@ -68,8 +68,8 @@ function* piecesOf(
     verify(part);
     if (part === null) break;
     encoder.write(part);
-    yield* pieces.splice(0);
+    yield* chunks.splice(0);
   }
   encoder.end();
-  yield* pieces;
+  yield* chunks;
 }

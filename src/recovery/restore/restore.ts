@@ -142,9 +142,9 @@ async function writeSnapshot(
 ): Promise<void> {
   const output = disk.create(SNAPSHOT_NEXT_NAME);
   let length = 0;
-  const encoder = new SnapshotEncoder(meta, backup.shape.blockBytes, (piece) => {
-    output.writeSync(length, piece);
-    length += piece.length;
+  const encoder = new SnapshotEncoder(meta, backup.shape.blockBytes, (chunk) => {
+    output.writeSync(length, chunk);
+    length += chunk.length;
   });
   await writeState(encoder);
   encoder.end();

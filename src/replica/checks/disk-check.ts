@@ -21,7 +21,7 @@ export class DiskCheck {
   private readonly context: ReplicaContext;
   private readonly snapshots: SnapshotSchedule;
   private nextPassMs: number;
-  /** Reads the next piece; null if no read is waiting to continue. */
+  /** Reads the next chunk; null if no read is waiting to continue. */
   private readNext: (() => void) | null = null;
   private resumeMs = 0;
   private seenApplied = 0;

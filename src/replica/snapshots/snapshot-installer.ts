@@ -6,7 +6,7 @@ import { LoadingState } from './loading-state.ts';
 
 interface Installation {
   readonly info: SnapshotInfo;
-  /** Null until this node begins to read the file, unless it has loaded the pieces as they arrived. */
+  /** Null until this node begins to read the file, unless it has loaded the chunks as they arrived. */
   state: LoadingState | null;
   /** Whether `state` has all blocks of the file. */
   isRead: boolean;

@@ -5,13 +5,13 @@ import { DiskError } from '../../platform/disk.ts';
 import { noBackup, tryAgain, unreadableBackup } from '../../protocol/errors.ts';
 import type { ReplicaView } from '../../replica/reports/replica-view.ts';
 import type { Turns } from '../../replica/turns.ts';
-import { SNAPSHOT_PIECE_BYTES_MAX } from '../../storage/snapshot/snapshot-file.ts';
+import { SNAPSHOT_PART_BYTES_MAX } from '../../storage/snapshot/snapshot-file.ts';
 import type { SnapshotStore } from '../../storage/snapshot/snapshot-store.ts';
 import { AwaitedReply } from '../clients/awaited-reply.ts';
 import type { Deferred } from '../clients/deferred-reply.ts';
 
 /** The most bytes that one BACKUP READ returns. Writing more at once would delay other clients. */
-const READ_BYTES_MAX = SNAPSHOT_PIECE_BYTES_MAX;
+const READ_BYTES_MAX = SNAPSHOT_PART_BYTES_MAX;
 /** The number of connections that may read a snapshot. Each may keep one old file on disk. */
 export const BACKUPS_MAX = 4;
 /** A snapshot that hasn't been read for this time is released. */
@@ -103,7 +103,7 @@ export class Backups {
     return noBackup(`${this.view.self.name} has no snapshot at entry ${index}`);
   }
 
-  /** Reads whole pieces of the file from `offset` on: at least one, and no more than fit into a
+  /** Reads whole chunks of the file from `offset` on: at least one, and no more than fit into a
    *  block. */
   read(owner: object, id: number, offset: number, nowMs: number): Reply | Deferred {
     const held = this.held.get(owner);

@@ -50,14 +50,14 @@ function* backup(operator: Operator): ClientScenario {
   const begun = yield command('BEGIN', 'AFTER', String(point.value));
   if (begun.kind !== 'array') return;
   const [, , , , , id, , bytes] = begun.items.map(textOf);
-  const pieces: Uint8Array[] = [];
+  const chunks: Uint8Array[] = [];
   for (let offset = 0; offset < Number(bytes); ) {
-    const piece = yield command('READ', id!, String(offset));
-    if (piece.kind !== 'bulk') return;
-    pieces.push(piece.bytes);
-    offset += piece.bytes.length;
+    const chunk = yield command('READ', id!, String(offset));
+    if (chunk.kind !== 'bulk') return;
+    chunks.push(chunk.bytes);
+    offset += chunk.bytes.length;
   }
-  operator.observer.backedUp({ args, node, bytes: concatBytes(pieces) });
+  operator.observer.backedUp({ args, node, bytes: concatBytes(chunks) });
   const ended = yield command('END', id!);
   if (ended.kind === 'simple') operator.observer.backupEnded(host);
 }

@@ -310,15 +310,15 @@ export class CoreChecker implements Partial<Witness> {
     if (kind === 'RequestVoteResponse' && message.voteGranted) {
       this.checkVote(node, term, message.to, binding);
     }
-    if (kind === 'InstallSnapshot') this.checkPiece(node, message);
+    if (kind === 'InstallSnapshot') this.checkChunk(node, message);
     const acknowledges = kind === 'AppendEntriesResponse' || kind === 'SuspectResponse';
     if (acknowledges && message.success && binding) {
       this.checkAcknowledgement(node, message.to, term, message.matchIndex);
     }
   }
 
-  /** Checks D4: a piece that is sent really is part of the snapshot that the message names. */
-  private checkPiece({ name }: CheckedNode, { snapshot, offset, bytes }: InstallSnapshot): void {
+  /** Checks D4: a chunk that is sent really is part of the snapshot that the message names. */
+  private checkChunk({ name }: CheckedNode, { snapshot, offset, bytes }: InstallSnapshot): void {
     const file = this.cluster.snapshots.fileOf(snapshot).bytes;
     const isTrue = bytes.every((byte, i) => byte === file[offset + i]);
     must(isTrue, 'D4', () => `${name} sends bytes that are not in snapshot ${snapshot.id}`);

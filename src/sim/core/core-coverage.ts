@@ -52,8 +52,8 @@ export const CORE_MUST_HAPPEN = [
   'corrupt snapshot',
   'snapshot read',
   'snapshot read failed',
-  'piece of a snapshot sent',
-  'piece of a snapshot sent again',
+  'chunk of a snapshot sent',
+  'chunk of a snapshot sent again',
   'transfer of a snapshot resumed',
   'another snapshot in the middle of a transfer',
   'snapshot installed',
@@ -190,8 +190,8 @@ export class CoreCoverage implements Partial<Witness> {
       this.count('another snapshot in the middle of a transfer');
     }
     if (bytes.length > 0) {
-      this.count('piece of a snapshot sent');
-      if (isSame && offset < before.end) this.count('piece of a snapshot sent again');
+      this.count('chunk of a snapshot sent');
+      if (isSame && offset < before.end) this.count('chunk of a snapshot sent again');
     }
     const end = Math.max(offset + bytes.length, isSame ? before.end : 0);
     this.sendings.set(key, { id: snapshot.id, bytes: snapshot.bytes, end });

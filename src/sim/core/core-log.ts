@@ -84,7 +84,7 @@ export class CoreLog implements Partial<Witness> {
 
   snapshotRead({ id, name }: CoreNode, found: boolean): void {
     this.add(13, id, found ? 1 : 0, 0);
-    this.line(name, () => (found ? 'reads a piece of a snapshot' : 'fails to read a snapshot'));
+    this.line(name, () => (found ? 'reads a chunk of a snapshot' : 'fails to read a snapshot'));
   }
 
   received({ id, name }: CoreNode, snapshot: SnapshotInfo, outcome: string): void {

@@ -23,7 +23,7 @@ interface SnapshotFile {
  * bytes.
  */
 export class CoreSnapshots {
-  /** While true, `CoreCluster.settle` doesn't process pieces of snapshots, so transfers take time. */
+  /** While true, `CoreCluster.settle` doesn't process chunks of snapshots, so transfers take time. */
   areSlow = false;
   private readonly cluster: CoreCluster;
   private readonly files = new Map<number, SnapshotFile>();
@@ -145,7 +145,7 @@ export class CoreSnapshots {
     this.cluster.act(id, (raft) => raft.snapshotRead(read, bytes));
   }
 
-  /** Lets the node process the oldest snapshot piece that has arrived. */
+  /** Lets the node process the oldest snapshot chunk that has arrived. */
   takeChunk(id: number): void {
     const node = this.cluster.node(id);
     const chunk = node.chunks.shift();

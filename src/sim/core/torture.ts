@@ -18,8 +18,8 @@ import { type Action, drawWeights, type Weights } from './weights.ts';
 /** The stage of installing a snapshot at which the file has its final name, but the log is still the old
  *  one. A crash can stop the installation there. */
 const RENAMED = 2;
-/** How many of the latest snapshot pieces are kept, so that they can be delivered again much later. */
-const PIECES_MAX = 4;
+/** How many of the latest snapshot chunks are kept, so that they can be delivered again much later. */
+const CHUNKS_MAX = 4;
 
 /** One random run: any action can happen at any step. Throws if an invariant is violated. */
 export class Torture {
@@ -32,7 +32,7 @@ export class Torture {
   private readonly log: CoreLog;
   private readonly changes: MembershipChanges;
   private readonly reads: CoreReads;
-  private readonly pieces: Message[] = [];
+  private readonly chunks: Message[] = [];
   private readonly random: Prng;
   private readonly weights: Weights;
   private readonly total: number;
@@ -126,9 +126,9 @@ export class Torture {
       this.changes.change(this.cluster, (line) => this.did(null, 'members changed', line)),
   };
 
-  /** Repeats an old piece of a snapshot. */
+  /** Repeats an old chunk of a snapshot. */
   private replay(): void {
-    if (this.pieces.length > 0) this.cluster.messages.push(this.pick(this.pieces));
+    if (this.chunks.length > 0) this.cluster.messages.push(this.pick(this.chunks));
   }
 
   /** Keeps messages that may be delivered again much later. */
@@ -136,8 +136,8 @@ export class Torture {
     if (message.kind === 'AppendEntriesResponse' && message.success) {
       this.acknowledged.set(node, message);
     } else if (message.kind === 'InstallSnapshot' && message.bytes.length > 0) {
-      this.pieces.push(message);
-      if (this.pieces.length > PIECES_MAX) this.pieces.shift();
+      this.chunks.push(message);
+      if (this.chunks.length > CHUNKS_MAX) this.chunks.shift();
     }
   }
 
@@ -183,7 +183,7 @@ export class Torture {
     snapshots.answerRead(id, this.random.chance(0.2) ? limits.snapshotChunkBytesMax : some);
   }
 
-  /** Lets the node process a piece of a snapshot. Crashes are more likely here, to hit transfers and
+  /** Lets the node process a chunk of a snapshot. Crashes are more likely here, to hit transfers and
    *  installations that aren't durable yet. */
   private takeChunk(node: CoreNode): void {
     if (node.raft === null || node.chunks.length === 0) return;

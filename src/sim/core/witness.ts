@@ -46,7 +46,7 @@ export interface Witness {
   snapshotTaken(node: CoreNode, snapshot: SnapshotInfo): void;
   /** The node has durably compacted its log, but hasn't told its Raft core yet. */
   compacted(node: CoreNode): void;
-  /** The node has read a piece of a snapshot; `found` is false if the read failed. */
+  /** The node has read a chunk of a snapshot; `found` is false if the read failed. */
   snapshotRead(node: CoreNode, found: boolean): void;
   /** The node has received a complete snapshot. `before` is the end of its log before that. */
   received(

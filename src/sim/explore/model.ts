@@ -16,7 +16,7 @@ import { type Directive, numbers } from '../core/notation.ts';
 
 /** Time stands still in the model. Instead, there is a step for each thing that a timer can cause. */
 const NOW_MS = 0;
-/** A snapshot is sent in two pieces of one byte. */
+/** A snapshot is sent in two chunks of one byte. */
 const SNAPSHOT_BYTES = 2;
 
 type Settings = Directive['settings'];

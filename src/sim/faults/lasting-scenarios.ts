@@ -90,7 +90,8 @@ const equalLinks: Impairment = (world, random, leader) => {
   return 0;
 };
 
-/** Any one member loses a link, all links in one direction, most of its bandwidth, or its disk's speed. */
+/** Any one member loses a link, all links in one direction, most of its bandwidth, or its disk's
+ *  speed. */
 const anyMember: Impairment = (world, random, leader) => {
   const { network, servers } = world;
   const one = random.chance(0.5) ? leader : pick(random, servers);
@@ -117,7 +118,7 @@ const preferredWithoutLink: Impairment = (world, random, leader) => {
   return world.servers.length;
 };
 
-/** The keys that make a snapshot several pieces long. */
+/** The keys that make a snapshot several chunks long. */
 const BULK_KEYS = 150;
 
 /** Cuts a follower off, and writes so much that it will need a long snapshot. */
@@ -171,7 +172,7 @@ function endlessSnapshot(world: FaultWorld): void {
 const TRANSFER_MS = 6000;
 
 /**
- * L7: a snapshot takes seconds to reach a follower, while the leader takes newer ones. Either one piece
+ * L7: a snapshot takes seconds to reach a follower, while the leader takes newer ones. Either one chunk
  * outlasts an election timeout, or the connection is reset again and again.
  */
 function slowTransfer(world: FaultWorld, random: Prng, isReset: boolean): void {

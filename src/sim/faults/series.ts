@@ -157,7 +157,7 @@ export const SERIES: Readonly<Record<string, ScenarioSeries>> = {
     sizes: [3],
     everyMs: 9500,
     kinds: ['endless-snapshot', 'slow-transfer', 'reset-transfer'],
-    environment: withLongPieces,
+    environment: withLongChunks,
   },
   health: {
     runs: 1,
@@ -237,8 +237,8 @@ function withElectionTimeout(plan: Plan, leastMs: number, mostMs: number): Parti
   return { ...withLargeValues(plan), raftTiming };
 }
 
-/** Adjusts a plan so that followers soon need a snapshot, whose pieces take several packets. */
-function withLongPieces(plan: Plan): Partial<Plan> {
+/** Adjusts a plan so that followers soon need a snapshot, whose chunks take several packets. */
+function withLongChunks(plan: Plan): Partial<Plan> {
   const short = { ...plan, ...withShortLogs(plan) };
   // The deadline of a request begins only once the node has room for it.
   const { pendingRequestsMax } = defaultLimits;

@@ -40,8 +40,8 @@ const LOAD_MS = 4000;
 const RESTART_MS = 700;
 /** Long enough to transfer the leadership, or for several elections, but not to load much data. */
 const SERVE_MS = 1500;
-/** Long enough to acknowledge one piece of a snapshot and receive the next one. */
-const PIECE_MS = 3;
+/** Long enough to acknowledge one chunk of a snapshot and receive the next one. */
+const CHUNK_MS = 3;
 /** How long a transfer is disturbed. */
 const TRANSFER_MS = 300;
 /** Long enough for two elections, but too short for a node to give up on its disk. */
@@ -131,12 +131,12 @@ function installCutShort(world: FaultWorld, random: Prng): void {
   });
 }
 
-/** The connection breaks again and again while pieces of the snapshot are in flight. */
+/** The connection breaks again and again while chunks of the snapshot are in flight. */
 function transferCutShort(world: FaultWorld, random: Prng): void {
   const { network } = world;
   sendSnapshot(world, random, (follower) => {
     const breakOff = () => {
-      world.later(PIECE_MS * random.float(), () => {
+      world.later(CHUNK_MS * random.float(), () => {
         const { leader } = world;
         if (leader === null || leader === follower) return;
         world.coverage.count('connection broken under a snapshot');

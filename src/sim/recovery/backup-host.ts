@@ -87,7 +87,7 @@ export class BackupHost {
   }
 
   async backUp(): Promise<BackupInput> {
-    const pieces: Uint8Array[] = [];
+    const chunks: Uint8Array[] = [];
     const signal = {
       aborted: false,
       reason: null,
@@ -96,7 +96,7 @@ export class BackupHost {
     };
     const fetcher = new BackupFetcher({
       ...this.cluster,
-      sink: { write: (bytes) => pieces.push(bytes.slice()), restart: () => pieces.splice(0) },
+      sink: { write: (bytes) => chunks.push(bytes.slice()), restart: () => chunks.splice(0) },
       progress: { begun() {}, waiting() {}, received() {}, failed() {} },
       interruption: { signal, before: (promise) => promise },
     });
@@ -104,7 +104,7 @@ export class BackupHost {
     return {
       name: HOST,
       async *chunks() {
-        yield* pieces;
+        yield* chunks;
       },
     };
   }

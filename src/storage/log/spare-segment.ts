@@ -8,10 +8,10 @@ import {
 import { step } from '../disk-steps.ts';
 import { SPARE_NAME } from './segment.ts';
 
-/** The spare segment is written in pieces of this size. Each is synced on its own, so that a sync of the
+/** The spare segment is written in chunks of this size. Each is synced on its own, so that a sync of the
  *  log never waits for much data. */
-const PIECE_BYTES = 1024 * 1024;
-const ZEROS = new Uint8Array(PIECE_BYTES);
+const CHUNK_BYTES = 1024 * 1024;
+const ZEROS = new Uint8Array(CHUNK_BYTES);
 
 /**
  * Allocates the next segment in the background, by writing zeros. So the sync of a batch doesn't have
@@ -129,13 +129,13 @@ export class SpareSegment {
       file = null;
     }
     this.file = file ?? this.disk.create(SPARE_NAME);
-    this.piece(0);
+    this.chunk(0);
   }
 
-  private piece(offset: number): void {
+  private chunk(offset: number): void {
     const file = this.file!;
     this.writtenBytes = offset;
-    const length = Math.min(PIECE_BYTES, this.segmentBytes - offset);
+    const length = Math.min(CHUNK_BYTES, this.segmentBytes - offset);
     if (length === 0) {
       // The file's name needs no sync: the segment is renamed before it is used, and the new name is
       // synced.
@@ -150,7 +150,7 @@ export class SpareSegment {
   }
 
   private sync(offset: number): void {
-    this.file!.sync((error) => this.attempt(error, () => this.piece(offset)));
+    this.file!.sync((error) => this.attempt(error, () => this.chunk(offset)));
   }
 
   /** Continues with `next`, unless there is an error or `close` was called. */

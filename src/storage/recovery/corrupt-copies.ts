@@ -10,7 +10,7 @@ import { REMEDIES, type Refusal, refusal } from './refusal.ts';
 export const INCIDENTS_MAX = 8;
 /** The file name of a copy in progress. The file is renamed once it is complete and synced. */
 const COPY_NAME = 'rot-next';
-const PIECE_BYTES = 1024 * 1024;
+const CHUNK_BYTES = 1024 * 1024;
 /** Matches the names of kept copies: rot-INCIDENT-FILE. Further copies of the same file end in `.2`,
  *  `.3`, and so on. */
 const KEPT = /^rot-(\d+)-(?:wal|snapshot)-/;
@@ -87,8 +87,8 @@ export class CorruptCopies {
 
   private write(target: string, bytes: Uint8Array): void {
     const file: DiskFile = this.disk.create(COPY_NAME);
-    for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
-      file.writeSync(at, bytes.subarray(at, at + PIECE_BYTES));
+    for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
+      file.writeSync(at, bytes.subarray(at, at + CHUNK_BYTES));
     }
     file.syncSync();
     file.close();

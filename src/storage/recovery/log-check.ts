@@ -8,9 +8,9 @@ import type { StateFiles } from '../state/hard-state-files.ts';
 import { type Corruption, isCorruption } from './corruption.ts';
 import { LogScanner, type LogVisitor, manifestOf } from './log-scanner.ts';
 
-const PIECE_BYTES = 256 * 1024;
+const CHUNK_BYTES = 256 * 1024;
 
-/** Paces a long read: calls the function when the next piece may be read. */
+/** Paces a long read: calls the function when the next chunk may be read. */
 export type Between = (readMore: () => void) => void;
 
 /** Corrupt data that a running node has found in its log. */
@@ -28,7 +28,7 @@ const noVisitor: LogVisitor = {
 };
 
 /** Verifies the log segments of a running node with the same checks as at a start. It takes one segment
- *  after the other, except the one being written, and reads each in pieces. */
+ *  after the other, except the one being written, and reads each in chunks. */
 export class LogCheck {
   private readonly disk: Disk;
   private readonly files: StateFiles;
@@ -76,14 +76,14 @@ export class LogCheck {
     });
   }
 
-  /** Verifies a segment in pieces with pauses, because all of it at once would block the event loop for
+  /** Verifies a segment in chunks with pauses, because all of it at once would block the event loop for
    *  20 ms. */
   private verify(
     steps: ReturnType<LogScanner['scanSteps']>,
     between: Between,
     done: (corruption: Corruption | null) => void,
   ): void {
-    for (let bytes = 0; bytes < PIECE_BYTES; ) {
+    for (let bytes = 0; bytes < CHUNK_BYTES; ) {
       const step = steps.next();
       if (step.done === true) {
         done(isCorruption(step.value) ? step.value : null);
@@ -118,11 +118,11 @@ export class LogCheck {
       const bytes = new Uint8Array(opened.size());
       const readFrom = (at: number) => {
         step(finish, () => {
-          opened.read(at, PIECE_BYTES, (error, piece) => {
+          opened.read(at, CHUNK_BYTES, (error, chunk) => {
             if (error !== null) return finish(error);
-            bytes.set(piece.subarray(0, bytes.length - at), at);
-            const next = at + piece.length;
-            if (piece.length === 0 || next >= bytes.length) finish(bytes);
+            bytes.set(chunk.subarray(0, bytes.length - at), at);
+            const next = at + chunk.length;
+            if (chunk.length === 0 || next >= bytes.length) finish(bytes);
             else between(() => readFrom(next));
           });
         });

@@ -12,7 +12,7 @@ import {
 /** Turns an encoded state into a snapshot file, for a node, a backup or a restore. */
 export class SnapshotEncoder {
   private readonly meta: SnapshotMeta;
-  private readonly take: (piece: Uint8Array) => void;
+  private readonly take: (part: Uint8Array) => void;
   private readonly fileCrc: FileCrc;
   private readonly headerBytes: number;
   private readonly block: Uint8Array;
@@ -24,7 +24,7 @@ export class SnapshotEncoder {
   /**
    * @param take receives the header, each block and the footer; the bytes are valid during the call only
    */
-  constructor(meta: SnapshotMeta, blockBytes: number, take: (piece: Uint8Array) => void) {
+  constructor(meta: SnapshotMeta, blockBytes: number, take: (part: Uint8Array) => void) {
     const header = encodeSnapshotHeader(meta, blockBytes);
     this.meta = meta;
     this.take = take;

@@ -57,8 +57,8 @@ export const SNAPSHOT_BLOCK_BYTES_MAX = 64 * 1024;
 export const SNAPSHOT_HEADER_BYTES_MAX = 16 * 1024;
 export const SNAPSHOT_FOOTER_BYTES = 32;
 export const BLOCK_HEADER_BYTES = 8;
-/** The maximum length of a piece of a snapshot file. A piece is the header, a block or the footer. */
-export const SNAPSHOT_PIECE_BYTES_MAX = BLOCK_HEADER_BYTES + SNAPSHOT_BLOCK_BYTES_MAX;
+/** The maximum length of a part of a snapshot file. A part is the header, a block or the footer. */
+export const SNAPSHOT_PART_BYTES_MAX = BLOCK_HEADER_BYTES + SNAPSHOT_BLOCK_BYTES_MAX;
 const MAGIC = 'DKVSSNAP';
 const END_MAGIC = 'DEND';
 const VERSION = 1;
@@ -223,7 +223,7 @@ export function decodeSnapshotFooter(bytes: Uint8Array, at: number): SnapshotFoo
   return { fileCrc: readU32(bytes, at + 4), blocks, bytes: length };
 }
 
-/** The layout of a complete snapshot, from which the position of each piece follows. */
+/** The layout of a complete snapshot, from which the position of each part follows. */
 export interface SnapshotShape {
   readonly headerBytes: number;
   readonly blockBytes: number;
@@ -232,8 +232,8 @@ export interface SnapshotShape {
   readonly bytes: number;
 }
 
-/** The end offset of a chunk that begins at `offset`. The chunk has as many complete pieces as fit into
- *  `bytesMax`, but at least one. Returns 0 if no piece begins at `offset`. */
+/** The end offset of a chunk that begins at `offset`. The chunk has as many complete parts as fit into
+ *  `bytesMax`, but at least one. Returns 0 if no part begins at `offset`. */
 export function chunkEnd(shape: SnapshotShape, offset: number, bytesMax: number): number {
   const { headerBytes, blockBytes, bytes } = shape;
   const footerAt = bytes - SNAPSHOT_FOOTER_BYTES;

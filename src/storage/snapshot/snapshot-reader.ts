@@ -11,7 +11,7 @@ import {
   decodeSnapshotHeader,
   SNAPSHOT_FOOTER_BYTES,
   SNAPSHOT_HEADER_BYTES_MAX,
-  SNAPSHOT_PIECE_BYTES_MAX,
+  SNAPSHOT_PART_BYTES_MAX,
   type Snapshot,
   type SnapshotShape,
   snapshotName,
@@ -20,8 +20,8 @@ import { type OnBlock, SnapshotVerifier } from './snapshot-verifier.ts';
 
 /** The read size at startup, when blocking delays nothing else. Large reads need few system calls. */
 const READ_SYNC_BYTES = 1024 * 1024;
-/** The read size on a running node, which must not be blocked for long. Any piece fits in it. */
-const READ_BYTES = 2 * SNAPSHOT_PIECE_BYTES_MAX;
+/** The read size on a running node, which must not be blocked for long. Any part fits in it. */
+const READ_BYTES = 2 * SNAPSHOT_PART_BYTES_MAX;
 
 /** An intact snapshot, and the layout of its file. */
 export interface ReadSnapshotFile {
@@ -154,8 +154,8 @@ export function readSnapshot(
   readNext();
 }
 
-/** Reads and verifies [offset, end) of the file, which must consist of complete pieces. */
-export function readPieces(
+/** Reads and verifies [offset, end) of the file, which must consist of complete parts. */
+export function readParts(
   disk: Disk,
   { snapshot, shape }: ReadSnapshotFile,
   offset: number,
@@ -173,14 +173,14 @@ export function readPieces(
       file = disk.open(snapshotName(snapshot.index));
       file.read(offset, end - offset, (error, bytes) => {
         if (error !== null) finish(error, EMPTY_BYTES);
-        else if (arePieces(bytes, offset, end, snapshot, shape)) finish(null, bytes);
+        else if (areParts(bytes, offset, end, snapshot, shape)) finish(null, bytes);
         else finish(corruptSnapshot(snapshot, `byte ${offset} to ${end}`), EMPTY_BYTES);
       });
     },
   );
 }
 
-function arePieces(
+function areParts(
   bytes: Uint8Array,
   offset: number,
   end: number,

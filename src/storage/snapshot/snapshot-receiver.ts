@@ -58,14 +58,14 @@ export class SnapshotReceiver {
   }
 
   /**
-   * Accepts a copy of the next complete pieces. Calls back when they have been written; for the
+   * Accepts a copy of the next complete parts. Calls back when they have been written; for the
    * last ones, when the whole file is durable. If anything is wrong, it removes the file and says
    * why.
    */
   add(offset: number, bytes: Uint8Array, done: ChunkDone): void {
     if (this.over) return;
     this.waiting.push(done);
-    const defect = offset === this.offset ? this.verify(bytes) : 'this is not the next piece';
+    const defect = offset === this.offset ? this.verify(bytes) : 'this is not the next part';
     // A defect is reported through the write queue too, so that it follows the results of the earlier
     // chunks.
     if (defect === null) this.file.append(bytes.slice(), () => this.written());
@@ -90,7 +90,7 @@ export class SnapshotReceiver {
     if (bytes.length > info.bytes - verifier.offset) return 'the snapshot is longer than announced';
     const taken = verifier.take(bytes, 0, bytes.length, this.onBlock);
     if (typeof taken === 'string') return taken;
-    if (taken !== bytes.length) return 'a piece is incomplete';
+    if (taken !== bytes.length) return 'a part is incomplete';
     const { header, isWhole } = verifier;
     const isIt =
       header === null ||

@@ -18,7 +18,7 @@ import {
 import {
   corruptSnapshot,
   type ReadSnapshotFile,
-  readPieces,
+  readParts,
   readSnapshot,
   readSnapshotSync,
 } from './snapshot-reader.ts';
@@ -30,8 +30,8 @@ import { SnapshotWriter } from './snapshot-writer.ts';
  *  to be corrupt. */
 const GENERATIONS = 2;
 
-/** Gets complete, verified pieces of the file, or a disk error. `gone`: the snapshot doesn't exist
- *  or is corrupt, or no piece begins at the offset. */
+/** Gets complete, verified parts of the file, or a disk error. `gone`: the snapshot doesn't exist
+ *  or is corrupt, or no part begins at the offset. */
 export type ChunkRead = (result: Uint8Array | DiskError | 'gone') => void;
 
 /** A stored snapshot that has its final file name. */
@@ -155,7 +155,7 @@ export class SnapshotStore {
     return kept === null || kept.isCorrupt ? 0 : chunkEnd(kept.shape, offset, bytesMax);
   }
 
-  /** Reads and verifies as many pieces from `offset` on as fit into `bytesMax`, but at least one.
+  /** Reads and verifies as many parts from `offset` on as fit into `bytesMax`, but at least one.
    *  Calls back, perhaps at once if there is nothing to read. */
   readChunk(info: SnapshotInfo, offset: number, bytesMax: number, done: ChunkRead): void {
     const kept = this.find(info);
@@ -164,7 +164,7 @@ export class SnapshotStore {
       done('gone');
       return;
     }
-    readPieces(this.disk, kept, offset, end, (error, bytes) => {
+    readParts(this.disk, kept, offset, end, (error, bytes) => {
       if (this.ended) return;
       if (error === null) done(bytes);
       else if (this.noteDamage(kept, error)) done('gone');

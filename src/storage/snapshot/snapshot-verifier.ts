@@ -14,10 +14,10 @@ import {
 /** Gets the payload of a block. It is a slice of a buffer that will be reused. */
 export type OnBlock = (payload: Uint8Array) => void;
 
-/** Verifies the file of a snapshot, piece by piece from the start. */
+/** Verifies the file of a snapshot, part by part from the start. */
 export class SnapshotVerifier {
   header: SnapshotHeader | null = null;
-  /** The file offset at which the next piece (header, block or footer) begins. */
+  /** The file offset at which the next part (header, block or footer) begins. */
   offset = 0;
   blocks = 0;
   /** The header is intact, but has an unknown format version. */
@@ -29,13 +29,13 @@ export class SnapshotVerifier {
   private lastSeen = false;
 
   /**
-   * Verifies the complete pieces in bytes[from, to). The first one must begin at `offset` of the file.
-   * @returns where it stopped, which is before `to` if the last piece is incomplete; or what is wrong
+   * Verifies the complete parts in bytes[from, to). The first one must begin at `offset` of the file.
+   * @returns where it stopped, which is before `to` if the last part is incomplete; or what is wrong
    */
   take(bytes: Uint8Array, from: number, to: number, onBlock: OnBlock): number | string {
     let at = from;
     while (at < to) {
-      const length = this.takePiece(bytes, at, to, onBlock);
+      const length = this.takePart(bytes, at, to, onBlock);
       if (typeof length === 'string') return length;
       if (length === 0) break;
       at += length;
@@ -55,8 +55,8 @@ export class SnapshotVerifier {
     return { headerBytes, blockBytes, fileCrc: this.fileCrc!.value, bytes: this.offset };
   }
 
-  /** @returns the length of the piece at `at`; 0 if it is incomplete; or what is wrong */
-  private takePiece(bytes: Uint8Array, at: number, to: number, onBlock: OnBlock): number | string {
+  /** @returns the length of the part at `at`; 0 if it is incomplete; or what is wrong */
+  private takePart(bytes: Uint8Array, at: number, to: number, onBlock: OnBlock): number | string {
     if (this.isWhole) return 'data follows the end of the snapshot';
     if (this.header === null) return this.takeHeader(bytes, at, to);
     if (to - at < BLOCK_HEADER_BYTES) return 0;

@@ -14,7 +14,7 @@ import {
 } from './snapshot-file.ts';
 
 /** The least length of one write. Only one ends in each turn, so the next takes all that has waited. */
-const PIECE_BYTES = 256 * 1024;
+const CHUNK_BYTES = 256 * 1024;
 
 /** The callbacks by which a snapshot writer reports that it has finished, failed or stopped. */
 export interface SnapshotWriterHost {
@@ -27,7 +27,7 @@ export interface SnapshotWriterHost {
 
 /** Writes a snapshot of this node's state as a stream of blocks. */
 export class SnapshotWriter {
-  /** Called when the disk has taken a piece, so that more can be written. */
+  /** Called when the disk has taken a chunk, so that more can be written. */
   onDrain: () => void = () => {};
   /** Called if the disk is full, perhaps before a call returns. The file has been removed. */
   onNoRoom: (error: DiskError) => void = () => {};
@@ -59,7 +59,7 @@ export class SnapshotWriter {
         host.failed(error);
       },
     });
-    this.encoder = new SnapshotEncoder(meta, blockBytes, (piece) => this.collect(piece));
+    this.encoder = new SnapshotEncoder(meta, blockBytes, (chunk) => this.collect(chunk));
     this.pendingBytes = this.building.length;
   }
 
@@ -125,21 +125,21 @@ export class SnapshotWriter {
   }
 
   private handOverIfDue(): void {
-    if (this.building.length >= PIECE_BYTES && !this.isWriting && !this.finished) this.handOver();
+    if (this.building.length >= CHUNK_BYTES && !this.isWriting && !this.finished) this.handOver();
   }
 
   private handOver(): void {
-    const piece = this.building;
+    const chunk = this.building;
     this.building = this.spare;
     this.building.clear();
     this.spare = new ByteWriter(0);
-    const bytes = piece.view();
+    const bytes = chunk.view();
     this.isWriting = true;
     this.file.append(bytes, () => {
       this.isWriting = false;
       this.pendingBytes = Math.max(0, this.pendingBytes - bytes.length);
-      piece.clear();
-      this.spare = piece;
+      chunk.clear();
+      this.spare = chunk;
       this.handOverIfDue();
       if (!this.finished && !this.over) this.onDrain();
     });

@@ -109,7 +109,7 @@ describe('dkvs snapshot', () => {
       assert.ok(offset <= at, `byte ${at} is found at ${offset}`);
       const inBlocks = at - HEADER_BYTES;
       if (inBlocks < 0 || at >= bytes.length - SNAPSHOT_FOOTER_BYTES) continue;
-      // With a corrupt length, the piece may no longer look like a block.
+      // With a corrupt length, the part may no longer look like a block.
       const number = Math.floor(inBlocks / EXTENT);
       assert.equal(offset, HEADER_BYTES + number * EXTENT);
       if (inBlocks % EXTENT >= 4) assert.equal(block, number);

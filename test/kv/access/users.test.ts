@@ -89,11 +89,11 @@ describe('Users in the state', () => {
     for (const level of [6, 7]) {
       const machine = machineOfLevel(level);
       tell(machine, 'default', 'ACL SETUSER ann on +@dangerous');
-      const pieces = takeAll(machine.beginSnapshot());
-      const started = restoreMachine(pieces, machine.lastApplied);
+      const chunks = takeAll(machine.beginSnapshot());
+      const started = restoreMachine(chunks, machine.lastApplied);
       // A follower that gets the snapshot while it runs, and knows the level already.
       const running = machineOfLevel(level);
-      running.restore(restoreState(pieces), machine.lastApplied);
+      running.restore(restoreState(chunks), machine.lastApplied);
       for (const { users } of [machine, started, running]) {
         assert.equal(users.find('ann')!.permissions.mayRun(info), level === 7);
       }

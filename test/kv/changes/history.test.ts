@@ -200,14 +200,14 @@ describe('a full history', () => {
         const next = end ?? Math.max(from, last + 1);
         const expected = `${shown.map(({ key }) => key).join('')} ${next}`;
         assert.equal(read(history, from, last, countMax), expected);
-        const copy = History.decode(history.encode().map((piece) => piece.slice()))!;
+        const copy = History.decode(history.encode().map((chunk) => chunk.slice()))!;
         assert.equal(read(copy, from, last, countMax), expected);
       }),
       { numRuns: 200, seed: 5 },
     );
   });
 
-  it('rejects malformed pieces', () => {
+  it('rejects malformed chunks', () => {
     const history = new History();
     history.begin(revision(3));
     const key = bytes('k');
@@ -253,8 +253,8 @@ it('reuses the blocks that it drops, unless a snapshot or a memory check has the
   for (const _ of walk);
   assert.equal(findings.count, 0);
 
-  const pieces = history.encode();
-  const copies = pieces.map((piece) => piece.slice());
+  const chunks = history.encode();
+  const copies = chunks.map((chunk) => chunk.slice());
   append(10);
-  assert.deepEqual(pieces, copies);
+  assert.deepEqual(chunks, copies);
 });

@@ -170,7 +170,7 @@ test('a large collection is the same after a snapshot', { skip: slow }, () => {
   const before = fields.stored;
   assert.ok(!(before instanceof Uint8Array));
   const restored = new Fields(new TreeContext(), EMPTY_LARGE);
-  for (const piece of blocksOf(before.root)) assert.ok(restored.append(piece.slice()));
+  for (const chunk of blocksOf(before.root)) assert.ok(restored.append(chunk.slice()));
   const after = restored.stored;
   assert.ok(!(after instanceof Uint8Array));
   restored.check();
@@ -178,8 +178,8 @@ test('a large collection is the same after a snapshot', { skip: slow }, () => {
   assert.deepEqual(contentOf(restored), contentOf(fields));
   assert.equal(restored.nextToExpire?.name, fields.nextToExpire?.name);
 
-  const [piece] = blocksOf(before.root) as Generator<Uint8Array>;
-  for (const bad of [piece!.slice(0, -1), piece!.slice(1), piece!.map((byte) => byte ^ 1)]) {
+  const [chunk] = blocksOf(before.root) as Generator<Uint8Array>;
+  for (const bad of [chunk!.slice(0, -1), chunk!.slice(1), chunk!.map((byte) => byte ^ 1)]) {
     assert.equal(new Fields(new TreeContext(), EMPTY_LARGE).append(bad), false);
   }
 });

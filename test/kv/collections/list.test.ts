@@ -88,7 +88,7 @@ test('a large list is the same after a snapshot', () => {
   const before = list.stored;
   assert.ok(!(before instanceof Uint8Array));
   const restored = new List(new TreeContext(), EMPTY_LARGE);
-  for (const piece of blocksOf(before.root)) assert.ok(restored.append(piece.slice()));
+  for (const chunk of blocksOf(before.root)) assert.ok(restored.append(chunk.slice()));
   const after = restored.stored;
   assert.ok(!(after instanceof Uint8Array));
   restored.check();

@@ -96,7 +96,7 @@ test('a large set has the same hash after any history, and after a snapshot', {
   assert.deepEqual(summaryOf(a), summaryOf(b));
 
   const restored = new SortedSet(new TreeContext(), EMPTY_LARGE);
-  for (const piece of blocksOf(a.root)) assert.ok(restored.append(piece.slice()));
+  for (const chunk of blocksOf(a.root)) assert.ok(restored.append(chunk.slice()));
   restored.check();
   const after = restored.stored;
   assert.ok(!(after instanceof Uint8Array));

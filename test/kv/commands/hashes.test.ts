@@ -174,10 +174,10 @@ describe('a hash', () => {
       const before = contentOf(kv.machine);
       const all = kv.run('HGETALL h');
       const snapshot = kv.machine.beginSnapshot();
-      const pieces = [snapshot.next(50)!.slice()];
+      const chunks = [snapshot.next(50)!.slice()];
       kv.run('HSET h f1 changed more 1');
       kv.run('DEL i');
-      const restored = new TestMachine({}, restoreMachine([...pieces, ...takeAll(snapshot, 100)]));
+      const restored = new TestMachine({}, restoreMachine([...chunks, ...takeAll(snapshot, 100)]));
       assert.deepEqual(contentOf(restored.machine), before);
       assert.deepEqual(restored.run('HGETALL h'), all);
       restored.run('HDEL h f0');

@@ -234,17 +234,17 @@ describe('random transactions and scripts, nested and undone', { skip: slow }, (
       for (let round = 0; round < 30; round++) {
         const { lastApplied } = restarted.machine;
         const snapshot = restarted.machine.beginSnapshot();
-        const pieces: Uint8Array[] = [];
+        const chunks: Uint8Array[] = [];
         const log = Array.from({ length: 10 }, () => {
           const entry = { words: drawCommand(random, 0), clockMs: kv.clockMs + random.below(2) };
           recreated += applyAndCheck(kv, earlier, entry);
           replay(restarted, entry);
           assert.equal(restarted.machine.hash(), kv.machine.hash());
-          pieces.push(snapshot.next(1 + random.below(40))?.slice() ?? new Uint8Array(0));
+          chunks.push(snapshot.next(1 + random.below(40))?.slice() ?? new Uint8Array(0));
           return entry;
         });
-        pieces.push(...takeAll(snapshot));
-        restarted = new TestMachine({}, restoreMachine(pieces, lastApplied));
+        chunks.push(...takeAll(snapshot));
+        restarted = new TestMachine({}, restoreMachine(chunks, lastApplied));
         for (const entry of log) replay(restarted, entry);
         assert.equal(restarted.machine.hash(), kv.machine.hash());
         assert.deepEqual([...restarted.machine.keysFrom('')], [...kv.machine.keysFrom('')]);

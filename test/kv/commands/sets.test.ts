@@ -103,11 +103,11 @@ describe('a set', () => {
   }, () => {
     const kv = newKv();
     kv.runWords(['SADD', 'large', ...many(20_000)]);
-    const pieces = takeAll(kv.machine.beginSnapshot());
+    const chunks = takeAll(kv.machine.beginSnapshot());
     const callsDuring = (line: string): number => {
       let calls = 0;
       kv.machine.whileBusy = () => calls++;
-      kv.machine.restore(restoreState(pieces), index(kv.machine.lastApplied + 1));
+      kv.machine.restore(restoreState(chunks), index(kv.machine.lastApplied + 1));
       kv.run(line);
       return calls;
     };

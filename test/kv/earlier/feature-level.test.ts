@@ -146,16 +146,16 @@ describe('a snapshot', () => {
     assert.equal(stream.length, 25 + 4);
   });
 
-  it('of level 2 keeps the level and the clock, for pieces of any size', () => {
+  it('of level 2 keeps the level and the clock, for chunks of any size', () => {
     const machine = new StateMachine();
     applyLevel(machine, 2);
     for (const key of ['a', 'b', 'c']) applyAt(machine, 1_700_000_000_000, setCommand(key, key));
     const stream = streamOf(takeAll(machine.beginSnapshot()));
     assert.equal(stream[0], 2);
     for (const size of [1, 7, 40, stream.length]) {
-      const pieces: Uint8Array[] = [];
-      for (let at = 0; at < stream.length; at += size) pieces.push(stream.slice(at, at + size));
-      const restored = restoreMachine(pieces);
+      const chunks: Uint8Array[] = [];
+      for (let at = 0; at < stream.length; at += size) chunks.push(stream.slice(at, at + size));
+      const restored = restoreMachine(chunks);
       assert.deepEqual(contentOf(restored), contentOf(machine));
       assert.equal(restored.featureLevel, 2);
       assert.equal(restored.clockMs, 1_700_000_000_000);

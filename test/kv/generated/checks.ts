@@ -212,7 +212,7 @@ function checkWhole(reply: Reply, { request }: Step): void {
 /** A snapshot that is being written. */
 class Snapshot {
   private readonly stream: StateSnapshot;
-  private readonly pieces: Uint8Array[] = [];
+  private readonly chunks: Uint8Array[] = [];
   private readonly hash: number;
   private readonly lastApplied: StateMachine['lastApplied'];
 
@@ -223,13 +223,13 @@ class Snapshot {
   }
 
   advance(): void {
-    const piece = this.stream.next(4096);
-    if (piece !== null) this.pieces.push(piece.slice());
+    const chunk = this.stream.next(4096);
+    if (chunk !== null) this.chunks.push(chunk.slice());
   }
 
   /** Writes the rest, and restores it. */
   load(machine = new StateMachine()): void {
-    machine.restore(restoreState([...this.pieces, ...takeAll(this.stream)]), this.lastApplied);
+    machine.restore(restoreState([...this.chunks, ...takeAll(this.stream)]), this.lastApplied);
     assert.equal(machine.hash(), this.hash, 'a snapshot has another state');
   }
 }

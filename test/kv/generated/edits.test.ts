@@ -50,8 +50,8 @@ function check(scenario: Scenario): void {
   for (const step of scenario.steps) {
     if (step.snapshot === 'begin' && running === null) {
       running = { snapshot: machine.beginSnapshot(), state: stateOf(eager.machine) };
-      const pieces = takeAll(eager.machine.beginSnapshot());
-      eager.machine = restoreMachine(pieces, machine.lastApplied, eager.limits);
+      const chunks = takeAll(eager.machine.beginSnapshot());
+      eager.machine = restoreMachine(chunks, machine.lastApplied, eager.limits);
     } else if (step.snapshot === 'continue' && running !== null) {
       if (machine.hasPendingHashes) seen.pendingSnapshots++;
       const restored = restoreMachine(takeAll(running.snapshot));

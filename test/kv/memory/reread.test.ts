@@ -166,7 +166,7 @@ test('a change of the history is found once it was read', () => {
   assert.equal(findings(), 0);
   for (let at = 100; at < 200; at++) append(at);
   assert.equal(findings(), 0);
-  // The pieces of a snapshot are the memory of the history.
+  // The chunks of a snapshot are the memory of the history.
   history.encode()[1]![200]! ^= 1;
   assert.equal(findings(), 1);
 });

@@ -241,15 +241,15 @@ describe('a script that fails', () => {
         for (const command of first) kv.runWords(command);
         const expected = contentOf(kv.machine);
         const snapshot = kv.machine.beginSnapshot();
-        const pieces: Uint8Array[] = [];
+        const chunks: Uint8Array[] = [];
         for (const [commands, fails, bytesMax] of list) {
           if (fails) fail(kv, commands);
           else for (const command of commands) kv.runWords(command);
-          const piece = bytesMax > 0 && !snapshot.ended ? snapshot.next(bytesMax) : null;
-          if (piece !== null) pieces.push(piece.slice());
+          const chunk = bytesMax > 0 && !snapshot.ended ? snapshot.next(bytesMax) : null;
+          if (chunk !== null) chunks.push(chunk.slice());
         }
-        if (!snapshot.ended) pieces.push(...takeAll(snapshot));
-        assert.deepEqual(contentOf(restoreMachine(pieces)), expected);
+        if (!snapshot.ended) chunks.push(...takeAll(snapshot));
+        assert.deepEqual(contentOf(restoreMachine(chunks)), expected);
       }),
       { numRuns: 500, seed: 4 },
     );

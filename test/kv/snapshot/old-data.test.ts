@@ -67,13 +67,13 @@ describe('the old data that a running snapshot holds', () => {
     const machine = filled();
     const hash = machine.hash();
     const snapshot = machine.beginSnapshot();
-    const pieces: Uint8Array[] = [];
+    const chunks: Uint8Array[] = [];
     for (let at = KEYS - 1; at >= 0; at--) {
       assert.equal(snapshot.limitCopies(ROOM_BYTES), true);
       applyLines(machine, `SET k${at} ${VALUE}`);
       while (snapshot.bufferedBytes > 0)
-        pieces.push(snapshot.next(Math.min(1000, snapshot.bufferedBytes))!.slice());
+        chunks.push(snapshot.next(Math.min(1000, snapshot.bufferedBytes))!.slice());
     }
-    assert.equal(restoreMachine([...pieces, ...takeAll(snapshot)]).hash(), hash);
+    assert.equal(restoreMachine([...chunks, ...takeAll(snapshot)]).hash(), hash);
   });
 });

@@ -10,24 +10,24 @@ import { TestMachine } from '../test-machine.ts';
 
 const RAISE = 2 ** 32;
 
-/** The stream of a machine's state with a higher revision. @param pieceBytes the length of the old
- *  pieces */
-function raisedStream(machine: StateMachine, pieceBytes = 64 * 1024): Uint8Array[] {
-  const pieces = takeAll(machine.beginSnapshot(), pieceBytes);
+/** The stream of a machine's state with a higher revision. @param chunkBytes the length of the old
+ *  chunks */
+function raisedStream(machine: StateMachine, chunkBytes = 64 * 1024): Uint8Array[] {
+  const chunks = takeAll(machine.beginSnapshot(), chunkBytes);
   const reader = new StateItemReader();
   let stateBytes = 0;
-  for (const piece of pieces) {
-    stateBytes += piece.length;
-    reader.push(piece);
+  for (const chunk of chunks) {
+    stateBytes += chunk.length;
+    reader.push(chunk);
     while (reader.next());
   }
   const read = { state: reader.header!, digest: reader.digest, stateBytes };
   const raised = new RaisedState(read, raisedRevision(machine.revision)!);
-  return [...raised.start, ...pieces.map((piece) => raised.items(piece).slice()), raised.end];
+  return [...raised.start, ...chunks.map((chunk) => raised.items(chunk).slice()), raised.end];
 }
 
-const raisedCopy = (kv: TestMachine, pieceBytes?: number): TestMachine =>
-  new TestMachine({}, restoreMachine(raisedStream(kv.machine, pieceBytes)));
+const raisedCopy = (kv: TestMachine, chunkBytes?: number): TestMachine =>
+  new TestMachine({}, restoreMachine(raisedStream(kv.machine, chunkBytes)));
 
 const revisionOf = (kv: TestMachine, key: string): unknown => {
   const reply = kv.run(`GETREV ${key}`);
@@ -41,8 +41,8 @@ describe('a state with a raised revision', () => {
     for (const level of [1, 2, 3]) {
       const kv = new TestMachine({}, machineOfLevel(level));
       for (const line of ['SET a 1', 'SET gone 1', 'SET b 2', 'DEL gone']) kv.run(line);
-      for (const pieceBytes of [1, 7, 30, 64 * 1024]) {
-        const copy = raisedCopy(kv, pieceBytes);
+      for (const chunkBytes of [1, 7, 30, 64 * 1024]) {
+        const copy = raisedCopy(kv, chunkBytes);
         assert.equal(copy.machine.featureLevel, level);
         assert.equal(copy.machine.revision, 4 + RAISE);
         for (const key of ['a', 'b', 'gone']) {

@@ -37,33 +37,33 @@ function sample(): { readonly stream: Uint8Array; readonly content: unknown } {
   applyTo(machine, setCommand('long', 'x'.repeat(150)));
   const content = contentOf(machine);
   const snapshot = machine.beginSnapshot();
-  const pieces: Uint8Array[] = [snapshot.next(40)!.slice()];
+  const chunks: Uint8Array[] = [snapshot.next(40)!.slice()];
   applyTo(machine, setCommand('a', 'changed'));
   applyTo(machine, setCommand('key:2', 'changed'));
-  return { stream: streamOf([...pieces, ...takeAll(snapshot, 100)]), content };
+  return { stream: streamOf([...chunks, ...takeAll(snapshot, 100)]), content };
 }
 
-test('pieces of any size restore the same state', { skip: slow }, () => {
+test('chunks of any size restore the same state', { skip: slow }, () => {
   const { stream, content } = sample();
   for (let at = 0; at <= stream.length; at++) {
     const restored = restoreMachine([stream.subarray(0, at), stream.subarray(at)]);
     assert.deepEqual(contentOf(restored), content, `cut at ${at}`);
   }
   for (const length of [1, 2, 7, 50]) {
-    const pieces: Uint8Array[] = [];
+    const chunks: Uint8Array[] = [];
     for (let at = 0; at < stream.length; at += length) {
-      // All pieces use the same buffer, as when a file is read.
-      pieces.push(stream.subarray(at, at + length));
+      // All chunks use the same buffer, as when a file is read.
+      chunks.push(stream.subarray(at, at + length));
     }
     const buffer = new Uint8Array(length);
     const restorer = new StateRestorer(OTHER_HASH_KEY);
-    for (const piece of pieces) {
-      buffer.set(piece);
-      restorer.add(buffer.subarray(0, piece.length));
+    for (const chunk of chunks) {
+      buffer.set(chunk);
+      restorer.add(buffer.subarray(0, chunk.length));
     }
     const machine = new StateMachine();
     machine.restore(restorer.finish(1e9)!, index(1));
-    assert.deepEqual(contentOf(machine), content, `pieces of ${length}`);
+    assert.deepEqual(contentOf(machine), content, `chunks of ${length}`);
   }
 });
 
@@ -184,7 +184,7 @@ test('a header that announces many items uses no memory for them', () => {
   assert.throws(() => restoreState(encodeStateHeader(header)), /it ends early/);
 });
 
-test('the work after the last piece is done in slices', { skip: slow }, () => {
+test('the work after the last chunk is done in slices', { skip: slow }, () => {
   const machine = new StateMachine();
   for (let i = 0; i < 20_000; i++) {
     applyTo(machine, setCommand(`key:${(i * 7919) % 20_000}`, 'v'));
@@ -192,7 +192,7 @@ test('the work after the last piece is done in slices', { skip: slow }, () => {
   const snapshot = machine.beginSnapshot();
   for (let i = 0; i < 20_000; i += 2) applyTo(machine, setCommand(`key:${i}`, 'w'));
   const restorer = new StateRestorer(OTHER_HASH_KEY);
-  for (const piece of takeAll(snapshot)) restorer.add(piece);
+  for (const chunk of takeAll(snapshot)) restorer.add(chunk);
   let calls = 1;
   while (restorer.finish(2000) === null) calls++;
   // Half of the items were written out of order.

@@ -51,13 +51,13 @@ test('a snapshot contains the state at its start, whatever commands run meanwhil
     }
     const content = contentOf(twin);
     const snapshot = machine.beginSnapshot();
-    const pieces: Uint8Array[] = [];
+    const chunks: Uint8Array[] = [];
     for (const step of meanwhile) {
       if (typeof step !== 'number') applyLater(machine, step);
-      else pieces.push(snapshot.next(step)?.slice() ?? new Uint8Array(0));
+      else chunks.push(snapshot.next(step)?.slice() ?? new Uint8Array(0));
     }
-    pieces.push(...takeAll(snapshot, 100));
-    const restored = restoreMachine(pieces, before.length + 2);
+    chunks.push(...takeAll(snapshot, 100));
+    const restored = restoreMachine(chunks, before.length + 2);
     assert.deepEqual(contentOf(restored), content);
     applyTo(twin, del('none')); // to be at the same index: RANDOMKEY is drawn by it
     for (const command of behind) {
@@ -116,16 +116,16 @@ test('a snapshot of a thousand keys is consistent at any rate of changes and rea
     const crowd = new Crowd(seed, 1000);
     const content = contentOf(crowd.machine);
     const snapshot = crowd.machine.beginSnapshot();
-    const pieces: Uint8Array[] = [];
+    const chunks: Uint8Array[] = [];
     for (;;) {
       const bytesMax = 1 + crowd.random.below(20_000);
-      const piece = snapshot.next(bytesMax);
-      if (piece === null) break;
-      assert.ok(piece.length <= bytesMax);
-      pieces.push(piece.slice());
+      const chunk = snapshot.next(bytesMax);
+      if (chunk === null) break;
+      assert.ok(chunk.length <= bytesMax);
+      chunks.push(chunk.slice());
       for (let i = crowd.random.below(2 * changes + 1); i > 0; i--) crowd.change();
     }
-    assert.deepEqual(contentOf(restoreMachine(pieces)), content, `seed ${seed}`);
+    assert.deepEqual(contentOf(restoreMachine(chunks)), content, `seed ${seed}`);
   }
 });
 
@@ -133,7 +133,7 @@ test("FLUSHALL during a snapshot removes nothing from it, and later keys aren't 
   const { machine } = new Crowd(6, 500);
   const content = contentOf(machine);
   const snapshot = machine.beginSnapshot();
-  const pieces: Uint8Array[] = [snapshot.next(1000)!.slice()];
+  const chunks: Uint8Array[] = [snapshot.next(1000)!.slice()];
   applyTo(machine, setCommand('user:1', 'changed before'));
   applyTo(machine, flushall);
   // The new cells reuse addresses, but not the memory of the old ones.
@@ -141,8 +141,8 @@ test("FLUSHALL during a snapshot removes nothing from it, and later keys aren't 
   for (let i = 0; i < 100; i++) applyTo(machine, del(`user:${i}`));
   applyTo(machine, flushall);
   applyTo(machine, setCommand('user:1', 'newer'));
-  pieces.push(...takeAll(snapshot, 500));
-  assert.deepEqual(contentOf(restoreMachine(pieces)), content);
+  chunks.push(...takeAll(snapshot, 500));
+  assert.deepEqual(contentOf(restoreMachine(chunks)), content);
   const after = contentOf(machine);
   assert.deepEqual(contentOf(restoreMachine(takeAll(machine.beginSnapshot()))), after);
 });
@@ -163,10 +163,10 @@ test("snapshots can't overlap, and an aborted one frees its memory", { skip: slo
     const content = contentOf(machine);
     const snapshot = machine.beginSnapshot();
     first.end(); // once more: it must not end the other
-    const pieces: Uint8Array[] = [snapshot.next(3000)!.slice()];
+    const chunks: Uint8Array[] = [snapshot.next(3000)!.slice()];
     for (let i = 0; i < 300; i++) crowd.change();
-    pieces.push(...takeAll(snapshot));
-    assert.deepEqual(contentOf(restoreMachine(pieces)), content);
+    chunks.push(...takeAll(snapshot));
+    assert.deepEqual(contentOf(restoreMachine(chunks)), content);
     assert.equal(snapshot.ended, true);
     for (let i = 0; i < 300; i++) crowd.change();
     assert.equal(snapshot.bufferedBytes, 0);
@@ -226,19 +226,19 @@ test('the work per call is limited, even if the walk skips many cells', { skip: 
   for (let i = 0; i < 8000; i++) applyTo(machine, setCommand(`key:${i}`, 'v'));
   const content = contentOf(machine);
   const snapshot = machine.beginSnapshot();
-  const pieces: Uint8Array[] = [snapshot.next(100)!.slice()];
+  const chunks: Uint8Array[] = [snapshot.next(100)!.slice()];
   for (let i = 100; i < 7900; i++) applyTo(machine, setCommand(`key:${i}`, 'w'));
   const takeVisits = countVisits(snapshot);
-  for (let piece = snapshot.next(4096); piece !== null; piece = snapshot.next(4096)) {
+  for (let chunk = snapshot.next(4096); chunk !== null; chunk = snapshot.next(4096)) {
     // At most 4096 / 16 skipped cells, and each written cell is visited twice.
     assert.ok(takeVisits() <= 512);
-    pieces.push(piece.slice());
+    chunks.push(chunk.slice());
   }
   assert.ok(
-    pieces.some(({ length }) => length === 0),
+    chunks.some(({ length }) => length === 0),
     'it has passed over many',
   );
-  assert.deepEqual(contentOf(restoreMachine(pieces)), content);
+  assert.deepEqual(contentOf(restoreMachine(chunks)), content);
 });
 
 test('the items of a snapshot can be read one by one', () => {

@@ -22,10 +22,10 @@ import { machineOfLevel, restoreState, streamOf, takeAll } from '../snapshots.ts
 
 installNodeNative();
 
-function defectOf(stream: Uint8Array, pieceBytes = 700): string | null {
+function defectOf(stream: Uint8Array, chunkBytes = 700): string | null {
   const verifier = new StateVerifier();
-  for (let at = 0; at < stream.length; at += pieceBytes) {
-    verifier.add(stream.subarray(at, at + pieceBytes));
+  for (let at = 0; at < stream.length; at += chunkBytes) {
+    verifier.add(stream.subarray(at, at + chunkBytes));
   }
   return verifier.defect;
 }

@@ -30,24 +30,24 @@ const value = (database: number, of: string) => line(database, `"value":"${of}"`
 
 it('export and import keep the databases of files apart', async () => {
   await withCopy(async (copy, connect) => {
-    const pieces = [
+    const chunks = [
       line(0, '"list":["a"],"more":true'),
       line(15, '"list":["x"],"more":true'),
       line(0, '"list":["b"],"offset":1'),
       line(15, '"list":["y"],"offset":1'),
     ].join('\n');
     const [ab, xy] = ['"list":["a","b"]', '"list":["x","y"]'];
-    assert.deepEqual(await copy(pieces), [0, [line(15, xy), line(0, ab)], '2 keys set\n']);
+    assert.deepEqual(await copy(chunks), [0, [line(15, xy), line(0, ab)], '2 keys set\n']);
     assert.equal((await dkvs('export', ...connect, '--database=15')).out, `${line(15, xy)}\n`);
     const byUrl = await dkvs('export', `${connect[0]!.replace('=', '=redis://')}/15`, connect[1]!);
     assert.equal(byUrl.out, `${line(15, xy)}\n`);
     assert.match(byUrl.err, /only database 15/);
-    assert.deepEqual((await copy(pieces, '--db=15', '--database=2'))[1], [line(2, xy)]);
+    assert.deepEqual((await copy(chunks, '--db=15', '--database=2'))[1], [line(2, xy)]);
     const both = `${value(0, 'zero')}\n${value(1, 'one')}`;
     assert.deepEqual((await copy(both, '--database=1')).slice(0, 2), [0, [value(1, 'one')]]);
     assert.deepEqual((await copy(both, '--db=1')).slice(0, 2), [0, [value(1, 'one')]]);
     assert.deepEqual((await copy(both, '--database=2')).slice(0, 2), [1, []]);
-    assert.deepEqual((await copy(pieces.replace('"x"', '1'), '--skip'))[1], [line(0, ab)]);
+    assert.deepEqual((await copy(chunks.replace('"x"', '1'), '--skip'))[1], [line(0, ab)]);
     assert.match((await copy(value(16, 'v')))[2], /database must be a number from 0 to 15/);
 
     const rdb = fileOf(...[0, 3, 20].flatMap((n) => [0xfe, n, 0, text('k'), text(`${n}`)]));

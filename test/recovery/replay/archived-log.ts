@@ -70,7 +70,7 @@ export class ArchivedLog {
       after: number,
       last: number,
       timeMs: number,
-      pieces: Uint8Array[],
+      chunks: Uint8Array[],
     ) => {
       const { name } = archiveFile({
         kind,
@@ -79,7 +79,7 @@ export class ArchivedLog {
         last: index(last),
         timeMs,
       });
-      writeFileSync(join(folder, name), concatBytes(pieces));
+      writeFileSync(join(folder, name), concatBytes(chunks));
     };
     for (const [after, last] of ranges.length > 0 ? ranges : [[0, this.entries.length] as const]) {
       if (after > 0) write('snapshot', after, after, msAt(after), this.snapshotAt(after));
@@ -99,14 +99,14 @@ export class ArchivedLog {
   private snapshotAt(last: number): Uint8Array[] {
     const machine = new StateMachine();
     for (const entry of this.entries.slice(0, last)) machine.apply(entry);
-    const pieces: Uint8Array[] = [];
+    const chunks: Uint8Array[] = [];
     const meta = { index: index(last), term: term(1), id: last, configuration };
-    const encoder = new SnapshotEncoder(meta, SNAPSHOT_BLOCK_BYTES_MAX, (piece) =>
-      pieces.push(piece.slice()),
+    const encoder = new SnapshotEncoder(meta, SNAPSHOT_BLOCK_BYTES_MAX, (chunk) =>
+      chunks.push(chunk.slice()),
     );
     for (const part of takeAll(machine.beginSnapshot())) encoder.write(part);
     encoder.end();
-    return pieces;
+    return chunks;
   }
 
   private append(entry: Entry): void {

@@ -331,7 +331,8 @@ describe('a follower that receives a snapshot', () => {
     assert.equal(reader.ask('GET', 'k1'), `$${'r1'.padEnd(200, '.')}`);
   });
 
-  /** The follower has acknowledged a write, and loads until `t.mock.restoreAll`. The other one is down. */
+  /** The follower has acknowledged a write, and loads until `t.mock.restoreAll`. The other one is
+   *  down. */
   function loading(t: TestContext): ReturnType<typeof farBehind> & { leader: Node } {
     const { world, follower, other } = farBehind();
     world.kill(other);
@@ -528,8 +529,8 @@ describe('a follower that receives a snapshot', () => {
       function (this: Raft, ...args: Parameters<Raft['snapshotReceived']>) {
         const [nowMs, snapshot] = args;
         const { currentTerm: term, id: to, leaderId: from } = this.status;
-        const piece = { snapshot, offset: snapshot.bytes, isAwaited: false, bytes: EMPTY_BYTES };
-        this.step(nowMs, { kind: 'InstallSnapshot', from, to, term, ...piece });
+        const chunk = { snapshot, offset: snapshot.bytes, isAwaited: false, bytes: EMPTY_BYTES };
+        this.step(nowMs, { kind: 'InstallSnapshot', from, to, term, ...chunk });
         return snapshotReceived.apply(this, args);
       },
     );

@@ -37,7 +37,7 @@ function begunIn(reply: string): Begun {
 const begin = (client: SimClient, ...args: string[]): Begun =>
   begunIn(client.ask('BACKUP', 'BEGIN', ...args));
 
-function readPiece(client: SimClient, id: number, offset: number): Uint8Array {
+function readChunk(client: SimClient, id: number, offset: number): Uint8Array {
   client.ask('BACKUP', 'READ', `${id}`, `${offset}`);
   const reply: RespValue = client.replies.at(-1)!;
   assert.equal(reply.kind, 'bulk', show(reply));
@@ -49,10 +49,10 @@ function readAll(client: SimClient, { id, bytes, index }: Begun): ReadonlyMap<st
   const verifier = new SnapshotVerifier();
   const payloads: Uint8Array[] = [];
   while (!verifier.isWhole) {
-    const piece = readPiece(client, id, verifier.offset);
-    assert.ok(piece.length <= limits.snapshotChunkBytesMax);
-    const taken = verifier.take(piece, 0, piece.length, (part) => payloads.push(part.slice()));
-    assert.equal(taken, piece.length, 'whole pieces, all of them sound');
+    const chunk = readChunk(client, id, verifier.offset);
+    assert.ok(chunk.length <= limits.snapshotChunkBytesMax);
+    const taken = verifier.take(chunk, 0, chunk.length, (part) => payloads.push(part.slice()));
+    assert.equal(taken, chunk.length, 'whole chunks, all of them sound');
   }
   assert.equal(verifier.offset, bytes);
   assert.equal(verifier.snapshot.index, index);
@@ -140,9 +140,9 @@ describe('BACKUP', () => {
     client.ask('SET', 'a', '1');
     const { id } = begin(client);
     world.run(BACKUP_IDLE_MS - 1000);
-    readPiece(client, id, 0);
+    readChunk(client, id, 0);
     world.run(BACKUP_IDLE_MS - 1000);
-    readPiece(client, id, 0);
+    readChunk(client, id, 0);
     world.run(BACKUP_IDLE_MS + 1000);
     const late = client.ask('BACKUP', 'READ', `${id}`, '0');
     assert.match(late, /^-NOBACKUP .* is not kept for this connection \(any more\): BACKUP BEGIN/);
@@ -239,10 +239,10 @@ describe('BACKUP', () => {
     world.run(50);
     const reader = world.client(follower);
     const { id } = begin(reader);
-    const header = readPiece(reader, id, 0);
+    const header = readChunk(reader, id, 0);
     const name = follower.disk.list().find((file) => file.startsWith('snapshot-'))!;
     follower.disk.damage(name, header.length + 50, Uint8Array.of(0));
-    assert.match(reader.ask('BACKUP', 'READ', `${id}`, `${header.length}`), /^-NOBACKUP no piece /);
+    assert.match(reader.ask('BACKUP', 'READ', `${id}`, `${header.length}`), /^-NOBACKUP no chunk /);
     const sound = begin(reader, 'AFTER', '1');
     assert.notEqual(sound.id, id, 'the bad one is not offered again');
     assert.equal(readAll(reader, sound).get('a')!.length, 9000);

@@ -107,13 +107,13 @@ describe('L7: snapshot transfers make progress', () => {
     sending.hear();
   });
 
-  test('counts again from the first piece after the silence', () => {
+  test('counts again from the first chunk after the silence', () => {
     const sending = new Sending();
     sending.hear(SILENCE_MS);
     sending.send(10, new Uint8Array(1));
     sending.take(20, 30);
     catches('L7', () => sending.beginAnew(30), again);
-    // Without such a piece, the file may have been removed in the silence.
+    // Without such a chunk, the file may have been removed in the silence.
     const doubtful = new Sending();
     doubtful.hear(SILENCE_MS);
     doubtful.take(20, 30);
@@ -165,18 +165,18 @@ describe('L7: snapshot transfers make progress', () => {
     later.beginAnew(30);
   });
 
-  test('reports a piece that is sent over and over after the faults have stopped', () => {
+  test('reports a chunk that is sent over and over after the faults have stopped', () => {
     const harness = new CheckerHarness(3, (chronicle) => new SnapshotTransferChecker(chronicle));
     harness.beginTerm([entryOf(1, 1)]);
-    const piece: Partial<InstallSnapshot> & { kind: 'InstallSnapshot' } = {
+    const chunk: Partial<InstallSnapshot> & { kind: 'InstallSnapshot' } = {
       kind: 'InstallSnapshot',
       snapshot: infoOf(3, 1),
       offset: 0,
       bytes: new Uint8Array(1),
     };
-    for (let times = 0; times < 1000; times++) harness.send(1, piece);
+    for (let times = 0; times < 1000; times++) harness.send(1, chunk);
     harness.heal();
-    for (let times = 0; times < 100; times++) harness.send(1, piece);
-    catches('L7', () => harness.send(1, piece), /byte 0 of its snapshot at entry 3 to node 2/);
+    for (let times = 0; times < 100; times++) harness.send(1, chunk);
+    catches('L7', () => harness.send(1, chunk), /byte 0 of its snapshot at entry 3 to node 2/);
   });
 });

@@ -266,19 +266,19 @@ describe('core checker: snapshots', () => {
     catches('S13', () => checker.durable(), /2 is left on 1 disks/);
   });
 
-  test('D4: reports a piece that is not from the snapshot that it names', () => {
+  test('D4: reports a chunk that is not from the snapshot that it names', () => {
     const { harness, checker, snapshot } = compacted();
     const { bytes } = harness.snapshots.fileOf(snapshot);
     const head = { from: nodeId(1), to: nodeId(3), term: term(1) } as const;
-    const piece = {
+    const chunk = {
       kind: 'InstallSnapshot',
       ...head,
       snapshot,
       offset: 10,
       isAwaited: false,
     } as const;
-    checker.sent(harness.node(1), { ...piece, bytes: bytes.slice(10, 20) });
-    const wrong = { ...piece, bytes: bytes.slice(11, 21) };
+    checker.sent(harness.node(1), { ...chunk, bytes: bytes.slice(10, 20) });
+    const wrong = { ...chunk, bytes: bytes.slice(11, 21) };
     catches('D4', () => checker.sent(harness.node(1), wrong), /bytes that are not in snapshot 1/);
   });
 });

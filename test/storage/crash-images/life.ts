@@ -97,14 +97,14 @@ export class Life {
     writer.finish(({ index }) => ledger.promiseSnapshot(disk.operations.length, index));
   }
 
-  /** Receives a snapshot piece by piece, and calls `done` when it is durable. */
+  /** Receives a snapshot chunk by chunk, and calls `done` when it is durable. */
   receive(sent: SnapshotBytes, done: () => void): void {
     const { disk, ledger, storage, setting } = this;
     ledger.askSnapshot(disk.operations.length, sent.snapshot);
     const receiver = storage.snapshots.receive(sent.snapshot);
     for (const chunk of chunksOf(sent, setting.limits.snapshotChunkBytesMax)) {
       receiver.add(receiver.offset, chunk, (result) => {
-        assert(result === true, () => `a piece was rejected: ${result}`);
+        assert(result === true, () => `a chunk was rejected: ${result}`);
         if (receiver.complete !== null) done();
       });
     }

@@ -40,7 +40,7 @@ export function snapshotBytes(meta: SnapshotMeta, blockBytes: number): SnapshotB
   return { ...made!, bytes: disk.image().get(snapshotName(meta.index))! };
 }
 
-/** The file in pieces, as a leader sends it. */
+/** The file in chunks, as a leader sends it. */
 export function* chunksOf(
   { shape, bytes }: SnapshotBytes,
   bytesMax: number,

@@ -167,7 +167,7 @@ export class Records extends Elements {
     return { from, to: tree.findKeyOf(keys.entry) ? tree.rank + 1 : tree.rank };
   }
 
-  /** Adds the next piece from a snapshot. @returns false if it is malformed */
+  /** Adds the next chunk from a snapshot. @returns false if it is malformed */
   append(packed: Uint8Array): boolean {
     const { tree } = this;
     const from = tree.count;

@@ -11,7 +11,7 @@ import { Checker } from '../checker.ts';
 const TAKEN_MIN = 2;
 /** Fewer snapshots excuse a start-over, but not this many in a row. */
 const START_OVERS_MAX = 2;
-/** How often a leader may send the same piece to one follower after the faults have stopped. */
+/** How often a leader may send the same chunk to one follower after the faults have stopped. */
 const ATTEMPTS_MAX = 100;
 /** Within this time a node notices that its disk has space again, even by a slow clock. */
 const NOTICE_MS = 1500;
@@ -28,11 +28,11 @@ interface Transfer {
   heardMs: number;
   /**
    * How many snapshots the leader has taken since the transfer began, or resumed after a long silence. If
-   * it takes several between two pieces, only the first counts, because that one may have removed the
+   * it takes several between two chunks, only the first counts, because that one may have removed the
    * file.
    */
   taken: number;
-  /** Whether a piece was sent after the leader's latest snapshot, which shows that the file was still
+  /** Whether a chunk was sent after the leader's latest snapshot, which shows that the file was still
    *  there. */
   hasSent: boolean;
   /** Whether the file may have become corrupt or unreadable, or the leader may have needed its space. */
@@ -51,14 +51,14 @@ interface Transfer {
  * L7: a snapshot transfer makes progress. Once a leader has started to send a snapshot, it completes
  * that one, whatever newer snapshots it takes. Otherwise a follower that needs longer for one transfer
  * than the leader for the next snapshot would never catch up. And after the faults have stopped, the
- * leader doesn't send the same piece over and over.
+ * leader doesn't send the same chunk over and over.
  *
  * Evidence: InstallSnapshot messages, and the leader's progress records. The leader may start over if
  * it hasn't heard from the follower for an election timeout (docs/internals/snapshots.md, "A follower
  * that is far behind"), if the file is corrupt or unreadable, or if its own disk is short of space.
  * Which snapshots to keep is decided shortly before a new one is published, so the first snapshot after
  * the start of the transfer proves nothing. After a silence, the file may be gone until the leader has
- * sent a piece of it. A new term or a restart of either process starts another transfer.
+ * sent a chunk of it. A new term or a restart of either process starts another transfer.
  *
  * Nor does one snapshot start over, for example after a reset: the follower keeps what it has unless its
  * disk fails, and the leader continues from there.
@@ -73,7 +73,7 @@ export class SnapshotTransferChecker extends Checker {
   /** By node id: the snapshot that it has last reported to have a part of. */
   private readonly parts: ({ run: number; id: number; bytes: number } | undefined)[] = [];
   private isHealed = false;
-  /** How often each piece was sent after the faults stopped, by leader, follower, snapshot and offset. */
+  /** How often each chunk was sent after the faults stopped, by leader, follower, snapshot and offset. */
   private readonly attempts = new Map<string, number>();
 
   override healed(): void {
@@ -169,7 +169,7 @@ export class SnapshotTransferChecker extends Checker {
   }
 
   private countAttempt(node: SimNode, { to, snapshot, offset, bytes }: InstallSnapshot): void {
-    // An empty piece only asks how much the follower has. That may repeat while a disk hangs.
+    // An empty chunk only asks how much the follower has. That may repeat while a disk hangs.
     if (bytes.length === 0) return;
     const key = `${node.id} ${to} ${snapshot.index} ${snapshot.id} ${offset}`;
     const attempts = (this.attempts.get(key) ?? 0) + 1;

@@ -60,7 +60,7 @@ class DirectoryRecord {
   /** The snapshots that were being sent when the newest one was taken. The node keeps them, and the log
    *  after them. */
   pins: readonly number[] = [];
-  /** By a snapshot's last entry: when a piece of it was last sent. */
+  /** By a snapshot's last entry: when a chunk of it was last sent. */
   readonly sentMs = new Map<number, number>();
   /** The number of backups that have begun and may not have ended. Each may keep one snapshot, but no
    *  log. */

@@ -5,7 +5,7 @@ import { entryOf } from './harness.ts';
 import { appendEntries, refusal } from './say.ts';
 import { Solo, snapshotOf } from './solo.ts';
 
-/** A leader that has asked node 3 how much it has of a snapshot of ten pieces. */
+/** A leader that has asked node 3 how much it has of a snapshot of ten chunks. */
 function asking(): Solo {
   const node = new Solo({ limits: { snapshotChunkBytesMax: 10 } }).elect();
   node.connected(3);
@@ -22,8 +22,8 @@ function has(node: Solo, offset: number, sentOffset = offset, fields: object = {
   return node;
 }
 
-/** Serves the leader's reads until it asks for no more. @returns the offsets of the pieces */
-function pieces(node: Solo): number[] {
+/** Serves the leader's reads until it asks for no more. @returns the offsets of the chunks */
+function chunks(node: Solo): number[] {
   const offsets: number[] = [];
   for (
     let read = node.effects?.snapshotReads[0];
@@ -40,16 +40,16 @@ function pieces(node: Solo): number[] {
 const asksAgain = (node: Solo) => node.timeout().some((line) => line.includes('asks'));
 
 describe('a leader that sends a snapshot', () => {
-  test('begins with three pieces where the follower has stopped, and then widens its window', () => {
+  test('begins with three chunks where the follower has stopped, and then widens its window', () => {
     const node = asking();
-    assert.deepEqual(pieces(has(node, 20, 0)), [20, 30, 40]);
-    assert.deepEqual(pieces(has(node, 30)), [50, 60, 70, 80, 90]);
+    assert.deepEqual(chunks(has(node, 20, 0)), [20, 30, 40]);
+    assert.deepEqual(chunks(has(node, 30)), [50, 60, 70, 80, 90]);
   });
 
   const strays = {
     'about another index': { snapshotIndex: 2 },
     'about another file': { snapshotId: 8 },
-    'to a piece that it has not sent': { sentOffset: 10 },
+    'to a chunk that it has not sent': { sentOffset: 10 },
     'that exceeds the file': { offset: 101 },
     'of an earlier process': { incarnation: 0 },
     'of a follower that needs no snapshot': { from: 2 },
@@ -57,33 +57,33 @@ describe('a leader that sends a snapshot', () => {
   for (const [what, fields] of Object.entries(strays)) {
     test(`ignores an answer ${what}`, () => {
       const node = asking();
-      assert.deepEqual(pieces(has(node, 0, 0, fields)), []);
-      assert.deepEqual(pieces(has(node, 0)), [0, 10, 20]);
+      assert.deepEqual(chunks(has(node, 0, 0, fields)), []);
+      assert.deepEqual(chunks(has(node, 0)), [0, 10, 20]);
     });
   }
 
-  test('resends one piece after a loss, once the last is answered and a heartbeat has passed', () => {
+  test('resends one chunk after a loss, once the last is answered and a heartbeat has passed', () => {
     const node = asking();
-    pieces(has(node, 0));
+    chunks(has(node, 0));
     has(node, 0, 20).timeout();
-    assert.deepEqual(pieces(node), []);
-    assert.deepEqual(pieces(has(node, 0, 30)), [0]);
-    assert.deepEqual(pieces(has(node, 0, 10)), []);
+    assert.deepEqual(chunks(node), []);
+    assert.deepEqual(chunks(has(node, 0, 30)), [0]);
+    assert.deepEqual(chunks(has(node, 0, 10)), []);
     node.timeout();
-    assert.deepEqual(pieces(node), [0]);
+    assert.deepEqual(chunks(node), [0]);
   });
 
   test('does not take a late answer for a loss', () => {
     const node = asking();
-    pieces(has(node, 0));
+    chunks(has(node, 0));
     has(has(node, 20), 0, 10);
     assert.equal(node.progress(3).sending!.hasLost, false);
   });
 
   test('skips what the follower already has', () => {
     const node = asking();
-    pieces(has(node, 0));
-    assert.deepEqual(pieces(has(node, 80, 10)), [80, 90]);
+    chunks(has(node, 0));
+    assert.deepEqual(chunks(has(node, 80, 10)), [80, 90]);
   });
 
   test('repeats its question only while the follower owes an answer', () => {
@@ -103,7 +103,7 @@ describe('a leader that sends a snapshot', () => {
     'the follower has got further': (node) => has(node, 50, 0),
   };
   for (const [what, event] of Object.entries(events)) {
-    test(`drops a piece if ${what} during the read`, () => {
+    test(`drops a chunk if ${what} during the read`, () => {
       const node = asking();
       const read = has(node, 0).effects!.snapshotReads[0]!;
       event(node);
@@ -118,9 +118,9 @@ describe('a leader that sends a snapshot', () => {
     for (const bytes of [null, new Uint8Array(0)]) {
       const node = asking();
       node.raft.snapshotRead(has(node, 0).effects!.snapshotReads[0]!, bytes);
-      assert.deepEqual(pieces(has(has(node, 0), 0)), []);
+      assert.deepEqual(chunks(has(has(node, 0), 0)), []);
       node.timeout();
-      assert.deepEqual(pieces(node), [0, 10, 20]);
+      assert.deepEqual(chunks(node), [0, 10, 20]);
     }
   });
 
@@ -142,7 +142,7 @@ describe('a leader that sends a snapshot', () => {
   });
 });
 
-describe('a node that has stored a piece', () => {
+describe('a node that has stored a chunk', () => {
   function answerAfter(...messages: Message[]): string[] {
     const node = Solo.follower();
     node.hearFrom(2, 'InstallSnapshot', {

@@ -15,7 +15,7 @@ export const plainElement = (...texts: readonly Uint8Array[]): Element => ({
 });
 
 /** Collects the elements of a collection for the next line of an export. */
-export class Pieces {
+export class CollectionChunks {
   private readonly type: CollectionType;
   private elements: (readonly Uint8Array[])[] = [];
   private expiries: FieldExpiry[] = [];

@@ -11,22 +11,22 @@ import {
 import { type Announced, bytesIn, NodeFailed } from './node-replies.ts';
 import type { SnapshotStream } from './snapshot-stream.ts';
 
-/** How long a node may be silent while it owes a piece of its snapshot. */
+/** How long a node may be silent while it owes a chunk of its snapshot. */
 export const READ_MS = 10_000;
 const FIRST_WINDOW_BYTES = 1024 * 1024;
 const WINDOW_BYTES_MAX = 16 * 1024 * 1024;
 
 /** Yields the file of a snapshot that the node keeps for this session, as `stream` verifies it. */
-export async function* snapshotPieces(
+export async function* snapshotChunks(
   session: Line,
   { id, bytes }: Announced,
   stream: SnapshotStream,
 ): AsyncGenerator<Uint8Array> {
-  const requests = new PieceRequests(session, id, bytes);
+  const requests = new ChunkRequests(session, id, bytes);
   while (!stream.isWhole) {
-    const piece = bytesIn(await requests.next(stream.offset));
-    if (stream.take(piece) !== piece.length) throw new NodeFailed('it sent half a piece');
-    yield piece;
+    const chunk = bytesIn(await requests.next(stream.offset));
+    if (stream.take(chunk) !== chunk.length) throw new NodeFailed('it sent half a chunk');
+    yield chunk;
   }
 }
 
@@ -34,7 +34,7 @@ export async function* snapshotPieces(
  * Pipelines the BACKUP READ commands for one snapshot. A node answers each with one block, so the offsets
  * of all follow from the header. Only `next` sends commands, so a slow consumer slows the transfer down.
  */
-class PieceRequests {
+class ChunkRequests {
   private readonly session: Line;
   private readonly id: number;
   private readonly bytes: number;
@@ -53,7 +53,7 @@ class PieceRequests {
   async next(offset: number): Promise<RespValue> {
     const { pending, shape } = this;
     if (shape !== null) this.fillWindow(shape, offset);
-    // A node may send several pieces in one reply, which makes the requests for the others needless.
+    // A node may send several chunks in one reply, which makes the requests for the others needless.
     while (pending.length > 0 && pending.peek()!.offset < offset) pending.shift();
     const reply = await (pending.peek()?.offset === offset
       ? pending.shift()!.reply
