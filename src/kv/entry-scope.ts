@@ -56,7 +56,7 @@ export type CommandEntry = Pick<
   | 'writeLease'
   | 'takings'
   // For commands with long replies:
-  | 'replyRoom'
+  | 'replyBudget'
   | 'mayFail'
   | 'isTooLong'
   | 'isPageFull'
@@ -262,21 +262,21 @@ export class EntryScope {
    * Every command runs within this method, also in a script or transaction. If the command replies with
    * an error or exceeds a limit, its changes to collections are rolled back, so it has changed nothing.
    * It can't fail after it has written a key, because limits don't apply from then on.
-   * @param replyRoom the longest reply that the command may have
+   * @param replyBudget the longest reply that the command may have
    */
-  allOrNothing(command: () => Reply, replyRoom: number = this.state.limits.replyBytesMax): Reply {
+  allOrNothing(command: () => Reply, replyBudget: number = this.state.limits.replyBytesMax): Reply {
     const { work } = this.state;
-    const outerRoom = this.room;
+    const outerBudget = this.room;
     work.settle();
     if (work.isExhausted) return tooMuchWork;
     const { count } = this.observers.publications;
     this.stage = 'preparing';
     work.mayStop();
-    this.room = replyRoom;
+    this.room = replyBudget;
     let reply = catchLimitErrors(command);
     if (this.mayFail && this.isTooLong(reply))
       reply = replyTooLong(this.state.limits.replyBytesMax);
-    this.room = outerRoom;
+    this.room = outerBudget;
     work.mustFinish();
     work.settle();
     this.currentKeyspace.treeContext.rollBack();
@@ -301,11 +301,12 @@ export class EntryScope {
   }
 
   /** The longest reply of the current command. In a transaction, it is the rest of the limit. */
-  get replyRoom(): number {
+  get replyBudget(): number {
     return this.room;
   }
 
-  /** Whether a reply exceeds `replyRoom`. Older builds limit only the elements of lists (`ReplyList`). */
+  /** Whether a reply exceeds `replyBudget`. Older builds limit only the elements of lists
+   *  (`ReplyList`). */
   isTooLong(reply: Reply): boolean {
     if (!this.state.rules.limitOnAllReplies) return false;
     return isLongerThan(reply, this.room, this.state.work);

@@ -9,7 +9,8 @@ import { byteString } from '../base/bytes.ts';
  * when it takes or finishes a job, and only for a few bytes at a time.
  *
  * Two other kinds of entries get the first part of the margin, so that they can't lock the workers out:
- * leases, and the scripts that `maxmemory` doesn't stop (ceiling.ts). Beyond the margin, see overdrafts.ts.
+ * leases, and the scripts that `maxmemory` doesn't stop (ceiling.ts). Beyond the margin, see
+ * overdrafts.ts.
  *
  * These numbers decide the results of commands, so other values need a new feature level.
  */
@@ -17,7 +18,7 @@ import { byteString } from '../base/bytes.ts';
 /** How much a command, script or transaction may add within the margin. */
 export const MARGIN_STEP_BYTES = 4 * 1024;
 /** The smallest margin above `maxmemory`. The last write that is accepted may end far above the limit, so
- *  the margin has room for two writes of the maximum size. */
+ *  the margin has space for two writes of the maximum size. */
 export const MARGIN_BYTES_MIN = 32 * 2 ** 20;
 const MARGIN_SHARE = 1 / 8;
 

@@ -73,7 +73,7 @@ export class DiskError extends Error {
     this.file = file;
   }
 
-  /** Whether the disk, or a quota, has no room. */
+  /** Whether the disk, or a quota, has no space. */
   get isFull(): boolean {
     return this.code === 'ENOSPC' || this.code === 'EDQUOT';
   }

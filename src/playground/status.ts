@@ -62,7 +62,7 @@ function obstacleOf(world: World, leader: SimServer): string | null {
   return isOvertaken ? 'A later term has begun.' : 'Disks are full or damaged, so writes may fail.';
 }
 
-/** Why this leader may refuse writes although the logs still have room; null if it won't. */
+/** Why this leader may refuse writes although the logs still have space; null if it won't. */
 function spaceObstacleOf(world: World, leader: SimServer, recording: Recording): string | null {
   if (!hasMajorityWithSpace(world)) {
     return 'Disks are full: writes fit into reserved space for a while, or are refused.';

@@ -50,7 +50,7 @@ export interface NodeView {
   readonly leader: string | null;
   readonly isVoter: boolean;
   readonly isSuspect: boolean;
-  /** Whether the node's disk is full. Its log may still have room. */
+  /** Whether the node's disk is full. Its log may still have space. */
   readonly isDiskFull: boolean;
   /** Whether the visitor has filled the node's disk. */
   readonly isFilled: boolean;

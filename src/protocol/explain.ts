@@ -60,7 +60,7 @@ export interface ExplainedStep {
 
 /** The description of each kind of step in an explanation. */
 export const stepTexts = {
-  /** On the leader, the wait for room in the log. On a disk, the wait for the previous write. */
+  /** On the leader, the wait for space in the log. On a disk, the wait for the previous write. */
   queued: 'waited for its turn',
   appended: 'added it to the log',
   disk: 'wrote and synced it to disk',

@@ -102,7 +102,7 @@ export interface ProblemFacts extends SetupFacts {
   readonly differing: readonly string[];
   /** The node's log was corrupt. It has no vote until the leader has repaired it. */
   readonly suspect: boolean;
-  /** `full` if the disk has no room for the next file of the log. */
+  /** `full` if the disk has no space for the next file of the log. */
   readonly storage: 'ok' | 'full';
   /** By how much the data may grow before the node's disk is too small; null if that is unknown. */
   readonly growthBytes: number | null;

@@ -120,13 +120,13 @@ export class Applier {
       this.log.applied(entry, reply);
       commandBytes += entry.record.length;
       repliedBytes += roughReplyBytes(reply);
-      const hasRoom =
+      const hasSpace =
         commandBytes < this.bytesPerTurnMax &&
         repliedBytes < REPLY_BYTES_PER_TURN &&
         this.machine.work <= workMax &&
         !this.log.mustWait &&
         this.hasTime();
-      if (hasRoom) continue;
+      if (hasSpace) continue;
       if (i + 1 < entries.length) this.ready = entries.slice(i + 1);
       break;
     }

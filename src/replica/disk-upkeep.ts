@@ -2,7 +2,7 @@ import type { Index } from '../base/ids.ts';
 import type { RaftStatus } from '../raft/status.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { OperatorLog } from './reports/operator-log.ts';
-import type { DiskRoom } from './space/disk-room.ts';
+import type { DiskHeadroom } from './space/disk-headroom.ts';
 
 /** After this time without a write, the log gets a mark: an empty batch that proves that the last batch
  *  was synced. */
@@ -13,7 +13,7 @@ export const SAVE_END_AFTER_MS = 2000;
 /** How often a node with a full disk tries again to allocate the next log segment. */
 const RETRY_ALLOCATION_MS = 500;
 
-/** How much disk space is left. `low`: the data can't grow much more. `full`: the log has no room at
+/** How much disk space is left. `low`: the data can't grow much more. `full`: the log has no space at
  *  all. */
 export type DiskSpace = 'ok' | 'low' | 'full';
 
@@ -21,21 +21,21 @@ export type DiskSpace = 'ok' | 'low' | 'full';
 export class DiskUpkeep {
   private readonly storage: Storage;
   private readonly operatorLog: OperatorLog;
-  private readonly room: DiskRoom;
+  private readonly headroom: DiskHeadroom;
   private space: DiskSpace = 'ok';
   private markAtMs = Number.POSITIVE_INFINITY;
   private saveEndAtMs = Number.POSITIVE_INFINITY;
   private retryAtMs = Number.POSITIVE_INFINITY;
 
-  constructor(storage: Storage, operatorLog: OperatorLog, room: DiskRoom) {
+  constructor(storage: Storage, operatorLog: OperatorLog, headroom: DiskHeadroom) {
     this.storage = storage;
     this.operatorLog = operatorLog;
-    this.room = room;
+    this.headroom = headroom;
   }
 
   /** When `run` has something to do next. */
   get nextDeadlineMs(): number {
-    return Math.min(this.markAtMs, this.saveEndAtMs, this.retryAtMs, this.room.nextDeadlineMs);
+    return Math.min(this.markAtMs, this.saveEndAtMs, this.retryAtMs, this.headroom.nextDeadlineMs);
   }
 
   /** Must be called after each durable write. */
@@ -59,24 +59,24 @@ export class DiskUpkeep {
       this.saveEndAtMs = storage.isEndSaved ? Number.POSITIVE_INFINITY : nowMs + SAVE_END_AFTER_MS;
       storage.saveEnd();
     }
-    this.room.run(nowMs);
+    this.headroom.run(nowMs);
     this.report();
     this.retryAllocation(nowMs);
   }
 
   private report(): void {
-    const { room, storage } = this;
-    const isLow = room.isLow(this.space === 'low');
+    const { headroom, storage } = this;
+    const isLow = headroom.isLow(this.space === 'low');
     const space = storage.space === 'full' ? 'full' : isLow ? 'low' : 'ok';
     if (space === this.space) return;
     this.space = space;
-    this.operatorLog.space(space, room, storage.nextSegmentBytes);
+    this.operatorLog.space(space, headroom, storage.nextSegmentBytes);
   }
 
   /** Periodically retries allocating the next log segment while the disk is full or nearly full. That
    *  includes a start at which nothing could be written at all. */
   private retryAllocation(nowMs: number): void {
-    if (!this.storage.wantsRoom) {
+    if (!this.storage.wantsSpace) {
       this.retryAtMs = Number.POSITIVE_INFINITY;
     } else if (this.retryAtMs === Number.POSITIVE_INFINITY) {
       this.retryAtMs = nowMs + RETRY_ALLOCATION_MS;

@@ -49,7 +49,7 @@ export interface NodeView {
   readonly commitIndex: Index;
   readonly lastApplied: Index;
   readonly lastIndex: Index;
-  /** `full`: the log has no room for its next file. */
+  /** `full`: the log has no space for its next file. */
   readonly storageSpace: 'ok' | 'full';
   /** The log of this node was found to be corrupt. It has no vote until a leader has repaired its
    *  log. */

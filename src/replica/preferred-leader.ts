@@ -44,13 +44,13 @@ export class PreferredLeader {
 
   /** Whether this node has the flag, and nothing in its own condition speaks against leading. */
   get asksToLead(): boolean {
-    const { options, room, view } = this.context;
+    const { options, headroom, view } = this.context;
     return (
       options.prefersLeader === true &&
       view.phase === 'running' &&
       view.isCurrent &&
       view.storageSpace === 'ok' &&
-      room.growthBytes > 0 &&
+      headroom.growthBytes > 0 &&
       view.figures.log.diskSpeed.condition === 'ok' &&
       !view.figures.log.checks.differing.includes(view.self.name)
     );

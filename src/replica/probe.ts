@@ -24,7 +24,7 @@ export interface Probe {
    * @param reply `SKIPPED` for a read that no client of this node awaits
    */
   applied(entry: Entry, reply: Reply): void;
-  /** Called when a command found no room in the log, because entries are appended faster than the disks
+  /** Called when a command found no space in the log, because entries are appended faster than the disks
    *  write them. */
   logFull(): void;
   /** A snapshot of this node is durable. */

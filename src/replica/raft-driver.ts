@@ -122,7 +122,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.preferred = new PreferredLeader(context, this.raft);
     this.checks = new StateChecks(context, this);
     this.diskCheck = new DiskCheck(context, this.snapshots);
-    this.growth = new GrowthLimit(this.raft, context.room, machine);
+    this.growth = new GrowthLimit(this.raft, context.headroom, machine);
     this.memoryLimit = new MemoryLimit(this.raft, context.memory);
     machine.whileBusy = () => {
       context.fatalEntries?.busy();
@@ -155,7 +155,8 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   private append(record: Uint8Array, timeMs: number, nowMs: number): ReturnType<Raft['propose']> {
     const { raft } = this;
     const uncommittedBytes = raft.status.asLeader?.uncommittedBytes ?? 0;
-    if (this.context.room.mustWait(record.length + uncommittedBytes, nowMs)) return 'overloaded';
+    if (this.context.headroom.mustWait(record.length + uncommittedBytes, nowMs))
+      return 'overloaded';
     stampTime(record, timeMs);
     this.growth.stampCeiling(record, nowMs, this.memoryLimit.at(nowMs));
     const outcome = raft.propose(EntryType.Command, record);
@@ -326,7 +327,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   }
 
   private report(heldUs: number): MemberReport {
-    const { room, storage } = this.context;
+    const { headroom, storage } = this.context;
     const { yielding } = this;
     const nowMs = this.clock.now();
     const asksToLead = this.preferred.asksToLead && yielding.allowsPreference(nowMs);
@@ -334,7 +335,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
       this.reach = { bits: this.preferred.unreachedVoters, atMs: nowMs };
     return {
       clockMs: Math.floor(this.clock.wallMs()),
-      diskBytes: room.usableBytes,
+      diskBytes: headroom.usableBytes,
       dataBytesMax: this.context.memory.dataBytesMax,
       heldUs,
       syncUs: Math.min(Math.round(storage.lastSyncMs * 1000), heldUs),
@@ -353,7 +354,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     this.snapshots.run(nowMs);
     this.service.applying();
     const { commitIndex, stableIndex } = this.raft.status;
-    const awaitsDisk = stableIndex < commitIndex && this.context.room.mayWaitForSnapshot;
+    const awaitsDisk = stableIndex < commitIndex && this.context.headroom.mayWaitForSnapshot;
     this.currentState.awaitsDisk = awaitsDisk;
     this.applier.run(awaitsDisk ? stableIndex : commitIndex);
     this.service.work(nowMs);

@@ -8,7 +8,7 @@ import type { ReplicaOptions } from './options.ts';
 import type { OperatorLog } from './reports/operator-log.ts';
 import type { ReplicaView } from './reports/replica-view.ts';
 import type { SyncWatch } from './reports/sync-watch.ts';
-import type { DiskRoom } from './space/disk-room.ts';
+import type { DiskHeadroom } from './space/disk-headroom.ts';
 import type { MemoryBudget } from './space/memory-budget.ts';
 import type { Turns } from './turns.ts';
 
@@ -22,7 +22,7 @@ export interface ReplicaContext {
   readonly hashKey: HashKey;
   readonly operatorLog: OperatorLog;
   readonly turns: Turns;
-  readonly room: DiskRoom;
+  readonly headroom: DiskHeadroom;
   readonly memory: MemoryBudget;
   /** Detects entries that crash the process; null if the node has no process of its own. */
   readonly fatalEntries: FatalEntries | null;

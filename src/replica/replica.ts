@@ -46,7 +46,7 @@ import { ReplicaView } from './reports/replica-view.ts';
 import { SyncWatch } from './reports/sync-watch.ts';
 import type { Service } from './service.ts';
 import { LoadingState } from './snapshots/loading-state.ts';
-import { DiskRoom } from './space/disk-room.ts';
+import { DiskHeadroom } from './space/disk-headroom.ts';
 import { MemoryBudget } from './space/memory-budget.ts';
 import { ResidentWatch } from './space/resident-watch.ts';
 import { checkHeap } from './start/heap-size.ts';
@@ -121,10 +121,10 @@ export class Replica {
     };
     this.operatorLog = new OperatorLog(log, () => this.view.members);
     this.turns = new Turns(clock, () => this.turn());
-    const room = new DiskRoom(storage, machine, this.turns, options.limits);
+    const headroom = new DiskHeadroom(storage, machine, this.turns, options.limits);
     const memory = new MemoryBudget(options.memory ?? null, machine, clock);
     const { operatorLog, turns } = this;
-    const parts = { ...opened, options, operatorLog, turns, room, memory };
+    const parts = { ...opened, options, operatorLog, turns, headroom, memory };
     const view = new ReplicaView(parts, operatorLog.elections, this);
     this.view = view;
     const fail = (failure: Failure) => this.fail(failure);
@@ -140,7 +140,7 @@ export class Replica {
     this.joining = this.makeJoining(
       new Admission(others, storage.state.admitted, options.isListEditable),
     );
-    this.upkeep = new DiskUpkeep(storage, operatorLog, room);
+    this.upkeep = new DiskUpkeep(storage, operatorLog, headroom);
     this.files = new FileWatch(
       storage,
       (name) => options.disk.isGone?.(name) === true,
@@ -362,7 +362,7 @@ export class Replica {
   /**
    * Asks for a turn after input, if one is needed. Most input, such as a heartbeat, gives a turn nothing
    * to do. But while a client waits, any input may be what it waits for: WAIT counts acknowledgements,
-   * and a command may wait for room in the log.
+   * and a command may wait for space in the log.
    */
   private heardSomething(): void {
     const { service, state } = this;

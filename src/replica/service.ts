@@ -66,7 +66,7 @@ export interface Service {
   readonly timeouts: readonly Periodic[];
   /** Called after the turn has applied committed entries. */
   work(nowMs: number): void;
-  /** Retries the commands that wait for room in the log. */
+  /** Retries the commands that wait for space in the log. */
   wakeWaiters(): void;
   /** Sends the replies. */
   endTurn(): void;

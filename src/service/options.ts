@@ -13,14 +13,15 @@ import type { ServerMode } from './sentinel/server-mode.ts';
  * REDIRECT.
  * `standalone`: forwards as `proxy` does, and describes itself as a single master.
  * `sentinel`: forwards as `proxy` does, and the node acts as a Redis Sentinel (sentinel/sentinel.ts).
- * Clients that have sent `CLIENT CAPA redirect` are redirected in all modes, until they ask for `forward`.
+ * Clients that have sent `CLIENT CAPA redirect` are redirected in all modes, until they ask for
+ * `forward`.
  */
 export type FollowerMode = 'redirect' | 'proxy' | 'standalone' | 'sentinel';
 
 /** How long a request waits at most, in ms. */
 export interface RequestTiming {
   /**
-   * The longest wait of a request for a leader and for room in its log. Then the reply is
+   * The longest wait of a request for a leader and for space in its log. Then the reply is
    * CLUSTERDOWN or TRYAGAIN, since nothing was appended. It comes earlier if no leader can be
    * expected.
    */

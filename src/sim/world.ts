@@ -258,7 +258,7 @@ export class World implements SimWorldView, ServerWorld, FaultWorld {
     const reasons: Readonly<Record<string, boolean>> = {
       disk: server.erred || damage.log,
       diverged: damage.memory,
-      // A limited disk excuses an I/O error, as a node needs room for a copy before it truncates a
+      // A limited disk excuses an I/O error, as a node needs space for a copy before it truncates a
       // corrupt log.
       io: server.erred || server.disk.capacityBytes < Number.POSITIVE_INFINITY,
       rot: damage.log || server.erred,

@@ -109,8 +109,8 @@ export class Storage {
   private recordsEnd: LogPosition;
   private markWanted = false;
   private busy = false;
-  /** A received snapshot must replace the log, but the disk has no room for one more sector. */
-  private resetLacksRoom = false;
+  /** A received snapshot must replace the log, but the disk has no space for one more sector. */
+  private resetLacksSpace = false;
   /**
    * The log needs another segment, but its space is reserved for a snapshot, which will shorten the
    * log.
@@ -220,18 +220,18 @@ export class Storage {
     return this.files.image.state;
   }
 
-  /** `full` if the disk has no room for the next segment. Requests that fit into the current one are
+  /** `full` if the disk has no space for the next segment. Requests that fit into the current one are
    *  still written; the others wait until `retryAllocation` succeeds. */
   get space(): 'ok' | 'full' {
-    return this.spare.lacksRoom || this.resetLacksRoom ? 'full' : 'ok';
+    return this.spare.lacksSpace || this.resetLacksSpace ? 'full' : 'ok';
   }
 
   /**
    * Whether the next segment could not be allocated, so that `retryAllocation` should be called
    * regularly. Writes can't be relied on to retry it, because a leader may hold back all commands until
-   * there is room.
+   * there is space.
    */
-  get wantsRoom(): boolean {
+  get wantsSpace(): boolean {
     return this.space === 'full' || this.isSpareDeferred;
   }
 
@@ -254,8 +254,8 @@ export class Storage {
   }
 
   /** How much still fits into the current segment of the log. */
-  get segmentRoomBytes(): number {
-    return this.writer.room;
+  get segmentFreeBytes(): number {
+    return this.writer.freeBytes;
   }
 
   /** How much space the next segment of the log still needs. */
@@ -266,8 +266,8 @@ export class Storage {
   retryAllocation(): void {
     if (this.steps.ended || this.closing !== null) return;
     // Replacing the log with a snapshot needs one sector, and frees the space of the old log.
-    if (this.resetLacksRoom) {
-      this.resetLacksRoom = false;
+    if (this.resetLacksSpace) {
+      this.resetLacksSpace = false;
       this.advance();
     } else {
       this.allocateSpare();
@@ -407,7 +407,7 @@ export class Storage {
   /** Starts the next disk operation, unless one is in progress. */
   private advance(): void {
     if (this.busy || this.steps.ended) return;
-    if (this.queue.resetIsNext && !this.resetLacksRoom) {
+    if (this.queue.resetIsNext && !this.resetLacksSpace) {
       this.replaceLog();
       return;
     }
@@ -415,31 +415,31 @@ export class Storage {
       this.compactNext();
       return;
     }
-    const waitsForRoom = this.needsNextSegment();
-    if (waitsForRoom && this.spare.state === 'ready') {
+    const waitsForSpace = this.needsNextSegment();
+    if (waitsForSpace && this.spare.state === 'ready') {
       this.enterNextSegment();
       return;
     }
-    if (waitsForRoom && this.spare.state === 'none') this.allocateSpare();
+    if (waitsForSpace && this.spare.state === 'none') this.allocateSpare();
     // Check again: an allocation that failed at once has already called `advance`, which may have started
     // an operation.
     if (this.busy || this.steps.ended) return;
     const round = this.nextRound();
-    const allocating = waitsForRoom && this.spare.state === 'allocating';
+    const allocating = waitsForSpace && this.spare.state === 'allocating';
     if (round !== null) this.carryOut(round);
     else if (this.closing !== null && !allocating) this.finishClose(this.closing);
   }
 
   private needsNextSegment(): boolean {
     if (this.queue.isEmpty && !(this.markWanted && this.dirty)) return false;
-    return this.queue.nextRecordBytes > this.writer.room;
+    return this.queue.nextRecordBytes > this.writer.freeBytes;
   }
 
   private nextRound(): Round | null {
     this.writer.begin(this.limits.batchBytesMax);
     const filled = this.queue.fill(this.writer);
     const changes = this.identityChanges;
-    const mark = !filled.any && this.markWanted && this.dirty && this.writer.room >= 0;
+    const mark = !filled.any && this.markWanted && this.dirty && this.writer.freeBytes >= 0;
     if (!filled.any) this.markWanted = false;
     if (!filled.any && !mark && changes.length === 0) return null;
     this.identityChanges = [];
@@ -543,7 +543,7 @@ export class Storage {
    *  segment, and tries again. */
   private postponeReset(): void {
     this.queue.putBackReset();
-    this.resetLacksRoom = true;
+    this.resetLacksSpace = true;
     this.busy = false;
     this.spare.giveUp();
     this.advance();

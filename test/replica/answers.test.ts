@@ -68,8 +68,8 @@ describe('every answer is true', () => {
     const client = world.client(leader);
     client.ask('CLIENT', 'CAPA', 'redirect');
     const value = 'x'.repeat(15 * 1024);
-    // Messages add no data, so they are taken until the log has no room at all. Before that, they
-    // wait for a snapshot that would shorten the log, but no longer than until it finds no room.
+    // Messages add no data, so they are taken until the log has no space at all. Before that, they
+    // wait for a snapshot that would shorten the log, but no longer than until it finds no space.
     const isDown = () => client.ask('PUBLISH', 'a', value).startsWith('-CLUSTERDOWN');
     assert.ok(world.until(isDown, 10_000));
     world.run(3000);

@@ -3,15 +3,15 @@ import { test } from 'node:test';
 import type { RaftStatus } from '../../src/raft/status.ts';
 import { DiskUpkeep } from '../../src/replica/disk-upkeep.ts';
 import type { OperatorLog } from '../../src/replica/reports/operator-log.ts';
-import type { DiskRoom } from '../../src/replica/space/disk-room.ts';
+import type { DiskHeadroom } from '../../src/replica/space/disk-headroom.ts';
 import { create, entries, open, vote, worldOf } from '../storage/world.ts';
 
 /** What a node of term 2 knows to be committed after a crash, if a leader of this term has just told it
  *  that entry 3 is. */
 function committedAfterCrash(currentTerm: number): number {
   const { disk, later, run } = create();
-  const room = { run() {}, isLow: () => false } as unknown as DiskRoom;
-  const upkeep = new DiskUpkeep(run.storage, {} as OperatorLog, room);
+  const headroom = { run() {}, isLow: () => false } as unknown as DiskHeadroom;
+  const upkeep = new DiskUpkeep(run.storage, {} as OperatorLog, headroom);
   run.persistNow({ hardState: vote(2), entries: entries(1, 3, 2) });
   upkeep.wrote(0);
   upkeep.run(1000, { currentTerm, commitIndex: 3, stableIndex: 3 } as unknown as RaftStatus);

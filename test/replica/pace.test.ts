@@ -29,18 +29,18 @@ function filled(keys: number) {
 test('a snapshot keeps pace with the entries that are applied, in few turns', {
   skip: slow,
 }, (t) => {
-  const { world, node, machine, turns, room } = filled(100);
+  const { world, node, machine, turns, headroom } = filled(100);
   // As on a busy node, each turn finds new commands.
   const client = world.client(node);
   const soon = turns.soon.bind(turns);
   t.mock.method(turns, 'soon', () => {});
   node.replica!.view.log!.snapshots.want((machine.lastApplied + 1) as typeof machine.lastApplied);
   let sets = 0;
-  for (let turn = 0; turn < 100 && (sets === 0 || room.writing !== null); turn++) {
+  for (let turn = 0; turn < 100 && (sets === 0 || headroom.writing !== null); turn++) {
     for (let i = 0; i < 5; i++) client.send('SET', 'other', VALUE);
     world.run(5);
     soon();
-    if (room.writing !== null) sets += 5;
+    if (headroom.writing !== null) sets += 5;
   }
   // The snapshot has each of the 100 values twice: in its key, and in the history.
   assert.ok(sets > 0 && sets < 250 / SNAPSHOT_PACE, `${sets} SETs`);

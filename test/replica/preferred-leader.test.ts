@@ -118,7 +118,7 @@ class Preference {
   readonly node = Solo.leader();
   readonly context = {
     options: { prefersLeader: false },
-    room: { growthBytes: 1 },
+    headroom: { growthBytes: 1 },
     operatorLog: { preferredLeader: () => this.transfers++ },
     view: {
       self: { name: 'n1' },
@@ -166,7 +166,7 @@ describe('a node with the flag does not ask to lead', () => {
     'while it stops': ({ view }) => (view.phase = 'stopping'),
     'while its state is not current': ({ view }) => (view.isCurrent = false),
     'with a full disk': ({ view }) => (view.storageSpace = 'full'),
-    'without room for more data': ({ room }) => (room.growthBytes = 0),
+    'without room for more data': ({ headroom }) => (headroom.growthBytes = 0),
     'with a slow disk': ({ view }) => (view.figures.log.diskSpeed.condition = 'slow'),
     'if its state differs from the others': ({ view }) =>
       view.figures.log.checks.differing.push('n1'),

@@ -29,7 +29,7 @@ function withLog(length: number, bytes = 1000) {
 const full = (run: Run, at: number) => {
   const errors: DiskError[] = [];
   const writer = run.storage.snapshots.begin(metaAt(at));
-  writer.onNoRoom = (error) => errors.push(error);
+  writer.onNoSpace = (error) => errors.push(error);
   writer.write(stateAt(at));
   writer.finish(() => assert.fail('finished without room'));
   run.later.run();

@@ -6,7 +6,7 @@ import { create, entries, logOf, open, readLog, smallLimits, vote } from './worl
 const usedBytes = (image: ReadonlyMap<string, Uint8Array>) =>
   [...image.values()].reduce((sum, bytes) => sum + bytes.length, 0);
 
-/** A disk with no room for a second segment. */
+/** A disk with no space for a second segment. */
 function createOnSmallDisk() {
   const made = create();
   made.disk.capacityBytes = usedBytes(made.disk.image()) + 1024;

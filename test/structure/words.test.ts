@@ -18,6 +18,7 @@ const REPLACED: readonly (readonly [RegExp, string])[] = [
   [/\brefusalOf\b|(class|interface|type) (Stage|Past|Detour)\b/, 'a name that says what it is'],
   [/(?<![tT]here )is no (member|pair)/, 'is not a'],
   [/pieces? of (a|the|its) snapshot(?! at byte)|snapshot ?piece/i, 'chunk'],
+  [/DiskRoom/, 'free space or headroom'],
 ];
 
 /** The released names that have one of these words. The glossary explains them. */

@@ -6,10 +6,10 @@ import { isOutage } from './outage.ts';
  * call the function again, after a pause that grows with each setback.
  */
 
-/** `no room`: the cluster is short of memory or disk space. */
-export type ClusterFault = 'outage' | 'no room';
+/** `no space`: the cluster is short of memory or disk space. */
+export type ClusterFault = 'outage' | 'no space';
 
-const NO_ROOM_CODES: ReadonlySet<string> = new Set(['OOM', 'MISCONF']);
+const NO_SPACE_CODES: ReadonlySet<string> = new Set(['OOM', 'MISCONF']);
 /** A chain of causes may be a circle. */
 const CAUSES_MAX = 8;
 const FIRST_PAUSE_MS = 250;
@@ -19,7 +19,7 @@ const PAUSE_MS_MAX = 300_000;
 export function clusterFaultIn(thrown: unknown): ClusterFault | null {
   let error = thrown;
   for (let depth = 0; depth < CAUSES_MAX && error instanceof Error; depth++) {
-    if (error instanceof ReplyError && NO_ROOM_CODES.has(error.replyCode)) return 'no room';
+    if (error instanceof ReplyError && NO_SPACE_CODES.has(error.replyCode)) return 'no space';
     if (isOutage(error)) return 'outage';
     error = error.cause;
   }

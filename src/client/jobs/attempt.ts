@@ -305,7 +305,7 @@ export class Attempt {
     const fault = isPermanent(error) ? null : clusterFaultIn(error);
     const isExcused =
       error === this.conflict ||
-      fault === 'no room' ||
+      fault === 'no space' ||
       (fault === 'outage' && this.claim.setbacks < SETBACKS_MAX);
     return isExcused ? this.setback(error) : { outcome: 'failed', error, isLeaseLost: false };
   }

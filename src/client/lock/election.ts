@@ -137,7 +137,7 @@ export class Election {
     if (this.leaving.aborted) return null;
     // A collection in the key counts as another holder, as any foreign value does.
     const isForeign = error instanceof ReplyError && error.replyCode === 'WRONGTYPE';
-    if (!this.options.retry && !isForeign && clusterFaultIn(error) !== 'no room') throw error;
+    if (!this.options.retry && !isForeign && clusterFaultIn(error) !== 'no space') throw error;
     this.noteTrouble(errorFrom(error));
     await this.caller.timers.pause(REFUSED_PAUSE_MS, this.leaving);
     return null;

@@ -71,13 +71,13 @@ export function run<T>(
   definition: Operation<string, T>,
   state: CommandContext,
   command: T,
-  replyRoom?: number,
+  replyBudget?: number,
 ): Reply {
-  if (definition.valueType === null) return checkAndApply(definition, state, command, replyRoom);
+  if (definition.valueType === null) return checkAndApply(definition, state, command, replyBudget);
   // A command looks its key up several times.
   const { index } = state.keyspace;
   index.pin((command as OneKey).key);
-  const reply = checkAndApply(definition, state, command, replyRoom);
+  const reply = checkAndApply(definition, state, command, replyBudget);
   index.unpin();
   return reply;
 }
@@ -86,7 +86,7 @@ function checkAndApply<T>(
   definition: Operation<string, T>,
   state: CommandContext,
   command: T,
-  replyRoom: number | undefined,
+  replyBudget: number | undefined,
 ): Reply {
   state.events.useNames(definition.events ?? PLAIN_EVENTS);
   if (definition.isRead) state.entry.countLookups(command as object);
@@ -94,7 +94,7 @@ function checkAndApply<T>(
   if (valueType !== null && state.hasOtherType((command as OneKey).key, valueType))
     return wrongType;
   const room = state.rules.limitOnAllReplies
-    ? replyRoom
+    ? replyBudget
     : listBytesMax(state, definition.name, command);
   return state.entry.allOrNothing(() => definition.apply(state, command), room);
 }

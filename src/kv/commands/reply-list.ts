@@ -48,11 +48,11 @@ export class ReplyList {
   /** The buffer of the packed items; null while the items are still kept as objects. */
   private writer: ByteWriter | null = null;
 
-  constructor(state: CommandContext, kind: ListKind, bytesMax = state.entry.replyRoom) {
+  constructor(state: CommandContext, kind: ListKind, bytesMax = state.entry.replyBudget) {
     this.state = state;
     this.kind = kind;
     this.measure = state.rules.replyMeasure;
-    this.bytesMax = Math.min(bytesMax, state.entry.replyRoom);
+    this.bytesMax = Math.min(bytesMax, state.entry.replyBudget);
   }
 
   /** A list of the entries that a read finds in one stream. It is limited at every feature level, unlike

@@ -33,16 +33,16 @@ function runAll(
   replies: HeldReplies,
 ): ErrorReply | null {
   const { limits, work } = state;
-  const { replyRoom } = state.entry;
+  const { replyBudget } = state.entry;
   let bytes = RESP_MEASURE.array(commands.length);
   for (const command of commands) {
     const place = replies.length + 1;
-    const reply = run(operationsByKind.get(command.kind)!, state, command, replyRoom - bytes);
+    const reply = run(operationsByKind.get(command.kind)!, state, command, replyBudget - bytes);
     if (state.entry.isUndoTooLarge) return outOfMemory;
     if (reply.kind === 'error' && reply.limit !== undefined) return atLimit(commands, place, reply);
     if (reply.kind === 'error' && isAtomic) return commandFailed(place, reply);
     bytes += replyBytes(reply, work);
-    if (bytes > replyRoom) return atLimit(commands, place, replyTooLong(limits.replyBytesMax));
+    if (bytes > replyBudget) return atLimit(commands, place, replyTooLong(limits.replyBytesMax));
     replies.add(reply, bytes);
   }
   return null;

@@ -10,7 +10,7 @@ import { ITEM_MEASURE, textBytes } from './reply-measure.ts';
 
 /** A command may always have a reply of this length. So none fails that has changed something besides
  *  keys, such as a setting, which a failed command wouldn't take back. */
-const REPLY_ROOM_MIN = 64 * 1024;
+const REPLY_BUDGET_MIN = 64 * 1024;
 
 const NOT_RUN = error(
   `ERR not run: the earlier replies of the transaction are longer than ${OWN_BYTES_MAX} bytes`,
@@ -28,7 +28,7 @@ export function runSplitTransaction(
 ): Reply {
   const { limitOnAllReplies, transactionReplySizes } = state.rules;
   const sizeOf = transactionReplySizes ? ITEM_MEASURE.reply : textBytes;
-  const bytesMax = limitOnAllReplies ? state.entry.replyRoom : Number.POSITIVE_INFINITY;
+  const bytesMax = limitOnAllReplies ? state.entry.replyBudget : Number.POSITIVE_INFINITY;
   const replies = new HeldReplies();
   let failure: ErrorReply | null = null;
   const runAll = (): boolean => {
@@ -38,7 +38,7 @@ export function runSplitTransaction(
       const operation = operationsByKind.get(command.kind)!;
       const returnsValues = operation.returnsValues || ('get' in command && command.get === true);
       const isRefused = bytes > bytesMax || (bytes > OWN_BYTES_MAX && returnsValues);
-      const room = Math.min(Math.max(bytesMax - bytes, REPLY_ROOM_MIN), state.entry.replyRoom);
+      const room = Math.min(Math.max(bytesMax - bytes, REPLY_BUDGET_MIN), state.entry.replyBudget);
       const reply = isRefused ? NOT_RUN : run(operation, state, command, room);
       bytes += limitOnAllReplies ? replyBytes(reply, state.work) : sizeOf(reply);
       if ((isAtomic || isGuarded) && state.entry.isUndoTooLarge) failure = outOfMemory;

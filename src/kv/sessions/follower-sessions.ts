@@ -23,7 +23,7 @@ export const followerWritesMax = ({ sessionBytesMax }: SessionLimits): number =>
 export const withReserve = ({ bytesMax }: SessionLimits): number => 2 * bytesMax;
 
 /** The longest reply that a follower's session stores next. */
-export function followerReplyRoom(
+export function followerReplyBudget(
   limits: SessionLimits,
   ownBytes: number,
   allBytes: number,

@@ -15,7 +15,7 @@ import { rulesAt } from '../earlier/levels.ts';
 import { REREAD_BYTES, type Reread, type RereadFindings } from '../memory/reread.ts';
 import { mix, murmur3 } from '../murmur3.ts';
 import { NEWEST_RULES, type Rules } from '../rules.ts';
-import { followerReplyRoom, REPLY_BYTES, withReserve } from './follower-sessions.ts';
+import { followerReplyBudget, REPLY_BYTES, withReserve } from './follower-sessions.ts';
 import { isFollowerId, isFresh, SESSION_ID_BYTES } from './session-id.ts';
 
 /** Identifies one command of a client, so that it is applied only once. */
@@ -139,7 +139,7 @@ export class Sessions {
     const { bytes, limits } = this;
     const session = this.recent!;
     const room = isFollowerId(session.id)
-      ? followerReplyRoom(limits, session.bytes, bytes)
+      ? followerReplyBudget(limits, session.bytes, bytes)
       : limits.replyBytesMax;
     this.put(session, sequence, losesMark ? error(reply.text) : reply, room);
   }

@@ -17,7 +17,7 @@ import { ITEM_HEAD_BYTES_MAX, writeVarint } from './state-stream.ts';
 const BYTES_PER_VISIT = 16;
 
 /** What the walks of one snapshot may spend on cells that they write out of order. */
-export interface CopyRoom {
+export interface CopyBudget {
   /** No cell is copied while more bytes than this are buffered. */
   bytesMax: number;
   /** A cell has changed without being copied, so the stream can't be completed. */
@@ -46,7 +46,7 @@ export class KeyspaceWalk implements CellWatch {
   /** Large collections whose items are in the stream, but not all of their elements. */
   private readonly unwritten: LargeElements[] = [];
   private readonly out: ByteBlocks;
-  private readonly room: CopyRoom;
+  private readonly copyBudget: CopyBudget;
   private readonly head = new Uint8Array(ITEM_HEAD_BYTES_MAX);
   /** Number of items that still have to be written to the stream. */
   private itemsLeft: number;
@@ -59,11 +59,11 @@ export class KeyspaceWalk implements CellWatch {
   private readonly written = new SerialMap<true>();
 
   /** @param out the stream, which the walks of all databases share */
-  constructor(keyspace: Keyspace, revision: Revision, out: ByteBlocks, room: CopyRoom) {
+  constructor(keyspace: Keyspace, revision: Revision, out: ByteBlocks, copyBudget: CopyBudget) {
     this.keyspace = keyspace;
     this.revision = revision;
     this.out = out;
-    this.room = room;
+    this.copyBudget = copyBudget;
     this.itemsLeft = keyspace.storedSize;
     const { cells, creation, collections } = keyspace.walk(this);
     this.collections = collections;
@@ -84,12 +84,12 @@ export class KeyspaceWalk implements CellWatch {
   /** Saves a cell to the stream if the snapshot still needs it. The keyspace calls this before it
    *  overwrites or frees the cell. */
   beforeChange(address: Address): void {
-    const { cells, room } = this;
+    const { cells, copyBudget } = this;
     const serial = cells.serial(address);
     if (serial <= this.position || cells.modRevision(address) > this.revision) return;
     if (this.written.get(serial)) return;
-    room.isExceeded ||= this.out.length > room.bytesMax;
-    if (room.isExceeded) return;
+    copyBudget.isExceeded ||= this.out.length > copyBudget.bytesMax;
+    if (copyBudget.isExceeded) return;
     const at = writeVarint(this.head, 0, 0);
     this.write(address, writeVarint(this.head, at, serial));
   }

@@ -4,7 +4,7 @@ import type { FeatureLevel } from '../../base/feature-level.ts';
 import type { Revision } from '../../base/ids.ts';
 import { BLOCK_BYTES, ByteBlocks } from '../memory/byte-blocks.ts';
 import type { Databases } from '../memory/databases.ts';
-import { type CopyRoom, KeyspaceWalk } from './keyspace-walk.ts';
+import { type CopyBudget, KeyspaceWalk } from './keyspace-walk.ts';
 import { stateHash } from './state-hash.ts';
 import {
   encodeStateHeader,
@@ -31,7 +31,10 @@ export class StateSnapshot {
   private header: Uint8Array[];
   /** The bytes after the header that `next` hasn't returned yet. */
   private readonly out = new ByteBlocks();
-  private readonly room: CopyRoom = { bytesMax: Number.POSITIVE_INFINITY, isExceeded: false };
+  private readonly copyBudget: CopyBudget = {
+    bytesMax: Number.POSITIVE_INFINITY,
+    isExceeded: false,
+  };
   private readonly databases: Databases;
   /** The memory of the data in this snapshot, and `TreeContext.retiredBytes` at its start. */
   private readonly memoryBytes: number;
@@ -63,7 +66,9 @@ export class StateSnapshot {
       hasOtherDatabases,
     };
     this.hash = trailerHash(stateHash(digest, revision, keysCreated), header);
-    this.walks = used.map((keyspace) => new KeyspaceWalk(keyspace, revision, this.out, this.room));
+    this.walks = used.map(
+      (keyspace) => new KeyspaceWalk(keyspace, revision, this.out, this.copyBudget),
+    );
     this.header = encodeStateHeader(header);
   }
 
@@ -94,8 +99,8 @@ export class StateSnapshot {
    * @returns false if it has given up. Then the caller must `end` it.
    */
   limitCopies(bytesMax: number): boolean {
-    this.room.bytesMax = bytesMax;
-    return !this.room.isExceeded;
+    this.copyBudget.bytesMax = bytesMax;
+    return !this.copyBudget.isExceeded;
   }
 
   /**
@@ -106,7 +111,7 @@ export class StateSnapshot {
    */
   next(bytesMax: number): Uint8Array | null {
     if (this.isEnded) return null;
-    assert(!this.room.isExceeded, () => 'a snapshot continues although it has missed a key');
+    assert(!this.copyBudget.isExceeded, () => 'a snapshot continues although it has missed a key');
     if (this.header.length > 0) return this.takeHeader(Math.min(bytesMax, BLOCK_BYTES));
     this.walk(Math.min(bytesMax, BLOCK_BYTES));
     if (this.isWhole && this.out.length === 0) {

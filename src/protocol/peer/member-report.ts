@@ -8,10 +8,11 @@ import type { AppendEntriesResponse, Message, RequestVoteResponse } from '../../
 export interface MemberReport {
   /** What the sender's clock shows, in ms since 1970 (replica/time/); 0 if unknown. */
   readonly clockMs: number;
-  /** How many bytes of its disk the sender can use (replica/space/disk-room.ts); Infinity if unknown. */
+  /** How many bytes of its disk the sender can use (replica/space/disk-headroom.ts); Infinity if
+   *  unknown. */
   readonly diskBytes: number;
-  /** How large the data may become in the sender's memory (replica/space/memory-budget.ts); Infinity if it
-   *  has no limit. */
+  /** How large the data may become in the sender's memory (replica/space/memory-budget.ts); Infinity if
+   *  it has no limit. */
   readonly dataBytesMax: number;
   /** How long the sender had the entries before it answered, in µs, for EXPLAIN; 0 if unknown. */
   readonly heldUs: number;

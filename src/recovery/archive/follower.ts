@@ -200,7 +200,7 @@ export class ArchiveFollower {
 
   private async begin(session: Line, extent: LogExtent): Promise<void> {
     await this.history.compare(session, extent, this.lastBlock);
-    // Before the first write, so that a shorter `--keep` makes room on a full disk.
+    // Before the first write, so that a shorter `--keep` makes space on a full disk.
     if (!this.isPruned) await this.keeper.prune();
     this.isPruned = true;
     const message = `following ${extent.node} into ${this.options.folder.path}`;

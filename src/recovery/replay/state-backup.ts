@@ -38,7 +38,7 @@ export async function writeBackup(
   return stream.end();
 }
 
-/** A state as a backup that has the same bytes whenever it is read. It takes no room on a disk. */
+/** A state as a backup that has the same bytes whenever it is read. It takes no space on a disk. */
 export function asBackup(state: PastState, name: string): BackupInput {
   return {
     name,

@@ -26,7 +26,7 @@ import { membersIn, type RunningCluster } from './running-cluster.ts';
 
 const PAUSE_MS = 20;
 
-/** Temporary room for the copy of a node's snapshot and log. */
+/** Temporary space for the copy of a node's snapshot and log. */
 export interface Scratch {
   store(chunks: Chunks, name: string): Promise<{ readonly read: ReadRange; chunks(): Chunks }>;
   /** Deletes all that was stored. */

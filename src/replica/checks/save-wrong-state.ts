@@ -28,7 +28,7 @@ export function saveWrongState(
   const state = machine.beginSnapshot();
   const writer = snapshots.begin({ index, term, id: 1 + index, configuration });
   let isFull = false;
-  writer.onNoRoom = () => {
+  writer.onNoSpace = () => {
     isFull = true;
     state.end();
     done();

@@ -14,7 +14,7 @@ import { PeerAcceptor } from './peer-acceptor.ts';
 import { type PeerContext, type PeersOptions, TICK_MS } from './peer-context.ts';
 import { PeerLink } from './peer-dialer.ts';
 
-/** A link has a backlog if this much waits for room in the operating system's buffer. */
+/** A link has a backlog if this much waits for space in the operating system's buffer. */
 const BACKLOG_BYTES = 64 * 1024;
 
 const isSameAddress = (a: Member, b: Member): boolean =>
@@ -54,8 +54,8 @@ export class Peers {
   memberBehind(said: Introduction): Member | null {
     const isSaid = ({ id }: Member) => id === said.fromNode;
     const known = this.context.members.find(isSaid) ?? this.newcomers.get(said.fromNode) ?? null;
-    const hasRoom = this.newcomers.size < VOTERS_MAX;
-    return known ?? (hasRoom ? newcomer(this.context.identity.self(), said) : null);
+    const hasSpace = this.newcomers.size < VOTERS_MAX;
+    return known ?? (hasSpace ? newcomer(this.context.identity.self(), said) : null);
   }
 
   memberOf(id: NodeId): Member | null {

@@ -11,7 +11,7 @@ import type { Storage, StorageStats } from '../../storage/storage.ts';
 import type { CheckFigures } from '../checks/check-figures.ts';
 import type { ReplicaOptions } from '../options.ts';
 import type { Service } from '../service.ts';
-import type { DiskRoom } from '../space/disk-room.ts';
+import type { DiskHeadroom } from '../space/disk-headroom.ts';
 import type { MemoryBudget } from '../space/memory-budget.ts';
 import type { Latencies } from './latencies.ts';
 import { RecentEvents } from './recent-events.ts';
@@ -53,7 +53,7 @@ export interface FigureSources {
   readonly options: ReplicaOptions;
   readonly storage: Storage;
   readonly machine: StateView;
-  readonly room: DiskRoom;
+  readonly headroom: DiskHeadroom;
   readonly memory: MemoryBudget;
 }
 
@@ -170,12 +170,12 @@ export class NodeFigures {
 
   /** The free space on the disk of this node; Infinity: unknown. */
   get diskFreeBytes(): number {
-    return this.sources.room.freeBytes;
+    return this.sources.headroom.freeBytes;
   }
 
   /** By how much the data of this node may grow before its disk is too small; Infinity: unknown. */
   get growthBytes(): number {
-    return this.sources.room.growthBytes;
+    return this.sources.headroom.growthBytes;
   }
 
   /** The first entry in the log of this node. If the log is empty, the index after the last one. */

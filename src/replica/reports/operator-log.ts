@@ -14,7 +14,7 @@ import type { RemovedCorruption } from '../../storage/recovery/recovered-log.ts'
 import type { Storage } from '../../storage/storage.ts';
 import type { DiskSpace } from '../disk-upkeep.ts';
 import type { ElectionCounts } from '../node-view.ts';
-import type { DiskRoom } from '../space/disk-room.ts';
+import type { DiskHeadroom } from '../space/disk-headroom.ts';
 import type { DiskSpeed } from './node-figures.ts';
 
 /** The time after which the log warns that there is no leader, or no connection to a peer. */
@@ -253,7 +253,7 @@ export class OperatorLog {
    */
   space(
     space: DiskSpace,
-    { freeBytes, growthBytes }: Pick<DiskRoom, 'freeBytes' | 'growthBytes'>,
+    { freeBytes, growthBytes }: Pick<DiskHeadroom, 'freeBytes' | 'growthBytes'>,
     segmentBytes: number,
   ): void {
     const free = Number.isFinite(freeBytes) ? freeBytes : 0;

@@ -42,7 +42,7 @@ export class EarlyCompaction {
 
   /** Does this turn's share of verifying the newest snapshot and removing what it covers. */
   run(): void {
-    const { room, storage } = this.context;
+    const { headroom, storage } = this.context;
     if (this.verifying !== null) {
       const { readNext } = this;
       this.readNext = null;
@@ -50,7 +50,7 @@ export class EarlyCompaction {
       return;
     }
     const { newest } = storage.snapshots;
-    if (newest === null || !(room.isTight || this.replacesCorrupt(newest))) return;
+    if (newest === null || !(headroom.isTight || this.replacesCorrupt(newest))) return;
     if (this.host.wouldFree(newest)) this.verify(newest);
   }
 

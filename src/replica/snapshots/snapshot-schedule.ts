@@ -153,7 +153,7 @@ export class SnapshotSchedule implements CompactionHost {
   }
 
   private compactTo(covering: SnapshotInfo): void {
-    const { room, storage } = this.context;
+    const { headroom, storage } = this.context;
     const { raft } = this.driver;
     const upTo = this.needlessUpTo(covering);
     const { lastApplied } = this.context.machine;
@@ -164,7 +164,7 @@ export class SnapshotSchedule implements CompactionHost {
     if (storage.bytesBefore(upTo) === 0) return;
     storage.compact(upTo, () => {
       raft.compacted(storage.base);
-      room.changed();
+      headroom.changed();
     });
   }
 
@@ -181,11 +181,11 @@ export class SnapshotSchedule implements CompactionHost {
   }
 
   keepOnly(newest: SnapshotInfo): void {
-    const { room, storage } = this.context;
+    const { headroom, storage } = this.context;
     this.pinWhatIsSent();
     storage.snapshots.keepOnlyNewest();
     this.compactTo(newest);
-    room.changed();
+    headroom.changed();
   }
 
   /**
@@ -194,9 +194,9 @@ export class SnapshotSchedule implements CompactionHost {
    * wait for that space.
    */
   pinWhatIsSent(): void {
-    const { options, room, storage } = this.context;
+    const { options, headroom, storage } = this.context;
     const { snapshots } = storage;
-    const sent = room.isTight ? [] : this.driver.raft.snapshotPins(options.clock.now());
+    const sent = headroom.isTight ? [] : this.driver.raft.snapshotPins(options.clock.now());
     for (const info of sent) snapshots.pin(info);
     for (const info of this.pinned) snapshots.unpin(info);
     this.pinned = sent;

@@ -134,7 +134,7 @@ export class SnapshotTaker {
   abandon(): void {
     const { taking } = this;
     this.taking = null;
-    this.context.room.writing = null;
+    this.context.headroom.writing = null;
     taking?.state.end();
     taking?.writer.abort();
   }
@@ -144,7 +144,7 @@ export class SnapshotTaker {
     const index = storage.snapshots.newest?.index ?? 0;
     if (configuration === null || machine.lastApplied <= index) return false;
     if (this.isStuck) return false;
-    if (this.context.room.needsSnapshot) return true;
+    if (this.context.headroom.needsSnapshot) return true;
     if (this.isWanted || machine.work >= this.dueWork) return true;
     return this.appliedBytesBehind(index as Index) >= this.dueBytes;
   }
@@ -165,7 +165,7 @@ export class SnapshotTaker {
     const { commitIndex, stableIndex } = this.raft.status;
     const { lastApplied } = this.machine;
     if (lastApplied >= Math.min(commitIndex, stableIndex)) return false;
-    return !this.context.room.leavesRoom(lastApplied);
+    return !this.context.headroom.leavesSpace(lastApplied);
   }
 
   /**
@@ -187,7 +187,7 @@ export class SnapshotTaker {
 
   private begin(nowMs: number): void {
     const { machine, storage, random } = this;
-    if (this.context.room.wouldWasteReserve) {
+    if (this.context.headroom.wouldWasteReserve) {
       this.context.operatorLog.snapshotPostponed('the data is too large for the disk');
       this.notBeforeMs = nowMs + TIGHT_RETRY_MS;
       return;
@@ -222,20 +222,20 @@ export class SnapshotTaker {
       phase: 'walking',
     };
     writer.onDrain = () => this.context.turns.soon();
-    writer.onNoRoom = (error) => {
+    writer.onNoSpace = (error) => {
       if (this.taking !== taking) return;
       this.context.operatorLog.snapshotPostponed(error.message);
-      this.postpone(nowMs + (this.context.room.needsSnapshot ? TIGHT_RETRY_MS : RETRY_MS));
+      this.postpone(nowMs + (this.context.headroom.needsSnapshot ? TIGHT_RETRY_MS : RETRY_MS));
     };
     this.taking = taking;
-    this.context.room.writing = writer;
+    this.context.headroom.writing = writer;
   }
 
   /** Abandons the current snapshot, and starts no other before `untilMs`. Entries are still appended to
-   *  the log as long as the disk has room. */
+   *  the log as long as the disk has space. */
   private postpone(untilMs: number): void {
     this.abandon();
-    this.context.room.snapshotFailed = true;
+    this.context.headroom.snapshotFailed = true;
     this.failures++;
     this.notBeforeMs = untilMs;
     // Retry allocating the next log segment, which may have been waiting for the space that this snapshot
@@ -296,8 +296,8 @@ export class SnapshotTaker {
     taking.writer.finish((info) => {
       if (this.taking !== taking) return;
       this.taking = null;
-      this.context.room.writing = null;
-      this.context.room.snapshotFailed = false;
+      this.context.headroom.writing = null;
+      this.context.headroom.snapshotFailed = false;
       this.failures = 0;
       this.drawDue(taking.work);
       this.snapshots.taken(info, this.context.options.clock.now() - taking.begunMs);

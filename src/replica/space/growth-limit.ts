@@ -8,7 +8,7 @@ import { marginEnd } from '../../kv/memory-margin.ts';
 import type { StateView } from '../../kv/state-view.ts';
 import type { Raft } from '../../raft/raft.ts';
 import { SILENT_AFTER_MS } from '../node-view.ts';
-import { type DiskRoom, ROOM_FOR_DELETES } from './disk-room.ts';
+import { type DiskHeadroom, SPACE_FOR_DELETES } from './disk-headroom.ts';
 import { ballastBytes, mayShrink } from './may-shrink.ts';
 
 const NONE: readonly NodeId[] = [];
@@ -38,7 +38,7 @@ interface Report {
  */
 export class GrowthLimit {
   private readonly raft: Raft;
-  private readonly room: DiskRoom;
+  private readonly headroom: DiskHeadroom;
   private readonly machine: Machine;
   private readonly reports = new Map<NodeId, Report>();
   /**
@@ -60,9 +60,9 @@ export class GrowthLimit {
   private isSparing = false;
   private sparingUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(raft: Raft, room: DiskRoom, machine: Machine) {
+  constructor(raft: Raft, headroom: DiskHeadroom, machine: Machine) {
     this.raft = raft;
-    this.room = room;
+    this.headroom = headroom;
     this.machine = machine;
   }
 
@@ -75,7 +75,7 @@ export class GrowthLimit {
     this.reports.set(from, { diskBytes, heardMs: nowMs });
   }
 
-  /** Whether the member has said that its log has no room at all. */
+  /** Whether the member has said that its log has no space at all. */
   isFull(member: NodeId): boolean {
     return this.reports.get(member)?.diskBytes === 0;
   }
@@ -90,17 +90,17 @@ export class GrowthLimit {
   }
 
   /**
-   * Whether the record must be refused because the log's remaining room is needed for deletes. That
-   * applies when the data is too large for a majority of the disks, and at least one member has room only
-   * for deletes. A member that filled its disk couldn't take the snapshot that frees space after the
-   * deletes. Until a member reports that, the log grows only in steps that can't jump over that room.
+   * Whether the record must be refused because the log's remaining space is needed for deletes. That
+   * applies when the data is too large for a majority of the disks, and at least one member has space
+   * only for deletes. A member that filled its disk couldn't take the snapshot that frees space after the
+   * deletes. Until a member reports that, the log grows only in steps that can't jump over that space.
    */
   sparesLogFrom(record: Uint8Array, nowMs: number): boolean {
     const { asLeader: leader, limits } = this.raft.status;
     if (leader === null) return false;
     if (nowMs >= this.sparingUntilMs) {
-      this.isOutgrown = !this.room.holdsData(this.likelyDiskBytes(nowMs));
-      this.isSparing = this.isOutgrown && this.needsRoomForDeletes(nowMs);
+      this.isOutgrown = !this.headroom.holdsData(this.likelyDiskBytes(nowMs));
+      this.isSparing = this.isOutgrown && this.needsSpaceForDeletes(nowMs);
       this.sparingUntilMs = nowMs + MEASURE_MS;
     }
     if (!this.isOutgrown) return false;
@@ -115,20 +115,21 @@ export class GrowthLimit {
     return this.isSparing || record.length + uncommittedBytes > STEP_SHARE * limits.segmentBytes;
   }
 
-  private needsRoomForDeletes(nowMs: number): boolean {
+  private needsSpaceForDeletes(nowMs: number): boolean {
     const disks = [...this.reports.keys()].map((member) => this.diskOf(member, nowMs));
-    return [this.room.usableBytes, ...disks].includes(ROOM_FOR_DELETES);
+    return [this.headroom.usableBytes, ...disks].includes(SPACE_FOR_DELETES);
   }
 
   /**
    * Writes into the record how large the data may become. Must follow `stampTime`.
-   * @param memoryBytes the limit of the members' memory (memory-limit.ts). A record has room for one
+   * @param memoryBytes the limit of the members' memory (memory-limit.ts). A record has space for one
    *   number, so it gets this one unless the disks are full before the margin above it ends.
    */
   stampCeiling(record: Uint8Array, nowMs: number, memoryBytes: number): void {
     if (this.raft.status.log.clusterLevel < LEVEL_WITH.dataCeiling) return;
     if (nowMs >= this.ceilingUntilMs) {
-      this.ceilingBytes = this.machine.dataBytes + this.room.marginOn(this.likelyDiskBytes(nowMs));
+      this.ceilingBytes =
+        this.machine.dataBytes + this.headroom.marginOn(this.likelyDiskBytes(nowMs));
       this.ceilingUntilMs = nowMs + MEASURE_MS;
     }
     if (marginEnd(memoryBytes) < this.ceilingBytes)
@@ -143,14 +144,14 @@ export class GrowthLimit {
    */
   private likelyDiskBytes(nowMs: number): number {
     const { quorum } = this.raft.status;
-    const { usableBytes } = this.room;
+    const { usableBytes } = this.headroom;
     const last = (peer: NodeId) => this.reports.get(peer)?.diskBytes ?? usableBytes;
     const recent = (peer: NodeId) => Math.min(last(peer), this.diskOf(peer, nowMs));
     return quorum.reached(usableBytes, recent) || quorum.reached(usableBytes, last);
   }
 
   /**
-   * Whether a majority has room for this many more bytes, besides the entries that aren't applied yet.
+   * Whether a majority has space for this many more bytes, besides the entries that aren't applied yet.
    */
   private allows(bytes: number, nowMs: number): boolean {
     const { machine } = this;
@@ -173,7 +174,7 @@ export class GrowthLimit {
   private growthOfMajority(nowMs: number): number {
     const { quorum } = this.raft.status;
     const diskOf = (peer: NodeId) => this.diskOf(peer, nowMs);
-    return this.room.growthOn(quorum.reached(this.room.usableBytes, diskOf));
+    return this.headroom.growthOn(quorum.reached(this.headroom.usableBytes, diskOf));
   }
 
   /** The voters that report too little disk space for this many more bytes. */
@@ -181,14 +182,14 @@ export class GrowthLimit {
     const { id, membership } = this.raft.status;
     const voters = new Set([...membership.voters, ...membership.outgoing]);
     return [...voters].filter((voter) => {
-      if (voter === id) return !this.fits(bytes, this.room.usableBytes);
+      if (voter === id) return !this.fits(bytes, this.headroom.usableBytes);
       const report = this.reports.get(voter);
       return report !== undefined && !isOld(report, nowMs) && !this.fits(bytes, report.diskBytes);
     });
   }
 
   private fits(bytes: number, diskBytes: number): boolean {
-    return this.room.growthOn(diskBytes) >= bytes + this.unappliedBytes;
+    return this.headroom.growthOn(diskBytes) >= bytes + this.unappliedBytes;
   }
 
   /**

@@ -151,9 +151,9 @@ export class ClientRequester implements Requester {
     const { clientPauseOutputBytes } = node.fullLimits;
     // A follower's shared connection must stay far below that limit. There, a long reply is replaced by
     // an error, and the follower computes it or asks again (requests/own-results.ts).
-    const lacksRoom =
+    const lacksSpace =
       capabilities.nowait && output.unsentBytes > node.clients.limits.followerOutputBytesMax;
-    const isDropped = lacksRoom && roughReplyBytes(reply) > SHORT_REPLY_BYTES;
+    const isDropped = lacksSpace && roughReplyBytes(reply) > SHORT_REPLY_BYTES;
     this.replies.wrote(output.write(isDropped ? droppedReply : reply));
     // A large amount of unread output is charged against the memory limit at once. Smaller amounts are
     // charged once in a turn, when they are sent.

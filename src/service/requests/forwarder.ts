@@ -350,7 +350,7 @@ export class Forwarder {
     if (code === 'NOTAPPLIED') return true;
     if (!SESSION_REFUSED.has(code)) return request.isDoubtful && NOT_APPLIED_CODES.has(code);
     if (code === 'NOSESSION') this.sessions.forget(sessionSlot);
-    else this.sessions.foundNoRoom(sessionSlot);
+    else this.sessions.foundNoSpace(sessionSlot);
     // An earlier copy of the write may still take effect, so a retry is safe only with the same session
     // and sequence number.
     if (request.isDoubtful) return code === 'ONCEFULL' && sessionSlot.acknowledgesMore;

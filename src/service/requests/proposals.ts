@@ -26,7 +26,7 @@ const awaitsLateAnswer = ({ connection, index, isRead }: Request): boolean =>
  * leading.
  */
 export class Proposals {
-  /** Whether the last request was not appended because the log had no room. */
+  /** Whether the last request was not appended because the log had no space. */
   private isLogFull = false;
   /** Whether an entry was applied since the last call of `expire`. */
   private hasProgress = false;
@@ -43,7 +43,7 @@ export class Proposals {
 
   /** Appends the request to the log, or answers it because the log can't have it.
    *  @returns false if the request has to wait: this node doesn't lead, is handing over its
-   *  leadership, or has no room in its log. */
+   *  leadership, or has no space in its log. */
   propose(request: Request): boolean {
     const { log } = this.view;
     const nowMs = log?.now() ?? 0;
@@ -78,7 +78,7 @@ export class Proposals {
   }
 
   /**
-   * Refuses a request for which the disks of these members have no room. If it has a session, an earlier
+   * Refuses a request for which the disks of these members have no space. If it has a session, an earlier
    * copy may have been applied, and only the log can tell. So its record is replaced by a query for that
    * outcome.
    * @returns whether the request still has to be appended

@@ -12,7 +12,7 @@ import { type NoLeader, noLeaderError } from '../../protocol/no-leader.ts';
 import type { Member } from '../../raft/configuration.ts';
 import type { NodeView } from '../../replica/node-view.ts';
 
-/** The reply to a request that has waited in vain for room in the leader's log. */
+/** The reply to a request that has waited in vain for space in the leader's log. */
 export const logFull = (waitedMs: number): ErrorReply =>
   tryAgain(`log is full: the disks can't keep up (waited ${waitedMs} ms)`);
 
@@ -36,7 +36,7 @@ export const diskLow = (members: readonly Member[]): ErrorReply => {
   );
 };
 
-/** The reply to every command but a delete while the disks have no room to compact the log. */
+/** The reply to every command but a delete while the disks have no space to compact the log. */
 export const deletesOnly = (): ErrorReply =>
   tryAgain(
     'the disks have no room for a snapshot, so the rest of the log is kept for deletes: free some space, or ' +

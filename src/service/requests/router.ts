@@ -24,7 +24,7 @@ const isBehindRefusal = ({ connection, receivedMs }: Request): boolean =>
 /**
  * Decides where a request goes: into the log of this node if it leads, else to the leader, by a
  * redirect or through the forwarder. While no leader is known, and while the leader's log has no
- * room, requests wait here. So clients that write faster than the disks are slowed down, not
+ * space, requests wait here. So clients that write faster than the disks are slowed down, not
  * refused.
  *
  * Nothing that waits here has been appended, so its refusals promise that nothing was applied.
@@ -43,7 +43,7 @@ export class Router {
   readonly readLevel: ReadLevel;
   readonly reads: LocalReads;
   readonly forwarder: Forwarder;
-  /** The requests that wait for a leader or for room in its log, oldest first. */
+  /** The requests that wait for a leader or for space in its log, oldest first. */
   private readonly waiting = new Queue<Request>();
   /** The requests that are not answered yet, wherever they are, and the memory that they use. */
   private pendingRequests = 0;
@@ -175,7 +175,7 @@ export class Router {
     return this.pendingBytes;
   }
 
-  /** Whether requests are waiting for a leader, or for room in its log. */
+  /** Whether requests are waiting for a leader, or for space in its log. */
   get isWaiting(): boolean {
     return this.waiting.length > 0 || this.forwarder.isWaiting;
   }

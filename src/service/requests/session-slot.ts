@@ -218,7 +218,7 @@ export class ForwardingSessions {
    * are the reason, later acknowledgements make room. If other sessions are, writes are sent without a
    * session for a while.
    */
-  foundNoRoom({ isAlone }: SessionSlot): void {
+  foundNoSpace({ isAlone }: SessionSlot): void {
     if (isAlone) this.crowdedUntilMs = this.context.options.clock.now() + CROWDED_MS;
   }
 }

@@ -135,7 +135,7 @@ const ATTEMPTS_MS = 2000;
 /** Without a majority, a write gets an error within this time. */
 const REFUSE_MS = 2000;
 
-/** L16: one follower is down, and the other's disk has no room for the snapshot that it needs. */
+/** L16: one follower is down, and the other's disk has no space for the snapshot that it needs. */
 function endlessSnapshot(world: FaultWorld): void {
   const { leader, network } = world;
   if (leader === null) return;

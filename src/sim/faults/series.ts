@@ -240,7 +240,7 @@ function withElectionTimeout(plan: Plan, leastMs: number, mostMs: number): Parti
 /** Adjusts a plan so that followers soon need a snapshot, whose chunks take several packets. */
 function withLongChunks(plan: Plan): Partial<Plan> {
   const short = { ...plan, ...withShortLogs(plan) };
-  // The deadline of a request begins only once the node has room for it.
+  // The deadline of a request begins only once the node has space for it.
   const { pendingRequestsMax } = defaultLimits;
   const limits = { ...short.limits, pendingRequestsMax, snapshotChunkBytesMax: 16 * KIB };
   return { ...short, limits, raftTiming: defaultTiming };

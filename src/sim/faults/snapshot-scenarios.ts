@@ -148,7 +148,7 @@ function transferCutShort(world: FaultWorld, random: Prng): void {
 }
 
 /** The disk is full when the follower resets its log to the snapshot. */
-function installWithoutRoom(world: FaultWorld, random: Prng): void {
+function installWithoutSpace(world: FaultWorld, random: Prng): void {
   sendSnapshot(world, random, (follower) => {
     once(world, 'snapshot', isThis(follower), ({ disk }) => {
       world.coverage.count('install on a full disk');
@@ -279,7 +279,7 @@ export const LOADING_SCENARIOS = {
 export const SNAPSHOT_SCENARIOS = {
   'install-cut-short': installCutShort,
   'transfer-cut-short': transferCutShort,
-  'install-without-room': installWithoutRoom,
+  'install-without-room': installWithoutSpace,
   'second-install': secondInstall,
   'late-read': lateRead,
   'elections-during-install': electionsDuringInstall,

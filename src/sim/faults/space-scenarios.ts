@@ -5,7 +5,7 @@ import { restart, SCENARIO_MAX_MS } from './scenario-steps.ts';
 
 // Scenarios around disks that fill up together, so that no node can help the others.
 
-/** Room for all files other than the log and the snapshots. */
+/** Space for all files other than the log and the snapshots. */
 const OTHER_BYTES = 8 * 1024;
 
 /** The length of the longest file whose name has this prefix. */

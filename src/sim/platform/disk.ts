@@ -59,7 +59,7 @@ interface Fault {
 export class SimDisk implements Disk {
   /** A write that would make all files together longer than this fails with ENOSPC. */
   capacityBytes = Number.POSITIVE_INFINITY;
-  /** Counts the writes that had no room. */
+  /** Counts the writes that had no space. */
   timesFull = 0;
   /** Counts the operations that change something. */
   operations = 0;

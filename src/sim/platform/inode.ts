@@ -45,7 +45,7 @@ export function overwritten(old: Uint8Array, offset: number, bytes: Uint8Array):
 }
 
 /** From this size on, a growing file gets a buffer of twice its size. */
-const ROOMY_BYTES_MIN = 1024 * 1024;
+const AMPLE_BYTES_MIN = 1024 * 1024;
 /** Buffers with spare capacity, which hold only zeros after the end of their file. */
 const roomy = new WeakSet<ArrayBufferLike>();
 
@@ -57,10 +57,10 @@ function grown(old: Uint8Array, length: number): Uint8Array {
   if (length <= old.buffer.byteLength && roomy.has(old.buffer)) {
     return new Uint8Array(old.buffer, 0, length);
   }
-  const isRoomy = length >= ROOMY_BYTES_MIN;
-  const larger = new Uint8Array(isRoomy ? 2 * length : length);
+  const hasAmpleSpace = length >= AMPLE_BYTES_MIN;
+  const larger = new Uint8Array(hasAmpleSpace ? 2 * length : length);
   larger.set(old);
-  if (!isRoomy) return larger;
+  if (!hasAmpleSpace) return larger;
   roomy.add(larger.buffer);
   return larger.subarray(0, length);
 }

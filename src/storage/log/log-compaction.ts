@@ -79,10 +79,10 @@ export class LogCompaction {
    * Replaces the whole log with a received snapshot (§7). The snapshot gets its final name, and the log
    * an empty segment after it. When both are durable, the hard state lists only that segment, and older
    * files are removed. If a crash interrupts this, recovery finishes it (finish-install.ts).
-   * @param noRoom called at once if the disk is full; then nothing has changed.
+   * @param noSpace called at once if the disk is full; then nothing has changed.
    * @throws DiskError
    */
-  replaceLog(info: SnapshotInfo, next: () => void, noRoom: () => void): void {
+  replaceLog(info: SnapshotInfo, next: () => void, noSpace: () => void): void {
     const { disk, files, snapshots, steps, writer } = this;
     const base = { index: info.index, term: info.term };
     const { directoryId } = files.image.state;
@@ -90,7 +90,7 @@ export class LogCompaction {
     const { segmentId } = header;
     const segment = this.createSegment(segmentName(segmentId), encodeSegmentHeader(header));
     if (segment === null) {
-      noRoom();
+      noSpace();
       return;
     }
     const file = snapshots.install(info);

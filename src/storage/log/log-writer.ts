@@ -56,13 +56,13 @@ export class LogWriter {
   }
 
   /** The longest body of a batch that fits into this segment; negative if no batch fits. */
-  get room(): number {
+  get freeBytes(): number {
     return sectorsDown(this.segmentBytes - this.end.offset) - BATCH_HEADER_BYTES;
   }
 
   /** Starts a batch of at most `batchBytesMax` bytes, including its header. */
   begin(batchBytesMax: number): void {
-    this.batch.begin(Math.min(this.room, sectorsDown(batchBytesMax) - BATCH_HEADER_BYTES));
+    this.batch.begin(Math.min(this.freeBytes, sectorsDown(batchBytesMax) - BATCH_HEADER_BYTES));
   }
 
   addEntry(entry: Entry): void {

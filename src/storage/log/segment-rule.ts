@@ -8,5 +8,5 @@ export interface SegmentRequest {
 }
 
 /** Decides whether the log may allocate another segment. `take`: it may. `wait`: not yet, but there will
- *  be room. `full`: the disk has no room. */
+ *  be space. `full`: the disk has no space. */
 export type SegmentRule = (request: SegmentRequest) => 'take' | 'wait' | 'full';

@@ -53,7 +53,7 @@ export function encodeSegmentHeader(header: SegmentHeader): Uint8Array {
   return bytes;
 }
 
-/** The first segment of a log that begins after `base`: a header, and room for batches. */
+/** The first segment of a log that begins after `base`: a header, and space for batches. */
 export function firstSegment(
   segmentId: number,
   directoryId: Uint8Array,

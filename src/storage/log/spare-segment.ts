@@ -22,12 +22,12 @@ const ZEROS = new Uint8Array(CHUNK_BYTES);
  */
 export class SpareSegment {
   /**
-   * The state of the spare segment. `full`: the disk had no room, and `allocate` may try again.
+   * The state of the spare segment. `full`: the disk had no space, and `allocate` may try again.
    * `leaving`: the file is being renamed, and the next one can be allocated when the new name is durable.
    */
   state: 'none' | 'allocating' | 'ready' | 'leaving' | 'full' = 'none';
   /** Whether the last completed allocation found the disk full. */
-  lacksRoom = false;
+  lacksSpace = false;
   private readonly disk: Disk;
   private readonly segmentBytes: number;
   private readonly settled: (error: DiskError | null) => void;
@@ -60,10 +60,10 @@ export class SpareSegment {
     return Math.max(0, this.segmentBytes - this.bytes);
   }
 
-  /** Records that the disk has no room, without filling it up as `allocate` would. */
+  /** Records that the disk has no space, without filling it up as `allocate` would. */
   postpone(): void {
     this.state = 'full';
-    this.lacksRoom = true;
+    this.lacksSpace = true;
     if (!this.isFirst) return;
     this.isFirst = false;
     step(
@@ -140,7 +140,7 @@ export class SpareSegment {
       // The file's name needs no sync: the segment is renamed before it is used, and the new name is
       // synced.
       this.state = 'ready';
-      this.lacksRoom = false;
+      this.lacksSpace = false;
       this.settled(null);
       return;
     }
@@ -172,7 +172,7 @@ export class SpareSegment {
   private giveBack(): void {
     this.closeFile();
     this.state = 'full';
-    this.lacksRoom = true;
+    this.lacksSpace = true;
     try {
       this.disk.remove(SPARE_NAME);
       this.settled(null);

@@ -59,7 +59,7 @@ export class CorruptCopies {
     if (isZero(bytes, from, bytes.length)) return null;
     const target = this.freeName(name, bytes);
     if (target === null) return null;
-    return this.withRoom(name, () => this.write(target, bytes));
+    return this.withSpace(name, () => this.write(target, bytes));
   }
 
   /** Renames a file that recovery doesn't need any more, if it exists. */
@@ -97,9 +97,9 @@ export class CorruptCopies {
     this.kept.push(target);
   }
 
-  /** Runs `write`. If the disk is full, makes room by removing the spare segment, which holds no data and
-   *  is at least as large as a copy. */
-  private withRoom(name: string, write: () => void): Refusal | null {
+  /** Runs `write`. If the disk is full, makes space by removing the spare segment, which holds no data
+   *  and is at least as large as a copy. */
+  private withSpace(name: string, write: () => void): Refusal | null {
     try {
       write();
       return null;

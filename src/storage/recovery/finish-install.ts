@@ -38,7 +38,7 @@ export function finishInstall(
       lastIndex: snapshot.index,
       lastTerm: snapshot.term,
     });
-    withRoom(disk, () => {
+    withSpace(disk, () => {
       const file = disk.create(segmentName(segmentId));
       file.writeSync(0, header);
       file.syncSync();
@@ -53,7 +53,7 @@ export function finishInstall(
 
 /** Runs `write`. If the disk is full, removes the spare segment and unfinished snapshots, and tries
  *  again. */
-function withRoom(disk: Disk, write: () => void): void {
+function withSpace(disk: Disk, write: () => void): void {
   try {
     write();
   } catch (error) {

@@ -8,7 +8,7 @@ const SYNC_EVERY_BYTES = 1024 * 1024;
 /** Reports the failure of a growing file. No other callback follows. */
 export interface PartialFileEvents {
   /** The disk is full. The file has been removed. */
-  noRoom(error: DiskError): void;
+  noSpace(error: DiskError): void;
   /** Any other error, which is final. */
   failed(error: DiskError): void;
 }
@@ -135,7 +135,7 @@ export class PartialFile {
   private fail(error: DiskError): void {
     if (error.isFull) {
       this.abandon();
-      this.events.noRoom(error);
+      this.events.noSpace(error);
     } else {
       this.stop(() => {});
       this.events.failed(error);

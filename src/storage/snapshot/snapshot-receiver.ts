@@ -34,7 +34,7 @@ export class SnapshotReceiver {
     this.onBlock = onBlock;
     this.host = host;
     this.file = new PartialFile(disk, incomingName(info.index), {
-      noRoom: (error) => this.giveUp(error.message),
+      noSpace: (error) => this.giveUp(error.message),
       failed: (error) => {
         this.end();
         host.failed(error);

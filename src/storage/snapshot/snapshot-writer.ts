@@ -30,7 +30,7 @@ export class SnapshotWriter {
   /** Called when the disk has taken a chunk, so that more can be written. */
   onDrain: () => void = () => {};
   /** Called if the disk is full, perhaps before a call returns. The file has been removed. */
-  onNoRoom: (error: DiskError) => void = () => {};
+  onNoSpace: (error: DiskError) => void = () => {};
   /** The number of bytes that are still waiting to be written. The caller limits it by waiting for
    *  `onDrain`. */
   pendingBytes = 0;
@@ -50,9 +50,9 @@ export class SnapshotWriter {
     this.meta = meta;
     this.host = host;
     this.file = new PartialFile(disk, SNAPSHOT_NEXT_NAME, {
-      noRoom: (error) => {
+      noSpace: (error) => {
         this.end();
-        this.onNoRoom(error);
+        this.onNoSpace(error);
       },
       failed: (error) => {
         this.end();

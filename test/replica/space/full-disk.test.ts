@@ -19,7 +19,7 @@ describe('a node whose disk is full', () => {
     assert.ok(follower.replica!.view.commitIndex < leader.replica!.view.commitIndex);
 
     // The first start makes the term durable, which didn't fit after the entries. The
-    // second has nothing to write but what there is no room for.
+    // second has nothing to write but what there is no space for.
     for (let start = 0; start < 2; start++) {
       world.kill(follower);
       world.start(follower);

@@ -7,13 +7,13 @@ import { encodeCommand } from '../../../src/kv/commands/command.ts';
 import { resolveCommand } from '../../../src/protocol/commands/command-table.ts';
 import { Quorum } from '../../../src/raft/quorum.ts';
 import type { Raft } from '../../../src/raft/raft.ts';
-import type { DiskRoom } from '../../../src/replica/space/disk-room.ts';
+import type { DiskHeadroom } from '../../../src/replica/space/disk-headroom.ts';
 import { GrowthLimit } from '../../../src/replica/space/growth-limit.ts';
 
 const [n1, n2, n3] = [nodeId(1), nodeId(2), nodeId(3)];
 const voters = [n1, n2, n3];
 const record = encodeCommandOf('SET', 'key', 'value');
-/** The disks have room for so many of these records. */
+/** The disks have space for so many of these records. */
 const ROOM = 10;
 
 let machine: { lastApplied: ReturnType<typeof index>; dataBytes: number };
@@ -46,10 +46,10 @@ beforeEach(() => {
     log: { entriesInMemory: () => Array(waiting).fill({ record }) },
   };
   leader = raftState.asLeader;
-  const room = { usableBytes: ROOM * record.length, growthOn: (bytes: number) => bytes };
+  const headroom = { usableBytes: ROOM * record.length, growthOn: (bytes: number) => bytes };
   waiting = 0;
   const raft = { status: raftState };
-  limit = new GrowthLimit(raft as unknown as Raft, room as unknown as DiskRoom, machine);
+  limit = new GrowthLimit(raft as unknown as Raft, headroom as unknown as DiskHeadroom, machine);
   hear(n2, ROOM * record.length);
   hear(n3, 0);
 });

@@ -157,7 +157,7 @@ describe('disks that fill up together', () => {
       return world.reaches(() => client.replies.length > count, 100);
     };
     for (let i = 0; i < 100; i++) assert.ok(isAnswered());
-    // There is room for a snapshot, but not for the next segment.
+    // There is space for a snapshot, but not for the next segment.
     disk.capacityBytes -= disk.freeBytes() - limits.segmentBytes / 2;
     for (let i = 0; isAnswered(); i++) assert.ok(i < 400, 'no command has to wait');
     world.run(200);

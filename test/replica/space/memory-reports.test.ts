@@ -17,12 +17,12 @@ test("a node doesn't blame other programs for the pages of its deleted data", ()
     availableBytes: () => 50 * MIB,
     collectGarbage() {},
   };
-  const room = new MemoryBudget(memory, machine, { now: () => 0 });
+  const headroom = new MemoryBudget(memory, machine, { now: () => 0 });
   machine.dataBytes -= 100 * MIB;
   machine.memoryBytes -= 100 * MIB;
-  room.run(1000);
-  const { availableBytes, limitBytes, usedBytes } = room.facts!;
-  assert.deepEqual(problemsOf({ name: 'n1', memory: room.facts, ...machine }), []);
+  headroom.run(1000);
+  const { availableBytes, limitBytes, usedBytes } = headroom.facts!;
+  assert.deepEqual(problemsOf({ name: 'n1', memory: headroom.facts, ...machine }), []);
   assert.equal(availableBytes, limitBytes - usedBytes);
 });
 

@@ -105,7 +105,7 @@ class TightCluster {
         `${member.name} is stuck after entry ${view.lastApplied}`,
       );
     }
-    // The leader learns that there is room again.
+    // The leader learns that there is space again.
     world.run(2000);
   }
 }

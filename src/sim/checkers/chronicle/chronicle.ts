@@ -47,8 +47,8 @@ import type { TypedCommands } from './typed-commands.ts';
  * reply from the first node that applies the entry.
  */
 const ABOVE_CEILING = replyText(aboveCeiling);
-/** Whether a command was undone, because the disks or the memory had no room for its data. */
-const lacksRoom = (reply: string): boolean => reply === ABOVE_CEILING || reply.startsWith('-OOM ');
+/** Whether a command was undone, because the disks or the memory had no space for its data. */
+const lacksSpace = (reply: string): boolean => reply === ABOVE_CEILING || reply.startsWith('-OOM ');
 
 const databaseIn = (record: Uint8Array): number => scopeOf(record, ENTRY_HEADER_BYTES).database;
 
@@ -248,7 +248,7 @@ export class Chronicle extends Observer {
       throw new Violation('S22', `committed entry ${entry.index} can't be decoded: ${command}`);
     }
     this.reference.refusal =
-      reply.kind === 'error' && lacksRoom(replyText(reply)) ? replyText(reply) : null;
+      reply.kind === 'error' && lacksSpace(replyText(reply)) ? replyText(reply) : null;
     const known =
       this.typed === null
         ? this.follow(entry, command)
@@ -291,11 +291,11 @@ export class Chronicle extends Observer {
 
   /**
    * The command as its client sent it. Null if it wasn't applied, because its user had lost the
-   * permission or the disks had no room. A follower wraps a forwarded write in a session of its own; that
-   * wrapper is removed here, and retries of such a write give null.
+   * permission or the disks had no space. A follower wraps a forwarded write in a session of its own;
+   * that wrapper is removed here, and retries of such a write give null.
    */
   private knownCommand(words: readonly string[]): readonly string[] | null {
-    if (this.expected === PERMISSIONS_CHANGED || lacksRoom(this.expected)) return null;
+    if (this.expected === PERMISSIONS_CHANGED || lacksSpace(this.expected)) return null;
     if (words[0] !== 'ONCE' || this.clientSessions.has(words[1]!)) return words;
     return this.reference.hasRunOnce ? words.slice(5) : null;
   }

@@ -140,7 +140,7 @@ interface Contents {
  * Evidence: the simulated disk's files, sampled four times per simulated second. Cleaning up may
  * take time, which is measured in disk operations, so a hanging disk has all the time it needs.
  * Other delays are known and excused: after a crash between a snapshot and the compaction that
- * follows it, the next snapshot compacts the log; a full disk has no room for a snapshot; truncated
+ * follows it, the next snapshot compacts the log; a full disk has no space for a snapshot; truncated
  * entries still take up space; a corrupt snapshot doesn't count as one of the two.
  */
 export class DiskSpaceChecker extends Checker {

@@ -30,7 +30,7 @@ export class LogMemoryChecker extends Checker {
 
   private checkWindow({ name }: SimNode, state: RaftState): void {
     const { uncommittedBytesMax, logWindowBytesMax, entryBytesMax } = this.chronicle.world.limits;
-    // Two extra entries are allowed: every limit leaves room for one entry of the largest size, and the
+    // Two extra entries are allowed: every limit leaves space for one entry of the largest size, and the
     // first entry of a term is always appended.
     const most = uncommittedBytesMax + logWindowBytesMax + 2 * entryBytesMax;
     const { log, durability } = state;

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { index } from '../../../src/base/ids.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
-import { DiskRoom } from '../../../src/replica/space/disk-room.ts';
+import { DiskHeadroom } from '../../../src/replica/space/disk-headroom.ts';
 import type { Turns } from '../../../src/replica/turns.ts';
 import type { Storage } from '../../../src/storage/storage.ts';
 
@@ -23,9 +23,9 @@ function verdict(segmentsAfterSnapshot: number): string {
     bytesAfter: () => segmentsAfterSnapshot * SEGMENT,
   } as unknown as Storage;
   const machine = { snapshotBytes: 3 * SEGMENT } as StateMachine;
-  const room = new DiskRoom(storage, machine, { soon() {} } as Turns, defaultLimits);
-  room.run(0);
-  room.writing = { index: index(1), writtenBytes: 3 * SEGMENT };
+  const headroom = new DiskHeadroom(storage, machine, { soon() {} } as Turns, defaultLimits);
+  headroom.run(0);
+  headroom.writing = { index: index(1), writtenBytes: 3 * SEGMENT };
   return storage.segmentRule({ freeBytes, missingBytes: SEGMENT, isWaiting: true });
 }
 

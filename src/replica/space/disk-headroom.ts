@@ -31,10 +31,10 @@ const WAIT_MS_MAX = 10_000;
  *  delete data. */
 const DELETES_SHARE = 0.5;
 /**
- * The usable bytes that a node reports when its log has room only for deletes. Older builds read it as
- * a disk without room for more data.
+ * The usable bytes that a node reports when its log has space only for deletes. Older builds read it as
+ * a disk without space for more data.
  */
-export const ROOM_FOR_DELETES = 1;
+export const SPACE_FOR_DELETES = 1;
 
 /**
  * Divides the disk between log and snapshots, so that the log can always be shortened.
@@ -43,8 +43,8 @@ export const ROOM_FOR_DELETES = 1;
  * it. So a node must never fill its disk so far that neither another segment nor another snapshot
  * fits. It keeps that space in three ways:
  *
- * - The log takes another segment only if that leaves room for a snapshot (`decideOnSegment`).
- * - A snapshot must free enough of the log for the one after it (`leavesRoom`).
+ * - The log takes another segment only if that leaves space for a snapshot (`decideOnSegment`).
+ * - A snapshot must free enough of the log for the one after it (`leavesSpace`).
  * - The data may only grow as long as two snapshots of it and two segments fit (`growthOn`). The
  *   leader refuses commands that need more (growth-limit.ts).
  *
@@ -52,10 +52,10 @@ export const ROOM_FOR_DELETES = 1;
  * files go (snapshots/early-compaction.ts).
  *
  * The data may outgrow the disk anyway, for example if other programs take the space. Then no snapshot
- * fits until keys are deleted, so the node keeps room for those deletes and for the snapshot after them
- * (`hasRoomOnlyForDeletes`, `wouldWasteReserve`).
+ * fits until keys are deleted, so the node keeps space for those deletes and for the snapshot after them
+ * (`hasSpaceOnlyForDeletes`, `wouldWasteReserve`).
  */
-export class DiskRoom {
+export class DiskHeadroom {
   private readonly storage: Storage;
   private readonly machine: StateView;
   private readonly turns: Turns;
@@ -81,7 +81,7 @@ export class DiskRoom {
   /** The snapshot being written; null: none is. */
   writing: { readonly index: Index; readonly writtenBytes: number } | null = null;
   /** Whether the last snapshot failed: it didn't load when it was verified, or the disk unexpectedly had
-   *  no room for it. */
+   *  no space for it. */
   snapshotFailed = false;
 
   constructor(storage: Storage, machine: StateView, turns: Turns, limits: Limits) {
@@ -111,19 +111,19 @@ export class DiskRoom {
   }
 
   /**
-   * The size that this node reports to the leader: `diskBytes`, ROOM_FOR_DELETES, or 0 if the log has
-   * no room at all.
+   * The size that this node reports to the leader: `diskBytes`, SPACE_FOR_DELETES, or 0 if the log has
+   * no space at all.
    */
   get usableBytes(): number {
     if (this.storage.space === 'full') return 0;
-    return this.hasRoomOnlyForDeletes ? ROOM_FOR_DELETES : this.diskBytes;
+    return this.hasSpaceOnlyForDeletes ? SPACE_FOR_DELETES : this.diskBytes;
   }
 
-  /** Whether the log's remaining room must be kept for deletes: it has used almost all the space that it
+  /** Whether the log's remaining space must be kept for deletes: it has used almost all the space that it
    *  may take, and no snapshot can shorten it. */
-  private get hasRoomOnlyForDeletes(): boolean {
-    const { nextSegmentBytes, segmentRoomBytes } = this.storage;
-    if (nextSegmentBytes === 0 || segmentRoomBytes >= DELETES_SHARE * this.segmentBytes)
+  private get hasSpaceOnlyForDeletes(): boolean {
+    const { nextSegmentBytes, segmentFreeBytes } = this.storage;
+    if (nextSegmentBytes === 0 || segmentFreeBytes >= DELETES_SHARE * this.segmentBytes)
       return false;
     const freeBytes = this.expectedFreeBytes + (this.writing?.writtenBytes ?? 0);
     if (freeBytes >= nextSegmentBytes + this.afterDeletesBytes) return false;
@@ -153,12 +153,12 @@ export class DiskRoom {
     return mayFit && !this.snapshotFailed && !this.wouldWasteReserve;
   }
 
-  /** Whether a member with this much usable disk space has room for snapshots of the current data. */
+  /** Whether a member with this much usable free space is enough for snapshots of the current data. */
   holdsData(diskBytes: number): boolean {
     return OVERSHOOT * this.allowedOn(diskBytes) >= this.machine.snapshotBytes;
   }
 
-  /** The largest snapshot size for which this node's disk has room. */
+  /** The largest snapshot size for which this node's disk has space. */
   private get allowedBytes(): number {
     return this.allowedOn(this.diskBytes);
   }
@@ -194,7 +194,7 @@ export class DiskRoom {
    */
   mustWait(bytes: number, nowMs: number): boolean {
     const marginBytes = MARGIN_SHARE * this.segmentBytes;
-    if (!this.isFreeingSpace || this.storage.segmentRoomBytes >= bytes + marginBytes) {
+    if (!this.isFreeingSpace || this.storage.segmentFreeBytes >= bytes + marginBytes) {
       this.waitingSinceMs = Number.POSITIVE_INFINITY;
       return false;
     }
@@ -227,7 +227,7 @@ export class DiskRoom {
     return this.storage.space === 'ok' && this.lacks(this.unstoredBytesMax);
   }
 
-  /** Whether the disk lacks room for these bytes besides the next segment and the next snapshot. */
+  /** Whether the disk lacks space for these bytes besides the next segment and the next snapshot. */
   private lacks(bytes: number): boolean {
     const { expectedFreeBytes, reservedBytes, storage } = this;
     if (expectedFreeBytes === Number.POSITIVE_INFINITY) return false;
@@ -235,11 +235,11 @@ export class DiskRoom {
   }
 
   /**
-   * Whether the disk would still have room for another snapshot while it holds a snapshot at this entry
+   * Whether the disk would still have space for another snapshot while it holds a snapshot at this entry
    * and the log after it.
    * @param moreBytes additional space that the log takes until then
    */
-  leavesRoom(index: Index, moreBytes = 0): boolean {
+  leavesSpace(index: Index, moreBytes = 0): boolean {
     const keptBytes = this.machine.snapshotBytes + this.storage.bytesAfter(index) + moreBytes;
     return keptBytes + this.largestSnapshotBytes <= this.diskBytes;
   }
@@ -279,8 +279,8 @@ export class DiskRoom {
     return storage.bytesBefore(machine.lastApplied) > 0 || shrunkBytes >= this.segmentBytes / 2;
   }
 
-  /** Decides whether the log may allocate another segment. The log must leave room for a snapshot, unless
-   *  it can't grow otherwise and no snapshot would help. */
+  /** Decides whether the log may allocate another segment. The log must leave space for a snapshot,
+   *  unless it can't grow otherwise and no snapshot would help. */
   private decideOnSegment({
     freeBytes,
     missingBytes,
@@ -290,7 +290,7 @@ export class DiskRoom {
     const isUnlimited = freeBytes === Number.POSITIVE_INFINITY;
     this.isFreeingSpace = false;
     if (isUnlimited) return 'take';
-    const sparesNext = writing === null || this.leavesRoom(writing.index, missingBytes);
+    const sparesNext = writing === null || this.leavesSpace(writing.index, missingBytes);
     if (sparesNext && freeBytes >= missingBytes + this.reservedBytes) return 'take';
     // Completed segments count as space to be freed even if they aren't applied yet: a snapshot can begin
     // as soon as this node has applied the first entry of the current segment.
