@@ -19,7 +19,7 @@ function lineOf({ name, id, text }, row, before = []) {
   const cells = [row.withAssertions, row.without, row.clients].map((found, at) =>
     found === null ? (before[at]?.trim() ?? '') : (found.caughtBy ?? '**not caught**'),
   );
-  if (row.trouble !== '') cells[0] = row.trouble.split('\n')[0].replaceAll('|', '/');
+  if (row.errorText !== '') cells[0] = row.errorText.split('\n')[0].replaceAll('|', '/');
   return `| ${name} | ${id} | ${text} | ${cells.join(' | ')} |`;
 }
 

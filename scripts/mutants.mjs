@@ -146,7 +146,7 @@ class Run {
 
   /** Hunts a bug. `withAssertions`, `without` and `clients` are each a `Catch`; null: not run. */
   async check(mutant) {
-    const row = { ...mutant, trouble: '', withAssertions: null, without: null, clients: null };
+    const row = { ...mutant, errorText: '', withAssertions: null, without: null, clients: null };
     this.#now.set(mutant.name, 'planted');
     try {
       const copy = await this.#lab.plant(mutant);
@@ -157,7 +157,7 @@ class Run {
       if (this.#isThorough) await this.#huntDisarmed(row, copy);
       this.#lab.remove(copy);
     } catch (error) {
-      row.trouble = error.message;
+      row.errorText = error.message;
     }
     this.#now.delete(mutant.name);
     this.rows.push(row);
@@ -201,14 +201,15 @@ class Run {
   }
 }
 
-function isCaught({ trouble, withAssertions, without, clients }) {
+function isCaught({ errorText, withAssertions, without, clients }) {
   return (
-    trouble === '' && [withAssertions, without, clients].every((found) => found?.caughtBy !== null)
+    errorText === '' &&
+    [withAssertions, without, clients].every((found) => found?.caughtBy !== null)
   );
 }
 
-function textOf({ name, trouble, withAssertions, without, clients }) {
-  if (trouble !== '') return `${name}: ${trouble}`;
+function textOf({ name, errorText, withAssertions, without, clients }) {
+  if (errorText !== '') return `${name}: ${errorText}`;
   const part = (what, found) => {
     if (found === null) return '';
     const seeds = found.seeds === 0 ? '' : `, ${found.seeds} seeds`;

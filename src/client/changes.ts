@@ -227,7 +227,7 @@ export class ChangeFollower {
     // A node that has just started may not know the cluster's feature level yet, so the others are tried.
     this.refusing.add(line.node.name);
     const reachable = this.host.nodes.all.filter(
-      (node) => node.wasReached || node.trouble === null,
+      (node) => node.wasReached || node.errorCode === null,
     );
     if (reachable.every(({ name }) => this.refusing.has(name))) throw new ReplyError(text);
   }

@@ -1,5 +1,5 @@
 import type { Clock, Timer } from '../platform/clock.ts';
-import type { StreamHandlers, TlsTrouble } from '../platform/network.ts';
+import type { StreamHandlers, TlsErrorCode } from '../platform/network.ts';
 import type { SharedLookup } from './lookup.ts';
 
 /** Node's default for the time until it tries the next address of a host name. */
@@ -14,7 +14,7 @@ export class Dial {
   private reason: 'refused' | 'unreachable' = 'unreachable';
   /** Whether the lookup of the host name has failed, or is still in progress. */
   private isNameUnknown = false;
-  private tlsTrouble: TlsTrouble | null = null;
+  private tlsErrorCode: TlsErrorCode | null = null;
 
   constructor(clock: Clock, stepMs: number, onTimeout: () => void) {
     this.clock = clock;
@@ -52,8 +52,8 @@ export class Dial {
     this.reason = isRefusal(error) ? 'refused' : 'unreachable';
   }
 
-  noteTlsTrouble(trouble: TlsTrouble): void {
-    this.tlsTrouble = trouble;
+  noteTlsError(errorCode: TlsErrorCode): void {
+    this.tlsErrorCode = errorCode;
   }
 
   succeed(): void {
@@ -63,7 +63,7 @@ export class Dial {
   /** Ends the attempt, and tells the handlers why. */
   fail(handlers: StreamHandlers | null): void {
     this.timer?.cancel();
-    handlers?.onClose(this.reason, this.isNameUnknown, this.tlsTrouble);
+    handlers?.onClose(this.reason, this.isNameUnknown, this.tlsErrorCode);
   }
 }
 

@@ -132,10 +132,10 @@ export class NodeNetwork implements Network {
     stream.hold(socket);
     socket.once('connect', () => {
       dial.beginStep();
-      const secured = tls.secure(socket, address, (trouble, isPlain) => {
+      const secured = tls.secure(socket, address, (errorCode, isPlain) => {
         if (stream.isOver) return;
         if (isPlain) this.dialPlain(address, dial, stream);
-        else dial.noteTlsTrouble(trouble);
+        else dial.noteTlsError(errorCode);
       });
       stream.attach(secured, socket);
     });

@@ -50,12 +50,12 @@ export interface StreamHandlers {
   /** Called when the send buffer was above 16 KiB and is empty again, so more can be written. */
   onDrain(): void;
   /** Called exactly once, as the last event of a stream. `isNameUnknown`: the host name has no address.
-   *  `tlsTrouble`: the host was reached, but the connection couldn't be secured. */
-  onClose(reason: CloseReason, isNameUnknown?: boolean, tlsTrouble?: TlsTrouble | null): void;
+   *  `tlsErrorCode`: the host was reached, but the connection couldn't be secured. */
+  onClose(reason: CloseReason, isNameUnknown?: boolean, tlsErrorCode?: TlsErrorCode | null): void;
 }
 
 /** Why a connection with TLS did not open. */
-export type TlsTrouble =
+export type TlsErrorCode =
   /** The other side doesn't speak TLS. */
   | 'not-tls'
   /** No authority that this side trusts has issued the certificate. */

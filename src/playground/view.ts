@@ -41,7 +41,7 @@ export interface NodeView {
   /** Whether all of the node's links to other nodes are cut. */
   readonly isCutOff: boolean;
   /** Why the node has stopped by itself; null if it hasn't. */
-  readonly trouble: string | null;
+  readonly error: string | null;
   readonly role: Role | null;
   readonly term: number;
   readonly votedFor: string | null;
@@ -146,7 +146,7 @@ function nodeView(simulation: Simulation, server: SimServer): NodeView {
     condition: conditionOf(server),
     isHeld: simulation.held.has(name),
     isCutOff: isCutOff(simulation, server),
-    trouble: failure?.message ?? null,
+    error: failure?.message ?? null,
     role: raftState?.role ?? null,
     isDiskFull: isDiskFull(simulation.world, server),
     isFilled: disk.capacityBytes < Number.POSITIVE_INFINITY,

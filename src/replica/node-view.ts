@@ -82,9 +82,9 @@ export interface NodeView {
   reachedAt(member: NodeId): Address | null;
   /** The other voters to which or from which this node has no connection. */
   readonly unreachedVoters: readonly Member[];
-  /** Why this node can't connect to the member (protocol/dial-trouble.ts); null: it can, or that
+  /** Why this node can't connect to the member (protocol/dial-error.ts); null: it can, or that
    *  isn't known. */
-  troubleWith(member: NodeId): string | null;
+  dialErrorOf(member: NodeId): string | null;
   /** The members that keep the cluster from reaching this feature level. The operator must upgrade those
    *  whose level is known, and start the others. */
   levelBlockers(level: FeatureLevel): readonly LevelBlocker[];
@@ -116,9 +116,9 @@ export interface FollowerView {
   /** Whether the follower's log is intact. "suspect" means that it was corrupt, so the follower's
    *  acknowledgements don't count. */
   readonly standing: string;
-  /** Why this node can't connect to the follower (protocol/dial-trouble.ts); null if it can, or if that
+  /** Why this node can't connect to the follower (protocol/dial-error.ts); null if it can, or if that
    *  isn't known. */
-  readonly trouble: string | null;
+  readonly errorCode: string | null;
 }
 
 export interface LevelBlocker {

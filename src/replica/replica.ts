@@ -314,9 +314,9 @@ export class Replica {
           operatorLog.peerLost(peer);
           this.state.driver?.raft.peerSupports(peer, 0);
         },
-        onUnreached: (peer, at, trouble) => {
-          operatorLog.peerUnreached(peer, at, trouble);
-          const text = tlsRefusal(this.view.self.name, at, trouble);
+        onUnreached: (peer, at, errorCode) => {
+          operatorLog.peerUnreached(peer, at, errorCode);
+          const text = tlsRefusal(this.view.self.name, at, errorCode);
           if (text !== null) this.view.figures.peerRefusals.set(peer, text);
         },
         onProcessGone: (peer, incarnation) => {

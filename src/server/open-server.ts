@@ -83,8 +83,8 @@ export interface ServerSettings extends Given, Partial<Optional> {
 export interface LeaderContact {
   readonly leader: Member;
   readonly isConnected: boolean;
-  /** Why the leader can't be reached (protocol/dial-trouble.ts); null: unknown. */
-  readonly trouble: string | null;
+  /** Why the leader can't be reached (protocol/dial-error.ts); null: unknown. */
+  readonly errorCode: string | null;
 }
 
 /** A node that accepts clients. */
@@ -212,7 +212,7 @@ function leaderContact(view: NodeView): LeaderContact | null {
   const { leader } = view;
   if (leader === null) return null;
   const isConnected = view.isConnectedTo(leader.id);
-  return { leader, isConnected, trouble: view.troubleWith(leader.id) };
+  return { leader, isConnected, errorCode: view.dialErrorOf(leader.id) };
 }
 
 /** Null when the replica accepts peers and clients; otherwise the reason why it can't. */

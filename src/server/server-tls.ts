@@ -7,7 +7,7 @@ import { TlsPolicy } from '../host/tls/policy.ts';
 import { CertificateReloader } from '../host/tls/reload.ts';
 import type { TlsNotice } from '../host/tls/settings.ts';
 import type { Log, LogLine } from '../platform/log.ts';
-import { TLS_TROUBLES } from '../protocol/dial-trouble.ts';
+import { TLS_ERROR_TEXTS } from '../protocol/dial-error.ts';
 import type { CertificateFacts } from '../protocol/status.ts';
 
 /** How `dkvs serve` uses TLS, for clients and members. */
@@ -80,12 +80,18 @@ function noticeLine(notice: TlsNotice): LogLine {
       news: { about: 'tls-refused', state: `${host} ${detail}` },
     };
   }
-  const { trouble, isPlain } = notice;
+  const { errorCode, isPlain } = notice;
   const address = formatAddress(notice.address);
-  const why = TLS_TROUBLES[trouble] + (trouble === 'not-tls' ? '' : ` (${detail})`);
+  const why = TLS_ERROR_TEXTS[errorCode] + (errorCode === 'not-tls' ? '' : ` (${detail})`);
   const message = isPlain
     ? `Connecting to ${address} without TLS: ${why}. --tls=required would not do that`
     : `Can't connect to ${address} with TLS: ${why}`;
-  const news = { about: `tls ${address}`, state: trouble };
-  return { level: 'warn', event: 'tls-dial', message, fields: { address, trouble }, news };
+  const news = { about: `tls ${address}`, state: errorCode };
+  return {
+    level: 'warn',
+    event: 'tls-dial',
+    message,
+    fields: { address, trouble: errorCode },
+    news,
+  };
 }

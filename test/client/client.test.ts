@@ -305,7 +305,7 @@ describe('the outcome of a command', () => {
       ['-ERR max number of clients reached\r\n', 'too many clients'],
       ['HTTP/1.1 400 Bad Request\r\n\r\n', 'not a DKVS client port'],
     ] as const;
-    for (const [greeting, trouble] of greetings) {
+    for (const [greeting, error] of greetings) {
       const cluster = new FakeCluster();
       // It closes the connection: a write would be lost.
       const node = cluster.node(1, () => reset);
@@ -314,7 +314,7 @@ describe('the outcome of a command', () => {
       const set = watch(cluster, client, SET);
       await cluster.run(1000);
       assert.ok(set.result instanceof UnavailableError, String(set.result));
-      const message = `No node reachable (127.0.0.1:1: ${trouble}). Nothing was written.`;
+      const message = `No node reachable (127.0.0.1:1: ${error}). Nothing was written.`;
       assert.equal(set.result.message, message);
       assert.deepEqual(node.received, []);
     }

@@ -69,7 +69,7 @@ export interface LiveRun {
   /** Requests of the well-behaved client. */
   readonly requests: number;
   /** Wrong replies, terms and leaders. */
-  readonly troubles: readonly string[];
+  readonly errors: readonly string[];
   /** The longest time that an event loop of any node worked without a break. */
   readonly busyMaxMs: number;
   /**
@@ -114,7 +114,7 @@ export async function attackLive(
     const connections = Math.min(attack.connections, 2 + random.below(few));
     return new Crowd(attack, cluster.member(name), random.fork(), connections);
   });
-  const troubles: string[] = [];
+  const errors: string[] = [];
   let requestsMade = 0;
   const endMs = performance.now() + ms;
   for (let i = 1; performance.now() < endMs; i++) {
@@ -124,26 +124,26 @@ export async function attackLive(
       [['INCR', 'counter'], `${i}`],
     ] as const) {
       const { text } = await cluster.ask(leader, ...command);
-      if (text !== expected) troubles.push(`${command.join(' ')}: ${text}`);
+      if (text !== expected) errors.push(`${command.join(' ')}: ${text}`);
       requestsMade++;
     }
   }
   const now = await cluster.status(leader, 2000);
-  if (now?.term !== term) troubles.push(`an election: ${now?.role} in term ${now?.term}`);
+  if (now?.term !== term) errors.push(`an election: ${now?.role} in term ${now?.term}`);
   for (const crowd of crowds) crowd.end();
   for (const name of cluster.names) {
     assert.ok(cluster.isRunning(name), `${name} has ended; it said\n${cluster.log(name)}`);
   }
   const opened = crowds.reduce((sum, crowd) => sum + crowd.opened, 0);
-  return { opened, requests: requestsMade, troubles, ...(await loopsOf(cluster, before)) };
+  return { opened, requests: requestsMade, errors, ...(await loopsOf(cluster, before)) };
 }
 
 /** @throws if something was wrong that the machine doesn't excuse. */
-export function check({ troubles, busyMaxMs, isStarved }: LiveRun, seed: number): void {
+export function check({ errors, busyMaxMs, isStarved }: LiveRun, seed: number): void {
   // Two threads that share a core are about half as fast.
   const maxMs = isStarved ? 2 * BUSY_MAX_MS : BUSY_MAX_MS;
   assert.ok(busyMaxMs < maxMs, `a loop was busy for ${busyMaxMs} ms, seed ${seed}`);
-  if (!isStarved) assert.deepEqual(troubles, [], `seed ${seed}`);
+  if (!isStarved) assert.deepEqual(errors, [], `seed ${seed}`);
 }
 
 /** The shortest election timeout. */
@@ -190,8 +190,8 @@ async function main(): Promise<void> {
     const cluster = await Cluster.start(watched);
     try {
       const run = await attackLive(cluster, { seed, ms: 10_000 });
-      const { opened, requests: made, busyMaxMs, isStarved, troubles } = run;
-      const machine = isStarved ? `; starved by the machine, ${troubles.length} troubles` : '';
+      const { opened, requests: made, busyMaxMs, isStarved, errors } = run;
+      const machine = isStarved ? `; starved by the machine, ${errors.length} troubles` : '';
       process.stdout.write(
         `seed ${seed}: ${opened} connections, ${made} requests, busy ${busyMaxMs} ms${machine}\n`,
       );

@@ -193,7 +193,7 @@ describe('a follower that is far behind', () => {
         harness.snapshots.answerRead(1);
         harness.deliverAll();
         for (const chunk of harness.node(3).chunks.splice(0)) {
-          // The first window is sent before the leader knows of the trouble.
+          // The first window is sent before the leader knows of the error.
           if (chunk.bytes.length > 0 && heartbeat > 0) chunks++;
           harness.act(3, (raft) => raft.chunkTaken(chunk, 0));
         }

@@ -136,8 +136,8 @@ describe('a running cluster', () => {
   it('says why it can’t reach a new member', () => {
     const { world, client, leader } = started();
     assert.match(client.ask('MEMBER', 'ADD', 'n4', 'n2:7009'), /^\[/);
-    const trouble = () => leader.replica!.view.followers.find(({ id }) => id === 4)?.trouble;
-    assert.ok(world.until(() => trouble() === 'refused'));
+    const errorCode = () => leader.replica!.view.followers.find(({ id }) => id === 4)?.errorCode;
+    assert.ok(world.until(() => errorCode() === 'refused'));
     const logged = leader.logs.filter(({ event }) => event === 'peer-missing');
     assert.match(
       logged.at(-1)!.message,

@@ -130,8 +130,8 @@ export class EventLog implements PeerEvents {
     this.lines.push(`connected n${peer} start ${its}`);
   }
 
-  onUnreached(peer: NodeId, _at: unknown, trouble: string): void {
-    this.unreached.push(`n${peer}: ${trouble}`);
+  onUnreached(peer: NodeId, _at: unknown, errorCode: string): void {
+    this.unreached.push(`n${peer}: ${errorCode}`);
   }
 
   onDisconnected(peer: NodeId): void {

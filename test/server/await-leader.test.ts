@@ -22,8 +22,8 @@ async function told(status: object, contact: Partial<LeaderContact> | null): Pro
   const server = {
     members: () => [one, { id: nodeId(4), ...SELF }],
     leaderContact: () => {
-      if (isConnected) return { leader: one, isConnected, trouble: null };
-      return contact === null ? null : { leader: one, isConnected, trouble: null, ...contact };
+      if (isConnected) return { leader: one, isConnected, errorCode: null };
+      return contact === null ? null : { leader: one, isConnected, errorCode: null, ...contact };
     },
   };
   try {
@@ -40,9 +40,9 @@ async function told(status: object, contact: Partial<LeaderContact> | null): Pro
   }
 }
 
-const leads = (trouble: string | null) => ({
+const leads = (errorCode: string | null) => ({
   ...{ name: 'n1', role: 'leader' },
-  followers: [{ name: 'n4', trouble }],
+  followers: [{ name: 'n4', trouble: errorCode }],
 });
 
 describe('a new member that gets no data', () => {
@@ -66,7 +66,7 @@ describe('a new member that gets no data', () => {
   });
 
   it('says why it can’t reach the leader', { skip: slow }, async () => {
-    const message = await told(leads(null), { trouble: 'certificate-needed' });
+    const message = await told(leads(null), { errorCode: 'certificate-needed' });
     assert.match(
       message,
       /n4 can't connect to n1 at 127\.0\.0\.1:17001: it only accepts clients with a certificate/,

@@ -68,7 +68,7 @@ test('a loading node opens its port late, and shows its progress to all but Redi
   for (const login of [{}, { user: 'app', password: 'secret' }]) {
     const client = connect([address], login);
     const reports = await askAll(client, [address], 5000).finally(() => client.close());
-    assert.equal(reports[0]!.trouble, 'loading its snapshot: 40%');
+    assert.equal(reports[0]!.error, 'loading its snapshot: 40%');
     assert.equal(reports[0]!.status.phase, 'loading');
     assert.equal(whyNoLeader(reports), 'No node serves yet.');
   }

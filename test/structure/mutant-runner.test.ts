@@ -168,7 +168,13 @@ describe('the table of planted bugs', () => {
   const empty = 'above\n<!-- mutants -->\n<!-- /mutants -->\nbelow\n';
   const rowOf = (i: number) => {
     const withAssertions = { seeds: 1, caughtBy: `S${i}` };
-    return { ...mutants[i]!, trouble: '', withAssertions, without: withAssertions, clients: null };
+    return {
+      ...mutants[i]!,
+      errorText: '',
+      withAssertions,
+      without: withAssertions,
+      clients: null,
+    };
   };
 
   it('has a row for every bug, and keeps the results of the others', () => {

@@ -19,6 +19,7 @@ const REPLACED: readonly (readonly [RegExp, string])[] = [
   [/(?<![tT]here )is no (member|pair)/, 'is not a'],
   [/pieces? of (a|the|its) snapshot(?! at byte)|snapshot ?piece/i, 'chunk'],
   [/DiskRoom/, 'free space or headroom'],
+  [/Trouble|TROUBLE/, 'error'],
 ];
 
 /** The released names that have one of these words. The glossary explains them. */
@@ -27,6 +28,7 @@ const RELEASED = new RegExp(
     "--judges|'judges|judges: 'all'",
     'TRYAGAIN the rights',
     '(client|peer)Strangers?(BytesMax|GraceMs|Ms|Max)',
+    '\\bonTrouble',
   ].join('|'),
   'g',
 );

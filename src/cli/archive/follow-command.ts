@@ -94,7 +94,7 @@ function progressReporter(
   log: Log,
 ): (progress: Progress) => void {
   let lineAtMs = 0;
-  let trouble = '';
+  let lastError = '';
   return (progress) => {
     const { isRestorable, ...fields } = progress;
     if (isRestorable && performance.now() >= lineAtMs) {
@@ -106,12 +106,12 @@ function progressReporter(
     const file = settings.text('metrics-file');
     try {
       writeMetrics(file, resolve(path), progress);
-      trouble = '';
+      lastError = '';
     } catch (error) {
       const message = `can't write ${file}: ${systemText(error as NodeJS.ErrnoException)}`;
-      if (message !== trouble)
+      if (message !== lastError)
         log({ level: 'error', event: 'archive-metrics', message, fields: {} });
-      trouble = message;
+      lastError = message;
     }
   };
 }

@@ -14,7 +14,7 @@ import { type RemoteLeader, remoteLeader } from '../../client/members/remote-lea
 import { START_NODES } from '../../client/nodes/findings.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
 import { option } from '../../host/settings/options.ts';
-import { DIAL_TROUBLES } from '../../protocol/dial-trouble.ts';
+import { DIAL_ERROR_TEXTS } from '../../protocol/dial-error.ts';
 import { checkNoArguments } from '../arguments/positionals.ts';
 import type { CliCommand } from '../command.ts';
 import { nodeOptions, nodesOf, withClient } from '../connect.ts';
@@ -127,8 +127,8 @@ const FEWER_CLIENTS =
   'Close some of the connections, or restart the nodes one at a time with a higher --max-clients.';
 
 function whoLeads({ follower }: RemoteLeader, isFull: boolean): string {
-  const trouble = isFull ? 'has too many clients to answer' : "can't be reached from here";
-  return `The cluster works, but its leader, ${follower.leader}, ${trouble}.`;
+  const reason = isFull ? 'has too many clients to answer' : "can't be reached from here";
+  return `The cluster works, but its leader, ${follower.leader}, ${reason}.`;
 }
 
 function hasCrowdedLeader(reports: readonly MemberReport[]): boolean {
@@ -143,7 +143,7 @@ function hintFor(reports: readonly MemberReport[]): string {
     return FEWER_CLIENTS;
   const expiry = expiryHint(reports);
   if (expiry !== null) return expiry;
-  const isUnresolved = reports.some(({ trouble }) => trouble === DIAL_TROUBLES.unresolved);
+  const isUnresolved = reports.some(({ error }) => error === DIAL_ERROR_TEXTS.unresolved);
   if (reachable.length === 0) return isUnresolved ? CHECK_NAMES : START_NODES;
   if (reachable.some(({ status }) => status.leader !== null)) {
     return 'A node still names a leader. Check the network between here and the leader, and try again.';

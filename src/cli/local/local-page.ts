@@ -59,7 +59,7 @@ export function whyNotReady(reports: readonly MemberReport[]): string | null {
   if (leaderAmong(reports) !== null) return null;
   // Once the cluster has users, nodes refuse to report their status without a login. If a majority
   // answers at all, it will soon have a leader.
-  const answering = reports.filter(({ trouble }) => isAccessError(trouble ?? '')).length;
+  const answering = reports.filter(({ error }) => isAccessError(error ?? '')).length;
   return answering >= majorityOf(reports.length) ? null : whyNoLeader(reports);
 }
 

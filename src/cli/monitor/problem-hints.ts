@@ -1,7 +1,7 @@
 import { listed } from '../../base/texts.ts';
 import { leaderAmong, type MemberReport } from '../../client/members/member-reports.ts';
 import { isWrongClock, wrongClockText } from '../../protocol/cluster-time.ts';
-import { DIAL_TROUBLES } from '../../protocol/dial-trouble.ts';
+import { DIAL_ERROR_TEXTS } from '../../protocol/dial-error.ts';
 import { problemText } from '../../protocol/problems.ts';
 
 /** The problems of all members with their advice, and what the leader has noticed about the others. */
@@ -49,9 +49,10 @@ export function peerPortHint(reports: readonly MemberReport[]): string | null {
   );
 }
 
-/** A node whose certificate has expired can't be asked for its problems. @returns null if there is none */
+/** A node whose certificate has expired can't be asked for its problems. @returns null if there is
+ *  none */
 export function expiryHint(reports: readonly MemberReport[]): string | null {
-  const expired = reports.filter(({ trouble }) => trouble === DIAL_TROUBLES.expired);
+  const expired = reports.filter(({ error }) => error === DIAL_ERROR_TEXTS.expired);
   if (expired.length === 0) return null;
   return (
     `Renew the certificate of ${listed(expired.map(({ status }) => status.name ?? status.address))} with ` +

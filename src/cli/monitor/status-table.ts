@@ -66,7 +66,7 @@ function columnsOf(reports: readonly MemberReport[]): readonly Column[] {
     {
       head: 'ROLE',
       cell: (report) =>
-        isAccessError(report.trouble ?? '') || isLoading(report) ? '-' : report.status.role,
+        isAccessError(report.error ?? '') || isLoading(report) ? '-' : report.status.role,
     },
     { head: 'TERM', cell: ({ status }) => cell(status.term) },
     { head: 'COMMIT', cell: ({ status }) => cell(status.commitIndex) },
@@ -116,9 +116,9 @@ export function lagBehind(
 /** The member's worst condition. It is `ok` only if the node says that its `/health/voter` passes; for
  *  a build before 0.12, the other fields decide. */
 function healthOf(report: MemberReport): string {
-  const { status, trouble } = report;
+  const { status, error } = report;
   const { problems, role, phase, vote } = status;
-  if (role === 'unreachable') return accessProblem(trouble ?? 'no answer');
+  if (role === 'unreachable') return accessProblem(error ?? 'no answer');
   const [problem] = problems ?? [];
   if (problem?.severity === 'error') return problemLabel(problem);
   if (isMisplaced(report)) return 'address unreachable';

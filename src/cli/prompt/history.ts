@@ -38,12 +38,12 @@ export class History {
   /** The commands in the history, latest first, as readline expects. */
   readonly entries: string[] = [];
   private file: string | null;
-  private readonly onTrouble: (message: string) => void;
+  private readonly onError: (message: string) => void;
 
   /** @param file the history file; null keeps the history only in memory. */
-  constructor(file: string | null, onTrouble: (message: string) => void) {
+  constructor(file: string | null, onError: (message: string) => void) {
     this.file = file;
-    this.onTrouble = onTrouble;
+    this.onError = onError;
     if (file === null) return;
     const lines = [...this.read(`${file}.1`), ...this.read(file)];
     for (const line of lines.slice(-ENTRIES_MAX)) this.remember(line);
@@ -95,7 +95,7 @@ export class History {
 
   private giveUp(error: unknown): void {
     if (this.file === null) return;
-    this.onTrouble(`can't save the history in ${this.file}: ${(error as Error).message}`);
+    this.onError(`can't save the history in ${this.file}: ${(error as Error).message}`);
     this.file = null;
   }
 }

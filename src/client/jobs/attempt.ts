@@ -11,9 +11,9 @@ import { sentBy } from '../requests/method-names.ts';
 import { transact } from '../transactions/transact.ts';
 import type { TransactionRun } from '../transactions/transaction-run.ts';
 import { TransactionScope } from '../transactions/transaction-scope.ts';
+import type { ErrorBackoff } from './error-backoff.ts';
 import { isPermanent, isPostponement } from './handler-errors.ts';
 import { Handlers } from './handlers.ts';
-import type { Trouble } from './trouble.ts';
 
 /** What the function of a worker or a schedule gets for each run. */
 export interface RunContext {
@@ -83,7 +83,7 @@ const ENDED = new LockLostError('the run has ended');
 export class Attempt {
   private readonly caller: Caller;
   private readonly claim: Claim;
-  private readonly trouble: Trouble;
+  private readonly errors: ErrorBackoff;
   private readonly handlers: Handlers;
   private readonly report: (problem: unknown) => void;
   /** Whether the function has asked for its signal. If not, it can't have stopped early because of it. */
@@ -101,10 +101,15 @@ export class Attempt {
   private permanent: unknown = null;
 
   /** @param report gets the reason if the attempt fails or its claim is lost */
-  constructor(caller: Caller, claim: Claim, trouble: Trouble, report: (problem: unknown) => void) {
+  constructor(
+    caller: Caller,
+    claim: Claim,
+    errors: ErrorBackoff,
+    report: (problem: unknown) => void,
+  ) {
     this.caller = caller;
     this.claim = claim;
-    this.trouble = trouble;
+    this.errors = errors;
     this.handlers = Handlers.of(caller);
     this.report = report;
   }
@@ -117,7 +122,7 @@ export class Attempt {
     try {
       // If getting the claim took long, as in a failover, another process may have it by now.
       if (claim.start !== undefined || isStale()) {
-        const isHeld = await this.trouble.persist(() => {
+        const isHeld = await this.errors.persist(() => {
           atMs = this.nowMs;
           return this.renew(claim.start);
         });
@@ -265,7 +270,7 @@ export class Attempt {
   /** Commits, and retries after outages. That is safe because the first commit that is applied ends the
    *  claim, so a second one is refused. */
   private async commit(current: TransactionRun): Promise<boolean> {
-    const committed = this.trouble.persist(() =>
+    const committed = this.errors.persist(() =>
       current.commit().catch((error: unknown) => {
         this.isInDoubt ||= error instanceof UnknownOutcomeError;
         throw error;
@@ -276,7 +281,7 @@ export class Attempt {
     if (isCommitted || !this.isInDoubt) return isCommitted;
     // The conflict may come from an earlier copy of this same commit. If the claim is gone, that copy is
     // taken to have been applied.
-    return !(await this.trouble.persist(() => this.renew()));
+    return !(await this.errors.persist(() => this.renew()));
   }
 
   private endingOf({ loss, stopped }: Holding<Renewable>, thrown: unknown): Ending {

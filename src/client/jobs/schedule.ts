@@ -12,8 +12,8 @@ import { callAtLevel8 } from '../transactions/atomic.ts';
 import type { CancelSignal } from '../transport.ts';
 import { Attempt, type Claim, type Ending, INTERRUPTED, type RunContext } from './attempt.ts';
 import { DueTimes, type NextTime } from './due-times.ts';
+import { ErrorBackoff } from './error-backoff.ts';
 import { DEFAULT_LEASE } from './queue-settings.ts';
-import { Trouble } from './trouble.ts';
 
 /** What the function of `db.every` knows about its run. */
 export interface PeriodContext extends RunContext {
@@ -54,8 +54,8 @@ const OPTIONS: OptionRules<EveryOptions> = {
  *
  * - `done`: the due time of the last run that has ended; at first, when the schedule was created.
  * - `due`, `attempt`: the run that has started and not ended. Both are missing if there is none.
- * - `holder`, `expires`: the instance that runs it, and the end of its lease. Without a holder, `expires` is
- *   the end of a pause. The holder is empty once the run was dropped.
+ * - `holder`, `expires`: the instance that runs it, and the end of its lease. Without a holder, `expires`
+ *   is the end of a pause. The holder is empty once the run was dropped.
  *
  * Each instance sleeps until the next due time or the end of the lease, and then tries to start the run.
  */
@@ -151,7 +151,7 @@ export class Schedule {
   private readonly handler: PeriodHandler;
   private readonly leaving: Cancellation;
   private readonly report: (problem: unknown) => void;
-  private readonly trouble: Trouble;
+  private readonly errors: ErrorBackoff;
   /** The last run that this process has started, and its setbacks here. */
   private last = { due: 0, setbacks: 0 };
 
@@ -173,7 +173,7 @@ export class Schedule {
     this.handler = handler;
     this.leaving = new Cancellation(signal, caller.activity.ending);
     this.report = (problem) => caller.report(`the schedule ${name}`, problem, onProblem);
-    this.trouble = new Trouble(caller, this.leaving, this.report);
+    this.errors = new ErrorBackoff(caller, this.leaving, this.report);
     caller.reportIfClosed(this.report);
     this.ended = caller.inForeground(() => this.run());
   }
@@ -190,14 +190,14 @@ export class Schedule {
   }
 
   private async run(): Promise<void> {
-    const { caller, leaving, trouble } = this;
+    const { caller, leaving, errors } = this;
     while (!leaving.aborted) {
       try {
         const sleepMs = await this.runIfDue();
-        trouble.clear();
+        errors.clear();
         await caller.timers.pause(Math.min(sleepMs, SLEEP_MS_MAX), leaving);
       } catch (error) {
-        await trouble.endure(error);
+        await errors.endure(error);
       }
     }
   }
@@ -254,7 +254,7 @@ export class Schedule {
       renew: () => RENEW.command(key, [holder, leaseMs]),
       finish: FINISH.command(key, [holder]),
     };
-    return new Attempt(caller, claim, this.trouble, this.report).run((context) =>
+    return new Attempt(caller, claim, this.errors, this.report).run((context) =>
       handler(Object.assign(context, { due, missed })),
     );
   }
@@ -288,7 +288,7 @@ export class Schedule {
   /** Sends a command until the cluster answers. Another instance may have the run by then. */
   private async record(command: readonly Argument[]): Promise<void> {
     try {
-      await this.trouble.persist(() => this.caller.command(sentBy('db.every', command)));
+      await this.errors.persist(() => this.caller.command(sentBy('db.every', command)));
     } catch (error) {
       if (!isFenced(error)) throw error;
     }

@@ -74,7 +74,7 @@ export class TakenJob<T> {
       case 'interrupted':
         return this.giveBack('first');
       case 'postponed':
-        // The handler has worked as it should, so earlier trouble is over.
+        // The handler has worked as it should, so earlier errors are over.
         return this.putBack({ deaths: undefined, setbacks: undefined }, ending.delayMs);
       case 'setback': {
         const setbacks = (state.setbacks ?? 0) + 1;

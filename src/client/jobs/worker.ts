@@ -13,11 +13,11 @@ import { sentBy } from '../requests/method-names.ts';
 import { callAtLevel8 } from '../transactions/atomic.ts';
 import type { CancelSignal } from '../transport.ts';
 import { Attempt, INTERRUPTED, type RunContext } from './attempt.ts';
+import { ErrorBackoff } from './error-backoff.ts';
 import { Handlers } from './handlers.ts';
 import { BATCH_MAX, HELD_BY, LEASE_EXPIRED, TAKE } from './queue-scripts.ts';
 import type { QueueSettings } from './queue-settings.ts';
 import { TakenJob } from './taken-job.ts';
-import { Trouble } from './trouble.ts';
 
 /** What the function of `queue.work` knows about its job, besides the payload. */
 export interface JobContext extends RunContext {
@@ -69,10 +69,10 @@ export class Worker<T = unknown> {
   private readonly onProblem: WorkOptions['onProblem'];
   private readonly owner: string;
   private readonly leaving: Cancellation;
-  private readonly trouble: Trouble;
+  private readonly errors: ErrorBackoff;
   /** Tracks failures of the blocking wait for jobs, which can fail although all other commands
    *  succeed. */
-  private readonly waitTrouble: Trouble;
+  private readonly waitErrors: ErrorBackoff;
   private hasWaitFailed = false;
   private takes = 0;
   /** The holder, as JSON, of a take whose reply was lost; null if there is none. */
@@ -95,8 +95,8 @@ export class Worker<T = unknown> {
     this.leaving = new Cancellation(options.signal, caller.activity.ending);
     this.leaving.addEventListener('abort', () => this.onRoom());
     const report = (problem: unknown) => this.report(problem, null);
-    this.trouble = new Trouble(caller, this.leaving, report);
-    this.waitTrouble = new Trouble(caller, this.leaving, report);
+    this.errors = new ErrorBackoff(caller, this.leaving, report);
+    this.waitErrors = new ErrorBackoff(caller, this.leaving, report);
     caller.reportIfClosed(report);
     this.ended = caller.inForeground(() => this.run());
   }
@@ -123,12 +123,12 @@ export class Worker<T = unknown> {
       }
       try {
         const { jobs, waitMs } = await this.take(Math.min(this.room, BATCH_MAX));
-        this.trouble.clear();
+        this.errors.clear();
         const pauseMs = jobs.length > 0 && waitMs > 2 * HEAD_START_MS ? HEAD_START_MS : 0;
         if (pauseMs > 0) await this.giveHeadStart(jobs);
         if (waitMs > 0 && !leaving.aborted) await this.wait(waitMs - pauseMs);
       } catch (error) {
-        await this.trouble.endure(error);
+        await this.errors.endure(error);
       }
     }
     // A leaving worker may be the one that watches for delayed jobs, or that was woken for a job. So it
@@ -194,13 +194,13 @@ export class Worker<T = unknown> {
       const options = { signal: leaving, isWakeUp: true };
       await caller.command(['BLPOP', queue.key('wake'), String(ms / 1000)], options);
       this.hasWaitFailed = false;
-      this.waitTrouble.clear();
+      this.waitErrors.clear();
     } catch (error) {
       // A failover can break a blocking wait, so the first failure isn't reported. The next command shows
       // whether there is an outage.
       const isHarmless = leaving.aborted || (isOutage(error) && !this.hasWaitFailed);
       this.hasWaitFailed = true;
-      if (!isHarmless) await this.waitTrouble.endure(error);
+      if (!isHarmless) await this.waitErrors.endure(error);
     }
   }
 
@@ -230,7 +230,7 @@ export class Worker<T = unknown> {
     atMs: number,
     onLastCommit: () => void,
   ): Promise<void> {
-    const { caller, handler, queue, trouble } = this;
+    const { caller, handler, queue, errors } = this;
     const { leaseMs, payloads } = queue;
     const job = new TakenJob(queue, id, state);
     const report = (problem: unknown) => this.report(problem, { id, attempt: job.attempt });
@@ -240,13 +240,13 @@ export class Worker<T = unknown> {
       const run = (value: T) => handler(value, Object.assign(context, { id }));
       return isPromise(payload) ? payload.then(run) : run(payload);
     };
-    const attempt = new Attempt(caller, job.claim(atMs, onLastCommit), trouble, report);
+    const attempt = new Attempt(caller, job.claim(atMs, onLastCommit), errors, report);
     const run = async () => (this.leaving.aborted ? INTERRUPTED : await attempt.run(handle));
     const ending = await (job.isSuspect ? Handlers.of(caller).runSuspect(leaseMs, run) : run());
     const command = typeof ending === 'number' ? job.giveBack(ending) : job.after(ending);
     if (command === null) return;
     // If the job can't be put back, it runs again when its lease expires.
-    await trouble.persist(() => caller.command(command)).catch((error) => trouble.endure(error));
+    await errors.persist(() => caller.command(command)).catch((error) => errors.endure(error));
   }
 
   private report(problem: unknown, job: Pick<JobContext, 'id' | 'attempt'> | null): void {

@@ -81,7 +81,7 @@ export class Election {
     this.leaving.addEventListener('abort', () => {
       this.holding?.stop(new LockLostError(`${name}: the candidate has left the election`));
     });
-    caller.reportIfClosed((problem) => this.noteTrouble(problem));
+    caller.reportIfClosed((problem) => this.noteError(problem));
     this.ended = this.run(key, lead);
     // A program that doesn't await `ended` gets a report instead of an unhandled rejection.
     this.ended.catch((cause: unknown) => {
@@ -111,7 +111,7 @@ export class Election {
     const { caller, leaving, name } = this;
     try {
       const ttlMs = msOf(this.options.ttl ?? DEFAULT_TTL, 'ttl');
-      const onAttempt = (problem: Error | null) => this.noteTrouble(problem);
+      const onAttempt = (problem: Error | null) => this.noteError(problem);
       const waitMs = Number.POSITIVE_INFINITY;
       const wanted = { name, key, ttlMs, waitMs, signal: leaving, onAttempt, json: this.json };
       let setbacks = 0;
@@ -138,7 +138,7 @@ export class Election {
     // A collection in the key counts as another holder, as any foreign value does.
     const isForeign = error instanceof ReplyError && error.replyCode === 'WRONGTYPE';
     if (!this.options.retry && !isForeign && clusterFaultIn(error) !== 'no space') throw error;
-    this.noteTrouble(errorFrom(error));
+    this.noteError(errorFrom(error));
     await this.caller.timers.pause(REFUSED_PAUSE_MS, this.leaving);
     return null;
   }
@@ -164,17 +164,17 @@ export class Election {
       // Throwing is the usual way for a function to obey its signal.
       if (holding.signal.aborted) return false;
       if (!this.options.retry && !isDueToCluster(error)) throw error;
-      this.noteTrouble(errorFrom(error));
+      this.noteError(errorFrom(error));
       return true;
     } finally {
       this.holding = null;
-      if (holding.loss !== null) this.noteTrouble(holding.loss);
+      if (holding.loss !== null) this.noteError(holding.loss);
       await briefly(caller, holding.release());
     }
   }
 
   /** Reports a problem unless it repeats the previous one. @param problem null if it is over */
-  private noteTrouble(problem: Error | null): void {
+  private noteError(problem: Error | null): void {
     const kind = problem && kindOf(problem);
     if (problem !== null && kind !== this.reported) this.report(problem);
     this.reported = kind;

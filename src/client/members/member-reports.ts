@@ -8,7 +8,7 @@ import { reachableText } from '../../protocol/no-leader.ts';
 import type { FollowerStatus, Problem, Status } from '../../protocol/status.ts';
 import type { Client } from '../client.ts';
 import { DkvsError, ReplyError, UnavailableError } from '../errors.ts';
-import { CROWDED, OTHER_CLUSTER, troubleText } from '../nodes/findings.ts';
+import { CROWDED, errorText, OTHER_CLUSTER } from '../nodes/findings.ts';
 import {
   type FieldOf,
   lateCommitsIn,
@@ -149,7 +149,7 @@ export async function ask(
     if (error instanceof ReplyError && isAccessError(error.message)) return error.message;
     if (!(error instanceof DkvsError) || error instanceof ReplyError) return 'not a DKVS node';
     const [node] = error instanceof UnavailableError ? (error.nodes ?? []) : [];
-    return troubleText(node) ?? error.message.replace(/\.$/, '');
+    return errorText(node) ?? error.message.replace(/\.$/, '');
   }
 }
 
@@ -158,7 +158,7 @@ export interface MemberReport {
   readonly status: MemberStatus;
   readonly facts: MemberFacts | null;
   /** Why the member didn't answer; null if it did. */
-  readonly trouble?: string | null;
+  readonly error?: string | null;
 }
 
 /**
@@ -184,7 +184,7 @@ export async function askAll(
         asked.set(next[i]!, {
           status: { ...unreachable(next[i]!), phase },
           facts: null,
-          trouble: reply,
+          error: reply,
         });
         return;
       }
@@ -296,15 +296,15 @@ export function leaderAmong(reports: readonly MemberReport[]): MemberStatus | nu
  *  null. */
 export function refusalIn(reports: readonly MemberReport[]): ReplyError | null {
   if (reports.some(({ status }) => status.role !== 'unreachable')) return null;
-  const refusal = reports.find(({ trouble }) => isAccessError(trouble ?? ''))?.trouble;
+  const refusal = reports.find(({ error }) => isAccessError(error ?? ''))?.error;
   return refusal ? new ReplyError(refusal) : null;
 }
 
 /** Whether the member runs, but has no status yet because it is loading its data. */
-export const isLoading = ({ trouble }: MemberReport): boolean => loadingIn(trouble ?? '') !== null;
+export const isLoading = ({ error }: MemberReport): boolean => loadingIn(error ?? '') !== null;
 
 /** Whether the member runs, but takes no more connections. */
-export const isCrowded = ({ trouble }: MemberReport): boolean => trouble === CROWDED;
+export const isCrowded = ({ error }: MemberReport): boolean => error === CROWDED;
 
 /** The member that the others name as their leader, if it hasn't answered; otherwise null. */
 export function silentLeader(reports: readonly MemberReport[]): MemberReport | null {
@@ -334,7 +334,7 @@ export function whyNoLeader(reports: readonly MemberReport[]): string {
 /** Like `whyNoLeader`, for commands that print no table: if no node has answered, it says why. */
 export function whyUnavailable(reports: readonly MemberReport[]): string {
   if (reports.some(({ status }) => status.role !== 'unreachable')) return whyNoLeader(reports);
-  const causes = reports.map(({ status, trouble }) => `${status.address}: ${trouble}`);
+  const causes = reports.map(({ status, error }) => `${status.address}: ${error}`);
   return `No node reachable (${causes.join('; ')}).`;
 }
 
@@ -416,7 +416,7 @@ function orderly(
   members: ReadonlyMap<string, NamedMember>,
 ): readonly MemberReport[] {
   const byAddress = new Map<string, MemberReport>();
-  for (const { status: given, facts, trouble = null } of asked.values()) {
+  for (const { status: given, facts, error = null } of asked.values()) {
     const isOther = facts === null && !members.has(given.address);
     const owner =
       isOther && [...members.values()].find(({ announced }) => announced === given.address);
@@ -426,13 +426,13 @@ function orderly(
     if (member === undefined && members.size > 0 && status.role === 'unreachable') continue;
     const name = status.name ?? member?.name ?? null;
     const vote = member?.vote ?? null;
-    byAddress.set(status.address, { status: { ...status, name, vote }, facts, trouble });
+    byAddress.set(status.address, { status: { ...status, name, vote }, facts, error });
   }
   for (const { address, name, vote } of members.values()) {
     const isListed = [...byAddress.values()].some(({ status }) => status.name === name);
     if (isListed || byAddress.has(address)) continue;
     const status = { ...unreachable(address, name), vote };
-    byAddress.set(address, { status, facts: null, trouble: 'another member answers there' });
+    byAddress.set(address, { status, facts: null, error: 'another member answers there' });
   }
   const key = ({ status: { name, address } }: MemberReport) => name ?? `\uffff${address}`;
   return [...byAddress.values()].sort((a, b) =>

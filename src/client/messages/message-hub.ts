@@ -71,7 +71,7 @@ export class MessageHub {
     const { clock } = this.transport;
     const failure = await new Promise<Failure | null>((resolve) => {
       const timer = clock.timer(clock.now() + deadlineMs, () => {
-        const why = this.keeper?.trouble ? ` (${this.keeper.trouble})` : '';
+        const why = this.keeper?.lastError ? ` (${this.keeper.lastError})` : '';
         this.remove(listener);
         const reason = `no node accepted the subscription to ${shown(listener)}${why}`;
         resolve(() => new UnavailableError(reason));

@@ -2,7 +2,7 @@ import { unreachable } from '../../base/assert.ts';
 import { defaultLimits } from '../../base/limits.ts';
 import {
   CommandConnection,
-  type ConnectionTrouble,
+  type ConnectionErrorCode,
   type PipelinedCommand,
 } from '../../protocol/resp/command-connection.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
@@ -117,8 +117,9 @@ function textBytes(value: RespValue): number {
 export interface ConnectionOwner extends ClusterCheck {
   readonly address: Address;
   opened(nodeId: string | null): void;
-  /** Called once, when the connection takes no more commands. @param trouble null: this side ended it */
-  closed(connection: Connection, trouble: ConnectionTrouble | null): void;
+  /** Called once, when the connection takes no more commands. @param errorCode null: this side ended
+   *  it */
+  closed(connection: Connection, errorCode: ConnectionErrorCode | null): void;
 }
 
 /** The reader of what a node sends by itself. */
@@ -300,11 +301,11 @@ export class Connection extends CommandConnection<Attempt> {
   protected override ended(
     attempts: readonly Attempt[],
     reason: string,
-    trouble: ConnectionTrouble | null,
+    errorCode: ConnectionErrorCode | null,
   ): void {
     this.closeReason = reason;
     this.report(this.wasOpen ? 'closed' : 'failed', reason);
-    this.owner.closed(this, trouble);
+    this.owner.closed(this, errorCode);
     this.subscriber?.closed(reason);
     for (const attempt of attempts) {
       if (attempt.isSent) this.finish(attempt, { kind: 'lost', reason });

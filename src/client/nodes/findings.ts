@@ -1,9 +1,9 @@
 import { loadingIn } from '../../base/loading.ts';
 import { majorityOf } from '../../base/majority.ts';
-import { DIAL_TROUBLES } from '../../protocol/dial-trouble.ts';
+import { DIAL_ERROR_TEXTS } from '../../protocol/dial-error.ts';
 import { errorCode, leaderIn, reasonIn } from '../../protocol/errors.ts';
 import { type NoLeader, noLeaderIn, problemsOf, reachableText } from '../../protocol/no-leader.ts';
-import type { ConnectionTrouble } from '../../protocol/resp/command-connection.ts';
+import type { ConnectionErrorCode } from '../../protocol/resp/command-connection.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { type Address, formatAddress, parseAddress } from '../address.ts';
 
@@ -11,17 +11,17 @@ import { type Address, formatAddress, parseAddress } from '../address.ts';
 export interface Finding {
   readonly address: Address;
   /** "untried": no connection was made yet. "answers": it replies as a node does. */
-  readonly state: Trouble | 'answers';
+  readonly state: FindingCode | 'answers';
 }
 
 /** Why a node hasn't replied to commands. One that refuses a login has replied. */
-type Trouble = Exclude<ConnectionTrouble, 'login-refused'> | 'untried' | 'checks-login';
+type FindingCode = Exclude<ConnectionErrorCode, 'login-refused'> | 'untried' | 'checks-login';
 
 export const OTHER_CLUSTER = 'it belongs to another cluster';
 export const CROWDED = 'too many clients';
 
-const TROUBLES: Record<Trouble, string> = {
-  ...DIAL_TROUBLES,
+const ERROR_TEXTS: Record<FindingCode, string> = {
+  ...DIAL_ERROR_TEXTS,
   closed: 'it closes connections without an answer',
   foreign: 'not a DKVS client port',
   'other-cluster': OTHER_CLUSTER,
@@ -33,13 +33,13 @@ const TROUBLES: Record<Trouble, string> = {
 };
 
 /** Why this node has not replied, without a full stop; null if it has, or nothing is known. */
-export const troubleText = (finding: Finding | undefined): string | null =>
-  finding === undefined || finding.state === 'answers' ? null : TROUBLES[finding.state];
+export const errorText = (finding: Finding | undefined): string | null =>
+  finding === undefined || finding.state === 'answers' ? null : ERROR_TEXTS[finding.state];
 
 /** Why a node has not replied, together with its address; null if it has, or nothing is known. */
 export function whySilent(finding: Finding): string | null {
-  const trouble = troubleText(finding);
-  return trouble === null ? null : `${formatAddress(finding.address)}: ${trouble}`;
+  const error = errorText(finding);
+  return error === null ? null : `${formatAddress(finding.address)}: ${error}`;
 }
 
 /** An error reply of a node. */
@@ -106,20 +106,20 @@ function whyNoWayToLeader(findings: readonly Finding[], leader: string): string 
 const capitalized = (text: string): string => text.charAt(0).toUpperCase() + text.slice(1);
 
 function inBrackets(findings: readonly Finding[]): string {
-  const troubles = troublesOf(findings);
-  return troubles === '' ? '' : ` (${troubles})`;
+  const errors = errorsOf(findings);
+  return errors === '' ? '' : ` (${errors})`;
 }
 
 /** Lists the nodes by their problems, as in `a:1, b:1: connection refused; c:1: host name not found`. */
-function troublesOf(findings: readonly Finding[]): string {
-  const byTrouble = new Map<string, string[]>();
+function errorsOf(findings: readonly Finding[]): string {
+  const byError = new Map<string, string[]>();
   for (const { address, state } of findings) {
     if (state === 'answers') continue;
-    const its = byTrouble.get(TROUBLES[state]) ?? [];
-    byTrouble.set(TROUBLES[state], its);
+    const its = byError.get(ERROR_TEXTS[state]) ?? [];
+    byError.set(ERROR_TEXTS[state], its);
     its.push(formatAddress(address));
   }
-  return [...byTrouble].map(([trouble, names]) => `${names.join(', ')}: ${trouble}`).join('; ');
+  return [...byError].map(([error, names]) => `${names.join(', ')}: ${error}`).join('; ');
 }
 
 export const START_NODES = 'Start the nodes, or name them with --connect HOST:PORT,…';

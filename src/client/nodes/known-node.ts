@@ -1,5 +1,5 @@
 import { errorCode } from '../../protocol/errors.ts';
-import type { ConnectionTrouble } from '../../protocol/resp/command-connection.ts';
+import type { ConnectionErrorCode } from '../../protocol/resp/command-connection.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import { type Address, formatAddress } from '../address.ts';
@@ -67,7 +67,7 @@ export class KnownNode implements ConnectionOwner {
   connection: Connection | null = null;
   readonly priority: PriorityConnection;
   /** How the last connection ended; null: there was none, or this side ended it. */
-  trouble: ConnectionTrouble | null = null;
+  errorCode: ConnectionErrorCode | null = null;
   /** The answer to the last probe. */
   state: NodeState = UNKNOWN_STATE;
   /** Until this time, reads avoid this node if others can answer them. */
@@ -159,7 +159,7 @@ export class KnownNode implements ConnectionOwner {
     if (!isOwn) this.priority.retire(connection);
     if (isOwn || connection !== this.connection || this.nowMs < this.redialAtMs) return;
     this.redialAtMs = this.nowMs + REDIAL_MS;
-    this.trouble = null;
+    this.errorCode = null;
     this.retire(connection);
   }
 
@@ -226,7 +226,7 @@ export class KnownNode implements ConnectionOwner {
 
   /** Whether attempts to connect fail. @param roundTripMs how far away the cluster is */
   isUnreachable(roundTripMs: number): boolean {
-    if (!this.wasReached && this.trouble !== null) return true;
+    if (!this.wasReached && this.errorCode !== null) return true;
     return this.nowMs - this.dialledAtMs > UNREACHABLE_MS + OPENING_ROUND_TRIPS * roundTripMs;
   }
 
@@ -267,24 +267,24 @@ export class KnownNode implements ConnectionOwner {
     this.dialledAtMs = Number.POSITIVE_INFINITY;
   }
 
-  closed(connection: Connection, trouble: ConnectionTrouble | null): void {
+  closed(connection: Connection, code: ConnectionErrorCode | null): void {
     this.context.connections.delete(connection);
     if (connection === this.connection) {
       this.connection = null;
       this.probing = [];
-    } else if (this.connection !== null || trouble === null) return;
-    this.trouble = trouble;
-    if (trouble !== null) this.avoid();
+    } else if (this.connection !== null || code === null) return;
+    this.errorCode = code;
+    if (code !== null) this.avoid();
   }
 }
 
-function stateOf({ connection, trouble: last, wasReached }: KnownNode): Finding['state'] {
-  const trouble = last === 'login-refused' ? 'answers' : last;
-  if (connection === null) return trouble ?? (wasReached ? 'answers' : 'untried');
+function stateOf({ connection, errorCode: last, wasReached }: KnownNode): Finding['state'] {
+  const code = last === 'login-refused' ? 'answers' : last;
+  if (connection === null) return code ?? (wasReached ? 'answers' : 'untried');
   if (connection.isOpen) return connection.silentMs() > SILENT_MS ? 'silent' : 'answers';
   if (connection.isCheckingLogin) return 'checks-login';
   // While the client reconnects again and again, the last failure is the best explanation.
-  if (trouble !== null) return trouble;
+  if (code !== null) return code;
   if (connection.isResolving) return 'unresolved';
   return connection.isConnected ? 'silent' : 'unreachable';
 }

@@ -14,7 +14,7 @@ const OUTAGE_MS = 5000;
  */
 export class LineKeeper {
   /** What went wrong last, with the node's address; empty if nothing has. */
-  trouble = '';
+  lastError = '';
   private readonly nodes: Nodes;
   private readonly transport: Transport;
   private readonly onOutage: (reason: string | null) => void;
@@ -40,7 +40,7 @@ export class LineKeeper {
   /** Closes the current line, and opens one to the next node. @returns null after `close` */
   async next(): Promise<Line | null> {
     const failed = this.release();
-    if (failed !== null) this.noteTrouble(failed.node, failed.connection.closeReason);
+    if (failed !== null) this.noteError(failed.node, failed.connection.closeReason);
     if (!this.isClosed && this.choose() === undefined) {
       this.tried.clear();
       for (const node of this.nodes.all) if (this.mayBeHidden(node)) node.probe('members');
@@ -91,8 +91,8 @@ export class LineKeeper {
     this.better = null;
     this.tried.add(node.name);
     this.nodes.watch.add(line.connection, node, {
-      checked: (trouble) => {
-        if (trouble !== null) this.noteTrouble(node, trouble);
+      checked: (reason) => {
+        if (reason !== null) this.noteError(node, reason);
         else if (this.hasServed) this.endOutage();
       },
       leaving: (better) => {
@@ -121,13 +121,13 @@ export class LineKeeper {
     });
   }
 
-  private noteTrouble({ name }: KnownNode, reason: string): void {
+  private noteError({ name }: KnownNode, reason: string): void {
     const nowMs = this.transport.clock.now();
-    this.trouble = `${name}: ${reason}`;
+    this.lastError = `${name}: ${reason}`;
     this.outage ??= { sinceMs: nowMs, isReported: false };
     if (this.outage.isReported || nowMs - this.outage.sinceMs < OUTAGE_MS) return;
     this.outage.isReported = true;
-    this.onOutage(this.trouble);
+    this.onOutage(this.lastError);
   }
 
   private endOutage(): void {

@@ -12,7 +12,7 @@ const CUT_OFF = 'the node is cut off from the leader';
 /** The user of a connection on which the client waits for news. */
 export interface Watcher {
   /** Called in each round with what is wrong with the node, or with null if it has a leader. */
-  checked?(trouble: string | null): void;
+  checked?(reason: string | null): void;
   /** Called just before the connection is closed, with the node that has a leader. */
   leaving?(better: KnownNode): void;
 }
@@ -86,7 +86,7 @@ export class NodeWatch {
     const { node } = one;
     one.suspicion = null;
     // Bytes on the connection itself show that the node is alive, and so does a refusal of the probe.
-    const isRefusing = node.trouble === 'login-refused' || node.trouble === 'crowded';
+    const isRefusing = node.errorCode === 'login-refused' || node.errorCode === 'crowded';
     if (connection.hasHeardWithin(ROUND_MS) || (isRefusing && node.connection === null)) {
       one.unanswered = 0;
     }
@@ -109,9 +109,9 @@ export class NodeWatch {
     }
   }
 
-  private suspect(one: Watched, trouble: string, suspicion: string): void {
+  private suspect(one: Watched, reason: string, suspicion: string): void {
     one.suspicion = suspicion;
     for (const other of this.nodes()) if (other !== one.node) other.probe('health');
-    one.watcher.checked?.(trouble);
+    one.watcher.checked?.(reason);
   }
 }

@@ -184,7 +184,7 @@ export class Nodes {
     // The client keeps trying to reach the leader itself.
     leader.probe('members');
     const named = leader.namedLeader && this.discover(leader.namedLeader);
-    if (named?.trouble !== 'login-refused') named?.probe('members');
+    if (named?.errorCode !== 'login-refused') named?.probe('members');
   }
 
   /**
@@ -273,7 +273,7 @@ export class Nodes {
     this.upkeep = clock.timer(clock.now() + delayMs, () => {
       // A pending dial keeps a process running, so the next round begins after this one's have ended.
       this.planUpkeep(UPKEEP_MS + connectMs);
-      const nodes = this.all.filter((node) => node.answering || node.trouble !== 'login-refused');
+      const nodes = this.all.filter((node) => node.answering || node.errorCode !== 'login-refused');
       const healthy = nodes.find(
         (node) => node.answering !== null && node.state.hasLeader !== false && this.isMember(node),
       );

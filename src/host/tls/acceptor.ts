@@ -3,8 +3,8 @@ import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { CERTIFICATE_NEEDED, TLS_NEEDED } from '../../protocol/errors.ts';
 import type { Pacer } from '../connection-work.ts';
 import type { Credentials } from './credentials.ts';
+import { tlsDetail } from './error-code.ts';
 import type { TlsMode, TlsNotice } from './settings.ts';
-import { tlsDetail } from './trouble.ts';
 
 /** A refused client gets this long to read the reason before its connection is closed. */
 const REFUSED_MS = 1000;

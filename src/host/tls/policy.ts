@@ -1,9 +1,9 @@
 import { isIP, type Socket } from 'node:net';
 import { connect, type TLSSocket } from 'node:tls';
-import type { Address, TlsTrouble } from '../../platform/network.ts';
+import type { Address, TlsErrorCode } from '../../platform/network.ts';
 import type { Pacer } from '../connection-work.ts';
 import { TlsAcceptor, type TlsPolicyOptions } from './acceptor.ts';
-import { tlsDetail, tlsTroubleOf } from './trouble.ts';
+import { tlsDetail, tlsErrorCodeOf } from './error-code.ts';
 
 /** The receiver sees no byte of a record before its end. A full one of 16 KiB exceeds TCP's first window,
  *  and would look like silence on a narrow link. */
@@ -32,7 +32,7 @@ export class TlsPolicy {
   secure(
     socket: Socket,
     address: Address,
-    failed: (trouble: TlsTrouble, isPlain: boolean) => void,
+    failed: (errorCode: TlsErrorCode, isPlain: boolean) => void,
   ): TLSSocket {
     const { credentials, mode, names, onNotice } = this.options;
     const host = names?.get(address.host) ?? address.host;
@@ -50,10 +50,10 @@ export class TlsPolicy {
     });
     secured.once('error', (error) => {
       if (isOpen) return;
-      const trouble = tlsTroubleOf(error);
+      const errorCode = tlsErrorCodeOf(error);
       const isPlain = mode === 'optional';
-      onNotice?.({ kind: 'dialed', address, trouble, detail: tlsDetail(error), isPlain });
-      failed(trouble, isPlain);
+      onNotice?.({ kind: 'dialed', address, errorCode, detail: tlsDetail(error), isPlain });
+      failed(errorCode, isPlain);
     });
     return secured;
   }

@@ -3,11 +3,11 @@ import { checkServerIdentity } from 'node:tls';
 import type { Log, LogLevel, LogLine } from '../../platform/log.ts';
 import type { CertificateFacts } from '../../protocol/status.ts';
 import { type Credentials, certificatesIn } from './credentials.ts';
+import { tlsDetail, tlsErrorCodeOf } from './error-code.ts';
 import { DAY_MS, type Expiry, expiryOf } from './expiry.ts';
 import { isSameIdentity, type PemFiles, readPemFiles } from './pem-files.ts';
 import { refusalOfOwn, type TlsRole } from './self-check.ts';
 import type { TlsIdentity } from './settings.ts';
-import { tlsDetail, tlsTroubleOf } from './trouble.ts';
 
 /** How often the certificate files are read, to see whether they have changed. */
 const LOOK_MS = 5000;
@@ -193,7 +193,7 @@ const isSigned = ({ ca = '', cert = '' }: TlsIdentity): boolean =>
   );
 
 function refused(role: TlsRole, code: string, files: PemFiles): Defect {
-  if (tlsTroubleOf({ code, message: '' }) === 'unknown-authority') return wrongAuthority(files);
+  if (tlsErrorCodeOf({ code, message: '' }) === 'unknown-authority') return wrongAuthority(files);
   return {
     what: `would be refused as a ${role}'s: ${code}`,
     remedy: `Check the dates of its intermediates, and that it permits ${role}Auth`,

@@ -1,8 +1,8 @@
 import { duplexPair } from 'node:stream';
 import { connect, createServer, type TLSSocket } from 'node:tls';
 import { Credentials } from './credentials.ts';
+import { tlsDetail } from './error-code.ts';
 import type { TlsIdentity } from './settings.ts';
-import { tlsDetail } from './trouble.ts';
 
 /** A node is the server of its clients, and the client of other members. */
 export type TlsRole = 'server' | 'client';

@@ -1,4 +1,4 @@
-import type { Address, TlsTrouble } from '../../platform/network.ts';
+import type { Address, TlsErrorCode } from '../../platform/network.ts';
 
 /**
  * - `required`: every connection uses TLS.
@@ -31,7 +31,7 @@ export type TlsNotice =
   | {
       readonly kind: 'dialed';
       readonly address: Address;
-      readonly trouble: TlsTrouble;
+      readonly errorCode: TlsErrorCode;
       readonly detail: string;
       readonly isPlain: boolean;
     }

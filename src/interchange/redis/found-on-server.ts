@@ -1,7 +1,7 @@
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { formatAddress } from '../../client/address.ts';
-import { tlsDetail, tlsTroubleOf } from '../../host/tls/trouble.ts';
+import { tlsDetail, tlsErrorCodeOf } from '../../host/tls/error-code.ts';
 import { ImportError } from '../error.ts';
 import type { WallClock } from '../import/cluster-clock.ts';
 import { type DatabaseChoice, inDatabase } from '../import/databases.ts';
@@ -119,13 +119,13 @@ function hintFor(failure: NodeJS.ErrnoException, isTls: boolean): string {
   const { code = 'ECONNRESET', message } = failure;
   const hasHungUp = code === 'ECONNRESET' || code === 'EPIPE';
   if (!isTls) return hasHungUp ? 'if it uses TLS, write rediss://' : '';
-  const trouble = tlsTroubleOf(failure);
-  if (trouble === 'unknown-authority') return 'name its authority with --from-tls-ca FILE';
-  if (trouble === 'wrong-host') return 'use a name or address that is in its certificate';
+  const errorCode = tlsErrorCodeOf(failure);
+  if (errorCode === 'unknown-authority') return 'name its authority with --from-tls-ca FILE';
+  if (errorCode === 'wrong-host') return 'use a name or address that is in its certificate';
   if (hasHungUp || message.includes('alert')) {
     return 'it may need a client certificate that it trusts: --from-tls-cert FILE --from-tls-key FILE';
   }
-  return trouble === 'not-tls' || code === 'ETIMEDOUT' ? 'if it has no TLS, write redis://' : '';
+  return errorCode === 'not-tls' || code === 'ETIMEDOUT' ? 'if it has no TLS, write redis://' : '';
 }
 
 async function* chunksOf(socket: Socket): AsyncGenerator<Uint8Array, void> {

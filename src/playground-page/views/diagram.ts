@@ -94,7 +94,7 @@ class Drawing {
         const isCut = view.cuts.some(([a, b]) => a === one.name && b === other.name);
         const width = ((left - linksX - 8) * (gap + 1)) / (nodes.length - 1);
         const middleY = (fromY + toY) / 2;
-        this.pen(isCut ? '--trouble' : '--line', isCut ? 1.5 : 1, isCut ? [3, 3] : []);
+        this.pen(isCut ? '--error' : '--line', isCut ? 1.5 : 1, isCut ? [3, 3] : []);
         context.beginPath();
         context.ellipse(linksX, middleY, width, (toY - fromY) / 2, 0, -Math.PI / 2, Math.PI / 2);
         context.stroke();
@@ -131,12 +131,12 @@ class Drawing {
       for (const [i, { atMs, state }] of own.entries()) {
         const [from, to] = [Math.max(0, layout.xOf(atMs)), layout.xOf(own[i + 1]?.atMs ?? null)];
         if (state === 'down') {
-          this.pen('--trouble', 2);
+          this.pen('--error', 2);
           this.line(from, y - 7, from, y + 7);
           const start = Math.max(from, layout.left);
           this.pen('--line', 1, [2, 4]);
           this.line(start, y, to, y);
-          if (to - start > 44) this.text('down', start + 6, y - 8, '--trouble');
+          if (to - start > 44) this.text('down', start + 6, y - 8, '--error');
           continue;
         }
         if (state === 'leader')
@@ -167,7 +167,7 @@ class Drawing {
     for (const { answeredAtMs, askedAtMs, line, outcome } of this.view.calls.toReversed()) {
       const [from, to] = [layout.xOf(askedAtMs), layout.xOf(answeredAtMs)];
       if (to < layout.left) continue;
-      const color = outcome === null || outcome === 'reply' ? '--ink' : '--trouble';
+      const color = outcome === null || outcome === 'reply' ? '--ink' : '--error';
       this.bar(color, from, to, y - 1, 2);
       this.bar(color, from, from + 2, y - 5, 10);
       if (answeredAtMs !== null) this.bar(color, to - 2, to, y - 5, 10);
@@ -233,7 +233,7 @@ class Drawing {
   }
 
   private cross(x: number, y: number, size = 4): void {
-    this.pen('--trouble', size / 2);
+    this.pen('--error', size / 2);
     this.line(x - size, y - size, x + size, y + size);
     this.line(x - size, y + size, x + size, y - size);
   }

@@ -4,7 +4,7 @@ import type { NodeView, View } from '../../playground/view.ts';
 import type { PlaybackState } from '../../playground/worker-messages.ts';
 import { STAGES } from './log-cells.ts';
 import { actionButton, allActions, type Do } from './node-actions.ts';
-import { roleText, troublesOf } from './node-rows.ts';
+import { errorsOf, roleText } from './node-rows.ts';
 import { redraw } from './redraw.ts';
 
 /** What each field means. Unless a text says otherwise, the Raft paper has the field under this name. */
@@ -105,9 +105,9 @@ export class Inspector {
   }
 
   private showNode(node: NodeView, canRemove: boolean): void {
-    const states = [roleText(node), ...troublesOf(node)].filter((text) => text !== '');
+    const states = [roleText(node), ...errorsOf(node)].filter((text) => text !== '');
     setText(this.title, `${node.name}: ${states.join(', ')}`);
-    setText(this.note, node.trouble ?? timerText(node));
+    setText(this.note, node.error ?? timerText(node));
     this.showFields(fieldsOfNode(node));
     const actions = allActions(node, canRemove);
     redraw(this.actions, [node.name, actions], () =>

@@ -102,10 +102,10 @@ class NodeRow {
     if (dataset['condition'] !== condition) dataset['condition'] = condition;
     const left = timer === null ? 0 : Math.min(1, timer.leftMs / timer.maxMs);
     this.ring.style.setProperty('--left', left.toFixed(3));
-    const [text, troubles] = [roleText(node), troublesOf(node)];
-    redraw(this.role, [text, troubles], () => [
+    const [text, faults] = [roleText(node), errorsOf(node)];
+    redraw(this.role, [text, faults], () => [
       element('span', '', text),
-      element('span', 'trouble', troubles.join(', ')),
+      element('span', 'trouble', faults.join(', ')),
     ]);
     redraw(this.vote, [node.term, node.votedFor, node.isVoteOnDisk], () => voteParts(node));
     this.log.update(node, window);
@@ -123,9 +123,9 @@ export function roleText({ condition, isVoter, role }: NodeView): string {
   return role === 'follower' && !isVoter ? 'learner' : role;
 }
 
-export function troublesOf(node: NodeView): readonly string[] {
+export function errorsOf(node: NodeView): readonly string[] {
   if (node.condition === 'removed') return ['removed'];
-  const troubles = {
+  const faults = {
     down: node.condition === 'stopped',
     [node.isHeld ? 'paused' : 'frozen']: node.condition === 'frozen',
     'cut off': node.isCutOff,
@@ -134,7 +134,7 @@ export function troublesOf(node: NodeView): readonly string[] {
     'slow disk': node.isSlow,
     far: node.isFar,
   };
-  return Object.keys(troubles).filter((trouble) => troubles[trouble]);
+  return Object.keys(faults).filter((fault) => faults[fault]);
 }
 
 function voteParts({ isVoteOnDisk, term, votedFor }: NodeView): readonly Node[] {

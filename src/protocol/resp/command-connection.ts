@@ -8,7 +8,7 @@ import type {
   Network,
   Stream,
   StreamHandlers,
-  TlsTrouble,
+  TlsErrorCode,
 } from '../../platform/network.ts';
 import {
   CERTIFICATE_NEEDED,
@@ -38,7 +38,7 @@ export interface ReplySource<Value> {
 const BATCH_BYTES = 64 * 1024;
 
 /** Why a connection ended, or never opened. */
-export type ConnectionTrouble =
+export type ConnectionErrorCode =
   | 'refused'
   | 'unreachable'
   | 'unresolved'
@@ -62,10 +62,10 @@ export type ConnectionTrouble =
   | 'login-refused'
   /** The node belongs to another cluster. */
   | 'other-cluster'
-  | TlsTrouble;
+  | TlsErrorCode;
 
-/** The replies after which a node closes the connection, and the trouble that each one means. */
-const REJECTIONS: ReadonlyMap<string, ConnectionTrouble> = new Map([
+/** The replies after which a node closes the connection, and the error that each one means. */
+const REJECTIONS: ReadonlyMap<string, ConnectionErrorCode> = new Map([
   [TOO_MANY_CLIENTS, 'crowded'],
   [TLS_NEEDED, 'tls-needed'],
   [CERTIFICATE_NEEDED, 'certificate-needed'],
@@ -156,7 +156,7 @@ export abstract class CommandConnection<
   protected abstract ended(
     commands: readonly Command[],
     reason: string,
-    trouble: ConnectionTrouble | null,
+    errorCode: ConnectionErrorCode | null,
   ): void;
 
   /** Whether the connection still waits for the address of its host name. */
@@ -233,10 +233,10 @@ export abstract class CommandConnection<
   }
 
   /** Closes the connection at once. */
-  destroy(reason: string, trouble: ConnectionTrouble | null = null): void {
+  destroy(reason: string, errorCode: ConnectionErrorCode | null = null): void {
     if (this.state === 'closed') return;
     this.stream.destroy();
-    this.end(reason, trouble);
+    this.end(reason, errorCode);
   }
 
   onOpen(): void {
@@ -279,17 +279,21 @@ export abstract class CommandConnection<
     this.flush();
   }
 
-  onClose(reason: CloseReason, isNameUnknown = false, tlsTrouble: TlsTrouble | null = null): void {
+  onClose(
+    reason: CloseReason,
+    isNameUnknown = false,
+    tlsErrorCode: TlsErrorCode | null = null,
+  ): void {
     if (isNameUnknown) {
       this.end('the host name was not found', 'unresolved');
       return;
     }
-    if (tlsTrouble !== null) {
-      this.end('the connection could not be secured with TLS', tlsTrouble);
+    if (tlsErrorCode !== null) {
+      this.end('the connection could not be secured with TLS', tlsErrorCode);
       return;
     }
-    const { text, trouble } = closeReasons[reason];
-    this.end(text, trouble === 'lost' && this.state === 'greeting' ? 'closed' : trouble);
+    const { text, errorCode } = closeReasons[reason];
+    this.end(text, errorCode === 'lost' && this.state === 'greeting' ? 'closed' : errorCode);
   }
 
   private take(reply: Value): void {
@@ -370,7 +374,7 @@ export abstract class CommandConnection<
     return true;
   }
 
-  private end(reason: string, trouble: ConnectionTrouble | null): void {
+  private end(reason: string, errorCode: ConnectionErrorCode | null): void {
     if (this.state === 'closed') return;
     this.state = 'closed';
     const commands: Command[] = [];
@@ -379,16 +383,16 @@ export abstract class CommandConnection<
     }
     for (const command of this.unsent) commands.push(command);
     this.unsent = [];
-    this.ended(commands, reason, trouble);
+    this.ended(commands, reason, errorCode);
   }
 }
 
 const closeReasons: Record<
   CloseReason,
-  { readonly text: string; readonly trouble: ConnectionTrouble }
+  { readonly text: string; readonly errorCode: ConnectionErrorCode }
 > = {
-  closed: { text: 'the connection was closed', trouble: 'lost' },
-  reset: { text: 'the connection was reset', trouble: 'lost' },
-  refused: { text: 'the connection was refused', trouble: 'refused' },
-  unreachable: { text: 'the node could not be reached', trouble: 'unreachable' },
+  closed: { text: 'the connection was closed', errorCode: 'lost' },
+  reset: { text: 'the connection was reset', errorCode: 'lost' },
+  refused: { text: 'the connection was refused', errorCode: 'refused' },
+  unreachable: { text: 'the node could not be reached', errorCode: 'unreachable' },
 };

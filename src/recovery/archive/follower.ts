@@ -142,7 +142,7 @@ export class ArchiveFollower {
   /** Prefers a node that leaves no gap, and then the leader, which knows the time of an idle cluster. */
   private async choose(): Promise<Offer> {
     const { clock, folder, members, timeoutMs } = this.options;
-    const { offers, troubles } = await askOffers(await members(), timeoutMs);
+    const { offers, errors } = await askOffers(await members(), timeoutMs);
     const cluster = (this.end ?? folder.files()[0])?.cluster ?? '';
     const own = offers.filter(({ extent }) => extent.clusterId.startsWith(cluster));
     if (own.length === 0 && offers.length > 0) {
@@ -158,7 +158,7 @@ export class ArchiveFollower {
     const usable = own.filter(({ extent }) => this.whyUseless(extent) === null);
     if (usable.length === 0) {
       const reasons = own.map(({ extent }) => `${extent.node}: ${this.whyUseless(extent)}`);
-      throw new NodeFailed([...troubles, ...reasons].sort().join('; '));
+      throw new NodeFailed([...errors, ...reasons].sort().join('; '));
     }
     const rank = ({ member, extent }: Offer) =>
       4 * Number(extent.base <= last) +

@@ -49,9 +49,9 @@ export async function askExtent(session: Line, timeoutMs: number): Promise<LogEx
 export async function askOffers(
   members: readonly Member[],
   timeoutMs: number,
-): Promise<{ readonly offers: readonly Offer[]; readonly troubles: readonly string[] }> {
+): Promise<{ readonly offers: readonly Offer[]; readonly errors: readonly string[] }> {
   const offers: Offer[] = [];
-  const troubles: string[] = [];
+  const errors: string[] = [];
   const refusals: ReplyError[] = [];
   const ask = async (member: Member) => {
     const session = member.connect();
@@ -60,14 +60,14 @@ export async function askOffers(
     } catch (error) {
       if (error instanceof ReplyError) refusals.push(error);
       else if (!isNodesFault(error)) throw error;
-      troubles.push(`${member.name}: ${error.message}`);
+      errors.push(`${member.name}: ${error.message}`);
     } finally {
       session.close();
     }
   };
   await Promise.all(members.map(ask));
   if (offers.length === 0 && refusals.length > 0) throw refusals[0];
-  return { offers, troubles: troubles.sort() };
+  return { offers, errors: errors.sort() };
 }
 
 /**

@@ -44,8 +44,8 @@ export async function clusterSource(
 ): Promise<{ readonly source: HistorySource; readonly node: string }> {
   const { client, seeds, timeoutMs } = cluster;
   const { point, reports } = await acknowledgedPoint(client, seeds, timeoutMs);
-  const { offers, troubles } = await askOffers(membersIn(cluster, reports), timeoutMs);
-  const reasons = [...troubles];
+  const { offers, errors } = await askOffers(membersIn(cluster, reports), timeoutMs);
+  const reasons = [...errors];
   for (const { member } of [...offers].sort(byReach)) {
     try {
       return { source: await copyHistory(member, point, timeoutMs, scratch), node: member.name };

@@ -31,7 +31,7 @@ import {
   type Refusal,
 } from './identity.ts';
 import { type PeerContext, SILENT_TICKS_MAX } from './peer-context.ts';
-import { secretTrouble } from './peer-secret.ts';
+import { secretError } from './peer-secret.ts';
 import type { Peers } from './peers.ts';
 
 type AcceptorState =
@@ -266,7 +266,7 @@ export class PeerAcceptor implements StreamHandlers {
   private deny(code: DenyCode): void {
     this.write(encodeDeny(code));
     const { name } = this.context.identity.self();
-    this.notice(secretTrouble(code, name, this.from));
+    this.notice(secretError(code, name, this.from));
     this.state = 'closing';
     this.stream.end();
   }

@@ -5,7 +5,7 @@ import type { Prng } from '../../base/prng.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Address, Network } from '../../platform/network.ts';
 import type { Announced } from '../../protocol/announced.ts';
-import type { DialTrouble } from '../../protocol/dial-trouble.ts';
+import type { DialErrorCode } from '../../protocol/dial-error.ts';
 import type { YieldFrame } from '../../protocol/peer/frames.ts';
 import type { ReceivedMessage } from '../../protocol/peer/member-report.ts';
 import type { PeerAuth } from '../../protocol/peer/peer-proof.ts';
@@ -33,7 +33,7 @@ export interface PeerEvents {
    *  this node is established. */
   onAdmission(peer: NodeId, knowsMe: 'none' | 'same' | 'other'): void;
   /** The peer can't be reached at this address. Reported once while the reason stays the same. */
-  onUnreached(peer: NodeId, at: Address, trouble: DialTrouble): void;
+  onUnreached(peer: NodeId, at: Address, errorCode: DialErrorCode): void;
   /** The peer knows this node with another data directory, or with a later state of this one. This copy
    *  lacks votes and acknowledgements that the node has given, so it must not take part. May repeat. */
   onDisowned(peer: NodeId, text: string): void;

@@ -7,10 +7,10 @@ import type {
   CloseReason,
   Stream,
   StreamHandlers,
-  TlsTrouble,
+  TlsErrorCode,
 } from '../../platform/network.ts';
 import { NOTHING_ANNOUNCED } from '../../protocol/announced.ts';
-import type { DialTrouble } from '../../protocol/dial-trouble.ts';
+import type { DialErrorCode } from '../../protocol/dial-error.ts';
 import { CERTIFICATE_NEEDED } from '../../protocol/errors.ts';
 import { encodeChallenge, encodeHandshake, PING } from '../../protocol/peer/frame-encoder.ts';
 import { FrameReader } from '../../protocol/peer/frame-reader.ts';
@@ -27,7 +27,7 @@ import {
 } from './identity.ts';
 import { PeerAddresses } from './peer-addresses.ts';
 import { type PeerContext, SILENT_TICKS_MAX } from './peer-context.ts';
-import { secretTrouble } from './peer-secret.ts';
+import { secretError } from './peer-secret.ts';
 
 /** The time between two dials: it doubles from the first value to the second, with jitter. */
 const BACKOFF_MIN_MS = 20;
@@ -99,7 +99,7 @@ export class PeerLink {
   private hasInsisted = false;
   private lastRefusal = '';
   /** Why the last dial failed; null if it didn't fail. */
-  private lastTrouble: DialTrouble | null = null;
+  private lastError: DialErrorCode | null = null;
 
   constructor(context: PeerContext, peer: Member) {
     this.context = context;
@@ -119,8 +119,8 @@ export class PeerLink {
   }
 
   /** Why the peer can't be reached; null: it can, or it isn't known yet. */
-  get trouble(): DialTrouble | null {
-    return this.lastTrouble;
+  get errorCode(): DialErrorCode | null {
+    return this.lastError;
   }
 
   /** The address at which this link has reached the peer; null unless it is open. */
@@ -236,11 +236,11 @@ export class PeerLink {
       onBytes: (chunk) => mine() && this.onBytes(chunk),
       onEnd: () => mine() && this.onClose('reset'),
       onDrain: () => {},
-      onClose: (reason, isNameUnknown, tlsTrouble) => {
+      onClose: (reason, isNameUnknown, tlsErrorCode) => {
         if (!mine()) return;
         if (isNameUnknown === true) this.nameIsUnknown();
         if (this.current === 'connecting')
-          this.unreached(troubleOf(reason, isNameUnknown, tlsTrouble));
+          this.unreached(errorOf(reason, isNameUnknown, tlsErrorCode));
         this.onClose(reason);
       },
     };
@@ -373,7 +373,7 @@ export class PeerLink {
     this.lost = NO_INCARNATION;
     this.hasChangedSecret = false;
     this.lastRefusal = '';
-    this.lastTrouble = null;
+    this.lastError = null;
     this.context.announced.set(this.peer.id, announced);
     events.onConnected(this.peer.id, incarnation, featureLevel);
   }
@@ -400,10 +400,10 @@ export class PeerLink {
     this.context.events.onProcessGone(this.peer.id, gone);
   }
 
-  private unreached(trouble: DialTrouble): void {
-    if (trouble === this.lastTrouble) return;
-    this.lastTrouble = trouble;
-    this.context.events.onUnreached(this.peer.id, this.places.current, trouble);
+  private unreached(errorCode: DialErrorCode): void {
+    if (errorCode === this.lastError) return;
+    this.lastError = errorCode;
+    this.context.events.onUnreached(this.peer.id, this.places.current, errorCode);
   }
 
   private nameIsUnknown(): void {
@@ -437,7 +437,7 @@ export class PeerLink {
       return;
     }
     this.hasChangedSecret = false;
-    this.refused(code, secretTrouble(code, checking, checked));
+    this.refused(code, secretError(code, checking, checked));
   }
 
   /** The peer has refused this node, or this node the peer. */
@@ -496,11 +496,11 @@ export class PeerLink {
   }
 }
 
-function troubleOf(
+function errorOf(
   reason: CloseReason,
   isNameUnknown = false,
-  tlsTrouble: TlsTrouble | null = null,
-): DialTrouble {
+  tlsErrorCode: TlsErrorCode | null = null,
+): DialErrorCode {
   if (isNameUnknown) return 'unresolved';
-  return tlsTrouble ?? (reason === 'refused' || reason === 'unreachable' ? reason : 'lost');
+  return tlsErrorCode ?? (reason === 'refused' || reason === 'unreachable' ? reason : 'lost');
 }

@@ -17,5 +17,5 @@ const sentences: Record<DenyCode, (checking: string, checked: string) => string>
  * @param checking the name of the node that asked for a proof.
  * @param checked the name of the other node.
  */
-export const secretTrouble = (code: DenyCode, checking: string, checked: string): string =>
+export const secretError = (code: DenyCode, checking: string, checked: string): string =>
   sentences[code](checking, checked);

@@ -2,7 +2,7 @@ import type { NodeId } from '../../base/ids.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { Address, Listener, Stream, StreamHandlers } from '../../platform/network.ts';
 import type { Announced } from '../../protocol/announced.ts';
-import type { DialTrouble } from '../../protocol/dial-trouble.ts';
+import type { DialErrorCode } from '../../protocol/dial-error.ts';
 import { FrameEncoder } from '../../protocol/peer/frame-encoder.ts';
 import type { Introduction } from '../../protocol/peer/frames.ts';
 import { NO_REPORT } from '../../protocol/peer/member-report.ts';
@@ -192,8 +192,8 @@ export class Peers {
   }
 
   /** Why this node can't reach the peer; null: it can, or it isn't known yet. */
-  troubleWith(peer: NodeId): DialTrouble | null {
-    return this.links.get(peer)?.trouble ?? null;
+  dialErrorOf(peer: NodeId): DialErrorCode | null {
+    return this.links.get(peer)?.errorCode ?? null;
   }
 
   /** Must be called when the result of `identity.self()` has changed. */

@@ -1,7 +1,7 @@
-import type { Address, TlsTrouble } from '../../platform/network.ts';
-import { type DialTrouble, TLS_TROUBLES } from '../../protocol/dial-trouble.ts';
+import type { Address, TlsErrorCode } from '../../platform/network.ts';
+import { type DialErrorCode, TLS_ERROR_TEXTS } from '../../protocol/dial-error.ts';
 
-const REMEDIES: Record<TlsTrouble, string> = {
+const REMEDIES: Record<TlsErrorCode, string> = {
   'not-tls': 'start every node with the same --tls',
   'unknown-authority': 'give every node the same --tls-ca, and a certificate from that authority',
   'wrong-host': 'add that host to the certificate with "dkvs certificates --hosts"',
@@ -13,9 +13,9 @@ const REMEDIES: Record<TlsTrouble, string> = {
 export function tlsRefusal(
   name: string,
   { host, port }: Address,
-  trouble: DialTrouble,
+  errorCode: DialErrorCode,
 ): string | null {
-  if (!Object.hasOwn(REMEDIES, trouble)) return null;
-  const cause = trouble as TlsTrouble;
-  return `${name} can't connect to ${host}:${port}, because ${TLS_TROUBLES[cause]}: ${REMEDIES[cause]}`;
+  if (!Object.hasOwn(REMEDIES, errorCode)) return null;
+  const cause = errorCode as TlsErrorCode;
+  return `${name} can't connect to ${host}:${port}, because ${TLS_ERROR_TEXTS[cause]}: ${REMEDIES[cause]}`;
 }

@@ -3,7 +3,7 @@ import { majorityOf } from '../../base/majority.ts';
 import type { SnapshotInfo } from '../../base/snapshot.ts';
 import type { Log, LogLevel, LogLine, News } from '../../platform/log.ts';
 import { type Address, formatAddress } from '../../platform/network.ts';
-import { DIAL_TROUBLES, type DialTrouble } from '../../protocol/dial-trouble.ts';
+import { DIAL_ERROR_TEXTS, type DialErrorCode } from '../../protocol/dial-error.ts';
 import { type LateCommits, lateCommitsText } from '../../protocol/late-commits.ts';
 import { reachableText } from '../../protocol/no-leader.ts';
 import type { Member } from '../../raft/configuration.ts';
@@ -35,7 +35,7 @@ export class OperatorLog {
   /** Whether the connection to a peer is open; absent: it has never been open. */
   private readonly connections = new Map<NodeId, boolean>();
   /** For each peer, the address and the reason of the last failure to reach it. */
-  private readonly troubles = new Map<NodeId, string>();
+  private readonly errors = new Map<NodeId, string>();
   private readonly unknownHostNotices = new Set<string>();
   /** The term of the last known leader; 0: none since the start. */
   private ledTerm = 0;
@@ -375,15 +375,15 @@ export class OperatorLog {
 
   /** Logs after a delay that the peer is unreachable, unless it was connected before: then it has
    *  probably stopped. */
-  peerUnreached(peer: NodeId, at: Address, trouble: DialTrouble): void {
-    this.troubles.set(peer, `${formatAddress(at)}: ${DIAL_TROUBLES[trouble]}`);
+  peerUnreached(peer: NodeId, at: Address, errorCode: DialErrorCode): void {
+    this.errors.set(peer, `${formatAddress(at)}: ${DIAL_ERROR_TEXTS[errorCode]}`);
     if (!this.connections.has(peer)) this.missingSinceStart(peer);
   }
 
   private missingSinceStart(peer: NodeId): void {
     const name = this.nameOf(peer);
-    const trouble = this.troubles.get(peer);
-    const why = trouble === undefined ? '' : ` (${trouble})`;
+    const errorCode = this.errors.get(peer);
+    const why = errorCode === undefined ? '' : ` (${errorCode})`;
     const text = `No connection to ${name} since the start of this node${why}`;
     this.connection(name, 'warn', 'missing', text, MISSING_MS);
   }

@@ -161,8 +161,8 @@ export class ReplicaView implements NodeView {
     return this.voters.filter(({ id }) => id !== this.firstSelf.id && !isReached(id));
   }
 
-  troubleWith(member: NodeId): string | null {
-    return this.parts.peers.troubleWith(member);
+  dialErrorOf(member: NodeId): string | null {
+    return this.parts.peers.dialErrorOf(member);
   }
 
   get hopefulUntilMs(): number {
@@ -252,7 +252,7 @@ export class ReplicaView implements NodeView {
             (progress.lag.ms >= BEHIND_MS || progress.matchIndex < oldIndex),
           snapshot: sending && { bytes: sending.snapshot.bytes, sentBytes: sending.offset },
           standing: progress?.standing ?? 'unheard',
-          trouble: this.troubleWith(member.id),
+          errorCode: this.dialErrorOf(member.id),
         };
       });
   }

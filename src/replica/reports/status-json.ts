@@ -59,7 +59,7 @@ export function statusJson(view: NodeView): string {
       lastHeardMs: follower.lastHeardMs,
       state: follower.state,
       standing: follower.standing,
-      trouble: follower.trouble,
+      trouble: follower.errorCode,
       behind: follower.isBehind,
       snapshotBytes: follower.snapshot?.bytes ?? null,
       snapshotSentBytes: follower.snapshot?.sentBytes ?? null,

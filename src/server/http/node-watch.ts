@@ -1,6 +1,6 @@
 import type { Client } from '../../client/client.ts';
 import { UnavailableError } from '../../client/errors.ts';
-import { troubleText } from '../../client/nodes/findings.ts';
+import { errorText } from '../../client/nodes/findings.ts';
 import { membersIn, type NamedMember } from '../../client/nodes/node-status.ts';
 import { httpLimits } from './limits.ts';
 import { askStatus, liveFacts, unknownNode } from './node-status.ts';
@@ -51,7 +51,7 @@ export class NodeWatch {
       this.facts = liveFacts(status, this.traffic.add(status, performance.now()));
     } catch (error) {
       this.isRefused = accessErrorOf(error) !== null;
-      const known = error instanceof UnavailableError ? troubleText(error.nodes?.[0]) : null;
+      const known = error instanceof UnavailableError ? errorText(error.nodes?.[0]) : null;
       const trouble = known === null ? (error as Error).message : `${known}.`;
       this.facts = { ...unknownNode, trouble };
     }

@@ -3,7 +3,7 @@ import { formatAddress } from '../../client/address.ts';
 import { NodeStatus } from '../../client/nodes/node-status.ts';
 import type { Transport } from '../../client/transport.ts';
 import type { Log } from '../../platform/log.ts';
-import { dialTroubleText } from '../../protocol/dial-trouble.ts';
+import { dialErrorText } from '../../protocol/dial-error.ts';
 import type { LeaderContact, RunningServer } from '../open-server.ts';
 import { type MemberAddress, othersThan } from '../settings/member-addresses.ts';
 import { AdministratorClient } from './administrator-client.ts';
@@ -42,9 +42,9 @@ export async function awaitLeader(
 /** Why this node can't reach a leader that it has heard from; null if it has heard from none. */
 function ownReason(contact: LeaderContact | null, { name }: MemberAddress): string | null {
   if (contact === null) return null;
-  const { leader, trouble } = contact;
+  const { leader, errorCode } = contact;
   const at = `${leader.name} at ${formatAddress({ host: leader.host, port: leader.peerPort })}`;
-  const why = trouble === null ? '' : `: ${dialTroubleText(trouble)}`;
+  const why = errorCode === null ? '' : `: ${dialErrorText(errorCode)}`;
   return `${name} can't connect to ${at}${why}`;
 }
 
@@ -62,19 +62,20 @@ async function leadersReason(
     const [view] = views;
     if (view === undefined) return 'the cluster has no leader that answers';
     const at = formatAddress({ host: self.host, port: self.peerPort });
-    if (view.trouble === null) return `it hasn't heard from ${view.leader}, the leader`;
+    if (view.errorCode === null) return `it hasn't heard from ${view.leader}, the leader`;
     return (
-      `${view.leader}, the leader, can't connect to it at ${at}: ${dialTroubleText(view.trouble)}. ` +
-      remedyOf(view.trouble, self)
+      `${view.leader}, the leader, can't connect to it at ${at}: ${dialErrorText(view.errorCode)}. ` +
+      remedyOf(view.errorCode, self)
     );
   } finally {
     client.close();
   }
 }
 
-const remedyOf = (trouble: string, { host, peerPort }: MemberAddress): string => {
-  if (trouble === 'wrong-host') return `The certificate in --tls-cert must name ${host}`;
-  if (trouble === 'tls-failed') return 'The certificate must be valid for servers and for clients';
+const remedyOf = (errorCode: string, { host, peerPort }: MemberAddress): string => {
+  if (errorCode === 'wrong-host') return `The certificate in --tls-cert must name ${host}`;
+  if (errorCode === 'tls-failed')
+    return 'The certificate must be valid for servers and for clients';
   return `Check --address, and that the other members can reach port ${peerPort}`;
 };
 
@@ -83,13 +84,13 @@ async function leaderView(
   client: AdministratorClient,
   node: string,
   self: string,
-): Promise<{ readonly leader: string; readonly trouble: string | null } | null> {
+): Promise<{ readonly leader: string; readonly errorCode: string | null } | null> {
   try {
     const reply = await client.commandTo(node, ['STATUS']);
     const status = NodeStatus.read('bytes' in reply ? reply.bytes : new Uint8Array(0));
     if (status.text('role') !== 'leader') return null;
     const follower = status.list('followers').find((one) => one.text('name') === self);
-    return { leader: status.text('name') ?? node, trouble: follower?.text('trouble') ?? null };
+    return { leader: status.text('name') ?? node, errorCode: follower?.text('trouble') ?? null };
   } catch {
     return null;
   }

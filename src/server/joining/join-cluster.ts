@@ -82,8 +82,8 @@ async function reportTls(
   log: Log,
 ): Promise<void> {
   const error = await client.commandTo(node, ['PING']).catch((thrown: Error) => thrown);
-  const trouble = error instanceof UnavailableError ? error.nodes?.[0]?.state : null;
-  if (trouble !== 'tls-needed' && trouble !== 'certificate-needed') return;
+  const errorCode = error instanceof UnavailableError ? error.nodes?.[0]?.state : null;
+  if (errorCode !== 'tls-needed' && errorCode !== 'certificate-needed') return;
   const reason = (error as UnavailableError).message;
   const remedy = hasCertificate
     ? 'The one in --tls-cert must be from that authority, and valid for clients as well as for servers'

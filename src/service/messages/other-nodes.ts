@@ -4,7 +4,7 @@ import { unpack } from '../../base/packed-reply.ts';
 import { type ErrorReply, error, type Reply } from '../../base/reply.ts';
 import { clusterDown, isNotSupportedYet, isUnknownCommand } from '../../protocol/errors.ts';
 import type {
-  ConnectionTrouble,
+  ConnectionErrorCode,
   PipelinedCommand,
 } from '../../protocol/resp/command-connection.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
@@ -16,7 +16,7 @@ import type { ServiceContext } from '../service-context.ts';
 
 /** The connection problems after which a member counts as down. After any other problem it counts as
  *  running, but impossible to ask. */
-const IS_DOWN: ReadonlySet<ConnectionTrouble | null> = new Set([
+const IS_DOWN: ReadonlySet<ConnectionErrorCode | null> = new Set([
   ...(['refused', 'unreachable', 'lost', 'closed', 'silent'] as const),
   null,
 ]);
@@ -132,11 +132,11 @@ class QuestionConnection extends MemberConnection<Question> {
   protected override ended(
     questions: readonly Question[],
     reason: string,
-    trouble: ConnectionTrouble | null,
+    errorCode: ConnectionErrorCode | null,
   ): void {
     this.onEnded();
     for (const question of questions)
-      question.answer = IS_DOWN.has(trouble) ? 'down' : error(reason);
+      question.answer = IS_DOWN.has(errorCode) ? 'down' : error(reason);
     if (questions.length > 0) this.context.turns.soon();
   }
 }

@@ -17,7 +17,7 @@ import type { NodeView } from '../../replica/node-view.ts';
 import type { Turns } from '../../replica/turns.ts';
 import { forwardsAll, type NodeOptions } from '../options.ts';
 import type { ServiceContext } from '../service-context.ts';
-import { ForwardingTrouble } from './forwarding-trouble.ts';
+import { ForwardingErrors } from './forwarding-errors.ts';
 import { HeldRequests } from './held-requests.ts';
 import { LateWrites } from './late-writes.ts';
 import { LeaderConnection } from './leader-connection.ts';
@@ -71,7 +71,7 @@ const LEADS_ELSEWHERE: ReadonlySet<string> = new Set(['REDIRECT', 'MOVED', 'CLUS
  */
 export class Forwarder {
   readonly ownResults: OwnResults;
-  readonly trouble: ForwardingTrouble;
+  readonly errors: ForwardingErrors;
   private readonly options: NodeOptions;
   private readonly machine: StateView;
   private readonly view: NodeView;
@@ -103,7 +103,7 @@ export class Forwarder {
     this.sessions = new ForwardingSessions(context, (write) => this.late.add(write));
     this.ownResults = new OwnResults(context, this.sessions);
     this.late = new LateWrites(context, this.ownResults);
-    this.trouble = new ForwardingTrouble(context);
+    this.errors = new ForwardingErrors(context);
     this.options = options;
     this.machine = context.machine;
     this.view = view;
@@ -224,9 +224,9 @@ export class Forwarder {
   }
 
   /** Why clients should avoid this node; null if they needn't. Only a node that connects by itself may
-   *  say so, because without requests no other would notice that the trouble has ended. */
+   *  say so, because without requests no other would notice that the error has ended. */
   get whyUnusable(): string | null {
-    return this.keepsConnected ? this.trouble.text : null;
+    return this.keepsConnected ? this.errors.text : null;
   }
 
   /** Forwards the waiting requests after a reply has arrived or the connection has changed. */
@@ -438,6 +438,6 @@ export class Forwarder {
     const { leader, self } = this.view;
     if (leader === null || leader.id === self.id) return this.proposals.refusal();
     const silent = `${self.name} got no answer from the leader, ${leader.name}`;
-    return clusterDown(this.trouble.text ?? silent);
+    return clusterDown(this.errors.text ?? silent);
   }
 }

@@ -1,6 +1,6 @@
 import { concatBytes } from '../../base/bytes.ts';
 import type { Reply } from '../../base/reply.ts';
-import type { ConnectionTrouble } from '../../protocol/resp/command-connection.ts';
+import type { ConnectionErrorCode } from '../../protocol/resp/command-connection.ts';
 import type { Member } from '../../raft/configuration.ts';
 import type { Forwarder } from './forwarder.ts';
 import { MemberConnection, type MemberContext } from './member-connection.ts';
@@ -56,7 +56,7 @@ export class LeaderConnection extends MemberConnection<Request> {
 
   protected override opened(): void {
     this.hasOpened = true;
-    this.forwarder.trouble.opened(this.member);
+    this.forwarder.errors.opened(this.member);
     this.forwarder.progress();
   }
 
@@ -76,10 +76,10 @@ export class LeaderConnection extends MemberConnection<Request> {
   protected override ended(
     requests: readonly Request[],
     reason: string,
-    trouble: ConnectionTrouble | null,
+    errorCode: ConnectionErrorCode | null,
   ): void {
-    if (!this.hasOpened) this.forwarder.trouble.failed(this.member, reason);
-    const isOwnDecision = trouble === null;
+    if (!this.hasOpened) this.forwarder.errors.failed(this.member, reason);
+    const isOwnDecision = errorCode === null;
     const lost = `the connection to ${this.member.name} was lost`;
     this.forwarder.lost(requests, isOwnDecision ? reason : lost);
   }

@@ -58,7 +58,7 @@ export class FallbackRedirect {
       (one) =>
         one.id !== view.self.id &&
         hasKnownAddress(view, one) &&
-        view.troubleWith(one.id) !== 'refused',
+        view.dialErrorOf(one.id) !== 'refused',
     );
     const connected = others.filter(({ id }) => view.isConnectedTo(id));
     const among = connected.length === 0 ? others : connected;

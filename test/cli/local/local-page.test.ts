@@ -3,11 +3,11 @@ import { describe, it } from 'node:test';
 import { whyNotReady } from '../../../src/cli/local/local-page.ts';
 import { unreachable } from '../../../src/client/members/member-reports.ts';
 
-const reports = (...troubles: readonly string[]) =>
-  troubles.map((trouble, i) => ({
+const reports = (...errors: readonly string[]) =>
+  errors.map((error, i) => ({
     status: unreachable(`127.0.0.1:700${i}`),
     facts: null,
-    trouble,
+    error,
   }));
 
 describe('the health of a local cluster', () => {

@@ -9,7 +9,7 @@ import type { TlsPolicyOptions } from '../../../src/host/tls/acceptor.ts';
 import { Credentials } from '../../../src/host/tls/credentials.ts';
 import { TlsPolicy } from '../../../src/host/tls/policy.ts';
 import type { TlsIdentity, TlsNotice } from '../../../src/host/tls/settings.ts';
-import type { Address, Listener, TlsTrouble } from '../../../src/platform/network.ts';
+import type { Address, Listener, TlsErrorCode } from '../../../src/platform/network.ts';
 import { PING } from '../../../src/protocol/peer/frame-encoder.ts';
 import { slow } from '../../amount.ts';
 import { networkConformance, Recorder } from '../../conformance/network.ts';
@@ -60,17 +60,17 @@ async function greeter(server: NodeNetwork): Promise<Listener> {
 /** What a client gets: the bytes, or why there was no connection. */
 async function outcome(client: NodeNetwork, address: Address): Promise<string> {
   const recorder = new Recorder();
-  let trouble: TlsTrouble | null = null;
+  let errorCode: TlsErrorCode | null = null;
   const closed = recorder.onClose.bind(recorder);
-  recorder.onClose = (reason, isNameUnknown, tlsTrouble = null) => {
-    trouble = tlsTrouble;
+  recorder.onClose = (reason, isNameUnknown, tlsErrorCode = null) => {
+    errorCode = tlsErrorCode;
     closed(reason, isNameUnknown);
   };
   recorder.stream = client.connect(address, recorder);
   recorder.stream.write(Buffer.from('*1\r\n$4\r\nPING\r\n'));
   await until(() => recorder.chunks.length + recorder.closed.length > 0, 'an answer');
   recorder.stream.destroy();
-  return trouble ?? (recorder.text || recorder.closed[0]!);
+  return errorCode ?? (recorder.text || recorder.closed[0]!);
 }
 
 describe('TLS: connections', () => {
@@ -158,7 +158,7 @@ describe('TLS: connections', () => {
     const client = network({ mode: 'optional', onNotice });
     assert.equal(await outcome(client, listener.address), 'hello');
     const [notice] = notices;
-    assert.ok(notice?.kind === 'dialed' && notice.isPlain && notice.trouble === 'expired');
+    assert.ok(notice?.kind === 'dialed' && notice.isPlain && notice.errorCode === 'expired');
     listener.close();
   });
 

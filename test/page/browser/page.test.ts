@@ -184,7 +184,7 @@ describe('the live page in a browser', { skip: missingTool('chromium') }, () => 
         ['--ink', '--ground'],
         ['--muted', '--ground'],
         ['--muted', '--paper'],
-        ['--trouble', '--ground'],
+        ['--error', '--ground'],
       ] as const) {
         const ratio = await contrast(page, text, ground);
         assert.ok(ratio >= 4.5, `${text} on ${ground} has a contrast of ${ratio}`);

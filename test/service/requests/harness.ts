@@ -92,7 +92,7 @@ export class RequestHarness {
     latencies: { answered() {} },
     levelBlockers: (): object[] => [],
     reachedAt: () => null,
-    troubleWith: (_id: number): string | null => null,
+    dialErrorOf: (_id: number): string | null => null,
     isConnectedTo: (_id: number): boolean => true,
     announcedBy: () => ({ client: null, sentinel: null }),
     log: {

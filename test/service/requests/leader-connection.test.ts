@@ -64,8 +64,8 @@ function connect(): {
     clusterId: CLUSTER_ID,
     reachedAt: () => null,
   } as unknown as NodeView;
-  const trouble = { opened() {}, failed() {} };
-  const owner = { ...forwarder, trouble } as unknown as Forwarder;
+  const errors = { opened() {}, failed() {} };
+  const owner = { ...forwarder, errors } as unknown as Forwarder;
   const connection = new LeaderConnection({ options, view }, leader, owner);
   return {
     connection,

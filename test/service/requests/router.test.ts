@@ -227,7 +227,7 @@ describe('a node without a leader sends a cluster client', () => {
     assert.deepEqual(targets(), ['MOVED 7 n3:7001', 'MOVED 7 n3:7001']);
     view.isConnectedTo = () => false;
     assert.deepEqual(targets(), ['MOVED 7 n1:7001', 'MOVED 7 n3:7001']);
-    view.troubleWith = () => 'refused';
+    view.dialErrorOf = () => 'refused';
     assert.deepEqual(targets(), ['MOVED 7 n2:7001', 'MOVED 7 n2:7001']);
   });
 

@@ -92,8 +92,8 @@ test('BullMQ completes every job once while leaders are killed', { skip }, async
   const cluster = await Cluster.start({ ...USUAL_TIMING, program: () => DKVS });
   const clients: Client[] = [];
   const workers: (Emitter & { close(force: boolean): Promise<void> })[] = [];
-  const troubles = new Map<string, number>();
-  const ignore = ({ message }: Error) => troubles.set(message, (troubles.get(message) ?? 0) + 1);
+  const errors = new Map<string, number>();
+  const ignore = ({ message }: Error) => errors.set(message, (errors.get(message) ?? 0) + 1);
   const watched = <T extends Emitter>(emitter: T): T => {
     emitter.on('error', ignore);
     return emitter;
@@ -136,7 +136,7 @@ test('BullMQ completes every job once while leaders are killed', { skip }, async
         last = await counts();
         return last !== null && (last['completed'] === JOBS || last['failed'] !== 0);
       },
-      () => `${JOBS} completed jobs: ${JSON.stringify([last, ...troubles])}`,
+      () => `${JOBS} completed jobs: ${JSON.stringify([last, ...errors])}`,
     );
     assert.deepEqual(await retried(() => queue.getFailed()), []);
     const events = await retried(() => allEvents(clients[0]!, '{jobs}:work:events'));

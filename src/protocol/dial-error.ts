@@ -1,7 +1,7 @@
-import type { TlsTrouble } from '../platform/network.ts';
+import type { TlsErrorCode } from '../platform/network.ts';
 
 /** Why a node can't be reached, from the point of view of the host that has dialed it. */
-export type DialTrouble =
+export type DialErrorCode =
   | 'refused'
   | 'unreachable'
   | 'unresolved'
@@ -11,9 +11,9 @@ export type DialTrouble =
   | 'silent'
   /** Only connections with a certificate are accepted. */
   | 'certificate-needed'
-  | TlsTrouble;
+  | TlsErrorCode;
 
-export const TLS_TROUBLES: Record<TlsTrouble, string> = {
+export const TLS_ERROR_TEXTS: Record<TlsErrorCode, string> = {
   'not-tls': "it doesn't use TLS",
   'unknown-authority': 'its certificate is from an unknown authority',
   'wrong-host': 'its certificate is for another host name',
@@ -21,8 +21,8 @@ export const TLS_TROUBLES: Record<TlsTrouble, string> = {
   'tls-failed': 'the TLS handshake failed',
 };
 
-export const DIAL_TROUBLES: Record<DialTrouble, string> = {
-  ...TLS_TROUBLES,
+export const DIAL_ERROR_TEXTS: Record<DialErrorCode, string> = {
+  ...TLS_ERROR_TEXTS,
   refused: 'connection refused',
   unreachable: 'no answer from the host',
   unresolved: 'host name not found',
@@ -33,5 +33,5 @@ export const DIAL_TROUBLES: Record<DialTrouble, string> = {
 
 /** The text for a connection problem that another node has reported. A newer build may send unknown
  *  ones. */
-export const dialTroubleText = (trouble: string): string =>
-  new Map<string, string>(Object.entries(DIAL_TROUBLES)).get(trouble) ?? trouble;
+export const dialErrorText = (errorCode: string): string =>
+  new Map<string, string>(Object.entries(DIAL_ERROR_TEXTS)).get(errorCode) ?? errorCode;

@@ -4,10 +4,10 @@ import type { MemberContext } from './member-connection.ts';
 
 /**
  * Notices that a follower can't forward, although it hears its leader. Only connections that fail to open
- * count, so a slow request or an overloaded leader is not trouble. They must fail for as long as a
+ * count, so a slow request or an overloaded leader is not an error. They must fail for as long as a
  * command would wait, which outlasts the replacement of a dead leader.
  */
-export class ForwardingTrouble {
+export class ForwardingErrors {
   private readonly context: MemberContext;
   /** The member to which no connection has opened since `sinceMs`; null: the last one has opened. */
   private failing: NodeId | null = null;

@@ -1,8 +1,8 @@
-import type { TlsTrouble } from '../../platform/network.ts';
+import type { TlsErrorCode } from '../../platform/network.ts';
 
 /** Maps the error codes of OpenSSL's verification and of Node's host name check to the causes that DKVS
  *  reports. */
-const TROUBLES: ReadonlyMap<string, TlsTrouble> = new Map([
+const ERROR_TEXTS: ReadonlyMap<string, TlsErrorCode> = new Map([
   ['ERR_TLS_CERT_ALTNAME_INVALID', 'wrong-host'],
   ['CERT_HAS_EXPIRED', 'expired'],
   ['CERT_NOT_YET_VALID', 'expired'],
@@ -23,13 +23,13 @@ const TROUBLES: ReadonlyMap<string, TlsTrouble> = new Map([
 ]);
 
 /** Why a handshake failed on the side that dials. */
-export function tlsTroubleOf({
+export function tlsErrorCodeOf({
   code = '',
   message,
-}: Pick<NodeJS.ErrnoException, 'code' | 'message'>): TlsTrouble {
+}: Pick<NodeJS.ErrnoException, 'code' | 'message'>): TlsErrorCode {
   // Some versions of Node report every error of OpenSSL as EPROTO.
   if (code === 'EPROTO' && message.includes('alert')) return 'tls-failed';
-  return TROUBLES.get(code) ?? 'tls-failed';
+  return ERROR_TEXTS.get(code) ?? 'tls-failed';
 }
 
 /** The readable part of a TLS error message, without the source file and the numbers that OpenSSL

@@ -5,7 +5,7 @@ import type { CancelSignal } from '../transport.ts';
 const PAUSE_MS = 1000;
 
 /** Lets a worker or a schedule outlast outages and refusals, and reports each of them once. */
-export class Trouble {
+export class ErrorBackoff {
   private readonly caller: Caller;
   private readonly leaving: CancelSignal;
   private readonly report: (problem: unknown) => void;
