@@ -43,7 +43,7 @@ export interface JobReport {
   readonly durationMs: number;
   /** `lost`: the job was removed, or went to another worker. `interrupted`: the client is ending. */
   readonly outcome: 'finished' | 'failed' | 'postponed' | 'setback' | 'interrupted' | 'lost';
-  /** The reason of a failure or setback; otherwise null. */
+  /** The reason of a failure or transient failure; otherwise null. */
   readonly error: Error | null;
 }
 

@@ -7,9 +7,9 @@ import type { ReplicaContext } from './replica-context.ts';
 
 /** How long a member must be healthy and caught up before it gets the leadership. */
 const WAIT_MS = 5000;
-/** Each setback doubles the wait, up to this. A member that has led for so long has none left. */
+/** Each failure doubles the wait, up to this. A member that has led for so long has none left. */
 const WAIT_MAX_MS = 3_600_000;
-/** Setbacks are forgotten after this time without one. */
+/** Failures are forgotten after this time without one. */
 const FORGOTTEN_MS = 24 * WAIT_MAX_MS;
 
 /** A process that has asked to lead, without a break. */
@@ -24,14 +24,14 @@ interface Applicant {
  * acknowledgements, and after a wait, a leader without the flag transfers the leadership to it. The
  * follower must reach every voter that the leader reaches, or that voter would lose its leader.
  *
- * A *setback* is a lost leadership or a failed transfer. Each node counts those of the others, because a
+ * A *failure* is a lost leadership or a failed transfer. Each node counts those of the others, because a
  * node that crashes would forget its own, and any of them may be the next leader.
  */
 export class PreferredLeader {
   private readonly context: ReplicaContext;
   private readonly raft: Raft;
   private readonly applicants = new Map<NodeId, Applicant>();
-  private readonly setbacks = new Map<NodeId, { readonly count: number; readonly atMs: number }>();
+  private readonly failures = new Map<NodeId, { readonly count: number; readonly atMs: number }>();
   private leader: NodeId = NOBODY;
   private leadsSinceMs = 0;
   /** The target of this node's last transfer, which counts as failed until that member leads. */
@@ -77,7 +77,7 @@ export class PreferredLeader {
       return;
     }
     known.heardMs = nowMs;
-    const waitMs = Math.min(WAIT_MS * 2 ** this.setbacksOf(from, nowMs), WAIT_MAX_MS);
+    const waitMs = Math.min(WAIT_MS * 2 ** this.failuresOf(from, nowMs), WAIT_MAX_MS);
     if (nowMs - known.sinceMs >= waitMs) this.transferTo(from, nowMs);
   }
 
@@ -85,9 +85,9 @@ export class PreferredLeader {
   leaderChanged(leader: NodeId, nowMs: number): void {
     this.applicants.clear();
     if (leader === NOBODY || leader === this.leader) return;
-    if (leader === this.target) this.addSetbacks(leader, -1, nowMs);
-    if (nowMs - this.leadsSinceMs >= WAIT_MAX_MS) this.setbacks.delete(this.leader);
-    else if (this.leader !== NOBODY) this.addSetbacks(this.leader, 1, nowMs);
+    if (leader === this.target) this.addFailures(leader, -1, nowMs);
+    if (nowMs - this.leadsSinceMs >= WAIT_MAX_MS) this.failures.delete(this.leader);
+    else if (this.leader !== NOBODY) this.addFailures(this.leader, 1, nowMs);
     this.leader = leader;
     this.leadsSinceMs = nowMs;
     this.target = NOBODY;
@@ -114,17 +114,17 @@ export class PreferredLeader {
     if (raft.changeRefusal !== null || !raft.transferLeadership(nowMs, member)) return;
     this.applicants.clear();
     this.target = member;
-    this.addSetbacks(member, 1, nowMs);
+    this.addFailures(member, 1, nowMs);
     context.operatorLog.preferredLeader(member);
   }
 
-  private setbacksOf(member: NodeId, nowMs: number): number {
-    const known = this.setbacks.get(member);
+  private failuresOf(member: NodeId, nowMs: number): number {
+    const known = this.failures.get(member);
     return known === undefined || nowMs - known.atMs >= FORGOTTEN_MS ? 0 : known.count;
   }
 
-  private addSetbacks(member: NodeId, more: number, nowMs: number): void {
-    const count = Math.max(0, this.setbacksOf(member, nowMs) + more);
-    this.setbacks.set(member, { count, atMs: nowMs });
+  private addFailures(member: NodeId, more: number, nowMs: number): void {
+    const count = Math.max(0, this.failuresOf(member, nowMs) + more);
+    this.failures.set(member, { count, atMs: nowMs });
   }
 }

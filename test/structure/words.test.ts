@@ -20,6 +20,7 @@ const REPLACED: readonly (readonly [RegExp, string])[] = [
   [/pieces? of (a|the|its) snapshot(?! at byte)|snapshot ?piece/i, 'chunk'],
   [/DiskRoom/, 'free space or headroom'],
   [/Trouble|TROUBLE/, 'error'],
+  [/Setback|a setback/, 'transient failure'],
 ];
 
 /** The released names that have one of these words. The glossary explains them. */

@@ -1,6 +1,6 @@
 import { type Caller, errorFrom, type HostSignal } from '../context/caller.ts';
 import { isOutage } from '../context/outage.ts';
-import { clusterFaultIn, setbackPauseMs } from '../context/setback.ts';
+import { clusterFaultIn, retryPauseMs } from '../context/transient-failure.ts';
 import { ConflictError, LockLostError, UnknownOutcomeError } from '../errors.ts';
 import { Holding } from '../lock/holding.ts';
 import { Keeper } from '../lock/keeper.ts';
@@ -27,7 +27,7 @@ export interface RunContext {
   /**
    * A transaction whose writes commit together with the end of the run, so they happen exactly once. If
    * another client changes what it has read, the function is called again. After ten calls, or calls of
-   * one second in total, that is a setback, and the run pauses first.
+   * one second in total, that is a transient failure, and the run pauses first.
    */
   readonly tx: TransactionScope;
 }
@@ -38,8 +38,8 @@ export interface Claim {
   readonly name: string;
   readonly subject: Pick<JobReport, 'kind' | 'name' | 'id'>;
   readonly attempt: number;
-  /** How many setbacks the job or run has had. */
-  readonly setbacks: number;
+  /** How many transient failures the job or run has had. */
+  readonly transientFailures: number;
   readonly leaseMs: number;
   /** When the command that made the claim was sent, by the lease clock. */
   readonly atMs: number;
@@ -69,13 +69,13 @@ export type Ending =
 
 export const INTERRUPTED: Ending = { outcome: 'interrupted' };
 
-/** A conflict is a setback once the function has been called this often, or has run this long in all.
- *  Until then it is called again at once. */
+/** A conflict is a transient failure once the function has been called this often, or has run this long
+ *  in all. Until then it is called again at once. */
 const CALLS_MAX = 10;
 const CALLS_MS_MAX = 1000;
-/** After this many setbacks, an outage fails the attempt. The worker has reached its cluster after
- *  each, so the function probably asks another one, or asks too much. */
-const SETBACKS_MAX = 10;
+/** After this many transient failures, an outage fails the attempt. The worker has reached its cluster
+ *  after each, so the function probably asks another one, or asks too much. */
+const TRANSIENT_FAILURES_MAX = 10;
 
 const ENDED = new LockLostError('the run has ended');
 
@@ -294,8 +294,10 @@ export class Attempt {
     const { activity, client } = this.caller;
     const obeys = stopped.aborted && (this.hasSignal || thrown === stopped.reason);
     if (obeys && loss !== null) {
-      const isExcused = this.calls === 0 && this.claim.setbacks < SETBACKS_MAX;
-      return isExcused ? this.setback(loss) : { outcome: 'failed', error: loss, isLeaseLost: true };
+      const isExcused = this.calls === 0 && this.claim.transientFailures < TRANSIENT_FAILURES_MAX;
+      return isExcused
+        ? this.transientFailure(loss)
+        : { outcome: 'failed', error: loss, isLeaseLost: true };
     }
     if (this.timeout !== null) return this.endingByError(this.timeout);
     if (obeys || client.isClosed || (activity.ending.aborted && isOutage(thrown)))
@@ -311,12 +313,17 @@ export class Attempt {
     const isExcused =
       error === this.conflict ||
       fault === 'no space' ||
-      (fault === 'outage' && this.claim.setbacks < SETBACKS_MAX);
-    return isExcused ? this.setback(error) : { outcome: 'failed', error, isLeaseLost: false };
+      (fault === 'outage' && this.claim.transientFailures < TRANSIENT_FAILURES_MAX);
+    return isExcused
+      ? this.transientFailure(error)
+      : { outcome: 'failed', error, isLeaseLost: false };
   }
 
-  private setback(error: Error): Ending {
-    const delayMs = setbackPauseMs(this.claim.setbacks, this.caller.client.transport.random());
+  private transientFailure(error: Error): Ending {
+    const delayMs = retryPauseMs(
+      this.claim.transientFailures,
+      this.caller.client.transport.random(),
+    );
     return { outcome: 'setback', error, delayMs };
   }
 

@@ -45,7 +45,7 @@ export interface JobState {
   readonly setbacks?: number | undefined;
   /** The reason why the job's last attempt failed. It is set only once the job has failed for good. */
   readonly error?: string;
-  /** While the job waits after a failed attempt or a setback: the reason. */
+  /** While the job waits after a failed attempt or a transient failure: the reason. */
   readonly lastError?: string;
   /** The stack of the error that has failed the last attempt. */
   readonly stack?: string | undefined;

@@ -62,8 +62,8 @@ const OPTIONS: OptionRules<EveryOptions> = {
 
 /** A run whose process has died this many times is dropped. */
 const ATTEMPTS_MAX = 3;
-/** A run with this many setbacks in one process is dropped if a later one is due. */
-const SETBACKS_MAX = 3;
+/** A run with this many transient failures in one process is dropped if a later one is due. */
+const TRANSIENT_FAILURES_MAX = 3;
 /** A process asks for the cluster's time at least this often, because its own clock may run at another
  *  speed. */
 const SLEEP_MS_MAX = 60_000;
@@ -152,8 +152,8 @@ export class Schedule {
   private readonly leaving: Cancellation;
   private readonly report: (problem: unknown) => void;
   private readonly errors: ErrorBackoff;
-  /** The last run that this process has started, and its setbacks here. */
-  private last = { due: 0, setbacks: 0 };
+  /** The last run that this process has started, and its transient failures here. */
+  private last = { due: 0, transientFailures: 0 };
 
   /** @throws UsageError */
   constructor(
@@ -238,7 +238,7 @@ export class Schedule {
 
   private attempt(holder: string, atMs: number, [due, attempt, done]: Started): Promise<Ending> {
     const { caller, handler, key, leaseMs, name, times, timeoutMs } = this;
-    if (this.last.due !== due) this.last = { due, setbacks: 0 };
+    if (this.last.due !== due) this.last = { due, transientFailures: 0 };
     const missed =
       typeof times === 'number'
         ? Math.ceil((due - done) / times) - 1
@@ -247,7 +247,7 @@ export class Schedule {
       name: `the run for ${due}`,
       subject: { kind: 'schedule', name, id: String(due) },
       attempt,
-      setbacks: this.last.setbacks,
+      transientFailures: this.last.transientFailures,
       leaseMs,
       atMs,
       timeoutMs,
@@ -276,7 +276,7 @@ export class Schedule {
       case 'postponed':
         return retry(ending.delayMs);
       case 'setback':
-        return ++this.last.setbacks >= SETBACKS_MAX && latest > due
+        return ++this.last.transientFailures >= TRANSIENT_FAILURES_MAX && latest > due
           ? finish
           : retry(ending.delayMs);
       case 'failed':

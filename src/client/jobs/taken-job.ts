@@ -46,7 +46,7 @@ export class TakenJob<T> {
       name: `job ${id}`,
       subject: { kind: 'queue', name, id },
       attempt,
-      setbacks: state.setbacks ?? 0,
+      transientFailures: state.setbacks ?? 0,
       leaseMs,
       atMs,
       timeoutMs,

@@ -3,7 +3,7 @@ import { type Caller, describe, errorFrom } from '../context/caller.ts';
 import { aborted, Cancellation } from '../context/cancellation.ts';
 import { checkedJsonOf } from '../context/json-values.ts';
 import { anyValue, listener, type OptionRules } from '../context/option-check.ts';
-import { clusterFaultIn, setbackPauseMs } from '../context/setback.ts';
+import { clusterFaultIn, retryPauseMs } from '../context/transient-failure.ts';
 import { type Duration, msOf } from '../duration.ts';
 import { LockLostError, ReplyError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
@@ -114,17 +114,17 @@ export class Election {
       const onAttempt = (problem: Error | null) => this.noteError(problem);
       const waitMs = Number.POSITIVE_INFINITY;
       const wanted = { name, key, ttlMs, waitMs, signal: leaving, onAttempt, json: this.json };
-      let setbacks = 0;
+      let failures = 0;
       while (!leaving.aborted) {
         const holding = await caller
           .whileWaiting(() => acquire(caller, wanted))
           .catch((error: unknown) => this.refused(error));
         if (holding === null) continue;
         const sinceMs = caller.nowMs;
-        const isSetback = await caller.activity.during('lock', () => this.hold(holding, lead));
-        if (caller.nowMs - sinceMs > ttlMs) setbacks = 0;
-        if (!isSetback) continue;
-        const pauseMs = setbackPauseMs(setbacks++, caller.client.transport.random());
+        const isTransient = await caller.activity.during('lock', () => this.hold(holding, lead));
+        if (caller.nowMs - sinceMs > ttlMs) failures = 0;
+        if (!isTransient) continue;
+        const pauseMs = retryPauseMs(failures++, caller.client.transport.random());
         await caller.timers.pause(Math.min(pauseMs, ttlMs), leaving);
       }
     } finally {

@@ -25,7 +25,7 @@ type Verb =
   | 'Retry';
 
 /** Why an edit wasn't saved, and how the visitor can go on. */
-export interface Setback {
+export interface Failure {
   readonly text: string;
   /** The newer value that another client has written. */
   readonly found?: Bytes;
@@ -53,7 +53,7 @@ export interface Form {
    * changed.
    * @param values the input that was refused
    */
-  explain?(conflict: Conflict, values: readonly Bytes[]): Setback;
+  explain?(conflict: Conflict, values: readonly Bytes[]): Failure;
   /** A group of fields that the visitor can add to the form again and again. */
   readonly repeated?: readonly Field[];
   /**
@@ -73,11 +73,11 @@ const check = (expected: Bytes | null, ...command: Command): Check => ({ command
 const hasType = (key: Bytes, type: KeyType | 'none'): Check => check(type, 'TYPE', key);
 const refused = (what: string): string =>
   `Another client has ${what} meanwhile, so nothing was saved.`;
-export const CHANGED: Setback = { text: refused('changed or deleted this'), next: null };
-const KEY_IS_GONE: Setback = { text: 'The key was deleted meanwhile.', next: null };
-const NAME_IS_TAKEN: Setback = { text: 'A key with this name exists already.', next: 'same' };
+export const CHANGED: Failure = { text: refused('changed or deleted this'), next: null };
+const KEY_IS_GONE: Failure = { text: 'The key was deleted meanwhile.', next: null };
+const NAME_IS_TAKEN: Failure = { text: 'A key with this name exists already.', next: 'same' };
 const LIST_HAS_CHANGED = `${refused('changed the list')} Its elements may have moved: choose the element again.`;
-const existsAlready = (noun: string): Setback => ({
+const existsAlready = (noun: string): Failure => ({
   text: `This ${noun} exists already.`,
   next: 'same',
 });
@@ -213,8 +213,8 @@ export function editElement(
   const [shown, subject, commandsFor] = forms[type];
   const { command, isNew, noun } = ADDITIONS[type];
   const common = { title: `Edit ${shown.label.toLowerCase()}`, subject, fields: [shown] };
-  const changed = (): Setback => ({ text: refused('changed this'), next: overwrite });
-  const deleted = (): Setback => ({
+  const changed = (): Failure => ({ text: refused('changed this'), next: overwrite });
+  const deleted = (): Failure => ({
     text: `${refused('deleted this')} You can create it again, without its former TTL.`,
     next: create,
   });
@@ -288,7 +288,7 @@ export function deleteElement(
   const edit = { checks: isUnchanged(key, type, row, list), commands };
   const title = `Delete this ${ADDITIONS[type].noun}?`;
   if (type !== 'list') return confirmation(title, name, edit);
-  const explain = (conflict: Conflict): Setback =>
+  const explain = (conflict: Conflict): Failure =>
     conflict.check === 0 ? KEY_IS_GONE : { text: LIST_HAS_CHANGED, next: null };
   return { ...confirmation(title, value, edit), explain };
 }

@@ -33,16 +33,16 @@ interface Write {
 export class Tour {
   private write: Write | null = null;
   /** Why the last command hasn't advanced the tour. */
-  private setback: Hint | null = null;
+  private failure: Hint | null = null;
 
   replied(reply: CommandReply): void {
     const { isWrite, outcome, strings, words } = reply;
     const [name = '', key = '', value = ''] = words;
     const { write } = this;
     const isSet = /^set$/i.test(name);
-    this.setback = null;
+    this.failure = null;
     if (outcome === 'error' || outcome === 'unavailable') {
-      if (isSet) this.setback = afterRefusedSet(reply);
+      if (isSet) this.failure = afterRefusedSet(reply);
     } else if (isSet && outcome === 'unknown') {
       this.restart('That write may or may not have been applied. Send it again:', words.join(' '));
     } else if (isSet && words.length === 3) {
@@ -63,7 +63,7 @@ export class Tour {
 
   private restart(text: string, offer = FIRST_WRITE): void {
     this.write = null;
-    this.setback = { text, offer };
+    this.failure = { text, offer };
   }
 
   /** Takes note of a state of the cluster. @returns what to try in that state */
@@ -77,7 +77,7 @@ export class Tour {
     if (write?.stage === 'written') {
       if (remedies.some(({ node }) => node === write.leader)) {
         write.stage = 'leader-failed';
-        this.setback = null;
+        this.failure = null;
       }
       write.leader = leader ?? write.leader;
     }
@@ -91,7 +91,7 @@ export class Tour {
       };
     }
     if (leader === null) return { text: 'The nodes are electing a leader …', offer: null };
-    if (this.setback !== null) return this.setback;
+    if (this.failure !== null) return this.failure;
     if (write === null)
       return { text: 'Write something, then kill the leader:', offer: FIRST_WRITE };
     if (write.stage === 'leader-failed') {

@@ -112,9 +112,10 @@ export const jobBudgets: Workload = async (context) => {
         checkWait(id);
         const times = [...(starts.get(id) ?? []), context.nowMs];
         starts.set(id, times);
-        // The pauses after n setbacks add up to at least 125 ms * (2^n - 1).
-        const setbacks = kind === 'hot' ? Math.log2(1 + (context.nowMs - times[0]!) / 125) : 0;
-        const most = 1 + setbacks + context.since(times[0]! - RECOVERY_MS).faults;
+        // The pauses after n transient failures add up to at least 125 ms * (2^n - 1).
+        const transientFailures =
+          kind === 'hot' ? Math.log2(1 + (context.nowMs - times[0]!) / 125) : 0;
+        const most = 1 + transientFailures + context.since(times[0]! - RECOVERY_MS).faults;
         context.check(times.length <= most, `job ${id} has started ${times.length} times`);
         await tx.get(`budgets:${id}`);
         if (kind === 'plain') return;

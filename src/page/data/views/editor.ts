@@ -1,7 +1,7 @@
 import { button, element } from '../../views/dom.ts';
 import { bytesOfHex, bytesOfText, hexOf, textOf } from '../bytes.ts';
 import { ask, DataError } from '../data-server.ts';
-import { CHANGED, type Field, type Form, type Setback } from '../edit-forms.ts';
+import { CHANGED, type Failure, type Field, type Form } from '../edit-forms.ts';
 import { brokenJson } from '../formats.ts';
 import type { Bytes } from '../messages.ts';
 import { bytesLine } from './parts.ts';
@@ -172,7 +172,7 @@ export class Editor {
       if (conflict === null) {
         this.dialog.close();
         this.onSaved(values);
-      } else this.showSetback(this.form.explain?.(conflict, values) ?? CHANGED);
+      } else this.showFailure(this.form.explain?.(conflict, values) ?? CHANGED);
     } catch (error) {
       const isUnknown = error instanceof DataError && error.status === 0;
       this.problem.append(
@@ -183,7 +183,7 @@ export class Editor {
     this.submit.disabled = false;
   }
 
-  private showSetback({ found, next, text }: Setback): void {
+  private showFailure({ found, next, text }: Failure): void {
     this.problem.append(text);
     if (found !== undefined) this.problem.append(element('p', '', 'It is now: ', bytesLine(found)));
     if (next === null) {

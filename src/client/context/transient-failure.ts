@@ -2,8 +2,8 @@ import { ReplyError } from '../errors.ts';
 import { isOutage } from './outage.ts';
 
 /*
- * A setback ends a function of the program without being its fault. Workers, schedules and elections then
- * call the function again, after a pause that grows with each setback.
+ * A transient failure ends a function of the program without being its fault. Workers, schedules and
+ * elections then call the function again, after a pause that grows with each transient failure.
  */
 
 /** `no space`: the cluster is short of memory or disk space. */
@@ -27,9 +27,9 @@ export function clusterFaultIn(thrown: unknown): ClusterFault | null {
 }
 
 /**
- * The pause after a setback, in ms.
- * @param earlier how many setbacks came before this one
+ * The pause after a transient failure, in ms.
+ * @param earlier how many transient failures came before this one
  * @param random in [0, 1); it separates the functions that have failed together
  */
-export const setbackPauseMs = (earlier: number, random: number): number =>
+export const retryPauseMs = (earlier: number, random: number): number =>
   Math.ceil((Math.min(FIRST_PAUSE_MS * 2 ** earlier, PAUSE_MS_MAX) * (1 + random)) / 2);
