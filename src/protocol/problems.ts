@@ -1,10 +1,10 @@
 import { timeText } from './cluster-time.ts';
 import { lateCommitsText } from './late-commits.ts';
-import type { MemoryFacts, Problem, ProblemFacts } from './status.ts';
+import type { HealthStatus, MemoryStatus, Problem } from './status.ts';
 
 /*
  * The one list of what can be wrong with a node. STATUS, `dkvs status`, the log, the metrics and the live
- * page all show `problemsOf`. To add a problem, add its fact to `ProblemFacts`, a row here, and a row to
+ * page all show `problemsOf`. To add a problem, add its fact to `HealthStatus`, a row here, and a row to
  * the table in docs/operating/monitoring.md.
  */
 
@@ -19,7 +19,7 @@ const FAILED_SNAPSHOTS_MIN = 3;
 export const HEAP_MIB = 256;
 
 /** The facts of a node. One of an older version lacks some. */
-type Facts = Partial<ProblemFacts> & Pick<ProblemFacts, 'name'>;
+type Facts = Partial<HealthStatus> & Pick<HealthStatus, 'name'>;
 
 interface Row {
   readonly severity: Problem['severity'];
@@ -27,7 +27,7 @@ interface Row {
   readonly hasEvent: boolean;
   /** What is wrong, and what to do; a falsy value if the node doesn't have the problem. */
   readonly find: (
-    facts: Facts,
+    status: Facts,
   ) => readonly [message: string, advice: string] | false | null | undefined;
 }
 
@@ -232,10 +232,10 @@ export const PROBLEMS: Readonly<Record<string, Row>> = {
 const ROWS = Object.entries(PROBLEMS);
 
 /** The problems of a node, the most urgent first. */
-export function problemsOf(facts: Facts): readonly Problem[] {
+export function problemsOf(status: Facts): readonly Problem[] {
   const problems: Problem[] = [];
   for (const [code, { severity, find }] of ROWS) {
-    const found = find(facts);
+    const found = find(status);
     if (found) problems.push({ code, severity, message: found[0], advice: found[1] });
   }
   return problems;
@@ -253,17 +253,17 @@ function isLow(growthBytes: number | null | undefined, dataBytes = 0): boolean {
 }
 
 /** Whether the memory is low only because other processes use it, or the given limit is too high. */
-function isTaken({ availableBytes, growthBytes }: MemoryFacts, dataBytes = 0): boolean {
+function isTaken({ availableBytes, growthBytes }: MemoryStatus, dataBytes = 0): boolean {
   return (
     availableBytes !== null &&
     availableBytes < Math.min(growthBytes, Math.max(LOW_SHARE * dataBytes, AVAILABLE_BYTES_MIN))
   );
 }
 
-const usage = ({ usedBytes, limitBytes }: MemoryFacts): string =>
+const usage = ({ usedBytes, limitBytes }: MemoryStatus): string =>
   `it uses ${megabytes(usedBytes)} of ${megabytes(limitBytes)}`;
 
-const dataUsage = ({ dataLimitBytes, dataUsedBytes, limitBytes }: MemoryFacts): string =>
+const dataUsage = ({ dataLimitBytes, dataUsedBytes, limitBytes }: MemoryStatus): string =>
   `with a limit of ${megabytes(limitBytes)}, its data takes ${megabytes(dataUsedBytes)} of ${megabytes(dataLimitBytes)}`;
 
 const megabytes = (bytes: number): string => `${Math.floor(bytes / MIB)} MB`;

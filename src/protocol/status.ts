@@ -9,7 +9,7 @@ type Sentence = string;
  * docs/reference/status.md. A node writes it in replica/reports/status-json.ts. Programs read it
  * through client/nodes/node-status.ts, because an older node lacks the newer fields.
  */
-export interface Status extends ProblemFacts {
+export interface Status extends HealthStatus {
   /** The node's address for clients, as the cluster has it: `host:port`. */
   readonly address: string;
   /** The port at which the other members connect to the node. */
@@ -95,7 +95,7 @@ export interface Status extends ProblemFacts {
 }
 
 /** The fields from which the problems of a node follow (problems.ts). */
-export interface ProblemFacts extends SetupFacts {
+export interface HealthStatus extends SetupStatus {
   /** The name of the node. */
   readonly name: string;
   /** The names of the members whose data was found to differ. */
@@ -125,10 +125,10 @@ export interface ProblemFacts extends SetupFacts {
   /** The limit of the JavaScript heap; null if the node has no process of its own. */
   readonly heapBytesMax: number | null;
   /** How close the node is to its memory limit; null if it has none. */
-  readonly memory: MemoryFacts | null;
+  readonly memory: MemoryStatus | null;
 }
 
-export interface MemoryFacts {
+export interface MemoryStatus {
   /** The memory that the node may use (see `--memory-limit`). */
   readonly limitBytes: number;
   /** About what the node holds, without the memory of its load and the pages that it can reuse. */
@@ -146,7 +146,7 @@ export interface MemoryFacts {
 }
 
 /** What the next start would find in the files of the peer secret and the administrator's password. */
-export interface SecretFacts {
+export interface SecretStatus {
   /** Why the next start would refuse the file of the peer secret or of the administrator's password; null
    *  if it wouldn't. */
   readonly secretError: Sentence | null;
@@ -156,16 +156,16 @@ export interface SecretFacts {
 }
 
 /** What only the process around a replica knows. */
-export interface SetupFacts extends SecretFacts {
+export interface SetupStatus extends SecretStatus {
   /** The node's TLS certificate, or that of its authority if it expires first; null without TLS. */
-  readonly certificate: CertificateFacts | null;
+  readonly certificate: CertificateStatus | null;
   /** The node's host name, if it resolves only to loopback although other members are elsewhere;
    *  otherwise null. */
   readonly loopbackName: string | null;
 }
 
 /** The certificate that a node uses, or that of its authority if it expires first. */
-export interface CertificateFacts {
+export interface CertificateStatus {
   /** The path of the certificate. */
   readonly file: string;
   /** When it expires, in ISO 8601. */

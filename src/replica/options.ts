@@ -9,7 +9,7 @@ import type { Address, Network } from '../platform/network.ts';
 import type { HostFigures } from '../platform/process-figures.ts';
 import type { Announced } from '../protocol/announced.ts';
 import type { PeerAuth } from '../protocol/peer/peer-proof.ts';
-import type { SetupFacts } from '../protocol/status.ts';
+import type { SetupStatus } from '../protocol/status.ts';
 import type { Member, Place } from '../raft/configuration.ts';
 import type { RaftTiming } from '../raft/timing.ts';
 import type { Trace } from '../raft/trace.ts';
@@ -69,7 +69,7 @@ export interface ReplicaOptions {
   /** The memory of the process; absent if the node has no process of its own, and so no limit. */
   readonly memory?: Memory;
   /** What the host knows about the node's setup, for its list of problems. */
-  readonly setup?: () => SetupFacts;
+  readonly setup?: () => SetupStatus;
   readonly log: Log;
   /** Receives every transition of the core. Null turns tracing off, at no cost. */
   readonly trace: Trace | null;

@@ -1,7 +1,7 @@
 import type { Log } from '../platform/log.ts';
 import { PROBLEMS, problemsOf, problemText } from '../protocol/problems.ts';
 import type { NodeView } from '../replica/node-view.ts';
-import { problemFacts } from '../replica/reports/status-json.ts';
+import { healthStatus } from '../replica/reports/status-json.ts';
 
 const LOOK_MS = 1000;
 /** A problem whose start has an event of its own is logged once it has lasted this long. */
@@ -39,7 +39,7 @@ export class ProblemLog {
   }
 
   private look(nowMs: number): void {
-    for (const problem of problemsOf(problemFacts(this.view))) {
+    for (const problem of problemsOf(healthStatus(this.view))) {
       const { code, severity } = problem;
       const dueMs = PROBLEMS[code]!.hasEvent ? nowMs + LASTING_MS : nowMs;
       const known = this.known.get(code) ?? { seenAtMs: nowMs, dueMs, pauseMs: 0 };

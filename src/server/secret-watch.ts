@@ -2,7 +2,7 @@ import { statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { checkPasswordFile } from '../host/settings/password.ts';
 import { systemText } from '../host/system-error.ts';
-import type { SecretFacts } from '../protocol/status.ts';
+import type { SecretStatus } from '../protocol/status.ts';
 import { peerSecretIn } from './settings/peer-secret.ts';
 
 const LOOK_MS = 2000;
@@ -16,7 +16,7 @@ export interface SecretPaths {
 
 /** A node reads its secrets only at its start. This finds out whether the next would fail on them. */
 export class SecretWatch {
-  facts: SecretFacts = { secretError: null, changedSecretFile: null };
+  status: SecretStatus = { secretError: null, changedSecretFile: null };
   private readonly peerFiles: readonly string[];
   private readonly passwordFiles: readonly string[];
   private readonly used: Uint8Array | null;
@@ -48,9 +48,9 @@ export class SecretWatch {
       for (const file of this.passwordFiles) checkPasswordFile(await read(file), file);
       // During a rotation, the secret in use has become the old one, which the node would still accept.
       const isKept = used === null || secrets.some((secret) => Buffer.compare(secret, used) === 0);
-      this.facts = { secretError: null, changedSecretFile: isKept ? null : peerFiles[0]! };
+      this.status = { secretError: null, changedSecretFile: isKept ? null : peerFiles[0]! };
     } catch (error) {
-      this.facts = { secretError: (error as Error).message, changedSecretFile: null };
+      this.status = { secretError: (error as Error).message, changedSecretFile: null };
     }
   }
 }

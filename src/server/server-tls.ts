@@ -8,7 +8,7 @@ import { CertificateReloader } from '../host/tls/reload.ts';
 import type { TlsNotice } from '../host/tls/settings.ts';
 import type { Log, LogLine } from '../platform/log.ts';
 import { TLS_ERROR_TEXTS } from '../protocol/dial-error.ts';
-import type { CertificateFacts } from '../protocol/status.ts';
+import type { CertificateStatus } from '../protocol/status.ts';
 
 /** How `dkvs serve` uses TLS, for clients and members. */
 export interface ServerTlsFiles extends TlsFiles {
@@ -21,7 +21,7 @@ export interface ServerTls {
   /** A TLS policy for a client in this process that dials some hosts at an address other than the one in
    *  their certificate. */
   policyWith(names: ReadonlyMap<string, string>): TlsPolicy;
-  certificate(): CertificateFacts | null;
+  certificate(): CertificateStatus | null;
   /** Stops watching the certificate files for changes. */
   stop(): void;
 }
@@ -51,7 +51,7 @@ export async function loadServerTls(
       policy,
       credentials,
       policyWith,
-      certificate: () => reloader.facts,
+      certificate: () => reloader.status,
       stop: () => reloader.stop(),
     };
   } catch (error) {

@@ -64,7 +64,7 @@ export const startServer: StartServer<StartedServer> = async (settings) => {
     setup: () => ({
       certificate: tls?.certificate() ?? null,
       loopbackName: loopback.found,
-      ...secrets.facts,
+      ...secrets.status,
     }),
     name: self.name,
     members: numberedMembers(members),

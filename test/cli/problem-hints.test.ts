@@ -55,7 +55,7 @@ test('dkvs status blames the peer ports only for members that run and lack a lea
     peerPortHint([cut, report('n2'), report('n3')])!,
     /: n1 \(17001\) and n2 \(17001\)\./,
   );
-  assert.equal(peerPortHint([cut, { ...report('n2'), facts: null }]), null);
+  assert.equal(peerPortHint([cut, { ...report('n2'), details: null }]), null);
   const led = report('n1', { unreachedVoters: ['n2'], leader: 'n3' });
   assert.equal(peerPortHint([led, report('n2')]), null);
 });

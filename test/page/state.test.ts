@@ -8,7 +8,7 @@ import { MINUTE_MS, RecentSamples } from '../../src/page/state/recent-samples.ts
 import { entriesBehind, leaderOf, roleOf } from '../../src/page/state/roles.ts';
 import { summaryOf } from '../../src/page/state/summary.ts';
 import { problemsOf } from '../../src/protocol/problems.ts';
-import type { ProblemFacts } from '../../src/protocol/status.ts';
+import type { HealthStatus } from '../../src/protocol/status.ts';
 import { calm, down, elected, election, fullDisk, logAt, node } from './clusters.ts';
 
 const clusterOf = (...nodes: LiveCluster['nodes']): LiveCluster => ({ canAct: true, nodes });
@@ -89,8 +89,8 @@ describe('the advice for an operator', () => {
     const todo = (one: LiveCluster['nodes'][number]) => adviceFor(one, 0, false).todo;
     assert.equal(todo(node('n1')), null);
     assert.equal(todo(leader), null);
-    const having = (facts: Partial<ProblemFacts>) =>
-      node('n1', { problems: problemsOf({ name: 'n1', ...facts }) });
+    const having = (status: Partial<HealthStatus>) =>
+      node('n1', { problems: problemsOf({ name: 'n1', ...status }) });
     assert.match(todo(having({ storage: 'full' }))!, /Free some space/);
     assert.match(todo(having({ suspect: true }))!, /check the disk/);
     assert.match(todo(having({ differing: ['n1'] }))!, /Start the missing members/);

@@ -21,6 +21,7 @@ const REPLACED: readonly (readonly [RegExp, string])[] = [
   [/DiskRoom/, 'free space or headroom'],
   [/Trouble|TROUBLE/, 'error'],
   [/Setback|a setback/, 'transient failure'],
+  [/(Node|Member|Problem)Facts/, 'status'],
 ];
 
 /** The released names that have one of these words. The glossary explains them. */

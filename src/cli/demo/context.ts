@@ -25,7 +25,7 @@ export async function catchUp({ transcript, cluster }: DemoContext, name: string
   const had = readLog(cluster.dataDirectory(name)).entries.length;
   const startMs = performance.now();
   const leader = await cluster.leader();
-  const target = (await cluster.facts(leader.name)).commitIndex;
+  const target = (await cluster.status(leader.name)).commitIndex;
   await cluster.start(name);
   await cluster.untilApplied(name, target);
   const ms = performance.now() - startMs;

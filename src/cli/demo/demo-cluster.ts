@@ -19,7 +19,7 @@ const PATIENCE_MS = 15_000;
 const LOOK_MS = 5;
 const ASK_MS = 300;
 
-export interface NodeFacts {
+export interface DemoNodeStatus {
   readonly role: string;
   readonly term: number;
   readonly commitIndex: number;
@@ -83,7 +83,7 @@ export class DemoCluster extends Supervisor {
     return null;
   }
 
-  async facts(name: string): Promise<NodeFacts> {
+  async status(name: string): Promise<DemoNodeStatus> {
     return await this.until(`a reply from ${name}`, () => this.ask(name));
   }
 
@@ -113,20 +113,20 @@ export class DemoCluster extends Supervisor {
     }
   }
 
-  async untilFacts(
+  async untilStatus(
     name: string,
     what: string,
-    isTrue: (facts: NodeFacts) => boolean,
-  ): Promise<NodeFacts> {
+    isTrue: (status: DemoNodeStatus) => boolean,
+  ): Promise<DemoNodeStatus> {
     return await this.until(`${name} ${what}`, async () => {
-      const facts = await this.ask(name);
-      return facts !== null && isTrue(facts) ? facts : null;
+      const status = await this.ask(name);
+      return status !== null && isTrue(status) ? status : null;
     });
   }
 
-  async untilApplied(name: string, index: number): Promise<NodeFacts> {
-    const hasApplied = (facts: NodeFacts) => facts.lastApplied >= index;
-    return await this.untilFacts(name, `to apply entry ${index}`, hasApplied);
+  async untilApplied(name: string, index: number): Promise<DemoNodeStatus> {
+    const hasApplied = (status: DemoNodeStatus) => status.lastApplied >= index;
+    return await this.untilStatus(name, `to apply entry ${index}`, hasApplied);
   }
 
   async untilCut(name: string, index: number): Promise<void> {
@@ -195,9 +195,9 @@ export class DemoCluster extends Supervisor {
   }
 
   /** Asks a node for its status. Returns null if it doesn't answer. */
-  private async ask(name: string): Promise<NodeFacts | null> {
+  private async ask(name: string): Promise<DemoNodeStatus | null> {
     const reply = await askStatus(this.client, formatAddress(this.member(name)), ASK_MS);
     // The cast is safe, because the demo's nodes run this build, which reports all status fields.
-    return reply === null ? null : ({ ...reply.status, ...reply.facts } as NodeFacts);
+    return reply === null ? null : ({ ...reply.status, ...reply.details } as DemoNodeStatus);
   }
 }

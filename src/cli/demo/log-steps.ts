@@ -35,7 +35,7 @@ async function sameState(
   leader: string,
   name: string,
 ): Promise<void> {
-  const of = await cluster.facts(leader);
+  const of = await cluster.status(leader);
   const here = await cluster.untilApplied(name, of.lastApplied);
   const isSame = here.revision === of.revision && here.keys === of.keys;
   const text = `revision ${here.revision}, ${here.keys} keys`;
@@ -50,7 +50,7 @@ export async function compareAllLogs(context: DemoContext): Promise<void> {
   await transcript.step('Compare the three logs');
   await verify(context);
   const leader = (await cluster.leader()).name;
-  const committed = (await cluster.facts(leader)).commitIndex;
+  const committed = (await cluster.status(leader)).commitIndex;
   for (const name of cluster.names) await cluster.untilApplied(name, committed);
   await Promise.all(cluster.names.map((name) => cluster.stop(name)));
   transcript.tell('all three nodes are stopped, and their logs are read from disk');

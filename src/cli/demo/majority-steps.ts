@@ -1,5 +1,5 @@
 import { catchUp, type DemoContext, verify } from './context.ts';
-import type { NodeFacts } from './demo-cluster.ts';
+import type { DemoNodeStatus } from './demo-cluster.ts';
 import { fateOf, TypedLine } from './inline-connection.ts';
 import type { Transcript } from './transcript.ts';
 
@@ -23,7 +23,7 @@ export async function loseMajority(context: DemoContext): Promise<void> {
     transcript.measure('two of three nodes down: time until UNKNOWN', performance.now() - sentMs);
     return text;
   });
-  await cluster.untilFacts(leader, 'to step down', ({ role }) => role !== 'leader');
+  await cluster.untilStatus(leader, 'to step down', ({ role }) => role !== 'leader');
   transcript.tell(`${leader} has lost contact with the majority, and steps down`);
   const cli = cluster.cli('set', 'refused:2', 'never', '--timeout=2s');
   const refusedMs = performance.now();
@@ -89,12 +89,12 @@ export async function loseUnknownWrite(context: DemoContext): Promise<void> {
   const leader = (await cluster.leader()).name;
   const others = cluster.others(leader) as [string, string];
   const line = await TypedLine.open(cluster.member(leader));
-  const before = (await cluster.facts(leader)).lastIndex;
+  const before = (await cluster.status(leader)).lastIndex;
   const { answer } = await writeWithoutFollowers(context, leader, line, 'unknown:2');
-  const isAppended = (now: NodeFacts) => now.lastIndex > before;
-  const facts = await cluster.untilFacts(leader, 'to append the write', isAppended);
+  const isAppended = (now: DemoNodeStatus) => now.lastIndex > before;
+  const status = await cluster.untilStatus(leader, 'to append the write', isAppended);
   transcript.tell(
-    `again two nodes are killed, and ${leader} appends SET unknown:2 as entry ${facts.lastIndex}`,
+    `again two nodes are killed, and ${leader} appends SET unknown:2 as entry ${status.lastIndex}`,
   );
   await cluster.kill(leader);
   transcript.wire('came', await answer);
@@ -116,8 +116,8 @@ export async function loseUnknownWrite(context: DemoContext): Promise<void> {
     'GET unknown:2 finds nothing: the write was not applied, and never will be',
   );
   await catchUp(context, leader);
-  await cluster.untilCut(leader, facts.lastIndex);
-  transcript.tell(`${leader} has replaced its entry ${facts.lastIndex} by that of the new leader`);
+  await cluster.untilCut(leader, status.lastIndex);
+  transcript.tell(`${leader} has replaced its entry ${status.lastIndex} by that of the new leader`);
   await verify(context);
 }
 

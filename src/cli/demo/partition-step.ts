@@ -19,7 +19,7 @@ export async function cutOffLeader(context: DemoContext): Promise<void> {
   await ask(transcript, line, `READS ${level.toUpperCase()}`);
   cluster.cutOff(old);
   // The round trip lets the node read that order before it freezes.
-  await cluster.facts(old);
+  await cluster.status(old);
   cluster.freeze(old);
   transcript.tell(`${old}, the leader, is cut off from ${others.join(' and ')}`);
   transcript.more("and pauses, as in a long garbage collection, so it doesn't notice");
@@ -40,7 +40,7 @@ async function endPartition(
   old: string,
   next: string,
 ): Promise<void> {
-  const { commitIndex } = await cluster.facts(next);
+  const { commitIndex } = await cluster.status(next);
   cluster.reconnect(old);
   await cluster.untilApplied(old, commitIndex);
   transcript.tell(`the partition has ended. A read of ${old}'s own copy:`);

@@ -5,10 +5,10 @@ import { formatEndpoint, PEER_PORT_OFFSET } from '../../server/settings/member-a
 /** Tells the operator how to change the command line of each member that still starts as a one-node
  *  cluster. Empty if there is no such member. */
 export function joinHints(reports: readonly MemberReport[]): readonly string[] {
-  return reports.flatMap(({ facts, status }) => {
+  return reports.flatMap(({ details, status }) => {
     const place = parseAddress(status.address);
-    if (facts?.startsAlone !== true || place === null) return [];
-    const peerPort = facts.peerPort ?? place.port + PEER_PORT_OFFSET;
+    if (details?.startsAlone !== true || place === null) return [];
+    const peerPort = details.peerPort ?? place.port + PEER_PORT_OFFSET;
     const address = formatEndpoint({ ...place, peerPort });
     const others = reports.map((one) => one.status.address).filter((one) => one !== status.address);
     return [

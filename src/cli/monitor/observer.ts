@@ -1,8 +1,8 @@
 import {
   leaderAmong,
-  type MemberFacts,
   type MemberReport,
   type MemberStatus,
+  type StatusDetails,
 } from '../../client/members/member-reports.ts';
 import { lagBehind } from './status-table.ts';
 
@@ -30,7 +30,7 @@ type OfStatus = 'name' | 'address' | 'role' | 'term' | 'commitIndex' | 'lastAppl
 /** A member as `dkvs monitor --json` prints it. Unknown values are null. */
 export interface MonitoredMember
   extends Pick<MemberStatus, OfStatus | 'dataBytes' | 'dataBytesMax'>,
-    Pick<MemberFacts, 'clients' | 'memoryBytes'> {
+    Pick<StatusDetails, 'clients' | 'memoryBytes'> {
   readonly lag: number | null;
   readonly entriesPerSecond: number | null;
 }
@@ -111,7 +111,7 @@ export class Observer {
 
   private membersOf({ atMs, reports }: Sample): readonly MonitoredMember[] {
     const lagOf = lagBehind(reports);
-    return reports.map(({ status, facts }) => ({
+    return reports.map(({ status, details }) => ({
       name: status.name,
       address: status.address,
       role: status.role,
@@ -121,8 +121,8 @@ export class Observer {
       lastIndex: status.lastIndex,
       lag: lagOf(status),
       entriesPerSecond: this.rateOf(status.address, status.commitIndex, atMs),
-      clients: facts?.clients ?? null,
-      memoryBytes: facts?.memoryBytes ?? null,
+      clients: details?.clients ?? null,
+      memoryBytes: details?.memoryBytes ?? null,
       dataBytes: status.dataBytes,
       dataBytesMax: status.dataBytesMax,
     }));

@@ -16,8 +16,8 @@ export function problemHints(reports: readonly MemberReport[]): readonly string[
   ];
 }
 
-function slowVoteHints({ facts, status }: MemberReport): readonly string[] {
-  const tookMs = facts?.slowVotesMs ?? null;
+function slowVoteHints({ details, status }: MemberReport): readonly string[] {
+  const tookMs = details?.slowVotesMs ?? null;
   if (tookMs === null) return [];
   return [
     `The votes for ${status.name} took ${tookMs} ms to arrive: the other members are distant, or their disks were slow.`,
@@ -32,17 +32,17 @@ function slowVoteHints({ facts, status }: MemberReport): readonly string[] {
 export function peerPortHint(reports: readonly MemberReport[]): string | null {
   // A node without its files closes its connections itself.
   const running = reports.filter(
-    ({ facts, status }) =>
-      facts !== null && !status.problems?.some(({ code }) => code === 'files-missing'),
+    ({ details, status }) =>
+      details !== null && !status.problems?.some(({ code }) => code === 'files-missing'),
   );
   const leaderless = running.filter(({ status }) => status.leader === null);
   const hasCut = (a: MemberReport, b: MemberReport) =>
-    leaderless.includes(a) && a.facts!.unreachedVoters?.includes(b.status.name ?? '') === true;
+    leaderless.includes(a) && a.details!.unreachedVoters?.includes(b.status.name ?? '') === true;
   const cut = running.filter((a) => running.some((b) => hasCut(a, b) || hasCut(b, a)));
   if (cut.length === 0) return null;
-  const refusals = new Set(cut.flatMap(({ facts }) => facts!.peerRefusals ?? []));
+  const refusals = new Set(cut.flatMap(({ details }) => details!.peerRefusals ?? []));
   if (refusals.size > 0) return [...refusals].map((text) => `${text}.`).join(' ');
-  const ports = cut.map(({ facts, status }) => `${status.name} (${facts!.peerPort})`);
+  const ports = cut.map(({ details, status }) => `${status.name} (${details!.peerPort})`);
   return (
     `These members run, but lack connections between their peer ports: ${listed(ports)}. Open those ports ` +
     'in the firewall, in both directions. If they are open, the logs of the nodes say why they fail.'

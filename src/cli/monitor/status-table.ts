@@ -61,7 +61,7 @@ function columnsOf(reports: readonly MemberReport[]): readonly Column[] {
   return [
     { head: 'NAME', cell: ({ status }) => status.name ?? '-' },
     { head: 'ADDRESS', cell: ({ status }) => status.address },
-    ...(reports.some(({ facts }) => facts?.announced !== undefined) ? [ANNOUNCED] : []),
+    ...(reports.some(({ details }) => details?.announced !== undefined) ? [ANNOUNCED] : []),
     // A node that refuses the request isn't unreachable, but its role is unknown.
     {
       head: 'ROLE',
@@ -78,7 +78,7 @@ function columnsOf(reports: readonly MemberReport[]): readonly Column[] {
   ];
 }
 
-const ANNOUNCED: Column = { head: 'ANNOUNCED', cell: ({ facts }) => facts?.announced ?? '-' };
+const ANNOUNCED: Column = { head: 'ANNOUNCED', cell: ({ details }) => details?.announced ?? '-' };
 
 const MINUTE_MS = 60_000;
 
@@ -129,7 +129,7 @@ function healthOf(report: MemberReport): string {
   if (problem !== undefined) return problemLabel(problem);
   if (status.leader === null && role !== 'leader') return 'no leader';
   if (status.behind === true) return 'behind';
-  return report.facts?.notVoting ?? 'ok';
+  return report.details?.notVoting ?? 'ok';
 }
 
 export function cell(value: number | null): string {

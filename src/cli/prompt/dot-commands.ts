@@ -109,7 +109,7 @@ export async function nodeLines(session: Session, io: Io): Promise<readonly stri
 async function showStatus(session: Session, _args: readonly string[], io: Io): Promise<void> {
   const reports = await reportsOf(session);
   const leader = leaderAmong(reports);
-  const facts = reports.find(({ status }) => status === leader)?.facts;
+  const details = reports.find(({ status }) => status === leader)?.details;
   const up = reports.filter(({ status }) => status.role !== 'unreachable').length;
   const known = (value: number | null | undefined) => String(value ?? 'unknown');
   const rows = [
@@ -118,8 +118,8 @@ async function showStatus(session: Session, _args: readonly string[], io: Io): P
     ['term', known(leader?.term)],
     ['members', `${up} of ${reports.length} reachable`],
     ['committed', known(leader?.commitIndex)],
-    ['keys', known(facts?.keys)],
-    ['revision', known(facts?.revision)],
+    ['keys', known(details?.keys)],
+    ['revision', known(details?.revision)],
     ['replies', session.format],
     ['reads', session.reads ?? 'as the nodes are set up'],
     ['timer', session.isTimed ? 'on' : 'off'],

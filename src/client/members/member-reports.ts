@@ -77,8 +77,8 @@ export interface MemberStatus {
   readonly problems: readonly Problem[] | null;
 }
 
-/** More facts about a member. Unknown values are null. */
-export interface MemberFacts {
+/** More details about a member. Unknown values are null. */
+export interface StatusDetails {
   /** Null until the cluster's first election. */
   readonly clusterId?: string | null;
   readonly keys: number | null;
@@ -104,7 +104,7 @@ export interface MemberFacts {
 
 export interface StatusReply {
   readonly status: MemberStatus;
-  readonly facts: MemberFacts;
+  readonly details: StatusDetails;
   /** All members of the cluster that this member knows. */
   readonly members: readonly NamedMember[];
 }
@@ -156,7 +156,7 @@ export async function ask(
 /** A member, with its status if it answered. */
 export interface MemberReport {
   readonly status: MemberStatus;
-  readonly facts: MemberFacts | null;
+  readonly details: StatusDetails | null;
   /** Why the member didn't answer; null if it did. */
   readonly error?: string | null;
 }
@@ -183,7 +183,7 @@ export async function askAll(
         const phase = loadingIn(reply) === null ? null : 'loading';
         asked.set(next[i]!, {
           status: { ...unreachable(next[i]!), phase },
-          facts: null,
+          details: null,
           error: reply,
         });
         return;
@@ -204,18 +204,20 @@ export async function askAll(
 
 /** Whether a node belongs to another cluster than the known ones. Behind a port-forward, the address of
  *  a member may lead to one. */
-function isForeign({ facts }: MemberReport, known: readonly MemberReport[]): boolean {
-  const ids = known.flatMap((report) => report.facts?.clusterId ?? []);
-  return typeof facts?.clusterId === 'string' && ids.length > 0 && !ids.includes(facts.clusterId);
+function isForeign({ details }: MemberReport, known: readonly MemberReport[]): boolean {
+  const ids = known.flatMap((report) => report.details?.clusterId ?? []);
+  return (
+    typeof details?.clusterId === 'string' && ids.length > 0 && !ids.includes(details.clusterId)
+  );
 }
 
 /** Adds what only the leader knows about each member: how its replication progresses. */
 function withProgress(reports: readonly MemberReport[]): readonly MemberReport[] {
   const leader = leaderAmong(reports);
-  const followers = reports.find(({ status }) => status === leader)?.facts?.followers ?? [];
+  const followers = reports.find(({ status }) => status === leader)?.details?.followers ?? [];
   return reports.map((report) => {
     const its = followers.find((follower) => follower.text('name') === report.status.name);
-    if (its === undefined || report.facts === null) return report;
+    if (its === undefined || report.details === null) return report;
     const [sent, bytes] = [its.count('snapshotSentBytes') ?? 0, its.count('snapshotBytes')];
     const snapshotPercent = bytes === null ? null : Math.floor((100 * sent) / bytes);
     return { ...report, status: { ...report.status, behind: its.flag('behind'), snapshotPercent } };
@@ -238,10 +240,10 @@ async function checkAddresses(
     const isAt = async (place: string) => {
       const there = asked.get(place) ?? (await ask(client, place, deadlineMs));
       const isOurs =
-        typeof there !== 'string' && there.facts !== null && !isForeign(there, [report]);
+        typeof there !== 'string' && there.details !== null && !isForeign(there, [report]);
       return isOurs && there.status.name === name;
     };
-    const announced = report.facts?.announced;
+    const announced = report.details?.announced;
     const isAnnounced = announced !== undefined && (await isAt(announced));
     if (!isAnnounced && (await isAt(address))) return;
     const status = { ...report.status, answersAt: isAnnounced ? announced : answersAt };
@@ -251,8 +253,8 @@ async function checkAddresses(
 }
 
 /** Whether a member has answered, but at neither of the addresses that clients are told. */
-export const isMisplaced = ({ facts, status }: MemberReport): boolean =>
-  status.answersAt !== null && status.answersAt !== facts?.announced;
+export const isMisplaced = ({ details, status }: MemberReport): boolean =>
+  status.answersAt !== null && status.answersAt !== details?.announced;
 
 /** The address at which a member has answered. */
 export const reachedAt = ({ address, answersAt }: MemberStatus): string => answersAt ?? address;
@@ -395,7 +397,7 @@ function nextAddress(
   asked: ReadonlyMap<string, MemberReport>,
   { address, announced = address }: NamedMember,
 ): string | undefined {
-  const answers = [...asked].filter(([, { facts }]) => facts !== null);
+  const answers = [...asked].filter(([, { details }]) => details !== null);
   if (answers.some(([, { status }]) => status.address === address)) return undefined;
   const isInside = answers.some(([at, { status }]) => at === status.address);
   return (isInside ? [address, announced] : [announced, address]).find((one) => !asked.has(one));
@@ -416,8 +418,8 @@ function orderly(
   members: ReadonlyMap<string, NamedMember>,
 ): readonly MemberReport[] {
   const byAddress = new Map<string, MemberReport>();
-  for (const { status: given, facts, error = null } of asked.values()) {
-    const isOther = facts === null && !members.has(given.address);
+  for (const { status: given, details, error = null } of asked.values()) {
+    const isOther = details === null && !members.has(given.address);
     const owner =
       isOther && [...members.values()].find(({ announced }) => announced === given.address);
     const status = owner ? { ...given, address: owner.address } : given;
@@ -426,13 +428,13 @@ function orderly(
     if (member === undefined && members.size > 0 && status.role === 'unreachable') continue;
     const name = status.name ?? member?.name ?? null;
     const vote = member?.vote ?? null;
-    byAddress.set(status.address, { status: { ...status, name, vote }, facts, error });
+    byAddress.set(status.address, { status: { ...status, name, vote }, details, error });
   }
   for (const { address, name, vote } of members.values()) {
     const isListed = [...byAddress.values()].some(({ status }) => status.name === name);
     if (isListed || byAddress.has(address)) continue;
     const status = { ...unreachable(address, name), vote };
-    byAddress.set(address, { status, facts: null, error: 'another member answers there' });
+    byAddress.set(address, { status, details: null, error: 'another member answers there' });
   }
   const key = ({ status: { name, address } }: MemberReport) => name ?? `\uffff${address}`;
   return [...byAddress.values()].sort((a, b) =>
@@ -475,7 +477,7 @@ export function statusIn(asked: string, fields: NodeStatus): StatusReply {
       prefersLeader: fields.flag('prefersLeader'),
       problems: problemsIn(fields),
     },
-    facts: {
+    details: {
       clusterId: fields.text('clusterId')?.replace(/^0+$/, '') || null,
       keys: count('keys'),
       revision: count('revision'),

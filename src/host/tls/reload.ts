@@ -1,7 +1,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { checkServerIdentity } from 'node:tls';
 import type { Log, LogLevel, LogLine } from '../../platform/log.ts';
-import type { CertificateFacts } from '../../protocol/status.ts';
+import type { CertificateStatus } from '../../protocol/status.ts';
 import { type Credentials, certificatesIn } from './credentials.ts';
 import { tlsDetail, tlsErrorCodeOf } from './error-code.ts';
 import { DAY_MS, type Expiry, expiryOf } from './expiry.ts';
@@ -73,7 +73,7 @@ export class CertificateReloader {
       this.warn('The TLS certificate', wrongHosts(missing), 'They refuse to connect');
   }
 
-  get facts(): CertificateFacts | null {
+  get status(): CertificateStatus | null {
     if (this.expiry === null) return null;
     const { atMs, file, warnAtMs } = this.expiry;
     const daysLeft = Math.floor((atMs - Date.now()) / DAY_MS);
@@ -170,9 +170,9 @@ export class CertificateReloader {
   }
 
   private warnOfExpiry(): void {
-    const { facts } = this;
-    if (facts === null || !facts.expiring) return;
-    const { daysLeft: days, expires, file } = facts;
+    const { status } = this;
+    if (status === null || !status.expiring) return;
+    const { daysLeft: days, expires, file } = status;
     const when = days < 0 ? 'has expired' : `expires in ${days} days`;
     const message = `The TLS certificate of this node ${when} (${expires}): replace ${file}`;
     const state = String(days);

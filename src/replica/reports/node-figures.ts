@@ -4,7 +4,7 @@ import type { ExpiryFigures, StateView } from '../../kv/state-view.ts';
 import type { HostFigures } from '../../platform/process-figures.ts';
 import type { TimeReport } from '../../protocol/cluster-time.ts';
 import type { LateCommits } from '../../protocol/late-commits.ts';
-import type { MemoryFacts, SetupFacts } from '../../protocol/status.ts';
+import type { MemoryStatus, SetupStatus } from '../../protocol/status.ts';
 import type { Member } from '../../raft/configuration.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Storage, StorageStats } from '../../storage/storage.ts';
@@ -74,7 +74,7 @@ interface ViewParts {
 export class NodeFigures {
   /** Statistics about the process; null if the node has no process of its own. */
   readonly host: HostFigures | null;
-  readonly setup: () => SetupFacts;
+  readonly setup: () => SetupStatus;
   /** Why the last handshake with a member has failed, until one succeeds. The replica fills it. */
   readonly peerRefusals: Map<NodeId, string> = new Map();
   readonly events: RecentEvents;
@@ -147,8 +147,8 @@ export class NodeFigures {
   }
 
   /** Null if this node has no memory limit. */
-  get memory(): MemoryFacts | null {
-    return this.sources.memory.facts;
+  get memory(): MemoryStatus | null {
+    return this.sources.memory.status;
   }
 
   get clients(): number {

@@ -2,7 +2,7 @@ import type { NodeId } from '../../base/ids.ts';
 import { VERSION } from '../../base/version.ts';
 import { formatAddress } from '../../platform/network.ts';
 import { problemsOf } from '../../protocol/problems.ts';
-import type { ProblemFacts, Status } from '../../protocol/status.ts';
+import type { HealthStatus, Status } from '../../protocol/status.ts';
 import type { NodeView } from '../node-view.ts';
 
 const finite = (bytes: number): number | null =>
@@ -17,9 +17,9 @@ export function statusJson(view: NodeView): string {
     const address = view.announcedBy(id)?.client;
     return address && { announced: formatAddress(address) };
   };
-  const facts = problemFacts(view);
+  const status = healthStatus(view);
   return JSON.stringify({
-    ...facts,
+    ...status,
     address: formatAddress(view.self),
     peerPort: view.self.peerPort,
     role: view.role === 'precandidate' ? 'candidate' : view.role,
@@ -72,12 +72,12 @@ export function statusJson(view: NodeView): string {
     slowVotesMs: figures.log.slowVotesMs,
     unreachedVoters: view.unreachedVoters.map(({ name }) => name),
     peerRefusals: view.unreachedVoters.flatMap(({ id }) => figures.peerRefusals.get(id) ?? []),
-    problems: problemsOf(facts),
+    problems: problemsOf(status),
     events: figures.events.all,
   } satisfies Status);
 }
 
-export function problemFacts(view: NodeView): ProblemFacts {
+export function healthStatus(view: NodeView): HealthStatus {
   const { figures } = view;
   return {
     name: view.self.name,

@@ -2,7 +2,7 @@ import { roundedCeiling } from '../../base/command-time.ts';
 import type { StateView } from '../../kv/state-view.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Memory } from '../../platform/memory.ts';
-import type { MemoryFacts } from '../../protocol/status.ts';
+import type { MemoryStatus } from '../../protocol/status.ts';
 import { ResidentWatch, STEP_SHARE } from './resident-watch.ts';
 
 // All shares are fractions of the memory limit.
@@ -114,7 +114,7 @@ export class MemoryBudget {
   }
 
   /** Null if there is no limit. */
-  get facts(): MemoryFacts | null {
+  get status(): MemoryStatus | null {
     const { budgetBytes, limitBytes, machine, memory } = this;
     if (memory === null || limitBytes === Number.POSITIVE_INFINITY) return null;
     const { residentBytes } = this.watch!;

@@ -66,8 +66,9 @@ export class LiveFeed {
   private ask(): void {
     const watches = [...this.watches.values()];
     for (const watch of watches) watch.look();
-    const leader = watches[0]?.facts?.leader ?? null;
-    const isCalm = leader !== null && watches.every(({ facts }) => facts?.leader === leader);
+    const leader = watches[0]?.lastStatus?.leader ?? null;
+    const isCalm =
+      leader !== null && watches.every(({ lastStatus }) => lastStatus?.leader === leader);
     this.round = setTimeout(() => this.ask(), isCalm ? CALM_ROUND_MS : ROUND_MS);
   }
 
@@ -154,8 +155,8 @@ export class LiveFeed {
         trouble: CONDITION_TEXTS[condition],
       };
     }
-    const facts = this.watches.get(this.near(member))?.facts ?? unknownNode;
-    const reached = facts.trouble === null ? 'runs' : 'unreachable';
-    return { name, address, condition: condition ?? reached, ...facts, vote };
+    const lastStatus = this.watches.get(this.near(member))?.lastStatus ?? unknownNode;
+    const reached = lastStatus.trouble === null ? 'runs' : 'unreachable';
+    return { name, address, condition: condition ?? reached, ...lastStatus, vote };
   }
 }

@@ -56,7 +56,7 @@ export const unknownNode = {
 const MEMORY_STEP_BYTES = 1024 * 1024;
 
 /** What the page shows of a node that answers, without its name and address. */
-export function liveFacts(
+export function liveStatus(
   status: NodeStatus,
   traffic: LiveTraffic | null,
 ): Omit<LiveNode, 'name' | 'address' | 'condition'> {

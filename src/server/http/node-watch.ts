@@ -3,16 +3,16 @@ import { UnavailableError } from '../../client/errors.ts';
 import { errorText } from '../../client/nodes/findings.ts';
 import { membersIn, type NamedMember } from '../../client/nodes/node-status.ts';
 import { httpLimits } from './limits.ts';
-import { askStatus, liveFacts, unknownNode } from './node-status.ts';
+import { askStatus, liveStatus, unknownNode } from './node-status.ts';
 import { RecentTraffic } from './recent-traffic.ts';
 import { accessErrorOf } from './visitors.ts';
 
-type Facts = ReturnType<typeof liveFacts>;
+type LiveStatus = ReturnType<typeof liveStatus>;
 
 /** Polls one node for its status, with at most one request in flight. */
 export class NodeWatch {
   /** What the live page shows about the node; null before the first answer. */
-  facts: Facts | null = null;
+  lastStatus: LiveStatus | null = null;
   /** The members that the node named last. */
   members: readonly NamedMember[] = [];
   isAsking = false;
@@ -48,12 +48,12 @@ export class NodeWatch {
       this.usualMs = performance.now() - askedAtMs;
       this.isRefused = false;
       this.members = membersIn(status);
-      this.facts = liveFacts(status, this.traffic.add(status, performance.now()));
+      this.lastStatus = liveStatus(status, this.traffic.add(status, performance.now()));
     } catch (error) {
       this.isRefused = accessErrorOf(error) !== null;
       const known = error instanceof UnavailableError ? errorText(error.nodes?.[0]) : null;
       const trouble = known === null ? (error as Error).message : `${known}.`;
-      this.facts = { ...unknownNode, trouble };
+      this.lastStatus = { ...unknownNode, trouble };
     }
     clearTimeout(late);
     this.isAsking = false;
@@ -62,14 +62,14 @@ export class NodeWatch {
 
   /** Called when a reply is overdue. An earlier connection error is kept, because it says more. */
   private isLate(): void {
-    if (this.facts !== null && this.facts.trouble !== null) return;
-    this.facts = { ...unknownNode, trouble: 'no answer yet.' };
+    if (this.lastStatus !== null && this.lastStatus.trouble !== null) return;
+    this.lastStatus = { ...unknownNode, trouble: 'no answer yet.' };
     this.onAnswer();
   }
 }
 
 export const isAnswering = (watch: NodeWatch): boolean =>
-  watch.facts !== null && watch.facts.trouble === null;
+  watch.lastStatus !== null && watch.lastStatus.trouble === null;
 
 /** The last entry that the node has applied. */
-export const appliedBy = ({ facts }: NodeWatch): number => facts?.log?.applied ?? -1;
+export const appliedBy = ({ lastStatus }: NodeWatch): number => lastStatus?.log?.applied ?? -1;

@@ -186,7 +186,7 @@ describe('dkvs status', () => {
     const report = (name: string, what: 'sound' | 'suspect' | 'silent'): MemberReport => {
       const status = { ...unreachable(`${name}:1`, name), suspect: what === 'suspect' };
       const isUp = what !== 'silent';
-      return { status: isUp ? { ...status, role: 'follower' } : status, facts: null };
+      return { status: isUp ? { ...status, role: 'follower' } : status, details: null };
     };
     const whyWith = (...states: readonly ('sound' | 'suspect' | 'silent')[]) =>
       whyNoLeader(states.map((state, i) => report(`n${i + 1}`, state)));

@@ -6,7 +6,7 @@ import { unreachable } from '../../../src/client/members/member-reports.ts';
 const reports = (...errors: readonly string[]) =>
   errors.map((error, i) => ({
     status: unreachable(`127.0.0.1:700${i}`),
-    facts: null,
+    details: null,
     error,
   }));
 

@@ -13,7 +13,7 @@ function member(name: string, role: string, term: number | null, commitIndex: nu
   const nothing = { phase: null, storage: null, leader: null };
   const indexes = { commitIndex, lastApplied: commitIndex, lastIndex: commitIndex };
   const status = { name, address: `${name}:1`, role, term, ...indexes, ...nothing };
-  return { status, facts: null } as MemberReport;
+  return { status, details: null } as MemberReport;
 }
 
 describe('the observer', () => {

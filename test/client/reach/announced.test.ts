@@ -70,7 +70,7 @@ describe('members that announce an address', { skip: slow }, () => {
       const ask = () => scene.finish(askAll(client, [seed], 2000), 10_000);
       const reports = await ask();
       assert.deepEqual(
-        reports.filter((one) => one.facts === null || isMisplaced(one)),
+        reports.filter((one) => one.details === null || isMisplaced(one)),
         [],
       );
       if (side.startsWith('outside'))
@@ -81,7 +81,7 @@ describe('members that announce an address', { skip: slow }, () => {
       const dead = scene.world.followers[1]!;
       scene.world.kill(dead);
       assert.deepEqual(
-        (await ask()).map(({ facts, status }) => [status.address, facts === null]),
+        (await ask()).map(({ details, status }) => [status.address, details === null]),
         scene.world.nodes.map((node) => [`${node.member.host}:7001`, node === dead]),
       );
     });

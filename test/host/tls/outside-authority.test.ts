@@ -77,11 +77,11 @@ describe('TLS: certificates of an outside authority', {
       const working = await start(t);
       write(chain, authorities);
       await working.look(true);
-      assert.match(working.facts!.error!, reason);
+      assert.match(working.status!.error!, reason);
       const failing = await start(t);
       write(chain, `${authorities} ${authorities}`);
       await failing.look(true);
-      assert.equal(failing.facts!.error, null);
+      assert.equal(failing.status!.error, null);
     });
   }
 
@@ -90,7 +90,7 @@ describe('TLS: certificates of an outside authority', {
     const reloader = await start(t, ['server']);
     write('servers middle');
     await reloader.look(true);
-    assert.equal(reloader.facts!.error, null);
+    assert.equal(reloader.status!.error, null);
   });
 
   for (const [chain, authorities, daysLeft, expiring] of [
@@ -102,8 +102,8 @@ describe('TLS: certificates of an outside authority', {
   ] as const) {
     it(`"${chain}" with the authority "${authorities}" has ${daysLeft} days left`, async (t) => {
       write(chain, authorities);
-      const { facts } = await start(t);
-      assert.deepEqual([facts!.daysLeft, facts!.expiring], [daysLeft, expiring]);
+      const { status } = await start(t);
+      assert.deepEqual([status!.daysLeft, status!.expiring], [daysLeft, expiring]);
     });
   }
 });

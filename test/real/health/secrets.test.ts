@@ -51,13 +51,13 @@ test('a rotation and a new password are not a problem, but a password that a sta
   const [peerSecret, oldPeerSecret, adminPassword] = files as [string, string, string];
   const watch = new SecretWatch({ peerSecret, oldPeerSecret, adminPassword }, Buffer.from(SECRET));
   t.after(() => watch.stop());
-  const facts = () => watch.look().then(() => watch.facts);
+  const status = () => watch.look().then(() => watch.status);
   for (const file of [peerSecret, adminPassword]) writeFileSync(file, OTHER);
-  assert.deepEqual(await facts(), { secretError: null, changedSecretFile: null });
+  assert.deepEqual(await status(), { secretError: null, changedSecretFile: null });
   writeFileSync(oldPeerSecret, OTHER);
-  assert.equal((await facts()).changedSecretFile, peerSecret);
+  assert.equal((await status()).changedSecretFile, peerSecret);
   writeFileSync(adminPassword, '\n');
-  assert.match((await facts()).secretError!, /password is empty/);
+  assert.match((await status()).secretError!, /password is empty/);
   rmSync(adminPassword);
-  assert.match((await facts()).secretError!, /can't read .*password: no such/);
+  assert.match((await status()).secretError!, /can't read .*password: no such/);
 });

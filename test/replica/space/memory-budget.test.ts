@@ -35,8 +35,8 @@ class Process {
   }
 
   get problems(): string[] {
-    const facts = { name: 'n1', memory: this.budget.facts, dataBytes: this.dataBytes };
-    return problemsOf(facts).map(({ code }) => code);
+    const status = { name: 'n1', memory: this.budget.status, dataBytes: this.dataBytes };
+    return problemsOf(status).map(({ code }) => code);
   }
 
   change(data: number, estimated: number, resident: number): void {

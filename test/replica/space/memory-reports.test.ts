@@ -21,8 +21,8 @@ test("a node doesn't blame other programs for the pages of its deleted data", ()
   machine.dataBytes -= 100 * MIB;
   machine.memoryBytes -= 100 * MIB;
   headroom.run(1000);
-  const { availableBytes, limitBytes, usedBytes } = headroom.facts!;
-  assert.deepEqual(problemsOf({ name: 'n1', memory: headroom.facts, ...machine }), []);
+  const { availableBytes, limitBytes, usedBytes } = headroom.status!;
+  assert.deepEqual(problemsOf({ name: 'n1', memory: headroom.status, ...machine }), []);
   assert.equal(availableBytes, limitBytes - usedBytes);
 });
 
