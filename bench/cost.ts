@@ -1,8 +1,8 @@
 import { fill, type LoadOrder, LoadRefused, runClean } from './load/load.ts';
 import { warmUp } from './load/warm-up.ts';
-import type { ProbeFigures } from './measure/cost-probe.ts';
+import type { ProbeStats } from './measure/cost-probe.ts';
 import { startProbed } from './measure/probed-nodes.ts';
-import { costOf, medianFigures, type ProcessFigures } from './measure/processes.ts';
+import { costOf, medianStats, type ProcessStats } from './measure/processes.ts';
 import { median } from './measure/statistics.ts';
 import { countSyscalls, type SyscallCounts } from './measure/syscalls.ts';
 import { type BenchContext, type Benchmark, count } from './runner/benchmark.ts';
@@ -96,7 +96,7 @@ async function undisturbed<T>(
 
 interface Plain {
   /** Per command. */
-  readonly costs: readonly (ProcessFigures & { readonly title: string; readonly rate: number })[];
+  readonly costs: readonly (ProcessStats & { readonly title: string; readonly rate: number })[];
   readonly syscalls: Syscalls | null;
 }
 
@@ -125,7 +125,7 @@ async function measurePlain(context: BenchContext, load: Load, rounds: number): 
   } else context.progress('without Redis: redis-server is not installed');
   const systems = Object.entries(ports) as ['dkvs' | 'redis', number][];
   for (const [, port] of systems) await prepare(context, port, load);
-  const costs = new Map(subjects.map((subject) => [subject, [] as ProcessFigures[]]));
+  const costs = new Map(subjects.map((subject) => [subject, [] as ProcessStats[]]));
   const rates = { dkvs: [] as number[], redis: [] as number[] };
   for (let round = 0; round < rounds; round++) {
     for (const [system, port] of round % 2 === 0 ? systems : systems.toReversed()) {
@@ -144,7 +144,7 @@ async function measurePlain(context: BenchContext, load: Load, rounds: number): 
   }
   return {
     costs: [...costs].map(([{ title, system }, all]) => {
-      return { title, rate: median(rates[system]), ...medianFigures(all) };
+      return { title, rate: median(rates[system]), ...medianStats(all) };
     }),
     syscalls: await traceAll(context, subjects, systems, load).catch((error: Error) => {
       if (!(error instanceof LoadRefused)) throw error;
@@ -161,7 +161,7 @@ async function prepare(context: BenchContext, port: number, load: Load): Promise
 }
 
 /** Per command. */
-function each(figures: ProcessFigures, commands: number): ProcessFigures {
+function each(figures: ProcessStats, commands: number): ProcessStats {
   const all = Object.entries(figures).map(([field, value]) => [field, value / commands]);
   return Object.fromEntries(all);
 }
@@ -194,7 +194,7 @@ async function traceAll(
 
 interface Probed {
   readonly title: string;
-  readonly figures: ProbeFigures;
+  readonly figures: ProbeStats;
   readonly requests: number;
 }
 
@@ -204,7 +204,7 @@ async function measureProbed(
   load: Load,
   rounds: number,
 ): Promise<readonly (readonly Probed[])[]> {
-  const { cluster, ask } = await startProbed<ProbeFigures>(context, PROBE, 'probe');
+  const { cluster, ask } = await startProbed<ProbeStats>(context, PROBE, 'probe');
   const { name: leader } = await cluster.steady();
   const port = cluster.portOf(leader);
   await prepare(context, port, load);
@@ -226,7 +226,7 @@ async function measureProbed(
 
 function plainTable({ costs }: Plain): readonly string[] {
   const redis = costs.find(({ title }) => title === 'Redis');
-  const cpu = (one: ProcessFigures) => one.userMs + one.systemMs;
+  const cpu = (one: ProcessStats) => one.userMs + one.systemMs;
   const nodes = costs.filter((one) => one !== redis);
   const sum = nodes.reduce((total, one) => total + cpu(one), 0);
   const ratio = (value: number) => (redis === undefined ? '' : (value / cpu(redis)).toFixed(2));
@@ -251,9 +251,9 @@ function plainTable({ costs }: Plain): readonly string[] {
 
 function probedTable(rounds: readonly (readonly Probed[])[]): readonly string[] {
   const rows = rounds[0]!.map(({ title }, i) => {
-    const of = (value: (figures: ProbeFigures, requests: number) => number) =>
+    const of = (value: (figures: ProbeStats, requests: number) => number) =>
       median(rounds.map((round) => value(round[i]!.figures, round[i]!.requests)));
-    const worst = (value: (figures: ProbeFigures) => number) =>
+    const worst = (value: (figures: ProbeStats) => number) =>
       Math.max(...rounds.map((round) => value(round[i]!.figures)));
     return [
       title,

@@ -9,6 +9,7 @@ const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
 
 /** The source that takes the place of a file in commits that don't have it yet. */
 const STAND_INS: Readonly<Record<string, string>> = {
+  'src/host/process-stats.ts': "export * from './process-figures.ts';",
   'src/host/inlining.ts': 'export function inlineMore() {}',
 };
 

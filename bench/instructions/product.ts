@@ -10,7 +10,7 @@ export { ADD, FINISH, TAKE } from '../../src/client/jobs/queue-scripts.ts';
 export { inlineMore } from '../../src/host/inlining.ts';
 export { installNodeNative } from '../../src/host/native.ts';
 export { NodePasswords } from '../../src/host/passwords.ts';
-export { NodeHost } from '../../src/host/process-figures.ts';
+export { NodeHost } from '../../src/host/process-stats.ts';
 export { DiskError } from '../../src/platform/disk.ts';
 export { defaultTiming } from '../../src/raft/timing.ts';
 export { openNode } from '../../src/service/open-node.ts';

@@ -1,5 +1,5 @@
 import process from 'node:process';
-import { cpuMs, processFigures, used } from '../measure/processes.ts';
+import { cpuMs, processStats, used } from '../measure/processes.ts';
 
 /** The only argument of a program that runs jobs, as JSON. */
 export interface Task {
@@ -49,11 +49,11 @@ export async function measureQueue(
     return (jobs / (performance.now() - startMs)) * 1000;
   };
   for (const work of [add, processAll]) await work(Math.ceil(jobs * WARM_UP));
-  const before = leaderPid === null ? null : processFigures(leaderPid);
+  const before = leaderPid === null ? null : processStats(leaderPid);
   const result: Result = {
     addedPerSecond: await perSecond(add),
     processedPerSecond: await perSecond(processAll),
-    leaderMicroseconds: before && (1000 * cpuMs(used(before, processFigures(leaderPid!)))) / jobs,
+    leaderMicroseconds: before && (1000 * cpuMs(used(before, processStats(leaderPid!)))) / jobs,
   };
   process.stdout.write(JSON.stringify(result));
 }

@@ -7,7 +7,7 @@ import process from 'node:process';
 import { Histogram } from '../load/histogram.ts';
 
 /** The figures for the time between two signals. */
-export interface ProbeFigures {
+export interface ProbeStats {
   readonly probe: true;
   readonly spanMs: number;
   readonly collections: number;
@@ -80,7 +80,7 @@ Object.assign(fs, {
 
 process.on('SIGUSR2', () => {
   const delayMs = (nanoseconds: number) => Math.max(0, nanoseconds / 1e6 - RESOLUTION_MS);
-  const figures: ProbeFigures = {
+  const figures: ProbeStats = {
     probe: true,
     spanMs: performance.now() - begunAtMs,
     collections,

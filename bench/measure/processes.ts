@@ -3,7 +3,7 @@ import { constants, setPriority } from 'node:os';
 import { median } from './statistics.ts';
 
 /** What a process has used since its start, all threads together (Linux). */
-export interface ProcessFigures {
+export interface ProcessStats {
   readonly userMs: number;
   readonly systemMs: number;
   /** System calls that read and write, for files and sockets. */
@@ -20,13 +20,13 @@ export interface ProcessFigures {
 const CLOCK_TICK_MS = 10;
 
 /** @throws if the process has exited, or on other systems than Linux. */
-export function processFigures(pid: number): ProcessFigures {
+export function processStats(pid: number): ProcessStats {
   const stat = readFileSync(`/proc/${pid}/stat`, 'latin1');
   const io = readFileSync(`/proc/${pid}/io`, 'latin1');
   return { ...parseStat(stat), ...parseIo(io) };
 }
 
-type ProcessorTime = Pick<ProcessFigures, 'userMs' | 'systemMs'>;
+type ProcessorTime = Pick<ProcessStats, 'userMs' | 'systemMs'>;
 
 /** Parses `1234 (a name) S 1 …`, where a name may contain spaces and brackets. */
 export const parseStat = (text: string): ProcessorTime => timesAt(text, 11);
@@ -42,12 +42,12 @@ function timesAt(text: string, at: number): ProcessorTime {
   };
 }
 
-export function parseIo(text: string): Omit<ProcessFigures, 'userMs' | 'systemMs'> {
+export function parseIo(text: string): Omit<ProcessStats, 'userMs' | 'systemMs'> {
   const field = (name: string) => Number(new RegExp(`^${name}: (\\d+)$`, 'm').exec(text)?.[1]);
   return { reads: field('syscr'), writes: field('syscw'), writtenBytes: field('wchar') };
 }
 
-export function used(before: ProcessFigures, after: ProcessFigures): ProcessFigures {
+export function used(before: ProcessStats, after: ProcessStats): ProcessStats {
   return {
     userMs: after.userMs - before.userMs,
     systemMs: after.systemMs - before.systemMs,
@@ -63,10 +63,10 @@ export const cpuMs = ({ userMs, systemMs }: ProcessorTime): number => userMs + s
 export async function costOf<T>(
   pids: readonly number[],
   task: () => Promise<T>,
-): Promise<{ readonly result: T; readonly costs: readonly ProcessFigures[] }> {
-  const before = pids.map(processFigures);
+): Promise<{ readonly result: T; readonly costs: readonly ProcessStats[] }> {
+  const before = pids.map(processStats);
   const result = await task();
-  return { result, costs: pids.map((pid, i) => used(before[i]!, processFigures(pid))) };
+  return { result, costs: pids.map((pid, i) => used(before[i]!, processStats(pid))) };
 }
 
 /**
@@ -85,7 +85,7 @@ export function giveWay(pid: number): void {
   }
 }
 
-/** Resident memory in bytes. @throws like `processFigures`. */
+/** Resident memory in bytes. @throws like `processStats`. */
 export const residentBytes = (pid: number): number => statusBytes(pid, 'VmRSS');
 
 /** The most resident memory since the start of the process. */
@@ -97,8 +97,8 @@ function statusBytes(pid: number, name: string): number {
 }
 
 /** The median of each field. */
-export function medianFigures(all: readonly ProcessFigures[]): ProcessFigures {
-  const of = (field: keyof ProcessFigures) => median(all.map((figures) => figures[field]));
+export function medianStats(all: readonly ProcessStats[]): ProcessStats {
+  const of = (field: keyof ProcessStats) => median(all.map((figures) => figures[field]));
   return {
     userMs: of('userMs'),
     systemMs: of('systemMs'),

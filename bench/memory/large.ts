@@ -1,7 +1,7 @@
 import { byteString } from '../../src/base/bytes.ts';
 import { installNodeNative } from '../../src/host/native.ts';
 import { Pipe } from '../load/pipe.ts';
-import { cpuMs, peakResidentBytes, processFigures } from '../measure/processes.ts';
+import { cpuMs, peakResidentBytes, processStats } from '../measure/processes.ts';
 import { type Benchmark, count } from '../runner/benchmark.ts';
 import { perSecond, table } from '../runner/report.ts';
 import { BenchCluster } from '../servers/cluster.ts';
@@ -30,10 +30,10 @@ export const large: Benchmark = {
     const steps: { title: string; seconds: number; cpuSeconds: number; peakBytes: number }[] = [];
     const step = async (title: string, task: () => Promise<unknown>) => {
       const [startMs, pidBefore] = [performance.now(), cluster.pidOf(name)];
-      const beforeMs = cpuMs(processFigures(pidBefore));
+      const beforeMs = cpuMs(processStats(pidBefore));
       await task();
       const pid = cluster.pidOf(name);
-      const cpuSeconds = (cpuMs(processFigures(pid)) - (pid === pidBefore ? beforeMs : 0)) / 1000;
+      const cpuSeconds = (cpuMs(processStats(pid)) - (pid === pidBefore ? beforeMs : 0)) / 1000;
       const seconds = (performance.now() - startMs) / 1000;
       steps.push({ title, seconds, cpuSeconds, peakBytes: peakResidentBytes(pid) });
       context.progress(`${title}: done`);

@@ -13,7 +13,7 @@ import process from 'node:process';
 import { isMainThread, Worker } from 'node:worker_threads';
 import { Histogram } from '../load/histogram.ts';
 
-export interface SyncFigures {
+export interface SyncStats {
   readonly syncs: number;
   /** From the call to its callback, so with the time to wake both threads. Null without syncs. */
   readonly p50Ms: number | null;
@@ -68,7 +68,7 @@ if (isMainThread) {
   syncBuiltinESMExports();
   process.on('SIGUSR2', () => {
     const syncs = latency.count;
-    const figures: SyncFigures = { syncs, p50Ms: syncs === 0 ? null : latency.percentileMs(50) };
+    const figures: SyncStats = { syncs, p50Ms: syncs === 0 ? null : latency.percentileMs(50) };
     process.stderr.write(`${JSON.stringify(figures)}\n`);
     latency = new Histogram();
     isSlow = true;

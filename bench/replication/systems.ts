@@ -13,7 +13,7 @@ import { startAnswering, startFloor, startLogging } from '../servers/baselines.t
 import { BenchCluster } from '../servers/cluster.ts';
 import { startRedis, startReplicatedRedis } from '../servers/redis.ts';
 import { SlowRelay } from '../servers/slow-relay.ts';
-import type { SyncFigures } from './slow-disk.ts';
+import type { SyncStats } from './slow-disk.ts';
 
 /** Between any two of three regions on one continent. */
 export const REGION_LINK: LinkShape = { roundTripMs: 30, megabitsPerSecond: 1000 };
@@ -129,7 +129,7 @@ export const inRegions: System = {
 export const onSlowDisks: System = {
   ports: 3,
   async start(context) {
-    const { cluster, ask } = await startProbed<SyncFigures>(context, SLOW_DISK, 'syncs');
+    const { cluster, ask } = await startProbed<SyncStats>(context, SLOW_DISK, 'syncs');
     return {
       ...running(cluster),
       slowDown: ask,

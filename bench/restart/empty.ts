@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import process from 'node:process';
 import { localMembers } from '../../src/cli/local/local-ports.ts';
 import { Supervisor } from '../../src/cli/local/supervisor.ts';
-import { cpuMs, parseChildren, processFigures } from '../measure/processes.ts';
+import { cpuMs, parseChildren, processStats } from '../measure/processes.ts';
 import { median } from '../measure/statistics.ts';
 import { type BenchContext, type Benchmark, count, text } from '../runner/benchmark.ts';
 import { ms, type Report, spread, table } from '../runner/report.ts';
@@ -116,7 +116,7 @@ async function restart(supervisor: Supervisor): Promise<Start> {
   const begunAtMs = performance.now();
   await supervisor.start(member!.name);
   const elapsedMs = performance.now() - begunAtMs;
-  const processorMs = cpuMs(processFigures(supervisor.pid(member!.name)!));
+  const processorMs = cpuMs(processStats(supervisor.pid(member!.name)!));
   await supervisor.kill(member!.name);
   return { elapsedMs, processorMs };
 }

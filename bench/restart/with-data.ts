@@ -2,7 +2,7 @@ import { createConnection } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { UnavailableError, UnknownOutcomeError } from '../../src/client/errors.ts';
 import { runClean, targetAt } from '../load/load.ts';
-import { processFigures } from '../measure/processes.ts';
+import { processStats } from '../measure/processes.ts';
 import { type BenchContext, type Benchmark, count, text } from '../runner/benchmark.ts';
 import { growing } from '../runner/lists.ts';
 import { perSecond, type Report, spread, table } from '../runner/report.ts';
@@ -108,7 +108,7 @@ async function restartOne(cluster: BenchCluster): Promise<NodeRestart> {
   const { commitIndex } = (await cluster.status(leader.name)) ?? leader;
   await cluster.caughtUpWith(name, commitIndex!);
   const caughtUpS = (performance.now() - begunAtMs) / 1000;
-  const { userMs, systemMs } = processFigures(cluster.pidOf(name));
+  const { userMs, systemMs } = processStats(cluster.pidOf(name));
   const residentMib = cluster.residentMib(name) ?? Number.NaN;
   return { readyS, caughtUpS, processorS: (userMs + systemMs) / 1000, residentMib };
 }

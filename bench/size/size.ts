@@ -46,9 +46,9 @@ export const size: Benchmark = {
     for (const keys of growing(context.settings.text('keys'), '--keys')) {
       runs.push(await inScope(context, `keys-${keys}`, (inner) => new Run(inner, keys).measure()));
     }
-    const rows = [...runs[0]!.figures.keys()].map((title) => [
+    const rows = [...runs[0]!.stats.keys()].map((title) => [
       title,
-      ...runs.map(({ figures }) => ms(figures.get(title)!)),
+      ...runs.map(({ stats }) => ms(stats.get(title)!)),
     ]);
     return {
       lines: [
@@ -57,7 +57,7 @@ export const size: Benchmark = {
         ...table(['keys', ...runs.map(({ keys }) => perSecond(keys))], rows),
       ],
       results: {
-        sizes: runs.map(({ keys, figures }) => ({ keys, ...Object.fromEntries(figures) })),
+        sizes: runs.map(({ keys, stats }) => ({ keys, ...Object.fromEntries(stats) })),
       },
       failures: runs.flatMap(({ failures }) => failures),
     };
@@ -76,7 +76,7 @@ function stopwatch(): () => number {
 /** All measurements at one size. Only one node is filled, and each step prepares the next. */
 class Run {
   readonly keys: number;
-  readonly figures = new Map<string, number>();
+  readonly stats = new Map<string, number>();
   readonly failures: string[] = [];
   private readonly context: BenchContext;
   private readonly members: readonly [Member, Member, Member];
@@ -116,7 +116,7 @@ class Run {
   }
 
   private note(title: string, value: number): void {
-    this.figures.set(title, value);
+    this.stats.set(title, value);
     this.context.progress(`${perSecond(this.keys)} keys: ${title}: ${ms(value)}`);
   }
 

@@ -98,10 +98,10 @@ export class NodeDisk implements Disk {
    *  report no blocks at all. */
   freeBytes(): number {
     try {
-      const figures = fs.statfsSync(this.directory);
-      if (figures.blocks === 0) return Number.POSITIVE_INFINITY;
-      this.blockBytes ??= blockBytesOf(this.directory, figures);
-      return figures.bavail * this.blockBytes;
+      const stats = fs.statfsSync(this.directory);
+      if (stats.blocks === 0) return Number.POSITIVE_INFINITY;
+      this.blockBytes ??= blockBytesOf(this.directory, stats);
+      return stats.bavail * this.blockBytes;
     } catch {
       return Number.POSITIVE_INFINITY;
     }

@@ -9,7 +9,7 @@ export interface MemoryPool {
   availableBytes(): number;
 }
 
-/** Where each version of cgroups has a group's hard limit, and which figures can't be reclaimed. */
+/** Where each version of cgroups has a group's hard limit, and which stats can't be reclaimed. */
 const VERSIONS = [
   { line: /^0::(.*)$/m, mount: '/sys/fs/cgroup', limit: 'memory.max', held: ['anon', 'shmem'] },
   {

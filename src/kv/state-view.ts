@@ -25,12 +25,12 @@ import type { StateSnapshot } from './snapshot/state-snapshot.ts';
 /** The most that a snapshot stores for a key besides the bytes of the key and of its value. */
 const ITEM_HEAD_BYTES = 24;
 
-export type DatabaseFigures = Pick<
+export type DatabaseStats = Pick<
   Keyspace,
   'database' | 'size' | 'expiringSize' | 'averageExpiryMs'
 >;
 
-export interface ExpiryFigures {
+export interface ExpiryStats {
   /** The number of keys with a TTL. */
   readonly keys: number;
   /** How many keys have expired since the start of this node. */
@@ -95,11 +95,11 @@ export abstract class StateView {
   }
 
   /** The databases that have keys. */
-  get databases(): readonly DatabaseFigures[] {
+  get databases(): readonly DatabaseStats[] {
     return this.state.databases.all.filter(({ size }) => size > 0);
   }
 
-  get expiry(): ExpiryFigures {
+  get expiry(): ExpiryStats {
     const keys = this.databases.reduce((sum, { expiringSize }) => sum + expiringSize, 0);
     return { keys, expiredKeys: this.observers.expiredKeys };
   }

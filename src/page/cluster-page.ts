@@ -12,8 +12,8 @@ import { openPrompt, showHint } from './views/prompt.ts';
 import { showSlowCommands } from './views/slow-commands.ts';
 import { offerTraffic, showTraffic } from './views/traffic-panel.ts';
 
-/** The interval between updates of the figures. Faster changes would be hard to read. */
-const FIGURES_MS = 250;
+/** The interval between updates of the stats. Faster changes would be hard to read. */
+const STATS_MS = 250;
 const ASK_SLOWEST_MS = 3000;
 
 const server = new Server(location.hash.slice(1));
@@ -39,7 +39,7 @@ function show(cluster: LiveCluster): void {
   byId('outdated').hidden = cluster.canAct || location.hash === '';
   if (cluster.canAct) showHint(tour.follow(cluster), act);
   if (!isFirst) return;
-  showFigures(cluster);
+  showStats(cluster);
   showPast(cluster);
 }
 
@@ -49,10 +49,10 @@ async function showPast(first: LiveCluster): Promise<void> {
   showEvents(events.earlier(past, first), 'earlier');
 }
 
-/** Roles and logs are shown at once, and figures a few times per second. */
-function showFigures(cluster: LiveCluster): void {
+/** Roles and logs are shown at once, and stats a few times per second. */
+function showStats(cluster: LiveCluster): void {
   showCharts(minute.samples);
-  nodes.updateFigures(cluster);
+  nodes.updateStats(cluster);
 }
 
 function setConnected(value: boolean): void {
@@ -97,7 +97,7 @@ async function showSlowest(): Promise<void> {
       console.info('No slow commands:', error);
     }
   }
-  setTimeout(showSlowest, isConnected ? ASK_SLOWEST_MS : FIGURES_MS);
+  setTimeout(showSlowest, isConnected ? ASK_SLOWEST_MS : STATS_MS);
 }
 
 // The charts keep scrolling even if the cluster doesn't change.
@@ -106,8 +106,8 @@ setInterval(() => {
   if (latest === null || !isConnected) return;
   const nowMs = performance.now();
   minute.add(latest, nowMs);
-  if (document.visibilityState === 'visible') showFigures(latest);
-}, FIGURES_MS);
+  if (document.visibilityState === 'visible') showStats(latest);
+}, STATS_MS);
 
 for (const id of ['to-data', 'see-data']) byId<HTMLAnchorElement>(id).hash = location.hash;
 reloadOnNewToken();

@@ -8,7 +8,7 @@ import type { World } from '../sim/world.ts';
 export function isDiskFull({ limits }: World, { disk, replica }: SimServer): boolean {
   if (replica?.view.storageSpace === 'full') return true;
   if (!Number.isFinite(disk.capacityBytes)) return false;
-  const growthBytes = replica?.view.figures.growthBytes ?? Number.POSITIVE_INFINITY;
+  const growthBytes = replica?.view.stats.growthBytes ?? Number.POSITIVE_INFINITY;
   return disk.freeBytes() < limits.segmentBytes || growthBytes < limits.entryBytesMax;
 }
 
@@ -20,7 +20,7 @@ export function isFreedUnnoticed(
   { disk, replica }: SimServer,
   reportedBytes = Number.POSITIVE_INFINITY,
 ): boolean {
-  const growthBytes = replica?.view.figures.growthBytes ?? Number.POSITIVE_INFINITY;
+  const growthBytes = replica?.view.stats.growthBytes ?? Number.POSITIVE_INFINITY;
   return (
     !Number.isFinite(disk.capacityBytes) &&
     (Number.isFinite(growthBytes) || Number.isFinite(reportedBytes))

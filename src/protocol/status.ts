@@ -77,7 +77,7 @@ export interface Status extends HealthStatus {
   readonly commands: number;
   /** The latency of the commands that the node answered as the leader in the last second; null if there
    *  were none. */
-  readonly latency: LatencyFigures | null;
+  readonly latency: LatencyStats | null;
   /** The number of fsyncs since the start. */
   readonly fsyncs: number;
   /** The total time of all fsyncs since the start. */
@@ -225,7 +225,7 @@ export interface FollowerStatus {
   readonly snapshotSentBytes: number | null;
 }
 
-export interface LatencyFigures {
+export interface LatencyStats {
   /** The median time from the arrival of a command to its reply. */
   readonly p50Ms: number;
   /** The 99th percentile of that time. */

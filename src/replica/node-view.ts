@@ -5,7 +5,7 @@ import type { Announced } from '../protocol/announced.ts';
 import type { Member, Place } from '../raft/configuration.ts';
 import type { RaftTiming } from '../raft/timing.ts';
 import type { Role } from '../raft/trace.ts';
-import type { NodeFigures } from './reports/node-figures.ts';
+import type { NodeStats } from './reports/node-stats.ts';
 
 /**
  * What a node knows about its cluster and about its own progress in the log. The code that serves clients
@@ -13,7 +13,7 @@ import type { NodeFigures } from './reports/node-figures.ts';
  */
 export interface NodeView {
   /** Statistics for INFO and STATUS. No decision depends on them. */
-  readonly figures: NodeFigures;
+  readonly stats: NodeStats;
   readonly self: Member;
   /** The members by the latest configuration in the log of this node. */
   readonly members: readonly Member[];

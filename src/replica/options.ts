@@ -6,7 +6,7 @@ import type { Disk } from '../platform/disk.ts';
 import type { Log } from '../platform/log.ts';
 import type { Memory } from '../platform/memory.ts';
 import type { Address, Network } from '../platform/network.ts';
-import type { HostFigures } from '../platform/process-figures.ts';
+import type { HostStats } from '../platform/process-stats.ts';
 import type { Announced } from '../protocol/announced.ts';
 import type { PeerAuth } from '../protocol/peer/peer-proof.ts';
 import type { SetupStatus } from '../protocol/status.ts';
@@ -65,7 +65,7 @@ export interface ReplicaOptions {
    */
   readonly featureLevel?: FeatureLevel;
   /** Statistics about the process, for INFO; absent if the node has no process of its own. */
-  readonly host?: HostFigures;
+  readonly host?: HostStats;
   /** The memory of the process; absent if the node has no process of its own, and so no limit. */
   readonly memory?: Memory;
   /** What the host knows about the node's setup, for its list of problems. */

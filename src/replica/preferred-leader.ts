@@ -51,8 +51,8 @@ export class PreferredLeader {
       view.isCurrent &&
       view.storageSpace === 'ok' &&
       headroom.growthBytes > 0 &&
-      view.figures.log.diskSpeed.condition === 'ok' &&
-      !view.figures.log.checks.differing.includes(view.self.name)
+      view.stats.log.diskSpeed.condition === 'ok' &&
+      !view.stats.log.checks.differing.includes(view.self.name)
     );
   }
 

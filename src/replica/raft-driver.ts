@@ -34,7 +34,7 @@ import type { Probe } from './probe.ts';
 import { PromisedMessages } from './promised-messages.ts';
 import type { ReplicaContext } from './replica-context.ts';
 import { diskSpeedOf } from './reports/disk-speed.ts';
-import type { DiskSpeed } from './reports/node-figures.ts';
+import type { DiskSpeed } from './reports/node-stats.ts';
 import type { ReplicaLog, Service } from './service.ts';
 import { SnapshotSchedule } from './snapshots/snapshot-schedule.ts';
 import { GrowthLimit } from './space/growth-limit.ts';

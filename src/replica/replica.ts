@@ -116,7 +116,7 @@ export class Replica {
     this.clock = clock;
     this.storage = storage;
     const log: ReplicaOptions['log'] = (line) => {
-      this.view.figures.events.note(line, options.name);
+      this.view.stats.events.note(line, options.name);
       options.log(line);
     };
     this.operatorLog = new OperatorLog(log, () => this.view.members);
@@ -305,7 +305,7 @@ export class Replica {
         onBusy: (peer) => this.state.driver?.deadlinePause.heardBusy(peer, clock.now()),
         onConnected: (peer, incarnation, featureLevel) => {
           operatorLog.peerConnected(peer);
-          this.view.figures.peerRefusals.delete(peer);
+          this.view.stats.peerRefusals.delete(peer);
           this.state.driver?.raft.peerSupports(peer, featureLevel);
           this.state.driver?.raft.peerConnected(clock.now(), peer, incarnation);
           this.turns.soon();
@@ -317,7 +317,7 @@ export class Replica {
         onUnreached: (peer, at, errorCode) => {
           operatorLog.peerUnreached(peer, at, errorCode);
           const text = tlsRefusal(this.view.self.name, at, errorCode);
-          if (text !== null) this.view.figures.peerRefusals.set(peer, text);
+          if (text !== null) this.view.stats.peerRefusals.set(peer, text);
         },
         onProcessGone: (peer, incarnation) => {
           this.state.driver?.raft.peerProcessGone(clock.now(), peer, incarnation);
@@ -335,7 +335,7 @@ export class Replica {
         onRemoved: () => this.leave(),
         onRefused: (peer, code, text) => {
           operatorLog.peer('peer-refused', peer, text, code);
-          this.view.figures.peerRefusals.set(peer, text);
+          this.view.stats.peerRefusals.set(peer, text);
         },
         onNotice: (peer, text) => operatorLog.peer('peer-notice', peer, text, ''),
       },

@@ -15,7 +15,7 @@ import { NodeMemory } from '../host/memory.ts';
 import { installNodeNative } from '../host/native.ts';
 import { NodeNetwork } from '../host/network.ts';
 import { NodePasswords } from '../host/passwords.ts';
-import { NodeHost } from '../host/process-figures.ts';
+import { NodeHost } from '../host/process-stats.ts';
 import type { TlsPolicy } from '../host/tls/policy.ts';
 import type { Log } from '../platform/log.ts';
 import type { Address } from '../platform/network.ts';

@@ -34,7 +34,7 @@ export interface RunResult {
  * 3. The checkers see every event, and throw a Violation (checkers/, liveness.ts). Without one, the
  * run has passed.
  * 4. Every third seed ends with a recovery from disks, a backup and an archive (recovery/drill.ts).
- *    The hash and the figures leave that out, so that they are those of the playground.
+ *    The hash and the stats leave that out, so that they are those of the playground.
  */
 export async function runSeed(
   settings: RunSettings,
@@ -54,7 +54,7 @@ export async function runSeed(
     failure = failureOf(thrown, log.last, world.nowMs);
     if (onlyClients && failure.invariant !== 'LIN') failure = checkSoFar(checkers, log, world);
   }
-  const figures = {
+  const stats = {
     settings,
     nodes: plan.nodes,
     hash: log.hash,
@@ -66,9 +66,9 @@ export async function runSeed(
   try {
     if (hasDrill && failure === null) await new RecoveryDrill(world, disasters).run();
   } catch (thrown) {
-    failure = failureOf(thrown, [], figures.simulatedMs);
+    failure = failureOf(thrown, [], stats.simulatedMs);
   }
-  return { ...figures, failure, coverage: [...world.coverage.counts] };
+  return { ...stats, failure, coverage: [...world.coverage.counts] };
 }
 
 /** Checks the clients' histories up to the point at which another violation ended the run. */

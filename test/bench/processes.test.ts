@@ -10,7 +10,7 @@ import {
   parseChildren,
   parseIo,
   parseStat,
-  processFigures,
+  processStats,
   residentBytes,
 } from '../../bench/measure/processes.ts';
 
@@ -36,10 +36,10 @@ describe('what a process has used', () => {
       return (system + user) / 1000;
     };
     const fromMs = usedMs();
-    const before = processFigures(process.pid);
+    const before = processStats(process.pid);
     const untilMs = usedMs() + 100;
     while (usedMs() < untilMs);
-    const spent = cpuMs(processFigures(process.pid)) - cpuMs(before);
+    const spent = cpuMs(processStats(process.pid)) - cpuMs(before);
     // Both parts of the time are rounded to 10 ms.
     assert.ok(spent >= 80 && spent <= usedMs() - fromMs + 20, `${spent}`);
     assert.ok(residentBytes(process.pid) > 10e6);

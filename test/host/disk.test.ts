@@ -42,8 +42,8 @@ test('counts free space in fragments, not in the best size for a transfer', {
   const name = newDirectory();
   const real = fs.statfsSync(name);
   const statfs = context.mock.method(fs, 'statfsSync');
-  const freeBytesWith = (figures: object) => {
-    statfs.mock.mockImplementation(() => ({ ...real, bavail: 1000, ...figures }) as never);
+  const freeBytesWith = (stats: object) => {
+    statfs.mock.mockImplementation(() => ({ ...real, bavail: 1000, ...stats }) as never);
     const disk = new NodeDisk(name);
     context.after(() => disk.close());
     return disk.freeBytes();

@@ -24,9 +24,9 @@ function poolWith(groups: string, files: Record<string, string | number>): reado
   write('proc/meminfo', 'MemFree: 1 kB\nMemAvailable:    7168 kB');
   for (const [path, text] of Object.entries(files)) write(`sys/fs/cgroup/${path}`, String(text));
   const pool = memoryPool(root);
-  const figures = [pool.limitBytes / MIB, pool.availableBytes() / MIB];
+  const stats = [pool.limitBytes / MIB, pool.availableBytes() / MIB];
   rmSync(root, { recursive: true });
-  return figures;
+  return stats;
 }
 
 describe('the memory limit of a process', () => {

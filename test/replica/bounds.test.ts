@@ -178,7 +178,7 @@ describe('limits', () => {
     assert.equal(greedy.ask('SET', 'big', 'x'.repeat(10_000)), '+OK');
     greedy.pause();
     greedy.raw(pipeline(1000, 'GET', 'big'));
-    assert.ok(world.until(() => leader.replica!.view.figures.clients === 0, 2000));
+    assert.ok(world.until(() => leader.replica!.view.stats.clients === 0, 2000));
     assert.ok(leader.logs.some(({ event }) => event === 'client-memory'));
     assert.equal(world.client(leader).ask('PING'), '+PONG');
   });

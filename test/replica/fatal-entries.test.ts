@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
 import type { Entry } from '../../src/base/entry.ts';
-import { NodeHost } from '../../src/host/process-figures.ts';
+import { NodeHost } from '../../src/host/process-stats.ts';
 import { operationOf } from '../../src/kv/entry-operation.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
 import { SimClock } from '../../src/sim/platform/clock.ts';

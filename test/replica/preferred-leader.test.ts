@@ -126,7 +126,7 @@ class Preference {
       isCurrent: true,
       storageSpace: 'ok',
       unreachedVoters: [] as { id: number }[],
-      figures: { log: { diskSpeed: { condition: 'ok' }, checks: { differing: ['n3'] } } },
+      stats: { log: { diskSpeed: { condition: 'ok' }, checks: { differing: ['n3'] } } },
     },
   };
   readonly preferred = new PreferredLeader(
@@ -167,9 +167,9 @@ describe('a node with the flag does not ask to lead', () => {
     'while its state is not current': ({ view }) => (view.isCurrent = false),
     'with a full disk': ({ view }) => (view.storageSpace = 'full'),
     'without room for more data': ({ headroom }) => (headroom.growthBytes = 0),
-    'with a slow disk': ({ view }) => (view.figures.log.diskSpeed.condition = 'slow'),
+    'with a slow disk': ({ view }) => (view.stats.log.diskSpeed.condition = 'slow'),
     'if its state differs from the others': ({ view }) =>
-      view.figures.log.checks.differing.push('n1'),
+      view.stats.log.checks.differing.push('n1'),
   };
   for (const [reason, change] of Object.entries(reasons)) {
     it(reason, () => {

@@ -6,7 +6,7 @@ import type { StateMachine } from '../../src/kv/state-machine.ts';
 import type { LogLine } from '../../src/platform/log.ts';
 import type { Memory } from '../../src/platform/memory.ts';
 import type { Address, Stream } from '../../src/platform/network.ts';
-import type { HostFigures } from '../../src/platform/process-figures.ts';
+import type { HostStats } from '../../src/platform/process-stats.ts';
 import type { Announced } from '../../src/protocol/announced.ts';
 import { NONCE_BYTES } from '../../src/protocol/peer/peer-proof.ts';
 import type { ReadLevel } from '../../src/protocol/read-level.ts';
@@ -64,7 +64,7 @@ export class Node {
   /** The configuration that has added it to a running cluster. */
   joined: Uint8Array | null = null;
   /** With these, its next start counts as a process of its own. */
-  host: HostFigures | null = null;
+  host: HostStats | null = null;
   /** The memory of its next start; null: it has no limit. */
   memory: Memory | null = null;
   readonly logs: LogLine[] = [];

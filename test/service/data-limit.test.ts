@@ -26,7 +26,7 @@ test('above maxmemory, all nodes refuse the same commands, and INFO and STATUS s
   assert.equal(client.ask('EXEC'), REFUSED);
   world.run(500);
   for (const { replica } of world.followers) {
-    assert.equal(replica!.view.figures.dataBytesMax, 10);
+    assert.equal(replica!.view.stats.dataBytesMax, 10);
     assert.equal(replica!.view.stateHash, leader.replica!.view.stateHash);
   }
   assert.equal(client.ask('DEL', 'a'), ':1');

@@ -22,6 +22,7 @@ const REPLACED: readonly (readonly [RegExp, string])[] = [
   [/Trouble|TROUBLE/, 'error'],
   [/Setback|a setback/, 'transient failure'],
   [/(Node|Member|Problem)Facts/, 'status'],
+  [/[a-z]Figures|\.figures\./, 'stats'],
 ];
 
 /** The released names that have one of these words. The glossary explains them. */

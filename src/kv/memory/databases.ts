@@ -41,7 +41,7 @@ export class Databases {
     return keyspace;
   }
 
-  // These are the figures of `Keyspace`, for all databases together.
+  // These are the stats of `Keyspace`, for all databases together.
 
   get size(): number {
     return this.all.reduce((sum, { size }) => sum + size, 0);

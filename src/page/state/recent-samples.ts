@@ -4,7 +4,7 @@ import { leaderOf } from './roles.ts';
 export const MINUTE_MS = 60_000;
 const SAMPLE_MS = 250;
 
-/** The leader's figures at one time. All are null while there is no leader. */
+/** The leader's stats at one time. All are null while there is no leader. */
 export interface Sample {
   readonly atMs: number;
   readonly leader: string | null;
@@ -14,7 +14,7 @@ export interface Sample {
   readonly fsyncMs: number | null;
 }
 
-/** The leader's figures over the last minute, for the charts. */
+/** The leader's stats over the last minute, for the charts. */
 export class RecentSamples {
   readonly samples: Sample[] = [];
 

@@ -6,18 +6,18 @@ import { byId, element, setText } from './dom.ts';
 type Figure = Exclude<keyof Sample, 'atMs' | 'leader'>;
 
 /**
- * A chart of one or two of the leader's figures: their current values, and lines for the last minute.
+ * A chart of one or two of the leader's stats: their current values, and lines for the last minute.
  */
 class Chart {
   private readonly value = element('dd', 'chart-value');
   private readonly more = element('dd', 'chart-more');
   private readonly canvas = new Canvas(() => this.draw());
-  private readonly figures: readonly Figure[];
+  private readonly stats: readonly Figure[];
   private samples: readonly Sample[] = [];
 
-  /** @param figures the values that the chart shows, the main one first */
-  constructor(title: string, figures: readonly Figure[]) {
-    this.figures = figures;
+  /** @param stats the values that the chart shows, the main one first */
+  constructor(title: string, stats: readonly Figure[]) {
+    this.stats = stats;
     const line = element('dd', 'chart-line', this.canvas.element);
     byId('charts').append(
       element('dl', 'chart', element('dt', '', title), this.value, this.more, line),
@@ -32,17 +32,17 @@ class Chart {
   }
 
   private draw(): void {
-    const { canvas, figures, samples } = this;
+    const { canvas, stats, samples } = this;
     const context = canvas.cleared();
     const { width, height } = canvas;
     const bottom = height - 1;
-    const max = niceMax(samples.flatMap((sample) => figures.map((figure) => sample[figure] ?? 0)));
+    const max = niceMax(samples.flatMap((sample) => stats.map((figure) => sample[figure] ?? 0)));
     const nowMs = samples.at(-1)?.atMs ?? 0;
     const xOf = ({ atMs }: Sample) => width - ((nowMs - atMs) / MINUTE_MS) * width;
     context.fillStyle = canvas.color('--line');
     context.fillRect(0, bottom, width, 1);
     for (const sample of newLeaders(samples)) drawFlag(canvas, context, xOf(sample));
-    figures.forEach((figure, i) => {
+    stats.forEach((figure, i) => {
       context.strokeStyle = canvas.color(i === 0 ? '--applied' : '--muted');
       context.lineWidth = i === 0 ? 2 : 1;
       context.setLineDash(i === 0 ? [] : [3, 2]);

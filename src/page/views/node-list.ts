@@ -33,10 +33,10 @@ export class NodeList {
     );
   }
 
-  updateFigures(cluster: LiveCluster): void {
+  updateStats(cluster: LiveCluster): void {
     for (const node of cluster.nodes) {
       const log = this.logs.get(node.name) ?? null;
-      this.rows.get(node.name)!.updateFigures(cluster, node, log);
+      this.rows.get(node.name)!.updateStats(cluster, node, log);
     }
   }
 

@@ -32,7 +32,7 @@ export class NodeRow {
   private readonly opener: HTMLButtonElement;
   private readonly role = element('span', 'role');
   private readonly position = element('span', 'position');
-  private readonly figures = element('span', 'figures');
+  private readonly stats = element('span', 'figures');
   private readonly actions = element('div', 'actions');
   private readonly details = new NodeDetails();
   private shownActions = '';
@@ -48,7 +48,7 @@ export class NodeRow {
       element('div', 'rail', element('div', 'mark')),
       element('div', 'who', this.opener, this.role),
       element('div', 'tape', tape),
-      element('div', 'how', this.position, this.figures),
+      element('div', 'how', this.position, this.stats),
       this.actions,
       this.details.element,
     );
@@ -61,10 +61,10 @@ export class NodeRow {
     this.showActions(cluster.canAct ? possibleActions[node.condition] : []);
   }
 
-  updateFigures(cluster: LiveCluster, node: LiveNode, log: LiveLog | null): void {
+  updateStats(cluster: LiveCluster, node: LiveNode, log: LiveLog | null): void {
     const behind = entriesBehind(cluster, node, log);
     setText(this.position, positionOf(node, log, behind));
-    setText(this.figures, figuresOf(node));
+    setText(this.stats, statsOf(node));
     this.details.update(node, log, behind, cluster.canAct);
   }
 
@@ -94,7 +94,7 @@ export class NodeRow {
   }
 }
 
-function figuresOf({ traffic, clients, condition }: LiveNode): string {
+function statsOf({ traffic, clients, condition }: LiveNode): string {
   if (condition !== 'runs') return '';
   const parts = [];
   if (traffic?.fsyncMs != null) parts.push(`disk ${formatMs(traffic.fsyncMs)}`);

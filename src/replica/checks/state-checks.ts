@@ -7,7 +7,7 @@ import type { MemberReport } from '../../protocol/peer/member-report.ts';
 import { diverged } from '../failure.ts';
 import type { RaftDriver } from '../raft-driver.ts';
 import type { ReplicaContext } from '../replica-context.ts';
-import type { CheckFigures } from './check-figures.ts';
+import type { CheckStats } from './check-stats.ts';
 import { compareHashes } from './compare-hashes.ts';
 import { MemoryWalk } from './memory-walk.ts';
 
@@ -20,7 +20,7 @@ const RETRY_MS = 1000;
  * appends a check regularly. Each node hashes its state after that entry and reports the hash with its
  * acknowledgements. The next check contains all of these hashes, so every node sees who differs.
  */
-export class StateChecks implements CheckFigures {
+export class StateChecks implements CheckStats {
   agreedIndex: Index = INDEX_ZERO;
   differing: readonly string[] = [];
   private readonly context: ReplicaContext;

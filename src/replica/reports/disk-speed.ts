@@ -1,6 +1,6 @@
 import type { RaftStatus } from '../../raft/status.ts';
 import { slowMsOf } from '../../raft/timing.ts';
-import type { DiskSpeed } from './node-figures.ts';
+import type { DiskSpeed } from './node-stats.ts';
 import type { SyncWatch } from './sync-watch.ts';
 
 /** The condition and speed of this node's disk, as its syncs show, for the operator's log and

@@ -1,5 +1,5 @@
 import type { Clock } from '../../platform/clock.ts';
-import type { LatencyFigures } from '../../protocol/status.ts';
+import type { LatencyStats } from '../../protocol/status.ts';
 
 const SLICE_MS = 100;
 const SLICES = 10;
@@ -55,7 +55,7 @@ export class Latencies {
   }
 
   /** The latencies of the commands in the last second; null if there were none. */
-  get lastSecond(): LatencyFigures | null {
+  get lastSecond(): LatencyStats | null {
     const since = Math.floor(this.clock.now() / SLICE_MS) - SLICES;
     const recent = this.slices.filter(({ number }) => number > since);
     const counts = Array.from({ length: BUCKETS }, (_, bucket) =>

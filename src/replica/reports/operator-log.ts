@@ -15,7 +15,7 @@ import type { Storage } from '../../storage/storage.ts';
 import type { DiskSpace } from '../disk-upkeep.ts';
 import type { ElectionCounts } from '../node-view.ts';
 import type { DiskHeadroom } from '../space/disk-headroom.ts';
-import type { DiskSpeed } from './node-figures.ts';
+import type { DiskSpeed } from './node-stats.ts';
 
 /** The time after which the log warns that there is no leader, or no connection to a peer. */
 const MISSING_MS = 5000;

@@ -28,12 +28,12 @@ import { recoveredLevel } from '../start/recovered-level.ts';
 import { startConfiguration } from '../start/start-configuration.ts';
 import type { CurrentState } from '../time/current-state.ts';
 import { Latencies } from './latencies.ts';
-import { type FigureSources, type LogFigures, NodeFigures } from './node-figures.ts';
+import { type LogStats, NodeStats, type StatsSources } from './node-stats.ts';
 
 /** A follower is behind if committed entries take this long to reach it. */
 const BEHIND_MS = 1000;
 
-type Log = ReplicaLog & LogFigures & { readonly currentState: CurrentState };
+type Log = ReplicaLog & LogStats & { readonly currentState: CurrentState };
 
 /** The parts of a replica that need its view. They exist once the replica is constructed. */
 type LaterParts = Readonly<{ peers: Peers; service: Service }>;
@@ -50,7 +50,7 @@ export class ReplicaView implements NodeView {
   readonly latencies: Latencies;
   readonly featureLevel: FeatureLevel;
   readonly elections: ElectionCounts;
-  readonly figures: NodeFigures;
+  readonly stats: NodeStats;
   /** What this node announces in its handshakes. */
   readonly announced: Announced | undefined;
   /** The cluster's feature level that this start found on the disk. */
@@ -63,7 +63,7 @@ export class ReplicaView implements NodeView {
   private readonly machine: StateView;
   private readonly clock: Clock;
 
-  constructor(sources: FigureSources, elections: ElectionCounts, parts: LaterParts) {
+  constructor(sources: StatsSources, elections: ElectionCounts, parts: LaterParts) {
     const { machine, options, storage } = sources;
     const { clock } = options;
     const { members } = startConfiguration(storage);
@@ -79,7 +79,7 @@ export class ReplicaView implements NodeView {
     this.firstSelf = self;
     this.firstMembers = members;
     this.elections = elections;
-    this.figures = new NodeFigures(sources, this);
+    this.stats = new NodeStats(sources, this);
     this.storage = storage;
     this.machine = machine;
     this.clock = clock;

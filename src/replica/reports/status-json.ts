@@ -10,8 +10,8 @@ const finite = (bytes: number): number | null =>
 
 /** The reply to STATUS: one JSON object with stable fields (docs/reference/status.md). */
 export function statusJson(view: NodeView): string {
-  const { figures } = view;
-  const { syncs, syncMs } = figures.storageStats;
+  const { stats } = view;
+  const { syncs, syncMs } = stats.storageStats;
   const nameOf = (id: NodeId) => view.members.find((member) => member.id === id)?.name ?? '?';
   const announcedBy = (id: NodeId) => {
     const address = view.announcedBy(id)?.client;
@@ -24,26 +24,26 @@ export function statusJson(view: NodeView): string {
     peerPort: view.self.peerPort,
     role: view.role === 'precandidate' ? 'candidate' : view.role,
     term: view.term,
-    votedFor: figures.votedFor?.name ?? null,
+    votedFor: stats.votedFor?.name ?? null,
     commitIndex: view.commitIndex,
     lastApplied: view.lastApplied,
     lastIndex: view.lastIndex,
-    firstIndex: figures.firstIndex,
-    snapshotIndex: figures.snapshot?.index ?? 0,
+    firstIndex: stats.firstIndex,
+    snapshotIndex: stats.snapshot?.index ?? 0,
     phase: view.phase,
-    notVoting: figures.notVoting,
-    startsAlone: figures.startsAlone,
-    prefersLeader: figures.prefersLeader,
+    notVoting: stats.notVoting,
+    startsAlone: stats.startsAlone,
+    prefersLeader: stats.prefersLeader,
     leader: view.leader?.name ?? null,
     clusterId: view.clusterId,
-    revision: figures.revision,
-    keys: figures.keys,
-    dataBytesMax: figures.dataBytesMax,
-    clients: figures.clients,
-    memoryBytes: figures.host?.memory().residentBytes ?? null,
-    diskFreeBytes: finite(figures.diskFreeBytes),
-    agreedIndex: figures.log.checks.agreedIndex,
-    diskCheckedAtMs: figures.log.diskCheck.finishedAtMs,
+    revision: stats.revision,
+    keys: stats.keys,
+    dataBytesMax: stats.dataBytesMax,
+    clients: stats.clients,
+    memoryBytes: stats.host?.memory().residentBytes ?? null,
+    diskFreeBytes: finite(stats.diskFreeBytes),
+    agreedIndex: stats.log.checks.agreedIndex,
+    diskCheckedAtMs: stats.log.diskCheck.finishedAtMs,
     version: VERSION,
     featureLevel: view.featureLevel,
     clusterLevel: view.clusterLevel,
@@ -64,37 +64,37 @@ export function statusJson(view: NodeView): string {
       snapshotBytes: follower.snapshot?.bytes ?? null,
       snapshotSentBytes: follower.snapshot?.sentBytes ?? null,
     })),
-    durableIndex: figures.durableIndex,
-    commands: figures.latencies.count,
-    latency: figures.latencies.lastSecond,
+    durableIndex: stats.durableIndex,
+    commands: stats.latencies.count,
+    latency: stats.latencies.lastSecond,
     fsyncs: syncs,
     fsyncMs: Math.round(syncMs * 1000) / 1000,
-    slowVotesMs: figures.log.slowVotesMs,
+    slowVotesMs: stats.log.slowVotesMs,
     unreachedVoters: view.unreachedVoters.map(({ name }) => name),
-    peerRefusals: view.unreachedVoters.flatMap(({ id }) => figures.peerRefusals.get(id) ?? []),
+    peerRefusals: view.unreachedVoters.flatMap(({ id }) => stats.peerRefusals.get(id) ?? []),
     problems: problemsOf(status),
-    events: figures.events.all,
+    events: stats.events.all,
   } satisfies Status);
 }
 
 export function healthStatus(view: NodeView): HealthStatus {
-  const { figures } = view;
+  const { stats } = view;
   return {
     name: view.self.name,
-    differing: figures.log.checks.differing,
+    differing: stats.log.checks.differing,
     suspect: view.suspect,
     storage: view.storageSpace,
-    growthBytes: finite(figures.growthBytes),
-    dataBytes: figures.dataBytes,
-    diskSpeed: figures.log.diskSpeed.condition,
-    recentFsyncMs: Math.round(figures.log.diskSpeed.syncMs),
-    snapshotError: figures.log.snapshots.transfers.error,
-    failedSnapshots: figures.log.snapshots.failures,
-    lateCommits: figures.log.commits.late,
-    time: figures.time,
-    heapBytesMax: figures.host?.heapBytesMax ?? null,
+    growthBytes: finite(stats.growthBytes),
+    dataBytes: stats.dataBytes,
+    diskSpeed: stats.log.diskSpeed.condition,
+    recentFsyncMs: Math.round(stats.log.diskSpeed.syncMs),
+    snapshotError: stats.log.snapshots.transfers.error,
+    failedSnapshots: stats.log.snapshots.failures,
+    lateCommits: stats.log.commits.late,
+    time: stats.time,
+    heapBytesMax: stats.host?.heapBytesMax ?? null,
     missingFile: view.missingFile,
-    memory: figures.memory,
-    ...figures.setup(),
+    memory: stats.memory,
+    ...stats.setup(),
   };
 }

@@ -4,14 +4,14 @@ import { problemsIn } from '../../client/members/node-problems.ts';
 import type { FieldOf, NodeStatus } from '../../client/nodes/node-status.ts';
 import type { TimeCondition } from '../../protocol/cluster-time.ts';
 import { LATE_CAUSES } from '../../protocol/late-commits.ts';
-import type { FollowerStatus, LatencyFigures, Status } from '../../protocol/status.ts';
+import type { FollowerStatus, LatencyStats, Status } from '../../protocol/status.ts';
 import { SILENT_AFTER_MS } from '../../replica/node-view.ts';
 import { httpLimits } from './limits.ts';
 import { askStatus } from './node-status.ts';
 import type { SiteNode } from './site.ts';
 
 /** What one node says about itself. */
-export interface NodeFigures {
+export interface NodeMetrics {
   readonly name: string;
   readonly status: NodeStatus;
   /** The fields of INFO. */
@@ -22,7 +22,7 @@ export interface NodeFigures {
  * Asks a node for its STATUS and INFO.
  * @throws as `Client.command` does
  */
-export async function figuresOf(client: Client, node: SiteNode): Promise<NodeFigures> {
+export async function statsOf(client: Client, node: SiteNode): Promise<NodeMetrics> {
   const options = { deadlineMs: httpLimits.askMs };
   const [status, reply] = await Promise.all([
     askStatus(client, node.address),
@@ -45,38 +45,38 @@ interface Metric {
   readonly name: string;
   readonly type: 'gauge' | 'counter';
   readonly help: string;
-  readonly read: (figures: NodeFigures) => number | null | Samples;
+  readonly read: (stats: NodeMetrics) => number | null | Samples;
 }
 
 const field =
   (name: string) =>
-  ({ info }: NodeFigures): number | null => {
+  ({ info }: NodeMetrics): number | null => {
     const text = info.get(name);
     return text === undefined ? null : Number(text);
   };
 
 const count =
   (name: FieldOf<Status, number>) =>
-  ({ status }: NodeFigures): number | null =>
+  ({ status }: NodeMetrics): number | null =>
     status.count(name);
 
 const latency =
-  (name: keyof LatencyFigures) =>
-  ({ status }: NodeFigures): number | null =>
+  (name: keyof LatencyStats) =>
+  ({ status }: NodeMetrics): number | null =>
     seconds(status.object('latency')?.count(name) ?? null);
 
 const seconds = (ms: number | null): number | null => (ms === null ? null : ms / 1000);
 
 const followers =
-  (read: (follower: NodeStatus<FollowerStatus>, figures: NodeFigures) => number | null) =>
-  (figures: NodeFigures): Samples =>
-    figures.status
+  (read: (follower: NodeStatus<FollowerStatus>, stats: NodeMetrics) => number | null) =>
+  (stats: NodeMetrics): Samples =>
+    stats.status
       .list('followers')
-      .map((follower) => [{ member: follower.text('name') ?? '' }, read(follower, figures)]);
+      .map((follower) => [{ member: follower.text('name') ?? '' }, read(follower, stats)]);
 
 const timeIs =
   (condition: TimeCondition) =>
-  ({ status }: NodeFigures): number =>
+  ({ status }: NodeMetrics): number =>
     Number(status.object('time')?.text('condition') === condition);
 
 const isSilent = (follower: NodeStatus<FollowerStatus>): boolean =>
@@ -280,19 +280,19 @@ export const metrics: readonly Metric[] = [
   gauge('dkvs_uptime_seconds', 'Time since the start of the process.', field('uptime_in_seconds')),
 ];
 
-/** The figures in the text format of Prometheus. Unknown values are left out. */
-export function metricsText(nodes: readonly NodeFigures[]): string {
+/** The stats in the text format of Prometheus. Unknown values are left out. */
+export function metricsText(nodes: readonly NodeMetrics[]): string {
   return metrics.map((metric) => metricText(metric, nodes)).join('');
 }
 
-function metricText({ name, type, help, read }: Metric, nodes: readonly NodeFigures[]): string {
-  const lines = nodes.flatMap((figures) => {
-    const found = read(figures);
+function metricText({ name, type, help, read }: Metric, nodes: readonly NodeMetrics[]): string {
+  const lines = nodes.flatMap((stats) => {
+    const found = read(stats);
     const samples: Samples = typeof found === 'object' && found !== null ? found : [[{}, found]];
     return samples.flatMap(([labels, value]) => {
       return value === null
         ? []
-        : `${name}{${labelsText({ node: figures.name, ...labels })}} ${value}\n`;
+        : `${name}{${labelsText({ node: stats.name, ...labels })}} ${value}\n`;
     });
   });
   return lines.length === 0

@@ -6,7 +6,7 @@ import { DataRoutes } from './data/data-routes.ts';
 import { httpLimits } from './limits.ts';
 import { LiveFeed } from './live-feed.ts';
 import { LivePage } from './live-page.ts';
-import { figuresOf, metricsText, type NodeFigures } from './metrics.ts';
+import { metricsText, type NodeMetrics, statsOf } from './metrics.ts';
 import { askStatus } from './node-status.ts';
 import { checkAction, checkCertificate, checkHost, hasToken } from './origin.ts';
 import {
@@ -256,9 +256,9 @@ export class Routes {
   private async metrics(request: IncomingMessage, response: Reply): Promise<void> {
     await this.withClient(request, async (client) => {
       const answers = await Promise.allSettled(
-        this.site.nodes.map((node) => figuresOf(client, node)),
+        this.site.nodes.map((node) => statsOf(client, node)),
       );
-      const known = answers.flatMap((answer): readonly NodeFigures[] =>
+      const known = answers.flatMap((answer): readonly NodeMetrics[] =>
         answer.status === 'fulfilled' ? [answer.value] : [],
       );
       const [first] = answers;

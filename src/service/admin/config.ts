@@ -35,7 +35,7 @@ function settings(
   const redis: (readonly [string, string])[] = [
     ['client-output-buffer-limit', outputLimits(limits)],
     ['maxclients', String(limits.clientsMax)],
-    ['maxmemory', String(view.figures.dataBytesMax)],
+    ['maxmemory', String(view.stats.dataBytesMax)],
     ['notify-keyspace-events', formatKeyEvents(machine.keyEvents)],
     ['port', String(view.self.port)],
     ['proto-max-bulk-len', String(limits.valueBytesMax)],

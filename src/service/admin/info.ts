@@ -7,7 +7,7 @@ import type { Client, ConnectionHandler, Services } from '../clients/client.ts';
 import { redisModeOf } from '../sentinel/server-mode.ts';
 import { asAnnounced, asToldTo } from './client-addresses.ts';
 
-/** The parts of the node whose figures INFO shows. */
+/** The parts of the node whose stats INFO shows. */
 type Counted = 'connections' | 'runId' | 'sentinel' | 'stats' | 'subscriptions' | 'waiting';
 /** The "name:value" lines of one section. Unknown values are left out. */
 type Fields = readonly (readonly [string, string | number])[];
@@ -68,8 +68,8 @@ export const info: ConnectionHandler<Counted> = (client, services, args) => {
 };
 
 function serverFields({ runId, sentinel, view }: Services<Counted>, { mode }: Client): Fields {
-  const seconds = Math.floor(view.figures.uptimeMs / 1000);
-  const { host } = view.figures;
+  const seconds = Math.floor(view.stats.uptimeMs / 1000);
+  const { host } = view.stats;
   return [
     ['redis_version', REDIS_VERSION],
     ['server_name', 'dkvs'],
@@ -101,7 +101,7 @@ function clientFields({
   let blocked = 0;
   for (const connection of connections) if (connection.socket.isWaiting) blocked++;
   return [
-    ['connected_clients', view.figures.clients],
+    ['connected_clients', view.stats.clients],
     ['maxclients', limits.clientsMax],
     ['blocked_clients', blocked],
     ['total_blocking_keys', waiting.keyCount],
@@ -111,7 +111,7 @@ function clientFields({
 /** The Memory section of INFO. Dashboards divide `used_memory` by `maxmemory`, so `used_memory` is the
  *  size of the data, which that setting limits. The memory of the process has separate fields. */
 function memoryFields({ view, stats }: Services<'stats'>): Fields {
-  const { dataBytes, dataBytesMax, host } = view.figures;
+  const { dataBytes, dataBytesMax, host } = view.stats;
   const peakBytes = Math.max(stats.dataBytesPeak, dataBytes);
   const peakPercent = peakBytes === 0 ? 100 : (100 * dataBytes) / peakBytes;
   const data: Fields = [
@@ -123,7 +123,7 @@ function memoryFields({ view, stats }: Services<'stats'>): Fields {
     ['maxmemory_policy', 'noeviction'],
   ];
   if (host === null) return data;
-  const { memory } = view.figures;
+  const { memory } = view.stats;
   const { usedBytes, residentBytes, residentPeakBytes, systemBytes } = host.memory();
   return [
     ...data,
@@ -150,17 +150,17 @@ const sizeFields = (name: string, bytes: number): Fields => [
  */
 function persistenceFields({ view }: Services): Fields {
   const canPassOn = view.leader !== null && view.role !== 'leader';
-  const { batches, bytes, syncs, segments, lastSyncMs } = view.figures.storageStats;
+  const { batches, bytes, syncs, segments, lastSyncMs } = view.stats.storageStats;
   return [
     ['loading', view.isLoading && !canPassOn ? 1 : 0],
-    ['rdb_bgsave_in_progress', view.figures.log.snapshots.isTaking ? 1 : 0],
+    ['rdb_bgsave_in_progress', view.stats.log.snapshots.isTaking ? 1 : 0],
     ['aof_enabled', 1],
     ['aof_rewrite_in_progress', 0],
     ['aof_last_write_status', view.storageSpace === 'ok' ? 'ok' : 'err'],
     ['log_segments', segments],
-    ['log_first_index', view.figures.firstIndex],
-    ['snapshot_index', view.figures.snapshot?.index ?? 0],
-    ['snapshot_bytes', view.figures.snapshot?.bytes ?? 0],
+    ['log_first_index', view.stats.firstIndex],
+    ['snapshot_index', view.stats.snapshot?.index ?? 0],
+    ['snapshot_bytes', view.stats.snapshot?.bytes ?? 0],
     ['log_batches_written', batches],
     ['log_bytes_written', bytes],
     ['fsyncs', syncs],
@@ -176,7 +176,7 @@ function counters({ machine, stats, view }: Services<'stats'>): ReadonlyMap<stri
     ['total_net_input_bytes', stats.inputBytes],
     ['total_net_output_bytes', stats.outputBytes],
     ['rejected_connections', stats.refused],
-    ['expired_keys', view.figures.expiry.expiredKeys],
+    ['expired_keys', view.stats.expiry.expiredKeys],
     ['keyspace_hits', machine.lookups.hits],
     ['keyspace_misses', machine.lookups.misses],
   ]);
@@ -258,8 +258,8 @@ function sentinelFields({ sentinel, view }: Services<'sentinel'>): Fields {
 }
 
 function cpuFields({ view }: Services): Fields {
-  if (view.figures.host === null) return [];
-  const { userSeconds, systemSeconds } = view.figures.host.cpu();
+  if (view.stats.host === null) return [];
+  const { userSeconds, systemSeconds } = view.stats.host.cpu();
   return [
     ['used_cpu_sys', systemSeconds.toFixed(6)],
     ['used_cpu_user', userSeconds.toFixed(6)],
@@ -286,7 +286,7 @@ function raftFields({ view }: Services): Fields {
     ['raft_commit_index', view.commitIndex],
     ['raft_last_applied', view.lastApplied],
     ['raft_last_index', view.lastIndex],
-    ['raft_revision', view.figures.revision],
+    ['raft_revision', view.stats.revision],
     ['raft_feature_level', view.featureLevel],
     ['raft_cluster_level', view.clusterLevel],
     ['raft_campaigns', elections.campaigns],

@@ -165,7 +165,7 @@ export interface OuterCommand {
   readonly args: readonly Uint8Array[];
 }
 
-/** Figures about the clients of a node since its start. */
+/** Stats about the clients of a node since its start. */
 export interface ClientStats {
   accepted: number;
   refused: number;

@@ -57,7 +57,7 @@ function returnWithResetClocks(world: FaultWorld, random: Prng): void {
   const [right] = dispensable(world);
   longPowerCut(world, random, -365 * DAY_MS);
   world.later(LATE_MS - 1, () => {
-    const timeMs = world.leader?.replica?.view.figures.time?.nowMs ?? right!.wallMs;
+    const timeMs = world.leader?.replica?.view.stats.time?.nowMs ?? right!.wallMs;
     const lagMs = Math.round(right!.wallMs - timeMs);
     if (lagMs <= WRONG_CLOCK_MS) return;
     throw new Violation('R8', `clocks that are behind the log hold its time back by ${lagMs} ms`);

@@ -153,7 +153,7 @@ function endlessSnapshot(world: FaultWorld): void {
     healServers(world);
   });
   world.later(AWAY_MS + ATTEMPTS_MS, () => {
-    if (full.replica?.view.figures.log.snapshots.transfers.error == null) return;
+    if (full.replica?.view.stats.log.snapshots.transfers.error == null) return;
     world.coverage.count('snapshot that starts over for ever');
     down.kill();
   });

@@ -32,7 +32,7 @@ describe('following a cluster', { skip: slow }, () => {
     world.follow();
     await world.pass(10_000);
     const { files, spans, verdict } = await world.check();
-    assert.deepEqual([verdict, view.lastIndex, view.figures.snapshot], ['ok', lastIndex, null]);
+    assert.deepEqual([verdict, view.lastIndex, view.stats.snapshot], ['ok', lastIndex, null]);
     const lagMs = view.wallMs - spans[0]!.untilMs;
     assert.ok(lagMs >= 0 && lagMs < 300, `${lagMs} ms`);
     assert.ok(files < 12, `${files} files`);

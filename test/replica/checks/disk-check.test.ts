@@ -59,7 +59,7 @@ function skipVerification({ mock }: TestContext): void {
   mock.getter(StateVerifier.prototype, 'defect', () => null);
 }
 
-const checkedAt = (node: Node) => node.replica!.view.figures.log.diskCheck.finishedAtMs;
+const checkedAt = (node: Node) => node.replica!.view.stats.log.diskCheck.finishedAtMs;
 
 describe('a running node', () => {
   test('repairs every file in which a bit has changed', { skip: slow }, () => {

@@ -16,8 +16,8 @@ const limits = { ...smallLimits, stateCheckMs: 2000 };
 const machineOf = (node: Node): StateMachine =>
   (node.replica as unknown as { context: { machine: StateMachine } }).context.machine;
 
-const differingOf = (node: Node) => node.replica?.view.figures.log.checks.differing ?? [];
-const agreedOf = (node: Node) => node.replica!.view.figures.log.checks.agreedIndex;
+const differingOf = (node: Node) => node.replica?.view.stats.log.checks.differing ?? [];
+const agreedOf = (node: Node) => node.replica!.view.stats.log.checks.agreedIndex;
 
 function worldOf(seed: number, size: number, more: Partial<Limits> = {}, level?: number): World {
   const world = new World(seed, size, { ...limits, ...more });
@@ -80,7 +80,7 @@ describe('state checks', () => {
     const client = world.client(world.leader!);
     assert.equal(client.ask('SETRANGE', 'key7', '0', 'longer'), ':7');
     assert.equal(client.ask('SET', 'key7', 'longer', 'XX'), '+OK');
-    const { snapshot } = victim.replica!.view.figures;
+    const { snapshot } = victim.replica!.view.stats;
     for (let i = 0; victim.failure === null; i++) {
       assert.ok(i < 500);
       client.ask('SET', `more${i % 10}`, 'v'.repeat(500));

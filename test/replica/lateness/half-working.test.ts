@@ -15,7 +15,7 @@ const NARROW = link(10, 1);
 const logged = (nodes: readonly Node[], name: string) =>
   nodes.flatMap(({ logs }) => logs.filter(({ event }) => event === name));
 const yields = ({ nodes }: World): number => logged(nodes, 'leader-yields').length;
-const lateCommits = ({ replica }: Node) => replica!.view.figures.log.commits.late;
+const lateCommits = ({ replica }: Node) => replica!.view.stats.log.commits.late;
 
 /** Narrows only the links from the leader. */
 function slowUplink(world: World, shape = NARROW): Node {

@@ -112,7 +112,7 @@ test('L10: a slow disk isn’t stalled while the log needs many syncs for a new 
   const leader = world.leader!;
   const term = termOf(world);
   const client = world.client(leader);
-  const hasRolled = () => leader.replica!.view.figures.storageStats.segments >= 3;
+  const hasRolled = () => leader.replica!.view.stats.storageStats.segments >= 3;
   for (let i = 0; i < 100 && !hasRolled(); i++) {
     client.send('SET', 'k', 'v'.repeat(16_000));
     world.run(1000);

@@ -50,10 +50,10 @@ function agree(world: World): void {
   const isSame = () => {
     const [first, ...others] = up.map(({ replica }) => replica!.view);
     return others.every(
-      ({ lastApplied, stateHash, figures }) =>
+      ({ lastApplied, stateHash, stats }) =>
         lastApplied === first!.lastApplied &&
         stateHash === first!.stateHash &&
-        figures.revision === first!.figures.revision,
+        stats.revision === first!.stats.revision,
     );
   };
   assert.ok(world.until(isSame), 'all nodes come to the same state');
@@ -111,7 +111,7 @@ describe('the log while the same keys are overwritten again and again', () => {
     const cursor = client.ask('SCAN', '0', 'COUNT', '5');
     world.run(500);
     const before = world.nodes.map(({ replica }) => replica!.view);
-    const expected = before.map(({ stateHash, figures: { revision, keys } }) => ({
+    const expected = before.map(({ stateHash, stats: { revision, keys } }) => ({
       stateHash,
       revision,
       keys,
@@ -125,7 +125,7 @@ describe('the log while the same keys are overwritten again and again', () => {
     agree(world);
     for (const [i, node] of world.nodes.entries()) {
       const { stateHash } = node.replica!.view;
-      const { revision, keys } = node.replica!.view.figures;
+      const { revision, keys } = node.replica!.view.stats;
       assert.deepEqual({ stateHash, revision, keys }, expected[i]);
     }
     assert.equal(again.ask('SCAN', '0', 'COUNT', '5'), cursor);

@@ -194,7 +194,7 @@ describe('a node with a tight disk', () => {
       const { view } = slow.replica!;
       const { lastIndex } = world.leader!.replica!.view;
       assert.ok(world.until(() => view.lastApplied >= lastIndex));
-      return view.figures.durableIndex < lastIndex;
+      return view.stats.durableIndex < lastIndex;
     };
     assert.deepEqual([CAPACITY, 1000 * CAPACITY].map(appliesEarly), [false, true]);
   });
@@ -227,11 +227,11 @@ describe('a node with a tight disk', () => {
     const { world } = clusterOn(44, CAPACITY, CAPACITY, CAPACITY);
     const node = world.followers[0]!;
     world.run(2000);
-    const { growthBytes } = node.replica!.view.figures;
+    const { growthBytes } = node.replica!.view.stats;
     world.kill(node);
     world.start(node);
     world.run(100);
-    const lostBytes = growthBytes - node.replica!.view.figures.growthBytes;
+    const lostBytes = growthBytes - node.replica!.view.stats.growthBytes;
     assert.ok(Math.abs(lostBytes) < KIB, `${lostBytes}`);
   });
 
@@ -269,7 +269,7 @@ describe('disks of different sizes', () => {
     for (let i = 0; i * VALUE.length < 2 * CAPACITY; i++) {
       assert.equal(client.ask('SET', `k${i}`, VALUE), '+OK');
     }
-    assert.equal(small!.replica!.view.figures.growthBytes, 0);
+    assert.equal(small!.replica!.view.stats.growthBytes, 0);
     assert.equal(leader.replica!.view.storageSpace, 'ok');
     small!.disk.capacityBytes = LARGE;
     const { view } = leader.replica!;

@@ -58,11 +58,11 @@ describe('a cluster that was restored', () => {
       const { view } = leader.replica!;
       assert.ok(view.term > TERM, 'an election in a later term');
       assert.equal(view.clusterId, Buffer.from(clusterIds.one).toString('hex'));
-      assert.equal(view.figures.revision, KEYS);
+      assert.equal(view.stats.revision, KEYS);
       const client = world.client(leader);
       for (const [key, value] of pairs) assert.equal(client.ask('GET', key), `$${value}`);
       client.ask('SET', 'new', '1');
-      assert.equal(view.figures.revision, KEYS + 1);
+      assert.equal(view.stats.revision, KEYS + 1);
       assert.ok(view.commitIndex > KEYS);
       const scanned = client.ask('SCAN', '0', 'COUNT', '1000');
       const order = [...scanned.matchAll(/\$(k\d+|new)/g)].map(([, key]) => key);

@@ -14,7 +14,7 @@ function started(size: number): World {
 }
 
 const ask = (world: World, line: string) => world.client(world.elect()).ask(...line.split(' '));
-const conditionOf = (world: World) => world.elect().replica!.view.figures.time!.condition;
+const conditionOf = (world: World) => world.elect().replica!.view.stats.time!.condition;
 const logged = ({ logs }: Node, wanted: string) =>
   logs.filter(({ event }) => event === wanted).map(({ message }) => message);
 
@@ -67,7 +67,7 @@ describe('the time of a cluster', { skip: slow }, () => {
       const running = world.nodes.slice(0, 2);
       const { lastApplied } = world.leader!.machine;
       for (const { replica } of running) replica!.view.log!.snapshots.want(lastApplied);
-      world.until(() => running.every(({ replica }) => replica!.view.figures.snapshot !== null));
+      world.until(() => running.every(({ replica }) => replica!.view.stats.snapshot !== null));
       for (const node of running) {
         world.kill(node);
         world.start(node);
@@ -108,7 +108,7 @@ describe('the time of a cluster', { skip: slow }, () => {
     const leader = world.leader!;
     for (const node of world.nodes) node.diskDelayMs = 50;
     world.node('n1').wallAheadMs = HOUR_MS;
-    world.until(() => leader.replica!.view.figures.time!.condition === 'ok');
+    world.until(() => leader.replica!.view.stats.time!.condition === 'ok');
     assert.match(world.client(leader).ask('READS', 'stale', 'GET', 'lock'), /^\[\$A /);
     assert.ok(!leader.machine.isTimeSettled);
   });

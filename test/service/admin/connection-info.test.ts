@@ -3,7 +3,7 @@ import { totalmem } from 'node:os';
 import { describe, test } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes.ts';
 import { REDIS_VERSION } from '../../../src/base/version.ts';
-import { NodeHost } from '../../../src/host/process-figures.ts';
+import { NodeHost } from '../../../src/host/process-stats.ts';
 import { keySlot } from '../../../src/kv/hash-slot.ts';
 import { slow } from '../../amount.ts';
 import { type Node, smallLimits, World } from '../../replica/world.ts';
@@ -130,7 +130,7 @@ describe('INFO', () => {
       loading: 0,
       aof_enabled: 1,
       aof_last_write_status: 'ok',
-      fsyncs: view.figures.storageStats.syncs,
+      fsyncs: view.stats.storageStats.syncs,
       total_commands_processed: 3,
       total_connections_received: 1,
       role: 'master',

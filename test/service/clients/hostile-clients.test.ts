@@ -81,7 +81,7 @@ describe('clients: places for connections', () => {
     const none = new Raw(world, leader).say('PING\r\n');
     assert.equal(none.heard, '-ERR max number of clients reached\r\n');
     assert.equal(openOf(clients), 5);
-    assert.equal(leader.replica!.view.figures.clients, 10);
+    assert.equal(leader.replica!.view.stats.clients, 10);
   });
 
   it('a first command or a required login may take a minute, and other connections may be idle', {
@@ -103,7 +103,7 @@ describe('clients: places for connections', () => {
     world.run(300_000);
     assert.equal(client.say('PING\r\n').heard, '+PONG\r\n+PONG\r\n');
     assert.equal(silent.say('PI', 20_000).say('NG\r\n').heard, '+PONG\r\n');
-    assert.equal(leader.replica!.view.figures.clients, 2);
+    assert.equal(leader.replica!.view.stats.clients, 2);
     client.say('ACL SETUSER default >secret\r\n', 1000);
     const withoutLogin = new Raw(world, leader);
     world.run(FIRST_COMMAND_MS + 5000);
@@ -126,7 +126,7 @@ describe('clients: places for connections', () => {
     assert.deepEqual([client.ended, client.closed], [true, false]);
     world.run(8000);
     assert.equal(client.closed, true);
-    assert.equal(leader.replica!.view.figures.clients, 0);
+    assert.equal(leader.replica!.view.stats.clients, 0);
   });
 });
 

@@ -88,7 +88,7 @@ describe('a client that writes before it reads', { skip: slow }, () => {
     world.run(limits.clientStuckMs - 2000);
     complete(world, [writePairs(world.client(leader), 180, 'other')], 180);
     assert.equal(stuck.closed, false);
-    world.until(() => leader.replica!.view.figures.clients === 1);
+    world.until(() => leader.replica!.view.stats.clients === 1);
     assert.deepEqual(eventsOf(leader), ['client-stuck']);
   });
 

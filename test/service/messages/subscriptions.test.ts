@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Limits } from '../../../src/base/limits.ts';
-import { NodeHost } from '../../../src/host/process-figures.ts';
+import { NodeHost } from '../../../src/host/process-stats.ts';
 import { slow } from '../../amount.ts';
 import { type Node, type SimClient, show, smallLimits, World } from '../../replica/world.ts';
 
@@ -248,8 +248,8 @@ describe('a subscription', () => {
     const line = client.ask('CLIENT', 'LIST', 'TYPE', 'PUBSUB');
     assert.match(line, /flags=P db=0 sub=2 psub=1 ssub=1 /);
     assert.doesNotMatch(client.ask('CLIENT', 'LIST', 'TYPE', 'NORMAL'), /flags=P/);
-    const figures = /pubsub_channels:2\r\npubsub_patterns:1\r\npubsubshard_channels:1\r\n/;
-    assert.match(client.ask('INFO', 'stats'), figures);
+    const stats = /pubsub_channels:2\r\npubsub_patterns:1\r\npubsubshard_channels:1\r\n/;
+    assert.match(client.ask('INFO', 'stats'), stats);
     assert.equal(client.ask('CLIENT', 'KILL', 'TYPE', 'PUBSUB'), ':1');
     world.run(10);
     assert.ok(subscriber.closed);

@@ -84,7 +84,7 @@ describe('a follower that forwards', () => {
       counts,
       counts.map((_, i) => i + 1),
     );
-    assert.equal(leader.replica!.view.figures.clients, 1);
+    assert.equal(leader.replica!.view.stats.clients, 1);
   });
 
   test('limits what is in flight, and every command is answered', { skip: slow }, () => {

@@ -30,13 +30,13 @@ describe('read levels', () => {
     const { world, leader } = startWorld(1);
     const client = world.client(leader);
     const before = lastIndex(leader);
-    const { syncs } = leader.replica!.view.figures.storageStats;
+    const { syncs } = leader.replica!.view.stats.storageStats;
     assert.equal(client.ask('READS', 'INDEX', 'GET', 'key'), '$value');
     assert.equal(client.ask('READS', 'index'), '+OK');
     assert.equal(client.ask('MGET', 'key', 'none'), '[$value (nil)]');
     assert.equal(client.ask('DBSIZE'), ':1');
     assert.equal(lastIndex(leader), before);
-    assert.equal(leader.replica!.view.figures.storageStats.syncs, syncs);
+    assert.equal(leader.replica!.view.stats.storageStats.syncs, syncs);
     assert.equal(client.ask('READS', 'log', 'GET', 'key'), '$value');
     assert.equal(lastIndex(leader), before + 1);
     assert.equal(client.ask('RANDOMKEY'), '$key');

@@ -200,8 +200,8 @@ export class TreeView {
     line.style.setProperty('--depth', String(row.depth));
     if (isSelected) line.setAttribute('aria-current', 'true');
     if (row.kind === 'key') {
-      const figures = [element('span', 'ttl', ttl), element('span', 'size', size)];
-      line.append(badge(type), bytesLine(row.label || row.key), ...figures);
+      const stats = [element('span', 'ttl', ttl), element('span', 'size', size)];
+      line.append(badge(type), bytesLine(row.label || row.key), ...stats);
     } else if (row.kind === 'queue') line.append(badge('queue'), bytesLine(row.name));
     else if (row.kind === 'folder') {
       line.setAttribute('aria-expanded', String(row.isOpen));

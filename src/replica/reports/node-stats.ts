@@ -1,14 +1,14 @@
 import { INDEX_ZERO, type Index, indexPlus, type NodeId } from '../../base/ids.ts';
 import type { SnapshotInfo } from '../../base/snapshot.ts';
-import type { ExpiryFigures, StateView } from '../../kv/state-view.ts';
-import type { HostFigures } from '../../platform/process-figures.ts';
+import type { ExpiryStats, StateView } from '../../kv/state-view.ts';
+import type { HostStats } from '../../platform/process-stats.ts';
 import type { TimeReport } from '../../protocol/cluster-time.ts';
 import type { LateCommits } from '../../protocol/late-commits.ts';
 import type { MemoryStatus, SetupStatus } from '../../protocol/status.ts';
 import type { Member } from '../../raft/configuration.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Storage, StorageStats } from '../../storage/storage.ts';
-import type { CheckFigures } from '../checks/check-figures.ts';
+import type { CheckStats } from '../checks/check-stats.ts';
 import type { ReplicaOptions } from '../options.ts';
 import type { Service } from '../service.ts';
 import type { DiskHeadroom } from '../space/disk-headroom.ts';
@@ -25,21 +25,21 @@ export interface DiskSpeed {
 }
 
 /** The statistics that exist only once the consensus core runs. */
-export interface LogFigures {
+export interface LogStats {
   readonly snapshots: {
     readonly isTaking: boolean;
     readonly failures: number;
     readonly transfers: { readonly error: string | null };
   };
   readonly commits: { readonly late: LateCommits | null };
-  readonly checks: CheckFigures;
+  readonly checks: CheckStats;
   readonly diskCheck: { readonly finishedAtMs: number | null };
   readonly logTime: { report(nowMs: number): TimeReport | null };
   readonly diskSpeed: DiskSpeed;
   readonly slowVotesMs: number | null;
 }
 
-const WHILE_JOINING: LogFigures = {
+const WHILE_JOINING: LogStats = {
   snapshots: { isTaking: false, failures: 0, transfers: { error: null } },
   commits: { late: null },
   checks: { agreedIndex: INDEX_ZERO, differing: [] },
@@ -49,7 +49,7 @@ const WHILE_JOINING: LogFigures = {
   slowVotesMs: null,
 };
 
-export interface FigureSources {
+export interface StatsSources {
   readonly options: ReplicaOptions;
   readonly storage: Storage;
   readonly machine: StateView;
@@ -62,7 +62,7 @@ interface ViewParts {
   readonly members: readonly Member[];
   readonly latencies: Latencies;
   readonly raft: Raft | null;
-  readonly log: LogFigures | null;
+  readonly log: LogStats | null;
   readonly parts: { readonly service: Pick<Service, 'clients' | 'whyCantServe'> };
 }
 
@@ -71,19 +71,19 @@ interface ViewParts {
  * request from the component that has it. To add one, write a getter here, and a field in
  * protocol/status.ts and status-json.ts.
  */
-export class NodeFigures {
+export class NodeStats {
   /** Statistics about the process; null if the node has no process of its own. */
-  readonly host: HostFigures | null;
+  readonly host: HostStats | null;
   readonly setup: () => SetupStatus;
   /** Why the last handshake with a member has failed, until one succeeds. The replica fills it. */
   readonly peerRefusals: Map<NodeId, string> = new Map();
   readonly events: RecentEvents;
   readonly prefersLeader: boolean;
   private readonly view: ViewParts;
-  private readonly sources: FigureSources;
+  private readonly sources: StatsSources;
   private readonly startedMs: number;
 
-  constructor(sources: FigureSources, view: ViewParts) {
+  constructor(sources: StatsSources, view: ViewParts) {
     const { options } = sources;
     this.host = options.host ?? null;
     this.setup =
@@ -131,7 +131,7 @@ export class NodeFigures {
     return this.sources.machine.size;
   }
 
-  get expiry(): ExpiryFigures {
+  get expiry(): ExpiryStats {
     return this.sources.machine.expiry;
   }
 
@@ -159,7 +159,7 @@ export class NodeFigures {
     return this.view.parts.service.whyCantServe('votes')?.name ?? null;
   }
 
-  get log(): LogFigures {
+  get log(): LogStats {
     return this.view.log ?? WHILE_JOINING;
   }
 

@@ -1,22 +1,22 @@
 import { arch, release, totalmem, type } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
-import type { CpuFigures, HostFigures, MemoryFigures } from '../platform/process-figures.ts';
+import type { CpuStats, HostStats, MemoryStats } from '../platform/process-stats.ts';
 import { nodeFlags } from './node-flags.ts';
 
 const MEMORY_VALID_MS = 500;
 
-/** Figures about this process from Node and the operating system. */
-export class NodeHost implements HostFigures {
+/** Stats about this process from Node and the operating system. */
+export class NodeHost implements HostStats {
   readonly processId: number = process.pid;
   readonly system: string = `${type()} ${release()} ${arch()}`;
   readonly runtime: string = `node ${process.version}`;
   readonly heapBytesMax: number = Math.min(getHeapStatistics().heap_size_limit, oldSpaceBytes());
-  private lastMemory: MemoryFigures | null = null;
+  private lastMemory: MemoryStats | null = null;
   private readAtMs = 0;
 
-  /** The memory figures are cached: reading them is slow, and an open live page asks many times per
+  /** The memory stats are cached: reading them is slow, and an open live page asks many times per
    *  second. */
-  memory(): MemoryFigures {
+  memory(): MemoryStats {
     const nowMs = performance.now();
     if (this.lastMemory === null || nowMs - this.readAtMs > MEMORY_VALID_MS) {
       this.lastMemory = readMemory();
@@ -25,7 +25,7 @@ export class NodeHost implements HostFigures {
     return this.lastMemory;
   }
 
-  cpu(): CpuFigures {
+  cpu(): CpuStats {
     const { user, system } = process.cpuUsage();
     return { userSeconds: user / 1e6, systemSeconds: system / 1e6 };
   }
@@ -39,7 +39,7 @@ function oldSpaceBytes(): number {
   return last === undefined ? Number.POSITIVE_INFINITY : Number(last[1]) * 2 ** 20;
 }
 
-function readMemory(): MemoryFigures {
+function readMemory(): MemoryStats {
   const { heapUsed, external, rss } = process.memoryUsage();
   return {
     usedBytes: heapUsed + external,

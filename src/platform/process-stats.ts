@@ -1,5 +1,5 @@
-/** Figures about the process of a node, for INFO. */
-export interface HostFigures {
+/** Stats about the process of a node, for INFO. */
+export interface HostStats {
   readonly processId: number;
   /** The operating system, for example "Linux 6.1.0 x64". */
   readonly system: string;
@@ -7,11 +7,11 @@ export interface HostFigures {
   readonly runtime: string;
   /** How large the JavaScript heap may become. */
   readonly heapBytesMax: number;
-  memory(): MemoryFigures;
-  cpu(): CpuFigures;
+  memory(): MemoryStats;
+  cpu(): CpuStats;
 }
 
-export interface MemoryFigures {
+export interface MemoryStats {
   /** The memory that JavaScript objects and buffers take. */
   readonly usedBytes: number;
   /** The resident set of the process: now, and its highest value so far. */
@@ -21,7 +21,7 @@ export interface MemoryFigures {
   readonly systemBytes: number;
 }
 
-export interface CpuFigures {
+export interface CpuStats {
   readonly userSeconds: number;
   readonly systemSeconds: number;
 }

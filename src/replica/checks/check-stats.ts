@@ -1,7 +1,7 @@
 import type { Index } from '../../base/ids.ts';
 
 /** The results of comparing the state of this node with the other members, for STATUS. */
-export interface CheckFigures {
+export interface CheckStats {
   /** The last check at which a majority had the same state as this node; 0: none since the start. */
   readonly agreedIndex: Index;
   /** The nodes whose states differ, by name. */
