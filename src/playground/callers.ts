@@ -6,7 +6,7 @@ import type { Outcome } from '../client/outcome.ts';
 import { resolveCommand } from '../protocol/commands/command-table.ts';
 import { pageHelp } from '../protocol/commands/help.ts';
 import { splitInline } from '../protocol/resp/typed-line.ts';
-import type { TypedCommands } from '../sim/checkers/chronicle/typed-commands.ts';
+import type { TypedCommands } from '../sim/checkers/run-history/typed-commands.ts';
 import { SimClientTransport } from '../sim/clients/client-transport.ts';
 import { observedOutcome } from '../sim/clients/observed-outcome.ts';
 import type { SimMemberChange } from '../sim/observer.ts';

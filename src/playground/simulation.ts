@@ -1,5 +1,5 @@
 import { allCheckers } from '../sim/checkers/checkers.ts';
-import { TypedCommands } from '../sim/checkers/chronicle/typed-commands.ts';
+import { TypedCommands } from '../sim/checkers/run-history/typed-commands.ts';
 import { Observer, type SimNode } from '../sim/observer.ts';
 import type { Plan } from '../sim/plan.ts';
 import { TraceLog } from '../sim/trace-log.ts';

@@ -7,7 +7,7 @@ import { operations } from '../../src/kv/commands/definitions.ts';
 import { Player } from '../../src/playground/player.ts';
 import { commands } from '../../src/protocol/commands/command-table.ts';
 import { splitInline } from '../../src/protocol/resp/typed-line.ts';
-import { TypedCommands } from '../../src/sim/checkers/chronicle/typed-commands.ts';
+import { TypedCommands } from '../../src/sim/checkers/run-history/typed-commands.ts';
 import { slow } from '../amount.ts';
 
 /** Sends commands one after the other in free play. @returns the invariants that were reported */

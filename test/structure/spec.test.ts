@@ -8,7 +8,7 @@ const text = readFileSync(join(ROOT, 'SPEC.md'), 'utf8');
 const CHECKERS = 'src/sim/checkers';
 /** Checkers share these; they check nothing themselves. */
 const HELPERS = [
-  'chronicle/',
+  'run-history/',
   'clients/command-checker.ts',
   'checker.ts',
   'checkers.ts',

@@ -23,6 +23,7 @@ const REPLACED: readonly (readonly [RegExp, string])[] = [
   [/Setback|a setback/, 'transient failure'],
   [/(Node|Member|Problem)Facts/, 'status'],
   [/[a-z]Figures|\.figures\./, 'stats'],
+  [/chronicle/i, 'run history'],
 ];
 
 /** The released names that have one of these words. The glossary explains them. */

@@ -1,16 +1,16 @@
 import { Observer } from '../observer.ts';
-import type { Chronicle } from './chronicle/chronicle.ts';
+import type { RunHistory } from './run-history/run-history.ts';
 
 /**
  * The base class of invariant checkers. Each checks invariants of SPEC.md against the
- * chronicle, which records the history of the run and sees each event first, and throws a Violation if
+ * run history, which records the history of the run and sees each event first, and throws a Violation if
  * one is broken.
  */
 export abstract class Checker extends Observer {
-  protected readonly chronicle: Chronicle;
+  protected readonly runHistory: RunHistory;
 
-  constructor(chronicle: Chronicle) {
+  constructor(runHistory: RunHistory) {
     super();
-    this.chronicle = chronicle;
+    this.runHistory = runHistory;
   }
 }

@@ -1,6 +1,4 @@
 import type { Observer } from '../observer.ts';
-import { Chronicle } from './chronicle/chronicle.ts';
-import type { TypedCommands } from './chronicle/typed-commands.ts';
 import { ChangesChecker } from './clients/changes.ts';
 import { ClaimChecker } from './clients/claims.ts';
 import { FreshnessChecker } from './clients/freshness.ts';
@@ -27,6 +25,8 @@ import { TermChecker } from './consensus/terms.ts';
 import { LeadershipTransferChecker } from './liveness/leadership-transfer.ts';
 import { SnapshotTransferChecker } from './liveness/snapshot-transfer.ts';
 import { StalledDiskChecker } from './liveness/stalled-disk.ts';
+import { RunHistory } from './run-history/run-history.ts';
+import type { TypedCommands } from './run-history/typed-commands.ts';
 import { CommitDurabilityChecker } from './storage/commit-durability.ts';
 import { DiskSpaceChecker } from './storage/disk-space.ts';
 import { LogMemoryChecker } from './storage/log-memory.ts';
@@ -37,53 +37,53 @@ import { SnapshotChecker } from './storage/snapshots.ts';
 import { SuspectChecker } from './storage/suspects.ts';
 
 /**
- * New checkers for one simulated run, in the order in which they hear of each event. The chronicle
+ * New checkers for one simulated run, in the order in which they hear of each event. The run history
  * comes first, because the others read it. SPEC.md explains the invariants.
  * @param typed for a run in which people send any command
  */
 export function allCheckers(typed: TypedCommands | null = null): readonly Observer[] {
-  const chronicle = new Chronicle(typed);
-  const machines = new StateMachineChecker(chronicle);
+  const runHistory = new RunHistory(typed);
+  const machines = new StateMachineChecker(runHistory);
   return [
-    chronicle,
+    runHistory,
     // The checkers of consensus.
-    new ElectionChecker(chronicle), // S1, S2
+    new ElectionChecker(runHistory), // S1, S2
     new TermChecker(), // S3
-    new LogChecker(chronicle), // S4, S5, S17, S18
-    new CommitChecker(chronicle), // S7, S8, S10, S11
-    new LeaderCompletenessChecker(chronicle), // S6, S19
+    new LogChecker(runHistory), // S4, S5, S17, S18
+    new CommitChecker(runHistory), // S7, S8, S10, S11
+    new LeaderCompletenessChecker(runHistory), // S6, S19
     new ConfigurationChecker(), // S20
-    new MemberChecker(chronicle), // S24
-    new FeatureLevelChecker(chronicle), // S23
+    new MemberChecker(runHistory), // S24
+    new FeatureLevelChecker(runHistory), // S23
     new LogTimeChecker(), // R8
     // The checkers of durability, replication and snapshots.
-    new SuspectChecker(chronicle), // D3, D5
-    new PromiseChecker(chronicle), // D1
-    new RecoveryChecker(chronicle), // D2, S18
-    new CommitDurabilityChecker(chronicle), // S12, S13, S14
-    new MatchIndexChecker(chronicle), // S15, S16
-    new SnapshotChecker(chronicle), // S21
-    new SnapshotTransferChecker(chronicle), // L7
-    new ServedEntryChecker(chronicle), // D4
+    new SuspectChecker(runHistory), // D3, D5
+    new PromiseChecker(runHistory), // D1
+    new RecoveryChecker(runHistory), // D2, S18
+    new CommitDurabilityChecker(runHistory), // S12, S13, S14
+    new MatchIndexChecker(runHistory), // S15, S16
+    new SnapshotChecker(runHistory), // S21
+    new SnapshotTransferChecker(runHistory), // L7
+    new ServedEntryChecker(runHistory), // D4
     // The checkers of state machines and of what clients see.
     machines, // S7, S9, S21, S22
-    new ReplyChecker(chronicle), // R5
-    new WaitBackupChecker(chronicle, machines), // R5
-    new FreshnessChecker(chronicle), // R1
-    new ReadIndexChecker(chronicle), // R2, R3
-    new ClaimChecker(chronicle), // R4, R9, R10, R12
-    new ChangesChecker(chronicle), // R6
-    new LockChecker(chronicle), // R7
-    new TtlChecker(chronicle), // R8
-    new StaleReadChecker(chronicle), // R11
-    new SubscriptionChecker(chronicle), // R13
-    new ListingChecker(chronicle), // R18
+    new ReplyChecker(runHistory), // R5
+    new WaitBackupChecker(runHistory, machines), // R5
+    new FreshnessChecker(runHistory), // R1
+    new ReadIndexChecker(runHistory), // R2, R3
+    new ClaimChecker(runHistory), // R4, R9, R10, R12
+    new ChangesChecker(runHistory), // R6
+    new LockChecker(runHistory), // R7
+    new TtlChecker(runHistory), // R8
+    new StaleReadChecker(runHistory), // R11
+    new SubscriptionChecker(runHistory), // R13
+    new ListingChecker(runHistory), // R18
     // The checkers of liveness and of resource bounds.
-    new LeadershipTransferChecker(chronicle), // L9
-    new StalledDiskChecker(chronicle), // L10
-    new DiskSpaceChecker(chronicle), // L8
-    new LogMemoryChecker(chronicle), // L8
-    new LinearizabilityChecker(chronicle), // LIN
+    new LeadershipTransferChecker(runHistory), // L9
+    new StalledDiskChecker(runHistory), // L10
+    new DiskSpaceChecker(runHistory), // L8
+    new LogMemoryChecker(runHistory), // L8
+    new LinearizabilityChecker(runHistory), // LIN
   ];
 }
 

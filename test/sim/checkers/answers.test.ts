@@ -19,7 +19,7 @@ import { CheckerHarness, catches, commandEntry, entryOf, setEntry } from './harn
 const incr = (at: number) => commandEntry(at, 1, { kind: 'incrby', key: bytesOf('n'), delta: 1 });
 
 describe('S7, S9, S22: state machines', () => {
-  const machines = () => new CheckerHarness(3, (chronicle) => new StateMachineChecker(chronicle));
+  const machines = () => new CheckerHarness(3, (runHistory) => new StateMachineChecker(runHistory));
 
   test('accepts equal replies and states on all nodes', () => {
     const harness = machines();
@@ -88,7 +88,7 @@ describe('S7, S9, S22: state machines', () => {
 });
 
 describe('R5: replies are true', () => {
-  const answers = () => new CheckerHarness(3, (chronicle) => new ReplyChecker(chronicle));
+  const answers = () => new CheckerHarness(3, (runHistory) => new ReplyChecker(runHistory));
   const committed = (harness: CheckerHarness) => {
     harness.beginTerm([setEntry(1, 1, 'k', 'v'), incr(2), incr(3)]);
     return harness;
@@ -203,7 +203,7 @@ describe('R5: replies are true', () => {
 
 describe('R1: reads are fresh', () => {
   const fresh = () => {
-    const harness = new CheckerHarness(3, (chronicle) => new FreshnessChecker(chronicle));
+    const harness = new CheckerHarness(3, (runHistory) => new FreshnessChecker(runHistory));
     harness.beginTerm([setEntry(1, 1, 'k', 'old'), setEntry(2, 1, 'k', 'new')]);
     const [old, young] = [harness.invoke('SET k old'), harness.invoke('SET k new')];
     return { harness, old, young };
@@ -239,7 +239,7 @@ describe('R1: reads are fresh', () => {
   });
 
   test('a key also expires with an entry whose command no client knows', () => {
-    const harness = new CheckerHarness(3, (chronicle) => new FreshnessChecker(chronicle));
+    const harness = new CheckerHarness(3, (runHistory) => new FreshnessChecker(runHistory));
     const session = { id: newSessionId(0, INDEX_ZERO, [1, 2]), sequence: 1, acknowledged: 0 };
     const key = bytesOf('k');
     const expires = pexpire.parse(['PEXPIRE', 'k', '5'].map(bytesOf), defaultLimits);
@@ -309,7 +309,7 @@ describe('LIN: the history of the clients is linearizable', () => {
     const play = (inTheLog: number, read: string) => {
       const harness = new CheckerHarness(
         3,
-        (chronicle) => new LinearizabilityChecker(chronicle, limits),
+        (runHistory) => new LinearizabilityChecker(runHistory, limits),
       );
       const command = (at: number, delta: number) =>
         commandEntry(at, 1, { kind: 'incrby', key: bytesOf('n'), delta });
@@ -328,7 +328,7 @@ describe('LIN: the history of the clients is linearizable', () => {
     const limits = { stepsMax, windowStepsMax: 1000 };
     const harness = new CheckerHarness(
       3,
-      (chronicle) => new LinearizabilityChecker(chronicle, limits),
+      (runHistory) => new LinearizabilityChecker(runHistory, limits),
     );
     const entries = ledger.map((value, i) => setEntry(i + 1, 1, 'k', value));
     const get = commandEntry(3, 1, { kind: 'get', key: bytesOf('k') });
@@ -364,7 +364,7 @@ describe('LIN: the history of the clients is linearizable', () => {
 });
 
 describe('R3: reads are applied before they are answered', () => {
-  const reads = () => new CheckerHarness(3, (chronicle) => new ReadIndexChecker(chronicle));
+  const reads = () => new CheckerHarness(3, (runHistory) => new ReadIndexChecker(runHistory));
   const get = (at: number) => commandEntry(at, 1, { kind: 'get', key: bytesOf('k') });
 
   test('accepts two equal reads, and a retried one', () => {

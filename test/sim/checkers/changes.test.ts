@@ -18,7 +18,7 @@ const entries = [raise, setEntry(2, 1, 'a', 'one'), setEntry(3, 1, 'b', 'two')];
 
 /** Node 1 has applied all entries. */
 function applied(): CheckerHarness {
-  const harness = new CheckerHarness(2, (chronicle) => new ChangesChecker(chronicle));
+  const harness = new CheckerHarness(2, (runHistory) => new ChangesChecker(runHistory));
   harness.beginTerm(entries);
   for (const at of [1, 2, 3]) harness.apply(1, at);
   return harness;
@@ -27,8 +27,8 @@ function applied(): CheckerHarness {
 /** What clients report after node 1 has applied all entries. */
 function reader(): ChangesChecker {
   let checker: ChangesChecker | null = null;
-  const harness = new CheckerHarness(1, (chronicle) => {
-    checker = new ChangesChecker(chronicle);
+  const harness = new CheckerHarness(1, (runHistory) => {
+    checker = new ChangesChecker(runHistory);
     return checker;
   });
   harness.beginTerm(entries);

@@ -6,8 +6,8 @@ import { CheckerHarness, catches, setEntry } from './harness.ts';
 /** The checker, called directly with clients' reports. */
 function reports(size = 3) {
   let checker: WaitBackupChecker | null = null;
-  const harness = new CheckerHarness(size, (chronicle) => {
-    checker = new WaitBackupChecker(chronicle, new StateMachineChecker(chronicle));
+  const harness = new CheckerHarness(size, (runHistory) => {
+    checker = new WaitBackupChecker(runHistory, new StateMachineChecker(runHistory));
     return checker;
   });
   return { harness, checker: checker! as WaitBackupChecker };

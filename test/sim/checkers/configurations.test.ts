@@ -68,7 +68,7 @@ describe('S24: members change as asked', () => {
   const place = 'n6:7001@17001';
   const six = nodeId(6);
   const begin = () => {
-    const harness = new CheckerHarness(5, (chronicle) => new MemberChecker(chronicle));
+    const harness = new CheckerHarness(5, (runHistory) => new MemberChecker(runHistory));
     harness.beginTerm();
     commit(harness, configuration);
     return harness;
@@ -159,7 +159,7 @@ describe('S24: members change as asked', () => {
 
 describe('S12: while the members change,', () => {
   const committing = (...synced: readonly number[]) => {
-    const harness = new CheckerHarness(5, (chronicle) => new CommitDurabilityChecker(chronicle));
+    const harness = new CheckerHarness(5, (runHistory) => new CommitDurabilityChecker(runHistory));
     harness.beginTerm();
     for (const id of [1, 2, 3, 4, 5]) change(harness, id, toFourAndFive);
     for (const id of synced) harness.sync(id);

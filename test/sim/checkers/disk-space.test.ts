@@ -15,7 +15,11 @@ const DUE_SEGMENTS = Math.ceil((1.4 * snapshotLogBytesMin) / (segmentBytes - 4 *
 
 /** A single node whose files the tests create and remove. */
 class Keeper {
-  readonly harness = new CheckerHarness(1, (chronicle) => new DiskSpaceChecker(chronicle), limits);
+  readonly harness = new CheckerHarness(
+    1,
+    (runHistory) => new DiskSpaceChecker(runHistory),
+    limits,
+  );
   readonly files = new Map([
     ['state.0', { size: 4096 }],
     ['state.1', { size: 4096 }],

@@ -9,7 +9,7 @@ import { SuspectChecker } from '../../../src/sim/checkers/storage/suspects.ts';
 import { CheckerHarness, catches } from './harness.ts';
 
 describe('D1: persist before promising', () => {
-  const promises = () => new CheckerHarness(3, (chronicle) => new PromiseChecker(chronicle));
+  const promises = () => new CheckerHarness(3, (runHistory) => new PromiseChecker(runHistory));
 
   test('accepts a durable vote, a durable acknowledgement, and messages that promise nothing', () => {
     const harness = promises();
@@ -80,7 +80,7 @@ describe('D1: persist before promising', () => {
 });
 
 describe('D2: recovery keeps promises', () => {
-  const recovery = () => new CheckerHarness(3, (chronicle) => new RecoveryChecker(chronicle));
+  const recovery = () => new CheckerHarness(3, (runHistory) => new RecoveryChecker(runHistory));
   const promised = () => {
     const harness = recovery();
     harness.beginTerm();
@@ -157,7 +157,7 @@ describe('D2: recovery keeps promises', () => {
 
 describe('S12, S13, S14: committed entries stay durable on a majority', () => {
   const durable = () =>
-    new CheckerHarness(3, (chronicle) => new CommitDurabilityChecker(chronicle));
+    new CheckerHarness(3, (runHistory) => new CommitDurabilityChecker(runHistory));
 
   test('accepts two copies of three, and one node that is missing the entry', () => {
     const harness = durable();
@@ -197,7 +197,7 @@ describe('S12, S13, S14: committed entries stay durable on a majority', () => {
   });
 
   test('S12: does not count a node that the leader knows to be a suspect', () => {
-    const harness = new CheckerHarness(3, (chronicle) => new CommitDurabilityChecker(chronicle));
+    const harness = new CheckerHarness(3, (runHistory) => new CommitDurabilityChecker(runHistory));
     harness.beginTerm();
     harness.state(1).progressOf(nodeId(2))!.standing = 'suspect';
     harness.append(1, 1);
@@ -209,7 +209,7 @@ describe('S12, S13, S14: committed entries stay durable on a majority', () => {
 });
 
 describe('D3, D5: damaged nodes abstain, stopped nodes are silent', () => {
-  const damaged = () => new CheckerHarness(3, (chronicle) => new SuspectChecker(chronicle));
+  const damaged = () => new CheckerHarness(3, (runHistory) => new SuspectChecker(runHistory));
 
   /** Node 3 has lost its log, and is a suspect. */
   const suspect = () => {
@@ -291,7 +291,7 @@ describe('D3, D5: damaged nodes abstain, stopped nodes are silent', () => {
 
 describe('S15, S16: matchIndex', () => {
   const matches = () => {
-    const harness = new CheckerHarness(3, (chronicle) => new MatchIndexChecker(chronicle));
+    const harness = new CheckerHarness(3, (runHistory) => new MatchIndexChecker(runHistory));
     harness.beginTerm();
     return harness;
   };

@@ -5,7 +5,7 @@ import { TermChecker } from '../../../src/sim/checkers/consensus/terms.ts';
 import { CheckerHarness, catches } from './harness.ts';
 
 const election = (size = 3) =>
-  new CheckerHarness(size, (chronicle) => new ElectionChecker(chronicle));
+  new CheckerHarness(size, (runHistory) => new ElectionChecker(runHistory));
 
 /** The candidate votes for itself, and gets the votes of these other nodes. */
 function campaign(harness: CheckerHarness, candidate: number, inTerm: number, voters: number[]) {

@@ -8,7 +8,7 @@ import { CheckerHarness, catches } from './harness.ts';
 
 /** Node 1 leads a cluster whose builds support level 3. */
 function leading(): CheckerHarness {
-  const harness = new CheckerHarness(3, (chronicle) => new FeatureLevelChecker(chronicle));
+  const harness = new CheckerHarness(3, (runHistory) => new FeatureLevelChecker(runHistory));
   for (const actor of harness.actors) actor.featureLevel = 3;
   harness.beginTerm();
   return harness;

@@ -19,7 +19,7 @@ import { Follower } from '../../../src/raft/roles.ts';
 import { RaftState } from '../../../src/raft/state.ts';
 import { defaultTiming } from '../../../src/raft/timing.ts';
 import type { TraceEvent } from '../../../src/raft/trace.ts';
-import { Chronicle } from '../../../src/sim/checkers/chronicle/chronicle.ts';
+import { RunHistory } from '../../../src/sim/checkers/run-history/run-history.ts';
 import {
   type Observer,
   type SimNode,
@@ -117,7 +117,7 @@ class Files {
 /** Shows one checker a hand-written sequence of events. */
 export class CheckerHarness {
   readonly actors: readonly Actor[];
-  readonly chronicle = new Chronicle();
+  readonly runHistory = new RunHistory();
   /** True time, in milliseconds. */
   nowMs = 0;
   readonly checkers: Observer;
@@ -129,8 +129,8 @@ export class CheckerHarness {
     [segmentName(1), 3],
   ]);
 
-  constructor(size: number, checker: (chronicle: Chronicle) => Observer, limits = defaultLimits) {
-    this.checkers = observers([this.chronicle, checker(this.chronicle)]);
+  constructor(size: number, checker: (runHistory: RunHistory) => Observer, limits = defaultLimits) {
+    this.checkers = observers([this.runHistory, checker(this.runHistory)]);
     this.actors = Array.from({ length: size }, (_, i) => new Actor(i + 1));
     this.files = this.actors.map(({ id }) => new Files(id));
     const { actors } = this;

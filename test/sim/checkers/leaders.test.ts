@@ -20,7 +20,10 @@ function pass(harness: CheckerHarness, ms: number): void {
 
 describe('L9: a leadership transfer ends within an election timeout', () => {
   function handingOver(): CheckerHarness {
-    const harness = new CheckerHarness(3, (chronicle) => new LeadershipTransferChecker(chronicle));
+    const harness = new CheckerHarness(
+      3,
+      (runHistory) => new LeadershipTransferChecker(runHistory),
+    );
     harness.beginTerm();
     pass(harness, 10_000);
     const deadlineMs = electionTimeoutMinMs;
@@ -71,7 +74,7 @@ describe('L9: a leadership transfer ends within an election timeout', () => {
 });
 
 test('L9: reports TimeoutNow to a successor without the whole log', () => {
-  const harness = new CheckerHarness(3, (chronicle) => new LeadershipTransferChecker(chronicle));
+  const harness = new CheckerHarness(3, (runHistory) => new LeadershipTransferChecker(runHistory));
   harness.beginTerm();
   const ask = () => harness.send(1, { kind: 'TimeoutNow', to: nodeId(2) });
   ask();
@@ -85,7 +88,7 @@ test('L9: reports TimeoutNow to a successor without the whole log', () => {
 describe('L10: a leader with a stalled disk steps down', () => {
   /** Node 1 leads, and is waiting for its disk to write entry 2. */
   function waiting(): CheckerHarness {
-    const harness = new CheckerHarness(3, (chronicle) => new StalledDiskChecker(chronicle));
+    const harness = new CheckerHarness(3, (runHistory) => new StalledDiskChecker(runHistory));
     harness.beginTerm();
     harness.state(1).durability.stableIndex = index(1);
     pass(harness, 10_000);

@@ -18,8 +18,8 @@ function commandOf(line: string): Command {
  *  @returns a function that reports the keys of that scan */
 function scanDuring(level: number, ...lines: readonly string[]) {
   let checker: ListingChecker | null = null;
-  const harness = new CheckerHarness(1, (chronicle) => {
-    checker = new ListingChecker(chronicle);
+  const harness = new CheckerHarness(1, (runHistory) => {
+    checker = new ListingChecker(runHistory);
     return checker;
   });
   const raise = unsealedRecord(encodeFeatureLevel(level));

@@ -8,7 +8,7 @@ const SAMPLE_MS = 250;
 
 /** Node 1 leads term 1; node 2 follows. Both have the first entries. */
 function harness(): CheckerHarness {
-  const harness = new CheckerHarness(3, (chronicle) => new LogMemoryChecker(chronicle));
+  const harness = new CheckerHarness(3, (runHistory) => new LogMemoryChecker(runHistory));
   harness.beginTerm();
   return harness;
 }

@@ -5,7 +5,7 @@ import { LogChecker } from '../../../src/sim/checkers/consensus/logs.ts';
 import { CheckerHarness, catches, entryOf } from './harness.ts';
 
 describe('S4, S5, S17, S18: how logs may change', () => {
-  const logs = () => new CheckerHarness(3, (chronicle) => new LogChecker(chronicle));
+  const logs = () => new CheckerHarness(3, (runHistory) => new LogChecker(runHistory));
 
   test('a follower truncates conflicting entries and appends those of its leader', () => {
     const harness = logs();
@@ -72,7 +72,7 @@ describe('S4, S5, S17, S18: how logs may change', () => {
 });
 
 describe('S7, S8, S10, S11: what may be committed', () => {
-  const commits = () => new CheckerHarness(3, (chronicle) => new CommitChecker(chronicle));
+  const commits = () => new CheckerHarness(3, (runHistory) => new CommitChecker(runHistory));
 
   test('a leader commits an entry of its term, and with it the earlier ones', () => {
     const harness = commits();
@@ -123,7 +123,7 @@ describe('S7, S8, S10, S11: what may be committed', () => {
 
 describe('S6, S19: committed entries in later logs', () => {
   const completeness = () =>
-    new CheckerHarness(3, (chronicle) => new LeaderCompletenessChecker(chronicle));
+    new CheckerHarness(3, (runHistory) => new LeaderCompletenessChecker(runHistory));
 
   test('accepts a later leader with all entries, and a shorter log that could not win', () => {
     const harness = completeness();
@@ -174,7 +174,10 @@ describe('S6, S19: committed entries in later logs', () => {
   });
 
   test('S19: accepts a committed entry that can still lose, as in Figure 8', () => {
-    const harness = new CheckerHarness(5, (chronicle) => new LeaderCompletenessChecker(chronicle));
+    const harness = new CheckerHarness(
+      5,
+      (runHistory) => new LeaderCompletenessChecker(runHistory),
+    );
     harness.beginTerm();
     for (const id of [1, 2, 3, 4]) harness.enterTerm(id, 2);
     harness.lead(1);

@@ -13,7 +13,7 @@ const VALUES = [1, 2, 3].map((value) => setEntry(value, 1, 'k', `${value}`));
 
 describe('R2: the read index has what was committed when the read began', () => {
   const begin = () => {
-    const harness = new CheckerHarness(3, (chronicle) => new ReadIndexChecker(chronicle));
+    const harness = new CheckerHarness(3, (runHistory) => new ReadIndexChecker(runHistory));
     harness.beginTerm(VALUES);
     harness.apply(2, 1);
     return harness;
@@ -37,7 +37,7 @@ describe('R2: the read index has what was committed when the read began', () => 
 
 describe('R3: reads without an entry follow what was applied when the client sent them', () => {
   const begin = () => {
-    const harness = new CheckerHarness(3, (chronicle) => new ReadIndexChecker(chronicle));
+    const harness = new CheckerHarness(3, (runHistory) => new ReadIndexChecker(runHistory));
     harness.beginTerm(VALUES);
     harness.apply(1, 1);
     harness.apply(2, 1);
@@ -73,7 +73,7 @@ describe('LIN: reads without an entry', () => {
     const limits = { stepsMax, windowStepsMax: 1000 };
     const harness = new CheckerHarness(
       3,
-      (chronicle) => new LinearizabilityChecker(chronicle, limits),
+      (runHistory) => new LinearizabilityChecker(runHistory, limits),
     );
     harness.beginTerm(VALUES);
     for (const at of [1, 2]) {
@@ -104,7 +104,7 @@ describe('LIN: reads without an entry', () => {
 describe('R11: stale reads', () => {
   /** The entries are committed at 100, 200 and 300 ms. */
   const begin = () => {
-    const harness = new CheckerHarness(3, (chronicle) => new StaleReadChecker(chronicle));
+    const harness = new CheckerHarness(3, (runHistory) => new StaleReadChecker(runHistory));
     harness.beginTerm([VALUES[0]!]);
     harness.nowMs = 100;
     harness.commit(1, 1);

@@ -9,7 +9,7 @@ describe('D4: only verified entries are sent', () => {
 
   /** Node 1 leads, and has these three entries. */
   function leading(): CheckerHarness {
-    const harness = new CheckerHarness(3, (chronicle) => new ServedEntryChecker(chronicle));
+    const harness = new CheckerHarness(3, (runHistory) => new ServedEntryChecker(runHistory));
     harness.beginTerm(entries());
     return harness;
   }

@@ -8,8 +8,8 @@ import { CheckerHarness, catches, setEntry } from './harness.ts';
 
 test('a client that got another reply than it must reports the invariant', () => {
   let checker: ClaimChecker | null = null;
-  const harness = new CheckerHarness(1, (chronicle) => {
-    checker = new ClaimChecker(chronicle);
+  const harness = new CheckerHarness(1, (runHistory) => {
+    checker = new ClaimChecker(runHistory);
     return checker;
   });
   const claim = (holds: boolean, sinceMs = 0) => {
@@ -35,8 +35,8 @@ describe('R7: locks', () => {
   /** The checker, called directly with clients' reports. */
   function locks() {
     let checker: LockChecker | null = null;
-    const harness = new CheckerHarness(3, (chronicle) => {
-      checker = new LockChecker(chronicle);
+    const harness = new CheckerHarness(3, (runHistory) => {
+      checker = new LockChecker(runHistory);
       return checker;
     });
     const asks = (holder: string) => {

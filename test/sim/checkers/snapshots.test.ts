@@ -9,7 +9,7 @@ import { CheckerHarness, catches, entryOf, setEntry } from './harness.ts';
 const three = [entryOf(1, 1), setEntry(2, 1, 'k', 'v'), setEntry(3, 1, 'k', 'w')];
 
 describe('S21: snapshots', () => {
-  const snapshots = () => new CheckerHarness(3, (chronicle) => new SnapshotChecker(chronicle));
+  const snapshots = () => new CheckerHarness(3, (runHistory) => new SnapshotChecker(runHistory));
 
   test('accepts a durable snapshot of committed entries', () => {
     const harness = snapshots();
@@ -18,7 +18,7 @@ describe('S21: snapshots', () => {
     harness.takeSnapshot(1, 2);
     harness.saveSnapshot(1, 3);
     harness.takeSnapshot(1, 3);
-    assert.deepEqual(harness.chronicle.records[0]!.image.snapshot, { index: 3, term: 1 });
+    assert.deepEqual(harness.runHistory.records[0]!.image.snapshot, { index: 3, term: 1 });
   });
 
   test('reports a snapshot of uncommitted entries', () => {
@@ -49,7 +49,7 @@ describe('S21: snapshots', () => {
 });
 
 describe('replacing a log with a snapshot', () => {
-  const logs = () => new CheckerHarness(3, (chronicle) => new LogChecker(chronicle));
+  const logs = () => new CheckerHarness(3, (runHistory) => new LogChecker(runHistory));
 
   test('is allowed for a log that is too short or conflicts', () => {
     const harness = logs();
@@ -60,7 +60,7 @@ describe('replacing a log with a snapshot', () => {
     harness.enterTerm(2, 2);
     harness.append(2, 2, 2, 2, 2);
     harness.reset(2, 3, 1);
-    assert.equal(harness.chronicle.records[1]!.log.lastIndex, 3);
+    assert.equal(harness.runHistory.records[1]!.log.lastIndex, 3);
   });
 
   test('S17: is reported for a log that contains the last entry of the snapshot', () => {
@@ -77,7 +77,7 @@ describe('replacing a log with a snapshot', () => {
 });
 
 describe('installing a snapshot in a state machine', () => {
-  const machines = () => new CheckerHarness(3, (chronicle) => new StateMachineChecker(chronicle));
+  const machines = () => new CheckerHarness(3, (runHistory) => new StateMachineChecker(runHistory));
   const jump = (harness: CheckerHarness, id: number, from: number) => {
     const machine = harness.actor(id).machine!;
     Object.assign(harness.actor(id), { machine: { lastApplied: index(3), hash: () => from } });

@@ -7,7 +7,7 @@ const SHARD = 'shard.0';
 
 /** Node 1 leads, and a client listens to it. Each published message is named after its entry. */
 class Scene {
-  readonly harness = new CheckerHarness(1, (chronicle) => new SubscriptionChecker(chronicle));
+  readonly harness = new CheckerHarness(1, (runHistory) => new SubscriptionChecker(runHistory));
   readonly listener = {
     client: 'c1',
     node: 'host1',

@@ -10,7 +10,7 @@ const SILENCE_MS = defaultTiming.electionTimeoutMinMs;
 
 /** Node 1 leads, and is sending node 2 its snapshot up to entry 10. */
 class Sending {
-  readonly harness = new CheckerHarness(3, (chronicle) => new SnapshotTransferChecker(chronicle));
+  readonly harness = new CheckerHarness(3, (runHistory) => new SnapshotTransferChecker(runHistory));
   private heardMs = 1000;
 
   constructor() {
@@ -166,7 +166,7 @@ describe('L7: snapshot transfers make progress', () => {
   });
 
   test('reports a chunk that is sent over and over after the faults have stopped', () => {
-    const harness = new CheckerHarness(3, (chronicle) => new SnapshotTransferChecker(chronicle));
+    const harness = new CheckerHarness(3, (runHistory) => new SnapshotTransferChecker(runHistory));
     harness.beginTerm([entryOf(1, 1)]);
     const chunk: Partial<InstallSnapshot> & { kind: 'InstallSnapshot' } = {
       kind: 'InstallSnapshot',

@@ -47,7 +47,7 @@ export class ChangesChecker extends Checker {
 
   override changesRead({ prefix, from, next, changes }: SimChanges): void {
     if (this.hasWrongNode) return;
-    const { history } = this.chronicle.reference;
+    const { history } = this.runHistory.reference;
     const all = history.changes.slice(firstSince(history.changes, from)).filter(isOfDatabase0);
     const isWanted = ({ key, kind }: Change) => kind === 'flushall' || key.startsWith(prefix);
     const expected = all.filter((each) => each.revision < next && isWanted(each));
@@ -58,7 +58,7 @@ export class ChangesChecker extends Checker {
   }
 
   override changesLost({ from, begin }: SimChangesLost): void {
-    const hasBegun = this.chronicle.histories.some((range) => range.begin === begin);
+    const hasBegun = this.runHistory.histories.some((range) => range.begin === begin);
     if (begin > from && hasBegun) return;
     throw new Violation(
       'R6',
@@ -68,9 +68,9 @@ export class ChangesChecker extends Checker {
   }
 
   private check(node: SimNode, when: string): void {
-    if (node.damage.memory || !this.chronicle.isReferenceComplete) return;
+    if (node.damage.memory || !this.runHistory.isReferenceComplete) return;
     const machine = node.machine!;
-    const { histories, reference } = this.chronicle;
+    const { histories, reference } = this.runHistory;
     const { begin, next, from, to } = histories[machine.lastApplied]!;
     const where = `${node.name} ${when} up to ${machine.lastApplied}, and its history`;
     // Asking for revision 0, which no history has, makes the node tell where its history begins.

@@ -12,6 +12,6 @@ import { Checker } from '../checker.ts';
  */
 export class ClaimChecker extends Checker {
   override claimed({ holds, invariant, sinceMs, text }: SimClaim): void {
-    if (!holds && sinceMs > this.chronicle.flushedAtMs) throw new Violation(invariant, text());
+    if (!holds && sinceMs > this.runHistory.flushedAtMs) throw new Violation(invariant, text());
   }
 }

@@ -1,7 +1,7 @@
 import type { Entry } from '../../../base/entry.ts';
 import type { SimNode } from '../../observer.ts';
 import { Checker } from '../checker.ts';
-import type { InternedCommand } from '../chronicle/command-interner.ts';
+import type { InternedCommand } from '../run-history/command-interner.ts';
 
 /** The base class of checkers that look at each committed command once, when the first node applies
  *  it. */
@@ -14,7 +14,7 @@ export abstract class CommandChecker extends Checker {
   override applied(node: SimNode, { index }: Entry): void {
     if (index <= this.appliedIndex) return;
     this.appliedIndex = index;
-    const command = this.chronicle.commands[index] ?? null;
+    const command = this.runHistory.commands[index] ?? null;
     if (command !== null) this.firstApplied(command, index, node);
   }
 }

@@ -4,8 +4,8 @@ import { type SimNode, type SimOperation, Violation } from '../../observer.ts';
 import { respText } from '../../reference/command-text.ts';
 import { keysOf } from '../../reference/commands.ts';
 import { inCapitals } from '../../reference/store.ts';
-import type { InternedCommand } from '../chronicle/command-interner.ts';
-import { UNKNOWN } from '../chronicle/partial-reference.ts';
+import type { InternedCommand } from '../run-history/command-interner.ts';
+import { UNKNOWN } from '../run-history/partial-reference.ts';
 import { CommandChecker } from './command-checker.ts';
 
 /** A key's value from this entry on, until the next version. */
@@ -56,7 +56,7 @@ export class FreshnessChecker extends CommandChecker {
   override applied(node: SimNode, entry: Entry): void {
     const { index } = entry;
     if (index > this.appliedIndex) {
-      for (const { key, value } of this.chronicle.changes ?? []) {
+      for (const { key, value } of this.runHistory.changes ?? []) {
         this.versions.add(key, { index, value });
       }
     }
@@ -75,7 +75,7 @@ export class FreshnessChecker extends CommandChecker {
 
   override returned(operation: SimOperation, outcome: Outcome): void {
     if (outcome.kind !== 'reply') return;
-    const command = this.chronicle.interner.internOperation(operation.args);
+    const command = this.runHistory.interner.internOperation(operation.args);
     if (!command.isRead) {
       this.seenIndex = Math.max(this.seenIndex, this.entryOf[command.number] ?? 0);
     } else if (isSimpleRead(operation.args)) {
@@ -90,7 +90,7 @@ export class FreshnessChecker extends CommandChecker {
     const isUnknown = ({ value }: Version, at: number) =>
       value === UNKNOWN && (versions[at + 1]?.index ?? Number.POSITIVE_INFINITY) > floor;
     // A read of a value that the reference machine doesn't know is skipped here. R3 still checks it.
-    const { changes, isReferenceComplete } = this.chronicle;
+    const { changes, isReferenceComplete } = this.runHistory;
     if (!isReferenceComplete && (changes === null || versions.some(isUnknown))) return;
     for (let at = versions.length - 1; at >= -1; at--) {
       const { index, value } = versions[at] ?? { index: 0, value: undefined };

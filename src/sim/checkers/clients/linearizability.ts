@@ -15,8 +15,8 @@ import { Observer, type SimOperation, Violation } from '../../observer.ts';
 import { respText } from '../../reference/command-text.ts';
 import { isRead, keysWithNewExpiry } from '../../reference/commands.ts';
 import { isFlush, isFlushedBy } from '../../reference/store.ts';
-import type { Chronicle } from '../chronicle/chronicle.ts';
-import type { InternedCommand } from '../chronicle/command-interner.ts';
+import type { InternedCommand } from '../run-history/command-interner.ts';
+import type { RunHistory } from '../run-history/run-history.ts';
 
 type KeyOperation = Operation<readonly string[], string>;
 
@@ -24,29 +24,29 @@ type KeyOperation = Operation<readonly string[], string>;
  * LIN: the clients' history is linearizable.
  *
  * Evidence: what clients sent and received, in the order of these events. Logs, nodes and clocks
- * can't influence the verdict. With a chronicle, the checker first tries the order of the ledger. An
+ * can't influence the verdict. With a run history, the checker first tries the order of the ledger. An
  * order that passes the checks of a linearization proves that one exists, wherever it came from
  * (linearizability/witness.ts), and in a correct cluster the ledger's order passes. Only the parts of the
  * history that it doesn't prove are searched.
  *
- * A search that exceeds its limit fails the run. With a chronicle it is repeated first without
+ * A search that exceeds its limit fails the run. With a run history it is repeated first without
  * those operations of unknown outcome that never reached the ledger.
  */
 export class LinearizabilityChecker extends Observer {
   private readonly limits: CheckLimits;
-  private readonly chronicle: Chronicle | null;
+  private readonly runHistory: RunHistory | null;
   private readonly invokedAt = new Map<SimOperation, number>();
   private readonly history: KeyOperation[] = [];
   private readonly flushes: KeyOperation[] = [];
   /** For each log index, when the first node applied the entry. */
   private readonly appliedAt: number[] = [];
-  /** For each read in `chronicle.reads`, when the node answered it. */
+  /** For each read in `runHistory.reads`, when the node answered it. */
   private readonly readAt: number[] = [];
   private now = 0;
 
-  constructor(chronicle: Chronicle | null, limits: CheckLimits = defaultCheckLimits) {
+  constructor(runHistory: RunHistory | null, limits: CheckLimits = defaultCheckLimits) {
     super();
-    this.chronicle = chronicle;
+    this.runHistory = runHistory;
     this.limits = limits;
   }
 
@@ -55,15 +55,15 @@ export class LinearizabilityChecker extends Observer {
   }
 
   override applied(): void {
-    const { appliedAt, chronicle } = this;
-    if (chronicle === null) return;
-    while (appliedAt.length < chronicle.commands.length) appliedAt.push(this.now++);
+    const { appliedAt, runHistory } = this;
+    if (runHistory === null) return;
+    while (appliedAt.length < runHistory.commands.length) appliedAt.push(this.now++);
   }
 
   override readAnswered(): void {
-    const { chronicle, readAt } = this;
-    if (chronicle === null) return;
-    while (readAt.length < chronicle.reads.length) readAt.push(this.now++);
+    const { runHistory, readAt } = this;
+    if (runHistory === null) return;
+    while (readAt.length < runHistory.reads.length) readAt.push(this.now++);
   }
 
   override returned(operation: SimOperation, outcome: Outcome): void {
@@ -112,17 +112,17 @@ export class LinearizabilityChecker extends Observer {
   }
 
   private check(): Verdict<readonly string[], string> {
-    const { chronicle, history } = this;
-    if (chronicle === null) return checkLinearizability(history, keyspace, this.limits);
+    const { runHistory, history } = this;
+    if (runHistory === null) return checkLinearizability(history, keyspace, this.limits);
     const unproven = partsNotProvenByLedger(
       history,
-      placesOf(chronicle, this.appliedAt, this.readAt, flushedKeys(history)),
-      chronicle,
+      placesOf(runHistory, this.appliedAt, this.readAt, flushedKeys(history)),
+      runHistory,
     );
     const verdict = checkLinearizability(unproven, keyspace, this.limits);
     if (verdict.kind !== 'unknown') return verdict;
     const parts = verdict.parts.filter((part) => {
-      const happened = this.withoutThoseNeverApplied(part, chronicle);
+      const happened = this.withoutThoseNeverApplied(part, runHistory);
       return checkLinearizability(happened, keyspace, this.limits).kind !== 'linearizable';
     });
     const { steps } = verdict;
@@ -136,16 +136,16 @@ export class LinearizabilityChecker extends Observer {
    */
   private withoutThoseNeverApplied(
     part: readonly KeyOperation[],
-    chronicle: Chronicle,
+    runHistory: RunHistory,
   ): KeyOperation[] {
-    const { interner } = chronicle;
+    const { interner } = runHistory;
     const left = new Map<InternedCommand, number>();
     const count = (command: InternedCommand, by: number) => {
       const now = (left.get(command) ?? 0) + by;
       left.set(command, now);
       return now;
     };
-    for (const { input } of ledgerOf(chronicle, flushedKeys(part)))
+    for (const { input } of ledgerOf(runHistory, flushedKeys(part)))
       count(interner.internOperation(input), 1);
     for (const { input, output } of part) {
       if (output !== null) count(interner.internOperation(input), -1);
@@ -206,7 +206,7 @@ const flushedKeys = (history: readonly KeyOperation[]): ReadonlySet<string> =>
 /** All commands of the ledger in their order, with the expiries between them.
  *  @param flushed the keys for which a flush is an operation of its own */
 function* ledgerOf(
-  { commands, expired, replies }: Chronicle,
+  { commands, expired, replies }: RunHistory,
   flushed: ReadonlySet<string>,
 ): Generator<LedgerEntry> {
   for (const [index, command] of commands.entries()) {
@@ -231,13 +231,13 @@ interface LedgerEntry {
  * applied the next entry (R3).
  */
 function* placesOf(
-  chronicle: Chronicle,
+  runHistory: RunHistory,
   appliedAt: readonly number[],
   readAt: readonly number[],
   flushed: ReadonlySet<string>,
 ): Generator<LogEntry<readonly string[]>> {
   const reads = new Map<number, LogEntry<readonly string[]>[]>();
-  for (const [number, { command, index }] of chronicle.reads.entries()) {
+  for (const [number, { command, index }] of runHistory.reads.entries()) {
     const latest = appliedAt[index + 1] ?? Number.POSITIVE_INFINITY;
     const read = { input: command.words, appliedAt: Math.min(readAt[number]!, latest) };
     const same = reads.get(index);
@@ -245,18 +245,18 @@ function* placesOf(
     else same.push(read);
   }
   let last = 0;
-  for (const { input, index } of ledgerOf(chronicle, flushed)) {
+  for (const { input, index } of ledgerOf(runHistory, flushed)) {
     for (; last < index; last++) yield* reads.get(last) ?? [];
     yield { input, appliedAt: appliedAt[index]! };
   }
-  for (; last < chronicle.commands.length; last++) yield* reads.get(last) ?? [];
+  for (; last < runHistory.commands.length; last++) yield* reads.get(last) ?? [];
 }
 
 /** The parts of the history that the ledger's order doesn't prove to be linearizable. */
 function partsNotProvenByLedger(
   history: readonly KeyOperation[],
   ledger: Iterable<LogEntry<readonly string[]>>,
-  { interner }: Chronicle,
+  { interner }: RunHistory,
 ): KeyOperation[] {
   const parts = components(history, (input) => keyspace.keysOf(input));
   const partOfKey = new Map<string, number>();

@@ -3,7 +3,7 @@ import { decodeFeatureLevel } from '../../../base/feature-level.ts';
 import { type SimNode, type SimScan, Violation } from '../../observer.ts';
 import { databaseOf } from '../../reference/store.ts';
 import { Checker } from '../checker.ts';
-import { UNKNOWN } from '../chronicle/partial-reference.ts';
+import { UNKNOWN } from '../run-history/partial-reference.ts';
 
 /** Below this feature level, a key that an entry deletes and creates again counts as new. */
 const FIRST_LEVEL_WITH_HIDDEN_STEPS = 11;
@@ -28,7 +28,7 @@ export class ListingChecker extends Checker {
       this.hidesSteps ||= (decodeFeatureLevel(payload) ?? 0) >= FIRST_LEVEL_WITH_HIDDEN_STEPS;
     if (type !== EntryType.Command) return;
     const { existsSinceMs, hidesSteps } = this;
-    const { changes, reference, world } = this.chronicle;
+    const { changes, reference, world } = this.runHistory;
     if (changes === null) existsSinceMs.clear();
     const steps = changes ?? [];
     const values = steps.map(({ key, value }) => [key, value] as const);

@@ -37,7 +37,7 @@ export class LockChecker extends Checker {
   }
 
   override ended(): void {
-    const { reference } = this.chronicle;
+    const { reference } = this.runHistory;
     for (const name of this.highest.keys()) {
       if (reference.get(name) === undefined || reference.expiry(name) !== null) continue;
       throw new Violation('R7', `${name} is never free again: its key has no TTL`);

@@ -1,8 +1,8 @@
 import type { Outcome } from '../../../client/outcome.ts';
 import { type SimNode, type SimOperation, type SimRead, Violation } from '../../observer.ts';
 import { respText } from '../../reference/command-text.ts';
-import type { InternedCommand } from '../chronicle/command-interner.ts';
-import { UNKNOWN } from '../chronicle/partial-reference.ts';
+import type { InternedCommand } from '../run-history/command-interner.ts';
+import { UNKNOWN } from '../run-history/partial-reference.ts';
 import { CommandChecker } from './command-checker.ts';
 
 /** The result of a read, from a log entry or from a node's state, that no client has received yet. */
@@ -32,16 +32,16 @@ export class ReadIndexChecker extends CommandChecker {
   private readonly committed = new WeakMap<SimRead, number>();
 
   protected override firstApplied(command: InternedCommand, index: number): void {
-    if (command.isRead) this.add(command, { next: index, text: this.chronicle.replies[index]! });
+    if (command.isRead) this.add(command, { next: index, text: this.runHistory.replies[index]! });
   }
 
   override readBegan(_node: SimNode, read: SimRead): void {
-    this.committed.set(read, this.chronicle.ledger.lastIndex);
+    this.committed.set(read, this.runHistory.ledger.lastIndex);
   }
 
   override readAnswered(node: SimNode, read: SimRead): void {
     if (read.level !== 'index') return;
-    const { command, index, reply } = this.chronicle.reads.at(-1)!;
+    const { command, index, reply } = this.runHistory.reads.at(-1)!;
     const committed = this.committed.get(read)!;
     if (index < committed) {
       throw new Violation(
@@ -54,7 +54,7 @@ export class ReadIndexChecker extends CommandChecker {
   }
 
   override invoked({ args, id }: SimOperation): void {
-    const { isRead } = this.chronicle.interner.internOperation(args);
+    const { isRead } = this.runHistory.interner.internOperation(args);
     if (isRead) this.floors.set(id, this.appliedIndex);
   }
 
@@ -64,7 +64,7 @@ export class ReadIndexChecker extends CommandChecker {
     if (floor === undefined || outcome.kind !== 'reply') return;
     const text = respText(outcome.value);
     const undelivered =
-      this.undelivered[this.chronicle.interner.internOperation(args).number] ?? [];
+      this.undelivered[this.runHistory.interner.internOperation(args).number] ?? [];
     // The oldest answer that fits is used, which leaves the later ones for reads invoked later.
     const at = undelivered.findIndex(
       (each) => each.next > floor && (each.text === text || each.text === UNKNOWN),

@@ -3,7 +3,7 @@ import { findsNothing } from '../../linearizability/attempts.ts';
 import { type SimNode, type SimOperation, Violation } from '../../observer.ts';
 import { respText } from '../../reference/command-text.ts';
 import { NIL } from '../../reference/store.ts';
-import type { InternedCommand } from '../chronicle/command-interner.ts';
+import type { InternedCommand } from '../run-history/command-interner.ts';
 import { CommandChecker } from './command-checker.ts';
 
 /** The counters shared by all operations with the same words. */
@@ -38,31 +38,31 @@ export class ReplyChecker extends CommandChecker {
   private readonly outcomes: string[] = [];
 
   override invoked({ args }: SimOperation): void {
-    const command = this.chronicle.interner.internOperation(args);
+    const command = this.runHistory.interner.internOperation(args);
     if (!command.isRead) this.of(command).asked++;
   }
 
   protected override firstApplied(command: InternedCommand, index: number, node: SimNode): void {
     if (command.isRead) return;
     if (isQuestion(command)) {
-      this.outcomes.push(this.chronicle.replies[index]!);
+      this.outcomes.push(this.runHistory.replies[index]!);
       return;
     }
     const account = this.of(command);
-    if (findsNothing(command.words, this.chronicle.replies[index]!)) {
-      account.foundNothingAtMs = this.chronicle.world.nowMs;
+    if (findsNothing(command.words, this.runHistory.replies[index]!)) {
+      account.foundNothingAtMs = this.runHistory.world.nowMs;
       return;
     }
-    account.undelivered.push(this.chronicle.replies[index]!);
+    account.undelivered.push(this.runHistory.replies[index]!);
     // Clients and followers may send a command of a session again. Only the first copy has an effect.
-    if (this.chronicle.commandRunsAgain) return;
+    if (this.runHistory.commandRunsAgain) return;
     account.applied++;
     if (!isCovered(account)) reportExcess(account, `${node.name} applies entry ${index}`);
   }
 
   override returned(operation: SimOperation, outcome: Outcome): void {
     const { args, id } = operation;
-    const command = this.chronicle.interner.internOperation(args);
+    const command = this.runHistory.interner.internOperation(args);
     if (command.isRead) return;
     const account = this.of(command);
     switch (outcome.kind) {

@@ -4,7 +4,7 @@ import type { Message } from '../../../raft/messages.ts';
 import type { TraceEvent } from '../../../raft/trace.ts';
 import { type SimNode, type SimStaleRead, Violation } from '../../observer.ts';
 import { NIL, type ReplyText } from '../../reference/store.ts';
-import type { InternedCommand } from '../chronicle/command-interner.ts';
+import type { InternedCommand } from '../run-history/command-interner.ts';
 import { CommandChecker } from './command-checker.ts';
 
 /** A key's value from this entry on, until the next version. */
@@ -58,7 +58,7 @@ export class StaleReadChecker extends CommandChecker {
   private slowestRate = 1;
 
   protected override firstApplied(_command: InternedCommand, index: number): void {
-    const { reference } = this.chronicle;
+    const { reference } = this.runHistory;
     for (const { key, value } of reference.changes) {
       const versions = this.versions.get(key) ?? [];
       this.versions.set(key, versions);
@@ -74,7 +74,7 @@ export class StaleReadChecker extends CommandChecker {
 
   override started({ host, machine }: SimNode): void {
     const index = this.reached.get(host) ?? 0;
-    this.formerStates.push({ host, index, untilMs: this.chronicle.world.nowMs });
+    this.formerStates.push({ host, index, untilMs: this.runHistory.world.nowMs });
     this.reached.set(host, machine!.lastApplied);
   }
 
@@ -88,7 +88,7 @@ export class StaleReadChecker extends CommandChecker {
 
   override traced(_node: SimNode, event: TraceEvent): void {
     const { committedAtMs } = this;
-    const { ledger, world } = this.chronicle;
+    const { ledger, world } = this.runHistory;
     if (event.kind === 'role' && event.role === 'leader') {
       this.electedAtMs.set(event.term, world.nowMs);
     }
@@ -106,7 +106,7 @@ export class StaleReadChecker extends CommandChecker {
     const isNews = message.kind === 'AppendEntries';
     if (isNews === (raftState.role === 'leader')) return;
     const known = isNews ? message.leaderCommit : raftState.commitIndex;
-    const { nowMs } = this.chronicle.world;
+    const { nowMs } = this.runHistory.world;
     const nextAtMs = this.committedAtMs[known + 1] ?? nowMs;
     const isNew = nextAtMs < this.electedAtMs.get(message.term)!;
     const lateMs = isNew ? 0 : nowMs - nextAtMs;
@@ -137,7 +137,7 @@ export class StaleReadChecker extends CommandChecker {
   /** The last entry that the reply can reflect. A node that is stopping may have forwarded the read to
    *  another node. And a reply may arrive after the process that sent it has been replaced. */
   private latestFor({ node: host, sentAtMs }: SimStaleRead): number {
-    const { ledger, world } = this.chronicle;
+    const { ledger, world } = this.runHistory;
     const isServing = world.nodes.some((node) => node.host === host && node.isServing);
     if (!isServing) return ledger.lastIndex;
     const former = this.formerStates.filter((was) => was.host === host && was.untilMs >= sentAtMs);

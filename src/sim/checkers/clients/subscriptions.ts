@@ -1,6 +1,6 @@
 import { type SimSubscription, Violation } from '../../observer.ts';
 import { splitTransaction } from '../../reference/transactions.ts';
-import type { InternedCommand } from '../chronicle/command-interner.ts';
+import type { InternedCommand } from '../run-history/command-interner.ts';
 import { CommandChecker } from './command-checker.ts';
 
 /** A message in the log. */
@@ -74,7 +74,7 @@ export class SubscriptionChecker extends CommandChecker {
   }
 
   override listenerAsked(subscription: SimSubscription): void {
-    const node = this.chronicle.world.nodes.find(({ host }) => host === subscription.node);
+    const node = this.runHistory.world.nodes.find(({ host }) => host === subscription.node);
     const askedAt = node?.machine?.lastApplied ?? 0;
     const hearing = this.hearings.get(subscription);
     if (hearing !== undefined) hearing.askedAt = askedAt;
@@ -114,7 +114,7 @@ export class SubscriptionChecker extends CommandChecker {
     const hearing = this.hearings.get(subscription)!;
     const { askedAt } = hearing;
     if (hearing.since === null) {
-      hearing.since = this.chronicle.ledger.lastIndex;
+      hearing.since = this.runHistory.ledger.lastIndex;
       hearing.mustAfter = hearing.since;
       return;
     }

@@ -41,7 +41,7 @@ export class TtlChecker extends Checker {
     const appendedAtMs = this.appendedAtMs.get(`${term}:${index}`);
     this.appendedAtMs.delete(`${term}:${index}`);
     if (type !== EntryType.Command || !this.isPromised || appendedAtMs === undefined) return;
-    const { commands, reference } = this.chronicle;
+    const { commands, reference } = this.runHistory;
     for (const key of reference.expired) this.checkExpiry(key, index);
     for (const { key } of reference.changes) {
       const expiresAtMs = reference.expiry(key);
@@ -60,7 +60,7 @@ export class TtlChecker extends Checker {
     const grant = this.grants.get(key);
     if (grant === undefined) return;
     const leftMs = Math.round(grant.trueExpiryMs - this.trueMs);
-    const skippedMs = leftMs + this.chronicle.reference.nowMs - grant.expiresAtMs;
+    const skippedMs = leftMs + this.runHistory.reference.nowMs - grant.expiresAtMs;
     if (leftMs <= 0 || skippedMs <= AHEAD_MAX_MS) return;
     throw new Violation(
       'R8',
@@ -69,7 +69,7 @@ export class TtlChecker extends Checker {
   }
 
   private get trueMs(): number {
-    const { nodes } = this.chronicle.world;
+    const { nodes } = this.runHistory.world;
     return timeOfMajority(nodes, nodes);
   }
 }

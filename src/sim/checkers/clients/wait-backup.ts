@@ -8,8 +8,8 @@ import {
   Violation,
 } from '../../observer.ts';
 import { Checker } from '../checker.ts';
-import type { Chronicle } from '../chronicle/chronicle.ts';
 import type { StateMachineChecker } from '../consensus/state-machines.ts';
+import type { RunHistory } from '../run-history/run-history.ts';
 
 const ANY_HASH_KEY = { low: 1, high: 2 };
 
@@ -28,8 +28,8 @@ export class WaitBackupChecker extends Checker {
   /** The nodes in whose memory a fault has flipped a bit. Their backups may be wrong. */
   private readonly flipped = new Set<SimNode>();
 
-  constructor(chronicle: Chronicle, machines: StateMachineChecker) {
-    super(chronicle);
+  constructor(runHistory: RunHistory, machines: StateMachineChecker) {
+    super(runHistory);
     this.machines = machines;
   }
 
@@ -39,7 +39,7 @@ export class WaitBackupChecker extends Checker {
 
   override waited({ args, node, holders }: SimWait): void {
     const index = this.indexOf(args);
-    const { records } = this.chronicle;
+    const { records } = this.runHistory;
     // A node whose log the fault plan has destroyed since may have had the entry when WAIT counted
     // it.
     const isHolder = (other: SimNode) =>
@@ -53,7 +53,7 @@ export class WaitBackupChecker extends Checker {
   }
 
   override backedUp({ args, node, bytes }: SimBackup): void {
-    const source = this.chronicle.records[node]!.node;
+    const source = this.runHistory.records[node]!.node;
     if (this.flipped.has(source)) return;
     const from = `the backup from ${source.name}`;
     const verifier = new SnapshotVerifier();
@@ -82,14 +82,14 @@ export class WaitBackupChecker extends Checker {
   }
 
   private has(node: SimNode, index: number): boolean {
-    const { ledger } = this.chronicle;
-    const { image } = this.chronicle.of(node);
+    const { ledger } = this.runHistory;
+    const { image } = this.runHistory.of(node);
     return image.log.lastIndex >= index && image.log.sharesPrefix(ledger, index);
   }
 
   /** The index of the entry with this command, which only one client has sent, once. */
   private indexOf(args: readonly string[]): number {
-    const { commands, interner } = this.chronicle;
+    const { commands, interner } = this.runHistory;
     return commands.lastIndexOf(interner.internOperation(args));
   }
 }

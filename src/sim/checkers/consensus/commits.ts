@@ -8,7 +8,7 @@ import { Checker } from '../checker.ts';
  * its own term; earlier entries are committed with it. S7, for commits: the entries that a node
  * considers committed are those in the ledger.
  *
- * Evidence: the core's commit events, compared with the ledger. The chronicle extends the ledger
+ * Evidence: the core's commit events, compared with the ledger. The run history extends the ledger
  * before this checker runs, so the first commit of an entry always matches; only a node that
  * disagrees with an earlier commit fails.
  */
@@ -25,8 +25,8 @@ export class CommitChecker extends Checker {
     if (event.kind !== 'commit') return;
     const { commitIndex, term } = event;
     this.check(node, commitIndex);
-    if (!this.chronicle.isLeading(node, term)) return;
-    const termThere = this.chronicle.of(node).log.termAt(commitIndex);
+    if (!this.runHistory.isLeading(node, term)) return;
+    const termThere = this.runHistory.of(node).log.termAt(commitIndex);
     if (termThere === term) return;
     throw new Violation(
       'S11',
@@ -56,8 +56,8 @@ export class CommitChecker extends Checker {
       );
     }
     this.commitIndex[node.id] = commitIndex;
-    const { ledger } = this.chronicle;
-    const { log } = this.chronicle.of(node);
+    const { ledger } = this.runHistory;
+    const { log } = this.runHistory.of(node);
     if (log.sharesPrefix(ledger, commitIndex)) return;
     throw new Violation(
       'S7',

@@ -24,7 +24,7 @@ export class ElectionChecker extends Checker {
 
   override traced(node: SimNode, event: TraceEvent): void {
     if (event.kind !== 'role' || event.role !== 'leader') return;
-    const winner = this.chronicle.leaders.get(event.term)!;
+    const winner = this.runHistory.leaders.get(event.term)!;
     if (winner !== node)
       throw new Violation('S1', `${winner.name} and ${node.name} both won term ${event.term}`);
     this.checkQuorum(node, event.term);

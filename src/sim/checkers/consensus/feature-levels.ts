@@ -25,8 +25,8 @@ export class FeatureLevelChecker extends Checker {
     if (level <= before) {
       throw new Violation('S23', `${node.name} proposes feature level ${level} after ${before}`);
     }
-    const { learners, outgoing, voters } = this.chronicle.membershipIn(node);
-    const { nodes } = this.chronicle.world;
+    const { learners, outgoing, voters } = this.runHistory.membershipIn(node);
+    const { nodes } = this.runHistory.world;
     const members = [...voters, ...outgoing, ...learners].map((id) => nodes[id - 1]!);
     const tooOld = members.find(({ featureLevel }) => featureLevel < level);
     if (tooOld === undefined) return;

@@ -1,7 +1,7 @@
 import type { TraceEvent } from '../../../raft/trace.ts';
 import { type SimNode, Violation } from '../../observer.ts';
 import { Checker } from '../checker.ts';
-import type { NodeRecord } from '../chronicle/chronicle.ts';
+import type { NodeRecord } from '../run-history/run-history.ts';
 
 /**
  * S6, leader completeness (§5.4.3): an entry committed in one term is in the log of every leader of
@@ -44,18 +44,18 @@ export class LeaderCompletenessChecker extends Checker {
   override stepped(): void {
     if (this.changed.size === 0) return;
     for (const node of this.changed) {
-      for (const other of this.chronicle.records) {
+      for (const other of this.runHistory.records) {
         if (other.node === node) continue;
-        this.checkPair(this.chronicle.of(node), other);
-        this.checkPair(other, this.chronicle.of(node));
+        this.checkPair(this.runHistory.of(node), other);
+        this.checkPair(other, this.runHistory.of(node));
       }
     }
     this.changed.clear();
   }
 
   private checkLeader(node: SimNode, term: number): void {
-    const { ledger } = this.chronicle;
-    const { log } = this.chronicle.of(node);
+    const { ledger } = this.runHistory;
+    const { log } = this.runHistory.of(node);
     const committed = this.committedBefore(term);
     if (log.sharesPrefix(ledger, committed)) return;
     throw new Violation(
@@ -78,7 +78,7 @@ export class LeaderCompletenessChecker extends Checker {
   /** Checks, after a commit in this term, that the leaders of later terms already have the new
    *  entries. */
   private checkGrowth(term: number): void {
-    const { ledger, records } = this.chronicle;
+    const { ledger, records } = this.runHistory;
     if (ledger.lastIndex < this.committedIn.length) return;
     while (this.committedIn.length <= ledger.lastIndex) this.committedIn.push(term);
     for (const { node } of records) {

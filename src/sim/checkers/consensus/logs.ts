@@ -27,7 +27,7 @@ export class LogChecker extends Checker {
   private readonly terms: number[][] = [];
 
   override started(node: SimNode, _recovery: SimRecovery): void {
-    const { log } = this.chronicle.of(node);
+    const { log } = this.runHistory.of(node);
     this.checkedTo[node.id] = 0;
     this.removed[node.id] = null;
     this.terms[node.id] = [0];
@@ -45,7 +45,7 @@ export class LogChecker extends Checker {
   }
 
   private appended(node: SimNode, from: number, to: number, currentTerm: number): void {
-    const { log } = this.chronicle.of(node);
+    const { log } = this.runHistory.of(node);
     const removed = this.removed[node.id] ?? null;
     if (removed?.index === from && removed.term === log.termAt(from)) {
       throw new Violation(
@@ -66,7 +66,7 @@ export class LogChecker extends Checker {
   }
 
   private truncated(node: SimNode, from: number, term: number): void {
-    if (this.chronicle.isLeading(node, term)) {
+    if (this.runHistory.isLeading(node, term)) {
       throw new Violation(
         'S4',
         `${node.name} leads term ${term} and removes entry ${from} of its own log`,
@@ -90,7 +90,7 @@ export class LogChecker extends Checker {
    * acknowledged the entries after it.
    */
   private reset(node: SimNode, index: number, snapshotTerm: number, term: number): void {
-    if (this.chronicle.isLeading(node, term)) {
+    if (this.runHistory.isLeading(node, term)) {
       throw new Violation(
         'S4',
         `${node.name} leads term ${term} and replaces its own log with a snapshot`,
@@ -110,7 +110,7 @@ export class LogChecker extends Checker {
   }
 
   private check(node: SimNode, to: number): void {
-    const { log } = this.chronicle.of(node);
+    const { log } = this.runHistory.of(node);
     const terms = this.terms[node.id]!;
     for (let index = this.checkedTo[node.id]! + 1; index <= to; index++) {
       const term = log.termAt(index);

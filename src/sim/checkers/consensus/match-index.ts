@@ -52,16 +52,16 @@ export class MatchIndexChecker extends Checker {
   }
 
   private checkMatch(node: SimNode, state: RaftState, peer: number, matchIndex: number): void {
-    const follower = this.chronicle.records[peer - 1]!;
+    const follower = this.runHistory.records[peer - 1]!;
     const [first, second] = follower.image.hardStates;
     const isInTerm = first?.term === state.currentTerm && second?.term === state.currentTerm;
     const { damage, raftState } = follower.node;
-    if (!isInTerm || this.chronicle.hasUnseenDamage(follower.node) || damage.lost) return;
+    if (!isInTerm || this.runHistory.hasUnseenDamage(follower.node) || damage.lost) return;
     // A follower that has lost acknowledged entries is exempt until the leader hears from its new
     // process.
     const known = state.peer(follower.node.id)!.incarnation;
     if (damage.log && known !== raftState?.incarnation) return;
-    if (follower.image.log.sharesPrefix(this.chronicle.of(node).log, matchIndex)) return;
+    if (follower.image.log.sharesPrefix(this.runHistory.of(node).log, matchIndex)) return;
     throw new Violation(
       'S15',
       `${node.name}, the leader of term ${state.currentTerm}, has matchIndex ${matchIndex} for ` +

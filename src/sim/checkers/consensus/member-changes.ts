@@ -62,14 +62,14 @@ export class MemberChecker extends Checker {
     const { action, leaving, name } = request;
     const [id] = reply.kind === 'array' ? reply.items : [];
     const isMember = id?.kind === 'integer' && this.known.has(Number(id.value) as NodeId);
-    const { learners, voters } = this.chronicle.membership;
+    const { learners, voters } = this.runHistory.membership;
     const hasLeft = [...leaving].some((one) => !voters.includes(one) && !learners.includes(one));
     if (action === 'REMOVE' ? hasLeft : isMember) return;
     throw new Violation('S24', `an operator is told that ${action} ${name} is done, but it isn't`);
   }
 
   override traced(): void {
-    const { configuration, membership } = this.chronicle;
+    const { configuration, membership } = this.runHistory;
     if (configuration === null || membership === this.membership) return;
     const before = this.membership;
     this.membership = membership;

@@ -8,8 +8,8 @@ import { type SimNode, Violation } from '../../observer.ts';
 import { replyText } from '../../reference/command-text.ts';
 import { agrees } from '../../reference/store.ts';
 import { Checker } from '../checker.ts';
-import { crcOf } from '../chronicle/log-model.ts';
-import { UNKNOWN } from '../chronicle/partial-reference.ts';
+import { crcOf } from '../run-history/log-model.ts';
+import { UNKNOWN } from '../run-history/partial-reference.ts';
 
 /** The state's hash is compared with the reference machine's once per this many entries, because the
  *  reference machine hashes its whole state, which is slow. */
@@ -75,7 +75,7 @@ export class StateMachineChecker extends Checker {
 
   private checkEntry(node: SimNode, entry: Entry): void {
     const { index, record } = entry;
-    const { ledger } = this.chronicle;
+    const { ledger } = this.runHistory;
     const isCommitted =
       index <= ledger.lastIndex &&
       mix(ledger.prefixAt(index - 1), crcOf(entry)) === ledger.prefixAt(index);
@@ -90,7 +90,7 @@ export class StateMachineChecker extends Checker {
   }
 
   private checkState(node: SimNode, index: number, reply: Reply): void {
-    const { commands, replies } = this.chronicle;
+    const { commands, replies } = this.runHistory;
     const words = commands[index]?.words ?? null;
     if (index === this.hashes.length) {
       const hash = node.machine!.hash();
@@ -125,7 +125,7 @@ export class StateMachineChecker extends Checker {
     words: readonly string[] | null,
     hash: number,
   ): void {
-    const { expected, isReferenceComplete, reference, replies } = this.chronicle;
+    const { expected, isReferenceComplete, reference, replies } = this.runHistory;
     const text = replies[index];
     if (expected !== UNKNOWN && !agrees(text!, expected)) {
       throw new Violation(

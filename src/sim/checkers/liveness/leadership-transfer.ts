@@ -21,7 +21,7 @@ export class LeadershipTransferChecker extends Checker {
   override sent(node: SimNode, message: Message): void {
     const state = node.raftState;
     if (message.kind !== 'TimeoutNow' || state === null) return;
-    const successor = this.chronicle.world.nodes[message.to - 1]!;
+    const successor = this.runHistory.world.nodes[message.to - 1]!;
     // After its acknowledgement, a later leader or damage may have shortened the successor's log.
     const isOfTerm =
       successor.raftState?.currentTerm === state.currentTerm && !successor.damage.log;
@@ -39,7 +39,7 @@ export class LeadershipTransferChecker extends Checker {
       this.timer.elapsedMs(node, null, 0);
       return;
     }
-    const { nowMs } = this.chronicle.world;
+    const { nowMs } = this.runHistory.world;
     const { transfer } = state.asLeader;
     const lastedMs = this.timer.elapsedMs(node, transfer?.deadlineMs ?? null, nowMs);
     const { electionTimeoutMaxMs, heartbeatMs } = state.timing;

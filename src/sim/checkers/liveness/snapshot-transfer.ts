@@ -134,7 +134,7 @@ export class SnapshotTransferChecker extends Checker {
 
   override stepped(node: SimNode): void {
     if (node.disk.capacityBytes < Number.POSITIVE_INFINITY) {
-      this.shortUntilMs[node.id] = this.chronicle.world.nowMs + NOTICE_MS;
+      this.shortUntilMs[node.id] = this.runHistory.world.nowMs + NOTICE_MS;
     }
     if (this.mayHaveFailed(node)) this.parts[node.id] = undefined;
     const transfers = this.transfers[node.id];
@@ -153,7 +153,7 @@ export class SnapshotTransferChecker extends Checker {
   }
 
   private mayHaveFailed({ disk, id }: SimNode): boolean {
-    return disk.faults !== null || this.chronicle.world.nowMs < (this.shortUntilMs[id] ?? 0);
+    return disk.faults !== null || this.runHistory.world.nowMs < (this.shortUntilMs[id] ?? 0);
   }
 
   private checkReceiver(node: SimNode, response: InstallSnapshotResponse): void {

@@ -35,7 +35,7 @@ export class StalledDiskChecker extends Checker {
     }
     const { stableIndex } = state.durability;
     const isWriting = stableIndex < state.log.lastIndex;
-    const { nowMs } = this.chronicle.world;
+    const { nowMs } = this.runHistory.world;
     const lastedMs = this.timer.elapsedMs(node, isWriting ? stableIndex : null, nowMs);
     const { heartbeatMs, lateTickMs, storageStallMs } = state.timing;
     if (lastedMs <= storageStallMs + SLACK_HEARTBEATS * heartbeatMs + lateTickMs) return;

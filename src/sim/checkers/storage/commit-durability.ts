@@ -2,7 +2,7 @@ import type { NodeId } from '../../../base/ids.ts';
 import type { TraceEvent } from '../../../raft/trace.ts';
 import { type DurableChange, type SimNode, type SimRecovery, Violation } from '../../observer.ts';
 import { Checker } from '../checker.ts';
-import type { NodeRecord } from '../chronicle/chronicle.ts';
+import type { NodeRecord } from '../run-history/run-history.ts';
 
 /**
  * S12: when a leader commits an entry, the entry is durable on a majority of the voters; during a
@@ -35,7 +35,7 @@ export class CommitDurabilityChecker extends Checker {
   }
 
   override traced(node: SimNode, event: TraceEvent): void {
-    if (event.kind !== 'commit' || !this.chronicle.isLeading(node, event.term)) return;
+    if (event.kind !== 'commit' || !this.runHistory.isLeading(node, event.term)) return;
     if (this.isSafe(node)) return;
     this.report(
       'S12',
@@ -48,12 +48,12 @@ export class CommitDurabilityChecker extends Checker {
     if (!this.isDue) return;
     this.isDue = false;
     if (this.isSafe(null)) return;
-    this.report('S13', `entry ${this.chronicle.ledger.lastIndex} was committed`, null);
+    this.report('S13', `entry ${this.runHistory.ledger.lastIndex} was committed`, null);
   }
 
   /** Whether everything in the ledger is durable where it must be. */
   private isSafe(leader: SimNode | null): boolean {
-    const membership = leader?.raftState?.membership ?? this.chronicle.membership;
+    const membership = leader?.raftState?.membership ?? this.runHistory.membership;
     const { voters, outgoing } = membership;
     if (outgoing.length === 0) return this.hasMajority(voters, leader);
     const [isOnNew, isOnOld] = [voters, outgoing].map((set) => this.hasMajority(set, leader));
@@ -61,14 +61,14 @@ export class CommitDurabilityChecker extends Checker {
   }
 
   private hasMajority(voters: readonly NodeId[], leader: SimNode | null): boolean {
-    const { records } = this.chronicle;
+    const { records } = this.runHistory;
     let have = 0;
     for (const id of voters) if (!this.lacks(records[id - 1]!, leader)) have++;
     return have > voters.length / 2;
   }
 
   private report(invariant: 'S12' | 'S13', what: string, leader: SimNode | null): never {
-    const { records } = this.chronicle;
+    const { records } = this.runHistory;
     const missing = records.filter((record) => this.lacks(record, leader));
     const ends = missing.map(({ node, image }) => {
       const { lastIndex, lastTerm } = image.log;
@@ -86,7 +86,7 @@ export class CommitDurabilityChecker extends Checker {
     const { log, lost } = node.damage;
     if (leader?.raftState?.isPeerSuspect(node.id) === true) return true;
     if (log || lost) return false;
-    const { ledger } = this.chronicle;
+    const { ledger } = this.runHistory;
     return !image.log.sharesPrefix(ledger, ledger.lastIndex);
   }
 }

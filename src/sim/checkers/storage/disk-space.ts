@@ -164,7 +164,7 @@ export class DiskSpaceChecker extends Checker {
 
   override sent(node: SimNode, message: Message): void {
     if (message.kind !== 'InstallSnapshot') return;
-    this.of(node).sentMs.set(message.snapshot.index, this.chronicle.world.nowMs);
+    this.of(node).sentMs.set(message.snapshot.index, this.runHistory.world.nowMs);
   }
 
   override backupBegins(host: string): void {
@@ -178,7 +178,7 @@ export class DiskSpaceChecker extends Checker {
   }
 
   private nodesAt(host: string): readonly SimNode[] {
-    return this.chronicle.world.nodes.filter((node) => node.host === host);
+    return this.runHistory.world.nodes.filter((node) => node.host === host);
   }
 
   override traced(node: SimNode, event: TraceEvent): void {
@@ -187,7 +187,7 @@ export class DiskSpaceChecker extends Checker {
 
   override snapshotTaken(node: SimNode, info: SnapshotInfo): void {
     const record = this.of(node);
-    const { nowMs } = this.chronicle.world;
+    const { nowMs } = this.runHistory.world;
     const pins: number[] = [];
     for (const [index, sentMs] of record.sentMs) {
       if (sentMs >= nowMs - PIN_MS) pins.push(index);
@@ -209,7 +209,7 @@ export class DiskSpaceChecker extends Checker {
 
   override stepped(node: SimNode): void {
     const record = this.of(node);
-    const { nowMs } = this.chronicle.world;
+    const { nowMs } = this.runHistory.world;
     if (nowMs < record.sampledMs + SAMPLE_MS) return;
     record.sampledMs = nowMs;
     this.sample(record);
@@ -222,7 +222,7 @@ export class DiskSpaceChecker extends Checker {
       this.sample(record);
       for (const deviation of [record.obsolete, record.overdue]) {
         if (deviation === null) continue;
-        const lastedMs = this.chronicle.world.nowMs - deviation.sinceMs;
+        const lastedMs = this.runHistory.world.nowMs - deviation.sinceMs;
         if (lastedMs > IDLE_MS) this.report(record, deviation, `${lastedMs.toFixed(0)} ms`);
       }
     }
@@ -239,7 +239,7 @@ export class DiskSpaceChecker extends Checker {
 
   private sample(record: DirectoryRecord): void {
     const { node } = record;
-    const { nowMs } = this.chronicle.world;
+    const { nowMs } = this.runHistory.world;
     if (!node.isUp || node.damage.lost) return;
     const { disk } = node;
     if (disk.faults !== null) record.snapshotsInDoubt = 2;
@@ -291,7 +291,7 @@ export class DiskSpaceChecker extends Checker {
    *  memory. */
   private noteTruncation(record: DirectoryRecord, { segments }: Contents): void {
     if (!record.isTruncating) return;
-    const { image, log } = this.chronicle.of(record.node);
+    const { image, log } = this.runHistory.of(record.node);
     if (!image.log.sharesPrefix(log, image.log.lastIndex)) return;
     record.isTruncating = false;
     record.untruncatedFrom = (segments.at(-1)?.id ?? 0) + 1;
@@ -303,7 +303,7 @@ export class DiskSpaceChecker extends Checker {
     { segments, snapshots, newestBytes }: Contents,
   ): string | null {
     const { node, snapshotsInDoubt, isTruncating, untruncatedFrom, fullUntilMs } = record;
-    const { limits, nowMs } = this.chronicle.world;
+    const { limits, nowMs } = this.runHistory.world;
     const newest = snapshots.at(-1) ?? 0;
     if (newestBytes > record.largestSnapshot) record.largestSnapshot = newestBytes;
     if (snapshotsInDoubt > 0 || isTruncating || nowMs < fullUntilMs) return null;
@@ -334,7 +334,7 @@ export class DiskSpaceChecker extends Checker {
     if (what === null) return null;
     const { operations } = record.node.disk;
     if (deviation?.what !== what) {
-      const { nowMs } = this.chronicle.world;
+      const { nowMs } = this.runHistory.world;
       return { what, sinceMs: nowMs, sinceOperation: operations };
     }
     const passed = operations - deviation.sinceOperation;

@@ -19,7 +19,7 @@ export class LogMemoryChecker extends Checker {
   private readonly sampledMs: number[] = [];
 
   override stepped(node: SimNode): void {
-    const { nowMs } = this.chronicle.world;
+    const { nowMs } = this.runHistory.world;
     if (nowMs < (this.sampledMs[node.id] ?? 0) + SAMPLE_MS) return;
     this.sampledMs[node.id] = nowMs;
     const state = node.raftState;
@@ -29,7 +29,7 @@ export class LogMemoryChecker extends Checker {
   }
 
   private checkWindow({ name }: SimNode, state: RaftState): void {
-    const { uncommittedBytesMax, logWindowBytesMax, entryBytesMax } = this.chronicle.world.limits;
+    const { uncommittedBytesMax, logWindowBytesMax, entryBytesMax } = this.runHistory.world.limits;
     // Two extra entries are allowed: every limit leaves space for one entry of the largest size, and the
     // first entry of a term is always appended.
     const most = uncommittedBytesMax + logWindowBytesMax + 2 * entryBytesMax;

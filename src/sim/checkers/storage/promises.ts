@@ -44,7 +44,7 @@ export class PromiseChecker extends Checker {
   /** Checks that a message's term and vote are durable. @param votedFor 0 if the message isn't a vote. */
   private checkHardState(node: SimNode, message: Message, votedFor: number): void {
     let good = 0;
-    for (const slot of this.chronicle.of(node).image.hardStates) {
+    for (const slot of this.runHistory.of(node).image.hardStates) {
       if (slot === null) continue;
       const isTrue =
         slot.term > message.term ||
@@ -70,9 +70,9 @@ export class PromiseChecker extends Checker {
     node: SimNode,
     message: AppendEntriesResponse | SuspectResponse,
   ): void {
-    const { image } = this.chronicle.of(node);
+    const { image } = this.runHistory.of(node);
     const { term, matchIndex } = message;
-    if (this.chronicle.hasUnseenDamage(node)) return;
+    if (this.runHistory.hasUnseenDamage(node)) return;
     if (image.hardStates.some((slot) => slot !== null && slot.term > term)) return;
     if (image.log.lastIndex < matchIndex) {
       throw new Violation(
@@ -81,9 +81,9 @@ export class PromiseChecker extends Checker {
           `cut its log would end at ${image.log.lastIndex}`,
       );
     }
-    const leader = this.chronicle.leaders.get(term);
-    if (leader === undefined || !this.chronicle.isLeading(leader, term)) return;
-    if (image.log.sharesPrefix(this.chronicle.of(leader).log, matchIndex)) return;
+    const leader = this.runHistory.leaders.get(term);
+    if (leader === undefined || !this.runHistory.isLeading(leader, term)) return;
+    if (image.log.sharesPrefix(this.runHistory.of(leader).log, matchIndex)) return;
     throw new Violation(
       'D1',
       `${node.name} acknowledges entries up to ${matchIndex} in term ${term}, but they differ ` +

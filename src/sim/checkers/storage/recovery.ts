@@ -54,7 +54,7 @@ export class RecoveryChecker extends Checker {
   private truncatePromise(node: SimNode, index: number): void {
     const promised = this.of(node);
     promised.index = Math.min(promised.index, index);
-    promised.prefix = this.chronicle.of(node).log.prefixAt(promised.index);
+    promised.prefix = this.runHistory.of(node).log.prefixAt(promised.index);
   }
 
   /**
@@ -62,7 +62,7 @@ export class RecoveryChecker extends Checker {
    * part that both have in common counts as promised.
    */
   private replaceLog(node: SimNode, index: number): void {
-    const { log, image } = this.chronicle.of(node);
+    const { log, image } = this.runHistory.of(node);
     let common = Math.min(this.of(node).index, index);
     while (image.log.prefixAt(common) !== log.prefixAt(common)) common--;
     this.truncatePromise(node, common);
@@ -87,7 +87,7 @@ export class RecoveryChecker extends Checker {
           `vote for node ${votedFor} (0: none)`,
       );
     }
-    const { log } = this.chronicle.of(node);
+    const { log } = this.runHistory.of(node);
     const { lost, hardState } = node.damage;
     if (!lost && !hardState && log.lastTerm > currentTerm) {
       throw new Violation(
@@ -112,7 +112,7 @@ export class RecoveryChecker extends Checker {
 
   /** Checks that the node has recovered what the checkers' own decoder finds in the same bytes. */
   private checkReading(node: SimNode, { recovered, state }: SimRecovery): void {
-    const { image } = this.chronicle.of(node);
+    const { image } = this.runHistory.of(node);
     const { log } = image;
     const runs = recovered.termRuns;
     const isSameLog =
@@ -148,7 +148,7 @@ export class RecoveryChecker extends Checker {
   }
 
   private acknowledged(node: SimNode, term: number, index: number): void {
-    const { image, log } = this.chronicle.of(node);
+    const { image, log } = this.runHistory.of(node);
     // The node is durably in a later term, so it may already have removed what it acknowledges
     // here.
     if (image.hardStates.some((slot) => slot !== null && slot.term > term)) return;
@@ -165,7 +165,7 @@ export class RecoveryChecker extends Checker {
         term: 0,
         votedFor: 0,
         index: 0,
-        prefix: this.chronicle.of(node).log.prefixAt(0),
+        prefix: this.runHistory.of(node).log.prefixAt(0),
       };
       this.promised.set(node, promised);
     }

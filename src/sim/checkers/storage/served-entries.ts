@@ -5,7 +5,7 @@ import { mix } from '../../../kv/murmur3.ts';
 import type { AppendEntries, Message } from '../../../raft/messages.ts';
 import { type SimNode, Violation } from '../../observer.ts';
 import { Checker } from '../checker.ts';
-import { crcOf } from '../chronicle/log-model.ts';
+import { crcOf } from '../run-history/log-model.ts';
 
 const TERM_AT = 12;
 const INDEX_AT = 20;
@@ -43,8 +43,8 @@ export class ServedEntryChecker extends Checker {
       return `in place of entry ${at}; its record says ${named}`;
     }
     // The leader may have been deposed in the turn that sent this, and its log may have changed.
-    if (!this.chronicle.isLeading(node, message.term)) return null;
-    const { log } = this.chronicle.of(node);
+    if (!this.runHistory.isLeading(node, message.term)) return null;
+    const { log } = this.runHistory.of(node);
     const isOwn = mix(log.prefixAt(at - 1), crcOf(entry)) === log.prefixAt(at);
     return isOwn ? null : 'which differs from the entry in its own log';
   }

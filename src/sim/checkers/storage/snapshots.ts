@@ -15,14 +15,14 @@ export class SnapshotChecker extends Checker {
   private readonly newest: number[] = [];
 
   override started(node: SimNode): void {
-    this.newest[node.id] = this.chronicle.of(node).image.snapshot?.index ?? 0;
+    this.newest[node.id] = this.runHistory.of(node).image.snapshot?.index ?? 0;
   }
 
   override snapshotTaken(node: SimNode, info: SnapshotInfo): void {
     this.check(node, info);
-    const { snapshot } = this.chronicle.of(node).image;
+    const { snapshot } = this.runHistory.of(node).image;
     const isDurable = snapshot?.index === info.index && snapshot.term === info.term;
-    if (isDurable || this.chronicle.hasUnseenDamage(node)) return;
+    if (isDurable || this.runHistory.hasUnseenDamage(node)) return;
     throw new Violation(
       'S21',
       `${node.name} reports a snapshot up to entry ${info.index}, but a power cut would leave ` +
@@ -35,7 +35,7 @@ export class SnapshotChecker extends Checker {
   }
 
   private check(node: SimNode, { index, term }: SnapshotInfo): void {
-    const { ledger } = this.chronicle;
+    const { ledger } = this.runHistory;
     if (ledger.termAt(index) !== term) {
       throw new Violation(
         'S21',

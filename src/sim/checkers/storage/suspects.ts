@@ -24,7 +24,7 @@ export class SuspectChecker extends Checker {
 
   override damaged(node: SimNode): void {
     if (this.before.has(node)) return;
-    const { image, log } = this.chronicle.of(node);
+    const { image, log } = this.runHistory.of(node);
     let index = image.log.lastIndex;
     // Entries that a later leader removed may still be on disk, until the truncation is durable.
     while (!image.log.sharesPrefix(log, index)) index--;
@@ -32,8 +32,8 @@ export class SuspectChecker extends Checker {
   }
 
   override started(node: SimNode, { state }: SimRecovery): void {
-    const { abstaining, ledger } = this.chronicle;
-    const { log } = this.chronicle.of(node);
+    const { abstaining, ledger } = this.runHistory;
+    const { log } = this.runHistory.of(node);
     this.stoppedNodes.delete(node);
     const before = this.before.get(node);
     const isShorter = before !== undefined && log.prefixAt(before.index) !== before.prefix;
@@ -61,7 +61,7 @@ export class SuspectChecker extends Checker {
 
   override sent(node: SimNode, message: Message): void {
     this.checkSilence(node, message.kind);
-    if (!this.chronicle.abstaining.has(node)) return;
+    if (!this.runHistory.abstaining.has(node)) return;
     const { kind } = message;
     const counts =
       kind === 'PreVote' ||
@@ -99,16 +99,16 @@ export class SuspectChecker extends Checker {
     const before = this.before.get(node);
     if (before === undefined) return;
     const index = Math.min(before.index, kept);
-    this.before.set(node, { index, prefix: this.chronicle.of(node).log.prefixAt(index) });
+    this.before.set(node, { index, prefix: this.runHistory.of(node).log.prefixAt(index) });
   }
 
   private reinstated(node: SimNode): void {
-    const { abstaining, ledger } = this.chronicle;
+    const { abstaining, ledger } = this.runHistory;
     const committed = this.committedBefore.get(node) ?? 0;
     abstaining.delete(node);
     // The log was damaged again since the node started. Only its next start can notice that.
-    if (this.chronicle.hasUnseenDamage(node)) return;
-    const { log } = this.chronicle.of(node).image;
+    if (this.runHistory.hasUnseenDamage(node)) return;
+    const { log } = this.runHistory.of(node).image;
     if (!log.sharesPrefix(ledger, committed)) {
       throw new Violation(
         'D3',

@@ -52,7 +52,7 @@ const lacksSpace = (reply: string): boolean => reply === ABOVE_CEILING || reply.
 
 const databaseIn = (record: Uint8Array): number => scopeOf(record, ENTRY_HEADER_BYTES).database;
 
-/** What the chronicle knows about one node. */
+/** What the run history knows about one node. */
 export interface NodeRecord {
   readonly node: SimNode;
   /** The node's log in memory. Meaningful only while the node is up. */
@@ -73,10 +73,10 @@ export interface AnsweredRead {
  * The history of a run, as no single node knows it: every log, in memory and on disk, the leader of
  * each term, and the ledger, which holds what was committed first at each index.
  *
- * The chronicle sees each event before the checkers, which use it as their evidence. It reports a
+ * The run history sees each event before the checkers, which use it as their evidence. It reports a
  * violation itself if an event contradicts the history (S18, S21, S22).
  */
-export class Chronicle extends Observer {
+export class RunHistory extends Observer {
   private readonly allRecords: NodeRecord[] = [];
   readonly ledger = new LogModel();
   /** For each term, the first node that won its election. */
