@@ -10,11 +10,11 @@ export interface LogLine {
   readonly fields: Readonly<Record<string, string | number | boolean | null>>;
   /** If present, the line is only printed if its subject's state has changed
    *  (replica/reports/log-throttle.ts). */
-  readonly news?: News;
+  readonly change?: SubjectState;
 }
 
 /** The subject of a line, and the state that it reports. */
-export interface News {
+export interface SubjectState {
   /** The subject of the log line, such as "peer n2" or "disk". Use few different subjects, because the
    *  state of each is kept in memory. */
   readonly about: string;

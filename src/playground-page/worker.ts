@@ -13,7 +13,7 @@ let lastMs = performance.now();
 let answered = 0;
 /** Whether the page has drawn the last frame, so that it can take the next one. */
 let isSeen = true;
-let hasNews = false;
+let hasEvents = false;
 
 addEventListener('message', ({ data }: MessageEvent<Request | 'seen'>) => {
   if (data === 'seen') {
@@ -29,15 +29,15 @@ addEventListener('message', ({ data }: MessageEvent<Request | 'seen'>) => {
 function show(): void {
   if (session === null) return;
   isSeen = false;
-  hasNews = false;
+  hasEvents = false;
   postMessage({ ...session.playback, answered } satisfies Frame);
 }
 
 function run(): void {
   const nowMs = performance.now();
-  if (session?.tick(nowMs - lastMs) === true) hasNews = true;
+  if (session?.tick(nowMs - lastMs) === true) hasEvents = true;
   lastMs = nowMs;
-  if (hasNews && isSeen) show();
+  if (hasEvents && isSeen) show();
   const isAhead = session?.prepare() !== true;
   setTimeout(run, isAhead ? FRAME_MS : 0);
 }

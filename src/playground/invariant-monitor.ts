@@ -60,15 +60,15 @@ export class InvariantMonitor {
     const guarded = new (class extends Observer {})();
     for (const event of events) {
       if (checker[event] === Observer.prototype[event]) continue;
-      const ask = (checker[event] as (...news: unknown[]) => void).bind(checker);
-      const told = (...news: unknown[]) => {
+      const ask = (checker[event] as (...eventArgs: unknown[]) => void).bind(checker);
+      const told = (...eventArgs: unknown[]) => {
         if (isSilent) return;
         try {
-          ask(...news);
+          ask(...eventArgs);
         } catch (thrown) {
           isSilent = true;
           if (thrown instanceof Violation) {
-            this.record(thrown.invariant, thrown.text, placeOf(event, news));
+            this.record(thrown.invariant, thrown.text, placeOf(event, eventArgs));
           } else {
             this.checkerError ??= thrown instanceof Error ? thrown.message : String(thrown);
           }
@@ -84,27 +84,27 @@ type Place = Pick<Verdict, 'node' | 'entry'>;
 const NO_PLACE: Place = { node: null, entry: null };
 
 /** Finds the node and log entry of the event at which a checker has reported a violation. */
-function placeOf(event: Event, news: readonly unknown[]): Place {
+function placeOf(event: Event, eventArgs: readonly unknown[]): Place {
   switch (event) {
     case 'applied': {
-      const [{ name }, { index }] = news as Parameters<Observer['applied']>;
+      const [{ name }, { index }] = eventArgs as Parameters<Observer['applied']>;
       return { node: name, entry: index };
     }
     case 'traced': {
-      const [{ name }, change] = news as Parameters<Observer['traced']>;
+      const [{ name }, change] = eventArgs as Parameters<Observer['traced']>;
       if (change.kind === 'commit') return { node: name, entry: change.commitIndex };
       if (change.kind === 'append') return { node: name, entry: change.to };
       return { node: name, entry: change.kind === 'truncate' ? change.from : null };
     }
     case 'sent': {
-      const [{ name }, message] = news as Parameters<Observer['sent']>;
+      const [{ name }, message] = eventArgs as Parameters<Observer['sent']>;
       const isAcknowledgement = message.kind === 'AppendEntriesResponse' && message.success;
       return { node: name, entry: isAcknowledgement ? message.matchIndex : null };
     }
     case 'started':
     case 'stepped':
     case 'stopped':
-      return { node: (news[0] as SimNode).name, entry: null };
+      return { node: (eventArgs[0] as SimNode).name, entry: null };
     default:
       return NO_PLACE;
   }

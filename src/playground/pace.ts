@@ -46,8 +46,9 @@ export class Pace {
     if (this.speed !== 'auto') return this.speed * elapsedMs;
     const isRecent = (sinceMs: number) => atMs - sinceMs < STUCK_MS;
     const isBusy =
-      recording.messages.some((one) => one.end === null && one.isNews && isRecent(one.sentAtMs)) ||
-      recording.syncs.all.some(({ fromMs, toMs }) => toMs === null && isRecent(fromMs));
+      recording.messages.some(
+        (one) => one.end === null && one.isNotable && isRecent(one.sentAtMs),
+      ) || recording.syncs.all.some(({ fromMs, toMs }) => toMs === null && isRecent(fromMs));
     // The speed changes gradually, because jumps are hard to follow.
     const goal = isBusy ? SLOW : QUICK;
     this.current += (goal - this.current) * Math.min(1, elapsedMs / (isBusy ? 60 : 600));

@@ -27,7 +27,7 @@ export interface RecordedMessage {
   readonly text: string;
   readonly fields: MessageFields;
   /** Whether the message is more than a heartbeat or the answer to one. */
-  readonly isNews: boolean;
+  readonly isNotable: boolean;
   readonly sentAtMs: number;
   /** When the message arrived or was lost; null while it is in flight. */
   endedAtMs: number | null;
@@ -201,7 +201,7 @@ export class Recording extends Observer implements MessageFilter {
       kind,
       text: sayMessage(message),
       fields: fieldsOf(message, this.world?.nodes[from - 1]?.name ?? ''),
-      isNews: this.isNews(message),
+      isNotable: this.isNotable(message),
       sentAtMs: this.nowMs,
       endedAtMs: null,
       end: null,
@@ -252,7 +252,7 @@ export class Recording extends Observer implements MessageFilter {
   }
 
   /** Whether a message is more than a heartbeat or its answer. */
-  private isNews(message: Message): boolean {
+  private isNotable(message: Message): boolean {
     if (message.kind === 'AppendEntries') return message.entries.length > 0;
     if (message.kind !== 'AppendEntriesResponse' || !message.success) return true;
     const way = `${message.from} ${message.to}`;

@@ -37,7 +37,7 @@ export const JOINED: LogLine = {
   event: 'joined',
   message: 'Joined the cluster',
   fields: {},
-  news: { about: 'joining', state: 'joined' },
+  change: { about: 'joining', state: 'joined' },
 };
 
 export function readyEarly(waitingFor: readonly string[]): LogLine {

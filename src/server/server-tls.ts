@@ -77,7 +77,7 @@ function noticeLine(notice: TlsNotice): LogLine {
       event: 'tls-refused',
       message: `Refused a connection from ${host}: ${detail}`,
       fields: { host },
-      news: { about: 'tls-refused', state: `${host} ${detail}` },
+      change: { about: 'tls-refused', state: `${host} ${detail}` },
     };
   }
   const { errorCode, isPlain } = notice;
@@ -86,12 +86,12 @@ function noticeLine(notice: TlsNotice): LogLine {
   const message = isPlain
     ? `Connecting to ${address} without TLS: ${why}. --tls=required would not do that`
     : `Can't connect to ${address} with TLS: ${why}`;
-  const news = { about: `tls ${address}`, state: errorCode };
+  const change = { about: `tls ${address}`, state: errorCode };
   return {
     level: 'warn',
     event: 'tls-dial',
     message,
     fields: { address, trouble: errorCode },
-    news,
+    change,
   };
 }

@@ -40,7 +40,7 @@ const CLAIMS: Readonly<Record<string, Claim>> = {
   ],
   '# has two of three votes': (m, a) => [m.leads(a), m.votersOf(a).length === 1],
   '# sends heartbeats': (m, a) => [
-    m.sent(a, 'AppendEntries').some(({ isNews }) => !isNews),
+    m.sent(a, 'AppendEntries').some(({ isNotable }) => !isNotable),
     m.entered(null, 'precandidate').length === 0,
   ],
 

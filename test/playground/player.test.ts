@@ -117,7 +117,7 @@ describe('the playground', () => {
       const { recording } = player.simulation;
       const entry = () =>
         recording.messages.find(
-          ({ end, isNews, kind }) => end === null && isNews && kind === 'AppendEntries',
+          ({ end, isNotable, kind }) => end === null && isNotable && kind === 'AppendEntries',
         );
       playUntil(player, () => entry() !== undefined);
       const message = entry()!;

@@ -33,7 +33,7 @@ describe("after the leader's process has ended", () => {
   });
 
   test('pre-votes are repeated after 50 to 70 ms, until a leader is heard or a term begins', () => {
-    for (const news of [appendEntries(2, 1, 1, [1, 1]), preVoteResponse(3, 1, 2, false)]) {
+    for (const event of [appendEntries(2, 1, 1, [1, 1]), preVoteResponse(3, 1, 2, false)]) {
       const node = Solo.follower();
       const pauseMs = (drawsLongest: boolean) => {
         node.drawsLongest = drawsLongest;
@@ -42,7 +42,7 @@ describe("after the leader's process has ended", () => {
       };
       leaderGone(node);
       assert.deepEqual([pauseMs(false), pauseMs(true)], [50, 70]);
-      node.hear(news);
+      node.hear(event);
       assert.deepEqual([pauseMs(false), pauseMs(true)], [300, 600]);
     }
   });

@@ -24,6 +24,7 @@ const REPLACED: readonly (readonly [RegExp, string])[] = [
   [/(Node|Member|Problem)Facts/, 'status'],
   [/[a-z]Figures|\.figures\./, 'stats'],
   [/chronicle/i, 'run history'],
+  [/News\b/, 'event'],
 ];
 
 /** The released names that have one of these words. The glossary explains them. */

@@ -62,7 +62,8 @@ const LOOK_MS = 500;
 /** The greeting waits at most this long for the first leader. */
 const FIRST_LEADER_MS = 10_000;
 const FIRST_LEADER_LOOK_MS = 50;
-/** Restarts the nodes that are down. A key can't do that: a background job that reads its terminal stops. */
+/** Restarts the nodes that are down. A key can't do that: a background job that reads its terminal
+ *  stops. */
 const RESTART_SIGNAL = 'USR2';
 
 export const clusterOptions: readonly OptionSpec[] = [
@@ -424,14 +425,14 @@ class LocalCluster {
     const reason = this.supervisor.isRunning(name) ? undefined : this.down.get(name);
     if (reason !== undefined) {
       const line = `${start}${paint(this.io, this.io.stdout, 'red', 'down')}  ${reason}`;
-      return { name, news: `${start}down`, line };
+      return { name, eventText: `${start}down`, line };
     }
     const reply = await ask(this.client, address, LOOK_MS);
     if (typeof reply === 'string') {
       const text = isAccessError(reply) ? 'runs; to see its state, use --user' : 'no answer';
       return {
         name,
-        news: start + text,
+        eventText: start + text,
         line: start + paint(this.io, this.io.stdout, 'yellow', text),
       };
     }
@@ -441,7 +442,7 @@ class LocalCluster {
     const pid = this.supervisor.pid(name) ?? '-';
     return {
       name,
-      news: `${start}${status.role}  term ${status.term}`,
+      eventText: `${start}${status.role}  term ${status.term}`,
       line: `${start}${painted}  ${progressText(status)}  pid ${pid}`,
     };
   }

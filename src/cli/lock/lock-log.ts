@@ -4,7 +4,7 @@ import { type Io, paint } from '../output/io.ts';
 import { jsonText } from '../output/reply-format.ts';
 
 /** What `dkvs lock` reports. The field names and kinds are a stable contract of `--json`. */
-export type LockNews =
+export type LockEvent =
   /** The lock isn't acquired yet. `reason` says who holds it, or why the cluster didn't answer. */
   | { readonly kind: 'waiting'; readonly reason: string }
   | { readonly kind: 'acquired'; readonly token: number; readonly waitedMs: number }
@@ -37,46 +37,46 @@ export class LockLog {
   }
 
   /** Reports an event, unless it is the same as the last one. */
-  report(news: LockNews): void {
-    const text = JSON.stringify(news);
+  report(event: LockEvent): void {
+    const text = JSON.stringify(event);
     if (text === this.last) return;
     const hasWaited = this.last !== '';
     this.last = text;
     const { stderr } = this.io;
     if (this.isJson) {
       const time = new Date().toISOString();
-      stderr.write(`${jsonText({ time, lock: this.name, ...news })}\n`);
+      stderr.write(`${jsonText({ time, lock: this.name, ...event })}\n`);
       return;
     }
-    if (news.kind === 'released' || (news.kind === 'acquired' && !hasWaited)) return;
-    const isBad = news.kind !== 'waiting' && news.kind !== 'acquired';
+    if (event.kind === 'released' || (event.kind === 'acquired' && !hasWaited)) return;
+    const isBad = event.kind !== 'waiting' && event.kind !== 'acquired';
     const mark = isBad ? paint(this.io, stderr, 'red', 'dkvs:') : 'dkvs:';
-    stderr.write(`${mark} ${this.sentence(news)}\n`);
+    stderr.write(`${mark} ${this.sentence(event)}\n`);
   }
 
-  private sentence(news: LockNews): string {
+  private sentence(event: LockEvent): string {
     const lock = `lock ${quote(this.name)}`;
-    switch (news.kind) {
+    switch (event.kind) {
       case 'waiting':
-        return `waiting for ${lock}: ${news.reason}`;
+        return `waiting for ${lock}: ${event.reason}`;
       case 'acquired':
-        return `acquired ${lock} after ${(news.waitedMs / 1000).toFixed(1)} s`;
+        return `acquired ${lock} after ${(event.waitedMs / 1000).toFixed(1)} s`;
       case 'not-acquired':
-        return `${lock} wasn't acquired, and the command didn't run: ${news.reason}`;
+        return `${lock} wasn't acquired, and the command didn't run: ${event.reason}`;
       case 'not-started':
-        return `can't run ${news.reason}`;
+        return `can't run ${event.reason}`;
       case 'not-renewed':
-        return `${lock} couldn't be renewed yet: ${news.reason}`;
+        return `${lock} couldn't be renewed yet: ${event.reason}`;
       case 'lost':
-        return `${lock} was lost while the command ran: ${news.reason}`;
+        return `${lock} was lost while the command ran: ${event.reason}`;
       case 'not-stopped':
         return 'no permission to stop the command, which continues without the lock';
       case 'released':
         return `released ${lock}`;
       case 'not-released':
-        return `${lock} couldn't be released, and frees itself after its TTL: ${news.reason}`;
+        return `${lock} couldn't be released, and frees itself after its TTL: ${event.reason}`;
       default:
-        return unreachable(news);
+        return unreachable(event);
     }
   }
 }

@@ -94,15 +94,15 @@ export class Observer {
     const found = leaderAmong(reports);
     if (found === null) {
       const previous = this.leader;
-      const isNews = previous !== null || this.last === null;
+      const isChange = previous !== null || this.last === null;
       this.leader = this.since = this.term = null;
-      return isNews ? [{ kind: 'no-leader', at, previous }] : [];
+      return isChange ? [{ kind: 'no-leader', at, previous }] : [];
     }
     const name = found.name ?? found.address;
-    const isNews = name !== this.leader || found.term !== this.term;
+    const isChange = name !== this.leader || found.term !== this.term;
     const withoutMs = this.ledAtMs === null ? null : atMs - this.ledAtMs;
     this.ledAtMs = atMs;
-    if (!isNews) return [];
+    if (!isChange) return [];
     this.leader = name;
     this.term = found.term;
     this.since = this.last === null ? null : at;

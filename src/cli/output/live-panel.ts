@@ -11,17 +11,17 @@ export class LivePanel {
     this.io = io;
   }
 
-  /** Updates the panel. A terminal shows the `line` of each row. Other outputs get its `news` text,
+  /** Updates the panel. A terminal shows the `line` of each row. Other outputs get its `eventText` text,
    *  whenever that changes. */
-  show(rows: readonly { name: string; news: string; line: string }[]): void {
+  show(rows: readonly { name: string; eventText: string; line: string }[]): void {
     if (this.io.stdout.isTty) {
       this.redraw(rows.map(({ line }) => line));
       return;
     }
-    for (const { name, news } of rows) {
-      if (this.printed.get(name) === news) continue;
-      this.printed.set(name, news);
-      this.io.stdout.write(`${news}\n`);
+    for (const { name, eventText } of rows) {
+      if (this.printed.get(name) === eventText) continue;
+      this.printed.set(name, eventText);
+      this.io.stdout.write(`${eventText}\n`);
     }
   }
 

@@ -49,7 +49,7 @@ export class LineKeeper {
     return this.isClosed ? null : this.open(this.choose()!);
   }
 
-  /** Must be called when the line has delivered a useful reply, even one without news. */
+  /** Must be called when the line has delivered a useful reply, even one without events. */
   served(): void {
     const { line } = this;
     if (line === null) return;

@@ -9,7 +9,7 @@ const ROUND_MS = 1000;
 const BAD_ROUNDS_MAX = 2;
 const CUT_OFF = 'the node is cut off from the leader';
 
-/** The user of a connection on which the client waits for news. */
+/** The user of a connection on which the client waits for events. */
 export interface Watcher {
   /** Called in each round with what is wrong with the node, or with null if it has a leader. */
   checked?(reason: string | null): void;
@@ -29,7 +29,7 @@ interface Watched {
 }
 
 /**
- * Watches the nodes at which feeds, subscriptions and blocking commands wait. No news may mean that
+ * Watches the nodes at which feeds, subscriptions and blocking commands wait. Silence may mean that
  * nothing happens, that the node hangs, or that it is cut off. So each such node is probed once a
  * second, on the shared connection. If it is silent or has no leader while another node has one, the
  * waiting connections are closed, and their users go on elsewhere.

@@ -197,8 +197,8 @@ export class Nodes {
     if (others().length === 0) return () => {};
     const found = (leader: KnownNode) => {
       if (leader.leads) this.learnLeader(leader);
-      const news = leader.leads ? `${leader.name} leads now` : 'the cluster has lost it';
-      connection.destroy(`it does not answer, and ${news}`, 'silent');
+      const finding = leader.leads ? `${leader.name} leads now` : 'the cluster has lost it';
+      connection.destroy(`it does not answer, and ${finding}`, 'silent');
     };
     const search =
       this.searches.get(connection) ??

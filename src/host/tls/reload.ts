@@ -123,7 +123,7 @@ export class CertificateReloader {
       this.expiry = expiryOf(found, this.files);
       this.loadError = null;
       this.log(
-        news(
+        eventLine(
           'info',
           `loaded ${ownIn(found)?.fingerprint256}`,
           `Loaded new TLS certificates: ${describe(found)}`,
@@ -138,7 +138,7 @@ export class CertificateReloader {
   private failed(error: Error): string {
     const reason = tlsDetail(error);
     const message = `Can't use the new TLS certificates: ${reason}. The old ones stay in use`;
-    this.log(news('error', reason, message));
+    this.log(eventLine('error', reason, message));
     return reason;
   }
 
@@ -166,7 +166,7 @@ export class CertificateReloader {
 
   private warn(subject: string, { remedy, what }: Defect, consequence: string): void {
     const message = `${subject} in ${this.files.cert} ${what}. ${consequence}. ${remedy}`;
-    this.log(news('warn', what, message));
+    this.log(eventLine('warn', what, message));
   }
 
   private warnOfExpiry(): void {
@@ -177,7 +177,7 @@ export class CertificateReloader {
     const message = `The TLS certificate of this node ${when} (${expires}): replace ${file}`;
     const state = String(days);
     const about = 'tls-expiry';
-    this.log({ level: 'warn', event: about, message, fields: { days }, news: { about, state } });
+    this.log({ level: 'warn', event: about, message, fields: { days }, change: { about, state } });
   }
 }
 
@@ -225,7 +225,7 @@ function describe(identity: TlsIdentity): string {
   return own === null ? 'authorities only' : `valid until ${own.validTo}`;
 }
 
-const news = (level: LogLevel, state: string, message: string): LogLine => {
+const eventLine = (level: LogLevel, state: string, message: string): LogLine => {
   const about = 'tls-certificates';
-  return { level, event: about, message, fields: {}, news: { about, state } };
+  return { level, event: about, message, fields: {}, change: { about, state } };
 };

@@ -12,14 +12,14 @@ export const splitFullName = (name: string): readonly [database: number, key: Ui
 
 /** The awaited keys that have changed. If only some consumer groups of a stream have changed, the key
  *  maps to their names, and otherwise to 'all'. */
-export type KeyNews = ReadonlyMap<string, ReadonlySet<string> | 'all'>;
+export type KeyEvents = ReadonlyMap<string, ReadonlySet<string> | 'all'>;
 
 /** The keys for which clients of this node wait, by `fullName`, and which of them have changed. Not
  *  part of the state. */
 export class AwaitedKeys {
   private readonly names = new ChurnMap<string, true>();
   private size = 0;
-  private news = new Map<string, Set<string> | 'all'>();
+  private events = new Map<string, Set<string> | 'all'>();
   private haveAllChanged = false;
   /** The consumer group that `changeGroup` is changing; null at other times. */
   private group: Uint8Array | null = null;
@@ -43,10 +43,11 @@ export class AwaitedKeys {
 
   changed(name: string): void {
     if (this.names.get(name) === undefined) return;
-    const { group, news } = this;
-    const groups = news.get(name);
-    if (group === null) news.set(name, 'all');
-    else if (groups !== 'all') news.set(name, (groups ?? new Set<string>()).add(byteString(group)));
+    const { group, events } = this;
+    const groups = events.get(name);
+    if (group === null) events.set(name, 'all');
+    else if (groups !== 'all')
+      events.set(name, (groups ?? new Set<string>()).add(byteString(group)));
   }
 
   /** Runs an action that changes only one group of a stream, which no other reader has to notice. */
@@ -64,14 +65,14 @@ export class AwaitedKeys {
   }
 
   get hasChanged(): boolean {
-    return this.haveAllChanged || this.news.size > 0;
+    return this.haveAllChanged || this.events.size > 0;
   }
 
   /** Returns what has changed since the last call. */
-  take(): KeyNews | 'all' {
-    const news = this.haveAllChanged ? 'all' : this.news;
-    this.news = new Map();
+  take(): KeyEvents | 'all' {
+    const events = this.haveAllChanged ? 'all' : this.events;
+    this.events = new Map();
     this.haveAllChanged = false;
-    return news;
+    return events;
   }
 }

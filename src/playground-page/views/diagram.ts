@@ -75,7 +75,9 @@ class Drawing {
     this.drawLives();
     this.drawCalls();
     // Heartbeats are drawn first, so that the other messages cover them.
-    const segments = layout.segments.toSorted((a, b) => +a.message.isNews - +b.message.isNews);
+    const segments = layout.segments.toSorted(
+      (a, b) => +a.message.isNotable - +b.message.isNotable,
+    );
     for (const segment of segments) this.drawMessage(segment, segment.message.id === opened);
     this.drawLabels();
     context.restore();
@@ -181,21 +183,21 @@ class Drawing {
 
   private drawMessage({ fromX, fromY, message, toX, toY }: Segment, isOpen: boolean): void {
     const { context } = this;
-    const { end, isNews } = message;
+    const { end, isNotable } = message;
     const color = colorOf(message);
     const isPreVote = message.kind.startsWith('PreVote');
-    this.pen(color, isOpen ? 4 : isNews && !isPreVote ? 1.5 : 1, isPreVote ? [2, 3] : []);
+    this.pen(color, isOpen ? 4 : isNotable && !isPreVote ? 1.5 : 1, isPreVote ? [2, 3] : []);
     this.line(fromX, fromY, toX, toY);
     if (isLost(message)) {
-      this.cross(toX, toY, isNews ? 4 : 2.5);
+      this.cross(toX, toY, isNotable ? 4 : 2.5);
       return;
     }
     context.fillStyle = this.canvas.color(color);
     context.beginPath();
-    if (end === null) context.arc(toX, toY, isNews ? 5 : 3, 0, 2 * Math.PI);
+    if (end === null) context.arc(toX, toY, isNotable ? 5 : 3, 0, 2 * Math.PI);
     else {
       const angle = Math.atan2(toY - fromY, toX - fromX);
-      const length = isNews && !isPreVote ? 9 : 6;
+      const length = isNotable && !isPreVote ? 9 : 6;
       context.moveTo(toX, toY);
       for (const side of [angle - 0.38, angle + 0.38]) {
         context.lineTo(toX - length * Math.cos(side), toY - length * Math.sin(side));
@@ -210,7 +212,7 @@ class Drawing {
     const taken: number[] = [];
     const x = layout.now + 9;
     for (const { message, toY } of layout.segments.toReversed()) {
-      if (message.end !== null || !message.isNews) continue;
+      if (message.end !== null || !message.isNotable) continue;
       if (taken.some((y) => Math.abs(y - toY) < LABEL_HEIGHT)) continue;
       taken.push(toY);
       context.fillStyle = canvas.color(colorOf(message));

@@ -14,8 +14,8 @@ const STYLES: Partial<Record<RecordedMessage['kind'], MessageStyle>> = {
   InstallSnapshotResponse: 'snapshot',
 };
 
-export const styleOf = ({ isNews, kind }: RecordedMessage): MessageStyle =>
-  isNews ? (STYLES[kind] ?? 'other') : 'heartbeat';
+export const styleOf = ({ isNotable, kind }: RecordedMessage): MessageStyle =>
+  isNotable ? (STYLES[kind] ?? 'other') : 'heartbeat';
 
 /** The CSS variable with the colour of a message. Pre-votes have that of votes. */
 export const colorOf = (message: RecordedMessage): string =>

@@ -13,7 +13,8 @@ const FATES = { arrived: 'arrived', lost: 'lost', 'held up': 'stuck' } as const;
 
 /** Lists the latest messages, so that they can be opened without a pointer. Heartbeats come last. */
 export function showMessages(view: View, inspect: (message: RecordedMessage) => void): void {
-  const rank = ({ end, isNews }: RecordedMessage) => 2 * Number(isNews) + Number(end === null);
+  const rank = ({ end, isNotable }: RecordedMessage) =>
+    2 * Number(isNotable) + Number(end === null);
   const shown = view.messages
     .toSorted((a, b) => rank(b) - rank(a) || b.id - a.id)
     .slice(0, MESSAGES_MAX);

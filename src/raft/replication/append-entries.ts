@@ -75,9 +75,9 @@ export function followLeader(state: RaftState, nowMs: number, leader: NodeId): v
   state.recognizeLeader(leader);
   // §5.2: "the candidate recognizes the leader as legitimate and returns to follower state".
   const follower = becomeFollower(state, nowMs, state.currentTerm, 'heard the leader');
-  const isNews = follower.leaderId !== leader;
+  const isChange = follower.leaderId !== leader;
   follower.follow(leader, state.peer(leader)?.incarnation ?? NO_INCARNATION);
-  if (isNews) state.trace?.({ kind: 'leader', node: state.id, term: state.currentTerm, leader });
+  if (isChange) state.trace?.({ kind: 'leader', node: state.id, term: state.currentTerm, leader });
   state.electionTimer.leaderHeard(nowMs);
 }
 

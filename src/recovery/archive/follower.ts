@@ -204,7 +204,7 @@ export class ArchiveFollower {
     if (!this.isPruned) await this.keeper.prune();
     this.isPruned = true;
     const message = `following ${extent.node} into ${this.options.folder.path}`;
-    if (!this.isNews('entries', message)) return;
+    if (!this.isChange('entries', message)) return;
     const fields = { source: extent.node, archived: this.end?.last ?? 0, committed: extent.last };
     this.options.log({ level: 'info', event: 'archive-following', message, fields });
   }
@@ -309,11 +309,11 @@ export class ArchiveFollower {
   }
 
   private warn(subject: 'entries' | 'upkeep', message: string): void {
-    if (this.keeper.isStopped || !this.isNews(subject, message)) return;
+    if (this.keeper.isStopped || !this.isChange(subject, message)) return;
     this.options.log({ level: 'warn', event: 'archive-waiting', message, fields: {} });
   }
 
-  private isNews(subject: 'entries' | 'upkeep', message: string): boolean {
+  private isChange(subject: 'entries' | 'upkeep', message: string): boolean {
     const isNew = this.said.get(subject) !== message;
     this.said.set(subject, message);
     return isNew;

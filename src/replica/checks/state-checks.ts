@@ -91,8 +91,8 @@ export class StateChecks implements CheckStats {
   heard(from: NodeId, { checkIndex, checkHash }: MemberReport, nowMs: number): void {
     if (checkIndex === 0 || checkIndex !== this.index) return;
     this.reports.set(from, checkHash);
-    const isNews = this.differing.length === 0 && checkHash !== this.ownHash && this.isWitness;
-    if (isNews) this.dueMs = Math.min(this.dueMs, nowMs + SETTLED_MS);
+    const isChange = this.differing.length === 0 && checkHash !== this.ownHash && this.isWitness;
+    if (isChange) this.dueMs = Math.min(this.dueMs, nowMs + SETTLED_MS);
   }
 
   applied(entry: Entry): void {

@@ -1,5 +1,5 @@
 import type { Clock, Timer } from '../../platform/clock.ts';
-import type { Log, LogLine, News } from '../../platform/log.ts';
+import type { Log, LogLine, SubjectState } from '../../platform/log.ts';
 
 /** The pause before a line is repeated. It doubles with each repetition, up to the maximum. */
 const PAUSE_MIN_MS = 10_000;
@@ -38,17 +38,17 @@ export class LogThrottle {
   }
 
   readonly log: Log = (line) => {
-    if (line.news === undefined) {
+    if (line.change === undefined) {
       this.print(line);
       return;
     }
-    const { about } = line.news;
+    const { about } = line.change;
     let subject = this.subjects.get(about);
     if (subject === undefined) {
       subject = new Subject(this.print, this.clock);
       this.subjects.set(about, subject);
     }
-    subject.heard(line, line.news);
+    subject.heard(line, line.change);
   };
 }
 
@@ -70,7 +70,7 @@ class Subject {
     this.clock = clock;
   }
 
-  heard(line: LogLine, { state, afterMs = 0 }: News): void {
+  heard(line: LogLine, { state, afterMs = 0 }: SubjectState): void {
     const nowMs = this.clock.now();
     if (state !== this.state) {
       this.state = state;

@@ -1,7 +1,7 @@
 import { type Index, NOBODY, type NodeId, type Term } from '../../base/ids.ts';
 import { majorityOf } from '../../base/majority.ts';
 import type { SnapshotInfo } from '../../base/snapshot.ts';
-import type { Log, LogLevel, LogLine, News } from '../../platform/log.ts';
+import type { Log, LogLevel, LogLine, SubjectState } from '../../platform/log.ts';
 import { type Address, formatAddress } from '../../platform/network.ts';
 import { DIAL_ERROR_TEXTS, type DialErrorCode } from '../../protocol/dial-error.ts';
 import { type LateCommits, lateCommitsText } from '../../protocol/late-commits.ts';
@@ -66,8 +66,8 @@ export class OperatorLog {
     const message = `The members are ${fields.voters}${more}`;
     // The line is delayed so that only the last of several quick changes is logged. A node that was down
     // receives all the changes that it has missed in quick succession.
-    const news = { about: 'members', state: message, afterMs: SETTLED_MS };
-    this.log({ level: 'info', event: 'members', message, fields: { ...fields, others }, news });
+    const change = { about: 'members', state: message, afterMs: SETTLED_MS };
+    this.log({ level: 'info', event: 'members', message, fields: { ...fields, others }, change });
   }
 
   /** Reports what was recovered from disk. */
@@ -142,17 +142,17 @@ export class OperatorLog {
     const message =
       `The leader has sent a snapshot at index ${index} with wrong data: ${defect}. This node waits for ` +
       'another one. Check the memory of the leader';
-    const news = { about: 'received snapshot', state: 'refused' };
-    this.log({ level: 'error', event: 'snapshot-refused', message, fields: { index }, news });
+    const change = { about: 'received snapshot', state: 'refused' };
+    this.log({ level: 'error', event: 'snapshot-refused', message, fields: { index }, change });
   }
 
   snapshotNotStored({ bytes, index }: SnapshotInfo, error: string): void {
     const message =
       `This node can't store the leader's snapshot of ${megabytes(bytes, Math.ceil)}: ${error}. It can't ` +
       'catch up without it, and keeps trying. If the data disk is full, free some space';
-    const news = { about: 'received snapshot', state: 'not stored' };
+    const change = { about: 'received snapshot', state: 'not stored' };
     const fields = { index, bytes, error };
-    this.log({ level: 'error', event: 'snapshot-not-stored', message, fields, news });
+    this.log({ level: 'error', event: 'snapshot-not-stored', message, fields, change });
   }
 
   private stateReplaced(kept: readonly string[]): void {
@@ -168,11 +168,12 @@ export class OperatorLog {
    *  @param isKnown whether a majority agrees on what is right */
   statesCompared(at: Index, differing: readonly string[], isKnown: boolean): void {
     const names = differing.join(' and ');
-    const news = { about: 'states', state: names };
+    const change = { about: 'states', state: names };
     const fields = { index: at, differing: differing.join(',') };
     if (differing.length === 0) {
       const message = 'All members have the same data again';
-      if (this.differed) this.log({ level: 'info', event: 'states-agree', message, fields, news });
+      if (this.differed)
+        this.log({ level: 'info', event: 'states-agree', message, fields, change });
       this.differed = false;
       return;
     }
@@ -182,7 +183,7 @@ export class OperatorLog {
         'stopped for this reason again, and check its memory'
       : `The data of ${names} differs after entry ${at}, and no majority agrees on what is right. Start ` +
         'the missing members';
-    this.log({ level: 'error', event: 'states-differ', message, fields, news });
+    this.log({ level: 'error', event: 'states-differ', message, fields, change });
   }
 
   private stillSuspect(lastIndex: Index): void {
@@ -209,28 +210,28 @@ export class OperatorLog {
       event: condition === 'ok' ? 'disk-fast' : `disk-${condition}`,
       message: texts[condition],
       fields: { fsyncMs },
-      news: { about: 'disk speed', state: condition },
+      change: { about: 'disk speed', state: condition },
     });
   }
 
   /** This node has won an election, after a long wait. */
   slowVotes(tookMs: number): void {
     const message = `The votes took ${tookMs} ms to arrive: the other members are distant, or their disks are slow`;
-    const news = { about: 'votes', state: 'slow' };
-    this.log({ level: 'warn', event: 'slow-votes', message, fields: { tookMs }, news });
+    const change = { about: 'votes', state: 'slow' };
+    this.log({ level: 'warn', event: 'slow-votes', message, fields: { tookMs }, change });
   }
 
   /** @param late null if the commits of this leader are on time again, or it has stepped down */
   lateCommits(leader: string, late: LateCommits | null): void {
-    const news = { about: 'commits', state: late?.cause ?? 'on time' };
+    const change = { about: 'commits', state: late?.cause ?? 'on time' };
     if (late === null) {
       const message = 'This node has no late commits any more';
-      this.log({ level: 'info', event: 'commits-on-time', message, fields: {}, news });
+      this.log({ level: 'info', event: 'commits-on-time', message, fields: {}, change });
       return;
     }
     const message = lateCommitsText(leader, late);
     const fields = { lateMs: late.ms, cause: late.cause, members: late.members.join(',') };
-    this.log({ level: 'warn', event: 'commits-late', message, fields, news });
+    this.log({ level: 'warn', event: 'commits-late', message, fields, change });
   }
 
   yielded(heir: NodeId): void {
@@ -272,7 +273,7 @@ export class OperatorLog {
       event: `disk-${space}`,
       message: texts[space],
       fields: { freeBytes: free, segmentBytes },
-      news: { about: 'disk', state: space },
+      change: { about: 'disk', state: space },
     });
   }
 
@@ -285,8 +286,8 @@ export class OperatorLog {
 
   snapshotPostponed(error: string): void {
     const message = `No room for a snapshot, so the log keeps growing: ${error}. The node tries again`;
-    const news = { about: 'snapshot', state: `postponed after ${this.lastSnapshotIndex}` };
-    this.log({ level: 'warn', event: 'snapshot-postponed', message, fields: { error }, news });
+    const change = { about: 'snapshot', state: `postponed after ${this.lastSnapshotIndex}` };
+    this.log({ level: 'warn', event: 'snapshot-postponed', message, fields: { error }, change });
   }
 
   /** Reports a new snapshot that would not load. The node has dropped it before it got its final name. */
@@ -294,9 +295,9 @@ export class OperatorLog {
     const message =
       `A snapshot at index ${index} would not load: ${defect}. No data is lost: this node keeps its log, which ` +
       'grows until a snapshot succeeds. If a key is named, delete it. Please report this as a bug';
-    const news = { about: 'snapshot', state: `unloadable after ${this.lastSnapshotIndex}` };
+    const change = { about: 'snapshot', state: `unloadable after ${this.lastSnapshotIndex}` };
     const fields = { index, defect };
-    this.log({ level: 'error', event: 'snapshot-unloadable', message, fields, news });
+    this.log({ level: 'error', event: 'snapshot-unloadable', message, fields, change });
   }
 
   entryThrew(index: Index, command: string, error: string): void {
@@ -350,16 +351,16 @@ export class OperatorLog {
 
   peer(event: 'peer-refused' | 'peer-notice', peer: NodeId, message: string, code: string): void {
     const name = peer === NOBODY ? null : this.nameOf(peer);
-    const news =
+    const change =
       name === null
         ? this.newsOfUnknownHost(message)
         : { about: `${event} ${name}`, state: code === '' ? message : code };
-    this.log({ level: 'warn', event, message, fields: { peer: name, code }, news });
+    this.log({ level: 'warn', event, message, fields: { peer: name, code }, change });
   }
 
   /** Chooses how a notice about an unknown host is throttled. Any host can connect and cause one, so only
    *  a limited number is logged separately. */
-  private newsOfUnknownHost(message: string): News {
+  private newsOfUnknownHost(message: string): SubjectState {
     if (this.unknownHostNotices.size < UNKNOWN_HOSTS_MAX) this.unknownHostNotices.add(message);
     return {
       about: this.unknownHostNotices.has(message) ? message : 'unknown hosts',
@@ -401,8 +402,8 @@ export class OperatorLog {
     message: string,
     afterMs: number = 0,
   ): void {
-    const news = { about: `connection to ${peer}`, state, afterMs };
-    this.log({ level, event: `peer-${state}`, message, fields: { peer }, news });
+    const change = { about: `connection to ${peer}`, state, afterMs };
+    this.log({ level, event: `peer-${state}`, message, fields: { peer }, change });
   }
 
   /** Returns a trace that logs the transitions that matter to an operator, and passes all on. */
@@ -435,9 +436,9 @@ export class OperatorLog {
     }
     if (role === 'candidate') this.elections.campaigns++;
     // Repeated campaigns are throttled, because a node without a majority asks for votes again and again.
-    const news = { about: 'role', state: `${role} after term ${this.ledTerm}` };
+    const change = { about: 'role', state: `${role} after term ${this.ledTerm}` };
     const message = `${roleTexts[role]} (term ${term}): ${reason}`;
-    this.log({ ...line, level: 'info', message, news });
+    this.log({ ...line, level: 'info', message, change });
     if (role === 'precandidate') this.leaderless(node);
   }
 
@@ -454,7 +455,7 @@ export class OperatorLog {
     this.elections.leaders++;
     const known = this.ledTerm === 0 ? 'the' : this.ledTerm === term ? 'still the' : 'the new';
     const message = `${leader} is ${known} leader (term ${term})`;
-    this.log({ ...line, level: 'info', message, news: { about: 'leader', state: `${term}` } });
+    this.log({ ...line, level: 'info', message, change: { about: 'leader', state: `${term}` } });
     this.ledTerm = term;
     for (const { id } of this.missing(self)) {
       if (!this.connections.has(id)) this.missingSinceStart(id);
@@ -476,7 +477,7 @@ export class OperatorLog {
       event: 'no-leader',
       message: `No leader: ${reason}`,
       fields: { reachable, needed, missing: missing.join(',') },
-      news: { about: 'leader', state: 'none', afterMs: MISSING_MS },
+      change: { about: 'leader', state: 'none', afterMs: MISSING_MS },
     });
   }
 
@@ -501,7 +502,7 @@ export function joining(waitingFor: readonly string[]): LogLine {
     event: 'joining',
     message: `First start: waiting for ${waitingFor.join(', ')}`,
     fields: { waitingFor: names },
-    news: { about: 'joining', state: names },
+    change: { about: 'joining', state: names },
   };
 }
 

@@ -62,9 +62,9 @@ export class LogTime {
   heard(member: NodeId, clockMs: number, nowMs: number): void {
     if (clockMs === 0) return;
     this.noticeJump(nowMs);
-    const isNews = this.clocks.clockOf(member, nowMs) === null;
+    const isChange = this.clocks.clockOf(member, nowMs) === null;
     this.clocks.heard(member, clockMs, nowMs);
-    if (isNews && this.raft.status.role === 'leader') this.correct(this.leading(nowMs), nowMs);
+    if (isChange && this.raft.status.role === 'leader') this.correct(this.leading(nowMs), nowMs);
   }
 
   /** Appends a command with this leader's time, after any entries that have to precede that time. */

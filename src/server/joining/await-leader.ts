@@ -31,8 +31,8 @@ export async function awaitLeader(
     if (performance.now() >= askAtMs) {
       const reason = ownReason(contact, self) ?? (await leadersReason(server, self, transport));
       const message = `${self.name} is a member, but gets no data: ${reason}`;
-      const news = { about: 'contact', state: reason };
-      log({ level: 'error', event: 'unreached', message, fields: { reason }, news });
+      const change = { about: 'contact', state: reason };
+      log({ level: 'error', event: 'unreached', message, fields: { reason }, change });
       askAtMs = performance.now() + ASK_EVERY_MS;
     }
     await pause(LOOK_MS, undefined, { ref: false });

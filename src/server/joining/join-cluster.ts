@@ -120,7 +120,7 @@ async function answered(
         event: 'joining',
         message: `Can't join the cluster at ${nodes.join(', ')} yet: ${reason}`,
         fields: { reason },
-        news: { about: 'joining', state: reason },
+        change: { about: 'joining', state: reason },
       });
       await new Promise((resolve) => setTimeout(resolve, PAUSE_MS));
     }

@@ -119,8 +119,8 @@ async function findCluster(
     } catch (error) {
       const reason = (error as Error).message;
       const message = `Found no cluster to join at ${nodes.join(', ')} yet: ${reason}`;
-      const news = { about: 'search', state: 'in vain' };
-      log({ level: 'warn', event: 'joining', message, fields: { reason }, news });
+      const change = { about: 'search', state: 'in vain' };
+      log({ level: 'warn', event: 'joining', message, fields: { reason }, change });
     } finally {
       client.close();
     }

@@ -45,7 +45,7 @@ export class OpenClusterNotice {
       event: 'first-administrator',
       message: `No client can log in before the user admin exists. Start or upgrade ${names.join(', ')}`,
       fields: { waitingFor: names.join(',') },
-      news: { about: 'first-administrator', state: names.join(',') },
+      change: { about: 'first-administrator', state: names.join(',') },
     });
   }
 

@@ -167,7 +167,7 @@ export class ClientLimits {
       event: 'client-memory',
       message: `Disconnected client ${id} at ${remote.host}, which used the most memory. ${TOO_MUCH[memory]}`,
       fields: { client: id, memory },
-      news: { about: 'client-memory', state: memory },
+      change: { about: 'client-memory', state: memory },
     });
     connection.shed();
   }

@@ -155,7 +155,7 @@ export class Clients {
       event: 'client-disconnected',
       message: `Closed the connection of a Redis client instead of answering: ${text}`,
       fields: { error: text },
-      news: { about: 'client-disconnected', state: 'closed' },
+      change: { about: 'client-disconnected', state: 'closed' },
     });
   }
 
@@ -169,7 +169,7 @@ export class Clients {
       event: 'connection-bug',
       message: `Closed the connection of client ${id} because of a bug in DKVS: ${invariant}`,
       fields: { client: id, invariant },
-      news: { about: 'connection-bug', state: invariant },
+      change: { about: 'connection-bug', state: invariant },
     });
     socket.shed();
   }

@@ -127,7 +127,7 @@ export class ReadAhead {
         `and the node can't buffer more of its commands. Its earlier commands have run, but the last ` +
         `${unparsedBytes} bytes have not. Send shorter pipelines, or read replies while sending`,
       fields: { client: id, bytes: unparsedBytes },
-      news: { about: 'client-stuck', state: remote.host },
+      change: { about: 'client-stuck', state: remote.host },
     });
     connection.shed();
   }

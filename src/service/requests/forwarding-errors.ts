@@ -46,7 +46,7 @@ export class ForwardingErrors {
   }
 
   private log(level: 'info' | 'warn', message: string, state: string): void {
-    const news = { about: 'forwarding', state };
-    this.context.options.log({ level, event: 'forwarding', message, fields: {}, news });
+    const change = { about: 'forwarding', state };
+    this.context.options.log({ level, event: 'forwarding', message, fields: {}, change });
   }
 }

@@ -171,8 +171,13 @@ export class Proposals {
     }
     // A deposed leader waits only for a limited time, because the next leader may be cut off from this
     // node and never send entries.
-    const newsMs = Math.max(deposedAtMs, leaderFoundAtMs, this.progressMs, this.view.progressAtMs);
-    return Math.min(lateMs, newsMs + deposedWaitMs);
+    const changedMs = Math.max(
+      deposedAtMs,
+      leaderFoundAtMs,
+      this.progressMs,
+      this.view.progressAtMs,
+    );
+    return Math.min(lateMs, changedMs + deposedWaitMs);
   }
 
   private lateAtMs({ arrivedMs }: Request): number {

@@ -62,7 +62,7 @@ export class WaitQueues {
 
   /**
    * The queues that must be checked after a change of a key.
-   * @param groups the consumer groups that the change affects, as in `KeyNews`
+   * @param groups the consumer groups that the change affects, as in `KeyEvents`
    */
   concernedBy(key: string, groups: ReadonlySet<string> | 'all'): readonly WaitQueue[] {
     const own = this.byKey.get(key);

@@ -112,7 +112,7 @@ export class WaitingCommand implements Deferred, Requester {
   /** The attempt in flight; null if there is none. */
   private attempt: Request | null = null;
   /** A key has changed since the attempt began. */
-  private hasNews = false;
+  private hasEvents = false;
   private state: WaitState = 'untried';
   /** Why the wait ends after the current attempt: it has timed out, or the client has half-closed the
    *  connection and may be gone. Null if the wait continues. */
@@ -156,7 +156,7 @@ export class WaitingCommand implements Deferred, Requester {
 
   /** Called when one of the command's keys may have an element for it. */
   wake(): void {
-    if (this.isTrying) this.hasNews = true;
+    if (this.isTrying) this.hasEvents = true;
     else this.try();
   }
 
@@ -167,7 +167,7 @@ export class WaitingCommand implements Deferred, Requester {
     }
     const { client, services } = this;
     const { inline, spec, args: given } = this.command;
-    this.hasNews = false;
+    this.hasEvents = false;
     // The user may have lost the permission during the wait.
     const refusal = client.identity.refusalTo(spec, given);
     if (refusal === null && !this.command.takes) {
@@ -203,7 +203,8 @@ export class WaitingCommand implements Deferred, Requester {
     const isNothing = reply.kind === 'null' || reply.kind === 'null-array';
     // Check the keys again if one of them may still have an element for which no other waiting command
     // was woken.
-    const mayBeLeft = this.hasNews || request.isWithdrawn || (!isNothing && this.queues.length > 1);
+    const mayBeLeft =
+      this.hasEvents || request.isWithdrawn || (!isNothing && this.queues.length > 1);
     if (mayBeLeft || reply.kind === 'error') this.others.recheck(this);
     if (this.isOver) return;
     if (isNothing) {

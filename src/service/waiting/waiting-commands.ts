@@ -1,6 +1,6 @@
 import { copyAll, loopStep } from '../../base/long-loops.ts';
 import type { Reply } from '../../base/reply.ts';
-import { type KeyNews, splitFullName } from '../../kv/changes/awaited-keys.ts';
+import { type KeyEvents, splitFullName } from '../../kv/changes/awaited-keys.ts';
 import type { Supply } from '../../kv/commands/blocking/supply.ts';
 import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
 import type { Timer } from '../../platform/clock.ts';
@@ -199,12 +199,12 @@ export class WaitingCommands {
     if (nowMs >= this.nextDeadlineMs) for (const waits of this.dependent) waits.try();
   }
 
-  private serveChanged(news: KeyNews | 'all', nowMs: number): void {
-    if (news === 'all') {
+  private serveChanged(events: KeyEvents | 'all', nowMs: number): void {
+    if (events === 'all') {
       this.stateReplaced();
       return;
     }
-    for (const [key, groups] of news) {
+    for (const [key, groups] of events) {
       const supply = this.context.machine.supplyOf(...splitFullName(key));
       for (const queue of this.queues.concernedBy(key, groups))
         this.serve(queue, supply.for(queue.want), nowMs);

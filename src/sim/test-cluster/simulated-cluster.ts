@@ -13,7 +13,7 @@ import { SimNetwork } from '../platform/network.ts';
 import { SimProcess } from '../platform/process.ts';
 import { Scheduler } from '../platform/scheduler.ts';
 import { ClusterNode } from './cluster-node.ts';
-import { CommitNews } from './commit-news.ts';
+import { CommitEvents } from './commit-events.ts';
 import { CountedClient, PendingCalls } from './pending-calls.ts';
 
 /** The options of `testCluster`. */
@@ -76,7 +76,7 @@ export class SimulatedCluster {
   /** The simulated network from which `dial` connects, on behalf of clients outside the simulation. */
   private door: Network | null = null;
   private readonly pending: PendingCalls;
-  private readonly news: CommitNews;
+  private readonly commitEvents: CommitEvents;
   private readonly advances = new Set<Advance>();
   private recoveredAtMs = 0;
   private hasCuts = false;
@@ -107,7 +107,7 @@ export class SimulatedCluster {
     this.nodes = members.map(
       (member) => new ClusterNode(member, members, this.scheduler, this.network),
     );
-    this.news = new CommitNews(this.nodes, this.scheduler);
+    this.commitEvents = new CommitEvents(this.nodes, this.scheduler);
   }
 
   /** Starts all nodes, and waits until they serve. @internal */
@@ -382,7 +382,7 @@ export class SimulatedCluster {
     this.hasClientRun = false;
     const mustWait = () => {
       this.afterEvent();
-      this.news.check();
+      this.commitEvents.check();
       if (this.hasClientRun) return true;
       return ++events > EVENTS_PER_STEP || this.pending.count < count || this.isIdle();
     };

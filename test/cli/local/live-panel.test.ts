@@ -7,7 +7,7 @@ import { slow } from '../../amount.ts';
 import { until } from '../../until.ts';
 import { FakeIo } from '../fake-io.ts';
 
-const row = (name: string, news: string, line: string) => ({ name, news, line });
+const row = (name: string, eventText: string, line: string) => ({ name, eventText, line });
 
 /** What a terminal shows after these bytes. Supports only the sequences that the panel uses. */
 function screen(bytes: string): string[] {

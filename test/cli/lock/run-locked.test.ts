@@ -32,7 +32,7 @@ function run(cluster: FakeCluster, script: string, options: Partial<LockOptions>
     new LockLog(io, Buffer.from('backup'), true),
     interruption.signal,
   );
-  const news = () => {
+  const events = () => {
     const lines = io.stderr.text.trimEnd().split('\n');
     return lines.filter((line) => line !== '').map((line) => JSON.parse(line));
   };
@@ -40,8 +40,8 @@ function run(cluster: FakeCluster, script: string, options: Partial<LockOptions>
     exitCode,
     file,
     interruption,
-    news,
-    kinds: () => news().map(({ kind }) => kind),
+    events,
+    kinds: () => events().map(({ kind }) => kind),
     written: () => readFileSync(file, 'utf8'),
   };
 }
@@ -96,7 +96,7 @@ describe('a command under a lock', {
     }
     assert.equal(await impatient.exitCode, 124);
     assert.throws(impatient.written);
-    assert.match(impatient.news().at(-1).reason, /^held by ".*:\d+:/);
+    assert.match(impatient.events().at(-1).reason, /^held by ".*:\d+:/);
     assert.equal(await first.exitCode, 0);
     assert.equal(await patient.exitCode, 0);
     assert.ok(Number(patient.written()) > 101);

@@ -510,8 +510,8 @@ describe('peers: many unauthenticated connections', () => {
       const world = alone();
       const lines: string[] = [];
       const clock = new SimClock(world.scheduler, new SimProcess(world.scheduler));
-      const news = new LogThrottle(({ message }) => lines.push(message), clock);
-      const operatorLog = new OperatorLog(news.log, () => world.members);
+      const throttle = new LogThrottle(({ message }) => lines.push(message), clock);
+      const operatorLog = new OperatorLog(throttle.log, () => world.members);
       world.node(1).events.onNotice = (peer, text) =>
         operatorLog.peer('peer-notice', peer, text, '');
       for (let i = 0; i < 1000; i++) new Dialer(world, SECRET, hostOf(i)).say(PING);

@@ -12,14 +12,14 @@ const HOUR = 3600 * SECOND;
 class Printer {
   readonly scheduler = new Scheduler(1);
   readonly lines: LogLine[] = [];
-  private readonly news = new LogThrottle(
+  private readonly throttle = new LogThrottle(
     (line) => this.lines.push(line),
     new SimClock(this.scheduler, new SimProcess(this.scheduler)),
   );
 
   say(state: string, afterMs: number = 0, about: string = 'n2'): void {
-    const news = { about, state, afterMs };
-    this.news.log({ level: 'info', event: 'test', message: state, fields: {}, news });
+    const change = { about, state, afterMs };
+    this.throttle.log({ level: 'info', event: 'test', message: state, fields: {}, change });
   }
 
   run(ms: number): void {

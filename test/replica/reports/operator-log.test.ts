@@ -13,9 +13,9 @@ const MINUTE = 60_000;
 function printedBy(world: World, node: Node): LogLine[] {
   const lines: LogLine[] = [];
   const clock = new SimClock(world.scheduler, new SimProcess(world.scheduler));
-  const news = new LogThrottle((line) => lines.push(line), clock);
+  const throttle = new LogThrottle((line) => lines.push(line), clock);
   node.logs.push = (line) => {
-    news.log(line!);
+    throttle.log(line!);
     return 0;
   };
   return lines;

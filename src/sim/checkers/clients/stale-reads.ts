@@ -103,9 +103,9 @@ export class StaleReadChecker extends CommandChecker {
    */
   override heard({ host, raftState }: SimNode, message: Message): void {
     if (raftState === null) return;
-    const isNews = message.kind === 'AppendEntries';
-    if (isNews === (raftState.role === 'leader')) return;
-    const known = isNews ? message.leaderCommit : raftState.commitIndex;
+    const isAppend = message.kind === 'AppendEntries';
+    if (isAppend === (raftState.role === 'leader')) return;
+    const known = isAppend ? message.leaderCommit : raftState.commitIndex;
     const { nowMs } = this.runHistory.world;
     const nextAtMs = this.committedAtMs[known + 1] ?? nowMs;
     const isNew = nextAtMs < this.electedAtMs.get(message.term)!;

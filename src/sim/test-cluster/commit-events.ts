@@ -12,7 +12,7 @@ const INTERVAL_MS = 51;
  * makes the leader send extra ones. Otherwise, changes and messages from a follower would come half a
  * second late.
  */
-export class CommitNews {
+export class CommitEvents {
   private readonly nodes: readonly ClusterNode[];
   private readonly scheduler: Scheduler;
   /** The highest index that a node had applied when extra heartbeats were last due. */
