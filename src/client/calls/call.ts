@@ -221,7 +221,7 @@ export class Call {
       () => 'a write without a session would be sent twice',
     );
     const wasOpen = connection.isOpen;
-    // While the connection opens, its greeting asks for a session.
+    // While the connection opens, its handshake asks for a session.
     if (request instanceof Write && wasOpen && request.needsSession) {
       this.inquire(node, connection, OPEN_SESSION, (reply) => {
         const mayFollow = request.sessions.opened(reply);

@@ -69,7 +69,7 @@ export class WaitingLines {
     const { idle, transport } = this;
     const oldestMs = transport.clock.now() - IDLE_MS;
     while (idle.length > 0 && idle[0]!.sinceMs < oldestMs) idle.shift()!.line.close();
-    // If the node may hang, the greeting of a new line keeps the command from being sent there.
+    // If the node may hang, the handshake of a new line keeps the command from being sent there.
     const isUsable = ({ line }: { readonly line: Line }) =>
       line.node === node && line.connection.isOpen;
     const at = node.answering === null ? -1 : idle.findLastIndex(isUsable);

@@ -19,7 +19,7 @@ import type { Read } from '../requests/read.ts';
 import { type Sessions, Write } from '../requests/write.ts';
 import type { Transport } from '../transport.ts';
 import { OTHER_CLUSTER } from './findings.ts';
-import { type ClusterCheck, Greeting } from './greeting.ts';
+import { type ClusterCheck, Handshake } from './handshake.ts';
 import { isPassingRefusal } from './login.ts';
 
 const FORWARD = encodeRequest(['CLIENT', 'CAPA', 'forward']);
@@ -63,7 +63,7 @@ export type AttemptOutcome =
 
 /**
  * What an attempt sends: encoded bytes, or a request whose words are chosen when it is sent. So a
- * write gets its sequence number only after the node has answered the greeting.
+ * write gets its sequence number only after the node has answered the handshake.
  */
 export type ClientRequest = Uint8Array | Write | Read | BlockingRequest;
 
@@ -141,7 +141,7 @@ export class Connection extends CommandConnection<Attempt> {
   protected override inflightMax: number = INFLIGHT_REPLY_BYTES / SHORT_REPLY_BYTES;
   /** The length of the longest recent reply to a write. */
   private replyBytes = 0;
-  private readonly setup: Greeting;
+  private readonly setup: Handshake;
   private readonly transport: Transport;
   private wasOpen = false;
   private readonly owner: ConnectionOwner;
@@ -152,7 +152,7 @@ export class Connection extends CommandConnection<Attempt> {
 
   /** @param sessions null: this connection sends no writes with a session */
   constructor(transport: Transport, owner: ConnectionOwner, sessions: Sessions | null) {
-    const setup = new Greeting(transport, sessions, owner);
+    const setup = new Handshake(transport, sessions, owner);
     super(
       transport.network,
       transport.clock,
@@ -246,13 +246,13 @@ export class Connection extends CommandConnection<Attempt> {
     channel.publish({ node: formatAddress(this.address), state, reason });
   }
 
-  protected override greeted(reply: RespValue): boolean {
+  protected override onHandshakeReply(reply: RespValue): boolean {
     const move = this.setup.take(reply);
     switch (move.kind) {
       case 'continue':
         return true;
       case 'send':
-        this.greetAlso(move.requests);
+        this.extendHandshake(move.requests);
         return true;
       case 'refused':
         this.isRefused = !isPassingRefusal(move.text);

@@ -30,7 +30,7 @@ const AVOID_MS = 1000;
 /** A node counts as unreachable if no connection has opened for this long, apart from round trips. By
  *  then, a leader that has died is usually replaced. */
 const UNREACHABLE_MS = 500;
-/** The round trips of TCP, TLS and the greeting. */
+/** The round trips of TCP, TLS and the handshake. */
 const OPENING_ROUND_TRIPS = 3;
 
 /** What all nodes of one client share. */

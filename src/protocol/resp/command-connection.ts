@@ -44,7 +44,7 @@ export type ConnectionErrorCode =
   | 'unresolved'
   /** An open connection was lost. */
   | 'lost'
-  /** The node closed the connection before it had answered the greeting. */
+  /** The node closed the connection before it had answered the handshake. */
   | 'closed'
   /** The other side doesn't behave like a node. */
   | 'foreign'
@@ -77,7 +77,7 @@ const REJECTIONS: ReadonlyMap<string, ConnectionErrorCode> = new Map([
  * and the simulator's clients use it. Commands are pipelined: all commands of one turn of the event
  * loop are sent in one write. RESP has no ids, so replies come in the order of the commands.
  *
- * No command is sent before the node has answered the greeting. The kernel of a frozen process
+ * No command is sent before the node has answered the handshake. The kernel of a frozen process
  * still accepts connections and bytes, and once it has accepted a command, the client can't know
  * whether the node will run it.
  */
@@ -88,10 +88,10 @@ export abstract class CommandConnection<
 {
   protected readonly clock: Clock;
   private readonly stream: Stream;
-  private readonly greeting: () => readonly Uint8Array[];
-  private greetingsLeft = 0;
+  private readonly handshake: () => readonly Uint8Array[];
+  private handshakesLeft = 0;
   private readonly replies: ReplySource<Value>;
-  private state: 'connecting' | 'greeting' | 'open' | 'closed' = 'connecting';
+  private state: 'connecting' | 'handshake' | 'open' | 'closed' = 'connecting';
   /** While the socket buffers this many bytes, further commands wait in this connection's queue. By
    *  default there is no such limit, and the caller must limit what it sends. */
   protected readonly bufferedBytesMax: number = Number.POSITIVE_INFINITY;
@@ -112,7 +112,7 @@ export abstract class CommandConnection<
   /** The fastest reply time so far, as an estimate of the round trip; null before the first reply. */
   private fastestMs: number | null = null;
 
-  /** @param greeting returns the commands that set up the connection. They may contain a password, so
+  /** @param handshake returns the commands that set up the connection. They may contain a password, so
    *  they aren't kept.
    *  @param connectMs as for `Network.connect`
    *  @param replies needed unless `Value` is `RespValue` */
@@ -120,22 +120,22 @@ export abstract class CommandConnection<
     network: Network,
     clock: Clock,
     address: Address,
-    greeting: () => readonly Uint8Array[],
+    handshake: () => readonly Uint8Array[],
     connectMs?: number,
     replies = new RespReader() as ReplySource<Value>,
   ) {
     this.clock = clock;
     this.replies = replies;
-    this.greeting = greeting;
+    this.handshake = handshake;
     this.stream = network.connect(address, this, connectMs);
   }
 
-  /** Handles a reply to the greeting. @returns false if the node can't be used. */
-  protected abstract greeted(reply: Value, isLast: boolean): boolean;
+  /** Handles a reply to the handshake. @returns false if the node can't be used. */
+  protected abstract onHandshakeReply(reply: Value, isLast: boolean): boolean;
 
-  /** Adds commands to the greeting, while a reply to it is handled. */
-  protected greetAlso(commands: readonly Uint8Array[]): void {
-    this.greetingsLeft += commands.length;
+  /** Adds commands to the handshake, while a reply to it is handled. */
+  protected extendHandshake(commands: readonly Uint8Array[]): void {
+    this.handshakesLeft += commands.length;
     this.stream.write(concatBytes(commands));
   }
 
@@ -166,10 +166,10 @@ export abstract class CommandConnection<
 
   /** Whether the connection is up. The node may not have answered yet. */
   get isConnected(): boolean {
-    return this.state === 'greeting' || this.state === 'open';
+    return this.state === 'handshake' || this.state === 'open';
   }
 
-  /** Whether the node has answered the greeting and accepts commands. */
+  /** Whether the node has answered the handshake and accepts commands. */
   get isOpen(): boolean {
     return this.state === 'open';
   }
@@ -195,7 +195,7 @@ export abstract class CommandConnection<
   /** For how long the node has owed a reply without sending anything, apart from the round trip; 0 if it
    *  owes none. */
   silentMs(): number {
-    const owes = this.state === 'greeting' || (this.inflight.length > 0 && !this.isPaused);
+    const owes = this.state === 'handshake' || (this.inflight.length > 0 && !this.isPaused);
     return owes ? Math.max(0, this.clock.now() - this.heardAtMs - this.roundTripMs) : 0;
   }
 
@@ -241,10 +241,10 @@ export abstract class CommandConnection<
 
   onOpen(): void {
     if (this.state !== 'connecting') return;
-    this.state = 'greeting';
+    this.state = 'handshake';
     this.asked();
-    const commands = this.greeting();
-    this.greetingsLeft = commands.length;
+    const commands = this.handshake();
+    this.handshakesLeft = commands.length;
     if (commands.length === 0) this.open();
     else this.stream.write(concatBytes(commands));
   }
@@ -293,12 +293,12 @@ export abstract class CommandConnection<
       return;
     }
     const { text, errorCode } = closeReasons[reason];
-    this.end(text, errorCode === 'lost' && this.state === 'greeting' ? 'closed' : errorCode);
+    this.end(text, errorCode === 'lost' && this.state === 'handshake' ? 'closed' : errorCode);
   }
 
   private take(reply: Value): void {
-    if (this.state === 'greeting') {
-      this.takeGreeting(reply);
+    if (this.state === 'handshake') {
+      this.takeHandshake(reply);
       return;
     }
     if (this.pushed(reply)) return;
@@ -310,14 +310,14 @@ export abstract class CommandConnection<
     }
   }
 
-  private takeGreeting(reply: Value): void {
-    this.greetingsLeft--;
+  private takeHandshake(reply: Value): void {
+    this.handshakesLeft--;
     const rejection = reply.kind === 'error' ? REJECTIONS.get(reply.text) : undefined;
     if (reply.kind === 'error' && rejection !== undefined) {
       this.destroy(reply.text, rejection);
-    } else if (!this.greeted(reply, this.greetingsLeft === 0)) {
-      this.destroy('the node refused the greeting', 'foreign');
-    } else if (this.greetingsLeft === 0) {
+    } else if (!this.onHandshakeReply(reply, this.handshakesLeft === 0)) {
+      this.destroy('the node refused the handshake', 'foreign');
+    } else if (this.handshakesLeft === 0) {
       this.open();
     }
   }

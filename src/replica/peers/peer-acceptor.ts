@@ -36,7 +36,7 @@ import type { Peers } from './peers.ts';
 
 type AcceptorState =
   /** The dialer has not introduced itself. */
-  | 'greeting'
+  | 'handshake'
   /** Both nodes are admitted to the cluster, and the dialer's identity is being written to disk. */
   | 'binding'
   /** One of the two nodes is not admitted to the cluster yet. */
@@ -69,7 +69,7 @@ export class PeerAcceptor implements StreamHandlers {
   private readonly reader: FrameReader;
   /** Authenticates the dialer by the shared secret; null if peers are not authenticated. */
   private readonly proof: PeerProof | null;
-  private state: AcceptorState = 'greeting';
+  private state: AcceptorState = 'handshake';
   private peer: Member | null = null;
   private said: Introduction | null = null;
   private silentTicks = 0;
@@ -141,7 +141,7 @@ export class PeerAcceptor implements StreamHandlers {
    */
   tick(): void {
     this.silentTicks++;
-    const ticksMax = this.state === 'greeting' ? SILENT_TICKS_MAX : ACCEPTED_SILENT_TICKS_MAX;
+    const ticksMax = this.state === 'handshake' ? SILENT_TICKS_MAX : ACCEPTED_SILENT_TICKS_MAX;
     if (this.isClosing) {
       // A refused dialer has had enough time by now to read the reason.
       if (this.silentTicks > ticksMax) this.giveUp();

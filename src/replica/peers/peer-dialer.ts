@@ -45,7 +45,7 @@ export type LinkState =
   | 'idle'
   | 'connecting'
   /** Connected; the handshake is under way, or one side is not admitted to the cluster yet. */
-  | 'greeting'
+  | 'handshake'
   /** The peer has welcomed this node, which is writing the peer's identity to disk. */
   | 'binding'
   | 'open'
@@ -162,12 +162,12 @@ export class PeerLink {
   identityChanged(): void {
     const { said } = this;
     const refusal = said === null ? null : checkFeatureLevel(this.context.identity.self(), said);
-    if (refusal === null) this.greet();
+    if (refusal === null) this.sendHandshake();
     else this.refused(refusal.code, refusal.text);
   }
 
-  private greet(): void {
-    if (this.current !== 'greeting' || this.stream === null || this.awaitsChallenge) return;
+  private sendHandshake(): void {
+    if (this.current !== 'handshake' || this.stream === null || this.awaitsChallenge) return;
     const { bindings, identity } = this.context;
     const knowsPeer = bindings.get(this.peer.id) !== null;
     const introduction = introduce(identity.self(), this.peer, knowsPeer);
@@ -250,15 +250,15 @@ export class PeerLink {
   }
 
   private onOpen(): void {
-    this.current = 'greeting';
-    if (this.proof === null) this.greet();
+    this.current = 'handshake';
+    if (this.proof === null) this.sendHandshake();
     else this.write(encodeChallenge(this.proof.nonce));
   }
 
   private onBytes(chunk: Uint8Array): void {
     const { stream, reader } = this;
     this.silentTicks = 0;
-    if (this.current === 'greeting' && byteString(chunk).startsWith(`-${CERTIFICATE_NEEDED}`)) {
+    if (this.current === 'handshake' && byteString(chunk).startsWith(`-${CERTIFICATE_NEEDED}`)) {
       this.unreached('certificate-needed');
     }
     reader.feed(chunk);
@@ -316,7 +316,7 @@ export class PeerLink {
       return;
     }
     this.proof.hear(nonce);
-    this.greet();
+    this.sendHandshake();
   }
 
   /**
@@ -356,7 +356,7 @@ export class PeerLink {
       events.onAdmission(this.peer.id, knowsDialer ? 'same' : 'none');
       return;
     }
-    if (this.current !== 'greeting' || !introduction.admitted || !knowsDialer) return;
+    if (this.current !== 'handshake' || !introduction.admitted || !knowsDialer) return;
     const { stream } = this;
     this.current = 'binding';
     this.said = introduction;

@@ -34,7 +34,7 @@ export class Peers {
   private readonly encoder = new FrameEncoder();
   private readonly accepted = new Set<PeerAcceptor>();
   /** The latest accepted connection of each peer that has introduced itself. */
-  private readonly greeted = new Map<NodeId, PeerAcceptor>();
+  private readonly handshakes = new Map<NodeId, PeerAcceptor>();
   private listener: Listener | null = null;
   private ticker: Timer | null = null;
   private closed = false;
@@ -66,7 +66,7 @@ export class Peers {
   /** A connected peer as a member, with the address that it has announced; null if no peer with this id
    *  is connected. */
   located(id: NodeId): Member | null {
-    const member = this.greeted.has(id) ? this.memberOf(id) : null;
+    const member = this.handshakes.has(id) ? this.memberOf(id) : null;
     return member === null ? null : { ...member, ...this.places.get(id) };
   }
 
@@ -141,7 +141,7 @@ export class Peers {
 
   /** Sends a frame of a yield on the connection that the peer has dialed, where no entries queue. */
   sendBack(peer: NodeId, frame: Uint8Array): void {
-    this.greeted.get(peer)?.sendBack(frame);
+    this.handshakes.get(peer)?.sendBack(frame);
   }
 
   /** What the link to the peer has delivered; null unless it is open. */
@@ -159,12 +159,12 @@ export class Peers {
    *  read. */
   sendHeartbeats(): void {
     this.flush();
-    for (const acceptor of this.greeted.values()) acceptor.sendHeartbeats();
+    for (const acceptor of this.handshakes.values()) acceptor.sendHeartbeats();
   }
 
   /** Sends a `Busy` frame. @param to null: to all peers */
   sendBusy(to: NodeId | null): void {
-    for (const [peer, acceptor] of this.greeted)
+    for (const [peer, acceptor] of this.handshakes)
       if (to === null || peer === to) acceptor.sendBusy();
   }
 
@@ -248,8 +248,8 @@ export class Peers {
   greetedBy(acceptor: PeerAcceptor, peer: Member, place: Place | null): void {
     if (!this.context.members.includes(peer)) this.newcomers.set(peer.id, peer);
     this.connect(peer);
-    const older = this.greeted.get(peer.id);
-    this.greeted.set(peer.id, acceptor);
+    const older = this.handshakes.get(peer.id);
+    this.handshakes.set(peer.id, acceptor);
     if (older !== undefined && older !== acceptor) older.giveUp();
     if (place !== null) this.locate(peer.id, place);
     this.links.get(peer.id)?.hurry();
@@ -262,8 +262,8 @@ export class Peers {
 
   acceptorClosed(acceptor: PeerAcceptor): void {
     this.accepted.delete(acceptor);
-    for (const [peer, current] of this.greeted) {
-      if (current === acceptor) this.greeted.delete(peer);
+    for (const [peer, current] of this.handshakes) {
+      if (current === acceptor) this.handshakes.delete(peer);
     }
   }
 

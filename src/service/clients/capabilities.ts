@@ -41,10 +41,10 @@ export interface CapableClient {
 }
 
 const BEFORE_LOGIN = '*1\r\n$4\r\nPING\r\n*3\r\n$4\r\nAUTH\r\n';
-const GREETING_BYTES_MAX = 4096;
+const HANDSHAKE_BYTES_MAX = 4096;
 
 /** Whether a connection begins as the client library's does if it logs in. Its CLIENT CAPA runs after the
  *  login, but it needs the code of a login that this node can't check yet. */
 export const isLibraryLogin = (firstBytes: Uint8Array): boolean =>
   byteString(firstBytes.subarray(0, BEFORE_LOGIN.length)) === BEFORE_LOGIN &&
-  byteString(firstBytes.subarray(0, GREETING_BYTES_MAX)).includes('\nCLIENT\r\n$4\r\nCAPA\r\n');
+  byteString(firstBytes.subarray(0, HANDSHAKE_BYTES_MAX)).includes('\nCLIENT\r\n$4\r\nCAPA\r\n');

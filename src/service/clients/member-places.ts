@@ -2,12 +2,12 @@ import { byteString } from '../../base/bytes.ts';
 import type { Limits } from '../../base/limits.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { StreamHandlers } from '../../platform/network.ts';
-import { isMemberGreeting } from '../requests/member-connection.ts';
+import { isMemberHandshake } from '../requests/member-connection.ts';
 import type { ClientConnection } from './client-connection.ts';
 
 /** Two connections for each other member of the largest cluster, and some that are being replaced. */
 const PLACES = 16;
-const GREETING_BYTES = 128;
+const HANDSHAKE_BYTES = 128;
 
 /**
  * Lets other members connect when clients have taken all places, because a follower needs a connection to
@@ -33,7 +33,7 @@ export class MemberPlaces {
     const { socket } = connection;
     const decide = (firstBytes: string) => {
       if (!this.forget(connection)) return;
-      const isMember = isMemberGreeting(firstBytes);
+      const isMember = isMemberHandshake(firstBytes);
       if (isMember) this.admit(connection);
       decided(isMember);
     };
@@ -45,7 +45,7 @@ export class MemberPlaces {
     return {
       onOpen: () => {},
       onBytes: (chunk) => {
-        if (undecided.has(connection)) decide(byteString(chunk.subarray(0, GREETING_BYTES)));
+        if (undecided.has(connection)) decide(byteString(chunk.subarray(0, HANDSHAKE_BYTES)));
         socket.onBytes(chunk);
       },
       onEnd: () => {
@@ -57,7 +57,7 @@ export class MemberPlaces {
     };
   }
 
-  /** Any client can send a member's greeting, so one that hasn't proved it gives way first. */
+  /** Any client can send a member's handshake, so one that hasn't proved it gives way first. */
   private admit(connection: ClientConnection): void {
     const taken = [...this.taken];
     if (taken.length >= PLACES) (taken.find((one) => !one.identity.isMember) ?? taken[0]!).shed();

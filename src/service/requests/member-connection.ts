@@ -48,10 +48,10 @@ export abstract class MemberConnection<Command extends PipelinedCommand> extends
     const nonce = (hasUsers && options.peerAuth?.nonce()) || null;
     const { clock, name, network } = options;
     const settings = settingsOf(name, capabilities);
-    const greeting = nonce === null ? settings : [encodeRequest(['FORWARD', nonce])];
+    const handshake = nonce === null ? settings : [encodeRequest(['FORWARD', nonce])];
     const address = { host: member.host, ...view.reachedAt(member.id), port: member.port };
     const replies = new ForwardedReplyReader();
-    super(network, clock, address, () => greeting, connectMsOf(options.raftTiming), replies);
+    super(network, clock, address, () => handshake, connectMsOf(options.raftTiming), replies);
     this.nonce = nonce;
     this.options = options;
     this.clusterId = clusterIdOf(nodeName(view, member));
@@ -79,14 +79,14 @@ export abstract class MemberConnection<Command extends PipelinedCommand> extends
 
   /** Checks a reply to one of the commands that set up the connection. Only the last one, CLIENT CAPA,
    *  must succeed. */
-  protected override greeted(reply: Reply, isLast: boolean): boolean {
+  protected override onHandshakeReply(reply: Reply, isLast: boolean): boolean {
     const { nonce, options } = this;
     this.steppedAtMs = this.clock.now();
     if (nonce === null) return isLast ? reply.kind === 'simple' : !this.namesOtherCluster(reply);
     this.nonce = null;
     if (reply.kind !== 'bulk') return false;
     const proofs = forwardProofs(options.peerAuth!, nonce, bytesOf(reply.bytes), this.member.name);
-    this.greetAlso([encodeRequest(['FORWARD', nonce, ...proofs]), ...this.settings]);
+    this.extendHandshake([encodeRequest(['FORWARD', nonce, ...proofs]), ...this.settings]);
     return true;
   }
 
@@ -102,7 +102,7 @@ export const MEMBER_LIBRARY = 'dkvs-follower-';
 export const libraryNameOf = (member: string): string => MEMBER_LIBRARY + member;
 
 /** Whether a connection begins as a `MemberConnection` does, also one of an older build. */
-export const isMemberGreeting = (firstBytes: string): boolean =>
+export const isMemberHandshake = (firstBytes: string): boolean =>
   firstBytes.startsWith('*2\r\n$7\r\nFORWARD\r\n') || firstBytes.includes(`\n${MEMBER_LIBRARY}`);
 
 const settingsOf = (name: string, capabilities: readonly string[]): readonly Uint8Array[] => [

@@ -9,7 +9,7 @@ import { MemoryAccount } from '../clients/memory-account.ts';
 import { UNSERVED } from './table.ts';
 
 const CAPA = ['client', 'capa'];
-const LIBRARY_GREETING = [...CAPA, 'redirect'];
+const LIBRARY_HANDSHAKE = [...CAPA, 'redirect'];
 
 const beginsWith = (args: readonly Uint8Array[], words: readonly string[]): boolean =>
   words.every((word, at) => at < args.length && isWord(args[at]!, word));
@@ -64,13 +64,13 @@ export class LoadingPort {
         return;
       }
       commands++;
-      isLibrary ||= 'args' in item && beginsWith(item.args, LIBRARY_GREETING);
+      isLibrary ||= 'args' in item && beginsWith(item.args, LIBRARY_HANDSHAKE);
       knowsCodes ||= 'args' in item && (item.inline || beginsWith(item.args, CAPA));
     }
     parser.keep();
     if (knowsCodes) this.knowCodes.add(stream);
     // After TRYAGAIN, libraries before 0.10 ask the same node again, even if the others serve. They try
-    // another one if the connection ends before the last reply to their greeting.
+    // another one if the connection ends before the last reply to their handshake.
     const replies = isLibrary ? commands - 1 : commands;
     const isTold = UNSERVED.loading[knowsCodes ? 'codes' : 'cluster'] === 'error';
     if (isTold) stream.write(utf8Encode(`-${tryAgain(this.reason()).text}\r\n`.repeat(replies)));

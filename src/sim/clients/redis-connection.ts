@@ -36,7 +36,7 @@ export class RedisConnection extends CommandConnection<Question> {
     this.destroy('closed by the client');
   }
 
-  protected override greeted(reply: RespValue): boolean {
+  protected override onHandshakeReply(reply: RespValue): boolean {
     return reply.kind !== 'error';
   }
 

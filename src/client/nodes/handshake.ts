@@ -16,19 +16,19 @@ const CAPABILITIES = encodeRequest(['CLIENT', 'CAPA', 'redirect', 'details', 're
 /** Comes before the login, which takes long. Any reply, even an error, shows that the node is alive. */
 const PING = encodeRequest(['PING']);
 
-/** What a reply of the greeting is needed for. */
+/** What a reply of the handshake is needed for. */
 type Step = 'nothing' | 'login' | 'identity' | 'database' | 'session';
 type Request = readonly [Step, Uint8Array];
 
-/** What the connection has to do after a reply to its greeting. */
-export type GreetingMove =
+/** What the connection has to do after a reply to its handshake. */
+export type HandshakeMove =
   | { readonly kind: 'continue' }
   | { readonly kind: 'send'; readonly requests: readonly Uint8Array[] }
   /** The node has refused the login or the database with this error. */
   | { readonly kind: 'refused'; readonly text: string }
   | { readonly kind: 'other-cluster' };
 
-const CONTINUE: GreetingMove = { kind: 'continue' };
+const CONTINUE: HandshakeMove = { kind: 'continue' };
 
 /** Checks that a node belongs to the client's cluster. */
 export interface ClusterCheck {
@@ -40,7 +40,7 @@ export interface ClusterCheck {
 
 /** The commands that set up every connection of the client. They take one round trip, and no other
  *  command is sent before they have succeeded. */
-export class Greeting {
+export class Handshake {
   /** The id of the node that has answered; null if it hasn't said. */
   nodeId: string | null = null;
   private readonly database: number;
@@ -75,7 +75,7 @@ export class Greeting {
     return requests.map(([, bytes]) => bytes);
   }
 
-  take(reply: RespValue): GreetingMove {
+  take(reply: RespValue): HandshakeMove {
     const step = this.steps.shift();
     // A loading node would close the connection soon, and can't show which cluster it belongs to.
     if (reply.kind === 'error' && loadingIn(reply.text) !== null)
@@ -91,7 +91,7 @@ export class Greeting {
     return { kind: 'send', requests: this.requests() };
   }
 
-  private identify(reply: RespValue): GreetingMove {
+  private identify(reply: RespValue): HandshakeMove {
     const { check } = this;
     if (reply.kind === 'error' && errorCode(reply.text) === 'NOAUTH' && check.needsProof) {
       return { kind: 'refused', text: reply.text };
