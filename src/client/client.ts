@@ -441,13 +441,21 @@ function kept(args: readonly Argument[]): readonly Argument[] {
 /** Returns the transport with a connect timeout that follows the command timeout, because a distant node
  *  needs several round trips. */
 function withConnectTimeout(transport: Transport, deadlineMs: number): Transport {
-  const { clock, database, idleClock, login = null, network, reports, upkeepClock } = transport;
+  const {
+    clock,
+    database,
+    idleClock,
+    login = null,
+    network,
+    reports,
+    maintenanceClock,
+  } = transport;
   const connectMs = Math.min(CONNECT_MS_MAX, Math.max(CONNECT_MS_MIN, deadlineMs));
   return {
     network,
     clock,
     idleClock,
-    upkeepClock,
+    maintenanceClock,
     database,
     login,
     reports,

@@ -18,7 +18,7 @@ export interface Transport {
   readonly idleClock?: Clock | undefined;
   /** The clock by which an idle client asks for the members. Its timers never keep the process running.
    *  Without it, an idle client sends nothing. */
-  readonly upkeepClock?: Clock | undefined;
+  readonly maintenanceClock?: Clock | undefined;
   /** The database that every connection selects. Default: 0. */
   readonly database?: number | undefined;
   /** The user that every connection logs in as. Without it, connections don't log in. */

@@ -30,7 +30,7 @@ export function transportWith(
     network: new NodeNetwork(() => {}, names, tls, keepsRunning),
     clock: pauseAwareClock,
     idleClock: keepsRunning ? pauseAwareClock : idleClock,
-    upkeepClock: new NodeClock(false),
+    maintenanceClock: new NodeClock(false),
     atEndOfTurn: (callback) => realTimers().nextTick(callback),
     random: Math.random,
     reports,

@@ -1,5 +1,5 @@
 import { type Periodic, PeriodicList } from '../base/periodic.ts';
-import type { DiskUpkeep } from './disk-upkeep.ts';
+import type { DiskMaintenance } from './disk-maintenance.ts';
 import type { NodeState } from './lifecycle.ts';
 import type { RaftDriver } from './raft-driver.ts';
 import type { Service } from './service.ts';
@@ -9,13 +9,16 @@ import type { MemoryBudget } from './space/memory-budget.ts';
 export function periodicWork(
   state: NodeState,
   service: Service,
-  upkeep: DiskUpkeep,
+  maintenance: DiskMaintenance,
   memory: MemoryBudget,
 ): PeriodicList {
   const status = state.driver?.raft.status ?? null;
   const rows = [...(state.driver === null ? [] : coreWork(state.driver)), ...service.timeouts];
   if (state.kind !== 'halted')
-    rows.push({ dueMs: () => upkeep.nextDeadlineMs, run: (nowMs) => upkeep.run(nowMs, status) });
+    rows.push({
+      dueMs: () => maintenance.nextDeadlineMs,
+      run: (nowMs) => maintenance.run(nowMs, status),
+    });
   rows.push({ run: (nowMs) => memory.run(nowMs) });
   if (state.kind === 'draining') rows.push({ dueMs: () => state.drain.wakeAtMs });
   return new PeriodicList(rows);

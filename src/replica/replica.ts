@@ -16,7 +16,7 @@ import type { IdentityChange } from '../storage/state/hard-state.ts';
 import { Storage } from '../storage/storage.ts';
 import { saveWrongState } from './checks/save-wrong-state.ts';
 import { LONG_WORK_MS } from './deadline-pause.ts';
-import { DiskUpkeep } from './disk-upkeep.ts';
+import { DiskMaintenance } from './disk-maintenance.ts';
 import { Drain } from './drain.ts';
 import {
   diskFailed,
@@ -74,7 +74,7 @@ export class Replica {
   private readonly operatorLog: OperatorLog;
   private readonly turns: Turns;
   private readonly joining: Joining;
-  private readonly upkeep: DiskUpkeep;
+  private readonly maintenance: DiskMaintenance;
   private readonly files: FileWatch;
   private state: NodeState = { kind: 'joining', driver: null };
   private periodic: PeriodicList;
@@ -140,18 +140,18 @@ export class Replica {
     this.joining = this.makeJoining(
       new Admission(others, storage.state.admitted, options.isListEditable),
     );
-    this.upkeep = new DiskUpkeep(storage, operatorLog, headroom);
+    this.maintenance = new DiskMaintenance(storage, operatorLog, headroom);
     this.files = new FileWatch(
       storage,
       (name) => options.disk.isGone?.(name) === true,
       (info) => this.state.driver?.snapshots.replaceMissing(info),
     );
     this.peers = this.makePeers(others);
-    this.periodic = periodicWork(this.state, this.service, this.upkeep, memory);
+    this.periodic = periodicWork(this.state, this.service, this.maintenance, memory);
     storage.onPersisted = (sequence) => {
       if (this.state.kind === 'halted') return;
       this.state.driver?.persisted(sequence);
-      this.upkeep.wrote(clock.now());
+      this.maintenance.wrote(clock.now());
       this.heardSomething();
     };
     storage.onFatal = ({ code, message }) => {
@@ -223,7 +223,7 @@ export class Replica {
     const { kind } = this.state;
     assert(legalEdges[kind].includes(next.kind), () => `a ${kind} node can't become ${next.kind}`);
     this.state = next;
-    this.periodic = periodicWork(next, this.service, this.upkeep, this.context.memory);
+    this.periodic = periodicWork(next, this.service, this.maintenance, this.context.memory);
     this.view.follow(phaseOf(next), next.driver, next.kind === 'halted' ? next.missingFile : null);
   }
 

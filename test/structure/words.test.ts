@@ -25,6 +25,7 @@ const REPLACED: readonly (readonly [RegExp, string])[] = [
   [/[a-z]Figures|\.figures\./, 'stats'],
   [/chronicle/i, 'run history'],
   [/News\b/, 'event'],
+  [/upkeep/i, 'maintenance'],
 ];
 
 /** The released names that have one of these words. The glossary explains them. */

@@ -7,7 +7,7 @@ import type { Settings } from '../../host/settings/settings.ts';
 import { systemText } from '../../host/system-error.ts';
 import type { Log } from '../../platform/log.ts';
 import { ArchiveFollower, type Progress } from '../../recovery/archive/follower.ts';
-import { ARCHIVE_LIMITS } from '../../recovery/archive/upkeep.ts';
+import { ARCHIVE_LIMITS } from '../../recovery/archive/maintenance.ts';
 import { memberLister } from '../../recovery/sources/running-cluster.ts';
 import { parseAge } from '../arguments/times.ts';
 import { withClient } from '../connect.ts';

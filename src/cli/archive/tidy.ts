@@ -3,7 +3,7 @@ import { CliError, ExitCode } from '../../host/exit.ts';
 import { closedGaps } from '../../recovery/archive/catalog.ts';
 import { examine } from '../../recovery/archive/examine.ts';
 import { UnusableFile } from '../../recovery/archive/folder.ts';
-import { prune, removeSuperseded } from '../../recovery/archive/upkeep.ts';
+import { prune, removeSuperseded } from '../../recovery/archive/maintenance.ts';
 import type { Io } from '../output/io.ts';
 import { withSharedFolder } from './open-folder.ts';
 
@@ -19,7 +19,8 @@ export function acceptGaps(path: string): Promise<void> {
   });
 }
 
-/** `dkvs snapshot prune`: deletes from a copy what the archiver deletes from the archive. @throws CliError */
+/** `dkvs snapshot prune`: deletes from a copy what the archiver deletes from the archive. @throws
+ *  CliError */
 export function pruneCopy(path: string, keepMs: number, io: Io): Promise<void> {
   return withSharedFolder(path, async (folder) => {
     const before = folder.files();

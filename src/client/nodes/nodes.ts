@@ -18,7 +18,7 @@ const NODES_MAX = 32;
 /** How old the list of members may be when a node replies. */
 const MEMBERS_VALID_MS = 1000;
 /** How often an idle client asks for the members, because new ones may replace all that it knows. */
-const UPKEEP_MS = 5000;
+const MAINTENANCE_MS = 5000;
 
 /**
  * What a client knows about its cluster: the addresses, the members and the leader. Commands, feeds,
@@ -40,7 +40,7 @@ export class Nodes {
   private membersAskedMs = Number.NEGATIVE_INFINITY;
   /** The searches for a new leader, by the connection on which the old one is silent. */
   private readonly searches = new Map<Connection, SuccessorSearch>();
-  private upkeep: Timer | null = null;
+  private maintenance: Timer | null = null;
 
   /** @param silentAfterMs a node whose reply has been pending for longer gets no new commands */
   constructor(
@@ -232,7 +232,7 @@ export class Nodes {
   }
 
   destroy(reason: string): void {
-    this.upkeep?.cancel();
+    this.maintenance?.cancel();
     for (const connection of this.context.connections) connection.destroy(reason);
   }
 
@@ -253,7 +253,7 @@ export class Nodes {
     // The node that names the members may die before the client has found out where it reaches them.
     for (const address of this.addresses.fallbacks()) this.discoverAt(address);
     if (node.leads) this.endForwarding(node);
-    if (members.length > 0) this.planUpkeep(UPKEEP_MS);
+    if (members.length > 0) this.planMaintenance(MAINTENANCE_MS);
     for (const search of this.searches.values()) search.probed(node);
     this.watch.probed(node);
   }
@@ -266,13 +266,13 @@ export class Nodes {
   }
 
   /** Asks for the members after this time, unless a node names them before. */
-  private planUpkeep(delayMs: number): void {
-    const { connectMs = 0, upkeepClock: clock } = this.transport;
+  private planMaintenance(delayMs: number): void {
+    const { connectMs = 0, maintenanceClock: clock } = this.transport;
     if (clock === undefined) return;
-    this.upkeep?.cancel();
-    this.upkeep = clock.timer(clock.now() + delayMs, () => {
+    this.maintenance?.cancel();
+    this.maintenance = clock.timer(clock.now() + delayMs, () => {
       // A pending dial keeps a process running, so the next round begins after this one's have ended.
-      this.planUpkeep(UPKEEP_MS + connectMs);
+      this.planMaintenance(MAINTENANCE_MS + connectMs);
       const nodes = this.all.filter((node) => node.answering || node.errorCode !== 'login-refused');
       const healthy = nodes.find(
         (node) => node.answering !== null && node.state.hasLeader !== false && this.isMember(node),

@@ -56,14 +56,14 @@ export class ArchiveFollower {
   private readonly sessions = new Set<Line>();
   /** The members that have failed since the last successful round. */
   private readonly failed = new Set<string>();
-  private upkeep: Promise<void> | null = null;
-  private upkeepAtMs = 0;
+  private maintenance: Promise<void> | null = null;
+  private maintenanceAtMs = 0;
   private isPruned = false;
   private readonly fatal: unknown[] = [];
   private stopping: Timer | null = null;
   private wake = () => {};
   /** The last thing logged about each subject. */
-  private readonly said = new Map<'entries' | 'upkeep', string>();
+  private readonly said = new Map<'entries' | 'maintenance', string>();
 
   constructor(options: FollowerOptions) {
     this.options = options;
@@ -79,7 +79,7 @@ export class ArchiveFollower {
     } catch (error) {
       this.fail(error);
     }
-    await this.upkeep;
+    await this.maintenance;
     this.stopping?.cancel();
     if (this.fatal.length > 0) throw this.fatal[0];
   }
@@ -245,13 +245,13 @@ export class ArchiveFollower {
         if (bytes < this.options.limits.pendingBytesMax) continue;
         bytes = 0;
         await this.write(pending.splice(0));
-        this.startUpkeep(member);
+        this.startMaintenance(member);
       }
     } finally {
       // Also if the node has failed, because it may have been the last one.
       if (pending.length > 0) await this.write(pending);
     }
-    this.startUpkeep(member);
+    this.startMaintenance(member);
   }
 
   private async write(blocks: readonly LogBlock[]): Promise<void> {
@@ -259,29 +259,29 @@ export class ArchiveFollower {
     const { aheadMs } = this;
     this.end = await this.options.folder.addLog(blocks.map((block) => ({ ...block, aheadMs })));
     this.lastBlock = blocks.findLast(({ records }) => records.length > 0) ?? this.lastBlock;
-    if (!isContinued) this.upkeepAtMs = 0;
-    if (this.upkeepAtMs === 0) this.keeper.assess();
+    if (!isContinued) this.maintenanceAtMs = 0;
+    if (this.maintenanceAtMs === 0) this.keeper.assess();
   }
 
-  private startUpkeep(member: Member): void {
+  private startMaintenance(member: Member): void {
     const { clock, keepMs, limits } = this.options;
-    if (this.upkeep !== null || clock.now() < this.upkeepAtMs) return;
-    this.upkeepAtMs = clock.now() + Math.min(limits.mergePeriodsMs[0]!, keepMs / 2);
+    if (this.maintenance !== null || clock.now() < this.maintenanceAtMs) return;
+    this.maintenanceAtMs = clock.now() + Math.min(limits.mergePeriodsMs[0]!, keepMs / 2);
     const failed = (error: unknown) => {
       if (!isNodesFault(error) && !(error instanceof UnusableFile)) return this.fail(error);
-      this.upkeepAtMs = Math.min(
-        this.upkeepAtMs,
+      this.maintenanceAtMs = Math.min(
+        this.maintenanceAtMs,
         clock.now() + ROUNDS_BEFORE_RETRY * limits.roundMs,
       );
       this.warn(
-        'upkeep',
+        'maintenance',
         `snapshots and merges are postponed (reading ${member.name}): ${error.message}`,
       );
     };
-    this.upkeep = this.withSession(member, (session) => this.keeper.run(session))
-      .then(() => void this.said.delete('upkeep'), failed)
+    this.maintenance = this.withSession(member, (session) => this.keeper.run(session))
+      .then(() => void this.said.delete('maintenance'), failed)
       .finally(() => {
-        this.upkeep = null;
+        this.maintenance = null;
       });
   }
 
@@ -308,12 +308,12 @@ export class ArchiveFollower {
     });
   }
 
-  private warn(subject: 'entries' | 'upkeep', message: string): void {
+  private warn(subject: 'entries' | 'maintenance', message: string): void {
     if (this.keeper.isStopped || !this.isChange(subject, message)) return;
     this.options.log({ level: 'warn', event: 'archive-waiting', message, fields: {} });
   }
 
-  private isChange(subject: 'entries' | 'upkeep', message: string): boolean {
+  private isChange(subject: 'entries' | 'maintenance', message: string): boolean {
     const isNew = this.said.get(subject) !== message;
     this.said.set(subject, message);
     return isNew;

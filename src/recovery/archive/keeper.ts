@@ -9,7 +9,6 @@ import { SnapshotStream } from '../backup/snapshot-stream.ts';
 import { type Catalog, describeGap, type Gap, sortGaps, startsOf } from './catalog.ts';
 import { clusterTag } from './file-names.ts';
 import type { ArchiveFolder } from './folder.ts';
-import { askExtent, existingSnapshot, logBlocks, oldestStart } from './node-log.ts';
 import {
   type ArchiveLimits,
   isSnapshotDue,
@@ -18,7 +17,8 @@ import {
   mergeGroups,
   prune,
   removeSuperseded,
-} from './upkeep.ts';
+} from './maintenance.ts';
+import { askExtent, existingSnapshot, logBlocks, oldestStart } from './node-log.ts';
 
 export interface KeeperOptions {
   readonly folder: ArchiveFolder;

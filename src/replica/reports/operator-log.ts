@@ -12,7 +12,7 @@ import { describeCorruption } from '../../storage/recovery/corruption.ts';
 import type { FoundCorruption } from '../../storage/recovery/log-check.ts';
 import type { RemovedCorruption } from '../../storage/recovery/recovered-log.ts';
 import type { Storage } from '../../storage/storage.ts';
-import type { DiskSpace } from '../disk-upkeep.ts';
+import type { DiskSpace } from '../disk-maintenance.ts';
 import type { ElectionCounts } from '../node-view.ts';
 import type { DiskHeadroom } from '../space/disk-headroom.ts';
 import type { DiskSpeed } from './node-stats.ts';

@@ -5,7 +5,7 @@ import { DkvsError } from '../../client/errors.ts';
 import { formatAddress } from '../../platform/network.ts';
 import { ArchiveFolder } from '../../recovery/archive/folder.ts';
 import { ArchiveFollower, type Progress } from '../../recovery/archive/follower.ts';
-import { ARCHIVE_LIMITS } from '../../recovery/archive/upkeep.ts';
+import { ARCHIVE_LIMITS } from '../../recovery/archive/maintenance.ts';
 import type { BackupInput } from '../../recovery/backup/backup-input.ts';
 import { BackupFetcher } from '../../recovery/backup/fetch.ts';
 import { memberLister, type RunningCluster } from '../../recovery/sources/running-cluster.ts';

@@ -86,7 +86,7 @@ export class Scene {
     const clock = new SimClock(scheduler, process);
     const random = scheduler.random.fork();
     const client = new Client(
-      { network, clock, upkeepClock: clock, login, random: () => random.float() },
+      { network, clock, maintenanceClock: clock, login, random: () => random.float() },
       {
         ...clientOptions,
         nodes: [leader!.member],

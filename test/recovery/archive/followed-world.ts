@@ -6,7 +6,7 @@ import type { LogLine } from '../../../src/platform/log.ts';
 import { type ArchiveReport, examine } from '../../../src/recovery/archive/examine.ts';
 import { ArchiveFolder } from '../../../src/recovery/archive/folder.ts';
 import { ArchiveFollower, type Progress } from '../../../src/recovery/archive/follower.ts';
-import type { ArchiveLimits } from '../../../src/recovery/archive/upkeep.ts';
+import type { ArchiveLimits } from '../../../src/recovery/archive/maintenance.ts';
 import { UNMONITORED } from '../../../src/recovery/monitor.ts';
 import { replay } from '../../../src/recovery/replay/replay.ts';
 import { ArchiveSource } from '../../../src/recovery/sources/archive-source.ts';

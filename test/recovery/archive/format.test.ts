@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { main } from '../../../src/cli/main.ts';
 import { packageRoot } from '../../../src/host/package-root.ts';
 import { examine } from '../../../src/recovery/archive/examine.ts';
-import { merge } from '../../../src/recovery/archive/upkeep.ts';
+import { merge } from '../../../src/recovery/archive/maintenance.ts';
 import { ArchiveSource } from '../../../src/recovery/sources/archive-source.ts';
 import { slow } from '../../amount.ts';
 import { FakeIo } from '../../cli/fake-io.ts';

@@ -16,7 +16,7 @@ import { withSharedFolder } from '../../../src/cli/archive/open-folder.ts';
 import { systemText } from '../../../src/host/system-error.ts';
 import { ArchiveFolder } from '../../../src/recovery/archive/folder.ts';
 import type { LogBlock } from '../../../src/recovery/archive/log-blocks.ts';
-import { removeSuperseded } from '../../../src/recovery/archive/upkeep.ts';
+import { removeSuperseded } from '../../../src/recovery/archive/maintenance.ts';
 import { SimDisk } from '../../../src/sim/platform/disk.ts';
 import { slow } from '../../amount.ts';
 import { ArchivedLog, dkvs, newFolder, timeAt } from '../replay/archived-log.ts';

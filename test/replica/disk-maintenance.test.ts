@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RaftStatus } from '../../src/raft/status.ts';
-import { DiskUpkeep } from '../../src/replica/disk-upkeep.ts';
+import { DiskMaintenance } from '../../src/replica/disk-maintenance.ts';
 import type { OperatorLog } from '../../src/replica/reports/operator-log.ts';
 import type { DiskHeadroom } from '../../src/replica/space/disk-headroom.ts';
 import { create, entries, open, vote, worldOf } from '../storage/world.ts';
@@ -11,10 +11,10 @@ import { create, entries, open, vote, worldOf } from '../storage/world.ts';
 function committedAfterCrash(currentTerm: number): number {
   const { disk, later, run } = create();
   const headroom = { run() {}, isLow: () => false } as unknown as DiskHeadroom;
-  const upkeep = new DiskUpkeep(run.storage, {} as OperatorLog, headroom);
+  const maintenance = new DiskMaintenance(run.storage, {} as OperatorLog, headroom);
   run.persistNow({ hardState: vote(2), entries: entries(1, 3, 2) });
-  upkeep.wrote(0);
-  upkeep.run(1000, { currentTerm, commitIndex: 3, stableIndex: 3 } as unknown as RaftStatus);
+  maintenance.wrote(0);
+  maintenance.run(1000, { currentTerm, commitIndex: 3, stableIndex: 3 } as unknown as RaftStatus);
   later.run();
   disk.kill();
   return open(worldOf(disk.image())).storage.recovered.commitIndex;

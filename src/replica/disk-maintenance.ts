@@ -18,7 +18,7 @@ const RETRY_ALLOCATION_MS = 500;
 export type DiskSpace = 'ok' | 'low' | 'full';
 
 /** Regular maintenance of the log on disk. */
-export class DiskUpkeep {
+export class DiskMaintenance {
   private readonly storage: Storage;
   private readonly operatorLog: OperatorLog;
   private readonly headroom: DiskHeadroom;
