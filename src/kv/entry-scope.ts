@@ -428,7 +428,7 @@ export class EntryScope {
       keysCreated: keyspace.keysCreated,
       entryRevision: progress.hasChanged ? state.revision : state.revision + 1,
       hasChanged: progress.hasChanged,
-      lastingSerials: state.rules.lastingSerials,
+      stableSerials: state.rules.stableSerials,
     };
     return allOf([
       keyspace.treeContext.savepoint(),

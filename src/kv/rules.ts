@@ -90,7 +90,7 @@ const rules = {
   /** An undo covers all parts of the state, and copies no values (savepoint.ts). */
   fullSavepoints: true,
   /** A key that an entry deletes and creates again keeps its place in scans (memory/cell-undo.ts). */
-  lastingSerials: true,
+  stableSerials: true,
   /** The most keys that a transaction may watch, if a command may have as many. */
   guardsMax: 16_384,
   /** A transaction may have this many times as many commands as it may watch keys. */

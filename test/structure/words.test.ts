@@ -26,6 +26,7 @@ const REPLACED: readonly (readonly [RegExp, string])[] = [
   [/chronicle/i, 'run history'],
   [/News\b/, 'event'],
   [/upkeep/i, 'maintenance'],
+  [/LastingOutput|lasting command/, 'long-running'],
 ];
 
 /** The released names that have one of these words. The glossary explains them. */

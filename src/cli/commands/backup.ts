@@ -7,7 +7,7 @@ import { checkFollowFlags, follow, followOptions } from '../archive/follow-comma
 import { onlyArgument } from '../arguments/positionals.ts';
 import { isStandardOutput, openTarget } from '../backup/open-target.ts';
 import type { CliCommand } from '../command.ts';
-import { outliveOutput } from '../output/lasting-command.ts';
+import { outliveOutput } from '../output/long-running-command.ts';
 import { jsonOption } from '../output/reply-format.ts';
 import { selectionOptions } from '../sources/point-options.ts';
 import { fromOption, readState, sourceOptions } from '../sources/source.ts';

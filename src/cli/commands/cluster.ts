@@ -52,8 +52,8 @@ import {
 } from '../local/supervisor.ts';
 import { loginOf, loginOptions } from '../login/options.ts';
 import { type Io, paint } from '../output/io.ts';
-import { lasting } from '../output/lasting-command.ts';
 import { LivePanel } from '../output/live-panel.ts';
+import { longRunning } from '../output/long-running-command.ts';
 import { ownCommand } from '../own-command.ts';
 
 const HOST = '127.0.0.1';
@@ -140,7 +140,7 @@ const clusterCommand: CliCommand = {
   },
 };
 
-export const command = lasting(clusterCommand, 'stop-on-terminal');
+export const command = longRunning(clusterCommand, 'stop-on-terminal');
 
 /** Makes the error for `dkvs cluster` with an argument. The user may have meant the Redis command
  *  CLUSTER, so the error explains how to send that. */

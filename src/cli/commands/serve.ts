@@ -19,7 +19,7 @@ import { startServer } from '../../server/start-server.ts';
 import { checkNoArguments } from '../arguments/positionals.ts';
 import type { CliCommand } from '../command.ts';
 import type { Io, StopSignal } from '../output/io.ts';
-import { lasting, onLostLogLines } from '../output/lasting-command.ts';
+import { longRunning, onLostLogLines } from '../output/long-running-command.ts';
 import { logger } from '../output/node-log.ts';
 
 /** Time limit for a clean stop after the supervisor has ended, in ms. */
@@ -77,7 +77,7 @@ export function serveCommand(startServer: StartServer): CliCommand {
   };
 }
 
-export const command = lasting(serveCommand(startServer), 'continue');
+export const command = longRunning(serveCommand(startServer), 'continue');
 
 /** Turns errors caused by the environment into a CliError. Other errors are bugs, and keep their
  *  stack. */

@@ -13,7 +13,7 @@ const BELOW: Readonly<Record<FeatureLevel, Partial<Rules>>> = {
     fullMemoryError: false,
   },
   11: {
-    lastingSerials: false,
+    stableSerials: false,
     expiriesInPlace: false,
     batchedRedelivery: false,
     permissionRevisions: false,

@@ -25,7 +25,7 @@ export interface UndoStart {
   readonly entryRevision: number;
   readonly hasChanged: boolean;
   /** The rule of that name (rules.ts). */
-  readonly lastingSerials: boolean;
+  readonly stableSerials: boolean;
 }
 
 /**
@@ -44,7 +44,7 @@ export class CellUndo implements Savepoint {
   private readonly cells: Cells;
   private readonly hashKey: HashKey;
   private readonly outer: CellUndo | null;
-  private readonly lastingSerials: boolean;
+  private readonly stableSerials: boolean;
   private readonly keysCreated: number;
   private readonly entryRevision: number;
   /** The kept cells, oldest first. A key may have two. */
@@ -66,13 +66,13 @@ export class CellUndo implements Savepoint {
     keyspace: Keyspace,
     cells: Cells,
     hashKey: HashKey,
-    { entryRevision, hasChanged, keysCreated, lastingSerials }: UndoStart,
+    { entryRevision, hasChanged, keysCreated, stableSerials }: UndoStart,
   ) {
     this.keyspace = keyspace;
     this.cells = cells;
     this.hashKey = hashKey;
     this.outer = keyspace.undo;
-    this.lastingSerials = lastingSerials;
+    this.stableSerials = stableSerials;
     this.kept = new CellList(cells, hashKey, keyspace.treeContext.work);
     this.keysCreated = keysCreated;
     this.entryRevision = entryRevision;
@@ -161,7 +161,7 @@ export class CellUndo implements Savepoint {
    *   expired then, or if the database was flushed since
    */
   reclaimSerial(key: Uint8Array, from: number, to: number): number | null {
-    if (!this.lastingSerials) return null;
+    if (!this.stableSerials) return null;
     let oldest = NOWHERE;
     let keysCreated = 0;
     for (let undo: CellUndo | null = this; undo !== null; undo = undo.outer) {

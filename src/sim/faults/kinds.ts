@@ -6,8 +6,8 @@ import { ELECTION_SCENARIOS } from './election-scenarios.ts';
 import type { Fault } from './fault.ts';
 import { HEALTH_SCENARIOS } from './health-scenarios.ts';
 import { HIDDEN_SCENARIOS } from './hidden-scenarios.ts';
-import { LASTING_SCENARIOS } from './lasting-scenarios.ts';
 import { LINK_FAULTS, LINK_SCENARIOS } from './link-scenarios.ts';
+import { LONG_RUNNING_SCENARIOS } from './long-running-scenarios.ts';
 import { NETWORK_FAULTS } from './network-faults.ts';
 import { PROCESS_FAULTS, UPGRADE_FAULTS } from './process-faults.ts';
 import { READ_SCENARIOS } from './read-scenarios.ts';
@@ -40,7 +40,7 @@ const SCENARIOS = {
   ...LOADING_SCENARIOS,
   ...READ_SCENARIOS,
   ...LINK_SCENARIOS,
-  ...LASTING_SCENARIOS,
+  ...LONG_RUNNING_SCENARIOS,
   ...SPACE_SCENARIOS,
   ...HIDDEN_SCENARIOS,
   ...CLOCK_SCENARIOS,

@@ -18,8 +18,8 @@ import {
   SNAPSHOT_SOURCE_SCENARIO_KINDS,
   SPACE_SCENARIO_KINDS,
 } from './kinds.ts';
-import { LASTING_SCENARIO_MAX_MS } from './lasting-scenarios.ts';
 import { LARGE_VALUE_BYTES, LINK_SCENARIO_MAX_MS } from './link-scenarios.ts';
+import { LONG_RUNNING_SCENARIO_MAX_MS } from './long-running-scenarios.ts';
 import { SLOW_SCENARIO_MAX_MS } from './slow-scenarios.ts';
 
 /** A series of fault scenarios of one kind, which some runs have instead of single faults. It also
@@ -141,7 +141,7 @@ export const SERIES: Readonly<Record<string, ScenarioSeries>> = {
   },
   halfWorking: {
     runs: 2,
-    everyMs: LASTING_SCENARIO_MAX_MS,
+    everyMs: LONG_RUNNING_SCENARIO_MAX_MS,
     kinds: ['lasting-fault', 'preferred-without-link'],
     environment: (plan) => withElectionTimeout(plan, 200, 1000),
   },

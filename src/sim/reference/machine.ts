@@ -39,7 +39,7 @@ const FIRST_LEVEL_WITH = {
   risingScriptTime: 8,
   indexedScans: 10,
   permissionRevisions: 11,
-  lastingSerials: 11,
+  stableSerials: 11,
 };
 
 /** The reply to a command whose user's permissions have changed. Only the error's code is compared. */
@@ -392,7 +392,7 @@ export class ReferenceMachine implements Store {
   delete(key: string): void {
     const serial = this.find(key)?.serial;
     if (serial === undefined) return;
-    if (serial <= this.createdBeforeEntry && this.featureLevel >= FIRST_LEVEL_WITH.lastingSerials)
+    if (serial <= this.createdBeforeEntry && this.featureLevel >= FIRST_LEVEL_WITH.stableSerials)
       this.deleted.set(key, serial);
     this.remove(key, 'del');
   }

@@ -1,8 +1,8 @@
-// A lasting command that crashes after printing many lines that weren't read yet.
+// A long-running command that crashes after printing many lines that weren't read yet.
 
 import type { CliCommand } from '../../../src/cli/command.ts';
 import { processIo } from '../../../src/cli/output/io.ts';
-import { lasting } from '../../../src/cli/output/lasting-command.ts';
+import { longRunning } from '../../../src/cli/output/long-running-command.ts';
 
 const command = {
   run: () => {
@@ -14,4 +14,4 @@ const command = {
   },
 } as unknown as CliCommand;
 
-await lasting(command, 'continue').run({} as Parameters<CliCommand['run']>[0], processIo());
+await longRunning(command, 'continue').run({} as Parameters<CliCommand['run']>[0], processIo());

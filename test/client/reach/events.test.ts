@@ -2,13 +2,14 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { slow } from '../../amount.ts';
 import { add, type Node } from '../../replica/world.ts';
-import { LASTING } from './lasting.ts';
+import { LONG_RUNNING } from './long-running.ts';
 import { Scene } from './scene.ts';
 
 /** How long after the cluster everything has to work again. */
 const GOES_ON_MS = 5000;
 
-/** Ends when the cluster works again. All programs have started at `leader`, the only node they were given. */
+/** Ends when the cluster works again. All programs have started at `leader`, the only node they were
+ *  given. */
 type Event = (scene: Scene, leader: Node) => Promise<unknown>;
 
 const hostsOf = (nodes: readonly Node[]) => nodes.map(({ member }) => member.host);
@@ -96,12 +97,12 @@ const EVENTS: Readonly<Record<string, Event>> = {
 /** Starts everything, lets the event happen, and expects everything to go on. */
 async function check(scene: Scene, event: Event, given: string | null = null): Promise<void> {
   const options = given === null ? {} : { nodes: [given] };
-  const starts = Object.values(LASTING).map((start) => start(scene.connect(options)));
+  const starts = Object.values(LONG_RUNNING).map((start) => start(scene.connect(options)));
   const running = await scene.finish(Promise.all(starts));
-  const idle = () => Object.keys(LASTING).filter((_, i) => !running[i]!.hasReacted());
+  const idle = () => Object.keys(LONG_RUNNING).filter((_, i) => !running[i]!.hasReacted());
   await scene.pass(2300);
   await event(scene, scene.world.leader!);
-  assert.deepEqual(idle(), Object.keys(LASTING));
+  assert.deepEqual(idle(), Object.keys(LONG_RUNNING));
   const other = scene.connect(options);
   const prods = Promise.all(running.map((one) => one.prod(other)));
   await scene.pass(GOES_ON_MS, () => idle().length === 0);

@@ -5,7 +5,7 @@ import { worlds } from '../test-world.ts';
 import { bank, order, updates } from './data-workloads.ts';
 import { injectFaults } from './faults.ts';
 import { jobBudgets, jobs } from './job-workloads.ts';
-import { elections, locks, subscriptions } from './lasting-workloads.ts';
+import { elections, locks, subscriptions } from './long-running-workloads.ts';
 import { WorkloadContext } from './workload-context.ts';
 
 /*

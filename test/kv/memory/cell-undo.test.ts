@@ -36,7 +36,7 @@ for (const clearChance of [0, 0.03]) {
         keysCreated: keyspace.keysCreated,
         entryRevision: hasChanged ? last : last + 1,
         hasChanged,
-        lastingSerials: true,
+        stableSerials: true,
       });
       for (let left = random.below(8); left > 0; left--) {
         if (depth < 3 && random.chance(0.25)) attempt(depth + 1);
@@ -59,13 +59,13 @@ for (const clearChance of [0, 0.03]) {
 }
 
 test('a key that gets its serial back counts no more against a script than a new key', () => {
-  const [asNew, asOld] = [false, true].map((lastingSerials) => {
+  const [asNew, asOld] = [false, true].map((stableSerials) => {
     const keyspace = new Keyspace({ low: 1, high: 2 });
     const keys = Array.from({ length: 40 }, (_, i) => bytesOf(`${i}`));
     const set = (key: Uint8Array, at: number) =>
       keyspace.set(key, 0, key.length, key, 0, key.length, revision(at));
     for (const key of keys) set(key, 1);
-    const start = { keysCreated: keys.length, entryRevision: 2, hasChanged: true, lastingSerials };
+    const start = { keysCreated: keys.length, entryRevision: 2, hasChanged: true, stableSerials };
     const outer = keyspace.savepoint(start);
     const inner = keyspace.savepoint(start);
     for (const key of [...keys, ...keys]) {
@@ -75,7 +75,7 @@ test('a key that gets its serial back counts no more against a script than a new
     const within = [inner.bytes, inner.heapBytes];
     inner.commit();
     for (const key of keys) set(key, 2);
-    assert.equal(keyspace.keysCreated === keys.length, lastingSerials);
+    assert.equal(keyspace.keysCreated === keys.length, stableSerials);
     return [within, outer.bytes, outer.heapBytes];
   });
   assert.deepEqual(asOld, asNew);

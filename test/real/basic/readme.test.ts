@@ -106,7 +106,7 @@ describe('the examples in the documentation', () => {
   }
 
   /** Runs a command that only Ctrl-C ends, until it works. */
-  async function runLasting(line: string): Promise<void> {
+  async function runLongRunning(line: string): Promise<void> {
     const ports = await reservePorts();
     const local = {
       DKVS_NODES: '1',
@@ -139,7 +139,7 @@ describe('the examples in the documentation', () => {
       assert.equal(await program.ended(), 0, program.output);
       // redis-cli exits with 0 after an error reply.
       assert.doesNotMatch(program.stdout, /^(ERR|MOVED|NO[A-Z]+) /m);
-      for (const line of lines.filter(isLasting)) await runLasting(line);
+      for (const line of lines.filter(isLasting)) await runLongRunning(line);
     },
 
     async lua(lines) {

@@ -15,7 +15,7 @@ import { AWAY_MS, writesReceived } from './snapshot-scenarios.ts';
 const ADAPT_MS = 15_000;
 /** A node serves if it answers a write within this time. */
 const SERVE_MS = 1000;
-export const LASTING_SCENARIO_MAX_MS: number = ADAPT_MS + SERVE_MS + 3500;
+export const LONG_RUNNING_SCENARIO_MAX_MS: number = ADAPT_MS + SERVE_MS + 3500;
 
 const NARROW = { roundTripMs: 10, megabitsPerSecond: 0.25 };
 
@@ -26,7 +26,7 @@ const othersOf = ({ servers }: FaultWorld, ...not: SimServer[]): SimServer[] =>
   servers.filter((server) => !not.includes(server));
 
 /** A scenario that causes a fault once there is a leader, checks the service, and ends the fault. */
-function lasting(what: string, impair: Impairment): Fault {
+function longRunning(what: string, impair: Impairment): Fault {
   const begin: Fault = (world, random) => {
     if (world.leader === null) {
       world.later(100, () => begin(world, random));
@@ -194,11 +194,11 @@ function slowTransfer(world: FaultWorld, random: Prng, isReset: boolean): void {
   world.later(AWAY_MS + TRANSFER_MS, () => repair(world));
 }
 
-export const LASTING_SCENARIOS = {
-  'slow-uplink': lasting('leader with slow links', slowUplink),
-  'equal-links': lasting('all links too slow for the writes', equalLinks),
-  'lasting-fault': lasting('member that half works', anyMember),
-  'preferred-without-link': lasting('preferred leader without a link', preferredWithoutLink),
+export const LONG_RUNNING_SCENARIOS = {
+  'slow-uplink': longRunning('leader with slow links', slowUplink),
+  'equal-links': longRunning('all links too slow for the writes', equalLinks),
+  'lasting-fault': longRunning('member that half works', anyMember),
+  'preferred-without-link': longRunning('preferred leader without a link', preferredWithoutLink),
   'endless-snapshot': endlessSnapshot,
   'slow-transfer': (world, random) => slowTransfer(world, random, false),
   'reset-transfer': (world, random) => slowTransfer(world, random, true),

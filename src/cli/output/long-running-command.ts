@@ -3,7 +3,7 @@ import { isatty } from 'node:tty';
 import { ExitCode } from '../../host/exit.ts';
 import type { CliCommand } from '../command.ts';
 import type { Io } from './io.ts';
-import { LastingOutput, type LossReporter } from './lasting-output.ts';
+import { LongRunningOutput, type LossReporter } from './long-running-output.ts';
 import { report } from './report-error.ts';
 
 /** What a command does when its terminal is closed (SIGHUP). */
@@ -24,7 +24,7 @@ export function onLostLogLines(reporter: LossReporter): void {
  * Wraps a command that runs until it is stopped. It keeps running if its terminal is closed, its
  * log file can't be written, or the reader of its output is gone.
  */
-export function lasting(command: CliCommand, hangUp: HangUp): CliCommand {
+export function longRunning(command: CliCommand, hangUp: HangUp): CliCommand {
   return {
     ...command,
     run(args, io) {
@@ -43,10 +43,10 @@ export function outliveOutput(io: Io, hangUp: HangUp): void {
   if (io.env !== process.env) return;
   const { stdout, stderr } = process;
   const outputs = [
-    replaceWrite(stdout, new LastingOutput(stdout.fd, reportInWords(stdout))),
+    replaceWrite(stdout, new LongRunningOutput(stdout.fd, reportInWords(stdout))),
     replaceWrite(
       stderr,
-      new LastingOutput(stderr.fd, (count, reason) => reportLostLogLines(count, reason)),
+      new LongRunningOutput(stderr.fd, (count, reason) => reportLostLogLines(count, reason)),
     ),
   ];
   const terminals = [0, 1, 2].filter(isatty);
@@ -67,7 +67,7 @@ export function outliveOutput(io: Io, hangUp: HangUp): void {
   });
 }
 
-function replaceWrite(stream: NodeJS.WriteStream, output: LastingOutput): LastingOutput {
+function replaceWrite(stream: NodeJS.WriteStream, output: LongRunningOutput): LongRunningOutput {
   type Done = (error?: Error | null) => void;
   stream.write = (data: string | Uint8Array, encoding?: BufferEncoding | Done, done?: Done) => {
     const isEncoded = typeof data === 'string' && typeof encoding === 'string';

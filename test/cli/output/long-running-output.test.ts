@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { LastingOutput } from '../../../src/cli/output/lasting-output.ts';
+import { LongRunningOutput } from '../../../src/cli/output/long-running-output.ts';
 import { slow } from '../../amount.ts';
 import { missingMount, SmallDisk } from '../../real/small-disk.ts';
 import { missingTool } from '../../tools.ts';
@@ -48,8 +48,8 @@ class Pipe {
 }
 
 /** An output that reports lost lines in its own stream. */
-function lasting(fd: number): LastingOutput {
-  const output: LastingOutput = new LastingOutput(fd, (count, reason) => {
+function longRunning(fd: number): LongRunningOutput {
+  const output: LongRunningOutput = new LongRunningOutput(fd, (count, reason) => {
     output.write(`${count} lost: ${reason}\n`);
   });
   return output;
@@ -69,7 +69,7 @@ describe('the output of a process that must outlive it', () => {
     skip: missingTool('mkfifo'),
   }, async () => {
     const pipe = new Pipe('stalled');
-    const output = lasting(pipe.writer);
+    const output = longRunning(pipe.writer);
     for (let i = 0; i < 1000; i++) output.write(line(i));
     await until(
       () => pipe.read().includes('lost'),
@@ -88,7 +88,7 @@ describe('the output of a process that must outlive it', () => {
     skip: missingTool('mkfifo'),
   }, async () => {
     const pipe = new Pipe('left');
-    const output = lasting(pipe.writer);
+    const output = longRunning(pipe.writer);
     output.write('one\n');
     assert.equal(pipe.read(), 'one\n');
     fs.closeSync(pipe.reader);
@@ -112,7 +112,7 @@ describe('the output of a process that must outlive it', () => {
     skip: missingTool('mkfifo'),
   }, () => {
     const pipe = new Pipe('last');
-    const output = lasting(pipe.writer);
+    const output = longRunning(pipe.writer);
     for (let i = 0; i < 100; i++) output.write(line(i));
     const startMs = performance.now();
     output.finish();
@@ -130,7 +130,7 @@ describe('the output of a process that must outlive it', () => {
     try {
       const path = join(disk.path, 'log');
       const fd = fs.openSync(path, 'a');
-      const output = lasting(fd);
+      const output = longRunning(fd);
       output.write(line(0));
       disk.fill();
       for (let i = 1; i < 2000; i++) output.write(line(i));
@@ -152,7 +152,7 @@ describe('the output of a process that must outlive it', () => {
 
   it('starts a new file if the old one was moved', () => {
     const path = join(directory, 'log');
-    const output = lasting(fs.openSync(path, 'a'));
+    const output = longRunning(fs.openSync(path, 'a'));
     output.write('one\n');
     output.reopen();
     output.write('two\n');

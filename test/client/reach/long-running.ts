@@ -40,7 +40,7 @@ function holder(db: Database) {
 }
 
 /** Each long-lived thing of the library. It has its client to itself, so no other traffic helps it. */
-export const LASTING: Readonly<Record<string, Start>> = {
+export const LONG_RUNNING: Readonly<Record<string, Start>> = {
   async worker(db) {
     let jobs = 0;
     db.queue('jobs').work(() => void jobs++, { onProblem: () => {} });

@@ -24,7 +24,7 @@ export type LossReporter = (count: number, reason: string) => void;
  * or throws. Data that can't be written yet is queued. When the queue is full, whole writes are
  * dropped and counted.
  */
-export class LastingOutput {
+export class LongRunningOutput {
   private readonly reportLoss: LossReporter;
   private readonly queue: Buffer[] = [];
   private queuedBytes = 0;
