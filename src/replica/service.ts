@@ -18,7 +18,7 @@ export interface ReplicaLog {
     want(index: Index): void;
   };
   readonly growth: GrowthLimit;
-  readonly yielding: { yieldIfLinksAreSlow(heir: NodeId | null, nowMs: number): boolean };
+  readonly yielding: { yieldIfLinksAreSlow(transferee: NodeId | null, nowMs: number): boolean };
   readonly deadlinePause: { readonly progressAtMs: number };
   /**
    * Appends a command to the log of this leader; the next turn sends it to the followers.

@@ -143,9 +143,9 @@ class Script {
     },
     transfer: ({ words, settings }) => {
       const to = settings.get('to');
-      const heir = to === undefined ? null : nodeId(Number(to));
+      const transferee = to === undefined ? null : nodeId(Number(to));
       this.harness.act(Number(words[0]), (raft) => {
-        const begun = raft.transferLeadership(this.harness.nowMs, heir);
+        const begun = raft.transferLeadership(this.harness.nowMs, transferee);
         if (!begun) this.out.push('no transfer');
       });
     },

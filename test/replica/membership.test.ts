@@ -69,10 +69,10 @@ describe('a running cluster', () => {
     const next = world.elect();
     assert.notEqual(next, leader);
     const other = world.followers.find((node) => node !== leader)!;
-    const heir = world.client(next);
-    assert.ok(world.until(() => /^\[/.test(heir.ask('MEMBER', 'REMOVE', other.member.name))));
+    const transferee = world.client(next);
+    assert.ok(world.until(() => /^\[/.test(transferee.ask('MEMBER', 'REMOVE', other.member.name))));
     assert.ok(world.until(() => roles(next) === next.member.name));
-    assert.equal(heir.ask('GET', 'a'), '$1');
+    assert.equal(transferee.ask('GET', 'a'), '$1');
     assert.ok(world.until(() => leader.failure !== null && other.failure !== null));
     assert.equal(leader.failure!.code, 'removed');
     world.start(other);

@@ -27,6 +27,7 @@ const REPLACED: readonly (readonly [RegExp, string])[] = [
   [/News\b/, 'event'],
   [/upkeep/i, 'maintenance'],
   [/LastingOutput|lasting command/, 'long-running'],
+  [/\bheir\b/, 'transferee'],
 ];
 
 /** The released names that have one of these words. The glossary explains them. */

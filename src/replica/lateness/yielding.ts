@@ -141,15 +141,18 @@ export class Yielding {
 
   /**
    * Yields without evidence, for an operator, if the links keep two entries late.
-   * @param heir null: any voter
+   * @param transferee null: any voter
    * @returns whether this leader has yielded
    */
-  yieldIfLinksAreSlow(heir: NodeId | null, nowMs: number): boolean {
+  yieldIfLinksAreSlow(transferee: NodeId | null, nowMs: number): boolean {
     const { commitIndex, log, role } = this.raft.status;
     const electable = this.slowLinks?.electable ?? [];
     if (role !== 'leader' || electable.length === 0 || log.lastIndex - commitIndex < 2)
       return false;
-    this.yieldTo(heir !== null && electable.includes(heir) ? heir : electable[0]!, nowMs);
+    this.yieldTo(
+      transferee !== null && electable.includes(transferee) ? transferee : electable[0]!,
+      nowMs,
+    );
     return true;
   }
 
@@ -202,12 +205,12 @@ export class Yielding {
     return bytes > SEVERAL * largest;
   }
 
-  private yieldTo(heir: NodeId, nowMs: number): void {
+  private yieldTo(transferee: NodeId, nowMs: number): void {
     const { context, peers, raft } = this;
     this.yieldedMs = nowMs;
     this.replaceableMs = Number.NEGATIVE_INFINITY;
-    context.operatorLog.yielded(heir);
-    peers.sendBack(heir, encodeSmall({ kind: 'Nominate', term: raft.status.currentTerm }));
+    context.operatorLog.yielded(transferee);
+    peers.sendBack(transferee, encodeSmall({ kind: 'Nominate', term: raft.status.currentTerm }));
     raft.yieldLeadership(nowMs);
     // The operating system may hold the whole backlog, so no link is spared.
     peers.dropBacklogs(0);

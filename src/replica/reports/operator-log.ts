@@ -234,8 +234,8 @@ export class OperatorLog {
     this.log({ level: 'warn', event: 'commits-late', message, fields, change });
   }
 
-  yielded(heir: NodeId): void {
-    const name = this.nameOf(heir);
+  yielded(transferee: NodeId): void {
+    const name = this.nameOf(transferee);
     const message =
       'This node yields its leadership, because its links to the other members are too slow for the ' +
       `writes, and asks ${name} to campaign. Check its network`;

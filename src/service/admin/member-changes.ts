@@ -107,10 +107,10 @@ export class Members {
     if (this.roleOf(old.id) === 'learner') {
       return withLearner(withoutMember(configuration, old.id), added, replacements.get(old.id));
     }
-    const heir = members.find(({ id }) => replacements.get(id) === old.id);
-    if (heir === undefined) return withLearner(configuration, added, old.id);
+    const transferee = members.find(({ id }) => replacements.get(id) === old.id);
+    if (transferee === undefined) return withLearner(configuration, added, old.id);
     return error(
-      `ERR ${heir.name} is taking the place of ${old.name} already: start ${heir.name}, or remove it first`,
+      `ERR ${transferee.name} is taking the place of ${old.name} already: start ${transferee.name}, or remove it first`,
     );
   }
 

@@ -118,9 +118,9 @@ export class MemberChecker extends Checker {
     if (!isThere && !hadVote && before.outgoing.includes(id)) return; // it had left before
     for (const request of this.requests.values()) {
       if (request.leaving.has(id) && request.action === 'REMOVE') return;
-      const heir = members.find((member) => member.name === request.name && member.id > id);
-      if (heir === undefined || request.action !== 'ADD') continue;
-      const hasSucceeded = !hadVote || after.voters.includes(heir.id);
+      const replacement = members.find((member) => member.name === request.name && member.id > id);
+      if (replacement === undefined || request.action !== 'ADD') continue;
+      const hasSucceeded = !hadVote || after.voters.includes(replacement.id);
       if (hasSucceeded && (request.leaving.has(id) || request.name === name)) return;
     }
     const what = isThere ? 'loses its vote' : 'is not a member any more';
@@ -133,10 +133,10 @@ export class MemberChecker extends Checker {
     { before, after, members }: Step,
   ): void {
     if (action !== 'ADD' || leaving.size === 0 || this.additional.has(name)) return;
-    const heir = members.find((member) => member.name === name);
-    if (heir === undefined || !after.voters.includes(heir.id)) return;
+    const replacement = members.find((member) => member.name === name);
+    if (replacement === undefined || !after.voters.includes(replacement.id)) return;
     const stay = [...leaving].filter((id) => after.voters.includes(id));
-    if (before.voters.includes(heir.id) || stay.length < leaving.size) return;
+    if (before.voters.includes(replacement.id) || stay.length < leaving.size) return;
     const names = stay.map((id) => this.known.get(id)!.name);
     throw new Violation('S24', `${name} has a vote, but ${names.join()} still has its own`);
   }
