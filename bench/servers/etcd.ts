@@ -13,7 +13,7 @@ const MEMBERS = 3;
 const POLL_MS = 20;
 const PATIENCE_MS = 60_000;
 
-type Place = Pick<BenchContext, 'directory' | 'port' | 'onEnd'>;
+type EtcdContext = Pick<BenchContext, 'directory' | 'port' | 'onEnd'>;
 
 interface EtcdOptions {
   /** Members listen this far above the ports that they announce to each other. */
@@ -40,7 +40,7 @@ export class EtcdCluster implements Target {
   private nextMember = 0;
 
   private constructor(
-    { directory, port, onEnd }: Place,
+    { directory, port, onEnd }: EtcdContext,
     { listenOffset = 0, flags = [] }: EtcdOptions,
   ) {
     const places = Array.from({ length: MEMBERS }, (_, i) => ({
@@ -73,7 +73,7 @@ export class EtcdCluster implements Target {
   }
 
   /** Starts the members. They stop when the run ends. */
-  static async start(context: Place, options: EtcdOptions = {}): Promise<EtcdCluster> {
+  static async start(context: EtcdContext, options: EtcdOptions = {}): Promise<EtcdCluster> {
     const cluster = new EtcdCluster(context, options);
     await cluster.steady();
     return cluster;

@@ -45,10 +45,10 @@ export class InvariantMonitor {
     const { message, name } = thrown instanceof Error ? thrown : new Error(String(thrown));
     const isViolation = thrown instanceof Violation;
     const [invariant, text] = isViolation ? [thrown.invariant, thrown.text] : [name, message];
-    this.record(invariant, text, NO_PLACE);
+    this.record(invariant, text, NO_POSITION);
   }
 
-  private record(invariant: string, text: string, place: Place): void {
+  private record(invariant: string, text: string, place: ViolationPosition): void {
     if (this.verdicts.length >= VERDICTS_MAX) return;
     if (this.verdicts.some((one) => one.invariant === invariant)) return;
     this.verdicts.push({ invariant, text, ...this.moment(), ...place });
@@ -68,7 +68,7 @@ export class InvariantMonitor {
         } catch (thrown) {
           isSilent = true;
           if (thrown instanceof Violation) {
-            this.record(thrown.invariant, thrown.text, placeOf(event, eventArgs));
+            this.record(thrown.invariant, thrown.text, positionOf(event, eventArgs));
           } else {
             this.checkerError ??= thrown instanceof Error ? thrown.message : String(thrown);
           }
@@ -80,11 +80,11 @@ export class InvariantMonitor {
   }
 }
 
-type Place = Pick<Verdict, 'node' | 'entry'>;
-const NO_PLACE: Place = { node: null, entry: null };
+type ViolationPosition = Pick<Verdict, 'node' | 'entry'>;
+const NO_POSITION: ViolationPosition = { node: null, entry: null };
 
 /** Finds the node and log entry of the event at which a checker has reported a violation. */
-function placeOf(event: Event, eventArgs: readonly unknown[]): Place {
+function positionOf(event: Event, eventArgs: readonly unknown[]): ViolationPosition {
   switch (event) {
     case 'applied': {
       const [{ name }, { index }] = eventArgs as Parameters<Observer['applied']>;
@@ -106,6 +106,6 @@ function placeOf(event: Event, eventArgs: readonly unknown[]): Place {
     case 'stopped':
       return { node: (eventArgs[0] as SimNode).name, entry: null };
     default:
-      return NO_PLACE;
+      return NO_POSITION;
   }
 }

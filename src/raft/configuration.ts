@@ -16,7 +16,7 @@ export interface Member {
 }
 
 /** Where clients and peers reach a member. */
-export type Place = Pick<Member, 'host' | 'port' | 'peerPort'>;
+export type NodeAddress = Pick<Member, 'host' | 'port' | 'peerPort'>;
 
 /**
  * The members of the cluster. Entry 1 of the log contains the first configuration. The latest one in

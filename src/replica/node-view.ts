@@ -2,7 +2,7 @@ import type { FeatureLevel } from '../base/feature-level.ts';
 import type { Index, NodeId, Term } from '../base/ids.ts';
 import type { Address } from '../platform/network.ts';
 import type { Announced } from '../protocol/announced.ts';
-import type { Member, Place } from '../raft/configuration.ts';
+import type { Member, NodeAddress } from '../raft/configuration.ts';
 import type { RaftTiming } from '../raft/timing.ts';
 import type { Role } from '../raft/trace.ts';
 import type { NodeStats } from './reports/node-stats.ts';
@@ -59,7 +59,7 @@ export interface NodeView {
   /** The progress of the other members, if this node leads; empty otherwise. */
   readonly followers: readonly FollowerView[];
   /** The address at which others reach this node. It may be newer than the address in the log. */
-  readonly place: Place;
+  readonly place: NodeAddress;
   /** The highest feature level that this node's build supports. */
   readonly featureLevel: FeatureLevel;
   /** The cluster's feature level, which every member supports. Only features up to it can be used. */

@@ -10,7 +10,7 @@ import type { HostStats } from '../platform/process-stats.ts';
 import type { Announced } from '../protocol/announced.ts';
 import type { PeerAuth } from '../protocol/peer/peer-proof.ts';
 import type { SetupStatus } from '../protocol/status.ts';
-import type { Member, Place } from '../raft/configuration.ts';
+import type { Member, NodeAddress } from '../raft/configuration.ts';
 import type { RaftTiming } from '../raft/timing.ts';
 import type { Trace } from '../raft/trace.ts';
 import type { Failure } from './failure.ts';
@@ -35,7 +35,7 @@ export interface ReplicaOptions {
   readonly joined?: Uint8Array | null;
   /** The address at which other nodes reach this one, if it differs from that in the log; otherwise null
    *  or absent. */
-  readonly place?: Place | null;
+  readonly place?: NodeAddress | null;
   /** Where clients reach this node. Default: where the members do. */
   readonly announced?: Announced | undefined;
   /** The addresses to listen on; null: the address of the member, to which other nodes connect. */

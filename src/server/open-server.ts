@@ -20,7 +20,7 @@ import type { TlsPolicy } from '../host/tls/policy.ts';
 import type { Log } from '../platform/log.ts';
 import type { Address } from '../platform/network.ts';
 import { NONCE_BYTES, type PeerAuth } from '../protocol/peer/peer-proof.ts';
-import type { Member, Place } from '../raft/configuration.ts';
+import type { Member, NodeAddress } from '../raft/configuration.ts';
 import { defaultTiming } from '../raft/timing.ts';
 import type { Failure } from '../replica/failure.ts';
 import type { NodeView } from '../replica/node-view.ts';
@@ -105,7 +105,7 @@ export interface RunningServer {
   whyNotVoting(): string | null;
   health(): Health;
   /** Tells the node where a member is, if the log doesn't know it. */
-  locate(member: NodeId, place: Place): void;
+  locate(member: NodeId, place: NodeAddress): void;
   /** All members that this node knows. */
   members(): readonly Member[];
   /** Resolves once the node may vote and acknowledge: at once, unless this is a first start that waits

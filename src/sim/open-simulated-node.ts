@@ -3,7 +3,7 @@ import { FEATURE_LEVEL } from '../base/feature-level.ts';
 import { loadAtOnce } from '../base/loading.ts';
 import type { Prng } from '../base/prng.ts';
 import { START_ID_BYTES } from '../base/start-history.ts';
-import type { Place } from '../raft/configuration.ts';
+import type { NodeAddress } from '../raft/configuration.ts';
 import type { Failure } from '../replica/failure.ts';
 import type { Replica } from '../replica/replica.ts';
 import { openNode } from '../service/open-node.ts';
@@ -32,7 +32,7 @@ type WithoutDefault =
  * @param random the source of its ids and timeouts
  */
 export function openSimulatedNode(
-  { host, port, peerPort }: Place,
+  { host, port, peerPort }: NodeAddress,
   clock: SimClock,
   random: Prng,
   options: Pick<NodeOptions, WithoutDefault> & Partial<NodeOptions>,

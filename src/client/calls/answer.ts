@@ -97,7 +97,7 @@ export class Answer implements Recipient {
     if (outcome.kind === 'reply') return outcome;
     // The signal has ended the command before it could be applied.
     if (outcome.kind === 'unavailable' && signal?.aborted) throw signal.reason;
-    const place = placeOf(args, this.call?.node ?? null);
+    const place = errorSourceOf(args, this.call?.node ?? null);
     const named = { ...place, command: methodOf(args) ?? place.command };
     const error = errorOf(outcome, host.detailedErrors ? named : null);
     throw Object.assign(withOutcome(writeOutcomeOf(outcome, place.command), error), place);
@@ -115,13 +115,13 @@ export class Answer implements Recipient {
   }
 }
 
-type Place = Required<Pick<DkvsError, 'command'>> & Pick<DkvsError, 'key' | 'node'>;
+type ErrorSource = Required<Pick<DkvsError, 'command'>> & Pick<DkvsError, 'key' | 'node'>;
 
 /** Error messages cut longer keys, because a key may be a whole document. */
 const KEY_SHOWN_MAX = 200;
 
 /** The command, its first key and the node, as the fields of an error. */
-export function placeOf(args: readonly Argument[], node: Address | null): Place {
+export function errorSourceOf(args: readonly Argument[], node: Address | null): ErrorSource {
   const command = String(args[0]).toUpperCase();
   const key = firstKey(command.toLowerCase(), args);
   return {
@@ -135,7 +135,7 @@ export function placeOf(args: readonly Argument[], node: Address | null): Place 
  * Turns a failed outcome into the program's error.
  * @param place the command, key and node for the message; null leaves them out
  */
-function errorOf(outcome: Failure, place: Place | null): DkvsError {
+function errorOf(outcome: Failure, place: ErrorSource | null): DkvsError {
   const { command = '', key = '', node } = place ?? {};
   const subject = `${command} ${shortened(key)}`.trim();
   switch (outcome.kind) {

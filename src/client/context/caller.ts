@@ -2,7 +2,7 @@ import { sha1Hex } from '../../base/sha1.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
-import { type Answer, placeOf, shortened } from '../calls/answer.ts';
+import { type Answer, errorSourceOf, shortened } from '../calls/answer.ts';
 import type { Client, CommandOptions } from '../client.ts';
 import { ReplyError, UnavailableError, withOutcome } from '../errors.ts';
 import type { OwnCommandOptions } from '../options.ts';
@@ -105,7 +105,7 @@ export class Caller {
     // `check` may reject before anything awaits it, which must not be an unhandled rejection.
     check?.catch(() => {});
     if (!this.activity.accepts('command') && !this.client.isClosed) {
-      return Promise.reject(Object.assign(new UnavailableError(CLOSED), placeOf(args, null)));
+      return Promise.reject(Object.assign(new UnavailableError(CLOSED), errorSourceOf(args, null)));
     }
     const isFree = check === undefined && this.unsent.isEmpty;
     const answer = isFree ? this.client.ask(args, options) : this.askInOrder(args, options, check);
@@ -313,7 +313,7 @@ export function commandError(
   text: string,
   remark: string,
 ): ReplyError {
-  const place = placeOf(command, null);
+  const place = errorSourceOf(command, null);
   const subject = `${methodOf(command) ?? place.command} ${shortened(place.key ?? '')}`.trim();
   return Object.assign(new ReplyError(`${text} (${subject}${remark})`), place);
 }

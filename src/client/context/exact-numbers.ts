@@ -1,5 +1,5 @@
 import { parseDecimal } from '../../base/decimal.ts';
-import { type Answer, placeOf } from '../calls/answer.ts';
+import { type Answer, errorSourceOf } from '../calls/answer.ts';
 import { InexactSumError, UsageError } from '../errors.ts';
 import { shown } from '../shown.ts';
 import { plainReply } from './plain-reply.ts';
@@ -36,7 +36,7 @@ export function sumIn(answer: Answer): number {
   const sum = String(reply);
   if (!isRounded(sum, Number(sum))) return Number(sum);
   const message = `the increment was applied, but a JavaScript number can't hold its sum ${sum}`;
-  const place = placeOf(answer.args, answer.call?.node ?? null);
+  const place = errorSourceOf(answer.args, answer.call?.node ?? null);
   throw Object.assign(new InexactSumError(message), place, { sum });
 }
 

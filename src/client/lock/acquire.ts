@@ -16,7 +16,7 @@ import { briefly, Holding } from './holding.ts';
 import { Keeper } from './keeper.ts';
 import { LockKey } from './lock-key.ts';
 import { LockPoll } from './lock-poll.ts';
-import { LockQueue, type Place } from './lock-queue.ts';
+import { LockQueue, type QueuePosition } from './lock-queue.ts';
 import { type Failure, type Taken, takeLock } from './take.ts';
 
 const PAUSE_MS = [50, 250] as const;
@@ -109,7 +109,7 @@ class Acquisition {
     }
   }
 
-  private async take(queue: LockQueue, place: Place): Promise<Taken> {
+  private async take(queue: LockQueue, place: QueuePosition): Promise<Taken> {
     const { onAttempt, signal, ttlMs } = this.wanted;
     const { client, host, timeoutMs } = this.caller;
     const poll = new LockPoll(this.wanted.key, host.leaseClock, (args) =>

@@ -13,7 +13,7 @@ const SWEEP_SIZE_MIN = 64;
 const ofClients = new WeakMap<Caller, { queues: Map<string, LockQueue>; sweepSize: number }>();
 
 /** One wait for a lock. */
-export interface Place {
+export interface QueuePosition {
   readonly signal: CancelSignal;
   /** The end of the wait, by the lease clock. */
   readonly untilMs: number;
@@ -23,7 +23,7 @@ export interface Place {
 export class LockQueue {
   private readonly caller: Caller;
   /** The waits in their order, each with the signal that ends its latest pause. */
-  private readonly places = new Map<Place, Cancellation | null>();
+  private readonly places = new Map<QueuePosition, Cancellation | null>();
   private holders = 0;
   private streakSinceMs = 0;
   private releasedAtMs = Number.NEGATIVE_INFINITY;
@@ -33,7 +33,7 @@ export class LockQueue {
   }
 
   /** Adds a wait to the queue of this key. It must `leave` at its end. */
-  static join(caller: Caller, key: string, place: Place): LockQueue {
+  static join(caller: Caller, key: string, place: QueuePosition): LockQueue {
     const own = ofClients.get(caller) ?? { queues: new Map<string, LockQueue>(), sweepSize: 0 };
     ofClients.set(caller, own);
     if (own.queues.size >= own.sweepSize) {
@@ -53,7 +53,7 @@ export class LockQueue {
   }
 
   /** Resolves when the wait should make its first attempt, at the latest when it ends. */
-  async untilFirstAttempt(place: Place): Promise<void> {
+  async untilFirstAttempt(place: QueuePosition): Promise<void> {
     if (this.first !== place) await this.sleep(place, Number.POSITIVE_INFINITY);
     await this.rest(place, this.holders > 0 ? HELD_PAUSE_MS : 0);
   }
@@ -62,7 +62,7 @@ export class LockQueue {
    * Pauses until this client releases the lock, for `ms` at most, and then for a gap if one is due.
    * @returns whether this client has released the lock meanwhile
    */
-  async rest(place: Place, ms: number): Promise<boolean> {
+  async rest(place: QueuePosition, ms: number): Promise<boolean> {
     const { releasedAtMs } = this;
     await this.sleep(place, ms);
     const { gapLeftMs } = this;
@@ -73,7 +73,7 @@ export class LockQueue {
     return this.releasedAtMs !== releasedAtMs;
   }
 
-  leave(place: Place): void {
+  leave(place: QueuePosition): void {
     const wasFirst = this.first === place;
     this.places.delete(place);
     if (wasFirst) this.wakeFirst();
@@ -90,7 +90,7 @@ export class LockQueue {
     });
   }
 
-  private async sleep(place: Place, mostMs: number): Promise<void> {
+  private async sleep(place: QueuePosition, mostMs: number): Promise<void> {
     const ms = Math.min(mostMs, place.untilMs - this.nowMs);
     if (ms <= 0 || place.signal.aborted) return;
     const woken = new Cancellation(place.signal);
@@ -113,7 +113,7 @@ export class LockQueue {
     return isDue ? this.releasedAtMs + GAP_MS - this.nowMs : 0;
   }
 
-  private get first(): Place | undefined {
+  private get first(): QueuePosition | undefined {
     return this.places.keys().next().value;
   }
 

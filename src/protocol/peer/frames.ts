@@ -1,6 +1,6 @@
 import type { FeatureLevel } from '../../base/feature-level.ts';
 import type { Incarnation, NodeId, Term } from '../../base/ids.ts';
-import type { Place } from '../../raft/configuration.ts';
+import type { NodeAddress } from '../../raft/configuration.ts';
 import type { Announced } from '../announced.ts';
 import type { ReceivedMessage } from './member-report.ts';
 
@@ -100,7 +100,7 @@ export interface Introduction {
   /** The highest feature level that the sender's build supports. */
   readonly featureLevel: FeatureLevel;
   /** The sender's current address, which may differ from the one in the log; null if it is unknown. */
-  readonly place: Place | null;
+  readonly place: NodeAddress | null;
   /**
    * The sender's cluster has a leader, and counts the receiver among its members. False before feature
    * level 7. If the receiver is in another cluster, it may have bootstrapped that cluster by mistake

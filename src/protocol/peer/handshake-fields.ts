@@ -1,7 +1,7 @@
 import { FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../../base/feature-level.ts';
 import { historyBytes } from '../../base/start-history.ts';
 import type { Address } from '../../platform/network.ts';
-import type { Place } from '../../raft/configuration.ts';
+import type { NodeAddress } from '../../raft/configuration.ts';
 import type { FieldStream } from './field-stream.ts';
 import type { Handshake, Introduction } from './frames.ts';
 
@@ -74,7 +74,7 @@ function addressFields(fields: FieldStream, its: Address | null | undefined): Ad
   return host !== '' && port !== 0 ? { host, port } : null;
 }
 
-function placeFields(fields: FieldStream, its: Place | null): Place | null {
+function placeFields(fields: FieldStream, its: NodeAddress | null): NodeAddress | null {
   const address = addressFields(fields, its);
   const peerPort = fields.u16(its?.peerPort ?? 0);
   return address !== null && peerPort !== 0 ? { ...address, peerPort } : null;

@@ -6,7 +6,7 @@ import type { Incarnation, NodeId } from '../../base/ids.ts';
 import { startAgo } from '../../base/start-history.ts';
 import type { Announced } from '../../protocol/announced.ts';
 import { type Introduction, PROTOCOL_VERSION } from '../../protocol/peer/frames.ts';
-import type { Member, Place } from '../../raft/configuration.ts';
+import type { Member, NodeAddress } from '../../raft/configuration.ts';
 import type { Binding } from '../../storage/state/hard-state.ts';
 
 /** How this node introduces itself to a peer. */
@@ -34,7 +34,7 @@ export interface SelfIdentity {
   /** The highest feature level that this node's build supports. */
   readonly featureLevel: FeatureLevel;
   /** The address of this node. */
-  readonly place: Place;
+  readonly place: NodeAddress;
   readonly announced?: Announced | undefined;
   /** The cluster's feature level in this node's log. Members that announce less are refused. Peers
    *  aren't told. */

@@ -9,7 +9,7 @@ import type { DialErrorCode } from '../../protocol/dial-error.ts';
 import type { YieldFrame } from '../../protocol/peer/frames.ts';
 import type { ReceivedMessage } from '../../protocol/peer/member-report.ts';
 import type { PeerAuth } from '../../protocol/peer/peer-proof.ts';
-import type { Member, Place } from '../../raft/configuration.ts';
+import type { Member, NodeAddress } from '../../raft/configuration.ts';
 import type { PartialMessage } from '../../raft/messages.ts';
 import type { Bindings, IdentityStore } from './identity.ts';
 
@@ -42,7 +42,7 @@ export interface PeerEvents {
    * member of another cluster (`isClaimed`).
    * @param place the address of that node; null: unknown
    */
-  onKnownElsewhere(name: string, place: Place | null): void;
+  onKnownElsewhere(name: string, place: NodeAddress | null): void;
   /** The peer says that the cluster has removed this node. May be called more than once. */
   onRemoved(peer: NodeId): void;
   /** The peer refused this node, or this node refused the peer. The code is a RefusalCode, or a code of

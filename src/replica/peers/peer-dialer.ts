@@ -16,7 +16,7 @@ import { encodeChallenge, encodeHandshake, PING } from '../../protocol/peer/fram
 import { FrameReader } from '../../protocol/peer/frame-reader.ts';
 import type { DenyCode, Frame, Introduction, Refuse, Welcome } from '../../protocol/peer/frames.ts';
 import { PeerProof } from '../../protocol/peer/peer-proof.ts';
-import type { Member, Place } from '../../raft/configuration.ts';
+import type { Member, NodeAddress } from '../../raft/configuration.ts';
 import { Delivery } from './delivery.ts';
 import {
   checkFeatureLevel,
@@ -175,7 +175,7 @@ export class PeerLink {
   }
 
   /** Records the address that the peer has announced. */
-  isAt({ host, peerPort }: Place): void {
+  isAt({ host, peerPort }: NodeAddress): void {
     this.places.heard({ host, port: peerPort });
   }
 

@@ -6,7 +6,7 @@ import type { DialErrorCode } from '../../protocol/dial-error.ts';
 import { FrameEncoder } from '../../protocol/peer/frame-encoder.ts';
 import type { Introduction } from '../../protocol/peer/frames.ts';
 import { NO_REPORT } from '../../protocol/peer/member-report.ts';
-import { type Member, type Place, VOTERS_MAX } from '../../raft/configuration.ts';
+import { type Member, type NodeAddress, VOTERS_MAX } from '../../raft/configuration.ts';
 import type { Message } from '../../raft/messages.ts';
 import type { Delivery } from './delivery.ts';
 import { Bindings, newcomer } from './identity.ts';
@@ -30,7 +30,7 @@ export class Peers {
   /** Members that the log doesn't name yet. */
   private readonly newcomers = new Map<NodeId, Member>();
   /** The address that each peer announced when it last introduced itself. */
-  private readonly places = new Map<NodeId, Place>();
+  private readonly places = new Map<NodeId, NodeAddress>();
   private readonly encoder = new FrameEncoder();
   private readonly accepted = new Set<PeerAcceptor>();
   /** The latest accepted connection of each peer that has introduced itself. */
@@ -245,7 +245,7 @@ export class Peers {
    * The dialer of this connection has introduced itself as `peer`, whose older connection is obsolete.
    * @param place the address that the peer has announced; null: unknown
    */
-  greetedBy(acceptor: PeerAcceptor, peer: Member, place: Place | null): void {
+  greetedBy(acceptor: PeerAcceptor, peer: Member, place: NodeAddress | null): void {
     if (!this.context.members.includes(peer)) this.newcomers.set(peer.id, peer);
     this.connect(peer);
     const older = this.handshakes.get(peer.id);
@@ -255,7 +255,7 @@ export class Peers {
     this.links.get(peer.id)?.hurry();
   }
 
-  locate(peer: NodeId, place: Place): void {
+  locate(peer: NodeId, place: NodeAddress): void {
     this.places.set(peer, place);
     this.links.get(peer)?.isAt(place);
   }

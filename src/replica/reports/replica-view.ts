@@ -6,7 +6,7 @@ import type { StateView } from '../../kv/state-view.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Address } from '../../platform/network.ts';
 import { type Announced, NOTHING_ANNOUNCED } from '../../protocol/announced.ts';
-import type { Member, Place } from '../../raft/configuration.ts';
+import type { Member, NodeAddress } from '../../raft/configuration.ts';
 import { whole } from '../../raft/configuration-change.ts';
 import { isVoter } from '../../raft/membership.ts';
 import type { Raft } from '../../raft/raft.ts';
@@ -58,7 +58,7 @@ export class ReplicaView implements NodeView {
   /** This node and the initial members, which apply until the log has a configuration. */
   private readonly firstSelf: Member;
   private readonly firstMembers: readonly Member[];
-  private readonly givenPlace: Place | null;
+  private readonly givenPlace: NodeAddress | null;
   private readonly storage: Storage;
   private readonly machine: StateView;
   private readonly clock: Clock;
@@ -108,7 +108,7 @@ export class ReplicaView implements NodeView {
     return this.memberOf(this.firstSelf.id) ?? this.firstSelf;
   }
 
-  get place(): Place {
+  get place(): NodeAddress {
     return this.givenPlace ?? this.self;
   }
 

@@ -20,7 +20,7 @@ const notAHash =
 const noSuchPassword = 'The password you are trying to remove from the user does not exist';
 
 /** Where the rules of an ACL SETUSER are among the arguments of a request. */
-interface Place {
+interface ArgumentRange {
   readonly from: number;
   readonly to: number;
 }
@@ -33,7 +33,7 @@ const MAY_SET_USERS: ReadonlySet<string> = new Set([
   'transaction',
 ]);
 
-const rulesAt = (args: readonly Uint8Array[], { from, to }: Place): readonly string[] =>
+const rulesAt = (args: readonly Uint8Array[], { from, to }: ArgumentRange): readonly string[] =>
   args.slice(from, to).map((arg) => byteString(arg));
 
 const rulesIn = (args: readonly Uint8Array[]): readonly string[] =>
@@ -95,14 +95,14 @@ export function hashPasswords(
   return null;
 }
 
-function placesIn(args: readonly Uint8Array[], from: number, to: number): readonly Place[] {
+function placesIn(args: readonly Uint8Array[], from: number, to: number): readonly ArgumentRange[] {
   const is = (at: number, word: string) => at < to && isWord(args[at]!, word);
   if (is(from, 'acl')) return is(from + 1, 'setuser') ? [{ from: from + 3, to }] : [];
   if (is(from, 'indb')) return placesIn(args, from + 2, to);
   if (is(from, 'explain')) return placesIn(args, from + 1, to);
   if (is(from, 'once')) return placesIn(args, is(from + 3, 'ack') ? from + 5 : from + 3, to);
   if (!is(from, 'transaction')) return [];
-  const places: Place[] = [];
+  const places: ArgumentRange[] = [];
   let at = guardsIn(args, FEATURE_LEVEL, from + 1, to).end;
   while (at < to) {
     loopStep();

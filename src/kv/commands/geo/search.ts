@@ -25,7 +25,7 @@ import { parseSearch, SEARCHES, type Search, type SearchName } from './search-op
 const noSuchMember = error('ERR could not decode requested zset member');
 
 /** A place that a search has found. Its `entry` is valid only until the search yields the next place. */
-interface Place {
+interface GeoMatch {
   readonly entry: Entry;
   /** The place's rank in the sorted set. */
   readonly rank: number;
@@ -38,7 +38,7 @@ function* placesIn(
   set: SortedSet,
   area: Area,
   countMax: number,
-): Iterable<Place> {
+): Iterable<GeoMatch> {
   let count = 0;
   for (const cell of cellsCovering(area)) {
     const { from, to } = scoresOf(cell);
@@ -60,9 +60,9 @@ function* placesIn(
 function* sorted(
   state: CommandContext,
   set: SortedSet,
-  places: Iterable<Place>,
+  places: Iterable<GeoMatch>,
   { order, countMax }: Search,
-): Iterable<Place> {
+): Iterable<GeoMatch> {
   const sign = order === 'desc' ? -1 : 1;
   const sorter = new Sorter(state.treeContext, false, countMax);
   let position = 0;
@@ -75,7 +75,7 @@ function* sorted(
 }
 
 /** The result of a search; null if the member at its centre is missing. */
-function resultOf(state: CommandContext, search: Search): Iterable<Place> | null {
+function resultOf(state: CommandContext, search: Search): Iterable<GeoMatch> | null {
   const set = sortedSetOf(state, search.source);
   if (set.count === 0) return [];
   let { centre } = search;
@@ -91,7 +91,7 @@ function resultOf(state: CommandContext, search: Search): Iterable<Place> | null
   return search.order === null ? places : sorted(state, set, places, search);
 }
 
-function placesReply(state: CommandContext, places: Iterable<Place>, search: Search): Reply {
+function placesReply(state: CommandContext, places: Iterable<GeoMatch>, search: Search): Reply {
   const { shape, withDistance, withHash, withPoint } = search;
   const list = new ReplyList(state, 'array');
   for (const { entry, meters } of places) {
@@ -114,7 +114,7 @@ function placesReply(state: CommandContext, places: Iterable<Place>, search: Sea
 function storePlaces(
   state: CommandContext,
   destination: Uint8Array,
-  places: Iterable<Place>,
+  places: Iterable<GeoMatch>,
   { shape, storesDistance }: Search,
 ): Reply {
   const set = new SortedSet(state.treeContext);
