@@ -94,6 +94,6 @@ export const isOneServer = (mode: FollowerMode): mode is 'standalone' | 'sentine
   mode === 'standalone' || mode === 'sentinel';
 
 export function modeOfClientPort({ follower, sentinelPort = 0 }: NodeOptions): ServerMode {
-  if (follower === 'standalone') return 'single';
-  return follower === 'sentinel' && sentinelPort !== 0 ? 'standalone' : 'cluster';
+  if (follower === 'standalone') return 'standalone';
+  return follower === 'sentinel' && sentinelPort !== 0 ? 'sentinel-data' : 'cluster';
 }

@@ -206,9 +206,9 @@ function statsFields(services: Services<Counted>): Fields {
 function replicationFields({ sentinel, view }: Services<'sentinel'>, client: Client): Fields {
   sentinel?.toldRole(client);
   const leader = view.leader && asToldTo(client, view, view.leader);
-  const isSingle = client.mode === 'single';
-  if (isSingle || view.role === 'leader') {
-    const heard = isSingle ? [] : view.followers.filter((follower) => !isSilent(follower));
+  const isStandalone = client.mode === 'standalone';
+  if (isStandalone || view.role === 'leader') {
+    const heard = isStandalone ? [] : view.followers.filter((follower) => !isSilent(follower));
     const followers = heard.map(({ id, matchIndex, lastHeardMs }, i) => {
       const member = view.members.find((other) => other.id === id)!;
       const { host, port } = asToldTo(client, view, member);

@@ -25,7 +25,7 @@ export const time: ConnectionHandler = (_connection, { view }) => {
 export const role: ConnectionHandler<'sentinel'> = (client, { sentinel, view }): Reply => {
   const { mode } = client;
   sentinel?.toldRole(client);
-  if (mode === 'single') return array([bulk('master'), integer(view.lastIndex), array([])]);
+  if (mode === 'standalone') return array([bulk('master'), integer(view.lastIndex), array([])]);
   if (mode === 'sentinel') {
     return array([bulk('sentinel'), array(sentinel!.masterNames.map((name) => bulk(name)))]);
   }

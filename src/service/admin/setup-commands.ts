@@ -122,7 +122,7 @@ export const auth: ConnectionHandler<'logins' | 'sentinel', ListedClient> = (
     // A node that has just restarted may not have applied the entry with the password yet. The clients
     // of a Sentinel or a load balancer log in at any node, and would exit after "no password is set".
     const { sentinel, view } = services;
-    const isAnyNode = sentinel !== null || connection.mode === 'single';
+    const isAnyNode = sentinel !== null || connection.mode === 'standalone';
     return isAnyNode && view.stateAgeMs === null ? catchingUp(view) : noPassword;
   }
   const name = args.length === 2 ? DEFAULT_NAME : byteString(args[1]!);
@@ -164,7 +164,7 @@ export const hello: ConnectionHandler<'logins' | 'sentinel', ListedClient> = (
 
 function tellRole(client: ConnectedClient, { sentinel, view }: Services<'sentinel'>): Reply {
   sentinel?.toldRole(client);
-  return bulk(client.mode === 'single' || view.role === 'leader' ? 'master' : 'replica');
+  return bulk(client.mode === 'standalone' || view.role === 'leader' ? 'master' : 'replica');
 }
 
 const greeting = (connection: ConnectedClient, services: Services<'sentinel'>): Reply =>

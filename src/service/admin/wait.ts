@@ -23,8 +23,8 @@ export const wait: ConnectionHandler<'otherNodes' | 'router', RequestingClient> 
   services,
   args,
 ) => {
-  const isSingle = connection.mode === 'single';
-  if (!isSingle && services.view.role !== 'leader') return waitOnReplica;
+  const isStandalone = connection.mode === 'standalone';
+  if (!isStandalone && services.view.role !== 'leader') return waitOnReplica;
   const wanted = parseInt64(byteString(args[1]!));
   if (wanted === null) return notAnInteger;
   const timeoutMs = parseInt64(byteString(args[2]!));
@@ -33,7 +33,7 @@ export const wait: ConnectionHandler<'otherNodes' | 'router', RequestingClient> 
   const nowMs = services.now();
   const untilMs = timeoutMs === 0 ? Number.POSITIVE_INFINITY : nowMs + Number(timeoutMs);
   const { lastIndex } = connection.requester;
-  if (isSingle) return new WaitAtAnyNode(services, lastIndex, Number(wanted), untilMs);
+  if (isStandalone) return new WaitAtAnyNode(services, lastIndex, Number(wanted), untilMs);
   // The index of a forwarded command is not known here. The command was committed, so this node's last
   // index covers it.
   const index = lastIndex < ELSEWHERE ? lastIndex : services.view.lastIndex;

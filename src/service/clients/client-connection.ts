@@ -52,7 +52,7 @@ export class ClientConnection implements ListedClient, RequestingClient {
     this.id = id;
     this.remote = remote;
     this.activity = new ClientActivity(node.now());
-    this.follower = mode === 'single' ? 'standalone' : node.follower;
+    this.follower = mode === 'standalone' ? 'standalone' : node.follower;
     this.seesOneServer = isOneServer(this.follower);
     this.portMode = mode;
     this.node = node;
@@ -91,7 +91,7 @@ export class ClientConnection implements ListedClient, RequestingClient {
   }
 
   get mode(): ServerMode {
-    return this.portMode === 'single' && this.isOwnClient ? 'cluster' : this.portMode;
+    return this.portMode === 'standalone' && this.isOwnClient ? 'cluster' : this.portMode;
   }
 
   // Subscriptions and waiting commands know a client only by these methods.

@@ -73,7 +73,7 @@ export class Clients {
     const port = this.node.sentinel?.port ?? 0;
     const ports: Port[] = [[modeOfClientPort(this.options), address]];
     if (port !== 0) ports.push(['sentinel', { host: address.host, port }]);
-    if (listenStandalone !== null) ports.push(['single', listenStandalone]);
+    if (listenStandalone !== null) ports.push(['standalone', listenStandalone]);
     this.listenAt(ports, done);
   }
 

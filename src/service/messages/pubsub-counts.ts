@@ -7,7 +7,8 @@ import type { Deferred } from '../clients/deferred-reply.ts';
 import { ChannelPattern } from './channel-pattern.ts';
 
 // The subcommands of PUBSUB describe the subscribers of this node, because cluster clients ask every node
-// and add up the replies. The clients of `--follower standalone` and `sentinel` ask one, which counts all.
+// and add up the replies. The clients of `--follower standalone` and `sentinel` ask one, which counts
+// all.
 
 type Parts = 'otherNodes' | 'peerAuth' | 'sentinel' | 'subscriptions';
 type Handler = ConnectionHandler<Parts>;
@@ -27,7 +28,7 @@ function withOtherNodes(
   args: readonly Uint8Array[],
   combine: (others: readonly Reply[]) => Reply,
 ): Reply | Deferred {
-  const countsAll = (sentinel !== null || mode === 'single') && !capabilities.local;
+  const countsAll = (sentinel !== null || mode === 'standalone') && !capabilities.local;
   if (otherNodes === null || !countsAll) return combine([]);
   if (identity.forEntry !== null && peerAuth === null) return needsSecret;
   return otherNodes.ask(args, combine);

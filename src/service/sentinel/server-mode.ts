@@ -7,14 +7,15 @@ import { unknownCommand } from '../../protocol/errors.ts';
  * replica, or to send a command with several keys to a cluster.
  *
  * - `cluster`: a node of a Redis Cluster with one shard. This is the usual client port.
- * - `single`: a master without replicas, whichever node leads (`--follower standalone`).
- * - `standalone`: a master or one of its replicas. This is the client port with `--sentinel-port`.
+ * - `standalone`: a master without replicas, whichever node leads (`--follower standalone`).
+ * - `sentinel-data`: a master or one of its replicas. This is the client port with `--sentinel-port`.
  * - `sentinel`: the port of `--sentinel-port`.
  */
-export type ServerMode = 'cluster' | 'single' | 'standalone' | 'sentinel';
+export type ServerMode = 'cluster' | 'standalone' | 'sentinel-data' | 'sentinel';
 
 /** Redis's word for a mode, in INFO and HELLO. */
-export const redisModeOf = (mode: ServerMode): string => (mode === 'single' ? 'standalone' : mode);
+export const redisModeOf = (mode: ServerMode): string =>
+  mode === 'sentinel-data' ? 'standalone' : mode;
 
 const OF_SENTINELS =
   /^(?:(?:sentinel|client)\|.*|acl\|whoami|p?(?:un)?subscribe|auth|hello|info|ping|quit|role)$/;
@@ -35,6 +36,6 @@ export function refusalInMode(
   const { mode } = client;
   if (mode === 'sentinel') return OF_SENTINELS.test(spec.name) ? null : unknownCommand(args);
   if (mode === 'cluster' || spec.where !== 'connection' || client.isOwnClient) return null;
-  if (mode === 'single') return spec.name.startsWith('cluster|') ? noCluster : null;
+  if (mode === 'standalone') return spec.name.startsWith('cluster|') ? noCluster : null;
   return OF_CLUSTERS.test(spec.name) ? hasSentinelPort : null;
 }
