@@ -145,7 +145,10 @@ export async function openServer(settings: ServerSettings): Promise<RunningServe
   if (process.platform === 'win32') throw new StartError(ON_WINDOWS);
   installNodeNative();
   const { promise: failure, resolve: failed } = settlable<Failure>();
-  const directory = await openDataDirectory(settings.dataDirectory, settings.log, failed);
+  let view: NodeView | null = null;
+  // A halted node has left its directory, and its memory may have the last copy of the data.
+  const onLost = (loss: Failure) => (view === null || view.missingFile === null) && failed(loss);
+  const directory = await openDataDirectory(settings.dataDirectory, settings.log, onLost);
   if ('remedy' in directory) throw new StartError(directory);
   const { promise: joined, resolve: established } = settlable();
   const configuration = await joinedBy(settings, directory);
@@ -161,6 +164,7 @@ export async function openServer(settings: ServerSettings): Promise<RunningServe
     established,
     failed,
   );
+  view = replica.view;
   network.connectionWork.whileBusy = () => replica.sendHeartbeats();
   const unwatch = watchLongLoops(performance, (blockedMs) => replica.stillBusy(blockedMs));
   void failure.then(unwatch);

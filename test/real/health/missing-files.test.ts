@@ -1,9 +1,18 @@
 import assert from 'node:assert/strict';
-import { cpSync, existsSync, readdirSync, renameSync, rmSync, truncateSync } from 'node:fs';
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  truncateSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { TRUST_MS } from '../../../src/host/lock/directory-lock.ts';
+import { acquireDirectoryLock } from '../../../src/host/lock.ts';
 import { fetchWhole } from '../../fetch-whole.ts';
 import { withCluster } from '../cluster.ts';
 import { reservePorts } from '../ports.ts';
@@ -81,6 +90,25 @@ test('a leader whose directory is moved under load keeps running, and the others
     await cluster.start(leader);
     await cluster.verify(writers);
     await cluster.caughtUp();
+  });
+});
+
+test('a halted node keeps its data when a second start makes the directory again', async () => {
+  await withCluster({ size: 1 }, async (cluster) => {
+    const directory = cluster.dataDirectory('n1');
+    await cluster.ask('n1', 'SET', 'a', 'last copy');
+    rmSync(directory, { recursive: true });
+    await untilProblem(cluster, 'n1', 'files-missing');
+    // The second start leaves a newer lock behind when it finds the port in use.
+    mkdirSync(`${directory}.new`);
+    const lock = await acquireDirectoryLock(`${directory}.new`);
+    assert.ok('release' in lock);
+    lock.release();
+    renameSync(`${directory}.new`, directory);
+    await sleep(2500);
+    assert.equal((await statusOf(cluster, 'n1')).keys, 1);
+    await cluster.stop('n1');
+    assert.equal(cluster.exits.get('n1')!.code, 0);
   });
 });
 
