@@ -97,6 +97,7 @@ test('a halted node keeps its data when a second start makes the directory again
   await withCluster({ size: 1 }, async (cluster) => {
     const directory = cluster.dataDirectory('n1');
     await cluster.ask('n1', 'SET', 'a', 'last copy');
+    const { keys } = await statusOf(cluster, 'n1');
     rmSync(directory, { recursive: true });
     await untilProblem(cluster, 'n1', 'files-missing');
     // The second start leaves a newer lock behind when it finds the port in use.
@@ -106,7 +107,7 @@ test('a halted node keeps its data when a second start makes the directory again
     lock.release();
     renameSync(`${directory}.new`, directory);
     await sleep(2500);
-    assert.equal((await statusOf(cluster, 'n1')).keys, 1);
+    assert.equal((await statusOf(cluster, 'n1')).keys, keys);
     await cluster.stop('n1');
     assert.equal(cluster.exits.get('n1')!.code, 0);
   });
