@@ -130,6 +130,15 @@ describe('a limit', () => {
     }
   });
 
+  it('runs the chains of fields that fitted on the stack of 0.11, below feature level 12', () => {
+    const chain = `${'('.repeat(70)}t${`${'.a'.repeat(60)})`.repeat(70)}`;
+    const limits = { countsFrames: false };
+    assert.match(
+      replyText(evaluate(`local t = {} t.a = t return type(${chain})`, { limits })),
+      /table/,
+    );
+  });
+
   it('ends recursion long before the JavaScript stack does', () => {
     const limits = { callDepthMax: 1.5 * scriptLimits[2].callDepthMax };
     for (const source of recursions) {

@@ -1,7 +1,7 @@
 import { unreachable } from '../../base/assert.ts';
 import { TABLE_BYTES } from '../limits.ts';
 import type { Machine } from '../runtime/machine.ts';
-import { index } from '../runtime/operations.ts';
+import { index, type Site } from '../runtime/operations.ts';
 import type { LuaTable } from '../runtime/table.ts';
 import { type LuaValue, type LuaValues, NOTHING } from '../runtime/values.ts';
 import type { Call, Expression, Field, FunctionBody } from '../syntax/ast.ts';
@@ -51,53 +51,60 @@ export abstract class ExpressionCompiler {
     this.statementParts += count;
   }
 
-  protected expression(expression: Expression): Evaluate {
-    if (isLeaf(expression)) return this.leaf(expression).toClosure();
+  /** This method, `call` and the code for a field recurse along chains, which are unlimited below feature
+   *  level 12. If their stack frames grew, a replay could overflow where the released builds didn't. */
+  protected expression(node: Expression): Evaluate {
+    if (isLeaf(node)) return this.leaf(node).toClosure();
     this.cost++;
     this.addParts(1);
     this.frames.enter();
-    try {
-      switch (expression.kind) {
-        case 'parentheses':
-          return this.expression(expression.inner);
-        case 'global': {
-          const { name, line } = expression;
-          const site = { line, names: [] };
-          return ({ machine }) => index(machine, machine.environment.globals, name, site);
-        }
-        case 'index': {
-          const object = this.operand(expression.object);
-          const key = this.operand(expression.key);
-          const site = siteOf(expression.line, expression.object);
-          return (frame) => {
-            const from = typeof object === 'function' ? object(frame) : object.read(frame);
-            const at = typeof key === 'function' ? key(frame) : key.read(frame);
-            return frame.machine.memory.hold(index(frame.machine, from, at, site));
-          };
-        }
-        case 'varargs':
-          return (frame) => frame.varargs[0];
-        case 'call':
-          return this.call(expression, 'first');
-        case 'function':
-          return this.closure(expression.body);
-        case 'binary': {
-          const { operator, line, left, right } = expression;
-          const site = siteOf(line, left, right);
-          return binary(operator, this.expression(left), this.expression(right), site);
-        }
-        case 'unary': {
-          const { operator, line, operand } = expression;
-          return unary(operator, this.expression(operand), siteOf(line, operand));
-        }
-        case 'table':
-          return this.table(expression.fields, expression.line);
-        default:
-          return unreachable(expression);
-      }
-    } finally {
-      this.frames.leave();
+    let compiled: Evaluate;
+    switch (node.kind) {
+      case 'parentheses':
+        compiled = this.expression(node.inner);
+        break;
+      case 'global':
+        compiled = readGlobal(node.name, { line: node.line, names: [] });
+        break;
+      case 'index':
+        compiled = readField(
+          this.expression(node.object),
+          this.expression(node.key),
+          siteOf(node.line, node.object),
+        );
+        break;
+      case 'varargs':
+        compiled = (frame) => frame.varargs[0];
+        break;
+      case 'call':
+        compiled = this.call(node, 'first');
+        break;
+      case 'function':
+        compiled = this.closure(node.body);
+        break;
+      case 'binary':
+        compiled = binary(
+          node.operator,
+          this.expression(node.left),
+          this.expression(node.right),
+          siteOf(node.line, node.left, node.right),
+        );
+        break;
+      case 'unary':
+        compiled = unary(
+          node.operator,
+          this.expression(node.operand),
+          siteOf(node.line, node.operand),
+        );
+        break;
+      case 'table':
+        compiled = this.table(node.fields, node.line);
+        break;
+      default:
+        unreachable(node);
     }
+    this.frames.leave();
+    return compiled;
   }
 
   private leaf(expression: LeafExpression): Leaf {
@@ -119,15 +126,10 @@ export abstract class ExpressionCompiler {
     return valueList(this.operands(list));
   }
 
-  protected call<K extends keyof Results>(
-    { callee, method, args, line }: Call,
-    wanted: K,
-  ): CompiledCall<K> {
+  protected call<K extends keyof Results>(call: Call, wanted: K): CompiledCall<K> {
     this.addParts(1);
-    const site = siteOf(line, callee);
-    return method === undefined
-      ? functionCall(this.operand(callee), this.operands(args), site, wanted)
-      : methodCall(this.expression(callee), method, this.operands(args), site, wanted);
+    const callee = isLeaf(call.callee) ? this.leaf(call.callee) : this.expression(call.callee);
+    return callOf(call, callee, this.operands(call.args), wanted);
   }
 
   private operands(list: readonly Expression[]): OperandList {
@@ -199,4 +201,26 @@ class TableBuilder {
     for (let i = 0; i < items.length; i++) machine.set(table, i + 1, items[i]);
     return table;
   }
+}
+
+const readGlobal =
+  (name: string, site: Site): Evaluate =>
+  ({ machine }) =>
+    index(machine, machine.environment.globals, name, site);
+
+const readField =
+  (object: Evaluate, key: Evaluate, site: Site): Evaluate =>
+  (frame) =>
+    frame.machine.memory.hold(index(frame.machine, object(frame), key(frame), site));
+
+function callOf<K extends keyof Results>(
+  call: Call,
+  callee: Operand,
+  args: OperandList,
+  wanted: K,
+): CompiledCall<K> {
+  const site = siteOf(call.line, call.callee);
+  if (call.method === undefined) return functionCall(callee, args, site, wanted);
+  const object = typeof callee === 'function' ? callee : callee.toClosure();
+  return methodCall(object, call.method, args, site, wanted);
 }
