@@ -119,21 +119,26 @@ describe('a job keeps its attempts', { skip: slow }, () => {
     });
   }
 
-  it('if its handler needs a lock at maxmemory', async () => {
+  it('if its handler writes under a lock at maxmemory', async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     const queue = db.queue('q', { attempts: 1 });
     await queue.add(1);
-    // This also fills the part of the margin that leases may use.
+    // This also fills the leases' part of the margin, so the lock needs an overdraft.
     for (const key of ['x', 'y', 'z']) await db.call('SETRANGE', key, 3_000_000, 'x');
     await db.call('CONFIG', 'SET', 'maxmemory', 1);
     const problems: Error[] = [];
-    queue.work((_, { tx }) => db.withLock('lock', () => tx.increment('done')), {
+    let locks = 0;
+    const write = () => {
+      locks++;
+      return db.increment('done');
+    };
+    queue.work(() => db.withLock('lock', write), {
       onProblem: (error) => problems.push(error),
     });
     await cluster.advance('5s');
     assert.match(problems[0]!.message, /^OOM/);
-    assert.ok(problems.length <= 6);
+    assert.ok(locks > 0 && problems.length <= 6);
     await db.call('CONFIG', 'SET', 'maxmemory', 0);
     await db.call('DEL', 'x', 'y', 'z');
     await cluster.advance('10s');
