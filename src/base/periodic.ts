@@ -1,30 +1,33 @@
-/** One row of a node's periodic work (replica/periodic-work.ts). */
-export interface Periodic {
-  /** When the work needs a turn; Infinity if it needs none. Absent if it uses the turns of other work. */
-  readonly dueMs?: () => number;
-  /** Called in each turn, also before the work is due. Absent if a later part of the turn does it. */
-  readonly run?: (nowMs: number) => void;
-}
+/**
+ * One pass over a node's periodic work (replica/periodic-work.ts). The pass of a turn runs the work. Any
+ * other pass only finds the next deadline. Both use the same list, so no deadline can be forgotten.
+ *
+ * The list is code: an array of callbacks costs a single client's write 6 % more instructions.
+ */
+export class PeriodicPass {
+  readonly isTurn: boolean;
+  /** The time of the turn. */
+  nowMs = 0;
+  nextDeadlineMs = Number.POSITIVE_INFINITY;
 
-/** Runs its rows in order. The next deadline comes from the same rows, so none can be forgotten. */
-export class PeriodicList {
-  private readonly deadlines: readonly (() => number)[];
-  private readonly runs: readonly ((nowMs: number) => void)[];
-
-  constructor(rows: readonly Periodic[]) {
-    this.deadlines = rows.flatMap(({ dueMs }) => dueMs ?? []);
-    this.runs = rows.flatMap(({ run }) => run ?? []);
+  constructor(isTurn: boolean) {
+    this.isTurn = isTurn;
   }
 
-  get nextDeadlineMs(): number {
-    const { deadlines } = this;
-    let nextMs = Number.POSITIVE_INFINITY;
-    for (let i = 0; i < deadlines.length; i++) nextMs = Math.min(nextMs, deadlines[i]!());
-    return nextMs;
+  begin(nowMs: number): void {
+    this.nowMs = nowMs;
+    this.nextDeadlineMs = Number.POSITIVE_INFINITY;
   }
 
-  run(nowMs: number): void {
-    const { runs } = this;
-    for (let i = 0; i < runs.length; i++) runs[i]!(nowMs);
+  /** Whether work with this deadline has to run now. Outside a turn, it only notes the deadline. */
+  isDue(deadlineMs: number): boolean {
+    if (this.isTurn) return deadlineMs <= this.nowMs;
+    this.wakeAt(deadlineMs);
+    return false;
+  }
+
+  /** Asks for a turn at this time. */
+  wakeAt(deadlineMs: number): void {
+    if (deadlineMs < this.nextDeadlineMs) this.nextDeadlineMs = deadlineMs;
   }
 }

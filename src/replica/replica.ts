@@ -2,7 +2,7 @@ import { assert } from '../base/assert.ts';
 import { type Index, indexPlus, NOBODY, type NodeId } from '../base/ids.ts';
 import { checkLimits } from '../base/limits.ts';
 import type { Loading } from '../base/loading.ts';
-import type { PeriodicList } from '../base/periodic.ts';
+import { PeriodicPass } from '../base/periodic.ts';
 import { StateMachine } from '../kv/state-machine.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { Address } from '../platform/network.ts';
@@ -77,7 +77,8 @@ export class Replica {
   private readonly maintenance: DiskMaintenance;
   private readonly files: FileWatch;
   private state: NodeState = { kind: 'joining', driver: null };
-  private periodic: PeriodicList;
+  private readonly turnPass = new PeriodicPass(true);
+  private readonly planningPass = new PeriodicPass(false);
   /** A member of the cluster to which this node belonged before it lost its directory. */
   private acquaintance: Member | null = null;
   private whenStopped: (() => void) | null = null;
@@ -147,7 +148,6 @@ export class Replica {
       (info) => this.state.driver?.snapshots.replaceMissing(info),
     );
     this.peers = this.makePeers(others);
-    this.periodic = periodicWork(this.state, this.service, this.maintenance, memory);
     storage.onPersisted = (sequence) => {
       if (this.state.kind === 'halted') return;
       this.state.driver?.persisted(sequence);
@@ -223,7 +223,6 @@ export class Replica {
     const { kind } = this.state;
     assert(legalEdges[kind].includes(next.kind), () => `a ${kind} node can't become ${next.kind}`);
     this.state = next;
-    this.periodic = periodicWork(next, this.service, this.maintenance, this.context.memory);
     this.view.follow(phaseOf(next), next.driver, next.kind === 'halted' ? next.missingFile : null);
   }
 
@@ -367,7 +366,7 @@ export class Replica {
   private heardSomething(): void {
     const { service, state } = this;
     const isIdle = state.kind === 'running' && !service.wantsTurn && !state.driver.wantsTurn;
-    if (isIdle) this.turns.at(this.periodic.nextDeadlineMs);
+    if (isIdle) this.planTurn();
     else this.turns.soon();
   }
 
@@ -380,7 +379,7 @@ export class Replica {
     const { service } = this;
     // 2. Run the commands that were deferred, and the periodic work.
     service.beginTurn();
-    this.periodic.run(nowMs);
+    this.passOver(this.turnPass, nowMs);
     if (driver !== null) {
       // 3. Replicate: send and write what the core asks for.
       driver.noticeLeader();
@@ -399,7 +398,17 @@ export class Replica {
     // 5. Reply.
     service.endTurn();
     if (this.state.kind === 'draining') this.continueDraining(nowMs, this.state.drain);
-    this.turns.at(this.periodic.nextDeadlineMs);
+    this.planTurn();
+  }
+
+  private planTurn(): void {
+    this.passOver(this.planningPass, 0);
+    this.turns.at(this.planningPass.nextDeadlineMs);
+  }
+
+  private passOver(pass: PeriodicPass, nowMs: number): void {
+    pass.begin(nowMs);
+    periodicWork(pass, this.state, this.service, this.maintenance, this.context.memory);
   }
 
   // Halting and shutdown.

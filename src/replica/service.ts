@@ -1,6 +1,6 @@
 import type { Entry } from '../base/entry.ts';
 import type { Index, NodeId, Term } from '../base/ids.ts';
-import type { Periodic } from '../base/periodic.ts';
+import type { PeriodicPass } from '../base/periodic.ts';
 import type { Reply } from '../base/reply.ts';
 import type { SnapshotInfo } from '../base/snapshot.ts';
 import type { Address } from '../platform/network.ts';
@@ -63,7 +63,7 @@ export interface Service {
   /** Runs the commands that were deferred to the next turn. */
   beginTurn(): void;
   /** The service's rows of the periodic work. */
-  readonly timeouts: readonly Periodic[];
+  timeouts(pass: PeriodicPass): void;
   /** Called after the turn has applied committed entries. */
   work(nowMs: number): void;
   /** Retries the commands that wait for space in the log. */

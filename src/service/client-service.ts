@@ -1,6 +1,6 @@
 import { type Entry, EntryType } from '../base/entry.ts';
 import { type Index, TERM_ZERO, type Term } from '../base/ids.ts';
-import type { Periodic } from '../base/periodic.ts';
+import type { PeriodicPass } from '../base/periodic.ts';
 import { integer, type Reply } from '../base/reply.ts';
 import type { SnapshotInfo } from '../base/snapshot.ts';
 import { isPublish } from '../kv/commands/command.ts';
@@ -109,21 +109,18 @@ export class ClientService implements Service {
     turns.begin(limits.commandsPerTurnMax);
   }
 
-  get timeouts(): readonly Periodic[] {
+  timeouts(pass: PeriodicPass): void {
+    const { isTurn, nowMs } = pass;
     const { proposals, router } = this;
     const { reads } = router;
     const { backups, changeReaders, turns, waiting } = this.node;
-    return [
-      { dueMs: () => backups.nextDeadlineMs, run: (nowMs) => backups.expire(nowMs) },
-      { dueMs: () => reads.nextDeadlineMs, run: (nowMs) => reads.expire(nowMs) },
-      { dueMs: () => proposals.nextDeadlineMs, run: (nowMs) => proposals.expire(nowMs) },
-      {
-        dueMs: () => router.nextDeadlineMs,
-        run: (nowMs) => router.nextDeadlineMs <= nowMs && router.expire(nowMs),
-      },
-      // These end with the replies, because an entry of this turn may still serve them.
-      { dueMs: () => Math.min(waiting.nextDeadlineMs, turns.wakeAtMs, changeReaders.wakeAtMs) },
-    ];
+    if (pass.isDue(backups.nextDeadlineMs)) backups.expire(nowMs);
+    if (pass.isDue(reads.nextDeadlineMs)) reads.expire(nowMs);
+    if (isTurn || pass.isDue(proposals.nextDeadlineMs)) proposals.expire(nowMs);
+    if (pass.isDue(router.nextDeadlineMs)) router.expire(nowMs);
+    // These end with the replies, because an entry of this turn may still serve them.
+    if (!isTurn)
+      pass.wakeAt(Math.min(waiting.nextDeadlineMs, turns.wakeAtMs, changeReaders.wakeAtMs));
   }
 
   work(nowMs: number): void {

@@ -67,7 +67,6 @@ export class StateChecks implements CheckStats {
 
   /** Does this turn's share of the memory check, and appends a state check if one is due. */
   run(nowMs: number): void {
-    if (nowMs < this.nextDeadlineMs) return;
     this.walk.run(nowMs);
     if (this.appendsAtMs <= nowMs) this.append(nowMs);
   }

@@ -36,7 +36,6 @@ export class ExpiryTicks {
   }
 
   run(nowMs: number): void {
-    if (nowMs < this.nextMs) return;
     const { machine, driver } = this;
     const outcome = driver.propose(encodeCommand({ kind: 'tick' }, undefined, LEVEL_WITH.logTime));
     // An entry removes a limited number of expired keys. If the last entry has left some, the next tick

@@ -50,6 +50,7 @@ export class Backups {
   /** When `expire` releases the next snapshot; Infinity if none is held. */
   get nextDeadlineMs(): number {
     let atMs = Number.POSITIVE_INFINITY;
+    if (this.held.size === 0) return atMs;
     for (const { usedMs } of this.held.values()) atMs = Math.min(atMs, usedMs + BACKUP_IDLE_MS);
     return atMs;
   }
