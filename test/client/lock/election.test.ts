@@ -3,6 +3,7 @@ import { describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Held } from '../../../src/api/index.ts';
 import { slow } from '../../amount.ts';
+import { leaveNoMemoryForLeases } from '../full-memory.ts';
 import { killAll, restartAll, watch, worlds } from '../test-world.ts';
 
 const start = worlds();
@@ -40,9 +41,7 @@ describe('an election', () => {
   it('waits while the cluster is out of memory', { skip: slow }, async () => {
     const { cluster, warnings } = await start();
     const db = cluster.connect();
-    // This also fills the part of the margin that leases may use.
-    for (const key of ['x', 'y', 'z']) await db.call('SETRANGE', key, 3_000_000, 'x');
-    await db.command(['CONFIG', 'SET', 'maxmemory', 1]);
+    await leaveNoMemoryForLeases(db);
     const election = db.elect('chief', {}, () => {});
     await cluster.advance('3s');
     await db.command(['CONFIG', 'SET', 'maxmemory', 0]);

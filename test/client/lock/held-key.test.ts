@@ -3,6 +3,7 @@ import { describe, it } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import type { Database, StandardSchema } from '../../../src/api/index.ts';
 import { slow } from '../../amount.ts';
+import { leaveNoMemoryForLeases } from '../full-memory.ts';
 import { killAll, restartAll, type World, watch, worlds } from '../test-world.ts';
 
 const start = worlds();
@@ -221,9 +222,7 @@ describe('a held key', () => {
       await db.map('').hold('a', 1, { ttl: '1s' }),
       await db.map('').hold('b', 1, { ttl: '1s' }),
     ];
-    // This also fills the part of the margin that leases may use.
-    for (const key of ['x', 'y', 'z']) await db.call('SETRANGE', key, 3_000_000, 'x');
-    await db.call('CONFIG', 'SET', 'maxmemory', 1);
+    await leaveNoMemoryForLeases(db);
     await db.delete('b');
     await assert.rejects(me.set('x'.repeat(1000)), /OOM/);
     await cluster.advance('2s');
