@@ -203,7 +203,7 @@ describe('the table of planted bugs', () => {
       const mutants = ${JSON.stringify(mutants)};
       for (let i = ${from}; i < ${from} + 10; i++) {
         const catches = { seeds: 1, caughtBy: 'S' + i };
-        const row = { trouble: '', withAssertions: catches, without: catches, clients: null };
+        const row = { errorText: '', withAssertions: catches, without: catches, clients: null };
         await writeRow(${JSON.stringify(path)}, mutants, { ...mutants[i], ...row });
       }`;
     const run = promisify(execFile);
