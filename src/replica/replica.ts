@@ -402,6 +402,7 @@ export class Replica {
   }
 
   private planTurn(): void {
+    if (this.turns.isSoon) return;
     this.passOver(this.planningPass, 0);
     this.turns.at(this.planningPass.nextDeadlineMs);
   }

@@ -5,9 +5,10 @@ import type { Clock, Timer } from '../platform/clock.ts';
  * turn something to do calls `soon`; the replica itself sets the deadline of the next turn with `at`.
  */
 export class Turns {
+  /** Whether `soon` has scheduled a turn that hasn't begun yet. */
+  isSoon = false;
   private readonly clock: Clock;
   private readonly run: () => void;
-  private isSoon = false;
   private deadlineMs = Number.POSITIVE_INFINITY;
   private timer: Timer | null = null;
   private timerAtMs = Number.POSITIVE_INFINITY;

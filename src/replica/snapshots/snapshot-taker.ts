@@ -97,8 +97,8 @@ export class SnapshotTaker {
   /** When `run` must be called even if no other event asks for a turn. */
   get nextDeadlineMs(): number {
     if (this.taking?.phase === 'walking') return this.taking.pace.delayEndsMs;
-    const mayBegin = this.taking === null && this.configuration !== null && !this.isStuck;
-    const waits = mayBegin && this.isWanted && !this.isEarly;
+    if (this.wantedIndex === 0 || this.taking !== null) return Number.POSITIVE_INFINITY;
+    const waits = this.isWanted && this.configuration !== null && !this.isStuck && !this.isEarly;
     return waits ? this.notBeforeMs : Number.POSITIVE_INFINITY;
   }
 

@@ -141,6 +141,7 @@ export class Forwarder {
 
   /** When a wait for an outcome ends that began at this time. */
   private outcomeDeadlineMs(sinceMs: number): number {
+    if (sinceMs === Number.POSITIVE_INFINITY) return sinceMs;
     return Math.max(sinceMs, this.pausedAtMs) + this.options.requestTiming.outcomeWaitMs;
   }
 
