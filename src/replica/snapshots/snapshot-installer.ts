@@ -59,7 +59,7 @@ export class SnapshotInstaller {
   }
 
   private read(installation: Installation): void {
-    const { hashKey, options, storage, turns } = this.context;
+    const { hashKey, memory, options, storage, turns } = this.context;
     const { info } = installation;
     const isWanted = () => this.current === installation;
     this.driver.dropKeys();
@@ -68,7 +68,11 @@ export class SnapshotInstaller {
     storage.snapshots.readAll(
       info,
       (payload) => isWanted() && load(payload),
-      (readMore) => options.clock.soon(readMore),
+      (readMore) => {
+        // Each read leaves garbage, and the next turn may be far off.
+        memory.run(options.clock.now());
+        options.clock.soon(readMore);
+      },
       (error) => {
         if (!isWanted()) return;
         if (error === null) {

@@ -89,11 +89,11 @@ export class SnapshotPace {
    * @param entryBytesMax this much always fits, or one long value could end every snapshot
    */
   fitsIntoMemory(entryBytesMax: number): boolean {
-    const { headroomBytes, oldDataBytesMax } = this.memory;
+    const { headroomBytes, lendableBytes, oldDataBytesMax } = this.memory;
     const { copiedBytes } = this.state;
     const bytesMax = Math.max(oldDataBytesMax, entryBytesMax);
     if (headroomBytes < 0 && copiedBytes + this.excessBytes > 2 * bytesMax) return false;
-    return this.state.limitCopies(copiedBytes + Math.max(2 * bytesMax, headroomBytes));
+    return this.state.limitCopies(copiedBytes + Math.max(2 * bytesMax, lendableBytes));
   }
 
   private get isBehind(): boolean {

@@ -77,12 +77,12 @@ export class MemoryBudget {
 
   private updateBackstop(isRising: boolean, usedBytes: number): void {
     const { headroomBytes, isCritical, limitBytes } = this.watch!;
-    const assuredPart = headroomBytes < 0 ? 0 : ASSURED_PART;
-    const stopBytes = Math.max(usedBytes, Math.floor(assuredPart * dataBudgetOf(limitBytes)));
+    const assuredBytes = headroomBytes < 0 ? 0 : Math.floor(ASSURED_PART * dataBudgetOf(limitBytes));
     // If the data has grown by much less than the process, the load has caused the rise.
     const hasGrown = usedBytes - this.usedBytesMin > (STEP_SHARE / 8) * limitBytes;
     if (!isCritical) this.backstopBytes = Number.POSITIVE_INFINITY;
-    else if (isRising && hasGrown) this.backstopBytes = Math.min(this.backstopBytes, stopBytes);
+    else if (isRising && hasGrown) this.backstopBytes = Math.min(this.backstopBytes, usedBytes);
+    this.backstopBytes = Math.max(this.backstopBytes, assuredBytes);
     if (!isCritical || isRising || usedBytes < this.usedBytesMin) this.usedBytesMin = usedBytes;
   }
 

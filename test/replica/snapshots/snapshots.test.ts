@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { EMPTY_BYTES } from '../../../src/base/bytes.ts';
 import type { Limits } from '../../../src/base/limits.ts';
+import { NodeMemory } from '../../../src/host/memory.ts';
+import type { ReplicatedState } from '../../../src/kv/replicated-state.ts';
 import { Raft } from '../../../src/raft/raft.ts';
 import type { ReplicaContext } from '../../../src/replica/replica-context.ts';
 import { SnapshotInstaller } from '../../../src/replica/snapshots/snapshot-installer.ts';
@@ -435,6 +438,50 @@ describe('a follower that receives a snapshot', () => {
       assert.equal(logged(follower, 'snapshot-installed').length, 1);
     });
   }
+
+  test('keeps nothing of its old state while it loads', { skip: slow }, async (t) => {
+    const { world, follower, other } = farBehind();
+    world.start(follower);
+    agree(world);
+    world.kill(follower);
+    // Now its state comes from a snapshot on its own disk.
+    overwrite(world.client(world.leader!), 2, 200, 'later');
+    world.kill(other);
+    world.run(1000);
+    world.start(follower);
+    const { state } = follower.machine as unknown as { state: ReplicatedState };
+    const slab = new WeakRef(state.databases.all[0]!.cells.slab);
+    assert.ok(follower.machine.dataBytes > 0);
+    stallLastStep(t);
+    world.until(() => follower.machine.hasDroppedKeys);
+    await setImmediate();
+    new NodeMemory(null).collectGarbage();
+    assert.ok(slab.deref() === undefined);
+  });
+
+  test('watches its memory between the reads of the file', { skip: slow }, (t) => {
+    const { world, follower, other } = farBehind();
+    overwrite(world.client(world.leader!), 2, 80, 'long'.repeat(500));
+    world.kill(other);
+    world.run(1000);
+    world.start(follower);
+    const { memory, storage } = (follower.replica as unknown as { context: ReplicaContext })
+      .context;
+    const looks = t.mock.method(memory, 'run').mock;
+    const readAll = storage.snapshots.readAll.bind(storage.snapshots);
+    const looksInPauses = new Set<number>();
+    const counting: typeof readAll = (info, onBlock, between, done) => {
+      const pause = (readMore: () => void) => {
+        looks.resetCalls();
+        between(readMore);
+        looksInPauses.add(looks.callCount());
+      };
+      readAll(info, onBlock, pause, done);
+    };
+    t.mock.method(storage.snapshots, 'readAll', counting, { times: 1 });
+    agree(world);
+    assert.deepEqual([...looksInPauses], [1]);
+  });
 
   test('causes no OOM while it loads data that fits, if commits wait for it', {
     skip: slow,

@@ -105,6 +105,15 @@ describe('the budget of the data', () => {
     assert.equal(process.fill(1, 0), 852);
   });
 
+  it('returns when a peak during which the data grew has passed', () => {
+    const process = new Process();
+    process.change(500, 500, 1010);
+    process.change(5, 5, 60);
+    assert.equal(process.fill(1, 0), 0);
+    process.change(0, 0, -40);
+    assert.ok(process.fill(1, 0) > 200);
+  });
+
   it('is lent to clients only as far as the process can grow', () => {
     const process = new Process();
     assert.equal(process.budget.clientsBytesMax / MIB, 150 + 852);
