@@ -20,6 +20,7 @@ import {
   withWarning,
 } from '../context/schema.ts';
 import type { Duration } from '../duration.ts';
+import { msOf } from '../duration.ts';
 import { ReplyError, UsageError, withKey } from '../errors.ts';
 import { HeldKey, type HoldOptions } from '../lock/held-key.ts';
 import { Holders } from '../lock/holders.ts';
@@ -123,7 +124,8 @@ export class TypedMap<T, Input = never> {
   }
 
   /**
-   * Stores a value as JSON. A key that this client holds stays held, with the TTL of `hold`.
+   * Stores a value as JSON. A key that this client holds stays held, unless `ttl` is longer than that
+   * of `hold`.
    * @returns false if a condition didn't hold, and nothing was written
    * @throws UsageError if the schema rejects the value
    */
@@ -144,8 +146,10 @@ export class TypedMap<T, Input = never> {
     if (!holders.has(full))
       return isSet(write, (await caller.ask(args, undefined, pending)).take().value);
     const otherwise = async () => isSet(write, await caller.askDirectly(args));
+    // A value that is meant to outlast the holder must not go with its release.
+    const outlasts = options?.ttl != null && msOf(options.ttl, 'ttl') > holders.ttlMsOf(full);
     return await holders
-      .set(full, { text, check: pending }, conditionIn(options), otherwise)
+      .set(full, { text, check: pending }, outlasts ? () => false : conditionIn(options), otherwise)
       .catch(failingAs(args[0]!));
   }
 

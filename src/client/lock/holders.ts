@@ -58,6 +58,11 @@ export class Holders {
     return this.byKey.has(key);
   }
 
+  /** The TTL of a key that `has` a holder. */
+  ttlMsOf(key: string): number {
+    return this.latest(key).key.ttlMs;
+  }
+
   /** Writes a key that `has` a holder. @returns whether it was written */
   set(
     key: string,

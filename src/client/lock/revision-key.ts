@@ -28,11 +28,11 @@ export type Condition = (present: Written | null) => boolean;
  *   any outage that the key survives. If it gets none, the next guard fails, and the key expires.
  */
 export class RevisionKey {
+  readonly ttlMs: number;
   private readonly caller: Caller;
   private readonly keeper: Keeper;
   private readonly queue: ChangeQueue;
   private readonly key: string;
-  private readonly ttlMs: number;
   /** The value with which a lost key returns. */
   private text: string;
   /** The revision of this holder's last write; null once the key is known to be another's, or gone. */

@@ -30,6 +30,14 @@ describe('a map whose client holds a key', () => {
     });
   }
 
+  it('stores a value with a longer TTL beyond the release', async () => {
+    const { map, me } = await holding();
+    await map.set('a', 2, { ttl: '1s' });
+    assert.equal(await me.set(3), true);
+    const calls = [map.set('a', 4), map.set('a', 5, { ttl: '1h' }), me.release()];
+    assert.deepEqual([await Promise.all(calls), await map.get('a')], [[true, true, false], 5]);
+  });
+
   it('releases it with delete, or with an update to null', { skip: slow }, async () => {
     const { cluster, db, map, warnings } = await holding();
     for (const key of 'abc') await map.hold(key, 1);
