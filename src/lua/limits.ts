@@ -10,7 +10,8 @@ const MIB = 1024 * KIB;
 export interface ScriptLimits {
   /** The length of the source. */
   readonly sourceBytesMax: number;
-  /** Nested blocks, functions and parts of expressions in the source. */
+  /** Nested blocks, functions and parts of expressions in the source. Nested chains of operators may be
+   *  1,000 deep in all. */
   readonly nestingMax: number;
   /** The steps of one script. Each time that a block of code runs, it costs a step for each name,
    *  constant and operation in it. Functions with long arguments cost more. */
