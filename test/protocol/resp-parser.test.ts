@@ -348,6 +348,19 @@ test('a header that announces a long argument uses no memory for it', () => {
   assert.ok(heldBytes(parser) < 2048, `${heldBytes(parser)} bytes`);
 });
 
+test('a long value takes a buffer of about its length, and twice what has arrived at most', () => {
+  const parser = new RespParser(requestLimits(defaultLimits));
+  const chunk = new Uint8Array(65_536);
+  parser.feed(bytes(`*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$${65 * chunk.length}\r\n`));
+  for (let i = 0; i < 65; i++) {
+    assert.equal(parser.next(), 'more');
+    parser.feed(chunk);
+    assert.ok(heldBytes(parser) <= Math.min(2 * parser.unread, 70 * chunk.length));
+  }
+  parser.feed(bytes('\r\n'));
+  assert.equal((parser.next() as Request).args[2]!.length, 65 * chunk.length);
+});
+
 /** The memory of the parser's buffers. */
 function heldBytes(parser: RespParser): number {
   const { input } = parser as unknown as { input: { bytes: Uint8Array } };

@@ -49,7 +49,8 @@ export class InputBuffer {
     return this.bytes.length;
   }
 
-  feed(chunk: Uint8Array): void {
+  /** @param finalBytes the size at which the doubling should end, if that is known */
+  feed(chunk: Uint8Array, finalBytes = 0): void {
     if (this.at === this.end) {
       // The chunk becomes a plain Uint8Array, because Node passes instances of its own subclass, Buffer.
       this.buffer = chunk.buffer;
@@ -60,7 +61,8 @@ export class InputBuffer {
       this.scanned = 0;
       return;
     }
-    if (!this.gathered || this.bytes.length - this.end < chunk.length) this.gather(chunk.length);
+    if (!this.gathered || this.bytes.length - this.end < chunk.length)
+      this.gather(grownSize(this.unread, chunk.length, finalBytes));
     this.bytes.set(chunk, this.end);
     this.end += chunk.length;
   }
@@ -68,7 +70,7 @@ export class InputBuffer {
   /** Copies the unread bytes of a borrowed chunk. Slices of the chunk become invalid.
    *  @param isExact whether to leave no room for more */
   keep(isExact = false): void {
-    if (!this.gathered && this.at < this.end) this.gather(0, isExact ? 1 : 2);
+    if (!this.gathered && this.at < this.end) this.gather((isExact ? 1 : 2) * this.unread);
   }
 
   /** Frees the buffer if everything in it has been read, so an idle connection has none. */
@@ -126,10 +128,10 @@ export class InputBuffer {
     return LENGTH_MORE;
   }
 
-  /** Moves the unread bytes to the start of a new buffer, with room for at least `more`. */
-  private gather(more: number, factor = 2): void {
+  /** Moves the unread bytes to the start of a new buffer of this size. */
+  private gather(size: number): void {
     const unread = this.end - this.at;
-    const gathered = new Uint8Array(Math.max(GATHER_BYTES_MIN, factor * unread, unread + more));
+    const gathered = new Uint8Array(Math.max(GATHER_BYTES_MIN, size));
     gathered.set(this.bytes.subarray(this.at, this.end));
     this.bytes = gathered;
     this.buffer = gathered.buffer;
@@ -138,4 +140,12 @@ export class InputBuffer {
     this.end = unread;
     this.gathered = true;
   }
+}
+
+function grownSize(unread: number, more: number, finalBytes: number): number {
+  const needed = unread + more;
+  if (needed > finalBytes) return Math.max(2 * unread, needed);
+  let size = finalBytes;
+  while (size >= 2 * needed) size = Math.ceil(size / 2);
+  return size;
 }

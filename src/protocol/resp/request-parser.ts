@@ -118,7 +118,10 @@ export class RespParser {
 
   /** Takes the next chunk of input, at any time. The caller must not change the chunk afterwards. */
   feed(chunk: Uint8Array): void {
-    if (this.failed === null) this.input.feed(chunk);
+    if (this.failed !== null) return;
+    // A value of 4 MiB shouldn't take a buffer of 8. The extra sixteenth is for what follows it.
+    const { bulkLength, cursor } = this;
+    this.input.feed(chunk, bulkLength > cursor ? cursor + bulkLength + (bulkLength >>> 4) : 0);
   }
 
   /** Copies the unread input. Must be called before the chunk that was fed last is reused.

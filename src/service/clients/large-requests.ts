@@ -38,8 +38,8 @@ interface Upload {
  * Makes large requests wait in the kernel while those in flight fill their part of the memory. They are
  * admitted in the order of their arrival, and an admitted one is read to its end.
  *
- * No client can keep the others waiting: a stalled upload gives up its reservation, and each check
- * admits a request if none is being read.
+ * No client can keep the others waiting: a stalled upload gives up its reservation. And while none is
+ * being read, the checks admit requests beyond the limit, but no more than `bytesMax` for each check.
  */
 export class LargeRequests {
   private readonly node: Node;
@@ -48,6 +48,8 @@ export class LargeRequests {
   private readonly waiting = new Map<Connection, number>();
   private readonly admitted = new Map<Connection, Upload>();
   private reservedBytes = 0;
+  /** How long a request may be that the next check admits beyond the limit. */
+  private creditBytes = 0;
   private timer: Timer | null = null;
 
   constructor(node: Node, memory: MemoryBudget) {
@@ -131,6 +133,7 @@ export class LargeRequests {
       inputBytes: Number.NEGATIVE_INFINITY,
     });
     this.reservedBytes += bytes;
+    this.creditBytes = 0;
   }
 
   private reserve(upload: Upload, bytes: number, weight: number): void {
@@ -162,7 +165,10 @@ export class LargeRequests {
         this.reserve(upload, upload.bytes, 0);
       upload.inputBytes = activity.inputBytes;
     }
-    if (this.reservedBytes === 0 && this.waiting.size > 0) this.admitOldest();
+    if (this.reservedBytes === 0 && this.waiting.size > 0) {
+      this.creditBytes += this.bytesMax;
+      if (this.creditBytes >= this.waiting.values().next().value!) this.admitOldest();
+    }
     this.run();
   }
 }

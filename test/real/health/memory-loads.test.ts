@@ -40,6 +40,14 @@ describe('a node stays within its memory limit', { skip }, () => {
     });
   }
 
+  it('and disconnects nobody while clients overwrite values of the largest size', async (t) => {
+    const node = await LimitedNode.start(t);
+    const setLargest = (i: number) => ['SET', `k${i}`, value(4 * MIB)];
+    await node.send(1, setLargest);
+    await node.sendAll(20, 100, (i) => setLargest(i % 20));
+    node.report('at the end');
+  });
+
   it('while the fields of a large hash are overwritten', async (t) => {
     const node = await LimitedNode.start(t);
     const steps = stepsFor(0.9);
