@@ -14,7 +14,7 @@ const EMPTY_PROCESS_BYTES = 48 * 2 ** 20;
 /** The parts of the reserve for the buffers of clients, and for the old data that a snapshot holds. */
 const CLIENTS_SHARE = 1 / 8;
 const OLD_DATA_SHARE = 1 / 32;
-/** The backstop leaves the data this part of its budget, while the process has headroom. */
+/** The backstop leaves the data this part of its budget, unless the memory is exhausted. */
 const ASSURED_PART = 7 / 8;
 
 /** How much memory the data may take on a node with this limit. */
@@ -50,6 +50,8 @@ export class MemoryBudget {
   private backstopBytes = Number.POSITIVE_INFINITY;
   /** The least that the data has taken since the resident size last rose, or wasn't critical. */
   private usedBytesMin = Number.POSITIVE_INFINITY;
+  /** The highest resident size after a rise. */
+  private peakBytes = 0;
 
   /** @param memory null if the node has no process of its own */
   constructor(memory: Memory | null, machine: Machine, clock: Pick<Clock, 'now'>) {
@@ -76,13 +78,17 @@ export class MemoryBudget {
   }
 
   private updateBackstop(isRising: boolean, usedBytes: number): void {
-    const { headroomBytes, isCritical, limitBytes } = this.watch!;
-    const assuredBytes = headroomBytes < 0 ? 0 : Math.floor(ASSURED_PART * dataBudgetOf(limitBytes));
+    const { isCritical, isExhausted, limitBytes, residentBytes } = this.watch!;
+    const assuredBytes = Math.floor(ASSURED_PART * dataBudgetOf(limitBytes));
+    // The heap shrinks and grows with the load, so a return to an earlier size says nothing.
+    const isNewPeak = residentBytes > Math.min(this.peakBytes, (1 - STEP_SHARE) * limitBytes);
+    const stopBytes = isExhausted && isNewPeak ? usedBytes : Math.max(usedBytes, assuredBytes);
     // If the data has grown by much less than the process, the load has caused the rise.
     const hasGrown = usedBytes - this.usedBytesMin > (STEP_SHARE / 8) * limitBytes;
     if (!isCritical) this.backstopBytes = Number.POSITIVE_INFINITY;
-    else if (isRising && hasGrown) this.backstopBytes = Math.min(this.backstopBytes, usedBytes);
-    this.backstopBytes = Math.max(this.backstopBytes, assuredBytes);
+    else if (isRising && hasGrown) this.backstopBytes = Math.min(this.backstopBytes, stopBytes);
+    if (!isExhausted) this.backstopBytes = Math.max(this.backstopBytes, assuredBytes);
+    if (isRising && isNewPeak) this.peakBytes = residentBytes;
     if (!isCritical || isRising || usedBytes < this.usedBytesMin) this.usedBytesMin = usedBytes;
   }
 

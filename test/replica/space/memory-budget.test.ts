@@ -85,7 +85,7 @@ describe('the budget of the data', () => {
     process.fill(1, 1);
     process.change(-600, -600, 0);
     process.fill(1, 1);
-    assert.ok(process.resident > 1100 && process.resident < 1115);
+    assert.ok(process.resident > 1150 && process.resident < 1165);
     assert.deepEqual(process.problems, ['memory-full', 'memory-fragmented']);
     process.change(-200, -200, 0);
     assert.equal(process.fill(1, 0), 200);
@@ -107,11 +107,20 @@ describe('the budget of the data', () => {
 
   it('returns when a peak during which the data grew has passed', () => {
     const process = new Process();
-    process.change(500, 500, 1010);
+    process.change(500, 500, 1060);
     process.change(5, 5, 60);
     assert.equal(process.fill(1, 0), 0);
     process.change(0, 0, -40);
     assert.ok(process.fill(1, 0) > 200);
+  });
+
+  it('is not lost when an emptied process returns to its earlier size', () => {
+    const process = new Process();
+    process.fill(1, 1);
+    process.change(-852, -852, 270);
+    process.change(0, 0, -60);
+    process.change(10, 10, 60);
+    assert.ok(process.fill(1, 0) > 700);
   });
 
   it('is lent to clients only as far as the process can grow', () => {
