@@ -93,7 +93,8 @@ export class SnapshotPace {
     const { copiedBytes } = this.state;
     const bytesMax = Math.max(oldDataBytesMax, entryBytesMax);
     if (headroomBytes < 0 && copiedBytes + this.excessBytes > 2 * bytesMax) return false;
-    return this.state.limitCopies(copiedBytes + Math.max(2 * bytesMax, lendableBytes));
+    const moreBytes = Math.max(2 * bytesMax, lendableBytes, headroomBytes / 2);
+    return this.state.limitCopies(copiedBytes + moreBytes);
   }
 
   private get isBehind(): boolean {

@@ -81,7 +81,7 @@ export class MemoryBudget {
     const { isCritical, isExhausted, limitBytes, residentBytes } = this.watch!;
     const assuredBytes = Math.floor(ASSURED_PART * dataBudgetOf(limitBytes));
     // The heap shrinks and grows with the load, so a return to an earlier size says nothing.
-    const isNewPeak = residentBytes > Math.min(this.peakBytes, (1 - STEP_SHARE) * limitBytes);
+    const isNewPeak = residentBytes > Math.min(this.peakBytes, (1 - 2 * STEP_SHARE) * limitBytes);
     const stopBytes = isExhausted && isNewPeak ? usedBytes : Math.max(usedBytes, assuredBytes);
     // If the data has grown by much less than the process, the load has caused the rise.
     const hasGrown = usedBytes - this.usedBytesMin > (STEP_SHARE / 8) * limitBytes;

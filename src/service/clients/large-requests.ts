@@ -30,7 +30,8 @@ interface Upload {
   /** The part of it that is reserved; 0 once it has stalled. */
   weight: number;
   readonly sinceMs: number;
-  /** How much the connection had received at the last check. */
+  /** How much the connection had received when it was admitted, and at the last check. */
+  readonly startBytes: number;
   inputBytes: number;
 }
 
@@ -48,8 +49,8 @@ export class LargeRequests {
   private readonly waiting = new Map<Connection, number>();
   private readonly admitted = new Map<Connection, Upload>();
   private reservedBytes = 0;
-  /** How long a request may be that the next check admits beyond the limit. */
-  private creditBytes = 0;
+  /** The length of the last upload, less `bytesMax` for each check since its end. */
+  private debtBytes = 0;
   private timer: Timer | null = null;
 
   constructor(node: Node, memory: MemoryBudget) {
@@ -82,7 +83,10 @@ export class LargeRequests {
   /** Called when the request is complete, or its connection has closed. */
   release(connection: Connection): void {
     const upload = this.admitted.get(connection);
-    if (upload !== undefined) this.reserve(upload, 0, 0);
+    if (upload !== undefined) {
+      this.reserve(upload, 0, 0);
+      this.debtBytes = connection.activity.inputBytes - upload.startBytes;
+    }
     this.admitted.delete(connection);
     this.waiting.delete(connection);
   }
@@ -130,10 +134,10 @@ export class LargeRequests {
       bytes,
       weight: 1,
       sinceMs,
+      startBytes: connection.activity.inputBytes,
       inputBytes: Number.NEGATIVE_INFINITY,
     });
     this.reservedBytes += bytes;
-    this.creditBytes = 0;
   }
 
   private reserve(upload: Upload, bytes: number, weight: number): void {
@@ -165,10 +169,9 @@ export class LargeRequests {
         this.reserve(upload, upload.bytes, 0);
       upload.inputBytes = activity.inputBytes;
     }
-    if (this.reservedBytes === 0 && this.waiting.size > 0) {
-      this.creditBytes += this.bytesMax;
-      if (this.creditBytes >= this.waiting.values().next().value!) this.admitOldest();
-    }
+    this.debtBytes -= this.bytesMax;
+    if (this.reservedBytes === 0 && this.debtBytes <= 0 && this.waiting.size > 0)
+      this.admitOldest();
     this.run();
   }
 }

@@ -132,6 +132,21 @@ describe('large requests on a node with little memory', () => {
     assert.deepEqual(client.replies.map(show), ['+OK']);
   });
 
+  it("don't pile up in front of a slow disk", () => {
+    const { world, node, limitTo } = start();
+    limitTo(MIB / 4);
+    node.diskDelayMs = 2000;
+    const uploads = Array.from({ length: 8 }, () => world.client(node));
+    const before = node.replica!.view.lastIndex;
+    for (const part of [request.subarray(0, HEAD_BYTES), request.subarray(HEAD_BYTES)]) {
+      for (const upload of uploads) upload.raw(part);
+      world.run(10);
+    }
+    world.run(900);
+    const appended = node.replica!.view.lastIndex - before;
+    assert.ok(appended >= 2 && appended <= 4, `${appended} requests were read`);
+  });
+
   it('continue when the earlier clients leave', () => {
     const { world, uploads, last } = begin();
     for (const upload of uploads) upload.abandon();
