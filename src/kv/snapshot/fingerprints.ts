@@ -5,6 +5,9 @@ const SLOTS_PER_TEXT = 4 / 3;
 /** More keys than this don't fit into the memory of a node. */
 const COUNT_MAX = 2 ** 30;
 const PENDING_MAX = 128;
+/** A page has 64 KiB. One long table would fit into none of the allocator's holes. */
+const PAGE_BITS = 13;
+const PAGE_SLOTS = 1 << PAGE_BITS;
 
 /**
  * Finds duplicates among byte strings by 64 bits of hash each, in a table that never grows. Among ten
@@ -14,9 +17,9 @@ export class Fingerprints {
   private readonly slots: number;
   private readonly first: HashKey;
   private readonly second: HashKey;
-  /** The hash table, with two numbers per slot, of which the second is 0 in a free slot. It is allocated
-   *  on first use. */
-  private table: Int32Array | null = null;
+  /** The hash table, with two numbers per slot, of which the second is 0 in a free slot. Each page is
+   *  allocated on first use. */
+  private readonly pages: (Int32Array | null)[];
   /** The pairs of hashes that aren't in the table yet. */
   private readonly pending = new Int32Array(2 * PENDING_MAX);
   private pendingEnd = 0;
@@ -28,6 +31,7 @@ export class Fingerprints {
   constructor(countMax: number, hashKey: HashKey) {
     if (countMax > COUNT_MAX) throw new MalformedState(`it has ${countMax} keys`);
     this.slots = Math.ceil(countMax * SLOTS_PER_TEXT) + 1;
+    this.pages = Array.from({ length: Math.ceil(this.slots / PAGE_SLOTS) }, () => null);
     this.first = hashKey;
     this.second = { low: hashKey.low, high: ~hashKey.high };
   }
@@ -47,28 +51,42 @@ export class Fingerprints {
   }
 
   private insertPending(): void {
-    const { pending, pendingEnd, slots } = this;
+    const { pending, pendingEnd } = this;
     if (pendingEnd === 0) return;
     this.pendingEnd = 0;
-    this.table ??= new Int32Array(2 * slots);
-    const { table } = this;
     // A large table isn't in the CPU's cache. In this short loop, the waits for its slots overlap.
-    for (let at = 0; at < pendingEnd; at += 2) this.loaded ^= table[2 * this.slotOf(pending[at]!)]!;
-    for (let at = 0; at < pendingEnd; at += 2) this.insert(table, pending[at]!, pending[at + 1]!);
+    for (let at = 0; at < pendingEnd; at += 2) {
+      const slot = this.slotOf(pending[at]!);
+      this.loaded ^= this.pageOf(slot)[offsetOf(slot)]!;
+    }
+    for (let at = 0; at < pendingEnd; at += 2) this.insert(pending[at]!, pending[at + 1]!);
   }
 
-  private insert(table: Int32Array, first: number, second: number): void {
-    let slot = this.slotOf(first);
-    for (; table[2 * slot + 1] !== 0; slot = slot + 1 === this.slots ? 0 : slot + 1) {
-      if (table[2 * slot] !== first || table[2 * slot + 1] !== second) continue;
-      this.isRepeated = true;
-      return;
+  private insert(first: number, second: number): void {
+    for (let slot = this.slotOf(first); ; slot = slot + 1 === this.slots ? 0 : slot + 1) {
+      const page = this.pageOf(slot);
+      const at = offsetOf(slot);
+      if (page[at + 1] === 0) {
+        page[at] = first;
+        page[at + 1] = second;
+        return;
+      }
+      if (page[at] === first && page[at + 1] === second) {
+        this.isRepeated = true;
+        return;
+      }
     }
-    table[2 * slot] = first;
-    table[2 * slot + 1] = second;
+  }
+
+  private pageOf(slot: number): Int32Array {
+    const number = slot >>> PAGE_BITS;
+    this.pages[number] ??= new Int32Array(2 * Math.min(this.slots, PAGE_SLOTS));
+    return this.pages[number];
   }
 
   private slotOf(first: number): number {
     return Math.floor(((first >>> 0) / 2 ** 32) * this.slots);
   }
 }
+
+const offsetOf = (slot: number): number => 2 * (slot & (PAGE_SLOTS - 1));

@@ -6,8 +6,7 @@ import { LARGE } from '../memory/cells.ts';
 import { murmur3View } from '../murmur3.ts';
 import { itemCode, itemShare, stateHash, TYPE_CODES } from './state-hash.ts';
 import {
-  decodeStateHeader,
-  headerBytes,
+  HeaderReader,
   ITEM_BYTES_MAX,
   MalformedState,
   STREAM_TRAILER_BYTES,
@@ -54,6 +53,7 @@ export class StateItemReader {
   /** The item's share in the digest of the keyspace. */
   share = 0;
 
+  private readonly headerReader = new HeaderReader();
   private head: StateHeader | null = null;
   private itemsLeft = 0;
   /** The total length of the chunks of large collections that are still to come. */
@@ -147,10 +147,9 @@ export class StateItemReader {
   }
 
   private readHeader(): boolean {
-    const length = headerBytes(this.bytes, this.at, this.end);
-    if (length === 0 || this.end - this.at < length) return false;
-    this.head = decodeStateHeader(this.bytes, this.at, this.at + length);
-    this.at += length;
+    this.at = this.headerReader.read(this.bytes, this.at, this.end);
+    this.head = this.headerReader.header;
+    if (this.head === null) return false;
     this.itemsLeft = this.head.count;
     return true;
   }

@@ -98,7 +98,7 @@ export function encodeStateHeader(header: StateHeader): Uint8Array[] {
 
 /** The length of the header at the start of bytes[at, end); 0 if more bytes are needed to tell.
  *  @throws MalformedState */
-export function headerBytes(bytes: Uint8Array, at: number, end: number): number {
+function headerBytes(bytes: Uint8Array, at: number, end: number): number {
   if (end === at) return 0;
   const version = bytes[at]!;
   if (version === 1) return HEADER_BYTES;
@@ -110,8 +110,10 @@ export function headerBytes(bytes: Uint8Array, at: number, end: number): number 
   return LONG_HEADER_BYTES + length;
 }
 
-/** Decodes the header that fills bytes[at, end). Parts are copied. @throws MalformedState */
-export function decodeStateHeader(bytes: Uint8Array, at: number, end: number): StateHeader {
+type HeaderStart = Omit<StateHeader, 'parts'>;
+
+/** Decodes a header without its parts. @throws MalformedState */
+function decodeHeaderStart(bytes: Uint8Array, at: number, end: number): HeaderStart {
   const reader = new ByteReader(bytes, at, end);
   const version = reader.u8();
   const hasParts = version >= VERSION_WITH_PARTS;
@@ -121,10 +123,9 @@ export function decodeStateHeader(bytes: Uint8Array, at: number, end: number): S
     count: reader.u64(),
     featureLevel: hasParts ? reader.u32() : FIRST_FEATURE_LEVEL,
     clockMs: hasParts ? reader.u64() : 0,
-    parts: hasParts ? readParts(reader) : [],
     ...(version === VERSION_WITH_DATABASES && { hasOtherDatabases: true }),
   };
-  if (!reader.ok) throw new MalformedState('its header has a number above 2^53, or a bad length');
+  if (!reader.ok) throw new MalformedState('its header has a number above 2^53');
   if (hasParts && header.featureLevel <= FIRST_FEATURE_LEVEL) {
     throw new MalformedState(`version ${version} with feature level ${header.featureLevel}`);
   }
@@ -134,13 +135,38 @@ export function decodeStateHeader(bytes: Uint8Array, at: number, end: number): S
   return header;
 }
 
-function readParts(reader: ByteReader): readonly StatePart[] {
-  reader.u32();
-  const parts: StatePart[] = [];
-  while (reader.ok && reader.remaining > 0) {
-    parts.push({ tag: reader.u16(), bytes: reader.slice(reader.u32()).slice() });
+/** Reads a header part by part, because a buffer for all of them would take many megabytes. */
+export class HeaderReader {
+  /** Null until it is complete. */
+  header: StateHeader | null = null;
+  private start: HeaderStart | null = null;
+  private readonly parts: StatePart[] = [];
+  private missingBytes = 0;
+
+  /** @returns the position of the first byte that it can't use yet @throws MalformedState */
+  read(bytes: Uint8Array, from: number, end: number): number {
+    let at = from;
+    if (this.start === null) {
+      const length = headerBytes(bytes, from, end);
+      at += Math.min(length, LONG_HEADER_BYTES);
+      if (length === 0 || at > end) return from;
+      this.start = decodeHeaderStart(bytes, from, at);
+      this.missingBytes = length - (at - from);
+    }
+    while (this.missingBytes > 0) {
+      if (end - at < PART_HEADER_BYTES) return at;
+      const reader = new ByteReader(bytes, at, end);
+      const [tag, length] = [reader.u16(), reader.u32()];
+      if (PART_HEADER_BYTES + length > this.missingBytes)
+        throw new MalformedState('its header has a bad length');
+      if (reader.remaining < length) return at;
+      this.parts.push({ tag, bytes: reader.slice(length).slice() });
+      at += PART_HEADER_BYTES + length;
+      this.missingBytes -= PART_HEADER_BYTES + length;
+    }
+    this.header = { ...this.start, parts: this.parts };
+    return at;
   }
-  return parts;
 }
 
 /**
