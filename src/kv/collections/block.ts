@@ -188,7 +188,7 @@ export function makeRoom(
 
 /** The capacity for a block of this length. It has room to grow, because a block that was changed will
  *  often be changed again. */
-function roomFor(length: number): number {
+export function roomFor(length: number): number {
   return length >= BLOCK_BYTES ? length : Math.min(BLOCK_BYTES, length + (length >> 2) + 16);
 }
 

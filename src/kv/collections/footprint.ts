@@ -1,4 +1,4 @@
-import { BLOCK_BYTES } from './block.ts';
+import { BLOCK_BYTES, roomFor } from './block.ts';
 
 /** The memory of a block besides its bytes: three objects, and the allocator's records. */
 export const BLOCK_OVERHEAD_BYTES = 480;
@@ -10,10 +10,18 @@ const SPLIT_CAPACITY = 1.2;
  * Estimates the memory of a tree. It doesn't look at the blocks, so it is the same on all nodes and after a
  * restart, and a copy that shares its blocks counts in full.
  * @param bytes,count the total length and the number of its entries
- * @param isAppended whether entries are added at the ends, which leaves full blocks
+ * @param isAppended whether entries are added at the ends, which fills blocks with whole entries
  */
 export function treeMemoryBytes(bytes: number, count: number, isAppended: boolean): number {
-  const blocks = Math.min(count, 1 + bytes / (isAppended ? BLOCK_BYTES : SPLIT_BLOCK_BYTES));
-  const capacity = isAppended ? bytes : Math.min(SPLIT_CAPACITY * bytes, count * BLOCK_BYTES);
+  if (isAppended && count > 0) {
+    const eachBytes = bytes / count;
+    const perBlock = Math.max(1, Math.floor(BLOCK_BYTES / eachBytes));
+    const full = count / perBlock;
+    return Math.floor(
+      full * roomFor(perBlock * eachBytes) + Math.ceil(full) * BLOCK_OVERHEAD_BYTES,
+    );
+  }
+  const blocks = Math.min(count, 1 + bytes / SPLIT_BLOCK_BYTES);
+  const capacity = Math.min(SPLIT_CAPACITY * bytes, count * BLOCK_BYTES);
   return Math.floor(Math.max(bytes, capacity) + blocks * BLOCK_OVERHEAD_BYTES);
 }

@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { leavesOf } from '../../../src/kv/collections/block.ts';
+import { BlockTree } from '../../../src/kv/collections/block-tree.ts';
+import { BLOCK_OVERHEAD_BYTES, treeMemoryBytes } from '../../../src/kv/collections/footprint.ts';
+import { TreeContext } from '../../../src/kv/collections/tree-context.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
 import { MemoryWalk } from '../../../src/replica/checks/memory-walk.ts';
 import { applyLines, nextEntry, words } from '../entry-lines.ts';
@@ -29,6 +33,20 @@ test('the memory of the data counts copies in full, and is the same after an und
   assert.equal(restoreMachine(takeAll(machine.beginSnapshot())).memoryBytes, memoryBytes);
   applyLines(machine, 'DEL hash copy z l x s');
   assert.equal(machine.memoryBytes, 0);
+});
+
+test('the estimate for a list is close to what its blocks take, whatever the length of its elements', () => {
+  for (const length of [10, 300, 700, 1100, 1500, 3000]) {
+    const tree = new BlockTree(new TreeContext(), 0);
+    while (tree.bytes < 50_000) {
+      tree.toRank(tree.count);
+      tree.insert(new Uint8Array(0), new Uint8Array(length));
+    }
+    let takenBytes = 0;
+    for (const { bytes } of leavesOf(tree.root)) takenBytes += bytes.length + BLOCK_OVERHEAD_BYTES;
+    const ratio = treeMemoryBytes(tree.bytes, tree.count, true) / takenBytes;
+    assert.ok(Math.abs(ratio - 1) < 0.05, `${ratio} with ${length} bytes`);
+  }
 });
 
 test('a node that is short of memory closes gaps that the usual compaction leaves', () => {
