@@ -92,7 +92,8 @@ export class SnapshotPace {
     const { headroomBytes, lendableBytes, oldDataBytesMax } = this.memory;
     const { copiedBytes } = this.state;
     const bytesMax = Math.max(oldDataBytesMax, entryBytesMax);
-    if (headroomBytes < 0 && copiedBytes + this.excessBytes > 2 * bytesMax) return false;
+    const isShort = headroomBytes + oldDataBytesMax < 0;
+    if (isShort && copiedBytes + this.excessBytes > 2 * bytesMax) return false;
     const moreBytes = Math.max(2 * bytesMax, lendableBytes, headroomBytes / 2);
     return this.state.limitCopies(copiedBytes + moreBytes);
   }

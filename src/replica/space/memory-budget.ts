@@ -79,12 +79,14 @@ export class MemoryBudget {
 
   private updateBackstop(isRising: boolean, usedBytes: number): void {
     const { isCritical, isExhausted, limitBytes, residentBytes } = this.watch!;
+    const stepBytes = STEP_SHARE * limitBytes;
     const assuredBytes = Math.floor(ASSURED_PART * dataBudgetOf(limitBytes));
     // The heap shrinks and grows with the load, so a return to an earlier size says nothing.
-    const isNewPeak = residentBytes > Math.min(this.peakBytes, (1 - 2 * STEP_SHARE) * limitBytes);
+    const isNewPeak =
+      residentBytes > Math.min(this.peakBytes + stepBytes, limitBytes - 2 * stepBytes);
     const stopBytes = isExhausted && isNewPeak ? usedBytes : Math.max(usedBytes, assuredBytes);
     // If the data has grown by much less than the process, the load has caused the rise.
-    const hasGrown = usedBytes - this.usedBytesMin > (STEP_SHARE / 8) * limitBytes;
+    const hasGrown = usedBytes - this.usedBytesMin > stepBytes / 8;
     if (!isCritical) this.backstopBytes = Number.POSITIVE_INFINITY;
     else if (isRising && hasGrown) this.backstopBytes = Math.min(this.backstopBytes, stopBytes);
     if (!isExhausted) this.backstopBytes = Math.max(this.backstopBytes, assuredBytes);

@@ -16,7 +16,7 @@ const HEADROOM_SHARE = 11 / 12;
 const CRITICAL_SHARE = 7 / 8;
 export const STEP_SHARE = 1 / 128;
 /** Above this share, the process is about to reach its limit. */
-const EXHAUSTED_SHARE = 23 / 24;
+const EXHAUSTED_SHARE = 15 / 16;
 /** How often a busy node measures, with less and with more than half of its memory in use. */
 const MEASURE_MS = 100;
 const MEASURE_NEAR_MS = 10;

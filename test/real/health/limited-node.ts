@@ -102,7 +102,7 @@ export class LimitedNode {
     this.assertHealthy();
   }
 
-  private get peakBytes(): number {
+  get peakBytes(): number {
     const status = readFileSync(`/proc/${this.cluster.pid(NAME)}/status`, 'latin1');
     return 1024 * (figureIn(status, 'VmHWM:')! - figureIn(status, 'RssFile:')!);
   }

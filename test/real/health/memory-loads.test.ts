@@ -135,16 +135,28 @@ async function runRound(node: LimitedNode, random: Prng, name: string): Promise<
   const step = (i: number) => shape(`${name}:${i}`, bytes);
   // The number of commands varies between runs, so they have a generator of their own.
   const order = random.fork();
-  const steps = await node.send(clients, (i) => step(i).write);
-  const { dataUsedBytes } = (await node.status()).memory!;
-  assert.ok(dataUsedBytes > 0.8 * BUDGET_BYTES, `writes are refused at ${dataUsedBytes} bytes`);
+  let steps = await node.send(clients, (i) => step(i).write);
+  const usedShare = async () => (await node.status()).memory!.dataUsedBytes / BUDGET_BYTES;
+  const share = await usedShare();
+  // Long values don't fit into the holes that deleted short ones have left in the allocator. So the
+  // backstop may end the fill, but only if the kernel confirms the shortage, and only until a restart.
+  const isFragmented = share <= 0.8;
+  if (isFragmented)
+    assert.ok(name !== 'r0' && node.peakBytes > (15 / 16) * LIMIT_BYTES, `refused at ${share}`);
   const load = pick<(i: number) => Words>(random, [
     () => step(order.below(steps)).write,
     (i) => step(order.below(steps))[i % 2 === 0 ? 'remove' : 'write'],
     () => SET_LARGE,
   ]);
   await node.sendDuringSnapshot(clients, load);
-  node.report(`with ${step(0).write[0]} of ${bytes} bytes from ${clients} clients`);
-  if (random.chance(0.5)) await node.restart();
+  node.report(
+    `with ${step(0).write[0]} of ${bytes} bytes from ${clients} clients, at ${share.toFixed(2)}`,
+  );
+  if (random.chance(0.5) || isFragmented) await node.restart();
+  if (isFragmented) {
+    const from = steps;
+    steps += await node.send(clients, (i) => step(from + i).write);
+    assert.ok((await usedShare()) > 0.8, 'writes are refused after a restart');
+  }
   await node.sendAll(4, steps / 2, (i) => step(2 * i).remove);
 }
