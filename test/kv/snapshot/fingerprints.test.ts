@@ -17,3 +17,9 @@ test('a duplicate is found wherever it falls in a batch, also in the last one', 
     assert.ok(hasDuplicate(texts.with(at, texts[at - 1]!)), `a neighbour at ${at}`);
   }
 });
+
+test('a table of several pages finds duplicates, and only those', () => {
+  const texts = Array.from({ length: 15_000 }, (_, i) => `key ${i}`);
+  assert.equal(hasDuplicate(texts), false);
+  for (const at of [0, 7000, 14_999]) assert.ok(hasDuplicate([...texts, texts[at]!]));
+});

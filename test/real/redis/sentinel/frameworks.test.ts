@@ -114,7 +114,9 @@ describe('Laravel, Rails, Django and Celery as Sentinel clients', { skip }, () =
     await cluster.makeLeader('n2');
     await allDo(all, 'store second');
     await cluster.kill('n2');
-    await cluster.leader(['n1', 'n3']);
+    // A new leader ends its old connections, and phpredis fails if a command crosses that. They have
+    // ended when it has committed an entry.
+    await cluster.ask(await cluster.leader(['n1', 'n3']), 'SET', 'settled', '1');
     await allDo(all, 'find first', 'find second', 'store third', 'find third');
   });
 
