@@ -37,6 +37,8 @@ export class SnapshotPace {
   private appliedBytes = 0;
   /** The memory that the data and the retained blocks may take before entries wait. */
   private readonly ceilingBytes: number;
+  /** With less headroom, too much old data ends the snapshot. */
+  private readonly headroomBytesMin: number;
   /** The most retained bytes so far that didn't fit below it. */
   private excessBytes = 0;
   /** How far the walk has to get because of them. */
@@ -52,6 +54,9 @@ export class SnapshotPace {
     this.start = { snapshotBytes, work };
     // Clients use the spare memory too.
     this.ceilingBytes = memoryBytes + memory.lendableBytes / 2;
+    // A process that was large before, and hardly grows, keeps the old data in the allocator's holes.
+    const { headroomBytes, oldDataBytesMax } = memory;
+    this.headroomBytesMin = Math.min(-oldDataBytesMax, headroomBytes - oldDataBytesMax / 2);
   }
 
   /** The value that `walkedBytes` should have by now. */
@@ -92,8 +97,8 @@ export class SnapshotPace {
     const { headroomBytes, lendableBytes, oldDataBytesMax } = this.memory;
     const { copiedBytes } = this.state;
     const bytesMax = Math.max(oldDataBytesMax, entryBytesMax);
-    const isShort = headroomBytes + oldDataBytesMax < 0;
-    if (isShort && copiedBytes + this.excessBytes > 2 * bytesMax) return false;
+    if (headroomBytes < this.headroomBytesMin && copiedBytes + this.excessBytes > 2 * bytesMax)
+      return false;
     const moreBytes = Math.max(2 * bytesMax, lendableBytes, headroomBytes / 2);
     return this.state.limitCopies(copiedBytes + moreBytes);
   }

@@ -14,7 +14,7 @@ const EMPTY_PROCESS_BYTES = 48 * 2 ** 20;
 /** The parts of the reserve for the buffers of clients, and for the old data that a snapshot holds. */
 const CLIENTS_SHARE = 1 / 8;
 const OLD_DATA_SHARE = 1 / 32;
-/** The backstop leaves the data this part of its budget, unless the memory is exhausted. */
+/** The backstop leaves the data this part of its budget, while the process has headroom. */
 const ASSURED_PART = 7 / 8;
 
 /** How much memory the data may take on a node with this limit. */
@@ -40,6 +40,11 @@ export class MemoryBudget {
   budgetBytes = Number.POSITIVE_INFINITY;
   /** The part of that budget that neither the data nor its gaps take. */
   spareBytes = Number.POSITIVE_INFINITY;
+  /** The spare memory that clients and old data may use. Deleted data leaves holes that may be too small
+   *  for them, so it counts only as far as the process can still grow. */
+  lendableBytes = Number.POSITIVE_INFINITY;
+  /** The memory for the requests and replies of all clients. */
+  clientsBytesMax = Number.POSITIVE_INFINITY;
   /** The largest size of the data that fits, as `maxmemory` counts it. The node reports it to the leader
    *  (memory-limit.ts). */
   dataBytesMax = Number.POSITIVE_INFINITY;
@@ -72,13 +77,16 @@ export class MemoryBudget {
     this.budgetBytes = Math.min(dataBudgetOf(this.limitBytes), this.backstopBytes);
     const leftBytes = this.budgetBytes - memoryBytes;
     this.spareBytes = Math.max(0, leftBytes - gapBytes);
+    this.lendableBytes = Math.min(this.spareBytes, Math.max(0, watch.headroomBytes));
+    this.clientsBytesMax = CLIENTS_SHARE * this.limitBytes + this.lendableBytes;
     // An excess isn't converted, so that the margin above the limit is one of memory, whatever the data.
     const growthBytes = leftBytes > 0 ? leftBytes * this.density : leftBytes;
     this.dataBytesMax = Math.max(0, Math.floor(dataBytes + growthBytes));
   }
 
   private updateBackstop(isRising: boolean, usedBytes: number): void {
-    const { isCritical, isExhausted, limitBytes, residentBytes } = this.watch!;
+    const { headroomBytes, isCritical, limitBytes, residentBytes } = this.watch!;
+    const isExhausted = headroomBytes < 0;
     const stepBytes = STEP_SHARE * limitBytes;
     const assuredBytes = Math.floor(ASSURED_PART * dataBudgetOf(limitBytes));
     // The heap shrinks and grows with the load, so a return to an earlier size says nothing.
@@ -98,17 +106,6 @@ export class MemoryBudget {
   get density(): number {
     const { dataBytes, memoryBytes } = this.machine;
     return dataBytes < memoryBytes ? dataBytes / memoryBytes : 1;
-  }
-
-  /** The spare memory that clients and old data may use. Deleted data leaves holes that may be too small
-   *  for them, so it counts only as far as the process can still grow. */
-  get lendableBytes(): number {
-    return Math.min(this.spareBytes, Math.max(0, this.headroomBytes));
-  }
-
-  /** The memory for the requests and replies of all clients. */
-  get clientsBytesMax(): number {
-    return CLIENTS_SHARE * this.limitBytes + this.lendableBytes;
   }
 
   /** The memory that a snapshot may hold for deleted and overwritten data, besides `lendableBytes`. */

@@ -15,8 +15,6 @@ const HEADROOM_SHARE = 11 / 12;
 /** Above this share, the process has little left for its load. It collects at each further step. */
 const CRITICAL_SHARE = 7 / 8;
 export const STEP_SHARE = 1 / 128;
-/** Above this share, the process is about to reach its limit. */
-const EXHAUSTED_SHARE = 15 / 16;
 /** How often a busy node measures, with less and with more than half of its memory in use. */
 const MEASURE_MS = 100;
 const MEASURE_NEAR_MS = 10;
@@ -47,10 +45,6 @@ export class ResidentWatch {
 
   get isCritical(): boolean {
     return this.residentBytes > CRITICAL_SHARE * this.limitBytes;
-  }
-
-  get isExhausted(): boolean {
-    return this.residentBytes > EXHAUSTED_SHARE * this.limitBytes;
   }
 
   /** @returns whether the size is critical, and has risen by another step in spite of a collection */

@@ -142,7 +142,7 @@ async function runRound(node: LimitedNode, random: Prng, name: string): Promise<
   // backstop may end the fill, but only if the kernel confirms the shortage, and only until a restart.
   const isFragmented = share <= 0.8;
   if (isFragmented)
-    assert.ok(name !== 'r0' && node.peakBytes > (15 / 16) * LIMIT_BYTES, `refused at ${share}`);
+    assert.ok(name !== 'r0' && node.peakBytes > (11 / 12) * LIMIT_BYTES, `refused at ${share}`);
   const load = pick<(i: number) => Words>(random, [
     () => step(order.below(steps)).write,
     (i) => step(order.below(steps))[i % 2 === 0 ? 'remove' : 'write'],

@@ -85,7 +85,7 @@ describe('the budget of the data', () => {
     process.fill(1, 1);
     process.change(-600, -600, 0);
     process.fill(1, 1);
-    assert.ok(process.resident > 1125 && process.resident < 1140);
+    assert.ok(process.resident > 1100 && process.resident < 1115);
     assert.deepEqual(process.problems, ['memory-full', 'memory-fragmented']);
     process.change(-200, -200, 0);
     assert.equal(process.fill(1, 0), 200);
@@ -107,7 +107,7 @@ describe('the budget of the data', () => {
 
   it('returns when a peak during which the data grew has passed', () => {
     const process = new Process();
-    process.change(500, 500, 1040);
+    process.change(500, 500, 1010);
     process.change(5, 5, 60);
     assert.equal(process.fill(1, 0), 0);
     process.change(0, 0, -40);
