@@ -6,7 +6,7 @@ import { figureIn, type MemoryPool, memoryPool, textOf } from './memory-limit.ts
 /** The limit is read again after this time, because a container can be resized while it runs. */
 const POOL_VALID_MS = 2000;
 /** The share of the limit for each half of V8's young generation, and the most that V8 gives it. */
-const SEMI_SPACE_SHARE = 1 / 32;
+const SEMI_SPACE_SHARE = 1 / 48;
 const SEMI_SPACE_BYTES_MAX = 64 * 2 ** 20;
 
 function semiSpaceBytes(): number {
