@@ -7,6 +7,8 @@ import type { Memory } from '../../platform/memory.ts';
 /** Above this share, the node collects garbage whenever another GARBAGE_SHARE has been allocated. */
 const COLLECT_SHARE = 3 / 4;
 const GARBAGE_SHARE = 1 / 32;
+/** Closer to the limit it collects sooner, but not for less than this. */
+const GARBAGE_BYTES_MIN = 4 * 2 ** 20;
 /** After a collection, the node works for this multiple of its duration before the next, if it can
  *  afford to. */
 const COLLECT_PAUSE_FACTOR = 3;
@@ -88,9 +90,14 @@ export class ResidentWatch {
     const allocatedBytes = this.memory.allocatedBytes();
     this.allocatedBytesMin = Math.min(this.allocatedBytesMin, allocatedBytes);
     const garbageBytes = allocatedBytes - this.allocatedBytesMin;
-    const isUrgent = garbageBytes > this.headroomBytes / 2 && allocatedBytes > this.limitBytes / 2;
-    return (
-      (isUrgent || nowMs >= this.pausedUntilMs) && garbageBytes > GARBAGE_SHARE * this.limitBytes
-    );
+    const isUrgent = garbageBytes > this.headroomBytes / 2 && allocatedBytes > this.limitBytes / 4;
+    return (isUrgent || nowMs >= this.pausedUntilMs) && garbageBytes > this.garbageBytesMax;
+  }
+
+  /** Long garbage fits into no short holes, so the process grows by as much as is tolerated. */
+  private get garbageBytesMax(): number {
+    const { limitBytes, residentBytes } = this;
+    const affordableBytes = Math.max(GARBAGE_BYTES_MIN, (limitBytes - residentBytes) / 4);
+    return Math.min(GARBAGE_SHARE * limitBytes, affordableBytes);
   }
 }

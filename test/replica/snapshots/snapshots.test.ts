@@ -4,6 +4,7 @@ import { setImmediate } from 'node:timers/promises';
 import { EMPTY_BYTES } from '../../../src/base/bytes.ts';
 import type { Limits } from '../../../src/base/limits.ts';
 import { NodeMemory } from '../../../src/host/memory.ts';
+import type { Cells } from '../../../src/kv/memory/cells.ts';
 import type { ReplicatedState } from '../../../src/kv/replicated-state.ts';
 import { Raft } from '../../../src/raft/raft.ts';
 import type { ReplicaContext } from '../../../src/replica/replica-context.ts';
@@ -450,7 +451,7 @@ describe('a follower that receives a snapshot', () => {
     world.run(1000);
     world.start(follower);
     const { state } = follower.machine as unknown as { state: ReplicatedState };
-    const slab = new WeakRef(state.databases.all[0]!.cells.slab);
+    const slab = new WeakRef((state.databases.all[0] as unknown as { cells: Cells }).cells.slab);
     assert.ok(follower.machine.dataBytes > 0);
     stallLastStep(t);
     world.until(() => follower.machine.hasDroppedKeys);
