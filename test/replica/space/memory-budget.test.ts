@@ -140,6 +140,20 @@ describe('the budget of the data', () => {
     assert.equal(process.garbage, 0);
   });
 
+  it('tolerates less garbage close to the limit', () => {
+    for (const [resident, left] of [
+      [900, 25],
+      [1100, 0],
+    ] as const) {
+      const process = new Process();
+      process.change(500, 500, resident);
+      // The garbage reuses pages, so the process doesn't grow.
+      process.garbage = 25;
+      process.change(0, 0, -25);
+      assert.equal(process.garbage, left);
+    }
+  });
+
   it('holds a second state if both fit into it', () => {
     const process = new Process();
     assert.equal(process.budget.holdsSecondState(900 * MIB), true);
