@@ -110,6 +110,9 @@ export class LimitedNode {
   private assertHealthy(): void {
     const { peakBytes } = this;
     assert.ok(peakBytes < LIMIT_BYTES, `the node has used ${Math.round(peakBytes / MIB)} MiB`);
-    assert.equal(this.cluster.log(NAME).match(/snapshot-postponed|client-memory/)?.[0], undefined);
+    assert.equal(
+      this.cluster.log(NAME).match(/(snapshot-postponed|client-memory).*/)?.[0],
+      undefined,
+    );
   }
 }
