@@ -180,10 +180,8 @@ describe('dkvs import', () => {
     const { code, err, sent } = await importInto(keyspace(), LINES);
     assert.equal(code, 0, err);
     assert.equal(err, '5 keys set\n');
-    assert.deepEqual(
-      sent,
-      pairs.map(([key, value]) => ['SET', key, value]),
-    );
+    // Different keys are in flight together, and have no order.
+    assert.deepEqual(sent.toSorted(), pairs.map(([key, value]) => ['SET', key, value]).sort());
   });
 
   it('keeps the later of two lines with the same key, even if a reply is lost', async () => {
@@ -315,10 +313,7 @@ describe('dkvs import', () => {
       err,
       /line 3: value or value64 is missing\n {2}2 keys set; nothing after it was sent; see --skip\n/,
     );
-    assert.deepEqual(
-      sent.map(([, key]) => key),
-      ['a', 'b'],
-    );
+    assert.deepEqual(sent.map(([, key]) => key).sort(), ['a', 'b']);
     const bytes = Buffer.concat([Buffer.from(line('a', '1')), Buffer.from([0x22, 0xff, 0x0a])]);
     const io = new FakeIo();
     io.stdin = bytes;
