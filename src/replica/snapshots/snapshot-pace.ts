@@ -8,8 +8,10 @@ import type { MemoryBudget } from '../space/memory-budget.ts';
  * threshold per byte of snapshot, in the units of `StateView.work`.
  */
 export const WORK_PER_BYTE = 1 / 20;
-/** The longest wait of an entry. A snapshot that hasn't advanced for this long delays none. */
+/** The longest wait of an entry. */
 const DELAY_MS_MAX = 400;
+/** A snapshot that hasn't advanced for this long delays no entry. A busy disk pauses for less. */
+const STALLED_MS = 2000;
 /** The most bytes that the walk has to advance for one retained byte. */
 const RETAINED_PACE_MAX = 64;
 
@@ -80,7 +82,7 @@ export class SnapshotPace {
 
   /** Decides whether this turn's entries wait. It follows the turn's slices. */
   review(nowMs: number): void {
-    this.isAdvancing = nowMs < this.advancedMs + DELAY_MS_MAX;
+    this.isAdvancing = nowMs < this.advancedMs + STALLED_MS;
     const isOver = nowMs >= this.delayEndsMs;
     if (isOver) this.owedBytes = 0;
     this.delaysEntries = this.isAdvancing && this.isBehind && !isOver;

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
+import { SnapshotPace } from '../../../src/replica/snapshots/snapshot-pace.ts';
 import { SimMemory } from '../../../src/sim/platform/memory.ts';
 import { slow } from '../../amount.ts';
 import { type Node, show, smallLimits, World } from '../world.ts';
@@ -63,6 +64,19 @@ describe('a snapshot of a full node', () => {
     world.until(() => writers.every(({ replies }) => replies.length === 1), 20_000);
     assert.deepEqual(new Set(writers.map(({ replies }) => show(replies[0]!))), new Set([':1']));
     assert.equal(count(node, 'snapshot-postponed'), 0);
+  });
+
+  it('keeps pacing entries through a pause of its disk, but not through a stall', () => {
+    const state = { copiedBytes: MIB, retainedBytes: 0 };
+    const memory = { lendableBytes: 0, headroomBytes: 0, oldDataBytesMax: MIB };
+    const pace = new SnapshotPace(state as never, { memoryBytes: 0 } as never, memory as never);
+    pace.walked(1, 0);
+    const delaysAt = (nowMs: number) => {
+      pace.review(nowMs);
+      return pace.delaysEntries;
+    };
+    assert.deepEqual([0, 400, 401, 801, 802].map(delaysAt), [true, false, true, false, true]);
+    assert.deepEqual([2000, 2001].map(delaysAt), [false, false]);
   });
 
   it('is a problem while huge entries keep ending it', { skip: slow }, () => {
