@@ -13,15 +13,18 @@ const SPLIT_CAPACITY = 1.2;
  * @param isAppended whether entries are added at the ends, which fills blocks with whole entries
  */
 export function treeMemoryBytes(bytes: number, count: number, isAppended: boolean): number {
-  if (isAppended && count > 0) {
-    const eachBytes = bytes / count;
-    const perBlock = Math.max(1, Math.floor(BLOCK_BYTES / eachBytes));
-    const full = count / perBlock;
-    return Math.floor(
-      full * roomFor(perBlock * eachBytes) + Math.ceil(full) * BLOCK_OVERHEAD_BYTES,
-    );
-  }
+  if (isAppended && count > 0) return appendedMemoryBytes(bytes, count);
   const blocks = Math.min(count, 1 + bytes / SPLIT_BLOCK_BYTES);
   const capacity = Math.min(SPLIT_CAPACITY * bytes, count * BLOCK_BYTES);
   return Math.floor(Math.max(bytes, capacity) + blocks * BLOCK_OVERHEAD_BYTES);
+}
+
+/** An entry of over half a block has a block to itself. Lengths vary, so the share of such entries rises
+ *  gradually with their average: one command must not make the estimate jump. */
+function appendedMemoryBytes(bytes: number, count: number): number {
+  const averageBytes = bytes / count;
+  const aloneShare = Math.min(1, Math.max(0, averageBytes - BLOCK_BYTES / 2) / (BLOCK_BYTES / 8));
+  const packedBytes = bytes + Math.min(count, 1 + bytes / BLOCK_BYTES) * BLOCK_OVERHEAD_BYTES;
+  const aloneBytes = count * (roomFor(averageBytes) + BLOCK_OVERHEAD_BYTES);
+  return Math.floor(packedBytes + aloneShare * (aloneBytes - packedBytes));
 }
