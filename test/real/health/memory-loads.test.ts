@@ -40,7 +40,7 @@ describe('a node stays within its memory limit', { skip }, () => {
     });
   }
 
-  it('and disconnects nobody while clients overwrite values of the largest size', async (t) => {
+  it('and keeps its clients connected while they overwrite values of the largest size', async (t) => {
     const node = await LimitedNode.start(t);
     const setLargest = (i: number) => ['SET', `k${i}`, value(4 * MIB)];
     await node.send(1, setLargest);
