@@ -333,18 +333,14 @@ export const operations: readonly AnyOperation[] = [
   ...internalOperations,
 ];
 
-/** The operations by command kind. V8 looks up a constant name faster in an object than in a Map. */
-const byKind = Object.fromEntries(
-  operations.map((definition) => [definition.name, definition]),
-) as Record<Command['kind'], AnyOperation>;
-
 for (const operation of operations) {
   operationsByCode[operation.opcode] = operation;
   operationsByKind.set(operation.name, operation);
 }
 for (const command of replicatedCommands) addCommand(command);
 
-export const definitionOf = (command: Command): AnyOperation => byKind[command.kind];
+export const definitionOf = (command: Command): AnyOperation =>
+  operationsByKind.get(command.kind) as AnyOperation;
 
 export const definitionWithCode = (opcode: number): AnyOperation | undefined =>
   operationsByCode[opcode] as AnyOperation | undefined;

@@ -303,7 +303,14 @@ export class Cells {
     const bytes = this.slab.pageBytes[pageOf(address)]!;
     // Keys often have a common prefix, so the comparison starts at the end.
     const shift = offset + HEADER_BYTES - from;
-    for (let i = to - 1; i >= from; i--) if (bytes[i + shift] !== key[i]) return false;
+    let i = to - 1;
+    // V8 checks both arrays once in each iteration.
+    for (; i >= from + 3; i -= 4) {
+      const at = i + shift;
+      if (bytes[at] !== key[i] || bytes[at - 1] !== key[i - 1]) return false;
+      if (bytes[at - 2] !== key[i - 2] || bytes[at - 3] !== key[i - 3]) return false;
+    }
+    for (; i >= from; i--) if (bytes[i + shift] !== key[i]) return false;
     return true;
   }
 

@@ -1,6 +1,6 @@
-import { byteString } from '../../base/bytes.ts';
 import type { Limits } from '../../base/limits.ts';
 import { loopStep } from '../../base/long-loops.ts';
+import { isWord } from '../../kv/commands/keywords.ts';
 import { type ProtocolError, protocolErrors } from '../errors.ts';
 import { InputBuffer, LENGTH_INVALID, LENGTH_MORE, LENGTH_NEGATIVE } from './input-buffer.ts';
 import {
@@ -320,10 +320,5 @@ function isBlank(bytes: Uint8Array, from: number, to: number): boolean {
  * HTTP request has before its body.
  */
 function isOtherProtocol(name: Uint8Array): boolean {
-  if (name.length !== POST.length && name.length !== HOST.length) return false;
-  const lower = byteString(name).toLowerCase();
-  return lower === POST || lower === HOST;
+  return isWord(name, 'post') || isWord(name, 'host:');
 }
-
-const POST = 'post';
-const HOST = 'host:';

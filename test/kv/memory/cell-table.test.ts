@@ -87,3 +87,14 @@ test('the look-up of a pinned key follows its cell when it is added, moved and r
   key.set(bytesOf('reused'));
   assert.equal(add('reused'), table.lookUp(key));
 });
+
+test('keys with one hash are told apart by each of their bytes', () => {
+  const { find, add } = worldOf(() => 0);
+  for (let length = 1; length <= 13; length++) {
+    const key = 'abcdefghijklm'.slice(0, length);
+    const address = add(key);
+    assert.equal(find(key), address);
+    for (let at = 0; at < length; at++)
+      assert.equal(find(`${key.slice(0, at)}_${key.slice(at + 1)}`), NOWHERE);
+  }
+});
