@@ -1,11 +1,12 @@
 import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../base/entry.ts';
 import { findOperation } from './commands/command.ts';
 import { PlainSet } from './commands/strings/set.ts';
+import type { HashedKey } from './memory/cell-table.ts';
 import type { Keyspace } from './memory/keyspace.ts';
 
 /** The entries of one prefetch. Their keys stay in the CPU's cache until they are applied. */
 const PREFETCHED_ENTRIES = 64;
-/** With fewer entries, too few loads overlap to pay for hashing each key twice. */
+/** With fewer entries, too few loads overlap to pay for the extra pass. */
 const ENTRIES_MIN = 8;
 
 /**
@@ -17,20 +18,32 @@ const ENTRIES_MIN = 8;
 export class SetPrefetcher {
   private readonly set = new PlainSet();
   private readonly hashes = new Int32Array(PREFETCHED_ENTRIES);
+  /** The keys of the prefetched entries; null for other commands, and for applied entries. */
+  private keys: (HashedKey | null)[] = [];
 
-  /** Called before entries[from] is applied. Most calls do nothing. */
-  run(keyspace: Keyspace, entries: readonly Entry[], from: number): void {
-    if (from % PREFETCHED_ENTRIES !== 0) return;
+  /** Called before entries[from] is applied. */
+  run({ index }: Keyspace, entries: readonly Entry[], from: number): void {
+    const place = from % PREFETCHED_ENTRIES;
+    if (place === 0) this.prefetch(index, entries, from);
+    if (place >= this.keys.length) return;
+    index.expect(this.keys[place]!);
+    this.keys[place] = null;
+  }
+
+  private prefetch(index: Keyspace['index'], entries: readonly Entry[], from: number): void {
     const { hashes, set } = this;
     const to = Math.min(entries.length, from + PREFETCHED_ENTRIES);
+    this.keys = [];
     if (to - from < ENTRIES_MIN) return;
-    const { index } = keyspace;
     let count = 0;
     for (let i = from; i < to; i++) {
       const { record, type } = entries[i]!;
       const at = type === EntryType.Command && findOperation(record, ENTRY_HEADER_BYTES);
-      if (typeof at === 'number' && set.read(record, at))
-        hashes[count++] = index.hash(record, set.keyFrom, set.keyTo);
+      if (typeof at === 'number' && set.read(record, at)) {
+        const hash = index.hash(record, set.keyFrom, set.keyTo);
+        hashes[count++] = hash;
+        this.keys.push({ bytes: record, from: set.keyFrom, to: set.keyTo, hash });
+      } else this.keys.push(null);
     }
     index.prefetch(hashes, count);
   }

@@ -26,8 +26,10 @@ test('each key of a long run of SETs is prefetched once, before it is applied', 
   const keys = Array.from({ length: 200 }, (_, i) => `key ${i}`);
   const entries = keys.map((key, i) => setAt(i + 1, key));
   const hashed: string[] = [];
+  const expected: number[] = [];
   let prefetched = 0;
-  const index: Pick<Keyspace['index'], 'hash' | 'prefetch'> = {
+  const index: Pick<Keyspace['index'], 'hash' | 'prefetch' | 'expect'> = {
+    expect: (key) => expected.push(key!.hash),
     hash: (record, from, to) => hashed.push(String.fromCharCode(...record.subarray(from, to))),
     prefetch(_hashes, count) {
       prefetched += count;
@@ -37,6 +39,7 @@ test('each key of a long run of SETs is prefetched once, before it is applied', 
   for (const i of entries.keys()) {
     prefetcher.run({ index } as Keyspace, entries, i);
     assert.ok(prefetched > i);
+    assert.equal(expected[i], i + 1);
   }
   assert.deepEqual(hashed, keys);
 });
@@ -52,7 +55,7 @@ test('a prefetch changes nothing, whatever the entries hold', { skip: slow }, ()
   const [plain, prefetching] = [new StateMachine(), new StateMachine()];
   for (const [i, entry] of entries.entries()) {
     prefetching.prefetch(entries, i);
-    prefetching.prefetch(garbage, i);
+    if (random.chance(0.5)) prefetching.prefetch(garbage, i);
     assert.deepEqual(prefetching.apply(entry), plain.apply(entry));
   }
   assert.deepEqual([prefetching.hash, prefetching.work], [plain.hash, plain.work]);

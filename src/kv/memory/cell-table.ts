@@ -11,6 +11,14 @@ const SHARD_SHIFT = 32 - SHARD_BITS;
  */
 const PAIRS_MIN = 8;
 
+/** The key in bytes[from, to), with its hash. */
+export interface HashedKey {
+  readonly bytes: Uint8Array;
+  readonly from: number;
+  readonly to: number;
+  readonly hash: number;
+}
+
 /**
  * Finds a cell by its key: a hash table with open addressing and linear probing. Each pair has the
  * hash of a key and the address of its cell, so a search rarely reads a cell that doesn't match.
@@ -34,6 +42,7 @@ export class CellTable {
   private pinnedHash = 0;
   /** The cell of that key, or NOWHERE; null if the table has changed since it was looked up. */
   private pinnedCell: Address | null = null;
+  private expected: HashedKey | null = null;
 
   constructor(cells: Cells, hashKey: HashKey) {
     this.cells = cells;
@@ -57,7 +66,16 @@ export class CellTable {
     this.pinned = null;
   }
 
+  /** Saves hashing this key again if it is the next to be hashed. Its bytes must not change. */
+  expect(key: HashedKey | null): void {
+    this.expected = key;
+  }
+
   hash(key: Uint8Array, from: number, to: number): number {
+    const { expected } = this;
+    this.expected = null;
+    if (expected?.bytes === key && expected.from === from && expected.to === to)
+      return expected.hash;
     if (key === this.pinned && to - from === key.length) return this.pinnedHash;
     const { cells, recent } = this;
     if (recent !== NOWHERE && cells.hasKey(recent, key, from, to)) return this.recentHash;

@@ -11,9 +11,8 @@ export interface HashKey {
  * @returns a signed 32-bit integer, which V8 stores without allocating.
  */
 export function halfSipHash(bytes: Uint8Array, from: number, to: number, key: HashKey): number {
-  // Without `| 0`, V8 would convert these two in every round.
-  let v0 = key.low | 0;
-  let v1 = key.high | 0;
+  let v0 = key.low;
+  let v1 = key.high;
   let v2 = 0x6c796765 ^ key.low;
   let v3 = 0x74656462 ^ key.high;
   const tail = from + ((to - from) & ~3);

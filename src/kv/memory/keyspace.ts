@@ -90,7 +90,7 @@ export class Keyspace {
   }
 
   /** The methods of the hash table that speed up later look-ups. A flush replaces the table. */
-  get index(): Pick<CellTable, 'hash' | 'prefetch' | 'pin' | 'unpin'> {
+  get index(): Pick<CellTable, 'hash' | 'prefetch' | 'expect' | 'pin' | 'unpin'> {
     return this.table;
   }
 

@@ -25,6 +25,8 @@ export class FieldStream {
    *  number in one step, but making one for each frame would take longer. */
   private buffer = new Uint8Array(FIRST_BUFFER_BYTES);
   private view = viewOf(this.buffer);
+  /** The start of `buffer`. Most messages are as long as the one before, and need no new view. */
+  private lastWritten: Uint8Array = EMPTY_BYTES;
   private isReading = false;
   /** Where the next fields must end, or MISSING after an invalid one. */
   private end = FIRST_BUFFER_BYTES;
@@ -77,7 +79,9 @@ export class FieldStream {
 
   /** The written fields that the receiver knows. They are valid until the next write. */
   get written(): Uint8Array {
-    return this.buffer.subarray(0, this.sentEnd ?? this.at);
+    const length = this.sentEnd ?? this.at;
+    if (this.lastWritten.length !== length) this.lastWritten = this.buffer.subarray(0, length);
+    return this.lastWritten;
   }
 
   /** How many of the bytes that were read, or are `written`, belong to added fields. */
@@ -180,5 +184,6 @@ export class FieldStream {
     grown.set(this.buffer);
     this.buffer = grown;
     this.view = viewOf(grown);
+    this.lastWritten = EMPTY_BYTES;
   }
 }

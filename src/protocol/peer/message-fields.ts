@@ -255,8 +255,11 @@ function denyCode(fields: FieldStream, code: DenyCode): DenyCode {
 
 type AnyFields = (fields: FieldStream, frame: object, report: MemberReport) => ReceivedFrame;
 
+/** V8 looks up a varying name faster in a Map than in an object. */
+const fieldsByKind = new Map(Object.entries(fieldsOf) as [Kind, AnyFields][]);
+
 export function writeFields(fields: FieldStream, frame: FixedFrame, report = NO_REPORT): void {
-  (fieldsOf[frame.kind] as AnyFields)(fields, frame, report);
+  fieldsByKind.get(frame.kind)!(fields, frame, report);
 }
 
 /**
@@ -265,7 +268,7 @@ export function writeFields(fields: FieldStream, frame: FixedFrame, report = NO_
  */
 export function readFields(fields: FieldStream, kind: Kind, chunk: Uint8Array): ReceivedFrame {
   const blank = { kind, snapshot: {}, entries: [], bytes: chunk };
-  return (fieldsOf[kind] as AnyFields)(fields, blank, NO_REPORT);
+  return fieldsByKind.get(kind)!(fields, blank, NO_REPORT);
 }
 
 /** For each type of frame, the length of the fields that the first release knows. */

@@ -98,3 +98,21 @@ test('keys with one hash are told apart by each of their bytes', () => {
       assert.equal(find(`${key.slice(0, at)}_${key.slice(at + 1)}`), NOWHERE);
   }
 });
+
+test('an expected hash is used once, and only for the same range of the same array', () => {
+  const { table } = worldOf(() => 0);
+  const bytes = bytesOf('a key');
+  const expected = { bytes, from: 2, to: 5, hash: 7 };
+  for (const [key, from, to] of [
+    [bytes, 1, 5],
+    [bytes, 2, 4],
+    [bytesOf('other'), 2, 5],
+  ] as const) {
+    const hash = table.hash(key, from, to);
+    table.expect(expected);
+    assert.equal(table.hash(key, from, to), hash);
+  }
+  table.expect(expected);
+  assert.equal(table.hash(bytes, 2, 5), 7);
+  assert.notEqual(table.hash(bytes, 2, 5), 7);
+});
