@@ -29,12 +29,20 @@ const GLIBC_TUNABLES = ['movsb', 'stosb']
 /** V8's optimizing compiler. A real node runs it on other threads, and hardly at all once it is warm. */
 const COMPILER = /v8::internal::compiler::/;
 
+/** The costliest functions that it calls outside its namespace, according to callgrind. */
+const COMPILER_HELPERS = new RegExp(
+  [
+    '^fn=std::(_Rb_tree_|__detail::_Prime_rehash_policy)',
+    'v8::internal::(TranslationArrayBuilder|IdentityMapBase|RootIndexMap|Assembler)::',
+  ].join('|'),
+);
+
 /** The instructions in an output file of cachegrind, without those of the compiler. */
 export function instructionsIn(output: string): number {
   let isCounted = true;
   let sum = 0;
   for (const line of output.split('\n')) {
-    if (line.startsWith('fn=')) isCounted = !COMPILER.test(line);
+    if (line.startsWith('fn=')) isCounted = !COMPILER.test(line) && !COMPILER_HELPERS.test(line);
     else if (isCounted) sum += Number(/^\d+ (\d+)/.exec(line)?.[1] ?? 0);
   }
   return sum;

@@ -38,7 +38,13 @@ describe('the benchmark of instructions', () => {
   it("adds up cachegrind's output, without the compiler", () => {
     const output = [
       ...['cmd: node 1 2', 'events: Ir', 'fl=???', 'fn=???', '0 500'],
-      ...['fn=v8::internal::compiler::Typer::Run()', '0 7000'],
+      ...['fn=v8::internal::compiler::Typer::Run()', '0 6000'],
+      ...[
+        'fn=v8::internal::RootIndexMap::Lookup()',
+        '0 900',
+        'fn=std::_Rb_tree_increment()',
+        '0 100',
+      ],
       ...['fl=memcpy.S', 'fn=memcpy', '12 30', '13 4', 'summary: 7534'],
     ];
     assert.equal(instructionsIn(output.join('\n')), 534);
