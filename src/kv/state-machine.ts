@@ -146,7 +146,8 @@ export class StateMachine extends StateView {
     this.entry.select(0);
   }
 
-  /** Speeds up a loop that applies these entries, if it is called before each. It has no other effect. */
+  /** Speeds up a loop that applies these entries, if it is called before each. Their bytes and the
+   *  `hashKey` must stay the same during the loop. */
   prefetch(entries: readonly Entry[], from: number): void {
     this.prefetcher.run(this.entry.keyspace, entries, from);
   }

@@ -66,7 +66,8 @@ export class CellTable {
     this.pinned = null;
   }
 
-  /** Saves hashing this key again if it is the next to be hashed. Its bytes must not change. */
+  /** Saves hashing this key again if it is the next to be hashed. Its bytes must not change, and the hash
+   *  must be of a table with the same secret. */
   expect(key: HashedKey | null): void {
     this.expected = key;
   }
