@@ -21,6 +21,14 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ...['cli', 'shell', 'repl'].map((word) => [word, 'prompt'] as const),
 ]);
 
+/** Flags that redis-cli takes before its command, with the equivalent of DKVS. */
+const REDIS_CLI_FLAGS: ReadonlyMap<string, string> = new Map([
+  ['-a', 'pass the password in DKVS_PASSWORD, or with --password-file'],
+  ['-c', 'leave it out: dkvs always follows redirects'],
+  ['-n', 'choose a database with --database'],
+  ['-x', 'read the value from standard input with --stdin'],
+]);
+
 /**
  * Explains an unknown command: DKVS doesn't support it, or another one was probably meant. Returns
  * an empty text if there is nothing to explain.
@@ -28,7 +36,7 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
  */
 export function commandHint(typed: string, known: readonly string[]): string {
   const name = typed.toLowerCase();
-  const reason = whyLeftOut(name);
+  const reason = whyLeftOut(name) ?? REDIS_CLI_FLAGS.get(typed);
   if (reason !== undefined) return reason;
   if (SUBSCRIBING.test(name)) return 'use `dkvs subscribe`, with --pattern for patterns';
   if (!known.includes(name) && commands.some((command) => command.name === name)) {

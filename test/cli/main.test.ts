@@ -140,6 +140,8 @@ describe('a usage error', () => {
     [['cluster', '--port', '60000'], /above 65535\n {2}choose a port up to 55533/],
     [['cluster', 'now'], /takes no argument: now/],
     [['cluster', '--value-bytes-max', '65mb'], /must be a size from 1 byte to 64mb/],
+    [['-n', '1', 'get', 'k'], /with --database\n/],
+    [['-a', 'secret', 'get', 'k'], /^(?!.*secret).*DKVS_PASSWORD/s],
     [['-p', '7002'], /write --connect 127.0.0.1:7002\n/],
     [['-h', '::1', '-p', '7002', 'ping'], /write --connect \[::1\]:7002\n/],
     [['backup', 'file', '-h', 'localhost'], /-h asks for help.*\n.* --connect localhost:7001\n/],

@@ -59,3 +59,9 @@ test('dkvs status blames the peer ports only for members that run and lack a lea
   const led = report('n1', { unreachedVoters: ['n2'], leader: 'n3' });
   assert.equal(peerPortHint([led, report('n2')]), null);
 });
+
+test('dkvs status names the member that is cut off, if the others have a leader', () => {
+  const cut = report('n1', { unreachedVoters: ['n2'] });
+  assert.match(peerPortHint([cut, report('n2', { leader: 'n2' })])!, /^n1 is cut off\. These/);
+  assert.match(peerPortHint([cut, report('n2')])!, /^These members/);
+});

@@ -43,7 +43,10 @@ export function peerPortHint(reports: readonly MemberReport[]): string | null {
   const refusals = new Set(cut.flatMap(({ details }) => details!.peerRefusals ?? []));
   if (refusals.size > 0) return [...refusals].map((text) => `${text}.`).join(' ');
   const ports = cut.map(({ details, status }) => `${status.name} (${details!.peerPort})`);
+  const alone = cut.filter((member) => leaderless.includes(member));
+  const blamed = alone.length === 1 ? `${alone[0]!.status.name} is cut off. ` : '';
   return (
+    blamed +
     `These members run, but lack connections between their peer ports: ${listed(ports)}. Open those ports ` +
     'in the firewall, in both directions. If they are open, the logs of the nodes say why they fail.'
   );
