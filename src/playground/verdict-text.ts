@@ -40,7 +40,7 @@ const MEANINGS: Readonly<Record<string, Meaning>> = {
   },
   S7: {
     title: 'Two nodes have committed different entries at the same place',
-    meaning: 'Their data differs from now on, and a client gets another answer from each.',
+    meaning: 'Their data differs from now on, and a client gets a different answer from each.',
   },
   S11: {
     title: 'An entry of an earlier term was committed by counting copies',

@@ -6,6 +6,7 @@ export const QUESTIONS: Readonly<Record<string, RegExp>> = {
   'split brain': /#partitions-and-split-brain/,
   'run a single node': /#can-i-run-a-single/,
   'what happens if the leader dies': /#what-happens-when|concepts.html#failover/,
+  'two of three machines died': /#what-if-two/,
   'is my data persisted': /#can-i-lose-data/,
   'how do I add a server': /#add-a-(member|node)/,
   'enable SSL': /security.html#.*tls/,
