@@ -17,12 +17,14 @@ const KIB = 1024;
 const LIMIT_BYTES = 1024 * KIB;
 const VALUE_BYTES = 4 * KIB;
 const KEYS = 22;
-const BURSTS_MS = [1000, 1400, 1800, 3400];
+/** Founding the cluster and its first election can take over a second. */
+const BURSTS_MS = [2000, 2400, 2800, 4400];
 
 function planWithUploads(seed: number): Plan {
   const plan = quietPlan(3, seed);
   return {
     ...plan,
+    healAtMs: 5000,
     limits: {
       ...plan.limits,
       valueBytesMax: VALUE_BYTES,
@@ -50,8 +52,8 @@ for (let seed = 1; seed <= amount('DKVS_MEMORY_SEEDS', 1, 2, 8); seed++) {
     const outcomes: string[] = [];
     for (const atMs of BURSTS_MS) world.later(atMs, () => burst(outcomes));
     // The leader restarts in the middle of one more burst.
-    world.later(2200, () => burst([]));
-    world.later(2205, () => restart(world.leader!));
+    world.later(3200, () => burst([]));
+    world.later(3205, () => restart(world.leader!));
     world.run();
     assert.deepEqual(outcomes, Array(KEYS * BURSTS_MS.length).fill('reply'));
     assert.ok(
