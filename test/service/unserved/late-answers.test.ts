@@ -224,7 +224,14 @@ describe('in random stalls and partitions, exactly the acknowledged writes are a
       };
       const hang = (_world: World, node: Node) =>
         node.process!.state === 'running' && node.process!.pause();
-      for (let round = 0; round < 4; round++) {
+      const hasRefused = () =>
+        users.some(
+          ({ client, sent }) =>
+            (client.closed && sent.length > client.replies.length) ||
+            codes(client).includes('-LOADING'),
+        );
+      // Mild faults refuse nothing, so such a run goes on.
+      for (let round = 0; round < (hasRefused() ? 4 : 12); round++) {
         load(200);
         for (let fault = 0; fault < 3; fault++) {
           pick([cutOff, deafen, hang])(world, pick(world.nodes));
