@@ -4,6 +4,7 @@ import { useData, withBase } from 'vitepress';
 import theme from 'vitepress/theme-without-fonts';
 import { h } from 'vue';
 import picture from '../docs/playground.png';
+import logs from './figure-8-logs.png';
 import './site.css';
 
 const SCENE = '/playground/#scene=figure-8&without=count-own-term';
@@ -21,7 +22,11 @@ const Layout = {
         ]),
       'home-hero-image': () =>
         h('a', { href: withBase(SCENE), target: '_self' }, [
-          h('img', { src: picture, alt: '' }),
+          h('picture', [
+            // The whole playground is unreadable on a phone, so that gets only the scene's logs.
+            h('source', { media: '(max-width: 640px)', srcset: logs }),
+            h('img', { src: picture, alt: '' }),
+          ]),
           frontmatter.value.caption,
         ]),
     };

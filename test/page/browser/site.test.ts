@@ -236,7 +236,7 @@ describe('the site in a browser', { skip: missingTool('chromium') }, () => {
     });
   }
 
-  it('has the two commands and a picture on its first screen', async () => {
+  it('has the two commands and a readable picture on its first screen', async () => {
     for (const screen of [PHONE, LAPTOP]) {
       await page.setViewportSize(screen);
       await open('');
@@ -246,11 +246,12 @@ describe('the site in a browser', { skip: missingTool('chromium') }, () => {
       ]);
       for (const part of ['.commands', '.VPHero img']) {
         const { y, height } = (await page.locator(part).boundingBox())!;
-        assert.ok(
-          height > 50 && y + height / 2 < screen.height,
-          `${part} at ${y}, ${height} px high`,
-        );
+        assert.ok(height > 50 && y + height < screen.height, `${part} at ${y}, ${height} px high`);
       }
+      const shrunk = await page
+        .locator('.VPHero img')
+        .evaluate((image: HTMLImageElement) => image.naturalWidth / image.width);
+      assert.ok(shrunk < 2.5, `${shrunk} pixels of the picture share one of the screen`);
     }
   });
 
