@@ -78,6 +78,7 @@ function synonymsOf(question) {
     'read consistency': 'consistent|eventual\\w*|read your writes|outdated',
     recipes: 'examples?|samples?|use cases?',
     'recover a cluster': 'disaster|(lost|no) quorum|quorum (is )?los[st]',
+    reset: 'start\\w* (over|afresh|fresh|from scratch)',
     scan: 'patterns?|wildcards?|iterat\\w+',
     schedules: 'cron|periodic\\w*|recurring|nightly|daily|every (night|day|hour|minute)',
     scripts: 'stored procedures?|lua',

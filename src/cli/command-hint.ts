@@ -1,4 +1,4 @@
-import { didYouMean } from '../host/settings/suggest.ts';
+import { didYouMean, unknownSettingHint } from '../host/settings/suggest.ts';
 import { redisNames } from '../kv/access/redis-names.ts';
 import { commands } from '../protocol/commands/command-table.ts';
 import { whyLeftOut } from '../protocol/commands/left-out.ts';
@@ -21,13 +21,33 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ...['cli', 'shell', 'repl'].map((word) => [word, 'prompt'] as const),
 ]);
 
+const BACKUP_HINT = 'every write is already on disk; `dkvs backup FILE` saves a copy';
+
 /** Flags that redis-cli takes before its command, with the equivalent of DKVS. */
 const REDIS_CLI_FLAGS: ReadonlyMap<string, string> = new Map([
   ['-a', 'pass the password in DKVS_PASSWORD, or with --password-file'],
   ['-c', 'leave it out: dkvs always follows redirects'],
   ['-n', 'choose a database with --database'],
   ['-x', 'read the value from standard input with --stdin'],
+  ['--eval', 'run a script with `dkvs eval "$(cat FILE)" 0`'],
+  ['--pipe', 'leave it out: on a pipe, dkvs runs one command per line'],
+  ['--rdb', BACKUP_HINT],
+  ['--scan', 'list keys with `dkvs keys PATTERN`'],
 ]);
+
+/** Commands of Redis whose job the command line does in another way. */
+const OTHER_WAYS: ReadonlyMap<string, string> = new Map([
+  ['save', BACKUP_HINT],
+  ['bgsave', BACKUP_HINT],
+]);
+
+/**
+ * Explains an unknown flag before the command, or returns an empty text.
+ * @param name without its two dashes
+ * @param known the flags to suggest
+ */
+export const flagHint = (name: string, known: readonly string[]): string =>
+  REDIS_CLI_FLAGS.get(`--${name}`) ?? unknownSettingHint(name, known, '--');
 
 /**
  * Explains an unknown command: DKVS doesn't support it, or another one was probably meant. Returns
@@ -36,7 +56,7 @@ const REDIS_CLI_FLAGS: ReadonlyMap<string, string> = new Map([
  */
 export function commandHint(typed: string, known: readonly string[]): string {
   const name = typed.toLowerCase();
-  const reason = whyLeftOut(name) ?? REDIS_CLI_FLAGS.get(typed);
+  const reason = whyLeftOut(name) ?? OTHER_WAYS.get(name) ?? REDIS_CLI_FLAGS.get(typed);
   if (reason !== undefined) return reason;
   if (SUBSCRIBING.test(name)) return 'use `dkvs subscribe`, with --pattern for patterns';
   if (!known.includes(name) && commands.some((command) => command.name === name)) {

@@ -106,6 +106,7 @@ async function callOf(
       ? overview(await table.all())
       : commandHelp(await find(topic, table));
   }
+  if (!(await isCommand(name, table))) await checkFlagsExist(texts.slice(0, at), table);
   const command = await find(name ?? NAMELESS, table);
   const specs = [...command.options, ...commonOptions];
   const rest = [...argv.slice(0, at), ...argv.slice(at + 1)];
@@ -156,6 +157,20 @@ async function find(name: string, table: CommandTable): Promise<CliCommand> {
   const { commandHint } = await import('./command-hint.ts');
   const hint = commandHint(name, names) || '`dkvs --help` lists the commands';
   throw usageError(`unknown command ${JSON.stringify(name)}`, hint);
+}
+
+/** Refuses a flag that no command has. Otherwise its value would be reported as an unknown command. */
+async function checkFlagsExist(words: readonly string[], table: CommandTable): Promise<void> {
+  const names = words.filter(isFlag).map((word) => word.slice(2).split('=', 1)[0]!);
+  if (names.length === 0) return;
+  const known = allOptions(await table.all()).map(({ name }) => name);
+  const unknown = names.find((name) => name !== '' && !known.includes(name));
+  if (unknown === undefined) return;
+  const { flagHint } = await import('./command-hint.ts');
+  throw usageError(
+    `unknown flag --${unknown}`,
+    flagHint(unknown, known) || '--help lists the flags',
+  );
 }
 
 function allOptions(known: readonly CliCommand[]): readonly OptionSpec[] {

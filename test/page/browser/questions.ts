@@ -24,5 +24,7 @@ export const QUESTIONS: Readonly<Record<string, RegExp>> = {
   'can I store JSON': /client.html#objects/,
   'update without downtime': /cluster.html#upgrade/,
   'is it eventually consistent': /read-consistency/,
+  'can I use it as a cache': /#can-i-use-it-as-a-cache/,
+  'how do I delete all data and start over': /#how-do-i-stop/,
   'allow remote connections': /#addresses-and-ports/,
 };
