@@ -30,6 +30,7 @@ export async function cutOffLeader(context: DemoContext): Promise<void> {
   const answer = ask(transcript, line, 'GET owner');
   cluster.thaw(old);
   transcript.check((await answer)?.startsWith('-') === true, 'the old leader serves no stale data');
+  if (level === 'stale') transcript.more('The nodes read at level stale: unset DKVS_READS.');
   line.close();
   await transcript.pause(500);
   await endPartition(context, old, next.name);

@@ -10,6 +10,7 @@ import { CHECK, type Health, parseHealth } from '../../server/health-check.ts';
 import type { LocalCondition } from '../../server/http/site.ts';
 import { CONNECT, CUT_OFF } from '../../server/serve-contract.ts';
 import type { MemberAddress } from '../../server/settings/member-addresses.ts';
+import { guaranteed } from '../output/clean-up.ts';
 import { eachLine } from '../output/each-line.ts';
 import type { CheckedNode } from './node-choice.ts';
 
@@ -46,7 +47,8 @@ interface NodeProcess {
   readonly ready: Promise<void>;
   readonly lastLines: string[];
   wanted: boolean;
-  isFrozen: boolean;
+  /** Continues the process; null unless it is frozen. */
+  thaw: (() => void) | null;
   isCutOff: boolean;
   /** The node's latest answer to a health check; null before the first. */
   health: Health | null;
@@ -158,20 +160,25 @@ export class Supervisor {
     await Promise.all([...this.nodes.keys()].map((name) => this.kill(name)));
   }
 
-  /** Suspends the process (SIGSTOP). Its sockets stay open. */
+  /**
+   * Suspends the process (SIGSTOP). Its sockets stay open. It continues if this process ends, because it
+   * would otherwise never notice its closed pipe.
+   */
   freeze(name: string): void {
-    this.setFrozen(name, true);
+    const node = this.nodes.get(name);
+    if (node === undefined) return;
+    node.thaw ??= guaranteed(() => {
+      node.thaw = null;
+      node.child.kill('SIGCONT');
+    });
+    node.child.kill('SIGSTOP');
   }
 
   /** Continues the process (SIGCONT). */
   thaw(name: string): void {
-    this.setFrozen(name, false);
-  }
-
-  private setFrozen(name: string, isFrozen: boolean): void {
-    const node = this.nodes.get(name);
-    if (node !== undefined) node.isFrozen = isFrozen;
-    this.signal(name, isFrozen ? 'SIGSTOP' : 'SIGCONT');
+    this.nodes.get(name)?.thaw?.();
+    // Another program may have suspended it.
+    this.signal(name, 'SIGCONT');
   }
 
   /** Drops all traffic between the node and the other members. Clients still reach it. */
@@ -194,7 +201,7 @@ export class Supervisor {
   conditionOf(name: string): LocalCondition | null {
     const node = this.nodes.get(name);
     if (node === undefined) return 'stopped';
-    if (node.isFrozen) return 'frozen';
+    if (node.thaw !== null) return 'frozen';
     return node.isCutOff ? 'cut-off' : null;
   }
 
@@ -264,13 +271,14 @@ export class Supervisor {
       ready,
       lastLines,
       wanted: false,
-      isFrozen: false,
+      thaw: null,
       isCutOff: false,
       health: null,
       owesHealth: false,
       exited: new Promise((resolve) => {
         const ended = (code: number | null, signal: string | null) => {
           if (!this.nodes.delete(name)) return;
+          node.thaw?.();
           const exit = { code, signal, wanted: node.wanted, lastLines };
           this.options.onExit?.(name, exit);
           resolve(exit);

@@ -1,7 +1,10 @@
 import assert from 'node:assert/strict';
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { describe, it } from 'node:test';
 import { main } from '../../../src/cli/main.ts';
+import { dkvsProgram } from '../../../src/host/package-root.ts';
 import { FakeIo } from '../../cli/fake-io.ts';
 import { freePorts } from '../../cli/ports.ts';
 import { page } from '../../structure/documents.ts';
@@ -64,9 +67,30 @@ describe('dkvs demo', () => {
     rmSync(directoryOf(io), { recursive: true, force: true });
     assert.match(
       io.stdout.text,
-      /← "\$3\\r\\nold\\r\\n"\n.*FAILED: the old leader serves no stale data/,
+      /← "\$3\\r\\nold\\r\\n"\n.*FAILED: the old leader serves no stale data\n.*DKVS_READS/,
     );
     assert.equal(code, 1);
+  });
+
+  it('leaves no process if its terminal closes while a node is frozen', async (t) => {
+    const args = [dkvsProgram, 'demo', '--fast', `--port=${await freePorts(3)}`];
+    const demo = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'inherit'] });
+    let text = '';
+    demo.stdout.setEncoding('utf8').on('data', (chunk: string) => {
+      text += chunk;
+      if (text.includes('and pauses')) demo.kill('SIGHUP');
+    });
+    const [, signal] = await once(demo, 'close');
+    const directory = /^The data is in (\S+) /m.exec(text)![1]!;
+    t.after(() => {
+      for (const pid of processesOf(directory)) process.kill(Number(pid), 'SIGKILL');
+      rmSync(directory, { recursive: true, force: true });
+    });
+    assert.equal(signal, 'SIGHUP', text);
+    await until(
+      () => processesOf(directory).length === 0,
+      () => `the end of the processes ${processesOf(directory).join(', ')}`,
+    );
   });
 
   it('ends on Ctrl-C, and leaves no process or file', async () => {
