@@ -46,7 +46,9 @@ export function checkShortHelp(
   if (words.includes('--help')) return;
   const host = words[words.lastIndexOf('-h') + 1];
   if (host === undefined || host.startsWith('-') || topics.includes(host.toLowerCase())) return;
-  const hint = connects ? chooseNode(addressOf(host)) : '--help lists the flags';
+  const hint = connects
+    ? `for help, write --help; ${chooseNode(addressOf(host))}`
+    : '--help lists the flags';
   throw usageError('-h asks for help, and takes no host', hint);
 }
 

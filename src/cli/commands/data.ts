@@ -148,13 +148,15 @@ const ageText = (ageMs: StaleReply['ageMs']): string =>
     ? 'this state may be old: since its start, the node has not heard from a leader'
     : `this state is at most ${ageMs} ms old`;
 
+/** Whether an error blames the command line, and not a command that a script has called. */
+const isMistyped = (text: string): boolean =>
+  (text.startsWith(syntaxError.text) || isWrongArity(text)) && !text.includes(' on @user_script:');
+
 /** Rethrows the error of a command. If the command defines an exit code for this error reply, as RENAME
  *  does for a missing key, it throws a CliError with that code instead. A syntax error gets the usage. */
 function throwFor(spec: CommandSpec, error: unknown): never {
   const text = error instanceof ReplyError ? error.message : undefined;
-  if (text !== undefined && (text.startsWith(syntaxError.text) || isWrongArity(text))) {
-    throw usageError(text, usageLine(spec));
-  }
+  if (text !== undefined && isMistyped(text)) throw usageError(text, usageLine(spec));
   const rule = spec.exits.find(({ reply }) => reply === text);
   throw rule === undefined ? error : new CliError(rule.code, text!);
 }

@@ -244,6 +244,12 @@ describe('a failure', () => {
       2,
       /ERR syntax error\n {2}usage: dkvs incr key\n/,
     ],
+    [
+      'a mistyped command within a script',
+      '-ERR syntax error script: 0f, on @user_script:1.\r\n',
+      2,
+      /^(?!.*usage:).*syntax error/s,
+    ],
     ['a lost majority', '-CLUSTERDOWN no leader\r\n', 5, /No leader: .* Nothing was written\./],
     [
       'an open end',
