@@ -104,8 +104,8 @@ function synonymsOf(question) {
 }
 
 /**
- * Leaves out what every question has. A name such as `peer-secret-file` also counts as a whole. So does
- * a short text, after a `=`, so that `KEYS` finds the section with exactly that heading.
+ * Leaves out what every question has. A name such as `peer-secret-file` or `--from` also counts as a whole.
+ * So does a short text, after a `=`, so that `KEYS` finds the section with exactly that heading.
  */
 function wordsOf(text) {
   const common =
@@ -116,8 +116,9 @@ function wordsOf(text) {
     .split(/[^\p{L}\p{N}]+/u)
     .filter((word) => word !== '' && !common.includes(word.toLowerCase()));
   const names = text.match(/\b[a-z\d]+([-_][a-z\d]+)+/gi) ?? [];
+  const flags = text.match(/(?<![\w-])--[a-z]+(?![\w-])/g) ?? [];
   const whole = /^.{1,30}$/.test(text.trim()) ? [`=${text.trim()}`] : [];
-  return [...names, ...words, ...whole];
+  return [...names, ...flags, ...words, ...whole];
 }
 
 /** Cuts English endings, so that `deleting` finds `deletes`. */

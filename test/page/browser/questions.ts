@@ -26,5 +26,6 @@ export const QUESTIONS: Readonly<Record<string, RegExp>> = {
   'is it eventually consistent': /read-consistency/,
   'can I use it as a cache': /#can-i-use-it-as-a-cache/,
   'how do I delete all data and start over': /#how-do-i-stop/,
+  '--from': /migrating|command-line|backup|undo/,
   'allow remote connections': /#addresses-and-ports/,
 };

@@ -133,6 +133,11 @@ describe('the site in a browser', { skip: missingTool('chromium') }, () => {
     assert.equal((await fetchWhole(`${home}nothing`)).status, 404);
   });
 
+  it('leads from the old address of a page to its new one', async () => {
+    await page.goto(`${home}docs/from-redis/sentinel.html`, { waitUntil: 'commit' });
+    await page.locator('h2#sentinel-clients').waitFor();
+  });
+
   it('has no dead link or anchor', () => {
     const dead = Object.entries(found).flatMap(([address, { links }]) =>
       links
