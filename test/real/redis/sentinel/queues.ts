@@ -45,9 +45,23 @@ const PAGES = {
 };
 export type QueueSetup = keyof typeof PAGES;
 
-/** Before 5.4, Celery's kombu stops polling when a connection that has failed earlier is garbage
- *  collected, also with Redis. This has the effect of its correction. */
-const KOMBU_MENDED = 'import redis; redis.Connection.__del__ = lambda self: None';
+/**
+ * Debian's Celery is older than the manual asks for. Its kombu removes the callback that polls for tasks
+ * whenever one of its connections closes, also with Redis. So a worker stops polling when a failed
+ * connection is garbage collected, and exits if the callback itself reconnects (celery/kombu#1774).
+ * This has the effect of kombu's corrections.
+ */
+const KOMBU_MENDED = `
+import redis
+from kombu.asynchronous.hub import Hub
+redis.Connection.__del__ = lambda self: None
+class KeptCallbacks(set):
+    def remove(self, callback): pass
+def init_hub(self, *args, original=Hub.__init__, **named):
+    original(self, *args, **named)
+    self.on_tick = KeptCallbacks()
+Hub.__init__ = init_hub
+`;
 
 /** @returns the directory in which the workers and producers run */
 export function writeQueueFiles(
@@ -57,7 +71,7 @@ export function writeQueueFiles(
 ): string {
   const directory = writeFilesOf(PAGES[setup], cluster, (text) =>
     adapt(text)
-      .replace(/^app = Celery.*redis:.*$/m, `$&\n${KOMBU_MENDED}`)
+      .replace(/^app = Celery.*$/m, `$&\n${KOMBU_MENDED}`)
       // A job whose reply was lost would otherwise wait for a minute.
       .replace('maxStalledCount:', 'lockDuration: 3000, stalledInterval: 3000, $&'),
   );
