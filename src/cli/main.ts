@@ -7,7 +7,12 @@ import type { OptionSpec } from '../host/settings/options.ts';
 import { exactArguments } from '../host/settings/process-text.ts';
 import { checkPaths, commonOptions, resolveSettings } from '../host/settings/settings.ts';
 import { checkShortHelp, connectHint, misplacedUrlHint } from './arguments/address-flags.ts';
-import { argumentText, type ParsedArguments, parseArguments } from './arguments/arguments.ts';
+import {
+  argumentText,
+  firstUnknownFlag,
+  type ParsedArguments,
+  parseArguments,
+} from './arguments/arguments.ts';
 import { commandPosition, isFlag } from './arguments/command-position.ts';
 import { type CliCommand, type CommandArguments, dataSyntax, takesPaths } from './command.ts';
 import { type CommandTable, commandTable } from './commands.ts';
@@ -161,11 +166,11 @@ async function find(name: string, table: CommandTable): Promise<CliCommand> {
 
 /** Refuses a flag that no command has. Otherwise its value would be reported as an unknown command. */
 async function checkFlagsExist(words: readonly string[], table: CommandTable): Promise<void> {
-  const names = words.filter(isFlag).map((word) => word.slice(2).split('=', 1)[0]!);
-  if (names.length === 0) return;
-  const known = allOptions(await table.all()).map(({ name }) => name);
-  const unknown = names.find((name) => name !== '' && !known.includes(name));
+  if (words.length === 0) return;
+  const specs = allOptions(await table.all());
+  const unknown = firstUnknownFlag(words, specs);
   if (unknown === undefined) return;
+  const known = specs.map(({ name }) => name);
   const { flagHint } = await import('./command-hint.ts');
   throw usageError(
     `unknown flag --${unknown}`,

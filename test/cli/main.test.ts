@@ -168,6 +168,7 @@ describe('a usage error', () => {
     [['--scan', '--pattern', 'g*'], /unknown flag --scan\n.*`dkvs keys PATTERN`/],
     [['--rdb', 'dump.rdb'], /unknown flag --rdb\n.*`dkvs backup FILE`/],
     [['--eval=a.lua'], /unknown flag --eval\n.*`dkvs eval /],
+    [['--timeout', '--soon'], /--timeout must be a time.*"--soon"/],
     [['--pipe'], /unknown flag --pipe\n.*one command per line/],
     [['bgsave'], /unknown command "bgsave"\n.*`dkvs backup FILE`/],
     [['--jsn', 'get', 'k'], /unknown flag --jsn\n/],

@@ -114,6 +114,13 @@ function splitWords(argv: readonly Argument[], specs: readonly OptionSpec[]): re
   return words;
 }
 
+/** The name of the first flag that `specs` lacks. The value of a known flag is never taken for one. */
+export const firstUnknownFlag = (
+  argv: readonly Argument[],
+  specs: readonly OptionSpec[],
+): string | undefined =>
+  splitWords(argv, specs).find(({ flag }) => flag !== null && flag.spec === undefined)?.flag?.name;
+
 /** The text of a word. Invalid UTF-8 becomes replacement characters. */
 export function argumentText(word: Argument): string {
   return typeof word === 'string' ? word : Buffer.from(word).toString();
