@@ -39,7 +39,7 @@ const HEAVY = [
 ];
 
 /**
- * Chooses between the bundle that starts quickly and the one that runs quickly (scripts/bundle.mjs). Both
+ * Chooses between the bundle that starts quickly and the one that runs quickly (scripts/build/bundle.mjs). Both
  * can run every command. After a flag, any word may be the command.
  */
 function bundleFor(argv) {
@@ -57,7 +57,7 @@ export function loadProgram(argv = process.argv.slice(2)) {
   const filename = fileURLToPath(bundle);
   const source = read(filename, 'latin1');
   if (source === null) return null;
-  // scripts/bundle.mjs writes it into the first comment.
+  // scripts/build/bundle.mjs writes it into the first comment.
   const buildId = source.slice(2, 14);
   const owner = statSync(filename).uid;
   const tag = cachedDataVersionTag();

@@ -7,8 +7,9 @@ import { spawn } from 'node:child_process';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { buildParts, MODULES, PACKAGE, PRODUCT } from './build.mjs';
-import { checkout, needsInstall } from './freshness.mjs';
+import { buildParts, MODULES, PACKAGE, PRODUCT } from './build/parts.mjs';
+import { checkout } from './checkout.mjs';
+import { needsInstall } from './install/freshness.mjs';
 
 const [task = '', ...extra] = process.argv.slice(2);
 // JavaScript files instead of node_modules/.bin, which has shell scripts on Windows.
@@ -118,7 +119,7 @@ async function dkvs(args) {
 }
 
 async function playground() {
-  const { runPlayground } = await import('./playground.mjs');
+  const { runPlayground } = await import('./playground/main.mjs');
   await runPlayground(extra).catch((error) => fail(2, [error.message]));
 }
 
@@ -139,23 +140,23 @@ async function bench() {
 
 /** Writes the pages and lists that are generated from the source. */
 async function docs() {
-  const { clientLists } = await import('./command-docs.mjs');
+  const { clientLists } = await import('./docs/command-docs.mjs');
   const { commands } = await import('../build/src/protocol/commands/command-table.js');
   writeFileSync(
     join(checkout, 'src', 'client', 'requests', 'command-lists.ts'),
     clientLists(commands),
   );
-  const { referencePages } = await import('./reference-docs.mjs');
+  const { referencePages } = await import('./docs/reference-docs.mjs');
   for (const [path, text] of await referencePages()) writeFileSync(join(checkout, path), text);
-  const { writePackageTable } = await import('./package-table.mjs');
+  const { writePackageTable } = await import('./packages/table.mjs');
   writePackageTable();
-  const { replicationFiles } = await import('./replication-page.mjs');
+  const { replicationFiles } = await import('./docs/replication-page.mjs');
   for (const [path, text] of replicationFiles()) writeFileSync(join(checkout, path), text);
 }
 
 /** Plants bugs in copies of the source and checks that tests find them. */
 async function mutants() {
-  const { runMutants } = await import('./mutants.mjs');
+  const { runMutants } = await import('./mutants/main.mjs');
   process.exitCode = await runMutants(extra);
 }
 
@@ -167,13 +168,13 @@ async function mutation() {
 
 /** Runs the quick starts of popular npm packages, and documents which of them work. */
 async function packages() {
-  const { runPackages } = await import('./packages.mjs');
+  const { runPackages } = await import('./packages/main.mjs');
   process.exitCode = await runPackages(extra);
 }
 
 /** Commits the built package to a branch, from which npm installs it within seconds. */
 async function branch() {
-  const { commitPackage } = await import('./built-branch.mjs');
+  const { commitPackage } = await import('./branch/main.mjs');
   const [name = 'built'] = extra;
   const commit = commitPackage(checkout, checkout, name);
   say(`the branch ${name} has this build: ${commit.slice(0, 8)}`);

@@ -14,7 +14,7 @@ const STAND_INS: Readonly<Record<string, string>> = {
 };
 
 /**
- * Bundles program.ts with the store's source, in the form of the server's bundle (scripts/bundle.mjs).
+ * Bundles program.ts with the store's source, in the form of the server's bundle (scripts/build/bundle.mjs).
  * @param commit whose source to take; null: that of the working tree
  * @returns the path of the bundle, which is in `directory`
  * @throws CliError if that source lacks something that product.ts names

@@ -18,7 +18,7 @@ export interface Asked {
 export const titleOf = ({ clients, pipeline }: Load): string =>
   `${clients} client${clients === 1 ? '' : 's'}${pipeline === 1 ? '' : `, pipelines of ${pipeline}`}`;
 
-/** scripts/replication-page.mjs makes the page and the chart from the `results`. */
+/** scripts/docs/replication-page.mjs makes the page and the chart from the `results`. */
 export function reportOf(heats: readonly Heat[], asked: Asked): Report {
   const { rounds, seconds, valueBytes } = asked;
   return {

@@ -1,7 +1,7 @@
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { checkout } from '../freshness.mjs';
-import { modules } from '../modules.mjs';
+import { modules } from '../build/modules.mjs';
+import { checkout } from '../checkout.mjs';
 
 const COPIED = ['package.json', 'build/src', 'build/bench', 'build/tests', 'test/raft'];
 const REGISTRY = JSON.stringify(new URL('./test-registry.mjs', import.meta.url).href);

@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { checkout } from '../freshness.mjs';
+import { checkout } from '../checkout.mjs';
 
 export const PARTS = [
   'src/raft/',

@@ -1,6 +1,6 @@
 import { VERSION } from '../base/version.ts';
 
-/** The bundle's id, which follows from its code. It exists only in the bundle (scripts/bundle.mjs). */
+/** The bundle's id, which follows from its code. It exists only in the bundle (scripts/build/bundle.mjs). */
 declare const BUILD_ID: string;
 
 /**

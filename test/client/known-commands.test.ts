@@ -17,7 +17,7 @@ import {
 } from '../../src/protocol/commands/command-table.ts';
 import { ROOT } from '../structure/sources.ts';
 
-const { commandsByWord } = await import(join(ROOT, 'scripts', 'command-docs.mjs'));
+const { commandsByWord } = await import(join(ROOT, 'scripts/docs/command-docs.mjs'));
 const specs: ReadonlyMap<string, CommandSpec> = commandsByWord(commands);
 
 function kindIn({ isRead, where }: CommandSpec): CommandKind {

@@ -117,7 +117,7 @@ const brokenCluster = (
 describe('without a rule of Raft', () => {
   const folder = mkdtempSync(join(tmpdir(), 'dkvs-playground-'));
   before(async () => {
-    const { bundleClusters } = await import(join(ROOT, 'scripts', 'playground.mjs'));
+    const { bundleClusters } = await import(join(ROOT, 'scripts/playground/main.mjs'));
     const options = { outdir: folder, entryPoints: [] };
     const files = await bundleClusters(ROOT, 'test/playground/broken-cluster.ts', options);
     mkdirSync(folder, { recursive: true });

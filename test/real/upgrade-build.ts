@@ -111,7 +111,7 @@ async function bundle(checkout: string): Promise<void> {
   });
 }
 
-/** Later builds load one function, which their scripts/bundle.mjs makes together with much else. */
+/** Later builds load one function, which their own build makes together with much else. */
 async function bundleAsFunction(checkout: string, release: Release): Promise<void> {
   const head = '(function (require, exports, module, BUNDLE_URL, BUILD_ID) {';
   const { outputFiles } = await build({

@@ -17,7 +17,7 @@ interface CommandDocs {
 }
 
 const { clientLists, commandParts, isOwn, redis }: CommandDocs = await import(
-  join(ROOT, 'scripts', 'command-docs.mjs')
+  join(ROOT, 'scripts/docs/command-docs.mjs')
 );
 
 test('every command has a heading of its own, so that a search finds it', () => {

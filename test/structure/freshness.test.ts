@@ -13,8 +13,8 @@ import { dirname, join } from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { ROOT } from './sources.ts';
 
-const freshness = await import(join(ROOT, 'scripts', 'freshness.mjs'));
-const { buildParts } = await import(join(ROOT, 'scripts', 'build.mjs'));
+const freshness = await import(join(ROOT, 'scripts/install/freshness.mjs'));
+const { buildParts } = await import(join(ROOT, 'scripts/build/parts.mjs'));
 
 describe('what a start has to do first', () => {
   let root: string;
@@ -68,7 +68,7 @@ describe('what a start has to do first', () => {
     for (const [path, parts] of [
       ['test/cli/main.test.ts', ['modules']],
       ['src/new.ts', ['modules', 'program']],
-      ['scripts/bundle.mjs', ['modules', 'program']],
+      ['scripts/build/bundle.mjs', ['modules', 'program']],
       ['package-lock.json', ['modules', 'program']],
       ['README.md', []],
     ] as const) {

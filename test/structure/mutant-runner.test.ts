@@ -16,10 +16,10 @@ interface Catch {
 }
 
 const script = (name: string) => pathToFileURL(join(ROOT, 'scripts', name)).href;
-const { huntSeeds, verdictOfSuite } = await import(script('mutant-hunt.mjs'));
-const { sampleOf } = await import(script('mutants.mjs'));
-const { patched } = await import(script('patch.mjs'));
-const { withRow } = await import(script('mutant-table.mjs'));
+const { huntSeeds, verdictOfSuite } = await import(script('mutants/hunt.mjs'));
+const { sampleOf } = await import(script('mutants/main.mjs'));
+const { patched } = await import(script('mutants/patch.mjs'));
+const { withRow } = await import(script('mutants/table.mjs'));
 
 let folder = '';
 before(() => {
@@ -199,7 +199,7 @@ describe('the table of planted bugs', () => {
     const path = join(folder, 'table.md');
     writeFileSync(path, empty);
     const writer = (from: number) => `
-      const { writeRow } = await import(${JSON.stringify(script('mutant-table.mjs'))});
+      const { writeRow } = await import(${JSON.stringify(script('mutants/table.mjs'))});
       const mutants = ${JSON.stringify(mutants)};
       for (let i = ${from}; i < ${from} + 10; i++) {
         const catches = { seeds: 1, caughtBy: 'S' + i };
@@ -219,7 +219,7 @@ describe('npm run mutants, interrupted', () => {
     it(`leaves nothing behind (${signal})`, { skip: slow }, async () => {
       const temporary = mkdtempSync(join(folder, 'tmp-'));
       const run = `
-        const { runMutants } = await import(${JSON.stringify(script('mutants.mjs'))});
+        const { runMutants } = await import(${JSON.stringify(script('mutants/main.mjs'))});
         await runMutants([]);`;
       const env = { ...process.env, TMPDIR: temporary };
       const child = spawn(process.execPath, ['--input-type=module', '-e', run], { env });

@@ -14,10 +14,10 @@ interface Mutant {
 }
 
 const { readMutants }: { readMutants(): Mutant[] } = await import(
-  join(ROOT, 'scripts', 'mutants.mjs')
+  join(ROOT, 'scripts/mutants/main.mjs')
 );
-const { patched, readPatch } = await import(join(ROOT, 'scripts', 'patch.mjs'));
-const { typeErrors } = await import(join(ROOT, 'scripts', 'mutant-types.mjs'));
+const { patched, readPatch } = await import(join(ROOT, 'scripts/mutants/patch.mjs'));
+const { typeErrors } = await import(join(ROOT, 'scripts/mutants/types.mjs'));
 
 // `npm run mutants` checks that they are caught, which takes long.
 describe('the planted bugs', () => {

@@ -11,7 +11,7 @@ import { page } from './documents.ts';
 import { ROOT } from './sources.ts';
 
 const { referencePages }: { referencePages(): Promise<ReadonlyMap<string, string>> } = await import(
-  join(ROOT, 'scripts', 'reference-docs.mjs')
+  join(ROOT, 'scripts/docs/reference-docs.mjs')
 );
 
 test('the references are up to date: `npm run docs` generates them', { skip: slow }, async () => {
@@ -83,7 +83,7 @@ test('the released fields of STATUS keep their names and types', () => {
 });
 
 test('a field of STATUS needs a comment', async () => {
-  const { statusDocs } = await import(join(ROOT, 'scripts', 'status-docs.mjs'));
+  const { statusDocs } = await import(join(ROOT, 'scripts/docs/status-docs.mjs'));
   const types = 'export interface Status {\n  readonly added: number;\n}';
   assert.throws(() => statusDocs(types), /the field added of STATUS needs a comment/);
 });

@@ -22,7 +22,7 @@ interface SavedStep {
 }
 
 const { replicationFiles }: { replicationFiles(run?: SavedRun): ReadonlyMap<string, string> } =
-  await import(join(ROOT, 'scripts', 'replication-page.mjs'));
+  await import(join(ROOT, 'scripts/docs/replication-page.mjs'));
 
 const read = (path: string) => readFileSync(join(ROOT, path), 'utf8');
 const savedRun = (): SavedRun => JSON.parse(read('bench/results/replication.json'));

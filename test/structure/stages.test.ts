@@ -11,7 +11,7 @@ import { missingTool } from '../tools.ts';
 import { importsOf, ROOT, type SourceFile, sourcesBelow } from './sources.ts';
 
 const { readMutants }: { readMutants(): { suite: string | null }[] } = await import(
-  join(ROOT, 'scripts', 'mutants.mjs')
+  join(ROOT, 'scripts/mutants/main.mjs')
 );
 const files = testFilesIn(join(ROOT, 'build', 'tests'));
 const isInGate = (file: string) => stageOf(file).isInGate;

@@ -8,7 +8,7 @@ import { shrink } from '../../sim/shrink.ts';
 import type { SimMode } from './mode.ts';
 import { commandOf, Report } from './report.ts';
 
-/** The address at which `npm run playground` serves the playground (scripts/playground.mjs). */
+/** The address at which `npm run playground` serves the playground (scripts/playground/main.mjs). */
 const PLAYGROUND = 'http://127.0.0.1:7090/';
 
 /** Options that apply to whole clusters, but not to `--core`. */

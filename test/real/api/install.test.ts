@@ -215,7 +215,7 @@ describe('DKVS, installed in an empty project,', () => {
     run(repository, 'git', 'config', 'user.name', 'test');
     run(repository, 'git', 'config', 'user.email', 'test@example.org');
     run(repository, 'git', 'commit', '--quiet', '--allow-empty', '-m', 'A test');
-    const { commitPackage } = await import(join(ROOT, 'scripts', 'built-branch.mjs'));
+    const { commitPackage } = await import(join(ROOT, 'scripts/branch/main.mjs'));
     for (let build = 1; build <= 2; build++) commitPackage(ROOT, repository, 'built');
     assert.equal(run(repository, 'git', 'rev-list', '--count', 'built').trim(), '2');
     const directory = project('from-branch');

@@ -13,7 +13,7 @@ import { replay } from '../../raft/script.ts';
 import { page } from '../../structure/documents.ts';
 import { ROOT } from '../../structure/sources.ts';
 
-const { patched, readPatch } = await import(join(ROOT, 'scripts', 'patch.mjs'));
+const { patched, readPatch } = await import(join(ROOT, 'scripts/mutants/patch.mjs'));
 
 /** The search and the goldens' runner, built with a bug of test/mutants. */
 async function planted(

@@ -4,7 +4,8 @@ import { spawnSync } from 'node:child_process';
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { checkout, needsInstall } from './freshness.mjs';
+import { checkout } from '../checkout.mjs';
+import { needsInstall } from './freshness.mjs';
 
 /**
  * Copies test/NAME, which has a lockfile of its own, to build/NAME, and installs its packages there.

@@ -3,8 +3,8 @@
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Cluster } from '../build/tests/real/cluster.js';
-import { DKVS } from '../build/tests/real/program.js';
+import { Cluster } from '../../build/tests/real/cluster.js';
+import { DKVS } from '../../build/tests/real/program.js';
 
 /** A plain client is connected to this node, which isn't killed. */
 const ENTRY = 'n1';

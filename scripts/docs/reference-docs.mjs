@@ -3,9 +3,9 @@
 
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { checkout } from '../checkout.mjs';
 import { commandLineParts, settingsParts } from './cli-docs.mjs';
 import { commandParts, permissionParts, redis } from './command-docs.mjs';
-import { checkout } from './freshness.mjs';
 import { built, code, fieldsOf, pageWith, source, table } from './generated-parts.mjs';
 import { statusDocs } from './status-docs.mjs';
 
@@ -146,7 +146,7 @@ function constantOf(name, folder) {
     .flatMap(([, text]) => [...text.matchAll(definition)]);
   if (found.length !== 1) {
     throw new Error(
-      `the source defines ${name} ${found.length} times: correct FIXED_LIMITS in scripts/reference-docs.mjs`,
+      `the source defines ${name} ${found.length} times: correct FIXED_LIMITS in scripts/docs/reference-docs.mjs`,
     );
   }
   const factors = found[0][1].replaceAll('_', '').split(' * ');
@@ -192,7 +192,7 @@ async function missingParts() {
   const featureOf = (name) => {
     const found = redis.missing.find(({ names }) => new RegExp(names).test(name));
     if (found === undefined)
-      throw new Error(`add ${name} to "missing" in scripts/redis-commands.json`);
+      throw new Error(`add ${name} to "missing" in scripts/docs/redis-commands.json`);
     return found;
   };
   const rows = redis.missing.flatMap((entry) => {

@@ -9,9 +9,9 @@ import { createServer } from 'node:http';
 import { dirname, extname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { build } from 'esbuild';
-import { checkout } from './freshness.mjs';
-import { patched, readPatch } from './patch.mjs';
-import { codePages, removedCode } from './playground-code.mjs';
+import { checkout } from '../checkout.mjs';
+import { patched, readPatch } from '../mutants/patch.mjs';
+import { codePages, removedCode } from './code.mjs';
 
 const WORKER = 'src/playground-page/worker.ts';
 const FILES = {
@@ -65,7 +65,7 @@ export async function bundlePlayground(root) {
   ];
 }
 
-/** @returns {Promise<import('./playground-code.mjs').Switch[]>} */
+/** @returns {Promise<import('./code.mjs').Switch[]>} */
 async function switchesIn(root) {
   const { RULES } = await importSource(root, 'src/playground/rules.ts');
   return Object.entries(RULES).map(([name, { patch, text }]) => {

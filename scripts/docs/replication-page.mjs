@@ -4,7 +4,7 @@
 
 import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { checkout } from './freshness.mjs';
+import { checkout } from '../checkout.mjs';
 import { chartOf } from './replication-chart.mjs';
 
 const RUN = 'bench/results/replication.json';

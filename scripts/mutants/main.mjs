@@ -7,10 +7,10 @@ import { availableParallelism } from 'node:os';
 import { basename, join } from 'node:path';
 import process from 'node:process';
 import { parseArgs } from 'node:util';
-import { checkout } from './freshness.mjs';
-import { huntSeeds } from './mutant-hunt.mjs';
-import { Lab } from './mutant-lab.mjs';
-import { writeRow } from './mutant-table.mjs';
+import { checkout } from '../checkout.mjs';
+import { huntSeeds } from './hunt.mjs';
+import { Lab } from './lab.mjs';
+import { writeRow } from './table.mjs';
 
 const PATCHES = join(checkout, 'test', 'mutants');
 const RESULTS = join(PATCHES, 'results.md');

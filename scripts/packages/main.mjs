@@ -4,10 +4,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { installExtraTools } from './extra-tools.mjs';
-import { checkout } from './freshness.mjs';
-import { RESULTS, writePackageTable } from './package-table.mjs';
-import { tryPackages } from './package-trial.mjs';
+import { checkout } from '../checkout.mjs';
+import { installExtraTools } from '../install/extra-tools.mjs';
+import { RESULTS, writePackageTable } from './table.mjs';
+import { tryPackages } from './trial.mjs';
 
 /** Where the packages are installed. */
 const FOLDER = join(checkout, 'build', 'packages');
@@ -43,7 +43,7 @@ export async function runPackages(args) {
   }
   installExtraTools('packages');
   if (values.install) return 0;
-  const { clients, packages } = await import('../test/packages/list.mjs');
+  const { clients, packages } = await import('../../test/packages/list.mjs');
   const wanted = ({ name }) =>
     positionals.length === 0 || positionals.some((p) => name.includes(p));
   const before = JSON.parse(readFileSync(RESULTS, 'utf8'));

@@ -2,8 +2,8 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { clients, packages } from '../test/packages/list.mjs';
-import { checkout } from './freshness.mjs';
+import { clients, packages } from '../../test/packages/list.mjs';
+import { checkout } from '../checkout.mjs';
 
 export const RESULTS = join(checkout, 'bench', 'results', 'packages.json');
 const PAGE = join(checkout, 'docs', 'from-redis', 'packages.md');

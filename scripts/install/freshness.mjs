@@ -1,8 +1,7 @@
 // Decides whether to install the development tools before a command runs.
 
 import { existsSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { join } from 'node:path';
 
 /** Written by npm after each complete install. */
 const INSTALLED = 'node_modules/.package-lock.json';
@@ -31,6 +30,3 @@ export function needsInstall(root) {
 function packagesIn(lockfile) {
   return JSON.parse(readFileSync(lockfile, 'utf8')).packages;
 }
-
-/** The root of this checkout. */
-export const checkout = dirname(dirname(fileURLToPath(import.meta.url)));

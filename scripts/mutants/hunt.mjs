@@ -4,7 +4,7 @@
 
 import { Worker } from 'node:worker_threads';
 
-const WORKER = new URL('./mutant-worker.mjs', import.meta.url);
+const WORKER = new URL('./worker.mjs', import.meta.url);
 /** A seed takes seconds, or minutes on a busy machine. */
 const HANGS_AFTER_MS = 600_000;
 /** A bug that uses up all memory ends only its thread. */

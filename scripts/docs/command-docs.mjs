@@ -68,7 +68,7 @@ function section(name, spec) {
     if (name in redis.outOfScope)
       return paragraphs(heading, `**Not supported.** ${redis.outOfScope[name]}`);
     throw new Error(
-      `${name} is neither supported nor out of scope: add it to scripts/redis-commands.json`,
+      `${name} is neither supported nor out of scope: add it to scripts/docs/redis-commands.json`,
     );
   }
   const { syntax, summary, remark, notes, examples } = spec;

@@ -17,10 +17,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { pathToFileURL } from 'node:url';
-import { buildParts, MODULES, PRODUCT } from './build.mjs';
-import { checkout } from './freshness.mjs';
-import { modules } from './modules.mjs';
-import { hasFailure, verdictOfSuite } from './mutant-hunt.mjs';
+import { modules } from '../build/modules.mjs';
+import { buildParts, MODULES, PRODUCT } from '../build/parts.mjs';
+import { checkout } from '../checkout.mjs';
+import { hasFailure, verdictOfSuite } from './hunt.mjs';
 import { patched, readPatch } from './patch.mjs';
 
 const TREE = ['src', 'bench', 'test', 'bin', 'docs', 'scripts'];
@@ -90,7 +90,7 @@ export class Lab {
     rmSync(copy, { recursive: true, force: true });
   }
 
-  /** @returns {Promise<import('./mutant-hunt.mjs').Catch>} */
+  /** @returns {Promise<import('./hunt.mjs').Catch>} */
   async runSuite(copy, suite) {
     if (!this.#soundSuites.has(suite)) this.#soundSuites.set(suite, this.#timeSoundSuite(suite));
     const soundMs = await this.#soundSuites.get(suite);

@@ -7,7 +7,7 @@ import { Inputs, STAMPS, Stamp } from './stamps.mjs';
 
 /** What decides how sources become outputs. */
 const TOOLS =
-  /^(package-lock|tsconfig\.base)\.json$|^scripts\/(build|bundle|line-map|modules|patch|playground.*|types)\.mjs$/;
+  /^(package-lock|tsconfig\.base)\.json$|^scripts\/(build\/.*|playground\/.*|mutants\/patch)\.mjs$/;
 
 /**
  * The functions are loaded on demand, because loading esbuild takes longer than finding nothing to do.
@@ -38,7 +38,7 @@ const PARTS = {
   },
   playground: {
     inputs: /^src\/|^test\/mutants\/.*\.patch$/,
-    make: async (root) => (await import('./playground.mjs')).bundlePlayground(root),
+    make: async (root) => (await import('../playground/main.mjs')).bundlePlayground(root),
   },
   /** What `require('dkvs')` loads. */
   commonjs: {

@@ -4,7 +4,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { checkout } from './freshness.mjs';
+import { checkout } from '../checkout.mjs';
 
 /** Imports a compiled module. @param {string} path below src/, without its ending */
 export const built = (path) =>

@@ -3,7 +3,7 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join, sep } from 'node:path';
-import { changedLines } from './patch.mjs';
+import { changedLines } from '../mutants/patch.mjs';
 
 /** @typedef {{ name: string, text: string, path: string, hunks: object[] }} Switch a rule's patch */
 

@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { checkout } from './freshness.mjs';
+import { checkout } from '../checkout.mjs';
 import { patched, readPatch } from './patch.mjs';
 
 /** A bug often leaves a name unused, or code unreachable. */
