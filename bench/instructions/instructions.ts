@@ -25,7 +25,7 @@ export const instructions: Benchmark = {
     count('length', 'PERCENT', 'length of the warm-up and the measurement', 100),
   ],
   quick: { length: '25' },
-  examples: ['--against HEAD --only ^SET', '--against f0914ea'],
+  examples: ['--against HEAD --only ^SET', '--against main'],
   run,
 };
 

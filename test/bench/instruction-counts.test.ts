@@ -15,10 +15,11 @@ import { Loop } from '../../bench/instructions/loop.ts';
 import { InstantNetwork } from '../../bench/instructions/network.ts';
 import { hasBullmq, PACKAGES } from '../../bench/jobs/packages.ts';
 import { slow } from '../amount.ts';
-import { missingRelease, RELEASES } from '../real/upgrade-build.ts';
+import { missingRelease } from '../real/upgrade-build.ts';
+import { commitOf, LAST_RELEASE } from '../releases.ts';
 import { ROOT } from '../structure/sources.ts';
 
-const PREVIOUS = RELEASES.at(-1)!;
+const PREVIOUS = LAST_RELEASE.commit;
 const scratch = mkdtempSync(join(tmpdir(), 'dkvs-instructions-'));
 after(() => rmSync(scratch, { recursive: true, force: true }));
 
@@ -71,6 +72,9 @@ describe('the benchmark of instructions', () => {
     });
     assert.equal(JSON.parse(printed).length, titles.length);
     // The bundle follows that source, not the working tree.
-    await assert.rejects(bundleProgram(join(scratch, 'first'), RELEASES[0]), /can't be measured/);
+    await assert.rejects(
+      bundleProgram(join(scratch, 'first'), commitOf('0.1')),
+      /can't be measured/,
+    );
   });
 });

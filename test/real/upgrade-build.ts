@@ -12,28 +12,20 @@ import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { build, type Plugin } from 'esbuild';
+import { RELEASE_TABLE, type ReleaseRow } from '../releases.ts';
 import { ROOT } from '../structure/sources.ts';
 import { mayMiss, missingTool } from '../tools.ts';
 import type { Command } from './program.ts';
 
-/** The released builds, with which every later one must stay compatible, oldest first. */
-export const RELEASES = [
-  'cfbfee9',
-  '8721bf6',
-  '6af2db3',
-  'e67294d',
-  'bfe9b85',
-  'f0914ea',
-  '0a11253',
-] as const;
-export type Release = (typeof RELEASES)[number];
+/** The commit of a release. */
+export type Release = ReleaseRow['commit'];
+/** Oldest first. */
+export const RELEASES: readonly Release[] = RELEASE_TABLE.map(({ commit }) => commit);
 
-/** The releases with `dkvs backup --follow`, and the format of their archives. Format 2 is compressed. */
-export const ARCHIVING_RELEASES = [
-  { release: 'bfe9b85', version: '0.9', level: 9, format: 1 },
-  { release: 'f0914ea', version: '0.10', level: 10, format: 2 },
-  { release: '0a11253', version: '0.11', level: 11, format: 2 },
-] as const;
+/** The releases with `dkvs backup --follow`, and the format of their archives. */
+export const ARCHIVING_RELEASES = RELEASE_TABLE.flatMap(({ commit, version, level, archive }) =>
+  archive === null ? [] : [{ release: commit, version, level, format: archive }],
+);
 
 const folder = join(ROOT, 'build', 'released');
 /** The module that `bin/dkvs.mjs` of the first two builds loads, without its extension. */

@@ -90,7 +90,14 @@ describe('.ci/run', { skip: missingTool('bash', 'cat', 'dirname', 'mkdir', 'tail
     mkdirSync(folder);
     copyFileSync(join(ROOT, '.ci', 'run'), join(folder, 'run'));
     writeFileSync(join(folder, 'tools'), '');
-    for (const name of ['npm', 'quick', 'use_gate_tools', 'use_all_tools', 'use_programs']) {
+    for (const name of [
+      'npm',
+      'node',
+      'quick',
+      'use_gate_tools',
+      'use_all_tools',
+      'use_programs',
+    ]) {
       const script = `#!/bin/sh\necho ${name} "$@"\ncase "${name} $*" in *${failing}*) exit 1; esac\n`;
       writeFileSync(join(folder, name), script, { mode: 0o755 });
     }

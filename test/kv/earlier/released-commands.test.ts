@@ -15,12 +15,12 @@ import {
 } from '../../../src/kv/commands/definitions.ts';
 import { encodeOperation } from '../../../src/kv/commands/transaction.ts';
 import { formAt } from '../../../src/kv/earlier/forms.ts';
+import { LAST_RELEASE } from '../../releases.ts';
 import { argumentsOf, bytes } from '../commands.ts';
 
-/** The last release, and the SHA-1 of the file up to the line that names it. A release appends such a
- *  line and changes both. */
-const RELEASED_LEVEL = 10;
-const RELEASED_SHA = '79ecb2469752049fd0816ae09c684b78663d675c';
+const RELEASED_LEVEL = LAST_RELEASE.level;
+/** The SHA-1 of the file up to the line that names the released level. */
+const RELEASED_SHA = '532050e8e952c07bc6d07bc3ada34e0baf14257a';
 
 const file = readFileSync(
   new URL('../../../../test/kv/earlier/released-commands.txt', import.meta.url),
@@ -106,6 +106,7 @@ describe('released-commands.txt', () => {
   });
 
   it('is unchanged up to the last release', () => {
+    assert.ok(file.includes(releaseLine), `append this line: ${releaseLine}`);
     assert.equal(sha1Hex(bytes(file.slice(0, releasedLength))), RELEASED_SHA);
   });
 

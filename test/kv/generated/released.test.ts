@@ -7,7 +7,8 @@ import { amount, slow } from '../../amount.ts';
 import { cases } from '../../lua/cases.ts';
 import { ScriptGenerator } from '../../lua/generated-scripts.ts';
 import { ScriptMutator } from '../../lua/mutated-scripts.ts';
-import { importFromRelease, missingRelease, RELEASES } from '../../real/upgrade-build.ts';
+import { importFromRelease, missingRelease } from '../../real/upgrade-build.ts';
+import { LAST_RELEASE, RELEASE_TABLE } from '../../releases.ts';
 import { type Build, loadBuild, MODULES, THIS_BUILD } from './build.ts';
 import { drawEdits } from './edits.ts';
 import { LogWriter } from './log-writer.ts';
@@ -22,11 +23,13 @@ import {
   seedsUpTo,
 } from './scenario.ts';
 
-/* Compares this build with a released one at the older feature levels, where both may be in one cluster.
- * DKVS_RELEASED_BUILD may name a built checkout of the last release. */
+/* Compares this build with a released one at the released feature levels, where both may be in one
+ * cluster. DKVS_RELEASED_BUILD may name a built checkout of the last release. */
 
 const checkout = process.env['DKVS_RELEASED_BUILD'];
-const RELEASE = RELEASES.at(-1)!;
+const RELEASE = LAST_RELEASE.commit;
+const levelsFrom = (lowest: number) =>
+  new Set(RELEASE_TABLE.map(({ level }) => level).filter((level) => level >= lowest));
 const skip = slow || (checkout === undefined && missingRelease(RELEASE));
 const rounds = amount('DKVS_GENERATED_ROUNDS', 1, 1, 8);
 
@@ -105,12 +108,12 @@ describe('this build and the released one agree', { skip }, () => {
     builds.push(await loadBuild(THIS_BUILD), await loadRelease());
   });
 
-  it('on the largest transactions and scripts at feature levels 8 to 11', () => {
-    for (const level of [8, 9, 10, 11])
+  it('on the largest transactions and scripts from feature level 8 on', () => {
+    for (const level of levelsFrom(8))
       for (const scenario of LARGEST_ENTRIES) compare(scenario, builds, level);
   });
 
-  for (const level of [11, 10, 9, 8, 7, 6]) {
+  for (const level of levelsFrom(6)) {
     for (const [what, draw] of Object.entries(DRAWS)) {
       it(`on ${what} at feature level ${level}`, () => {
         runSeeds(

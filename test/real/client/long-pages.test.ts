@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import * as current from '../../../src/api/index.ts';
+import { commitOf } from '../../releases.ts';
 import { PATIENCE_MS } from '../../until.ts';
 import { withCluster } from '../cluster.ts';
 import { importFromRelease, missingRelease } from '../upgrade-build.ts';
@@ -32,7 +33,7 @@ it('the library shortens pages that are too long for a reply', (t) =>
       );
     };
     await read(current);
-    await t.test('also that of version 0.8', { skip: missingRelease('e67294d') }, async () =>
-      read(await importFromRelease<typeof current>('e67294d', ['api/index.js'])),
+    await t.test('also that of version 0.8', { skip: missingRelease(commitOf('0.8')) }, async () =>
+      read(await importFromRelease<typeof current>(commitOf('0.8'), ['api/index.js'])),
     );
   }));

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { connect, TooOldError } from '../../../src/api/index.ts';
 import { packageRoot } from '../../../src/host/package-root.ts';
+import { commitOf } from '../../releases.ts';
 import { PATIENCE_MS, until } from '../../until.ts';
 import { GuidePage } from '../guide-page.ts';
 import { Operator } from '../operator.ts';
@@ -47,14 +48,14 @@ test('an archive goes on after kill -9, and after the only node that it was give
 });
 
 test('an archive waits for an upgrade, and then has what the old version wrote', {
-  skip: missingRelease('e67294d'),
+  skip: missingRelease(commitOf('0.8')),
 }, async (t) => {
   const operator = await Operator.create();
   t.after(() => operator.close());
   const serve = `serve --name n1 --cluster n1=${operator.address(0)} --data n1`;
   const dkvs = (args: string) => `dkvs ${args} --connect ${operator.address(0)}`;
   const old = await operator.serve(
-    `exec ${(await buildRelease('e67294d')).map(shellWord).join(' ')} ${serve}`,
+    `exec ${(await buildRelease(commitOf('0.8'))).map(shellWord).join(' ')} ${serve}`,
   );
   await operator.run(dkvs('set a 1'));
   const follower = operator.type(dkvs('backup --follow archive --metrics-file archive.prom'));

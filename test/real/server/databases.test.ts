@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { fileOf, runImport, text } from '../../interchange/importing.ts';
 import { dkvs } from '../../recovery/replay/archived-log.ts';
+import { commitOf } from '../../releases.ts';
 import { missingTool } from '../../tools.ts';
 import { withCluster } from '../cluster.ts';
 import { reservePorts } from '../ports.ts';
@@ -89,9 +90,11 @@ it('import copies the databases of a Redis', { skip: missingTool('redis-server')
 });
 
 it('version 0.8 refuses a line of another database', {
-  skip: missingRelease('e67294d'),
+  skip: missingRelease(commitOf('0.8')),
 }, async () => {
   type Lines = typeof import('../../../src/interchange/json-lines.ts');
-  const { decodeLine } = await importFromRelease<Lines>('e67294d', ['cli/backup/json-lines.js']);
+  const { decodeLine } = await importFromRelease<Lines>(commitOf('0.8'), [
+    'cli/backup/json-lines.js',
+  ]);
   assert.equal(decodeLine(value(1, 'v')), 'unknown field "database"');
 });

@@ -5,14 +5,15 @@ import { connect } from '../../../src/api/client.ts';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import type { Client } from '../../../src/client/client.ts';
 import type { RespValue } from '../../../src/protocol/resp/reply-reader.ts';
+import { RELEASE_TABLE, type ReleaseRow } from '../../releases.ts';
 import { show } from '../../replica/world.ts';
 import { PATIENCE_MS, until } from '../../until.ts';
 import { type Cluster, withCluster } from '../cluster.ts';
 import { type Command, DKVS } from '../program.ts';
-import { buildRelease, missingRelease, RELEASES, type Release } from '../upgrade-build.ts';
+import { buildRelease, missingRelease } from '../upgrade-build.ts';
 
-/** The releases since 0.7, each with the next feature level. */
-export const COLLECTION_RELEASES: readonly Release[] = RELEASES.slice(2);
+/** The releases that have collections. */
+export const COLLECTION_RELEASES = RELEASE_TABLE.filter(({ level }) => level >= 7);
 const WORKERS = 3;
 /** Rounds of each worker between two steps of the upgrade. The collections soon become large ones. */
 const ROUNDS = 15;
@@ -132,11 +133,10 @@ async function agree(cluster: Cluster): Promise<void> {
 const levelOf = async (cluster: Cluster) =>
   (await cluster.runningStatus(await cluster.leader())).clusterLevel;
 
-export function describeUpgrade(release: Release): void {
-  const level = 7 + COLLECTION_RELEASES.indexOf(release);
-  describe(`a cluster of version 0.${level}`, { skip: missingRelease(release) }, () => {
+export function describeUpgrade({ commit, version, level }: ReleaseRow): void {
+  describe(`a cluster of version ${version}`, { skip: missingRelease(commit) }, () => {
     it('keeps its collections, scripts and sessions when it is upgraded under load', async (t) => {
-      const old = checked(await buildRelease(release));
+      const old = checked(await buildRelease(commit));
       const upgraded = new Set<string>();
       const program = (name: string) => (upgraded.has(name) ? checked(DKVS) : old);
       await withCluster({ program, flags: () => ['--follower=proxy'] }, async (cluster) => {

@@ -8,12 +8,13 @@ import {
 } from '../../../src/api/index.ts';
 import { OneNode } from '../../client/database/one-node.ts';
 import { allKeys, forever } from '../../client/jobs/helpers.ts';
+import { commitOf } from '../../releases.ts';
 import { until } from '../../until.ts';
 import { importFromRelease, missingRelease } from '../upgrade-build.ts';
 
 const quiet = { onProblem: () => {} };
 
-describe('the library of 0.8 beside this one', { skip: missingRelease('e67294d') }, () => {
+describe('the library of 0.8 beside this one', { skip: missingRelease(commitOf('0.8')) }, () => {
   const node = new OneNode();
   const opened: Database[] = [];
   let released: { connect: typeof connect };
@@ -24,7 +25,7 @@ describe('the library of 0.8 beside this one', { skip: missingRelease('e67294d')
   const waitFor = (what: string, condition: () => Promise<boolean>) => until(condition, () => what);
 
   before(async () => {
-    released = await importFromRelease('e67294d', ['api/index.ts']);
+    released = await importFromRelease(commitOf('0.8'), ['api/index.ts']);
   });
   after(() => {
     for (const db of opened) db.close();

@@ -1,16 +1,17 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { connect, LockLostError } from '../../../src/api/index.ts';
+import { commitOf } from '../../releases.ts';
 import { PATIENCE_MS } from '../../until.ts';
 import { withCluster } from '../cluster.ts';
 import { DKVS } from '../program.ts';
-import { buildRelease, missingRelease, RELEASES } from '../upgrade-build.ts';
+import { buildRelease, missingRelease } from '../upgrade-build.ts';
 
 describe("the library's transactions", () => {
   it('guard whole keys while a member has version 0.8', {
-    skip: missingRelease(RELEASES[3]),
+    skip: missingRelease(commitOf('0.8')),
   }, async () => {
-    const old = await buildRelease(RELEASES[3]);
+    const old = await buildRelease(commitOf('0.8'));
     await withCluster({ program: (name) => (name === 'n1' ? old : DKVS) }, async (cluster) => {
       await using db = connect(cluster.addresses, { timeout: PATIENCE_MS });
       const hash = db.hash('hash');

@@ -15,10 +15,11 @@ import { ReplyError } from '../../../src/client/errors.ts';
 import type { RespValue } from '../../../src/protocol/resp/reply-reader.ts';
 import { FakeIo } from '../../cli/fake-io.ts';
 import { backupOf } from '../../recovery/backup-file.ts';
+import { commitOf } from '../../releases.ts';
 import { PATIENCE_MS, sleep, until } from '../../until.ts';
 import { Cluster, type ClusterOptions, USUAL_TIMING, withCluster } from '../cluster.ts';
 import { type Command, DKVS, PATIENT, Program } from '../program.ts';
-import { ARCHIVING_RELEASES, buildRelease, missingRelease, RELEASES } from '../upgrade-build.ts';
+import { ARCHIVING_RELEASES, buildRelease, missingRelease } from '../upgrade-build.ts';
 
 /** The first released build. */
 let OLD: Command;
@@ -244,7 +245,7 @@ async function refusesToStart(cluster: Cluster, name: string): Promise<void> {
   );
 }
 
-const [FIRST, SECOND] = RELEASES;
+const [FIRST, SECOND] = [commitOf('0.1'), commitOf('0.6')];
 
 describe('a cluster of the first released build', { skip: missingRelease(FIRST) }, () => {
   before(async () => {
