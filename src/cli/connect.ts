@@ -20,7 +20,7 @@ export const nodeOptions: readonly OptionSpec[] = [
     'one or more nodes of the cluster, or a redis:// or rediss:// URL',
     '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003',
   ),
-  option('timeout TIME', 'time limit of a command, including elections: 500, 500ms, 2s', '2s'),
+  option('timeout TIME', 'time limit of a command, including elections: 500ms, 2s, 1m', '2s'),
   ...loginOptions,
   ...tlsOptions,
 ];

@@ -1,16 +1,8 @@
+import { parseDuration } from '../base/duration.ts';
 import { UsageError } from './errors.ts';
 
 /** A time span: a number of milliseconds, or text such as `500ms`, `10s`, `1.5m`, `2h` or `7d`. */
 export type Duration = number | string;
-
-const UNIT_MS: Readonly<Record<string, number>> = {
-  '': 1,
-  ms: 1,
-  s: 1000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 86_400_000,
-};
 
 /**
  * Converts a duration to milliseconds.
@@ -20,8 +12,7 @@ const UNIT_MS: Readonly<Record<string, number>> = {
 export function msOf(duration: Duration, name: string): number {
   if (typeof duration === 'number' && Number.isSafeInteger(duration) && duration >= 1)
     return duration;
-  const [, count, unit = ''] = /^\s*(\d+(?:\.\d+)?)\s*([a-z]*)\s*$/i.exec(String(duration)) ?? [];
-  const ms = Math.round(Number(count) * (UNIT_MS[unit.toLowerCase()] ?? Number.NaN));
+  const ms = parseDuration(String(duration).toLowerCase(), 1) ?? 0;
   if (ms >= 1 && Number.isSafeInteger(ms)) return ms;
   const given = typeof duration === 'string' ? JSON.stringify(duration) : String(duration);
   throw new UsageError(`${name} must be a time such as 500 (ms), "10s" or "30m", not ${given}`);

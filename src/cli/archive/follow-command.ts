@@ -1,5 +1,6 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { parseDuration } from '../../base/duration.ts';
 import { INDEX_ZERO } from '../../base/ids.ts';
 import { ExitCode, usageError } from '../../host/exit.ts';
 import { flag, type OptionSpec, option } from '../../host/settings/options.ts';
@@ -9,7 +10,6 @@ import type { Log } from '../../platform/log.ts';
 import { ArchiveFollower, type Progress } from '../../recovery/archive/follower.ts';
 import { ARCHIVE_LIMITS } from '../../recovery/archive/maintenance.ts';
 import { memberLister } from '../../recovery/sources/running-cluster.ts';
-import { parseAge } from '../arguments/times.ts';
 import { withClient } from '../connect.ts';
 import type { Io } from '../output/io.ts';
 import { logger } from '../output/node-log.ts';
@@ -83,7 +83,7 @@ export async function follow(path: string, settings: Settings, io: Io): Promise<
 export function keepMsOf(settings: Settings): number {
   if (!settings.has('keep')) return Number.POSITIVE_INFINITY;
   const text = settings.text('keep');
-  const ms = parseAge(text);
+  const ms = parseDuration(text);
   if (ms !== null && ms > 0) return ms;
   throw usageError(`--keep must be a time with a unit, such as 30m, 12h or 7d, not "${text}"`);
 }

@@ -1,34 +1,12 @@
+import { DAY_MS, MINUTE_MS } from '../../base/duration.ts';
 import { formatTime } from '../../recovery/times.ts';
 
-// Times and ages as people type them.
-
-const DAY_MS = 86_400_000;
-const MINUTE_MS = 60_000;
-
-const UNITS: readonly (readonly [RegExp, number])[] = [
-  [/^ms$/, 1],
-  [/^(s|secs?|seconds?)$/, 1000],
-  [/^(m|mins?|minutes?)$/, MINUTE_MS],
-  [/^(h|hours?)$/, 60 * MINUTE_MS],
-  [/^(d|days?)$/, DAY_MS],
-  [/^(w|weeks?)$/, 7 * DAY_MS],
-];
-const AGE_PART = /(\d{1,9}(?:\.\d+)?) *([a-z]+) */g;
+// Times of day as people type them.
 
 const DAY = String.raw`(?:(\d{4}-\d\d-\d\d|today|yesterday)(?:t| +))?`;
 const TIME_OF_DAY = String.raw`([01]?\d|2[0-3]):([0-5]\d)(?::([0-5]\d)(?:[.,](\d+))?)?`;
 const ZONE = String.raw`(z|utc|gmt)?(?:([+-])([01]?\d)(?::?([0-5]\d))?)?`;
 const TIME = new RegExp(`^${DAY}${TIME_OF_DAY} *${ZONE}$`);
-
-/** Parses an age such as `7d`, `1h30m` or `10 minutes`. @returns it in ms; null if the text is none */
-export function parseAge(text: string): number | null {
-  let ms = 0;
-  const rest = text.replace(AGE_PART, (_, count: string, unit: string) => {
-    ms += Number(count) * (UNITS.find(([names]) => names.test(unit))?.[1] ?? Number.NaN);
-    return '';
-  });
-  return text === '' || rest !== '' || Number.isNaN(ms) ? null : Math.round(ms);
-}
 
 export interface ParsedTime {
   /** In ms since 1970. Where daylight saving time begins or ends, a local time has none, or two. */

@@ -1,3 +1,4 @@
+import { parseDuration } from '../../base/duration.ts';
 import { type Index, index } from '../../base/ids.ts';
 import { usageError } from '../../host/exit.ts';
 import { flag, type OptionSpec, option } from '../../host/settings/options.ts';
@@ -5,7 +6,7 @@ import type { Settings } from '../../host/settings/settings.ts';
 import { END, type Point } from '../../recovery/replay/point.ts';
 import type { Selection } from '../../recovery/replay/skip.ts';
 import { formatTime } from '../../recovery/times.ts';
-import { parseAge, parseTime } from '../arguments/times.ts';
+import { parseTime } from '../arguments/times.ts';
 import type { Io } from '../output/io.ts';
 
 export const pointOption = (name: string, summary: string): OptionSpec => ({
@@ -55,7 +56,8 @@ const parseIndex = (text: string): Index | null =>
   /^[1-9]\d{0,14}$/.test(text) ? index(Number(text)) : null;
 
 /** The age in the value of an option, in ms; null if it is none. */
-export const ageIn = (text: string): number | null => parseAge(text.trim().replace(/ +ago$/, ''));
+export const ageIn = (text: string): number | null =>
+  parseDuration(text.trim().replace(/ +ago$/, ''));
 
 /**
  * The point in an option, or `END` without that option. Says on standard error how it has read a time.

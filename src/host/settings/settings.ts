@@ -1,3 +1,4 @@
+import { DAY_MS, parseDuration } from '../../base/duration.ts';
 import { usageError } from '../exit.ts';
 import { readConfig, type Texts } from './config-file.ts';
 import {
@@ -113,10 +114,13 @@ export class Settings {
    * @throws CliError unless it is valid and between `minMs` and a day.
    */
   duration(name: string, minMs: number): number {
-    const match = /^(\d{1,9}(?:\.\d{1,3})?)(ms|s)?$/.exec(this.text(name));
-    const value = match === null ? Number.NaN : Number(match[1]) * (match[2] === 's' ? 1000 : 1);
-    if (value >= minMs && value <= 86_400_000) return value;
-    throw this.bad(name, `a time of at least ${minMs} ms, like 500, 500ms or 2s`);
+    const ms = parseDuration(this.text(name), 1);
+    if (ms !== null && ms >= minMs && ms <= DAY_MS) return ms;
+    throw this.bad(
+      name,
+      `a time of at least ${minMs} ms and at most a day, like 2s, 5m or 1h`,
+      'a number without a unit means milliseconds',
+    );
   }
 
   /**
@@ -128,10 +132,9 @@ export class Settings {
     const text = this.values.get(name)?.text ?? 'false';
     if (text === 'true') return fallbackMs;
     if (text === 'false') return null;
-    const match = /^(\d{1,7}(?:\.\d{1,3})?)(ms|s)?$/.exec(text);
-    const value = match === null ? Number.NaN : Number(match[1]) * (match[2] === 'ms' ? 1 : 1000);
-    if (value >= 100 && value <= 3_600_000) return value;
-    throw this.bad(name, 'a time from 0.1 to 3600 seconds, like 2, 2s or 500ms');
+    const ms = parseDuration(text, 1000);
+    if (ms !== null && ms >= 100 && ms <= 3_600_000) return ms;
+    throw this.bad(name, 'a time from 0.1 to 3600 seconds, like 2, 500ms or 1m');
   }
 
   /** The flags that give these settings to another command. Defaults and `omitted` are left out. */

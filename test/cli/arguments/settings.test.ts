@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
 import { parseArguments } from '../../../src/cli/arguments/arguments.ts';
 import { nodesOf } from '../../../src/cli/connect.ts';
+import { msOf } from '../../../src/client/duration.ts';
 import { CliError } from '../../../src/host/exit.ts';
 import type { OptionSpec } from '../../../src/host/settings/options.ts';
 import { resolveSettings } from '../../../src/host/settings/settings.ts';
@@ -138,10 +139,19 @@ describe('a setting', () => {
     }
   });
 
-  it('can be a time in ms or s', () => {
+  it('can be a time with the units of the client library', () => {
     const ms = (text: string) => resolve(['--timeout', text]).duration('timeout', 1);
     assert.deepEqual(['500', '500ms', '2s', '1.5s'].map(ms), [500, 500, 2000, 1500]);
-    for (const text of ['0', '2m', '-1', '1e3', 's', '99999999s']) errorOf(() => ms(text));
+    assert.deepEqual(['2m', '1h', '1h30m', '1d'].map(ms), [120e3, 3600e3, 5400e3, 86_400e3]);
+    for (const text of ['7', '1.005s', '5m', '10 minutes']) assert.equal(ms(text), msOf(text, ''));
+    const every = (text: string) => resolve(['--timeout', text]).every('timeout', 1);
+    assert.deepEqual(['5', '0.5', '500ms', '1m'].map(every), [5000, 500, 500, 60_000]);
+    assert.match(
+      errorOf(() => ms('2d')),
+      /at most a day/,
+    );
+    for (const text of ['0', '6M', '1h30', '5x', '', '-1', '1e3', 's', '99999999s'])
+      errorOf(() => ms(text));
   });
 });
 
