@@ -84,6 +84,13 @@ describe('dkvs export', () => {
     assert.equal((await dkvs(['export', file, '--from', backup, '--force'])).code, 0);
   });
 
+  it('says that it writes JSON lines if the name promises a different format', async () => {
+    const file = join(root, 'out.csv');
+    const { code, err } = await dkvs(['export', file, '--from', backup]);
+    assert.deepEqual([code, readFileSync(file, 'utf8')], [0, LINES]);
+    assert.match(err, /out.csv has JSON lines/);
+  });
+
   it('prints nothing from a corrupt backup, and leaves no file', async () => {
     const bytes = Uint8Array.from(readFileSync(backup));
     bytes[bytes.length - 40]! ^= 1;

@@ -2,6 +2,7 @@ import { counted } from '../../base/texts.ts';
 import { ExitCode, usageError } from '../../host/exit.ts';
 import { installNodeNative } from '../../host/native.ts';
 import { option } from '../../host/settings/options.ts';
+import { LINE_FORMAT } from '../../interchange/import/other-text.ts';
 import { LineSink } from '../../interchange/line-sink.ts';
 import type { StateItemReader } from '../../kv/snapshot/state-item-reader.ts';
 import { type BackupInput, readBackup } from '../../recovery/backup/backup-input.ts';
@@ -20,6 +21,9 @@ import {
 } from '../sources/source.ts';
 import { forceOption } from './backup.ts';
 import { corruptError } from './snapshot.ts';
+
+/** File names that promise a different format than JSON lines. */
+const OTHER_FORMAT = /\.(csv|tsv|json|xlsx?|xml|ya?ml|sql|rdb|aof|backup|zip|gz)$/i;
 
 export const command: CliCommand = {
   name: 'export',
@@ -82,6 +86,8 @@ export const command: CliCommand = {
       if (!isStandardOutput(file)) {
         io.stderr.write(`${target.name}: ${counted(lines.count, 'key')}\n`);
       }
+      if (OTHER_FORMAT.test(file))
+        io.stderr.write(`note: despite its name, ${target.name} has JSON lines: ${LINE_FORMAT}\n`);
       if (lines.count === 0) io.stderr.write(patternHint(settings));
       return ExitCode.Ok;
     } finally {

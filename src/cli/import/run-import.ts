@@ -67,15 +67,15 @@ export async function runImport(
   }
 
   async function refuse(refusal: Refusal): Promise<void> {
-    const { database, place, why, refusedKey } = refusal;
+    const { database, hint, place, why, refusedKey } = refusal;
     for (const { collections, importer } of refusedKey === null
       ? databases.values()
       : [open(database)]) {
       collections.refuse(refusal);
       if (refusedKey !== null) await importer.drop(refusedKey);
     }
-    if (!options.skips) throw refusalError(place, why);
-    leaveOut(place, why);
+    if (!options.skips) throw refusalError(refusal);
+    leaveOut(place, hint === undefined ? why : `${why}; ${hint}`);
   }
 
   async function take(chunk: FoundKey): Promise<void> {
@@ -125,8 +125,8 @@ const forgottenText = (count: number): string =>
   `warning: forgot ${counted(count, 'pending entry', 'pending entries')} that the source had deleted ` +
   'from the stream';
 
-const refusalError = (place: string, why: string): CliError =>
-  new CliError(ExitCode.Other, `${place}: ${why}`, 'nothing after it was sent; see --skip');
+const refusalError = ({ hint, place, why }: Refusal): CliError =>
+  new CliError(ExitCode.Other, `${place}: ${why}`, hint ?? 'nothing after it was sent; see --skip');
 
 const total = ({ set, kept, unsure, expired }: ImportCounts): number =>
   set + kept + unsure + expired;

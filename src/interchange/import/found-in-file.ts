@@ -5,7 +5,8 @@ import { ImportError } from '../error.ts';
 import { decodeLine, type ExportedKey, linesOf, ownerOfLine } from '../json-lines.ts';
 import { foundInRdb, isRdbFile, MAGIC_BYTES } from '../redis/rdb-file.ts';
 import { chosenOf, chosenOfExport, type DatabaseChoice } from './databases.ts';
-import type { Found } from './found.ts';
+import type { Found, Refusal } from './found.ts';
+import { LINE_FORMAT, otherTextFormat } from './other-text.ts';
 import type { SizeLimits } from './size-limits.ts';
 
 /** The name that messages use for the input `-`. */
@@ -53,28 +54,41 @@ export async function* foundInFile(
     const word = name === STANDARD_INPUT ? '-' : shellWord(name);
     throw new ImportError(`${name} is ${what}`, hint(word), 'wrong-input');
   }
-  yield* chosenOfExport(foundInLines(all), choice);
+  yield* chosenOfExport(foundInLines(all, name), choice);
 }
 
-async function* foundInLines(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Found, void> {
+async function* foundInLines(
+  chunks: AsyncIterable<Uint8Array>,
+  name: string,
+): AsyncGenerator<Found, void> {
+  let isFirst = true;
   for await (const { number, text } of linesOf(chunks)) {
     if (text.trim() === '') continue;
     const place = `line ${number}`;
     const key = decodeLine(text);
     if (typeof key !== 'string') yield { place, key: withoutDuplicates(key), bytes: text.length };
     else {
-      const owner = ownerOfLine(text);
-      yield owner === null
-        ? { place, why: key, refusedKey: null, isUnreadable: true }
-        : {
-            place,
-            why: key,
-            refusedKey: owner.key,
-            database: owner.database,
-            hasMore: owner.mayHaveMore,
-          };
+      const refusal = refusalOfLine(place, key, text);
+      yield isFirst ? withFormat(refusal, text, name) : refusal;
     }
+    isFirst = false;
   }
+}
+
+function refusalOfLine(place: string, why: string, line: string): Refusal {
+  const owner = ownerOfLine(line);
+  if (owner === null) return { place, why, refusedKey: null, isUnreadable: true };
+  const { database, key, mayHaveMore } = owner;
+  return { place, why, refusedKey: key, database, hasMore: mayHaveMore };
+}
+
+/** If even the first line is invalid, the file probably has a different format. That is only a guess, so
+ *  --skip still reads the other lines. */
+function withFormat(refusal: Refusal, line: string, name: string): Refusal {
+  const format = otherTextFormat(line);
+  if (format === null && refusal.refusedKey !== null) return refusal;
+  const why = format === null ? refusal.why : `${name} seems to be ${format}`;
+  return { ...refusal, why, hint: `dkvs import needs ${LINE_FORMAT}` };
 }
 
 /** A line may name a member of a set twice, but the set counts it once. */

@@ -23,6 +23,8 @@ export interface FoundKey {
 export interface Refusal {
   readonly place: string;
   readonly why: string;
+  /** What to do about it, if skipping it is unlikely to help. */
+  readonly hint?: string;
   /** The key that is refused, if any. Some of its elements may already have been found. */
   readonly refusedKey: Uint8Array | null;
   /** The database that the refusal is about, if any. */
