@@ -5,7 +5,7 @@ import { UsageError } from '../client/errors.ts';
 import type { Outcome } from '../client/outcome.ts';
 import { resolveCommand } from '../protocol/commands/command-table.ts';
 import { pageHelp } from '../protocol/commands/help.ts';
-import { splitInline } from '../protocol/resp/typed-line.ts';
+import { splitInline, withQuotingHint } from '../protocol/resp/typed-line.ts';
 import type { TypedCommands } from '../sim/checkers/run-history/typed-commands.ts';
 import { SimClientTransport } from '../sim/clients/client-transport.ts';
 import { observedOutcome } from '../sim/clients/observed-outcome.ts';
@@ -50,7 +50,9 @@ export class Callers {
       return recorded;
     }
     const refusal =
-      args.length === 0 ? 'a quote is not closed' : playgroundRefusal(this.world, args);
+      args.length === 0
+        ? withQuotingHint('a quote is not closed', utf8Encode(line))
+        : playgroundRefusal(this.world, args);
     if (refusal !== null) {
       const outcome: Outcome = { kind: 'refused', text: `ERR ${refusal}` };
       this.recording.answer(recorded, outcome, answerText(outcome, false));

@@ -1,7 +1,7 @@
 import { byteString } from '../../base/bytes.ts';
 import { ExitCode, usageError } from '../../host/exit.ts';
 import { textLines } from '../../host/settings/text-input.ts';
-import { splitInline } from '../../protocol/resp/typed-line.ts';
+import { quotingHint, splitInline } from '../../protocol/resp/typed-line.ts';
 import { asCliError } from '../output/client-errors.ts';
 import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';
@@ -48,7 +48,7 @@ async function runLine(
 ): Promise<ExitCode | 'leave'> {
   try {
     const words = splitInline(line);
-    if (words === null) throw usageError('unbalanced quotes');
+    if (words === null) throw usageError('unbalanced quotes', quotingHint(line));
     if (words.length === 0) return ExitCode.Ok;
     const first = byteString(words[0]!);
     if (isLeaving(first)) return 'leave';

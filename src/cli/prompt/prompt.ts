@@ -2,6 +2,7 @@ import { createInterface, emitKeypressEvents, type Interface } from 'node:readli
 import { byteString } from '../../base/bytes.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { withSourceLines } from '../../host/source-lines.ts';
+import { quotingHint } from '../../protocol/resp/typed-line.ts';
 import { asCliError } from '../output/client-errors.ts';
 import { type Io, isColoured, paint } from '../output/io.ts';
 import { answerTo } from './answer.ts';
@@ -178,7 +179,10 @@ export class Prompt {
   private async runText(text: string, signal: AbortSignal): Promise<boolean> {
     const words = wordsOf(text);
     if (words === null) {
-      throw usageError('a closing quote must be followed by a space or the end of the line');
+      throw usageError(
+        'a closing quote must be followed by a space or the end of the line',
+        quotingHint(Buffer.from(text)),
+      );
     }
     const first = byteString(words[0]!);
     if (isLeaving(first)) return true;

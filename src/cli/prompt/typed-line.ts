@@ -6,6 +6,7 @@ import type { CommandReply } from '../../page/live-cluster.ts';
 import { resolveCommand } from '../../protocol/commands/command-table.ts';
 import { pageHelp } from '../../protocol/commands/help.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
+import { quotingHint } from '../../protocol/resp/typed-line.ts';
 import { formatAnswer } from '../output/reply-format.ts';
 import { failureText, isDotCommand } from './dot-commands.ts';
 import { typedWord, wordsOf } from './quoting.ts';
@@ -24,7 +25,7 @@ export async function runTypedLine(client: Client, line: string): Promise<Comman
   const help = pageHelp(line);
   if (help !== null) return { ...typed, outcome: 'ok', text: help };
   try {
-    if (words === null) throw usageError('unbalanced quotes');
+    if (words === null) throw usageError('unbalanced quotes', quotingHint(Buffer.from(line)));
     if (words.length === 0) return { ...typed, outcome: 'ok', text: '' };
     if (isDotCommand(name)) {
       throw usageError(

@@ -1,7 +1,7 @@
 import type { CommandGroup, CommandInfo } from '../../kv/commands/command-info.ts';
 import { commands } from './command-table.ts';
 
-// What `help` says about the cluster's commands, at the prompt and in the pages.
+// What `help` says about the cluster's commands, at the prompt, in the pages and on a connection.
 
 /** The heading for each group of commands, in the order of the help. */
 export const TOPICS: Readonly<Record<CommandGroup, string>> = {
@@ -63,10 +63,12 @@ export function helpText(words: readonly string[]): string | null {
 export function pageHelp(line: string): string | null {
   const [first = '', ...words] = line.trim().split(/\s+/);
   if (!/^(\.?help|\?)$/i.test(first)) return null;
-  return (
-    helpText(words) ?? `There is no command or topic ${words.join(' ')}. "help" lists the topics.`
-  );
+  return helpAnswer(words);
 }
+
+/** As `helpText`, but with an answer for unknown words. */
+export const helpAnswer = (words: readonly string[]): string =>
+  helpText(words) ?? `There is no command or topic ${words.join(' ')}. "help" lists the topics.`;
 
 function overview(): string {
   const rows = topicNames.map((topic) => {

@@ -10,7 +10,7 @@ import {
   LineSkipper,
   type OversizedRequest,
 } from './request-skipper.ts';
-import { firstWord, isSpace, splitInline } from './typed-line.ts';
+import { firstWord, isSpace, splitInline, withQuotingHint } from './typed-line.ts';
 import { countWrapperWords, guardWordsMax } from './wrapper-words.ts';
 
 const ASTERISK = 0x2a;
@@ -283,8 +283,9 @@ export class RespParser {
       input.at = lineFeed + 1; // at once: a flood of them must cost no more than to read it
       return null;
     }
-    const args = splitInline(input.slice(input.at, end));
-    if (args === null) return this.fail(protocolErrors.unbalancedQuotes);
+    const line = input.slice(input.at, end);
+    const args = splitInline(line);
+    if (args === null) return this.fail(withQuotingHint(protocolErrors.unbalancedQuotes, line));
     input.at = lineFeed + 1;
     if (isOtherProtocol(args[0]!)) return this.fail(protocolErrors.otherProtocol);
     return { args, inline: true };

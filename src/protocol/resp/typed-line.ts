@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '../../base/bytes.ts';
+import { byteString, EMPTY_BYTES } from '../../base/bytes.ts';
 
 const BACKSLASH = 0x5c;
 const DOUBLE_QUOTE = 0x22;
@@ -47,6 +47,24 @@ export function splitInline(line: Uint8Array): Uint8Array[] | null {
     }
     args.push(start === length ? EMPTY_BYTES : out.subarray(start, length));
   }
+}
+
+/** Common reasons for unbalanced quotes. The advice never repeats the line, which may hold a password. */
+const QUOTING_MISTAKES: readonly (readonly [RegExp, string])[] = [
+  [/[{[,] *"/, `put JSON in single quotes, as in SET key '{"a":1}'`],
+  [/\w'\w/, `put text with an apostrophe in double quotes, as in SET key "it's"`],
+];
+
+/** How to quote a line that `splitInline` has rejected; empty unless the mistake is a common one. */
+export function quotingHint(line: Uint8Array): string {
+  const text = byteString(line);
+  return QUOTING_MISTAKES.find(([pattern]) => pattern.test(text))?.[1] ?? '';
+}
+
+/** A message about unbalanced quotes, followed by the line's `quotingHint`. */
+export function withQuotingHint(message: string, line: Uint8Array): string {
+  const hint = quotingHint(line);
+  return hint === '' ? message : `${message}; ${hint}`;
 }
 
 /** The result of reading a quoted text: the position after the closing quote, and the number of unescaped

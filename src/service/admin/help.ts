@@ -1,4 +1,7 @@
-import { array, simple } from '../../base/reply.ts';
+import { array, blob, type Reply, simple } from '../../base/reply.ts';
+import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
+import { helpAnswer } from '../../protocol/commands/help.ts';
+import { isWord } from '../../protocol/commands/word-hash.ts';
 import type { ConnectionHandler } from '../clients/client.ts';
 import { findEntry } from './command-details.ts';
 
@@ -14,4 +17,22 @@ export function help(container: string): ConnectionHandler {
     }
     return array(lines.map(simple));
   };
+}
+
+const HOW_TO_TYPE = `Type one command per line, as in: SET greeting hello
+Quote spaces and JSON: SET name "Ada Lovelace", SET user '{"id":7}'
+-REDIRECT names the leader: connect to it, and repeat the command. QUIT leaves.
+
+`;
+
+/**
+ * The answer to a typed `HELP`; null for any other line. It isn't in the table of commands, because Redis
+ * has no such command. It tells nothing about the cluster, so it needs no login.
+ */
+export function typedHelp(args: readonly Uint8Array[]): Reply | null {
+  if (!isWord(args[0]!, 'help')) return null;
+  // No topic or command has more than two words.
+  const words = args.slice(1, 3).map((word) => utf8Decode(word));
+  const text = (words.length === 0 ? HOW_TO_TYPE : '') + helpAnswer(words);
+  return blob(utf8Encode(text.replaceAll('\n', '\r\n')));
 }

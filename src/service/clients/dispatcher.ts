@@ -13,6 +13,7 @@ import {
   maySetUsers,
   refusalOfNewRules,
 } from '../access/hash-passwords.ts';
+import { typedHelp } from '../admin/help.ts';
 import { addOwnReceivers } from '../messages/own-receivers.ts';
 import { refusalInSubscribedMode } from '../messages/subscribed-mode.ts';
 import { newRequest } from '../requests/new-request.ts';
@@ -138,7 +139,7 @@ export class Dispatcher implements RequestEntrance {
     if (connection.rejectedModes.isActive && this.answerInRejectedMode(args)) return null;
     const spec = resolveCommand(args);
     if ('kind' in spec) {
-      this.rejectRequest(args, spec);
+      if (!this.answerHelp(args)) this.rejectRequest(args, spec);
       return null;
     }
     const forbidden = connection.identity.refusalTo(spec, args);
@@ -157,6 +158,16 @@ export class Dispatcher implements RequestEntrance {
     }
     connection.activity.accepted(spec);
     return spec;
+  }
+
+  /** Answers a typed HELP outside a transaction. @returns false for any other command */
+  private answerHelp(args: Args): boolean {
+    const { requester, transaction } = this.connection;
+    const help = this.wasInline && !transaction.isQueueing ? typedHelp(args) : null;
+    if (help === null) return false;
+    this.node.turns.budget.spend(SLOW_COMMAND_COST);
+    requester.reply(help);
+    return true;
   }
 
   /**
