@@ -121,6 +121,10 @@ export class Coverage extends Observer {
     }
   }
 
+  override abandoned(): void {
+    this.count('command abandoned');
+  }
+
   override claimed({ covers }: SimClaim): void {
     if (covers !== null) this.count(covers);
   }

@@ -329,6 +329,9 @@ export abstract class Observer {
 
   returned(_operation: SimOperation, _outcome: Outcome): void {}
 
+  /** A program has given up the connection on which this operation has no reply. */
+  abandoned(_operation: SimOperation): void {}
+
   staleRead(_report: SimStaleRead): void {}
 
   claimed(_claim: SimClaim): void {}

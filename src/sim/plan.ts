@@ -51,7 +51,7 @@ export interface Plan {
   /** How reads without log entries are used; null if all reads go through the log. */
   readonly reads: ReadPlan | null;
   /** What followers do with commands. With `proxy` they forward them, and every second client is an
-   *  ordinary Redis client. */
+   *  ordinary Redis client. With `standalone` and `sentinel`, the Redis clients are programs (programs/). */
   readonly follower: FollowerMode;
   readonly builds: Builds;
   /** Whether machines join, leave and are replaced (members/). */

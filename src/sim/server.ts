@@ -89,6 +89,8 @@ export class SimServer implements SimNode, ProcessHost {
   prefersLeader = false;
   /** The level of the build that the latest process runs. */
   featureLevel: FeatureLevel;
+  /** Lets a fault strike between two calls into the process; null if none waits for that. */
+  afterCall: (() => void) | null = null;
   private readonly world: ServerWorld;
   private readonly random: Prng;
   /** The level of the build that the next process will run. */
@@ -263,6 +265,7 @@ export class SimServer implements SimNode, ProcessHost {
   /** Ends all faults of the disk and the clock. */
   calm(): void {
     const { disk, usualDiskDelay } = this;
+    this.afterCall = null;
     this.memory.limit = Number.POSITIVE_INFINITY;
     if (disk.isMoved) {
       this.kill();
@@ -279,6 +282,7 @@ export class SimServer implements SimNode, ProcessHost {
 
   ran(): void {
     this.world.observer.stepped(this);
+    this.afterCall?.();
   }
 
   threw(thrown: unknown): void {

@@ -6,7 +6,7 @@ import {
   TO_NEXT_RELEASE,
 } from './builds.ts';
 import { FAULT_KINDS, type FaultKind } from './faults/kinds.ts';
-import { type ScenarioSeries, SERIES } from './faults/series.ts';
+import { PROGRAM_SERIES, type ScenarioSeries, SERIES } from './faults/series.ts';
 
 // Seeds take turns through a list of themes. So any `ROUND_SEEDS` consecutive seeds have every fault and
 // scenario at the newest level, every size of cluster, and the upgrade from every release.
@@ -26,8 +26,9 @@ export interface Theme {
   readonly anythingGoes?: boolean;
 }
 
-export const ROUND_SEEDS = 59;
-/** Neighbouring seeds get themes that are this far apart. It has no factor in common with `ROUND_SEEDS`. */
+/** A round begins with this many seeds for `THEMES`. */
+const MIXED_SEEDS = 59;
+/** Neighbouring seeds get themes that are this far apart. It has no factor in common with `MIXED_SEEDS`. */
 const STRIDE = 13;
 
 /** Scenarios and damage need a cluster that can do without a node. */
@@ -40,6 +41,10 @@ const OPENINGS = 10;
 
 const times = (count: number, theme: (at: number) => Theme): Theme[] =>
   Array.from({ length: count }, (_, at) => theme(at));
+
+/** A scenario requires progress only while the members stay the same. */
+const themesOf = (series: ScenarioSeries): Theme[] =>
+  times(series.runs, () => ({ sizes: TOLERANT_SIZES, series, changesMembers: false }));
 
 const THEMES: readonly Theme[] = [
   ...times(OPENINGS, (at) => ({
@@ -59,14 +64,18 @@ const THEMES: readonly Theme[] = [
   ...times(7, (at) => ({ builds: FROM_PREVIOUS_RELEASE, changesMembers: at % 2 === 0 })),
   ...FROM_OLDER_RELEASES.map((builds) => ({ builds })),
   { builds: TO_NEXT_RELEASE, sizes: TOLERANT_SIZES, changesMembers: false },
-  // A scenario requires progress only while the members stay the same.
-  ...Object.values(SERIES).flatMap((series) =>
-    times(series.runs, () => ({ sizes: TOLERANT_SIZES, series, changesMembers: false })),
-  ),
+  ...Object.values(SERIES).flatMap(themesOf),
 ];
+
+/** These end a round. A theme that is added here changes no other run of the first round. */
+const LAST_THEMES: readonly Theme[] = PROGRAM_SERIES.flatMap(themesOf);
+
+export const ROUND_SEEDS: number = MIXED_SEEDS + LAST_THEMES.length;
 
 /** The seeds of a round that are left over have nothing fixed. */
 export function themeOf(seed: number): Theme {
-  assert(THEMES.length <= ROUND_SEEDS, () => `${THEMES.length} themes need a longer round`);
-  return THEMES[((seed % ROUND_SEEDS) * STRIDE) % ROUND_SEEDS] ?? {};
+  assert(THEMES.length <= MIXED_SEEDS, () => `${THEMES.length} themes need a longer round`);
+  const place = seed % ROUND_SEEDS || ROUND_SEEDS;
+  if (place > MIXED_SEEDS) return LAST_THEMES[place - MIXED_SEEDS - 1]!;
+  return THEMES[(place * STRIDE) % MIXED_SEEDS] ?? {};
 }

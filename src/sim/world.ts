@@ -92,9 +92,9 @@ export class World implements SimWorldView, ServerWorld, FaultWorld {
     const nodes = this.addresses;
     const leaderHost = () => this.leader?.member.host ?? null;
     const { follower, reads, turns } = plan;
-    const { scheduler, network, observer } = this;
+    const { scheduler, network, observer, seed, servers } = this;
     this.workload = new Workload(
-      { seed: plan.seed, scheduler, network, observer, nodes, follower, reads, leaderHost, turns },
+      { seed, scheduler, network, observer, nodes, servers, follower, reads, leaderHost, turns },
       plan.workload,
     );
   }

@@ -67,7 +67,7 @@ test('a cluster that is upgraded to the next release is recovered with that buil
 }, async () => {
   const { coverage, failure } = await runSeed({
     ...defaultSettings,
-    seed: 93,
+    seed: 99,
     seconds: 1,
     nodes: 1,
   });

@@ -1,4 +1,5 @@
 import type { Observer } from '../observer.ts';
+import { AbandonedChecker } from './clients/abandoned.ts';
 import { ChangesChecker } from './clients/changes.ts';
 import { ClaimChecker } from './clients/claims.ts';
 import { FreshnessChecker } from './clients/freshness.ts';
@@ -71,13 +72,14 @@ export function allCheckers(typed: TypedCommands | null = null): readonly Observ
     new WaitBackupChecker(runHistory, machines), // R5
     new FreshnessChecker(runHistory), // R1
     new ReadIndexChecker(runHistory), // R2, R3
-    new ClaimChecker(runHistory), // R4, R9, R10, R12
+    new ClaimChecker(runHistory), // R4, R9, R10, R12, R21, L20
     new ChangesChecker(runHistory), // R6
     new LockChecker(runHistory), // R7
     new TtlChecker(runHistory), // R8
     new StaleReadChecker(runHistory), // R11
     new SubscriptionChecker(runHistory), // R13
     new ListingChecker(runHistory), // R18
+    new AbandonedChecker(runHistory), // R20
     // The checkers of liveness and of resource bounds.
     new LeadershipTransferChecker(runHistory), // L9
     new StalledDiskChecker(runHistory), // L10

@@ -1,9 +1,13 @@
 import type { Prng } from '../../base/prng.ts';
 import type { Outcome } from '../../client/outcome.ts';
 import type { Address } from '../../platform/network.ts';
+import { isOneServer } from '../../service/options.ts';
 import type { SimOperation } from '../observer.ts';
 import { SimClock } from '../platform/clock.ts';
 import { SimProcess } from '../platform/process.ts';
+import { BEHAVIOURS } from '../programs/behaviours.ts';
+import { LoadBalancer } from '../programs/load-balancer.ts';
+import { Program } from '../programs/program.ts';
 import { randomStream } from '../random-stream.ts';
 import { type ClientScenario, SCENARIOS } from './client-scenarios.ts';
 import { COLLECTION_SCENARIOS } from './collection-scenarios.ts';
@@ -32,6 +36,8 @@ const LISTENERS = 400;
 const COLLECTORS = 500;
 /** Clients that use blocking pops are numbered from this client number on. */
 const WAITERS = 600;
+/** Programs that take the cluster for one Redis are numbered from this client number on. */
+const PROGRAMS = 700;
 /** The client number of the commands that fault scenarios send. */
 const SCENARIO = 900;
 /** An application pauses between scenarios for at most this time multiplied by the number of
@@ -49,7 +55,7 @@ export class Workload {
   private readonly keys: Keyspace;
   private readonly clients: SimClient[] = [];
   private readonly totalWeight: number;
-  private readonly operators: readonly (Listener | Operator | Reader)[];
+  private readonly operators: readonly (Listener | Operator | Program | Reader)[];
   private operations = 0;
   private unanswered = 0;
   private isStopped = false;
@@ -60,8 +66,13 @@ export class Workload {
     this.random = world.scheduler.random.fork();
     this.keys = new Keyspace(world.scheduler, this.random, plan);
     this.totalWeight = OPERATION_KINDS.reduce((sum, kind) => sum + plan.weights[kind], 0);
+    this.operators = isOneServer(world.follower) ? this.makePrograms() : this.makeClusterClients();
+  }
+
+  private makeClusterClients(): (Listener | Operator | Reader)[] {
+    const { plan } = this;
     const scenarios = plan.flushes ? [...FEATURE_SCENARIOS, flush] : FEATURE_SCENARIOS;
-    this.operators = [
+    return [
       this.makeOperator(),
       ...this.makeApplications(APPLICATIONS, plan.applications, scenarios),
       ...this.makeReaders(),
@@ -210,6 +221,28 @@ export class Workload {
         pauseMaxMs: count * APPLICATION_PAUSE_MS,
         invoke: (args, deadlineMs) => this.invoke(number, args, deadlineMs),
       });
+    });
+  }
+
+  private makePrograms(): Program[] {
+    const { follower, scheduler, network, nodes, observer, seed, servers, turns } = this.world;
+    const balancer = follower === 'standalone' ? new LoadBalancer(scheduler, servers) : null;
+    return [...BEHAVIOURS, ...BEHAVIOURS].map((behaviour, at) => {
+      const number = PROGRAMS + at;
+      const process = new SimProcess(scheduler, null, turns);
+      return new Program(
+        {
+          number,
+          network: network.attach(`c${number}`, process),
+          clock: new SimClock(scheduler, process),
+          random: randomStream(seed, `c${number}`),
+          nodes,
+          observer,
+          balancer,
+          invoke: (args, deadlineMs) => this.invoke(number, args, deadlineMs),
+        },
+        behaviour,
+      );
     });
   }
 

@@ -9,6 +9,7 @@ import { HIDDEN_SCENARIOS } from './hidden-scenarios.ts';
 import { LINK_FAULTS, LINK_SCENARIOS } from './link-scenarios.ts';
 import { LONG_RUNNING_SCENARIOS } from './long-running-scenarios.ts';
 import { NETWORK_FAULTS } from './network-faults.ts';
+import { OUTAGE_SCENARIOS } from './outage-scenarios.ts';
 import { PROCESS_FAULTS, UPGRADE_FAULTS } from './process-faults.ts';
 import { READ_SCENARIOS } from './read-scenarios.ts';
 import { SLOW_FAULTS, SLOW_SCENARIOS } from './slow-scenarios.ts';
@@ -46,6 +47,7 @@ const SCENARIOS = {
   ...CLOCK_SCENARIOS,
   ...SLOW_SCENARIOS,
   ...HEALTH_SCENARIOS,
+  ...OUTAGE_SCENARIOS,
 };
 
 export type ScenarioKind = keyof typeof SCENARIOS;
@@ -67,6 +69,7 @@ export const CLOCK_SCENARIO_KINDS = kindsOf(CLOCK_SCENARIOS);
 export const READ_SCENARIO_KINDS = kindsOf(READ_SCENARIOS);
 export const SPACE_SCENARIO_KINDS = kindsOf(SPACE_SCENARIOS);
 export const SLOW_SCENARIO_KINDS = kindsOf(SLOW_SCENARIOS);
+export const OUTAGE_SCENARIO_KINDS = kindsOf(OUTAGE_SCENARIOS);
 
 function kindsOf<Kind extends FaultKind>(table: Readonly<Record<Kind, Fault>>): readonly Kind[] {
   return Object.keys(table) as Kind[];

@@ -11,6 +11,7 @@ import {
   DISK_SCENARIO_KINDS,
   ELECTION_SCENARIO_KINDS,
   LOADING_SCENARIO_KINDS,
+  OUTAGE_SCENARIO_KINDS,
   READ_SCENARIO_KINDS,
   type ScenarioKind,
   SLOW_SCENARIO_KINDS,
@@ -20,6 +21,7 @@ import {
 } from './kinds.ts';
 import { LARGE_VALUE_BYTES, LINK_SCENARIO_MAX_MS } from './link-scenarios.ts';
 import { LONG_RUNNING_SCENARIO_MAX_MS } from './long-running-scenarios.ts';
+import { OUTAGE_MAX_MS } from './outage-scenarios.ts';
 import { SLOW_SCENARIO_MAX_MS } from './slow-scenarios.ts';
 
 /** A series of fault scenarios of one kind, which some runs have instead of single faults. It also
@@ -166,6 +168,27 @@ export const SERIES: Readonly<Record<string, ScenarioSeries>> = {
     environment: withShortLogs,
   },
 };
+
+/** The series in which ordinary programs take the cluster for one Redis (../programs/). */
+export const PROGRAM_SERIES: readonly ScenarioSeries[] = [
+  outagesWith('standalone', 4),
+  outagesWith('sentinel', 2),
+];
+
+function outagesWith(follower: Plan['follower'], runs: number): ScenarioSeries {
+  const { clientPipelineMax, pendingRequestsMax } = defaultLimits;
+  return {
+    runs,
+    everyMs: OUTAGE_MAX_MS + 1500,
+    kinds: OUTAGE_SCENARIO_KINDS,
+    environment: (plan) => ({
+      ...fast(plan),
+      follower,
+      raftTiming: defaultTiming,
+      limits: { ...plan.limits, clientPipelineMax, pendingRequestsMax },
+    }),
+  };
+}
 
 /**
  * Makes the cluster fast, so that a scenario ends while clients still wait for replies. Messages have one

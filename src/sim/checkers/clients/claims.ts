@@ -9,6 +9,8 @@ import { Checker } from '../checker.ts';
  * - R9, permissions: a user who has lost a permission can't use it any more.
  * - R10, order of a connection: a read sees the writes before it, and none after it.
  * - R12, watched keys: EXEC runs nothing if one has changed since its first WATCH.
+ * - R21, delivered jobs: a node doesn't close a connection just after its blocking pop took an element.
+ * - L20, refused transactions: a node that keeps refusing WATCH closes the connection.
  */
 export class ClaimChecker extends Checker {
   override claimed({ holds, invariant, sinceMs, text }: SimClaim): void {

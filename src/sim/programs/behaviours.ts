@@ -1,0 +1,101 @@
+import { pick } from '../pick.ts';
+import type { Program, Steps } from './program.ts';
+
+/** The longest pipeline exceeds what a node takes from a new connection at first. */
+const PIPELINE_LENGTHS = [1, 1, 1, 1, 3, 12] as const;
+const PAUSE_MAX_MS = 1500;
+const BLOCK_SECONDS = 2;
+/** How long a worker is busy with a job. */
+const JOB_MS = 20;
+/** How long a node may refuse the transactions of a connection without closing it. */
+const REFUSED_MAX_MS = 2000;
+
+/** What the programs of a run do, in turn. Each continues until the run ends. */
+export const BEHAVIOURS: readonly ((program: Program) => Steps)[] = [
+  overwrite,
+  watch,
+  work,
+  overwrite,
+  produce,
+  overwrite,
+];
+
+const pause = (program: Program): Steps =>
+  program.sleep(PAUSE_MAX_MS * program.world.random.float());
+
+/** Writes the same keys again and again, and resends the writes that have got no reply. */
+function* overwrite(program: Program): Steps {
+  const { number, random } = program.world;
+  for (;;) {
+    yield* pause(program);
+    const length = pick(random, PIPELINE_LENGTHS);
+    let keys = Array.from({ length }, (_, at) => `order.${number}.${at}`);
+    while (keys.length > 0) {
+      const calls = keys.map((key) => ({ args: ['SET', key, program.uniqueName()] }));
+      const outcomes = yield* program.send(yield* program.connected(), calls);
+      keys = keys.filter((_, at) => outcomes[at]!.kind === 'unknown');
+    }
+  }
+}
+
+/** Runs WATCH, GET, MULTI and EXEC in a loop. After an error, it begins again without UNWATCH. */
+function* watch(program: Program): Steps {
+  const { clock, number, observer } = program.world;
+  const key = `balance.${number}`;
+  for (;;) {
+    const connection = yield* program.connected();
+    let refusedSinceMs: number | null = null;
+    for (; !connection.isClosed; yield* pause(program)) {
+      const [watched] = yield* program.send(connection, [{ args: ['WATCH', key], logged: null }]);
+      if (watched!.kind === 'unavailable') {
+        refusedSinceMs ??= clock.now();
+        const forMs = Math.round(clock.now() - refusedSinceMs);
+        observer.claimed({
+          invariant: 'L20',
+          sinceMs: refusedSinceMs,
+          holds: forMs <= REFUSED_MAX_MS,
+          text: () => `a node has refused the WATCH of c${number} for ${forMs} ms`,
+          covers: 'WATCH refused',
+        });
+      }
+      if (watched!.kind !== 'reply') continue;
+      refusedSinceMs = null;
+      const [read] = yield* program.send(connection, [{ args: ['GET', key] }]);
+      if (read!.kind !== 'reply') continue;
+      const write = ['SET', key, program.uniqueName()];
+      yield* program.send(connection, [
+        { args: ['MULTI'], logged: null },
+        { args: write, logged: null },
+        { args: ['EXEC'], logged: ['TRANSACTION', 'IFREV', key, '?', '3', ...write] },
+      ]);
+    }
+  }
+}
+
+/** Waits for jobs. Like RQ, it would lose a job with the connection that has delivered it. */
+function* work(program: Program): Steps {
+  const { clock, number, observer } = program.world;
+  for (;;) {
+    const connection = yield* program.connected();
+    const logged = ['BLPOP', 'jobs', `none.${program.uniqueName()}`];
+    const pop = { args: [...logged, `${BLOCK_SECONDS}`], logged };
+    const [taken] = yield* program.send(connection, [pop], BLOCK_SECONDS * 1000);
+    yield* program.sleep(JOB_MS);
+    if (taken?.kind !== 'reply' || taken.value.kind !== 'array') continue;
+    observer.claimed({
+      invariant: 'R21',
+      sinceMs: clock.now(),
+      holds: !connection.wasSentAway,
+      text: () => `a node has closed the connection of c${number} just after it took a job`,
+      covers: 'job taken by a program',
+    });
+  }
+}
+
+function* produce(program: Program): Steps {
+  for (;;) {
+    yield* pause(program);
+    const args = ['RPUSH', 'jobs', program.uniqueName()];
+    yield* program.send(yield* program.connected(), [{ args }]);
+  }
+}

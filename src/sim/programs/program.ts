@@ -1,0 +1,143 @@
+import { byteString } from '../../base/bytes.ts';
+import type { Prng } from '../../base/prng.ts';
+import type { Outcome } from '../../client/outcome.ts';
+import type { Clock } from '../../platform/clock.ts';
+import type { Address, Network } from '../../platform/network.ts';
+import type { RespValue } from '../../protocol/resp/reply-reader.ts';
+import { observedOutcome } from '../clients/observed-outcome.ts';
+import type { Observer, SimOperation } from '../observer.ts';
+import { pick } from '../pick.ts';
+import type { LoadBalancer } from './load-balancer.ts';
+import { ProgramConnection } from './program-connection.ts';
+
+/** How long libraries wait for a reply. The last stands for those without a timeout. */
+const TIMEOUTS_MS = [1500, 1500, 3000, 30_000] as const;
+const RECONNECT_MS = 50;
+const SENTINEL_TIMEOUT_MS = 300;
+const WHO_LEADS = ['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mymaster'];
+
+/** A part of a program. It yields each wait, as a function that calls back when the wait is over. */
+export type Steps<Result = void> = Generator<(resume: () => void) => void, Result, void>;
+
+export interface Call {
+  readonly args: readonly string[];
+  /** The words in the log, if they differ; null if the checkers aren't told of the command. */
+  readonly logged?: readonly string[] | null;
+}
+
+export interface ProgramWorld {
+  readonly number: number;
+  readonly network: Network;
+  readonly clock: Clock;
+  readonly random: Prng;
+  readonly observer: Observer;
+  readonly nodes: readonly Address[];
+  /** Null if the program asks the nodes as Sentinels. */
+  readonly balancer: LoadBalancer | null;
+  /** Tells the checkers about a command that is about to be sent. */
+  invoke(args: readonly string[], deadlineMs: number): SimOperation;
+}
+
+/** An ordinary program that takes the cluster for one Redis, with its library: it pipelines, times out,
+ *  closes its connection and opens another. behaviours.ts has what programs do. */
+export class Program {
+  readonly world: ProgramWorld;
+  private readonly steps: Steps;
+  private readonly timeoutMs: number;
+  private connection: ProgramConnection | null = null;
+  private names = 0;
+  private isStopped = false;
+
+  constructor(world: ProgramWorld, behaviour: (program: Program) => Steps) {
+    this.world = world;
+    this.timeoutMs = pick(world.random, TIMEOUTS_MS);
+    this.steps = behaviour(this);
+  }
+
+  start(): void {
+    this.resume();
+  }
+
+  stop(): void {
+    this.isStopped = true;
+    this.connection?.close();
+  }
+
+  private resume(): void {
+    if (!this.isStopped) this.steps.next().value?.(() => this.resume());
+  }
+
+  /** A word that no other command has, so that the checkers can tell a command from its next attempt. */
+  uniqueName(): string {
+    return `${this.world.number}.${++this.names}`;
+  }
+
+  *sleep(ms: number): Steps {
+    const { clock } = this.world;
+    yield (resume) => clock.timer(clock.now() + ms, resume);
+  }
+
+  /** The program's connection, or a new one if that has ended. */
+  *connected(): Steps<ProgramConnection> {
+    const { balancer, random } = this.world;
+    while (this.connection?.isClosed !== false) {
+      yield* this.sleep(RECONNECT_MS);
+      this.connection =
+        balancer === null
+          ? yield* this.connectToMaster()
+          : balancer.connect(random.u32(), (node) => this.open(node));
+    }
+    return this.connection;
+  }
+
+  /** Sends a pipeline. @param blockMs how long its commands may block */
+  *send(on: ProgramConnection, calls: readonly Call[], blockMs = 0): Steps<readonly Outcome[]> {
+    const { invoke, observer } = this.world;
+    const timeoutMs = this.timeoutMs + blockMs;
+    const operations = calls.map(({ args, logged = args }) => logged && invoke(logged, timeoutMs));
+    const replies = yield* exchange(on, calls, timeoutMs);
+    return operations.map((operation, at) => {
+      const outcome = outcomeOf(replies[at]);
+      if (operation === null) return outcome;
+      observer.returned(operation, outcome);
+      if (outcome.kind === 'unknown') observer.abandoned(operation);
+      return outcome;
+    });
+  }
+
+  private *connectToMaster(): Steps<ProgramConnection | null> {
+    const { nodes, random } = this.world;
+    const sentinel = this.open(pick(random, nodes));
+    const [reply] = yield* exchange(sentinel, [{ args: WHO_LEADS }], SENTINEL_TIMEOUT_MS);
+    sentinel.close();
+    const [host, port] = reply?.kind === 'array' ? reply.items : [];
+    if (host?.kind !== 'bulk' || port?.kind !== 'bulk') return null;
+    return this.open({ host: byteString(host.bytes), port: Number(byteString(port.bytes)) });
+  }
+
+  private open(node: Address): ProgramConnection {
+    return new ProgramConnection(this.world.network, this.world.clock, node);
+  }
+}
+
+function* exchange(
+  connection: ProgramConnection,
+  calls: readonly Call[],
+  timeoutMs: number,
+): Steps<readonly RespValue[]> {
+  const commands = calls.map(({ args }) => args);
+  let replies: readonly RespValue[] = [];
+  yield (resume) =>
+    connection.send(commands, timeoutMs, (arrived) => {
+      replies = arrived;
+      resume();
+    });
+  return replies;
+}
+
+function outcomeOf(reply: RespValue | undefined): Outcome {
+  if (reply === undefined) return { kind: 'unknown', reason: 'the connection has ended' };
+  if (reply.kind !== 'error') return { kind: 'reply', value: reply };
+  if (reply.text.startsWith('LOADING ')) return { kind: 'unavailable', reason: reply.text };
+  return observedOutcome({ kind: 'refused', text: reply.text });
+}
