@@ -13,6 +13,9 @@ import type { PeerAuth } from './peer/peer-proof.ts';
  */
 const PURPOSE = bytesOf('dkvs forwarded commands, version 1');
 
+/** An error that answers no command: the connection is fenced (service/unserved/fences.ts). */
+export const FENCE_NOTICE = 'FENCED connect again once all replies have arrived';
+
 /** One proof for each secret that the node knows.
  *  @param leader the name of the node that gets the proofs, so that no other node can use them */
 export function forwardProofs(

@@ -373,6 +373,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   /** Called regularly while a command blocks this node, so that it doesn't count as a fault. */
   stillBusy(busyMs: number): void {
     this.sendHeartbeats();
+    this.service.stillBusy(this.clock.now());
     if (busyMs <= LONG_WORK_MS) return;
     this.deadlinePause.worked(this.clock.now());
     this.commits.commandIsLong();

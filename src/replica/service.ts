@@ -77,6 +77,8 @@ export interface Service {
 
   /** Called while a large command blocks this node. The leader isn't to blame for that time. */
   stalled(nowMs: number): void;
+  /** Called regularly during any long work, which must not be taken for a pause of the process. */
+  stillBusy(nowMs: number): void;
 
   // Events of the log.
 

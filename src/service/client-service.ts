@@ -77,7 +77,13 @@ export class ClientService implements Service {
   listen(address: Address, done: Listening): void {
     this.node.isolation?.leaderMayHaveChanged();
     this.node.sentinel?.watch();
-    this.node.clients.listen(address, done);
+    const { clients, fences, outages } = this.node;
+    outages.start({
+      hasRequests: () => this.router.unanswered > 0,
+      readAhead: () => clients.flushAll(),
+      pulse: (nowMs) => fences.check(nowMs),
+    });
+    clients.listen(address, done);
   }
 
   stopListening(): void {
@@ -93,19 +99,20 @@ export class ClientService implements Service {
   close(): void {
     this.openClusterNotice.close();
     this.lostPermissionsNotice.close();
-    const { clients, isolation, otherNodes, sentinel } = this.node;
+    const { clients, isolation, otherNodes, outages, sentinel } = this.node;
     clients.stopListening();
     clients.finishAll();
     this.sendReplies();
-    for (const part of [clients, isolation, sentinel, otherNodes]) part?.close();
+    for (const part of [clients, isolation, sentinel, otherNodes, outages]) part?.close();
     this.router.close();
   }
 
   // The replica calls these methods in each turn, which is one pass of its event loop.
 
   beginTurn(): void {
-    const { limits, stats, turns } = this.node;
+    const { limits, outages, stats, turns } = this.node;
     stats.rate.sample(turns.readClock());
+    outages.notice(turns.now());
     turns.begin(limits.commandsPerTurnMax);
   }
 
@@ -130,6 +137,10 @@ export class ClientService implements Service {
 
   stalled(nowMs: number): void {
     this.router.forwarder.stalled(nowMs);
+  }
+
+  stillBusy(nowMs: number): void {
+    this.node.outages.notice(nowMs);
   }
 
   wakeWaiters(): void {
@@ -177,6 +188,7 @@ export class ClientService implements Service {
 
   heard(message: ReceivedMessage, nowMs: number): void {
     const { traces } = this.context;
+    this.node.fences.heard(message.from, nowMs);
     if (traces.isActive) traces.heard(nowMs, message, this.log.raft.status.commitIndex);
   }
 

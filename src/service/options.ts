@@ -6,6 +6,7 @@ import type { ReplicaOptions } from '../replica/options.ts';
 import type { Probe } from '../replica/probe.ts';
 import type { Request } from './requests/request.ts';
 import type { ServerMode } from './sentinel/server-mode.ts';
+import type { ClientKind } from './unserved/table.ts';
 
 /**
  * `redirect`: answers with the address of the leader, and forwards only commands without a key.
@@ -90,7 +91,7 @@ export const forwardsAll = ({
 }: NodeOptions): boolean => follower !== 'redirect' || listenStandalone !== null;
 
 /** Whether the Redis clients of this mode take the cluster for one server, and stay with one node. */
-export const isOneServer = (mode: FollowerMode): mode is 'standalone' | 'sentinel' =>
+export const isOneServer = (mode: FollowerMode | ClientKind): mode is 'standalone' | 'sentinel' =>
   mode === 'standalone' || mode === 'sentinel';
 
 export function modeOfClientPort({ follower, sentinelPort = 0 }: NodeOptions): ServerMode {

@@ -28,6 +28,7 @@ export const STAGES: Readonly<Record<string, TestStage>> = {
       'real/replica/kills',
       'real/strace/strace',
       'real/upgrades/last-release',
+      'real/redis/local-address/thaw',
       'real/redis/replies',
       'real/redis/collections',
       'real/redis/newer-commands',

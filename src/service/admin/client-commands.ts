@@ -29,7 +29,7 @@ import { nameError } from './setup-commands.ts';
 const CLIENTS_PER_TURN = 500;
 
 /** CLIENT CAPA: records what the client supports. As in Valkey, unknown capabilities are ignored. */
-export const capa: ConnectionHandler<never, ConnectedClient> = (connection, _services, args) => {
+export const capa: ConnectionHandler<'fences', ListedClient> = (connection, services, args) => {
   connection.capabilities.codes = true;
   for (const word of args.slice(2)) {
     if (isWord(word, 'redirect')) {
@@ -45,6 +45,7 @@ export const capa: ConnectionHandler<never, ConnectedClient> = (connection, _ser
     if (isWord(word, 'ordered')) connection.capabilities.ordered = true;
     if (isWord(word, 'pairs')) connection.output.writer.keepsPairs = true;
     if (isWord(word, 'nowait')) connection.capabilities.nowait = true;
+    if (isWord(word, 'fence')) services.fences.add(connection);
     if (isWord(word, 'local')) connection.capabilities.local = true;
   }
   return OK;

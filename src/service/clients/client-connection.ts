@@ -94,7 +94,7 @@ export class ClientConnection implements ListedClient, RequestingClient {
     return this.portMode === 'standalone' && this.isOwnClient ? 'cluster' : this.portMode;
   }
 
-  // Subscriptions and waiting commands know a client only by these methods.
+  // Subscriptions, waiting commands and fences know a client only by these methods.
 
   deliver(messages: Uint8Array): void {
     this.socket.deliver(messages);
@@ -102,6 +102,10 @@ export class ClientConnection implements ListedClient, RequestingClient {
 
   proceed(nowMs: number): boolean {
     return this.socket.proceed(nowMs);
+  }
+
+  fence(): void {
+    this.requester.fence();
   }
 
   shed(): void {

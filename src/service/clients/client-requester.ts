@@ -1,11 +1,19 @@
 import { INDEX_ZERO, type Index } from '../../base/ids.ts';
-import type { Reply } from '../../base/reply.ts';
+import { error, type Reply } from '../../base/reply.ts';
 import { roughReplyBytes } from '../../kv/commands/reply-size.ts';
-import { droppedReply, type ErrorReply } from '../../protocol/errors.ts';
+import { droppedReply, type ErrorReply, transactionAborted } from '../../protocol/errors.ts';
+import { FENCE_NOTICE } from '../../protocol/forwarding.ts';
+import { isOneServer } from '../options.ts';
 import { RefusalWindow } from '../requests/refusal-window.ts';
-import type { Origin, Request, Requester } from '../requests/request.ts';
+import type { Origin, Request, Requester, Sender } from '../requests/request.ts';
 import { FallbackRedirect } from '../unserved/fallback-redirect.ts';
-import { type Answer, answerTo, asLoading, UNSERVED } from '../unserved/table.ts';
+import {
+  type Answer,
+  answerTo,
+  asLoading,
+  EXEC_WITHOUT_LEADER,
+  UNSERVED,
+} from '../unserved/table.ts';
 import type { ClientConnection } from './client-connection.ts';
 import { makesRequest } from './command-delay.ts';
 import type { NodeServices } from './node-services.ts';
@@ -16,12 +24,14 @@ import { ReplyQueue } from './reply-queue.ts';
 const SHORT_REPLY_BYTES = 4096;
 
 /** Awaits the requests of one client, and writes all its replies in the order of its commands. */
-export class ClientRequester implements Requester {
+export class ClientRequester implements Requester, Sender {
   // The router's notes about the client (`Requester`).
   lastIndex: Index = INDEX_ZERO;
   lastWriteIndex: Index = INDEX_ZERO;
   lastRead: Request | null = null;
   readonly counts = { entries: 0, reads: 0 };
+  readonly sender: Sender = this;
+  isFenced = false;
 
   readonly window = new RefusalWindow();
   private readonly connection: ClientConnection;
@@ -52,6 +62,25 @@ export class ClientRequester implements Requester {
 
   get needsOutcome(): boolean {
     return UNSERVED.unknown[this.connection.kind] === 'waitThenClose';
+  }
+
+  get mayMove(): boolean {
+    return !this.connection.isOwnClient && !this.connection.dispatcher.wasInline;
+  }
+
+  get sentAtMs(): number {
+    return this.connection.activity.activeMs;
+  }
+
+  get hasEnded(): boolean {
+    return this.connection.socket.hasInputEnded || this.connection.socket.isClosed;
+  }
+
+  /** Refuses all further commands of a member. The notice precedes the replies that are pending. */
+  fence(): void {
+    this.isFenced = true;
+    this.write(error(FENCE_NOTICE));
+    this.connection.socket.flushLater();
   }
 
   /** Whether an earlier command has no reply yet. */
@@ -123,7 +152,11 @@ export class ClientRequester implements Requester {
       if (makesRequest(activity.lastCommand)) fallback.firstReplyMs = node.now();
     }
     const answer = reply.kind === 'error' ? this.answerTo(reply) : 'error';
-    this.isSentAway = answer === 'loadingThenClose';
+    if (answer === 'loadingThenClose') this.isSentAway = true;
+    else if (reply === EXEC_WITHOUT_LEADER) this.isSentAway = isOneServer(connection.kind);
+    // What a client has pipelined after a refused WATCH doesn't show that the node serves again.
+    else if (!connection.transaction.isQueueing && reply !== transactionAborted)
+      this.isSentAway = false;
     if (reply.kind === 'error' && (answer === 'close' || answer === 'waitThenClose')) {
       if (withheld.push(reply) === 1) {
         node.clients.closesInsteadOf(reply);

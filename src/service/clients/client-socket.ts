@@ -36,7 +36,8 @@ const NEXT_STATES: Readonly<Record<State, readonly State[]>> = {
 /**
  * Decides when the commands of one client run, and when its connection ends. It gives each parsed command
  * to the `Dispatcher`. It pauses while the client has too many commands pending, or too many unread
- * replies. In the second case it still reads ahead (read-ahead.ts).
+ * replies. In the second case it still reads ahead (read-ahead.ts), as it does after an outage
+ * (unserved/outages.ts).
  */
 export class ClientSocket implements StreamHandlers, SocketControl {
   readonly charge: MemoryCharge;
@@ -52,6 +53,8 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   private awaitsFlush = false;
   /** Whether `LargeRequests` has been asked about the incomplete command. */
   private isUploading = false;
+  /** Whether the client's latest blocking pop has taken an element. */
+  private hasJob = false;
 
   constructor(connection: ClientConnection, node: NodeServices, stream: Stream) {
     this.charge = new MemoryCharge(connection, node.clients.limits);
@@ -73,6 +76,8 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     const { activity, capabilities, dispatcher } = connection;
     const { commands } = activity;
     const nowMs = node.turns.readClock();
+    node.outages.notice(nowMs);
+    node.outages.read(connection.requester, chunk.length);
     node.stats.inputBytes += chunk.length;
     activity.received(chunk.length, nowMs);
     if (activity.lastCommand === null) capabilities.codes ||= isLibraryLogin(chunk);
@@ -86,18 +91,22 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   /** The client will send no more. It still gets its replies before the connection ends. */
   onEnd(): void {
     this.input.end();
+    this.node.outages.notice(this.node.turns.readClock());
+    this.node.outages.read(this.connection.requester, 0);
     if (this.awaited?.endInput === undefined) this.endWait();
     else this.awaited.endInput();
     this.process();
   }
 
   onDrain(): void {
+    this.node.outages.notice(this.node.turns.readClock());
     this.resume();
   }
 
   onClose(): void {
     if (this.isClosed) return;
     this.enter('closed');
+    this.node.outages.read(this.connection.requester, 0);
     this.node.clients.closed(this.connection);
   }
 
@@ -196,7 +205,10 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   proceed(nowMs: number): boolean {
     if (this.isClosed || this.awaited === null) return true;
     const reply = this.awaited.proceed(nowMs);
+    const { pop = null } = this.awaited;
+    if (pop !== null) this.hasJob = pop === 'took';
     if (reply === null) {
+      if (pop === 'waits' && this.mustGo) this.flushLater();
       if (this.input.isPaused) this.pauseOrResume();
       return false;
     }
@@ -270,7 +282,8 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   private readsAhead(): boolean {
     const { connection, input } = this;
     // A follower always reads the replies on its shared connection.
-    if (connection.capabilities.nowait || !this.isOutputFull) return false;
+    if (connection.capabilities.nowait) return false;
+    if (!this.isOutputFull && !this.node.outages.covers(connection.requester)) return false;
     if (!input.hasBacklog || input.hasEnded) return true;
     return this.node.clients.readAhead.reserve(connection, input.backlogBytes);
   }
@@ -296,10 +309,11 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   /** Sends what this turn has produced, in one write. */
   flush(): void {
     const { connection, input } = this;
-    const { dispatcher, output, requester } = connection;
-    const mustGo =
-      requester.isSentAway || (connection.seesOneServer && isDismissed(connection, this.node));
-    if (mustGo && !connection.isOwnClient && this.isIdle) this.finish();
+    const { dispatcher, output, requester, transaction } = connection;
+    if (this.isIdle) {
+      transaction.allAnswered();
+      if (this.mustGo && !transaction.needsConnection) this.sendAway();
+    }
     this.awaitsFlush = false;
     if (this.state === 'closed') return;
     output.send();
@@ -324,12 +338,25 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     return this.state === 'open' || this.state === 'ending';
   }
 
-  /** Whether the client has begun no command or transaction that still needs a reply. */
+  /** Whether every command has its reply, apart from a pop that only waits. */
   private get isIdle(): boolean {
-    const { dispatcher, requester, transaction } = this.connection;
-    if (requester.owesReplies || this.awaited !== null || dispatcher.postponed !== null)
-      return false;
-    return this.unparsedBytes === 0 && !transaction.isQueueing && !transaction.isGuarded;
+    const { dispatcher, requester } = this.connection;
+    if (requester.owesReplies || dispatcher.postponed !== null) return false;
+    return this.unparsedBytes === 0 && (this.awaited === null || this.awaited.pop === 'waits');
+  }
+
+  /** Whether the client has to find another node. */
+  private get mustGo(): boolean {
+    const { connection, hasJob, node } = this;
+    const mustGo =
+      connection.requester.isSentAway ||
+      (connection.seesOneServer && isDismissed(connection, node, hasJob));
+    return mustGo && !connection.isOwnClient;
+  }
+
+  private sendAway(): void {
+    this.finish();
+    if (this.awaited !== null) this.hangUp();
   }
 
   private enter(next: State): void {

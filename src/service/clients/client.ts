@@ -30,6 +30,7 @@ import type { CommandStats } from '../timing/command-stats.ts';
 import type { SlowLog } from '../timing/slow-log.ts';
 import type { Traces } from '../timing/traces.ts';
 import type { Transaction } from '../transactions/transaction.ts';
+import type { Fences } from '../unserved/fences.ts';
 import type { Isolation } from '../unserved/isolation.ts';
 import type { ClientKind } from '../unserved/table.ts';
 import type { WaitingCommands } from '../waiting/waiting-commands.ts';
@@ -121,6 +122,8 @@ export interface SocketControl {
 export interface ListedClient extends ConnectedClient {
   readonly remote: Address;
   readonly activity: Readonly<ClientActivity>;
+  /** Refuses all further commands of a member (unserved/fences.ts). */
+  fence(): void;
 }
 
 /** A client connection, as seen by handlers that make requests for the log or wait for it, such as ONCE,
@@ -206,6 +209,7 @@ export interface NodeParts {
   readonly isolation: Isolation | null;
   /** Asks the other members, for replies about the whole cluster. Null if no port's mode needs that. */
   readonly otherNodes: OtherNodes | null;
+  readonly fences: Fences;
   readonly logins: Logins;
   readonly traces: Traces;
   readonly slowLog: SlowLog;

@@ -36,6 +36,9 @@ export interface Deferred {
   readonly isBlocking?: boolean;
   /** Whether a blocking command's first attempt is still pending, so it may not have to block at all. */
   readonly isFirstTry?: boolean;
+  /** Only for a command that takes elements: `waits` while it has neither a reply nor an attempt in flight,
+   *  and `took` once it has an element. */
+  readonly pop?: 'waits' | 'took' | null;
   /** Called when the connection is closed, to release what the command holds. */
   abandon?(): void;
   /** Whether the wait also ends when the client sends its next command. */

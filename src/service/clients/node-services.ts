@@ -25,7 +25,9 @@ import { CommandRate } from '../timing/command-rate.ts';
 import { CommandStats } from '../timing/command-stats.ts';
 import type { SlowLog } from '../timing/slow-log.ts';
 import type { Traces } from '../timing/traces.ts';
+import { Fences } from '../unserved/fences.ts';
 import { Isolation } from '../unserved/isolation.ts';
+import type { Outages } from '../unserved/outages.ts';
 import { WaitingCommands } from '../waiting/waiting-commands.ts';
 import type { ClientStats, ListedClient, NodeParts } from './client.ts';
 import { ClientTurns } from './client-turns.ts';
@@ -50,6 +52,7 @@ export class NodeServices implements NodeParts {
   readonly sentinel: Sentinel | null;
   readonly isolation: Isolation | null;
   readonly otherNodes: OtherNodes | null;
+  readonly fences: Fences;
   readonly logins: Logins;
   readonly traces: Traces;
   readonly slowLog: SlowLog;
@@ -72,6 +75,7 @@ export class NodeServices implements NodeParts {
   /** The value of `--follower`. A connection goes by `Client.follower`. */
   readonly follower: FollowerMode;
   readonly clients: Clients;
+  readonly outages: Outages;
   readonly turns: ClientTurns;
   readonly clock: Clock;
   readonly firstAdministrator: FirstAdministrator;
@@ -99,6 +103,7 @@ export class NodeServices implements NodeParts {
     this.otherNodes = actsAsOne ? new OtherNodes(context) : null;
     this.sentinel =
       follower === 'sentinel' ? new Sentinel(context, clients, this.otherNodes!, this) : null;
+    this.fences = new Fences(context);
     this.logins = new Logins(context, () => turns.soon());
     this.traces = context.traces;
     this.slowLog = context.slowLog;
@@ -107,6 +112,7 @@ export class NodeServices implements NodeParts {
     this.passwords = options.passwords;
     this.peerAuth = options.peerAuth;
     this.clients = clients;
+    this.outages = router.outages;
     this.turns = new ClientTurns(context);
     this.clock = options.clock;
     this.firstAdministrator = context.firstAdministrator;

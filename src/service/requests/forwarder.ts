@@ -17,6 +17,7 @@ import type { NodeView } from '../../replica/node-view.ts';
 import type { Turns } from '../../replica/turns.ts';
 import { forwardsAll, type NodeOptions } from '../options.ts';
 import type { ServiceContext } from '../service-context.ts';
+import type { Outages } from '../unserved/outages.ts';
 import { ForwardingErrors } from './forwarding-errors.ts';
 import { HeldRequests } from './held-requests.ts';
 import { LateWrites } from './late-writes.ts';
@@ -72,6 +73,7 @@ const LEADS_ELSEWHERE: ReadonlySet<string> = new Set(['REDIRECT', 'MOVED', 'CLUS
 export class Forwarder {
   readonly ownResults: OwnResults;
   readonly errors: ForwardingErrors;
+  readonly outages: Outages;
   private readonly options: NodeOptions;
   private readonly machine: StateView;
   private readonly view: NodeView;
@@ -98,7 +100,7 @@ export class Forwarder {
   private resultAtMs = Number.NEGATIVE_INFINITY;
   private closed = false;
 
-  constructor(context: ServiceContext, proposals: Proposals, reads: LocalReads) {
+  constructor(context: ServiceContext, proposals: Proposals, reads: LocalReads, outages: Outages) {
     const { options, turns, view } = context;
     this.sessions = new ForwardingSessions(context, (write) => this.late.add(write));
     this.ownResults = new OwnResults(context, this.sessions);
@@ -110,6 +112,7 @@ export class Forwarder {
     this.turns = turns;
     this.proposals = proposals;
     this.reads = reads;
+    this.outages = outages;
   }
 
   submit(request: Request): void {
@@ -136,7 +139,7 @@ export class Forwarder {
 
   /** The time limits count from this time at the earliest. */
   private get pausedAtMs(): number {
-    return Math.max(this.stalledAtMs, this.view.progressAtMs);
+    return Math.max(this.stalledAtMs, this.view.progressAtMs, this.outages.heldAtMs);
   }
 
   /** When a wait for an outcome ends that began at this time. */
@@ -184,13 +187,15 @@ export class Forwarder {
     }
     const { leader, hopefulUntilMs } = this.view;
     const waitUntilMs = leader === null ? hopefulUntilMs : this.doubtedAtMs + DEPOSED_MS;
-    const lateMs = Math.max(this.link.oldestArrivalMs, this.view.progressAtMs) + UNREACHABLE_MS;
+    const heldAtMs = Math.max(this.view.progressAtMs, this.outages.heldAtMs);
+    const lateMs = Math.max(this.link.oldestArrivalMs, heldAtMs) + UNREACHABLE_MS;
     return Math.max(this.doubtedAtMs, Math.min(waitUntilMs, lateMs));
   }
 
   /** Forwards the waiting requests, as far as the limits allow, and fails those that have timed out. */
   run(): void {
     const nowMs = this.options.clock.now();
+    this.outages.notice(nowMs);
     if (this.retryAtMs !== null && this.retryAtMs <= nowMs) this.retryAtMs = null;
     this.checkConnection(nowMs);
     if (this.connectAtMs <= nowMs) this.keepConnected(nowMs);
@@ -230,6 +235,12 @@ export class Forwarder {
     return this.keepsConnected ? this.errors.text : null;
   }
 
+  /** Whether this follower would forward writes without a session, because it has not caught up since its
+   *  start. It couldn't retry them. */
+  get lacksSession(): boolean {
+    return this.keepsConnected && this.view.role !== 'leader' && this.view.stateAgeMs === null;
+  }
+
   /** Forwards the waiting requests after a reply has arrived or the connection has changed. */
   progress(): void {
     this.run();
@@ -262,6 +273,8 @@ export class Forwarder {
       );
       return true;
     }
+    const verdict = this.outages.admit(request);
+    if (verdict !== 'starts') return verdict === 'refused';
     const { leader, self } = this.view;
     // The replies of the previous leader must arrive before anything goes to the next one.
     if (leader === null || this.isDeposed) return false;
@@ -276,7 +289,7 @@ export class Forwarder {
     }
     if (!this.held.isEmpty || this.retryAtMs !== null) return false;
     this.link ??= new LeaderConnection({ options: this.options, view: this.view }, leader, this);
-    if (!this.link.isOpen || !this.fits(this.link, request)) return false;
+    if (!this.link.isOpen || this.link.isFenced || !this.fits(this.link, request)) return false;
     if (this.needsSlot(request) && !this.sessions.place(request)) return false;
     request.copyWas('forwarded');
     this.link.send(request);
@@ -362,8 +375,9 @@ export class Forwarder {
   /** Called by the connection when it has ended. @param requests unanswered, oldest first */
   lost(requests: readonly Request[], reason: string): void {
     if (this.closed) return;
-    this.connectAtMs = this.options.clock.now() + (this.isDeposed ? 0 : IDLE_RETRY_MS);
-    if (!this.isDeposed) this.pause();
+    const isExpected = this.isDeposed || this.link?.isFenced === true;
+    this.connectAtMs = this.options.clock.now() + (isExpected ? 0 : IDLE_RETRY_MS);
+    if (!isExpected) this.pause();
     this.link = null;
     this.doubtedAtMs = Number.POSITIVE_INFINITY;
     for (const request of requests) {
@@ -390,6 +404,8 @@ export class Forwarder {
     const { outcomeWaitMs } = this.options.requestTiming;
     if (this.isDeposed && link.unanswered === 0) {
       link.destroy(`${name} no longer leads`);
+    } else if (link.isFenced && link.unanswered === 0) {
+      link.destroy(`${name} has fenced this node`);
     } else if (this.doubtEndsMs <= nowMs) {
       link.destroy(`${name} did not answer and is no longer known to lead`);
     } else if (this.outcomeDeadlineMs(link.owedSinceMs) <= nowMs) {

@@ -46,8 +46,9 @@ export class LateWrites {
     this.context.turns.soon();
   }
 
+  /** Whether an inquiry has yet to be sent, now or after its pause. */
   get hasInquiries(): boolean {
-    return this.due.size > 0;
+    return this.due.size > 0 || this.failed.length > 0;
   }
 
   /**

@@ -1,5 +1,6 @@
 import { concatBytes } from '../../base/bytes.ts';
 import type { Reply } from '../../base/reply.ts';
+import { FENCE_NOTICE } from '../../protocol/forwarding.ts';
 import type { ConnectionErrorCode } from '../../protocol/resp/command-connection.ts';
 import type { Member } from '../../raft/configuration.ts';
 import type { Forwarder } from './forwarder.ts';
@@ -12,7 +13,8 @@ import type { Request } from './request.ts';
  *
  * `CLIENT CAPA redirect` makes the other node answer REDIRECT if it doesn't lead, so a command is
  * never forwarded twice. `nowait` lets no blocking command of one client delay the others, and no long
- * reply end the connection. `pairs` and `results` keep what RESP would lose of a reply.
+ * reply end the connection. `pairs` and `results` keep what RESP would lose of a reply. `fence` lets the
+ * leader refuse commands that arrive after an outage (unserved/fences.ts).
  */
 export class LeaderConnection extends MemberConnection<Request> {
   /** The size of the unanswered commands. */
@@ -21,11 +23,13 @@ export class LeaderConnection extends MemberConnection<Request> {
   private repliedAtMs = Number.NEGATIVE_INFINITY;
   /** When bytes last arrived that completed no reply. */
   partAtMs = Number.NEGATIVE_INFINITY;
+  /** Whether the leader refuses all further commands of this connection. */
+  isFenced = false;
   private hasOpened = false;
   private readonly forwarder: Forwarder;
 
   constructor(context: MemberContext, member: Member, forwarder: Forwarder) {
-    super(context, member, ['redirect', 'pairs', 'nowait', 'results']);
+    super(context, member, ['redirect', 'pairs', 'nowait', 'results', 'fence']);
     this.forwarder = forwarder;
   }
 
@@ -57,7 +61,16 @@ export class LeaderConnection extends MemberConnection<Request> {
   protected override opened(): void {
     this.hasOpened = true;
     this.forwarder.errors.opened(this.member);
+    this.forwarder.outages.connected(this.member.id);
     this.forwarder.progress();
+  }
+
+  protected override pushed(reply: Reply): boolean {
+    if (reply.kind !== 'error' || reply.isResult || reply.text !== FENCE_NOTICE) return false;
+    this.isFenced = true;
+    this.forwarder.outages.beginReview();
+    this.forwarder.progress();
+    return true;
   }
 
   protected override encode(requests: readonly Request[]): Uint8Array {

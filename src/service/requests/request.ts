@@ -86,10 +86,25 @@ export interface Origin {
   readonly name: string;
 }
 
+/** The connection that a request came from, as far as that decides whether it may start
+ *  (unserved/outages.ts). */
+export interface Sender {
+  /** Whether the client may give up a command, and go on at another node as if it had failed. DKVS's own
+   *  clients have sessions instead, and a person who types commands resends nothing unawares. */
+  readonly mayMove: boolean;
+  /** When the node last read bytes of the client. */
+  readonly sentAtMs: number;
+  /** Whether the client has closed the connection, or its own side of it. */
+  readonly hasEnded: boolean;
+  /** Whether the client is a member that this node has fenced (unserved/fences.ts). */
+  readonly isFenced: boolean;
+}
+
 /** The client of a request. */
 export interface Requester {
-  /** Absent if the node itself makes the request. */
+  /** Both are absent if the node itself makes the request. */
   readonly origin?: Origin | undefined;
+  readonly sender?: Sender | undefined;
   /** The index of the last command that this node has appended for the client; 0: none; ELSEWHERE:
    *  the last one was forwarded. */
   lastIndex: Index;

@@ -11,6 +11,7 @@ import type { Turns } from '../../replica/turns.ts';
 import type { RequestTiming } from '../options.ts';
 import type { ServiceContext } from '../service-context.ts';
 import type { Traces } from '../timing/traces.ts';
+import { Outages } from '../unserved/outages.ts';
 import { Forwarder } from './forwarder.ts';
 import { LocalReads } from './local-reads.ts';
 import type { Proposals } from './proposals.ts';
@@ -43,6 +44,7 @@ export class Router {
   readonly readLevel: ReadLevel;
   readonly reads: LocalReads;
   readonly forwarder: Forwarder;
+  readonly outages: Outages;
   /** The requests that wait for a leader or for space in its log, oldest first. */
   private readonly waiting = new Queue<Request>();
   /** The requests that are not answered yet, wherever they are, and the memory that they use. */
@@ -67,7 +69,8 @@ export class Router {
     this.proposals = proposals;
     this.reads = new LocalReads(context, (request) => this.toLog(request));
     this.readLevel = options.reads ?? 'log';
-    this.forwarder = new Forwarder(context, proposals, this.reads);
+    this.outages = new Outages(context);
+    this.forwarder = new Forwarder(context, proposals, this.reads, this.outages);
   }
 
   /** Takes a new request, which is answered later, or at once if too many are pending.
@@ -108,9 +111,15 @@ export class Router {
       return;
     }
     const isFirst = this.waiting.length === 0 && !isBehindRefusal(request);
-    if (isFirst && this.proposals.propose(request)) return;
+    if (isFirst && this.append(request)) return;
     request.findSlot(spec, args);
     if (!isFirst || !this.redirect(request)) this.waiting.push(request);
+  }
+
+  /** Appends the request to this node's log, or answers it. @returns false if it has to go on waiting */
+  private append(request: Request): boolean {
+    const verdict = this.view.role === 'leader' ? this.outages.admit(request) : 'starts';
+    return verdict === 'starts' ? this.proposals.propose(request) : verdict === 'refused';
   }
 
   /** The error that sends a client to the leader; null if no other node is known to lead. */
@@ -127,7 +136,7 @@ export class Router {
     counts.entries++;
     request.requireEntry();
     if (request.route !== 'redirect') this.forwarder.submit(request);
-    else if (this.waiting.length > 0 || !this.proposals.propose(request)) {
+    else if (this.waiting.length > 0 || !this.append(request)) {
       this.waiting.push(request);
     }
     this.turns.soon();
@@ -138,6 +147,7 @@ export class Router {
     const { counts } = request.connection;
     if (request.level === 'log') counts.entries--;
     else counts.reads--;
+    if (request.level === 'log' && request.reply!.kind !== 'error') this.outages.served();
     if (this.isCrowded && clusterErrorCode(request.reply!) === '')
       this.resultAtMs = this.clock.now();
     this.pendingRequests--;
@@ -194,7 +204,7 @@ export class Router {
   private routeWaiting(): void {
     for (let head = this.waiting.peek(); head !== undefined; head = this.waiting.peek()) {
       if (head.isWithdrawn || isBehindRefusal(head)) head.answer(withdrawn);
-      else if (!this.proposals.propose(head) && !this.redirect(head)) return;
+      else if (!this.append(head) && !this.redirect(head)) return;
       this.waiting.shift();
     }
   }
@@ -218,7 +228,8 @@ export class Router {
   private get waitingDeadlineMs(): number {
     const oldest = this.waiting.peek();
     if (oldest === undefined) return Number.POSITIVE_INFINITY;
-    const sinceMs = Math.max(oldest.arrivedMs, this.view.progressAtMs);
+    const heldAtMs = this.view.role === 'leader' ? this.outages.heldAtMs : oldest.arrivedMs;
+    const sinceMs = Math.max(oldest.arrivedMs, this.view.progressAtMs, heldAtMs);
     return Math.min(sinceMs + this.timing.electionWaitMs, this.view.hopefulUntilMs);
   }
 

@@ -43,6 +43,7 @@ import {
   type Route,
 } from '../requests/request.ts';
 import { routeOf, routingOf } from '../requests/route.ts';
+import { EXEC_WITHOUT_LEADER } from '../unserved/table.ts';
 import { LocalCommands } from './local-commands.ts';
 import type { Queued } from './transaction.ts';
 
@@ -299,5 +300,6 @@ function resultOf(reply: Reply, queue: readonly Queued[] | null, isGuarded: bool
   if (reply.kind !== 'error') return reply;
   const code = errorCode(reply.text);
   if (code === errorCode(outOfMemory.text) || code === DISK_CODE) return transactionRefused(reply);
-  return isGuarded && NOT_APPLIED_CODES.has(code) ? NULL_ARRAY : reply;
+  if (!isGuarded || !NOT_APPLIED_CODES.has(code)) return reply;
+  return code === 'CLUSTERDOWN' ? EXEC_WITHOUT_LEADER : NULL_ARRAY;
 }

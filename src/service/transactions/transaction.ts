@@ -81,6 +81,8 @@ export class Transaction {
   /** How many of the refused WATCH commands were redirected. The client has sent them to another node,
    *  too. */
   redirectedWatches = 0;
+  /** Whether the client has been told that its WATCH was refused, and has sent no other since. */
+  private knowsOfRefusal = false;
   queue: Queued[] = [];
   queuedBytes = 0;
   /** The database of the next queued command. MULTI sets it. */
@@ -127,6 +129,7 @@ export class Transaction {
     this.openWatches = 0;
     this.redirectedWatches = 0;
     this.watchedBytes = 0;
+    this.knowsOfRefusal = false;
   }
 
   /** Adds a watched key with its revision. A key that is already watched keeps its first revision. */
@@ -175,7 +178,25 @@ export class Transaction {
   /** Must be called once for each request. EXEC has to fail after a refused WATCH, and a WATCH can be
    *  refused in many places. So each one is counted here, and subtracted again when it succeeds. */
   arrived(name: Uint8Array): void {
-    if (isWord(name, 'watch')) this.openWatches++;
+    if (!isWord(name, 'watch')) return;
+    // A client that watches again after the error has begun another transaction.
+    if (this.knowsOfRefusal) {
+      this.knowsOfRefusal = false;
+      this.openWatches = 0;
+      this.redirectedWatches = 0;
+    }
+    this.openWatches++;
+  }
+
+  /** Called when every command that has arrived is answered. */
+  allAnswered(): void {
+    this.knowsOfRefusal = this.openWatches > 0;
+  }
+
+  /** Whether the client relies on this connection. On a new one, it would run EXEC without its watched
+   *  keys, or its queued commands one by one. */
+  get needsConnection(): boolean {
+    return this.isQueueing || (this.isGuarded && !this.knowsOfRefusal);
   }
 
   /** The hash slot of the first key in the queue; null: no queued command has a key. */

@@ -14,7 +14,9 @@ export interface ServingNode {
   readonly view: NodeView;
   /** Null if no port has clients that take the cluster for one server. */
   readonly isolation: { readonly isCutOff: boolean } | null;
-  readonly router: { readonly forwarder: { readonly whyUnusable: string | null } };
+  readonly router: {
+    readonly forwarder: { readonly whyUnusable: string | null; readonly lacksSession: boolean };
+  };
   now(): number;
 }
 
@@ -35,6 +37,8 @@ const CAUSES = {
   'leads with a full disk': ({ view }) => view.role === 'leader' && fullDisk(view),
   'no majority': ({ view }) => view.role === 'leader' && lacksMajority(view),
   "can't forward": ({ router }) => router.forwarder.whyUnusable ?? false,
+  'no session': ({ router, view }) =>
+    router.forwarder.lacksSession && `${view.self.name} has started and is catching up`,
   'no vote yet': ({ view: { self, voters } }) =>
     !voters.some(({ id }) => id === self.id) && `${self.name} has no vote until it has the data`,
   suspect: ({ view }) =>
@@ -55,9 +59,9 @@ export type Duty = 'writes' | 'votes' | 'pings' | 'connections';
 
 const DUTIES: Record<Duty, readonly (keyof typeof CAUSES)[]> = {
   /** `/health/ready`: a client of this node can write now. */
-  writes: [...NO_COMMITS, "can't forward"],
+  writes: [...NO_COMMITS, "can't forward", 'no session'],
   /** `/health/voter` and `dkvs status`: a rolling update may stop the next node. A new or restarted
-   *  member serves clients long before it could stand in for another voter. */
+   *  member may serve clients long before it could stand in for another voter. */
   votes: [...NO_COMMITS, 'no vote yet', 'suspect', 'disk full', 'catching up'],
   /** A command would be served, or would at least wait for an election. */
   pings: ['cut off', 'no election in sight', "can't forward"],

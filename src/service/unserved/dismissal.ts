@@ -8,8 +8,11 @@ type Node = Services<'isolation' | 'router' | 'sentinel'>;
  * Whether a client that takes the cluster for one Redis has to connect again, to reach another node or to
  * learn this node's role. StackExchange.Redis keeps connections to replicas, and reads a role only when
  * it connects.
+ * @param hasJob whether the client's latest blocking pop has taken an element. Workers such as RQ lose
+ *   their job with their connection, so they stay until they wait again.
  */
-export function isDismissed(client: ListedClient, node: Node): boolean {
+export function isDismissed(client: ListedClient, node: Node, hasJob: boolean): boolean {
+  if (hasJob && client.subscribed.isEmpty) return false;
   const needsAnotherNode =
     (!client.subscribed.isEmpty || isStranded(client, node)) &&
     whyCantServe(node, 'connections') !== null;

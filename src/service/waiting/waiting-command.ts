@@ -154,6 +154,13 @@ export class WaitingCommand implements Deferred, Requester {
     return this.isTrying && this.state === 'untried';
   }
 
+  get pop(): 'waits' | 'took' | null {
+    const { command, reply } = this;
+    if (command.spec.isRead || !command.takes || this.isTrying) return null;
+    if (reply === null) return 'waits';
+    return reply === this.nothing || reply.kind === 'error' ? null : 'took';
+  }
+
   /** Called when one of the command's keys may have an element for it. */
   wake(): void {
     if (this.isTrying) this.hasEvents = true;
@@ -316,6 +323,10 @@ export class WaitingCommand implements Deferred, Requester {
 
   get origin(): Requester['origin'] {
     return this.client.requester.origin;
+  }
+
+  get sender(): Requester['sender'] {
+    return this.client.requester.sender;
   }
 
   get needsOutcome(): Requester['needsOutcome'] {

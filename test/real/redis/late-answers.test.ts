@@ -48,7 +48,7 @@ test('no write of ioredis is doubled or falsely refused, at a node or behind HAP
     // The next leader may or may not have the entries.
     for (const [at, { result, stored }] of writes.entries()) {
       const value = await clients[0]!.get(`key${at}`);
-      if (value === null) assert.match(`${replies[at]}`, /LOADING .*nothing was applied$/);
+      if (value === null) assert.match(`${replies[at]}`, /LOADING .*this attempt was not applied$/);
       else assert.deepEqual([value, replies[at]], [stored, result]);
     }
   });

@@ -26,6 +26,7 @@ import type { Proposals } from '../../../src/service/requests/proposals.ts';
 import { Request } from '../../../src/service/requests/request.ts';
 import { SessionSlot } from '../../../src/service/requests/session-slot.ts';
 import type { ServiceContext } from '../../../src/service/service-context.ts';
+import { Outages } from '../../../src/service/unserved/outages.ts';
 
 const CLUSTER_ID = 'a'.repeat(32);
 const GREETED = `%1\r\n+proto\r\n:3\r\n+OK\r\n$40\r\n${CLUSTER_ID}00000001\r\n+OK\r\n`;
@@ -97,6 +98,7 @@ class ForwarderHarness {
       context,
       proposals as Proposals,
       new LocalReads(context, () => assert.fail()),
+      new Outages(context),
     );
   }
 

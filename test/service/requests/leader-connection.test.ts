@@ -46,6 +46,7 @@ function connect(): {
   const network: Network = { connect: () => stream, listen: () => assert.fail() };
   const leader = { id: nodeId(1), name: 'n1', host: 'n1', port: 7001, peerPort: 17001 };
   const forwarder: Partial<Forwarder> = {
+    outages: { connected() {} } as unknown as Forwarder['outages'],
     progress: () => events.push('opened'),
     replied: (request, reply) => events.push(`${nameOf(request)}: ${JSON.stringify(reply)}`),
     lost: (requests) => {

@@ -124,7 +124,7 @@ describe("a follower's handshake", () => {
     'HELLO 3',
     'CLIENT SETINFO LIB-NAME dkvs-follower-n2',
     'CLUSTER MYID',
-    'CLIENT CAPA redirect pairs nowait results',
+    'CLIENT CAPA redirect pairs nowait results fence',
   ];
 
   function dialing(clusterLevel: number, view: object = {}): RequestHarness {

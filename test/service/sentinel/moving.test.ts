@@ -45,6 +45,7 @@ describe('a former leader', () => {
     queueing.send('EXEC');
     for (const line of ['MULTI', 'INCR w', 'EXEC']) watching.ask(...line.split(' '));
     sending.raw(bytesOf('$1\r\ns\r\n'));
+    waiting.send('BRPOP', 'q', '0');
     const clients = [waiting, queueing, watching, sending];
     world.until(() => !closedOf(clients).includes(false));
     assert.deepEqual(
@@ -64,18 +65,17 @@ describe('a former leader', () => {
 test('a new leader ends the connections of Redis clients, after their replies', {
   skip: slow,
 }, () => {
-  const { world, leader, followers } = started(3);
+  const { world, followers } = started(3);
   const after = (line: string) => clientAfter(world, followers[0], line);
   const [idle, waiting, queueing] = [after('ROLE'), after('ROLE'), after('MULTI')];
   const staying = ['CLIENT CAPA ordered', 'SENTINEL MASTERS', 'SUBSCRIBE +sdown'].map(after);
   waiting.send('BRPOP', 'q', '0');
   transfer(world, followers[0]);
   staying.push(after('ROLE'));
-  assert.deepEqual(closedOf([idle, waiting, queueing]), [true, false, false]);
-  world.client(leader).ask('LPUSH', 'q', 'job');
+  assert.deepEqual(closedOf([idle, waiting, queueing]), [true, true, false]);
   assert.deepEqual([queueing.ask('INCR', 'n'), queueing.ask('EXEC')], ['+QUEUED', '[:1]']);
-  world.until(() => waiting.closed && queueing.closed);
-  assert.deepEqual(shown(waiting), ['[$q $job]']);
+  world.until(() => queueing.closed);
+  assert.deepEqual(shown(waiting), []);
   assert.equal(closedOf(staying).indexOf(true), -1);
 });
 

@@ -129,13 +129,16 @@ function lead(world: World, node: Node): void {
 
 describe('after a WATCH that was refused', () => {
   for (const [how, tell] of Object.entries(stories)) {
-    test(`${how}, EXEC runs nothing, unless UNWATCH or DISCARD came first`, () => {
+    test(`${how}, EXEC runs nothing, unless UNWATCH, DISCARD or a successful WATCH came first`, () => {
       const { client, refuse } = tell();
       const transaction = 'MULTI; SET done 1; EXEC';
       for (const [before, expected] of [
         ['', ABORTED],
         ['UNWATCH; ', '[+OK]'],
-        ['WATCH done; ', ABORTED],
+        [
+          'WATCH done; ',
+          how === 'without the right to the command' || how.endsWith('in all') ? ABORTED : '[+OK]',
+        ],
         ['MULTI; DISCARD; ', '[+OK]'],
       ] as const) {
         assert.match(refuse(), /^-/);
@@ -144,6 +147,19 @@ describe('after a WATCH that was refused', () => {
       }
     });
   }
+
+  test('EXEC runs nothing if the next WATCH was sent before the client could know', () => {
+    const { client, world } = started();
+    client.type('WATCH ""\r\nWATCH done');
+    world.until(() => client.replies.length === 2);
+    assert.equal(ask(client, 'MULTI; SET done 1; EXEC').at(-1), ABORTED);
+  });
+
+  test('the keys of an earlier WATCH still guard the next transaction', () => {
+    const { client } = started();
+    const lines = 'WATCH a; WATCH; WATCH b; SET a 1; MULTI; SET done 1; EXEC';
+    assert.equal(ask(client, lines).at(-1), '(nil)');
+  });
 
   test('inside a transaction, EXEC runs nothing', () => {
     const { client } = started();

@@ -21,7 +21,10 @@ const leader = {
 };
 
 function why(duty: Duty, view: object) {
-  const node = { view, router: { forwarder: { whyUnusable: null } } } as ServingNode;
+  const node = {
+    view,
+    router: { forwarder: { whyUnusable: null, lacksSession: false } },
+  } as ServingNode;
   return whyCantServe(node, duty)?.text.concat('.') ?? null;
 }
 

@@ -108,7 +108,7 @@ it('a read whose reply is lost is refused', () => {
   const { world, leader } = inMode('standalone');
   const client = clientAfter(world, leader, 'INCR n');
   cutOff(world, leader);
-  assert.match(client.ask('GET', 'n'), /^-LOADING .*nothing was applied$/);
+  assert.match(client.ask('GET', 'n'), /^-LOADING .*this attempt was not applied$/);
 });
 
 it('no command of a pipeline at a follower fails when the leader is killed', { skip: slow }, () => {

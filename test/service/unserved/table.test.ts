@@ -35,7 +35,7 @@ describe('a node without a leader', () => {
     ['proxy', [], /^-CLUSTERDOWN /],
     ['proxy', ['CLUSTER SLOTS'], /^-MOVED /],
     ['proxy', ['READONLY'], /^-MOVED /],
-    ['standalone', [], /^-LOADING n\d knows of no leader .*; nothing was applied$/],
+    ['standalone', [], /^-LOADING n\d knows of no leader .*; this attempt was not applied$/],
     ['standalone', ['CLIENT CAPA results'], /^-CLUSTERDOWN /],
     ['sentinel', [], /^\(closed\)$/],
     ['sentinel', ['CLIENT CAPA results'], /^-CLUSTERDOWN /],

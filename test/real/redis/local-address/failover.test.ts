@@ -5,20 +5,18 @@ import { after, before, describe, it } from 'node:test';
 import { connect } from '../../../../src/api/client.ts';
 import type { Client } from '../../../../src/client/client.ts';
 import { askAll } from '../../../../src/client/members/member-reports.ts';
-import { TOKEN_HEADER } from '../../../../src/page/delivery.ts';
 import type { NodeAction } from '../../../../src/page/live-cluster.ts';
-import { fetchWhole } from '../../../fetch-whole.ts';
 import { ROOT } from '../../../structure/sources.ts';
 import { mayMiss, missingTool } from '../../../tools.ts';
 import { until } from '../../../until.ts';
 import { Operator } from '../../operator.ts';
 import type { Program } from '../../program.ts';
-import { STEADY_MS } from '../../timing.ts';
 import { nodeBehind } from '../haproxy.ts';
 import { killGroup, missingPackage, PYTHON, startInGroup } from '../sentinel/programs.ts';
+import { press, startLocalCluster } from './local-cluster.ts';
 
 // Five clients with their default settings use the URL that `dkvs cluster` prints. Each counts without
-// end, and prints a line for each number or error. DKVS_ELECTION_TIMEOUT=300ms gives the usual timing.
+// end, and prints a line for each number or error.
 
 const PACKAGES = join(ROOT, 'build', 'packages');
 const COUNT = join(ROOT, 'test', 'real', 'redis', 'local-address', 'count.mjs');
@@ -58,14 +56,7 @@ describe('ordinary Redis programs at the address of dkvs cluster', { skip }, () 
     operator = await Operator.create();
     addresses = NAMES.map((_, i) => operator.address(i));
     admin = connect(addresses);
-    const port = Number(operator.address(0).split(':')[1]);
-    cluster = operator.type(
-      `export DKVS_ELECTION_TIMEOUT=\${DKVS_ELECTION_TIMEOUT:-${STEADY_MS}ms}
-      dkvs cluster --port ${port} --http=${port + 5}`,
-    );
-    await cluster.prints(/Ctrl-C/);
-    page = new URL(/http:\S+/.exec(cluster.stdout)![0]);
-    url = new URL(/redis:\S+/.exec(cluster.stdout)![0]);
+    ({ cluster, page, url } = await startLocalCluster(operator));
     const commands = {
       ioredis: [process.execPath, COUNT],
       'node-redis': [process.execPath, COUNT],
@@ -85,16 +76,7 @@ describe('ordinary Redis programs at the address of dkvs cluster', { skip }, () 
     await operator.close();
   });
 
-  /** Presses a button of the live page. */
-  async function act(action: NodeAction, name: string): Promise<void> {
-    const { hash, origin } = page;
-    const headers = { origin, connection: 'close', [TOKEN_HEADER]: hash.slice(1) };
-    const reply = await fetchWhole(`${origin}/nodes/${name}/${action}`, {
-      method: 'POST',
-      headers,
-    });
-    assert.equal(reply.status, 204);
-  }
+  const act = (action: NodeAction, name: string) => press(page, action, name);
 
   /** Unlike the page's button, this looks like a crash to `dkvs cluster`. */
   async function killFromOutside(name: string): Promise<void> {

@@ -1,0 +1,71 @@
+import type { NodeId } from '../../base/ids.ts';
+import { libraryNameOf } from '../requests/member-connection.ts';
+import type { ServiceContext } from '../service-context.ts';
+import { OUTAGE_MS } from './outages.ts';
+
+/** Of a longer time between two checks, only this much counts, because this node wasn't listening. */
+const GAP_MAX_MS = 300;
+
+/** The connection over which another member forwards commands. */
+interface ForwardingConnection {
+  readonly activity: { readonly activeMs: number };
+  readonly identity: { readonly isMember: boolean };
+  readonly profile: { readonly libraryName: string };
+  /** Refuses all further commands, and tells the member. */
+  fence(): void;
+}
+
+interface Watched {
+  readonly connection: ForwardingConnection;
+  /** When the member's last message of Raft arrived. */
+  heardAtMs: number;
+  silentMs: number;
+}
+
+/**
+ * The leader's part in outages.ts. A follower can freeze after it has admitted a command and before it
+ * has sent it, and the network can delay a command too. So the leader *fences* the connection of a member
+ * that was silent for as long as an outage, or has opened a newer one: it applies no further command.
+ *
+ * The connection stays open, so that the member learns the outcome of each command. Then the member
+ * connects again. Only members that have sent CLIENT CAPA fence know how to do that.
+ */
+export class Fences {
+  private readonly context: ServiceContext;
+  private readonly watched = new Map<NodeId, Watched>();
+  private checkedAtMs = 0;
+
+  constructor(context: ServiceContext) {
+    this.context = context;
+  }
+
+  add(connection: ForwardingConnection): void {
+    const { options, view } = this.context;
+    const { identity, profile } = connection;
+    const member = view.members.find(({ name }) => libraryNameOf(name) === profile.libraryName);
+    if (member === undefined || (options.peerAuth !== null && !identity.isMember)) return;
+    this.watched.get(member.id)?.connection.fence();
+    this.watched.set(member.id, { connection, heardAtMs: 0, silentMs: 0 });
+  }
+
+  heard(from: NodeId, nowMs: number): void {
+    const watched = this.watched.get(from);
+    if (watched !== undefined) watched.heardAtMs = nowMs;
+  }
+
+  /** Must be called regularly. */
+  check(nowMs: number): void {
+    // A member only answers, so rare heartbeats must not make it seem silent.
+    const silentMaxMs = Math.max(OUTAGE_MS, 2 * this.context.options.raftTiming.heartbeatMs);
+    for (const [id, watched] of this.watched) {
+      const { connection, heardAtMs, silentMs } = watched;
+      const quietMs = nowMs - Math.max(heardAtMs, connection.activity.activeMs);
+      const listenedMs = Math.min(nowMs - this.checkedAtMs, GAP_MAX_MS);
+      watched.silentMs = Math.min(quietMs, silentMs + listenedMs);
+      if (watched.silentMs < silentMaxMs) continue;
+      this.watched.delete(id);
+      connection.fence();
+    }
+    this.checkedAtMs = nowMs;
+  }
+}

@@ -1,0 +1,276 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { bytesOf } from '../../../src/base/bytes.ts';
+import { timingFor } from '../../../src/raft/timing.ts';
+import type { FollowerMode } from '../../../src/service/options.ts';
+import { slow } from '../../amount.ts';
+import type { Node, World } from '../../replica/world.ts';
+import { clientAfter, codes, cutOff, pipeline, shown, started } from '../sentinel/cluster.ts';
+
+function inMode(mode: FollowerMode = 'standalone', timing = timingFor(50, 300)) {
+  return started(1, (world) => {
+    world.follower = mode;
+    world.timing = timing;
+    world.secret = bytesOf('a secret of the members, long enough');
+  });
+}
+
+const times = (length: number, line: (at: number) => string) =>
+  Array.from({ length }, (_, at) => line(at));
+const stored = (world: World, ...args: string[]) => world.client(world.elect()).ask(...args);
+const freeze = (_world: World, node: Node) => node.process!.pause();
+
+function heal(world: World): void {
+  world.network.healAll();
+  for (const { process } of world.nodes) process?.resume();
+  world.run(5000);
+}
+
+/** The ids of the connections over which the followers forward. */
+const linksAt = (world: World, leader: Node) =>
+  world
+    .client(leader)
+    .ask('CLIENT', 'LIST')
+    .match(/id=\d+(?= addr.*dkvs-follower-)/g)!;
+
+for (const mode of ['standalone', 'sentinel', 'proxy'] as const) {
+  for (const role of ['follower', 'leader'] as const) {
+    for (const [outage, begin] of Object.entries({ frozen: freeze, 'cut off': cutOff })) {
+      describe(`at a ${role} that is ${outage}, with --follower ${mode}`, { skip: slow }, () => {
+        /** A client sends the old commands and gives up, and then sends the new ones to another node. */
+        function abandon(old: string[], newer: string[], before: string[] = []): World {
+          const { world, leader, followers } = inMode(mode);
+          const node = role === 'leader' ? leader : followers[0];
+          const client = clientAfter(world, node, 'SET warm up');
+          pipeline(client, 'PING', ...before);
+          world.run(20);
+          begin(world, node);
+          pipeline(client, ...old);
+          world.run(1200);
+          client.end();
+          const moved = clientAfter(world, followers[1]);
+          for (const line of newer) assert.match(moved.ask(...line.split(' ')), /^[+:]/);
+          heal(world);
+          return world;
+        }
+
+        it('abandoned commands overwrite, delete and pop nothing', () => {
+          const world = abandon(
+            ['SET order pending', 'DEL new', 'MULTI', 'LPOP jobs', 'EXEC', 'BLPOP jobs 0'],
+            ['SET order paid', 'SET new 1', 'RPUSH jobs a'],
+          );
+          assert.equal(stored(world, 'MGET', 'order', 'new'), '[$paid $1]');
+          assert.equal(stored(world, 'LLEN', 'jobs'), ':1');
+        });
+
+        it('a pop that was waiting takes nothing', () => {
+          const world = abandon(['PING'], ['RPUSH jobs a'], ['BLPOP jobs 0']);
+          assert.equal(stored(world, 'LLEN', 'jobs'), ':1');
+        });
+
+        it('a pipeline of 2 MB does not hide the end of its connection', () => {
+          const old = times(200, () => `SET order ${'x'.repeat(10_000)}`);
+          assert.equal(stored(abandon(old, ['SET order paid']), 'STRLEN', 'order'), ':4');
+        });
+      });
+    }
+  }
+}
+
+it('a follower that freezes between reading a command and sending it undoes no write', () => {
+  const { world, followers } = inMode();
+  const [gone, patient] = [1, 2].map(() => clientAfter(world, followers[0], 'SET warm up'));
+  gone!.send('SET', 'order', 'pending');
+  world.until(() => followers[0].replica!.service.unanswered > 0);
+  freeze(world, followers[0]);
+  patient!.send('INCR', 'n');
+  world.run(1000);
+  assert.equal(stored(world, 'GET', 'order'), '(nil)');
+  gone!.end();
+  stored(world, 'SET', 'order', 'paid');
+  heal(world);
+  assert.deepEqual([stored(world, 'GET', 'order'), shown(patient!)], ['$paid', [':1']]);
+});
+
+describe('an outage', { skip: slow }, () => {
+  it('includes the time in which a cut-off leader still believes that it leads', () => {
+    const { world, leader, followers } = inMode('standalone', timingFor(50, 2000));
+    const client = clientAfter(world, leader);
+    cutOff(world, leader);
+    pipeline(client, ...times(100, () => 'SET order pending'));
+    world.until(() => world.leader !== null && world.leader !== leader);
+    client.end();
+    clientAfter(world, followers[0], 'SET order paid');
+    for (const { member } of followers)
+      world.network.breakOff(leader.member.host, member.host, () => true);
+    heal(world);
+    assert.equal(stored(world, 'GET', 'order'), '$paid');
+  });
+
+  it('only delays the clients that wait', () => {
+    for (const delayMs of [0, 0.3, 0.6, 1, 2]) {
+      const { world, followers } = inMode();
+      const client = clientAfter(world, followers[0], 'SET warm up');
+      pipeline(client, ...times(50, () => 'INCR n'));
+      world.run(delayMs);
+      freeze(world, followers[0]);
+      world.run(2000);
+      heal(world);
+      assert.deepEqual(
+        shown(client),
+        times(50, (at) => `:${at + 1}`),
+      );
+    }
+  });
+
+  it("refuses a half-closed Redis client, but neither DKVS's clients nor typed commands", () => {
+    const { world, followers } = inMode();
+    const [plain, typed] = [1, 2].map(() => clientAfter(world, followers[0]));
+    const own = clientAfter(world, followers[0], 'CLIENT CAPA redirect forward');
+    freeze(world, followers[0]);
+    plain!.send('INCR', 'plain');
+    typed!.type('INCR typed');
+    own.send('INCR', 'own');
+    for (const client of [plain!, typed!, own]) client.end();
+    world.run(2000);
+    heal(world);
+    assert.deepEqual([plain!, typed!, own].flatMap(codes), ['-LOADING', ':1', ':1']);
+    assert.equal(stored(world, 'EXISTS', 'plain'), ':0');
+  });
+
+  it('costs no client anything once it is over', () => {
+    const { world, followers } = inMode();
+    const client = clientAfter(world, followers[0], 'SET warm up');
+    freeze(world, followers[0]);
+    world.run(2000);
+    heal(world);
+    pipeline(client, ...times(100, () => 'INCR n'));
+    client.end();
+    world.until(() => client.closed);
+    assert.equal(stored(world, 'GET', 'n'), '$100');
+  });
+});
+
+describe('a client that has closed its side loses no write', { skip: slow }, () => {
+  const events: Record<string, (world: World, leader: Node, own: Node) => unknown> = {
+    'when the leader is killed': (world, leader) => world.kill(leader),
+    'in a transfer': (world, leader) => world.client(leader).ask('TRANSFER'),
+    'in a pause of 0.7 s': (world, _leader, own) => [freeze(world, own), world.run(700)],
+    'during work of 2 s': (world, _leader, own) => {
+      freeze(world, own);
+      for (let busyMs = 100; busyMs <= 2000; busyMs += 100) {
+        world.run(100);
+        own.replica!.stillBusy(busyMs);
+      }
+    },
+  };
+  for (const [name, happen] of Object.entries(events)) {
+    it(name, () => {
+      const { world, leader, followers } = inMode();
+      const client = clientAfter(world, followers[0], 'SET warm up');
+      pipeline(client, ...times(1000, () => 'INCR n'));
+      client.end();
+      world.until(() => client.replies.length > 10);
+      happen(world, leader, followers[0]);
+      assert.ok(client.replies.length < 1000);
+      heal(world);
+      assert.equal(stored(world, 'GET', 'n'), '$1000');
+    });
+  }
+
+  it('when a single node is frozen', () => {
+    const { world, leader, followers } = inMode();
+    for (const { member } of followers) stored(world, 'MEMBER', 'REMOVE', member.name);
+    const client = clientAfter(world, leader);
+    freeze(world, leader);
+    pipeline(client, ...times(100, () => 'INCR n'));
+    client.end();
+    world.run(2000);
+    heal(world);
+    assert.equal(stored(world, 'GET', 'n'), '$100');
+  });
+});
+
+describe('the leader', { skip: slow }, () => {
+  const harmless: Record<string, (world: World, leader: Node, follower: Node) => void> = {
+    'that is idle': () => {},
+    'whose disk hangs': (world, _leader, follower) => {
+      follower.diskDelayMs = 3000;
+      stored(world, 'SET', 'a', 'b');
+    },
+    'on a slow link': (world, leader, follower) => {
+      const hosts = [leader.member.host, follower.member.host];
+      world.network.shapeAll(hosts, { roundTripMs: 200, megabitsPerSecond: 0.1 });
+      world.client(follower).send('SET', 'a', 'x'.repeat(16_000));
+    },
+    'after a pause of its own': (world, leader) => {
+      freeze(world, leader);
+      world.run(1200);
+      leader.process!.resume();
+    },
+  };
+  for (const heartbeatMs of [50, 1000]) {
+    for (const [name, happen] of Object.entries(harmless)) {
+      it(`fences no follower ${name}, with a heartbeat of ${heartbeatMs} ms`, () => {
+        const { world, leader, followers } = inMode('standalone', timingFor(heartbeatMs, 3100));
+        world.run(2000);
+        const before = linksAt(world, leader);
+        assert.equal(before.length, 2);
+        happen(world, leader, followers[0]);
+        world.run(8000);
+        assert.equal(world.leader?.member, leader.member);
+        assert.deepEqual(linksAt(world, leader), before);
+      });
+    }
+  }
+
+  /** A connection that passes for that of a follower. */
+  function linked(capabilities: string) {
+    const { world, leader, followers } = started(1, (world) => (world.follower = 'redirect'));
+    const name = `CLIENT SETINFO LIB-NAME dkvs-follower-${followers[0].member.name}`;
+    const link = () => clientAfter(world, leader, name, `CLIENT CAPA nowait ${capabilities}`);
+    return { world, follower: followers[0], first: link(), link };
+  }
+
+  it('fences the older connection of a member that has opened another', () => {
+    const { first, link } = linked('fence');
+    assert.equal(link().ask('INCR', 'n'), ':1');
+    first.ask('INCR', 'n');
+    assert.deepEqual(codes(first), ['-FENCED', '-CLUSTERDOWN']);
+  });
+
+  it("doesn't fence a member of an older build", () => {
+    const { world, follower, first } = linked('results');
+    freeze(world, follower);
+    world.run(2000);
+    assert.equal(first.ask('INCR', 'n'), ':1');
+  });
+
+  it('lets no client without the peer secret fence a member', () => {
+    const { world, leader, followers } = inMode();
+    world.run(500);
+    const before = linksAt(world, leader);
+    const name = `CLIENT SETINFO LIB-NAME dkvs-follower-${followers[0].member.name}`;
+    clientAfter(world, leader, name, 'CLIENT CAPA fence', 'QUIT');
+    world.run(100);
+    assert.deepEqual(linksAt(world, leader), before);
+  });
+});
+
+it('a restarted follower is ready only once its writes survive a failover', { skip: slow }, () => {
+  const { world, leader, followers } = inMode();
+  const [node] = followers;
+  world.kill(node);
+  const writer = world.client(leader);
+  for (let at = 0; at < 100; at++) writer.ask('SET', 'a', 'x'.repeat(5000));
+  node.diskDelayMs = 20;
+  world.start(node);
+  world.until(() => node.replica!.service.whyCantServe('writes') === null);
+  const client = world.client(node);
+  const { lastIndex } = leader.replica!.view;
+  client.send('INCR', 'n');
+  world.until(() => leader.replica!.view.lastIndex > lastIndex);
+  world.kill(leader);
+  world.run(3000);
+  assert.deepEqual(shown(client), [':1']);
+});
