@@ -70,3 +70,6 @@ export const FAULTS: Readonly<Record<string, (site: Site, hold: Hold) => Promise
 
 /** The faults in which the clients' own node dies or freezes, so that they may send a write again. */
 export const LOSES_REPLIES: ReadonlySet<string> = new Set(['killed leader', 'frozen leader']);
+
+/** The faults in which the clients' own node fails. */
+export const FAILS_OWN_NODE: ReadonlySet<string> = new Set([...LOSES_REPLIES, 'node cut off']);

@@ -7,7 +7,7 @@ import { amount } from '../../amount.ts';
 import { ROOT } from '../../structure/sources.ts';
 import { DKVS } from '../program.ts';
 import { buildRelease, RELEASES } from '../upgrade-build.ts';
-import { FAULTS, LOSES_REPLIES } from './faults.ts';
+import { FAILS_OWN_NODE, FAULTS, LOSES_REPLIES } from './faults.ts';
 import { type Cell, describeCell, type Suffer, withMode } from './matrix.ts';
 import { TRIALS, verdictOf } from './rates.ts';
 import { documentedRows, isWorse, missingClients, missingGoRedis } from './rows.ts';
@@ -46,8 +46,10 @@ function faultsOf(cell: Cell): readonly string[] {
     'a write was doubled or falsely refused without a cause that the manual names':
       isSingle && !hasCause,
     [`the manual says: ${promised[cell.fault]}`]: isWorse(cell.outcome, promised[cell.fault]!),
-    // A job can be lost while it is handed to a worker, as with Redis.
-    'it has lost a write': cell.lost > 0 && !QUEUES.test(client),
+    // As with Redis, a job can be lost if a node fails while it hands the job to a worker.
+    'it has lost a write':
+      cell.lost > 0 && !(QUEUES.test(client) && FAILS_OWN_NODE.has(cell.fault)),
+    'an abandoned write has undone a later one': cell.reverted > 0,
     'it has doubled a write': cell.doubled > 0 && SEND_ONCE.test(`${client} ${mode}`),
     'a single Redis has no such error': isSingle && ONLY_OF_DKVS.test(errors),
     'a loading node has answered': client !== 'dkvs' && /is loading/.test(errors),

@@ -173,7 +173,7 @@ export async function withMode(
 
 export function describeCell(cell: Cell): string {
   const { doubled, errors, falselyRefused, fault, lost, outcome, parts, row, unservedMs } = cell;
-  const counts = `${lost} lost, ${doubled} doubled, ${falselyRefused} falsely refused`;
+  const counts = `${lost} lost, ${cell.reverted} reverted, ${doubled} doubled, ${falselyRefused} falsely refused`;
   const figures = `${JSON.stringify(parts)}, ${counts}, served within ${Math.round(unservedMs)} ms`;
   const seen = Object.entries(errors).map(([error, count]) => `\n    ${count} × ${error}`);
   return `${row.mode}, ${row.client}, ${fault}: ${outcome} ${figures}${seen.join('')}`;

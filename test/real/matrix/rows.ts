@@ -70,7 +70,8 @@ export function startUser({ client, mode }: Row, { directory, ports }: Site): Us
   const subscriber = client === 'redis-cli' ? [] : (['subscriber'] as const);
   const isSimple = KINDS[mode] === 'cluster' || client === 'redis-cli' || client === 'dkvs';
   const forms = isSimple ? ['single'] : ['single', 'multi', 'pipeline'];
-  return new Counter(command, directory, ['old', 'new', ...subscriber], forms);
+  const more = isSimple ? [] : (['overwrite', 'watch'] as const);
+  return new Counter(command, directory, ['old', 'new', ...subscriber, ...more], forms);
 }
 
 /** As `missingTool`, for all programs of the matrix but go-redis. */

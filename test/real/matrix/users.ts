@@ -5,9 +5,9 @@ import { type Command, lastLines, type Program } from '../program.ts';
 import { killGroup, startInGroup } from '../redis/sentinel/programs.ts';
 import { isRqIdle, QUEUES, type QueueName } from '../redis/sentinel/queues.ts';
 
-/** The ways in which a program uses the cluster: a long-lived client, a new one for each command, and a
- *  subscriber. */
-export type Part = 'old' | 'new' | 'subscriber';
+/** The ways in which a program uses the cluster: a long-lived client, a new one for each command, a
+ *  subscriber, and two more long-lived clients, which overwrite keys and watch them. */
+export type Part = 'old' | 'new' | 'subscriber' | 'overwrite' | 'watch';
 
 /** What a user has seen during one fault. */
 export interface Account {
@@ -15,6 +15,8 @@ export interface Account {
   readonly errors: Readonly<Record<string, number>>;
   /** Acknowledged increments or jobs without an effect. */
   readonly lost: number;
+  /** Keys that have an earlier value than their last acknowledged one. */
+  readonly reverted: number;
   /** Increments or jobs with more than one effect. */
   readonly doubled: number;
   /** Increments with an effect, although their error says that nothing was applied. */
@@ -63,7 +65,7 @@ export abstract class User {
     return Promise.resolve(true);
   }
 
-  /** How often each of these attempts has taken effect. */
+  /** How often each of these attempts has taken effect; -1 if only the first write of `overwrite` has. */
   protected abstract effectsOf(attempts: readonly number[], client: Client): Promise<number[]>;
   abstract close(): Promise<void>;
 
@@ -114,6 +116,7 @@ export abstract class User {
     return {
       errors,
       lost: lost.length,
+      reverted: all.filter((one) => one.outcome === 'acknowledged' && one.effects < 0).length,
       doubled: doubled.length,
       falselyRefused: refused.length,
       quickestWrongMs: Math.min(...times),
@@ -132,6 +135,9 @@ const NEW_CLIENT_EVERY_MS = 2000;
  * A program of clients/. For a line `old KEY FORM` or `new KEY FORM`, it increments the key once, and
  * prints `done KEY` or `failed KEY ERROR`. It prints `heard MESSAGE` for each message on the channel
  * `news`. With the form `multi` or `pipeline`, it sends GET, PUBLISH and INCR in that way.
+ *
+ * The part `watch` sends WATCH, GET, MULTI, INCR and EXEC. The part `overwrite` sets the key to -1, and then
+ * to 1 even if that has failed. Each has a form of the same name.
  */
 export class Counter extends User {
   readonly parts: readonly Part[];
@@ -155,7 +161,10 @@ export class Counter extends User {
       const text = error.join(' ');
       if (word === 'failed') {
         this.failed(part, text);
-        this.ended(attempt, text.includes('nothing was applied') ? 'refused' : 'unknown');
+        this.ended(
+          attempt,
+          /nothing was applied|was not applied/.test(text) ? 'refused' : 'unknown',
+        );
       } else {
         this.ended(attempt, 'acknowledged');
         this.succeeded(part, attempt);
@@ -165,7 +174,8 @@ export class Counter extends User {
 
   work(): void {
     const busy = [...this.pending.values()];
-    if (!busy.includes('old')) this.send('old');
+    for (const part of ['old', 'overwrite', 'watch'] as const)
+      if (this.parts.includes(part) && !busy.includes(part)) this.send(part);
     // A new client that hangs keeps no later one from starting.
     if (busy.length > 20 || performance.now() < this.newAtMs + NEW_CLIENT_EVERY_MS) return;
     this.newAtMs = performance.now();
@@ -175,7 +185,8 @@ export class Counter extends User {
   private send(part: Part): void {
     const attempt = this.begin(part);
     this.pending.set(attempt, part);
-    const form = this.forms[this.sent++ % this.forms.length];
+    const form =
+      part === 'old' || part === 'new' ? this.forms[this.sent++ % this.forms.length] : part;
     this.program.process.stdin!.write(`${part} ${attempt} ${form}\n`);
   }
 

@@ -17,6 +17,17 @@ function pipeline(client, key) {
   return client.incr(key);
 }
 
+async function overwrite(client, key) {
+  await client.set(key, '-1').catch(ignore);
+  await client.set(key, '1');
+}
+
+async function watch(client, key) {
+  await client.watch(key);
+  await client.get(key);
+  if ((await client.multi().incr(key).exec()) === null) throw new Error('EXEC returned null');
+}
+
 async function ioredis() {
   const { Cluster, Redis } = await import('ioredis');
   const client = {
@@ -30,6 +41,8 @@ async function ioredis() {
     single: (key) => client.incr(key),
     multi: (key) => client.multi().get(key).publish('other', key).incr(key).exec(),
     pipeline: (key) => pipeline(client, key),
+    overwrite: (key) => overwrite(client, key),
+    watch: (key) => watch(client, key),
     subscribe: () => client.on('message', (_, message) => heard(message)).subscribe('news'),
     close: () => client.disconnect(),
   };
@@ -49,6 +62,9 @@ async function nodeRedis() {
     single: (key) => client.incr(key),
     multi: (key) => client.multi().get(key).publish('other', key).incr(key).exec(),
     pipeline: (key) => pipeline(client, key),
+    overwrite: (key) => overwrite(client, key),
+    watch: (key) =>
+      kind === 'sentinel' ? client.use((one) => watch(one, key)) : watch(client, key),
     subscribe: () => client.subscribe('news', heard),
     close: () => client.destroy(),
   };
@@ -72,19 +88,21 @@ async function dkvs() {
 const open = { ioredis, 'node-redis': nodeRedis, dkvs }[library];
 const [old, subscriber] = await Promise.all([open(), open()]);
 await subscriber.subscribe();
+const longLived = { old };
 
-async function run(age, key, form) {
-  const client = age === 'old' ? old : await open();
+async function run(part, key, form) {
+  const client = longLived[part] ?? (await open());
+  if (part !== 'new') longLived[part] = client;
   try {
     await client[form](key);
   } finally {
-    if (client !== old) await client.close();
+    if (part === 'new') await client.close();
   }
 }
 
 for await (const line of createInterface({ input: process.stdin })) {
-  const [age, key, form] = line.split(' ');
-  run(age, key, form).then(
+  const [part, key, form] = line.split(' ');
+  run(part, key, form).then(
     () => console.log(`done ${key}`),
     (error) => console.log(`failed ${key} ${String(error).replaceAll('\n', ' ')}`),
   );

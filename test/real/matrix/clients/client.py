@@ -7,10 +7,12 @@ import logging
 import sys
 import threading
 import time
+from collections import defaultdict
+from contextlib import suppress
 
 from redis import Redis
 from redis.cluster import ClusterNode, RedisCluster
-from redis.exceptions import ConnectionError
+from redis.exceptions import ConnectionError, RedisError
 from redis.sentinel import Sentinel
 
 logging.disable(logging.CRITICAL)  # redis-py logs the errors from which it recovers
@@ -42,20 +44,30 @@ def listen(subscriber):
 def increment(client, key, form):
     if form == "single":
         return client.incr(key)
+    if form == "overwrite":
+        with suppress(RedisError):
+            client.set(key, -1)
+        return client.set(key, 1)
+    if form == "watch":
+        with client.pipeline() as guarded:
+            guarded.watch(key)
+            guarded.get(key)
+            guarded.multi()
+            return guarded.incr(key).execute()
     commands = client.pipeline(transaction=form == "multi").get(key).publish("other", key).incr(key)
     if isinstance(reply := commands.execute(raise_on_error=False)[-1], Exception):
         raise reply
 
 
-def run(age, key, form):
+def run(part, key, form):
     try:
-        increment(old if age == "old" else connect(), key, form)
+        increment(connect() if part == "new" else long_lived[part], key, form)
         say(f"done {key}")
     except Exception as error:
         say(f"failed {key} {type(error).__name__}: {error}")
 
 
-old = connect()
+long_lived = defaultdict(connect, old=connect())
 subscriber = connect().pubsub(ignore_subscribe_messages=True)
 subscriber.subscribe("news")
 threading.Thread(target=listen, args=[subscriber], daemon=True).start()

@@ -16,7 +16,7 @@ options = {
 $stdout.sync = true
 say = ->(line) { $stdout.write("#{line.tr("\n", ' ')}\n") }
 
-old = Redis.new(options)
+long_lived = { 'old' => Redis.new(options) }
 subscriber = Redis.new(options)
 Thread.new do
   subscriber.subscribe('news') { |on| on.message { |_, message| say.call("heard #{message}") } }
@@ -25,19 +25,37 @@ rescue Redis::BaseConnectionError
   retry
 end
 
+def overwrite(client, key)
+  begin
+    client.set(key, -1)
+  rescue Redis::BaseError
+    # The next write replaces this one.
+  end
+  client.set(key, 1)
+end
+
+def watch(client, key)
+  client.watch(key) do
+    client.get(key)
+    client.multi { |to| to.incr(key) } or raise 'EXEC returned null'
+  end
+end
+
 $stdin.each_line do |line|
-  Thread.new(*line.split) do |age, key, form|
-    client = age == 'old' ? old : Redis.new(options)
+  Thread.new(*line.split) do |part, key, form|
+    client = part == 'new' ? Redis.new(options) : (long_lived[part] ||= Redis.new(options))
     commands = proc { |to| [to.get(key), to.publish('other', key), to.incr(key)] }
     case form
     when 'multi' then client.multi(&commands)
     when 'pipeline' then client.pipelined(&commands)
+    when 'overwrite' then overwrite(client, key)
+    when 'watch' then watch(client, key)
     else client.incr(key)
     end
     say.call("done #{key}")
   rescue StandardError => e
     say.call("failed #{key} #{e.class}: #{e.message}")
   ensure
-    client&.close unless age == 'old'
+    client&.close if part == 'new'
   end
 end

@@ -28,8 +28,20 @@ func connect() redis.UniversalClient {
 }
 
 func increment(ctx context.Context, client redis.UniversalClient, key, form string) error {
-	if form == "single" {
+	switch form {
+	case "single":
 		return client.Incr(ctx, key).Err()
+	case "overwrite":
+		client.Set(ctx, key, -1, 0)
+		return client.Set(ctx, key, 1, 0).Err()
+	case "watch":
+		return client.Watch(ctx, func(tx *redis.Tx) error {
+			if err := tx.Get(ctx, key).Err(); err != nil && err != redis.Nil {
+				return err
+			}
+			_, err := tx.TxPipelined(ctx, func(to redis.Pipeliner) error { return to.Incr(ctx, key).Err() })
+			return err
+		}, key)
 	}
 	commands := client.Pipeline()
 	if form == "multi" {
@@ -46,7 +58,7 @@ func increment(ctx context.Context, client redis.UniversalClient, key, form stri
 
 func main() {
 	ctx := context.Background()
-	old := connect()
+	longLived := map[string]redis.UniversalClient{"old": connect(), "overwrite": connect(), "watch": connect()}
 	go func() {
 		for message := range connect().Subscribe(ctx, "news").Channel() {
 			fmt.Println("heard", message.Payload)
@@ -54,8 +66,8 @@ func main() {
 	}()
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		go func(words []string) {
-			client := old
-			if words[0] != "old" {
+			client := longLived[words[0]]
+			if client == nil {
 				client = connect()
 				defer client.Close()
 			}
