@@ -1,6 +1,7 @@
 import type { CommandReply, LiveCluster, NodeAction } from './live-cluster.ts';
 import { reloadOnNewToken, Server } from './server.ts';
 import { EventDetector } from './state/events.ts';
+import { majorityWarning } from './state/majority-warning.ts';
 import { RecentSamples } from './state/recent-samples.ts';
 import { Tour } from './state/tour.ts';
 import { showCharts } from './views/charts.ts';
@@ -8,6 +9,7 @@ import { byId, setText } from './views/dom.ts';
 import { showEvents } from './views/event-list.ts';
 import { showHeadline } from './views/headline.ts';
 import { NodeList } from './views/node-list.ts';
+import { actionTexts } from './views/node-row.ts';
 import { openPrompt, showHint } from './views/prompt.ts';
 import { showSlowCommands } from './views/slow-commands.ts';
 import { offerTraffic, showTraffic } from './views/traffic-panel.ts';
@@ -78,7 +80,22 @@ async function run(line: string): Promise<CommandReply> {
   return reply;
 }
 
+/** Acts on a node, but asks first if that would cost the majority. */
 async function act(node: string, action: NodeAction): Promise<void> {
+  const warning = latest && majorityWarning(latest, node, action);
+  if (warning === null) return send(node, action);
+  const dialog = byId<HTMLDialogElement>('warning');
+  setText(byId('risk'), warning);
+  setText(byId('anyway'), `${actionTexts[action]} ${node} anyway`);
+  byId('cancel').onclick = () => dialog.close();
+  byId('anyway').onclick = () => {
+    dialog.close();
+    send(node, action);
+  };
+  dialog.showModal();
+}
+
+async function send(node: string, action: NodeAction): Promise<void> {
   try {
     await server.act(node, action);
   } catch (error) {

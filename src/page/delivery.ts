@@ -47,6 +47,7 @@ const modules = [
   'server',
   'state/advice',
   'state/events',
+  'state/majority-warning',
   'state/recent-samples',
   'state/roles',
   'state/summary',

@@ -9,8 +9,8 @@ export interface LiveCluster {
 }
 
 /** Whether a node runs, or why not. `frozen`, `cut-off` and `stopped` are results of the page's own
- *  buttons. `unreachable` means that the node doesn't answer. */
-export type LiveCondition = 'runs' | 'frozen' | 'cut-off' | 'stopped' | 'unreachable';
+ *  buttons. `unreachable` means that the node doesn't answer, and `lost` that its data directory is gone. */
+export type LiveCondition = 'runs' | 'frozen' | 'cut-off' | 'stopped' | 'lost' | 'unreachable';
 
 /** One node. Unknown values are null. */
 export interface LiveNode {
@@ -70,7 +70,14 @@ export interface CommandReply {
 }
 
 /** What the page can do to a node: `POST /nodes/NAME/ACTION`. An error is answered as plain text. */
-export type NodeAction = 'kill' | 'start' | 'freeze' | 'continue' | 'cut-off' | 'connect';
+export type NodeAction =
+  | 'kill'
+  | 'start'
+  | 'freeze'
+  | 'continue'
+  | 'cut-off'
+  | 'connect'
+  | 'replace';
 
 /** The progress of a node, as indexes of log entries. */
 export interface LiveLog {

@@ -162,6 +162,8 @@ export interface SetupStatus extends SecretStatus {
   /** The node's host name, if it resolves only to loopback although other members are elsewhere;
    *  otherwise null. */
   readonly loopbackName: string | null;
+  /** Whether the live page or the demo has cut the node off from the other members. */
+  readonly simulatedPartition: boolean;
 }
 
 /** The certificate that a node uses, or that of its authority if it expires first. */

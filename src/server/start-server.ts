@@ -59,11 +59,13 @@ export const startServer: StartServer<StartedServer> = async (settings) => {
   const http = await openHttp(settings, tls);
   const loopback = new LoopbackName();
   const secrets = new SecretWatch(secretPaths, settings.peerSecret);
+  let simulatedPartition = false;
   const server = await openServer({
     ...others,
     setup: () => ({
       certificate: tls?.certificate() ?? null,
       loopbackName: loopback.found,
+      simulatedPartition,
       ...secrets.status,
     }),
     name: self.name,
@@ -95,6 +97,10 @@ export const startServer: StartServer<StartedServer> = async (settings) => {
   return {
     ...server,
     transport,
+    setCutOff(isCutOff) {
+      simulatedPartition = isCutOff;
+      server.setCutOff(isCutOff);
+    },
     joined: server.joined.then(() =>
       server.hasVote() ? undefined : awaitLeader(server, self, log, transport),
     ),

@@ -32,7 +32,7 @@ export class DataSite {
   /** The token in the link that was printed last. */
   token = '';
   readonly client: Client;
-  private readonly operator: Operator;
+  readonly operator: Operator;
   private cluster!: Program;
   private readonly port: number;
   private readonly browser: Browser;

@@ -4,6 +4,7 @@ import type { LiveCluster } from '../../src/page/live-cluster.ts';
 import { EventStreamParser } from '../../src/page/server.ts';
 import { adviceFor } from '../../src/page/state/advice.ts';
 import { EventDetector } from '../../src/page/state/events.ts';
+import { majorityWarning } from '../../src/page/state/majority-warning.ts';
 import { MINUTE_MS, RecentSamples } from '../../src/page/state/recent-samples.ts';
 import { entriesBehind, leaderOf, roleOf } from '../../src/page/state/roles.ts';
 import { summaryOf } from '../../src/page/state/summary.ts';
@@ -13,6 +14,28 @@ import { calm, down, elected, election, fullDisk, logAt, node } from './clusters
 
 const clusterOf = (...nodes: LiveCluster['nodes']): LiveCluster => ({ canAct: true, nodes });
 const leader = node('n2', { role: 'leader' });
+
+describe('the warning about the majority', () => {
+  it('comes only before the fault that would stop the cluster', () => {
+    const five = [down('n1', 'lost'), leader, node('n3'), node('n4')];
+    for (const [cluster, name, action, isWarned] of [
+      [calm, 'n2', 'kill', false],
+      [elected, 'n3', 'cut-off', true],
+      [elected, 'n1', 'freeze', true],
+      [elected, 'n2', 'start', false],
+      [fullDisk, 'n1', 'kill', false],
+      [fullDisk, 'n2', 'kill', true],
+      [clusterOf(...five, node('n5')), 'n2', 'kill', false],
+      [clusterOf(...five, down('n5', 'frozen')), 'n2', 'kill', true],
+      [clusterOf(...five, node('n5', { vote: false })), 'n5', 'kill', false],
+      [clusterOf(down('n1', 'stopped'), leader, down('n3', 'stopped')), 'n2', 'kill', false],
+      [clusterOf(leader), 'n2', 'kill', true],
+      [clusterOf(leader), 'n2', 'cut-off', false],
+    ] as const) {
+      assert.equal(majorityWarning(cluster, name, action) !== null, isWarned, `${action} ${name}`);
+    }
+  });
+});
 
 describe('the summary', () => {
   const cases: readonly (readonly [LiveCluster, string | null, string])[] = [

@@ -1,21 +1,11 @@
-import { join, resolve } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { settlable } from '../../base/settlable.ts';
-import { formatAddress } from '../../client/address.ts';
-import type { Client } from '../../client/client.ts';
-import { ask, type MemberStatus } from '../../client/members/member-reports.ts';
 import type { Login } from '../../client/transport.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
-import { harmless, shellWord } from '../../host/quoting.ts';
 import { flag, type OptionSpec, option } from '../../host/settings/options.ts';
 import type { Settings } from '../../host/settings/settings.ts';
-import { type LocalTls, localTls, NO_TLS } from '../../host/tls/local-certificates.ts';
-import { isAccessError } from '../../protocol/access-errors.ts';
 import { commands } from '../../protocol/commands/command-table.ts';
 import { flushFlagsOf, flushOptions } from '../../server/settings/flush-settings.ts';
 import type { MemberAddress } from '../../server/settings/member-addresses.ts';
 import { memoryLimitOption, sharedMemoryFlag } from '../../server/settings/memory-limit.ts';
-import { localPeerSecret, NO_OTHER_SECRETS } from '../../server/settings/peer-secret.ts';
 import {
   followerModeOf,
   followerOption,
@@ -27,44 +17,24 @@ import {
 } from '../../server/settings/serve-settings.ts';
 import { sizeFlagsOf, sizeOptions } from '../../server/settings/sizes.ts';
 import type { CliCommand } from '../command.ts';
-import { secureClient } from '../connect.ts';
 import {
-  type HttpPort,
-  httpPortOf,
-  type LocalPage,
-  NO_HTTP,
-  openLocalPage,
-} from '../local/local-page.ts';
+  commandFor,
+  LocalCluster,
+  type LocalClusterOptions,
+  replacedText,
+} from '../local/local-cluster.ts';
+import { httpPortOf } from '../local/local-page.ts';
 import {
   checkPorts,
   localMembers,
-  portProblem,
   STANDALONE_OFFSET,
   standalonePortOf,
 } from '../local/local-ports.ts';
 import { askedSize, sizeToStart } from '../local/local-size.ts';
-import { Relay } from '../local/relay.ts';
-import {
-  exitText,
-  type NodeExit,
-  Supervisor,
-  type SupervisorOptions,
-} from '../local/supervisor.ts';
+import { askToReplace, checkNotRunning, findRunning } from '../local/running-cluster.ts';
 import { loginOf, loginOptions } from '../login/options.ts';
-import { type Io, paint } from '../output/io.ts';
-import { LivePanel } from '../output/live-panel.ts';
+import type { Io } from '../output/io.ts';
 import { longRunning } from '../output/long-running-command.ts';
-import { ownCommand } from '../own-command.ts';
-
-const HOST = '127.0.0.1';
-/** How often each node is asked for its status, and how long it has to answer. */
-const LOOK_MS = 500;
-/** The greeting waits at most this long for the first leader. */
-const FIRST_LEADER_MS = 10_000;
-const FIRST_LEADER_LOOK_MS = 50;
-/** Restarts the nodes that are down. A key can't do that: a background job that reads its terminal
- *  stops. */
-const RESTART_SIGNAL = 'USR2';
 
 export const clusterOptions: readonly OptionSpec[] = [
   option('nodes 1|3|5|7', 'number of nodes; a later start finds it in the data directory', '3'),
@@ -97,6 +67,13 @@ export const clusterOptions: readonly OptionSpec[] = [
     kind: 'mode',
     flagOnly: true,
   },
+  {
+    ...option(
+      'replace NAME',
+      'tell the running cluster to replace this node, whose data directory is lost',
+    ),
+    flagOnly: true,
+  },
 ];
 
 const clusterCommand: CliCommand = {
@@ -109,14 +86,23 @@ const clusterCommand: CliCommand = {
     'Starts the nodes on loopback, prints commands to try, and shows the state of each node. If a node',
     'ends, the others continue, and a printed command restarts it. Ctrl-C stops all and keeps the data.',
     'Redis programs use the printed URL, redis://127.0.0.1:7099, which works whichever node fails.',
-    'If the cluster has users, --user names one who may see the state of the nodes.',
+    "If a node's data directory is lost, the majority serves without it. --replace, in another terminal,",
+    'then gives the node a new copy of the data.',
+    'If the cluster has users, --user names one who may see the state of the nodes, or replace one.',
   ],
-  examples: ['dkvs cluster', 'dkvs cluster --nodes 5 --port 8001 --data /tmp/five'],
+  examples: [
+    'dkvs cluster',
+    'dkvs cluster --nodes 5 --port 8001 --data /tmp/five',
+    'dkvs cluster --replace n3',
+  ],
   options: [...clusterOptions, ...loginOptions],
   async run({ settings, positionals }, io) {
     if (positionals.length > 0) throw takesNoArgument(positionals);
     // Only a login given by flags is used, because one in the environment may be for another cluster.
     const hasLogin = settings.isTyped('user') || settings.isTyped('password-file');
+    const login = async () => (hasLogin ? await loginOf(settings, io) : null);
+    if (settings.has('replace')) return await replace(settings, await login(), io);
+    checkNotRunning(settings.text('data'));
     const size = sizeToStart(settings, (text) => io.stderr.write(`dkvs: ${text}\n`));
     const members = clusterMembers(settings, size);
     return await runCluster({
@@ -134,13 +120,28 @@ const clusterCommand: CliCommand = {
       ],
       isTls: settings.flag('tls'),
       http: httpPortOf(settings),
-      login: hasLogin ? await loginOf(settings, io) : null,
+      login: await login(),
       io,
     });
   },
 };
 
 export const command = longRunning(clusterCommand, 'stop-on-terminal');
+
+async function replace(settings: Settings, login: Login | null, io: Io): Promise<number> {
+  const [name, directory] = [settings.text('replace'), settings.text('data')];
+  const running = findRunning(directory);
+  if (running === null) {
+    throw new CliError(
+      ExitCode.Unavailable,
+      `no cluster is running in ${directory}`,
+      'start it without --replace, and then run this command in another terminal',
+    );
+  }
+  await askToReplace(running, name, login);
+  io.stdout.write(`${replacedText(name)}\n`);
+  return ExitCode.Ok;
+}
 
 /** Makes the error for `dkvs cluster` with an argument. The user may have meant the Redis command
  *  CLUSTER, so the error explains how to send that. */
@@ -154,24 +155,6 @@ function takesNoArgument(positionals: readonly string[]): CliError {
       ? `a port follows an equals sign: --http=${first}`
       : '';
   return usageError(`cluster takes no argument: ${first}`, hint);
-}
-
-export interface LocalClusterOptions {
-  readonly members: readonly MemberAddress[];
-  readonly directory: string;
-  readonly io: Io;
-  /** Additional flags for `dkvs serve` of every node. */
-  readonly flags?: readonly string[];
-  /** The Sentinel port of the first node; 0 or absent: the nodes have none. */
-  readonly sentinelPort?: number;
-  /** The port of the one address for Redis programs; 0 or absent if it is off. */
-  readonly standalonePort?: number;
-  readonly isTls?: boolean;
-  /** The port of the live page; null or absent if the page is off. */
-  readonly http?: HttpPort | null;
-  /** The login with which the panel asks the nodes for their state. */
-  readonly login?: Login | null;
-  readonly nodes?: Pick<SupervisorOptions, 'program' | 'onPid'>;
 }
 
 /**
@@ -200,296 +183,4 @@ export function clusterMembers(
   size = askedSize(settings),
 ): readonly MemberAddress[] {
   return localMembers(settings.count('port', 1, 65_535), size);
-}
-
-/** The command line that runs this same `dkvs` in another terminal, opened in the same directory. */
-function commandFor({ env }: Io): string {
-  // npm runs scripts in the directory of the package, and keeps the user's directory in INIT_CWD.
-  return ownCommand(env, env['INIT_CWD'] ?? process.cwd());
-}
-
-class LocalCluster {
-  private readonly io: Io;
-  private readonly directory: string;
-  private readonly panel: LivePanel;
-  private readonly supervisor: Supervisor;
-  private readonly client: Client;
-  private readonly tls: LocalTls;
-  private page: LocalPage | null = null;
-  private relay: Relay | null = null;
-  /** Why nodes have ended, by name. */
-  private readonly down: Map<string, string> = new Map();
-  /** The nodes that have ended by themselves, and weren't started again. */
-  private readonly failed: Set<string> = new Set();
-  private isStarted = false;
-  private isStopping = false;
-
-  constructor(options: LocalClusterOptions) {
-    const { members, directory, io, flags, nodes, isTls = false, login = null } = options;
-    const { sentinelPort = 0 } = options;
-    this.io = io;
-    this.directory = directory;
-    this.panel = new LivePanel(io);
-    const secretFile = localPeerSecret(directory);
-    const tls = isTls ? localTls(join(directory, 'tls')) : NO_TLS;
-    this.tls = tls;
-    this.supervisor = new Supervisor({
-      members,
-      directory,
-      flags: (member) => [
-        `--peer-secret-file=${secretFile}`,
-        ...NO_OTHER_SECRETS,
-        ...tls.flags,
-        ...NO_HTTP,
-        // One address from a variable or a file can't be right for all nodes.
-        '--announce=off',
-        '--announce-sentinel=off',
-        `--sentinel-port=${sentinelPort === 0 ? 'off' : sentinelPort + members.indexOf(member)}`,
-        ...(this.relay === null ? [] : ['--relayed']),
-        ...(flags ?? []),
-      ],
-      ...nodes,
-      onPid: (name, pid) => {
-        this.failed.delete(name);
-        nodes?.onPid?.(name, pid);
-      },
-      onExit: (name, exit) => this.nodeEnded(name, exit),
-      onLogLine: (name, line) => this.logged(name, line),
-    });
-    this.client = secureClient({ tls: tls.client, login }, { nodes: members.map(formatAddress) });
-  }
-
-  /** Starts serving the live page. @throws CliError if the port is in use */
-  async openPage(port: HttpPort): Promise<void> {
-    this.page = await openLocalPage(
-      port,
-      this.directory,
-      this.supervisor,
-      this.tls.client,
-      this.client,
-    );
-  }
-
-  /**
-   * Opens the one address for Redis programs, or warns if its port is taken.
-   * @param reserved the ports that the nodes are about to open
-   */
-  async openRelay(port: number, reserved: readonly number[]): Promise<void> {
-    const warn = (code: string) => {
-      this.io.stderr.write(
-        `dkvs: ${portProblem(port, code)}, so the cluster runs without its address for Redis programs\n` +
-          '  choose another port with --standalone-port\n',
-      );
-      return null;
-    };
-    this.relay = reserved.includes(port)
-      ? warn('EADDRINUSE')
-      : await Relay.listen(port, this.supervisor).catch((error) => warn(error.code));
-  }
-
-  /** Runs until Ctrl-C, or until all nodes have ended. @returns the exit code. */
-  async run(): Promise<number> {
-    const { promise: stopped, resolve: askedToStop } = settlable();
-    const release = this.io.onStop(() => {
-      // A second Ctrl-C kills the nodes without waiting for pending requests.
-      if (this.isStopping) void this.supervisor.killAll();
-      this.isStopping = true;
-      askedToStop();
-    });
-    try {
-      const started = this.supervisor.startAll().then(() => this.greet());
-      await Promise.race([started, stopped]);
-      if (!this.isStopping) await this.watch(stopped);
-    } finally {
-      this.isStopping = true;
-      this.client.close();
-      this.page?.close();
-      this.relay?.stopListening();
-      await this.supervisor.stopAll();
-      this.relay?.close();
-      process.off(`SIG${RESTART_SIGNAL}`, this.restartNodes);
-      release();
-    }
-    if (!this.hasFailed) {
-      this.panel.end(`Stopped. The data is kept in ${this.directory}.`);
-      return ExitCode.Ok;
-    }
-    throw new CliError(ExitCode.Other, 'all nodes have ended');
-  }
-
-  /** Whether all nodes have exited by themselves. A node that was killed from the live page doesn't
-   *  count, because it can be restarted there. */
-  private get hasFailed(): boolean {
-    return this.failed.size === this.supervisor.members.length;
-  }
-
-  /**
-   * Waits for a leader, and has it hand over to n1, so that clients that can't follow a redirect work on
-   * the first port. Returns null if there is no leader in time, or if the nodes demand a login.
-   */
-  private async firstLeader(): Promise<MemberAddress | null> {
-    const { members, addresses } = this.supervisor;
-    const endMs = performance.now() + FIRST_LEADER_MS;
-    let isSettled = false;
-    while (!this.isStopping && performance.now() < endMs) {
-      const replies = await Promise.all(addresses.map((one) => ask(this.client, one, LOOK_MS)));
-      const at = replies.findIndex(
-        (one) => typeof one !== 'string' && one.status.role === 'leader',
-      );
-      if (at === 0 || (at > 0 && isSettled)) return members[at]!;
-      if (at > 0) {
-        // Only a missing permission is final. A transfer also fails while n1 is still connecting.
-        isSettled = await this.client.command(['TRANSFER', members[0]!.name]).then(
-          () => true,
-          (error: Error) => isAccessError(error.message),
-        );
-      }
-      if (replies.some((one) => typeof one === 'string' && isAccessError(one))) break;
-      await sleep(FIRST_LEADER_LOOK_MS);
-    }
-    return null;
-  }
-
-  private async greet(): Promise<void> {
-    this.isStarted = true;
-    // nc can't follow a redirect, so the example command for it needs the leader's address.
-    const leader = await this.firstLeader();
-    if (this.isStopping) return;
-    const { relay } = this;
-    // The relay chooses a follower, so it must not start before the leader is settled.
-    relay?.start();
-    const { members, addresses } = this.supervisor;
-    const { port } = members[0]!;
-    const dkvs = commandFor(this.io);
-    const { authority } = this.tls;
-    const file = authority === null ? null : shellWord(resolve(authority));
-    const isDefault = port === 7001 && members.length === 3;
-    const nodes = members.length === 1 ? 'one node' : `${members.length} nodes`;
-    const redisPort = relay === null ? `-c -p ${port}` : `-p ${relay.port}`;
-    const leaderPid =
-      leader === null || members.length === 1 ? null : this.supervisor.pid(leader.name);
-    const lines = [
-      `DKVS: ${nodes} at ${addresses.join(' ')}, data in ${this.directory}`,
-      '',
-      ...(relay === null
-        ? []
-        : [
-            `  Give Redis programs this URL${members.length === 1 ? '' : ', which works whichever node fails'}:`,
-            `    ${file === null ? 'redis' : 'rediss'}://${HOST}:${relay.port}`,
-            '',
-          ]),
-      ...(this.page === null
-        ? []
-        : [
-            '  Watch it in a browser, and see what happens when nodes fail:',
-            `    ${this.page.url}`,
-            '',
-          ]),
-      '  Try it from another terminal:',
-      ...(isDefault ? [] : [`    export DKVS_CONNECT=${addresses.join(',')}`]),
-      ...(file === null ? [] : [`    export DKVS_TLS_CA=${file}`]),
-      `    ${dkvs} set greeting hello`,
-      `    ${dkvs} get greeting`,
-      `    ${dkvs} status`,
-      ...(file === null
-        ? [
-            `    redis-cli ${redisPort} set greeting hello`,
-            ...(leader === null
-              ? []
-              : [
-                  `    nc ${HOST} ${leader.port}        while ${leader.name} leads; then type: GET greeting`,
-                ]),
-          ]
-        : [`    redis-cli --tls --cacert ${file} ${redisPort} set greeting hello`]),
-      '',
-      ...(leaderPid === null ? [] : [`  To see a failover, kill the leader: kill -9 ${leaderPid}`]),
-      '  Ctrl-C stops the cluster.',
-      '',
-    ];
-    for (const line of lines) this.panel.say(line);
-  }
-
-  private async watch(stopped: Promise<void>): Promise<void> {
-    while (!this.isStopping && !this.hasFailed) {
-      const rows = await Promise.all(this.supervisor.members.map((member) => this.row(member)));
-      if (this.isStopping) break;
-      this.panel.show(rows);
-      await Promise.race([sleep(LOOK_MS), stopped]);
-    }
-  }
-
-  private async row(member: MemberAddress) {
-    const { name } = member;
-    const address = formatAddress(member);
-    const start = `  ${name}  ${address}  `;
-    const reason = this.supervisor.isRunning(name) ? undefined : this.down.get(name);
-    if (reason !== undefined) {
-      const line = `${start}${paint(this.io, this.io.stdout, 'red', 'down')}  ${reason}`;
-      return { name, eventText: `${start}down`, line };
-    }
-    const reply = await ask(this.client, address, LOOK_MS);
-    if (typeof reply === 'string') {
-      const text = isAccessError(reply) ? 'runs; to see its state, use --user' : 'no answer';
-      return {
-        name,
-        eventText: start + text,
-        line: start + paint(this.io, this.io.stdout, 'yellow', text),
-      };
-    }
-    const { status } = reply;
-    const role = status.role.padEnd(9);
-    const painted = status.role === 'leader' ? paint(this.io, this.io.stdout, 'green', role) : role;
-    const pid = this.supervisor.pid(name) ?? '-';
-    return {
-      name,
-      eventText: `${start}${status.role}  term ${status.term}`,
-      line: `${start}${painted}  ${progressText(status)}  pid ${pid}`,
-    };
-  }
-
-  /** Shows the errors that a node logs, such as a corrupt log. */
-  private logged(name: string, line: string): void {
-    const message = errorIn(line);
-    if (message === null) return;
-    this.panel.say(paint(this.io, this.io.stdout, 'red', `${name}: ${harmless(message)}`));
-  }
-
-  private nodeEnded(name: string, exit: NodeExit): void {
-    // An exit during startup isn't reported here, because `startAll` throws its reason.
-    if (!this.isStarted || this.isStopping) return;
-    const reason = exit.wanted ? 'killed in the live page' : exitText(exit);
-    this.down.set(name, reason);
-    if (!exit.wanted) this.failed.add(name);
-    this.panel.say(paint(this.io, this.io.stdout, 'red', `${name} has ended: ${reason}`));
-    if (!this.hasFailed) this.offerRestart();
-  }
-
-  /** Until the first offer, the signal ends this process as usual, which nodemon relies on. */
-  private offerRestart(): void {
-    const signal = `SIG${RESTART_SIGNAL}` as const;
-    if (!process.listeners(signal).includes(this.restartNodes))
-      process.on(signal, this.restartNodes);
-    const button = this.page === null ? '' : 'press Start in the live page, or ';
-    this.panel.say(`  To restart it, ${button}run: kill -${RESTART_SIGNAL} ${process.pid}`);
-  }
-
-  private readonly restartNodes = (): void => {
-    if (this.isStopping) return;
-    // `nodeEnded` reports a node that fails to start.
-    this.supervisor.startAll().catch(() => {});
-  };
-}
-
-/** The message of a JSON log line with level error; null for any other line. */
-function errorIn(line: string): string | null {
-  try {
-    const { level, message } = JSON.parse(line);
-    return level === 'error' && typeof message === 'string' ? message : null;
-  } catch {
-    return null;
-  }
-}
-
-function progressText({ term, commitIndex, lastApplied }: MemberStatus): string {
-  return `term ${term}  committed ${commitIndex}  applied ${lastApplied}`;
 }

@@ -21,6 +21,7 @@ import { type HttpServer, listenHttp } from '../../server/http/http-server.ts';
 import type { LocalCluster, Site } from '../../server/http/site.ts';
 import { runTypedLine } from '../prompt/typed-line.ts';
 import { portProblem } from './local-ports.ts';
+import type { LostNodes } from './lost-nodes.ts';
 import type { Supervisor } from './supervisor.ts';
 
 const HOST = '127.0.0.1';
@@ -70,7 +71,15 @@ const methods = {
   continue: 'thaw',
   'cut-off': 'cutOff',
   connect: 'reconnect',
-} as const satisfies Record<NodeAction, keyof Supervisor>;
+} as const satisfies Record<Exclude<NodeAction, 'replace'>, keyof Supervisor>;
+
+/** The nodes that the page controls. */
+export interface PageNodes {
+  readonly supervisor: Supervisor;
+  readonly lost: LostNodes;
+  /** @throws CliError */
+  replace(name: string): Promise<void>;
+}
 
 /**
  * The token of the page's link. It is kept with the data, so that an open tab works after a restart.
@@ -85,10 +94,17 @@ function tokenIn(directory: string): string {
 }
 
 /** Gives the live page control over the nodes of a local cluster. */
-const localNodes = (supervisor: Supervisor, token: string): LocalCluster => ({
+const localNodes = ({ supervisor, lost, replace }: PageNodes, token: string): LocalCluster => ({
   token,
-  conditionOf: (name) => supervisor.conditionOf(name),
+  conditionOf: (name) => (lost.names.includes(name) ? 'lost' : supervisor.conditionOf(name)),
   async act(name, action) {
+    if (action === 'replace') {
+      return await replace(name).catch(({ message, hint }: CliError) => {
+        throw new Error(hint ? `${message} (${hint})` : message);
+      });
+    }
+    if (action === 'start' && lost.look().includes(name))
+      throw new Error(`${name} has lost its data directory. Replace it.`);
     const isRunning = supervisor.isRunning(name);
     if (isRunning === (action === 'start')) {
       throw new Error(isRunning ? `${name} runs already.` : `${name} doesn't run.`);
@@ -106,11 +122,12 @@ const localNodes = (supervisor: Supervisor, token: string): LocalCluster => ({
 export async function openLocalPage(
   { isChosen, port }: HttpPort,
   directory: string,
-  supervisor: Supervisor,
+  nodes: PageNodes,
   tls: ClientTls | false,
   client: Client,
 ): Promise<LocalPage> {
-  const local = localNodes(supervisor, tokenIn(directory));
+  const { supervisor } = nodes;
+  const local = localNodes(nodes, tokenIn(directory));
   const site: Site = {
     transport: tls === false ? nodeTransport : transportWithTls(tls),
     nodes: supervisor.members.map((member) => ({

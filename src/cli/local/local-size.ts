@@ -1,12 +1,10 @@
 import { basename } from 'node:path';
 import { counted } from '../../base/texts.ts';
-import { NodeDisk } from '../../host/disk.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import type { Settings } from '../../host/settings/settings.ts';
 import { decodeConfiguration } from '../../raft/configuration.ts';
-import { isRefusal } from '../../storage/recovery/refusal.ts';
-import { readSlots } from '../../storage/state/hard-state-files.ts';
 import { memberDirectoriesBelow } from '../wal/directory.ts';
+import { hardStateIn } from './lost-directory.ts';
 
 const SIZES = [1, 3, 5, 7];
 
@@ -56,12 +54,7 @@ function storedSize(directory: string): number | null {
 /** The members at a node's first start. Empty if its hard state is corrupt, which the node will
  *  report. */
 function firstMembersIn(path: string): readonly string[] {
-  const disk = new NodeDisk(path, 'read');
-  try {
-    const slots = readSlots(disk);
-    const first = isRefusal(slots) ? null : decodeConfiguration(slots.image.state.membersImage);
-    return first?.members.map(({ name }) => name) ?? [];
-  } finally {
-    disk.close();
-  }
+  const state = hardStateIn(path);
+  const first = state === null ? null : decodeConfiguration(state.membersImage);
+  return first?.members.map(({ name }) => name) ?? [];
 }

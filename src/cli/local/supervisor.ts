@@ -41,6 +41,14 @@ export interface SupervisorOptions {
   readonly startMs?: number;
 }
 
+/** Changes one start of a node. */
+export interface SpecialStart {
+  /** Turns the usual arguments of `dkvs` into those of this start. */
+  readonly args: (usual: readonly string[]) => readonly string[];
+  /** Additional environment variables. */
+  readonly env: Readonly<Record<string, string>>;
+}
+
 interface NodeProcess {
   readonly child: ChildProcessByStdio<Writable, Readable, Readable>;
   readonly exited: Promise<NodeExit>;
@@ -114,9 +122,14 @@ export class Supervisor {
    * Starts a node and waits until it is ready.
    * @throws CliError if it ends before that or takes too long. Then the node isn't running.
    */
-  async start(name: string): Promise<void> {
+  start(name: string): Promise<void> {
+    return this.startWith(name, null);
+  }
+
+  /** As `start`, but can change the node's arguments and environment. */
+  async startWith(name: string, special: SpecialStart | null): Promise<void> {
     const limitMs = this.options.startMs ?? START_MS;
-    const node = this.spawn(name);
+    const node = this.spawn(name, special);
     let timer: NodeJS.Timeout | undefined;
     const late = new Promise<'late'>((resolve) => {
       timer = setTimeout(() => resolve('late'), limitMs);
@@ -132,9 +145,10 @@ export class Supervisor {
   /**
    * Starts all nodes that aren't running, at the same time. Throws as soon as one has failed,
    * because in a first start the others would wait for it.
+   * @param except nodes that stay down
    */
-  async startAll(): Promise<void> {
-    const names = this.names.filter((name) => !this.isRunning(name));
+  async startAll(except: readonly string[] = []): Promise<void> {
+    const names = this.others(...except).filter((name) => !this.isRunning(name));
     await Promise.all(names.map((name) => this.start(name)));
   }
 
@@ -238,13 +252,15 @@ export class Supervisor {
     this.nodes.get(name)?.child.kill(signal);
   }
 
-  private spawn(name: string): NodeProcess {
+  private spawn(name: string, special: SpecialStart | null): NodeProcess {
     const member = this.member(name);
     assert(!this.isRunning(name), () => `${name} is running`);
     mkdirSync(this.options.directory, { recursive: true });
     const { program: chosen = thisDkvs } = this.options;
     const [program, ...first] = typeof chosen === 'function' ? chosen(name) : chosen;
-    const child = spawn(program, [...first, ...this.serveArguments(member)], {
+    const usual = this.serveArguments(member);
+    const child = spawn(program, [...first, ...(special?.args(usual) ?? usual)], {
+      env: { ...process.env, ...special?.env },
       detached: true,
       stdio: ['pipe', 'pipe', 'pipe'],
     });

@@ -30,6 +30,11 @@ function slowVoteHints({ details, status }: MemberReport): readonly string[] {
  * @returns null if there are none
  */
 export function peerPortHint(reports: readonly MemberReport[]): string | null {
+  const simulated = reports.filter(({ details }) => details?.simulatedPartition === true);
+  if (simulated.length > 0) {
+    const names = listed(simulated.map(({ status }) => status.name ?? status.address));
+    return `The live page has cut off ${names}. Press Reconnect there.`;
+  }
   // A node without its files closes its connections itself.
   const running = reports.filter(
     ({ details, status }) =>

@@ -91,6 +91,8 @@ export interface StatusDetails {
   readonly unreachedVoters?: readonly string[] | null;
   /** Why its handshakes with those voters fail, as sentences. */
   readonly peerRefusals?: readonly string[] | null;
+  /** Whether the live page has cut the member off from the others. */
+  readonly simulatedPartition?: boolean | null;
   readonly peerPort: number | null;
   /** The address that clients are told, if the member announces one. */
   readonly announced?: string | undefined;
@@ -486,6 +488,7 @@ export function statusIn(asked: string, fields: NodeStatus): StatusReply {
       slowVotesMs: count('slowVotesMs'),
       unreachedVoters: fields.texts('unreachedVoters'),
       peerRefusals: fields.texts('peerRefusals'),
+      simulatedPartition: fields.flag('simulatedPartition'),
       peerPort: count('peerPort'),
       announced: members.find(({ name }) => name === fields.text('name'))?.announced,
       notVoting: fields.text('notVoting'),

@@ -15,6 +15,11 @@ export function adviceFor(node: LiveNode, behind: number, canAct: boolean): Advi
         meaning: 'Its process was killed. Every write that it has acknowledged is on its disk.',
         todo: 'Start it. It catches up by itself.',
       };
+    case 'lost':
+      return {
+        meaning: 'Its data directory is missing or was emptied, so a restart can’t bring it back.',
+        todo: 'If you have moved the directory, move it back. Otherwise replace the node: it gets the data from the others.',
+      };
     case 'frozen':
       return {
         meaning:

@@ -14,6 +14,7 @@ const changes: Record<LiveCondition, string> = {
   frozen: 'was frozen',
   'cut-off': 'was cut off from the others',
   stopped: 'was stopped',
+  lost: 'has lost its data directory',
   unreachable: 'does not answer',
 };
 

@@ -23,6 +23,7 @@ const conditions = {
   frozen: 'frozen',
   'cut-off': 'cut off',
   stopped: 'stopped',
+  lost: 'without data',
   unreachable: 'not reachable',
 } as const;
 
@@ -75,6 +76,7 @@ export function entriesBehind(cluster: LiveCluster, node: LiveNode, log: LiveLog
 }
 
 export function positionOf(node: LiveNode, log: LiveLog | null, behind: number): string {
+  if (node.condition === 'lost') return 'log lost';
   if (log === null) return 'log not known';
   if (behind > 0) return `${formatCount(behind)} behind`;
   return node.condition === 'runs' ? 'up to date' : 'up to date when last seen';

@@ -13,6 +13,7 @@ const FIRST_WRITE = 'SET greeting hello';
 /** The action that undoes each failure that a visitor can cause. */
 const REMEDIES: Partial<Record<LiveCondition, NodeAction>> = {
   stopped: 'start',
+  lost: 'replace',
   frozen: 'continue',
   'cut-off': 'connect',
 };
@@ -82,12 +83,14 @@ export class Tour {
       write.leader = leader ?? write.leader;
     }
 
-    const [remedy = null] = remedies;
+    // A replacement needs a majority, so the other remedies come first.
+    const simple = remedies.find(({ action }) => action !== 'replace') ?? null;
+    const remedy = simple ?? remedies[0] ?? null;
     const { needed, voters, working } = quorumOf(cluster);
     if (working < needed) {
       return {
         text: 'Without a majority, the cluster accepts no writes.',
-        offer: remedy,
+        offer: simple,
       };
     }
     if (leader === null) return { text: 'The nodes are electing a leader …', offer: null };

@@ -14,6 +14,7 @@ export const actionTexts: Record<NodeAction, string> = {
   continue: 'Continue',
   'cut-off': 'Cut off',
   connect: 'Reconnect',
+  replace: 'Replace',
 };
 
 const possibleActions: Record<LiveCondition, readonly NodeAction[]> = {
@@ -21,6 +22,7 @@ const possibleActions: Record<LiveCondition, readonly NodeAction[]> = {
   frozen: ['continue', 'kill'],
   'cut-off': ['connect', 'kill'],
   stopped: ['start'],
+  lost: ['replace'],
   unreachable: ['start'],
 };
 

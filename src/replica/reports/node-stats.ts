@@ -91,6 +91,7 @@ export class NodeStats {
       (() => ({
         certificate: null,
         loopbackName: null,
+        simulatedPartition: false,
         secretError: null,
         changedSecretFile: null,
       }));

@@ -18,6 +18,7 @@ const LATE_MS = 20;
 const CONDITION_TEXTS: Record<Exclude<LocalCondition, 'cut-off'>, string> = {
   frozen: 'Its process is suspended.',
   stopped: 'Its process has ended.',
+  lost: 'Its data directory is lost.',
 };
 
 /**
@@ -145,7 +146,7 @@ export class LiveFeed {
   private liveNode(member: NamedMember): LiveNode {
     const { address, name, vote } = member;
     const condition = this.site.local?.conditionOf(name) ?? null;
-    if (condition === 'frozen' || condition === 'stopped') {
+    if (condition !== null && condition !== 'cut-off') {
       return {
         name,
         address,

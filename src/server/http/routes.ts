@@ -39,6 +39,7 @@ const ACTIONS: Readonly<Record<NodeAction, true>> = {
   continue: true,
   'cut-off': true,
   connect: true,
+  replace: true,
 };
 const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 

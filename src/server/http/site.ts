@@ -30,7 +30,7 @@ export interface SiteNode {
 /** What visitors with the token may do to the processes of a local cluster. */
 export interface LocalCluster {
   readonly token: string;
-  /** What the live page has done to this node's process; null if it has done nothing. */
+  /** Why this node can't work; null if its process runs normally. */
   conditionOf(name: string): LocalCondition | null;
   /**
    * Carries out a visitor's action on a node's process.
@@ -41,4 +41,4 @@ export interface LocalCluster {
   command(client: Client, line: string): Promise<CommandReply>;
 }
 
-export type LocalCondition = Extract<LiveCondition, 'frozen' | 'cut-off' | 'stopped'>;
+export type LocalCondition = Extract<LiveCondition, 'frozen' | 'cut-off' | 'stopped' | 'lost'>;

@@ -1,4 +1,6 @@
 import assert from 'node:assert/strict';
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { after, afterEach, before, describe, it } from 'node:test';
 import type { Page } from 'playwright-core';
 import { missingTool } from '../../tools.ts';
@@ -61,6 +63,12 @@ describe('a first visit to the live page of real nodes', { skip: missingTool('ch
     await accept('Kill');
     await shows('#hint', 'GET name');
     await killLeader();
+    await shows('#warning', 'bring back n1 first');
+    await checkAccessibility(page);
+    await page.click('#cancel');
+    assert.equal(await send('EXISTS name'), '(integer) 1');
+    await killLeader();
+    await page.click('#anyway');
     await shows('#hint', 'Without a majority');
     await send('GET name');
     await page.locator('.exchange:first-child .failure').waitFor();
@@ -83,6 +91,7 @@ describe('a first visit to the live page of real nodes', { skip: missingTool('ch
     await shows('#summary', 'Writes go on');
     await rises('acknowledged');
     await killLeader();
+    await page.click('#anyway');
     await rises('refused');
     await page.click('#toggle-traffic');
     await accept('Start');
@@ -100,6 +109,14 @@ describe('a first visit to the live page of real nodes', { skip: missingTool('ch
     assert.equal(await send('GET name'), '"Ada Lovelace"');
     assert.equal(await page.locator('.kill').count(), 3);
     assert.ok(await hasNoTraffic());
+  });
+
+  it('replaces a node whose data directory was deleted', async () => {
+    rmSync(join(site.operator.directory, 'dkvs-data', 'n3'), { recursive: true });
+    await shows('#summary', 'n3 is without data.');
+    await checkAccessibility(page);
+    await page.click('.action.replace');
+    await shows('#summary', 'All 3 nodes work.');
   });
 
   it('says that its link is outdated, and takes the new one without a reload', async () => {

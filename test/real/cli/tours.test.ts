@@ -1,0 +1,118 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { TypedLine } from '../../../src/cli/demo/inline-connection.ts';
+import { TOKEN_HEADER } from '../../../src/page/delivery.ts';
+import { fetchWhole } from '../../fetch-whole.ts';
+import { page } from '../../structure/documents.ts';
+import { until } from '../../until.ts';
+import { LocalUser } from './local-user.ts';
+
+// Follows each tour on one cluster. The steps and their order come from the page, so a page that forgets
+// to restart a node fails here.
+
+/** Types a line into a new connection. @returns the first line of the reply */
+async function ask(port: number, command: string): Promise<string> {
+  const line = await TypedLine.open({ name: '', host: '127.0.0.1', port, peerPort: 0 });
+  return (await line.ask(command).finally(() => line.close())) ?? '';
+}
+
+type Step = readonly [words: RegExp, follow: (...groups: string[]) => Promise<unknown>];
+
+function stepsFor(user: LocalUser): readonly Step[] {
+  /** The node that is out of service; empty if all work. */
+  let down = '';
+  const portOf = (name: string) => user.port + Number(name[1]) - 1;
+  const leader = () =>
+    user.shows(
+      'leader',
+      ['n1', 'n2', 'n3'].filter((name) => name !== down),
+    );
+  function fail(name: string): void {
+    assert.equal(down, '', `the tour breaks ${name} while ${down} is down`);
+    down = name;
+  }
+  async function recovered(): Promise<void> {
+    await user.shows('follower', [down]);
+    down = '';
+  }
+  async function press(action: string): Promise<void> {
+    const { hash, origin } = new URL(await user.printed(/http:\S+/));
+    const init = { method: 'POST', headers: { origin, [TOKEN_HEADER]: hash.slice(1) } };
+    assert.equal((await fetchWhole(`${origin}/nodes/${down}/${action}`, init)).status, 204);
+  }
+  return [
+    [/^npm start/gm, () => user.start()],
+    [/Stop the cluster and start it again/g, () => user.stop().then(() => user.start())],
+    [
+      /^\$ npx (dkvs .*)\n"?(\w*)/gm,
+      async (line, shown) => assert.ok((await user.run(line)).includes(shown)),
+    ],
+    [
+      /`kill -9` command/g,
+      async () => {
+        fail('n1');
+        await user.run(await user.printed(/kill -9 \d+/));
+        await user.shows('down', [down]);
+        await leader();
+      },
+    ],
+    [
+      /`kill -USR2` command/g,
+      async () => {
+        await user.run(await user.printed(/kill -USR2 \d+/));
+        await recovered();
+      },
+    ],
+    [
+      /\*\*Cut off\*\*/g,
+      async () => {
+        fail(await leader());
+        await press('cut-off');
+        await leader();
+        assert.match(await ask(portOf(down), 'GET greeting'), /^-/);
+        const status = await user.run('dkvs status');
+        assert.match(status, /Press Reconnect/);
+        assert.doesNotMatch(status, /firewall/);
+      },
+    ],
+    [/\*\*Reconnect\*\*/g, () => press('connect').then(recovered)],
+    [
+      /`rm -r dkvs-data\/(\w+)`/g,
+      async (name) => {
+        fail(name);
+        user.delete(name);
+        await user.printed(/IS DOWN/);
+        await leader();
+      },
+    ],
+    [/`npx (dkvs cluster --replace \w+)`/g, (line) => user.run(line).then(recovered)],
+    [
+      /LEADER-PORT\n(.*)\n(.*)/g,
+      async (line, shown) => assert.equal(await ask(portOf(await leader()), line), `${shown}\r\n`),
+    ],
+  ];
+}
+
+for (const [path, count] of [
+  ['README.md', 7],
+  ['docs/start/getting-started.md', 14],
+] as const) {
+  test(`the address for Redis programs takes writes after each step of ${path}`, async (t) => {
+    const user = await LocalUser.create(t);
+    const steps = stepsFor(user)
+      .flatMap(([words, follow]) =>
+        [...page(path).text.matchAll(words)].map((match) => ({ follow, match })),
+      )
+      .sort((a, b) => a.match.index - b.match.index);
+    let visits = 0;
+    for (const { follow, match } of steps) {
+      await follow(...match.slice(1));
+      await until(
+        async () => (await ask(user.redisPort, 'EXISTS visits')).startsWith(':'),
+        () => `service after ${match[0]}`,
+      );
+      assert.equal(await ask(user.redisPort, 'INCR visits'), `:${++visits}\r\n`, match[0]);
+    }
+    assert.equal(steps.length, count, 'the steps that this test recognizes');
+  });
+}
