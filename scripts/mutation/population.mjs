@@ -10,6 +10,7 @@ export const PARTS = [
   'src/replica/time/',
   'src/replica/preferred-leader.ts',
   'src/service/requests/',
+  'src/service/forwarding/',
 ];
 /** It consists of assertions. */
 const EXCLUDED = 'src/raft/invariants.ts';

@@ -13,7 +13,7 @@ import type { PeerAuth } from './peer/peer-proof.ts';
  */
 const PURPOSE = bytesOf('dkvs forwarded commands, version 1');
 
-/** An error that answers no command: the connection is fenced (service/unserved/fences.ts). */
+/** An error that answers no command: the connection is fenced (service/forwarding/fences.ts). */
 export const FENCE_NOTICE = 'FENCED connect again once all replies have arrived';
 
 /** One proof for each secret that the node knows.

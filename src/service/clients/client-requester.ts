@@ -183,7 +183,7 @@ export class ClientRequester implements Requester, Sender {
     this.window.wrote(reply, this.owesReplies, node.now());
     const { clientPauseOutputBytes } = node.fullLimits;
     // A follower's shared connection must stay far below that limit. There, a long reply is replaced by
-    // an error, and the follower computes it or asks again (requests/own-results.ts).
+    // an error, and the follower computes it or asks again (forwarding/own-results.ts).
     const lacksSpace =
       capabilities.nowait && output.unsentBytes > node.clients.limits.followerOutputBytesMax;
     const isDropped = lacksSpace && roughReplyBytes(reply) > SHORT_REPLY_BYTES;

@@ -18,6 +18,7 @@ import type { Members } from '../admin/member-changes.ts';
 import type { Backups } from '../backups/backups.ts';
 import type { LogReaders } from '../backups/log-readers.ts';
 import type { ChangeReaders } from '../changes/change-readers.ts';
+import type { Fences } from '../forwarding/fences.ts';
 import type { OtherNodes } from '../messages/other-nodes.ts';
 import type { Subscriber, Subscriptions } from '../messages/subscriptions.ts';
 import type { FollowerMode } from '../options.ts';
@@ -30,7 +31,6 @@ import type { CommandStats } from '../timing/command-stats.ts';
 import type { SlowLog } from '../timing/slow-log.ts';
 import type { Traces } from '../timing/traces.ts';
 import type { Transaction } from '../transactions/transaction.ts';
-import type { Fences } from '../unserved/fences.ts';
 import type { Isolation } from '../unserved/isolation.ts';
 import type { ClientKind } from '../unserved/table.ts';
 import type { WaitingCommands } from '../waiting/waiting-commands.ts';
@@ -122,7 +122,7 @@ export interface SocketControl {
 export interface ListedClient extends ConnectedClient {
   readonly remote: Address;
   readonly activity: Readonly<ClientActivity>;
-  /** Refuses all further commands of a member (unserved/fences.ts). */
+  /** Refuses all further commands of a member (forwarding/fences.ts). */
   fence(): void;
 }
 

@@ -2,7 +2,7 @@ import { byteString } from '../../base/bytes.ts';
 import type { Limits } from '../../base/limits.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { StreamHandlers } from '../../platform/network.ts';
-import { isMemberHandshake } from '../requests/member-connection.ts';
+import { isMemberHandshake } from '../forwarding/member-connection.ts';
 import type { ClientConnection } from './client-connection.ts';
 
 /** Two connections for each other member of the largest cluster, and some that are being replaced. */

@@ -15,6 +15,8 @@ import { Members } from '../admin/member-changes.ts';
 import { Backups } from '../backups/backups.ts';
 import { LogReaders } from '../backups/log-readers.ts';
 import { ChangeReaders } from '../changes/change-readers.ts';
+import { Fences } from '../forwarding/fences.ts';
+import { ForwardedUploads } from '../forwarding/forwarded-uploads.ts';
 import { OtherNodes } from '../messages/other-nodes.ts';
 import type { Subscriptions } from '../messages/subscriptions.ts';
 import { type FollowerMode, isOneServer } from '../options.ts';
@@ -25,14 +27,12 @@ import { CommandRate } from '../timing/command-rate.ts';
 import { CommandStats } from '../timing/command-stats.ts';
 import type { SlowLog } from '../timing/slow-log.ts';
 import type { Traces } from '../timing/traces.ts';
-import { Fences } from '../unserved/fences.ts';
 import { Isolation } from '../unserved/isolation.ts';
 import type { Outages } from '../unserved/outages.ts';
 import { WaitingCommands } from '../waiting/waiting-commands.ts';
 import type { ClientStats, ListedClient, NodeParts } from './client.ts';
 import { ClientTurns } from './client-turns.ts';
 import { Clients } from './clients.ts';
-import { ForwardedUploads } from './forwarded-uploads.ts';
 import { LimitNotices } from './limit-notices.ts';
 
 /** Creates and names the parts of a node that serve clients. It has no state of its own. */

@@ -11,7 +11,7 @@ import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import type { Member } from '../../raft/configuration.ts';
 import { AwaitedReply } from '../clients/awaited-reply.ts';
 import type { Deferred } from '../clients/deferred-reply.ts';
-import { MemberConnection } from '../requests/member-connection.ts';
+import { MemberConnection } from '../forwarding/member-connection.ts';
 import type { ServiceContext } from '../service-context.ts';
 
 /** The connection problems after which a member counts as down. After any other problem it counts as

@@ -26,7 +26,7 @@ export type RequestState =
   | 'doubtful'
   | 'resent'
   | 'reappended'
-  /** No further copy is made, and the node asks for the outcome (late-writes.ts). */
+  /** No further copy is made, and the node asks for the outcome (forwarding/late-writes.ts). */
   | 'late'
   | 'answered';
 

@@ -16,10 +16,10 @@ import {
 } from '../../protocol/errors.ts';
 import type { ReadLevel } from '../../protocol/read-level.ts';
 import type { PipelinedCommand } from '../../protocol/resp/command-connection.ts';
+import type { SessionSlot } from '../forwarding/session-slot.ts';
 import type { CommandTrace } from '../timing/command-trace.ts';
 import type { RefusalWindow } from './refusal-window.ts';
 import { type CopyEvent, isInDoubt, type RequestState, stateAfter } from './request-state.ts';
-import type { SessionSlot } from './session-slot.ts';
 
 /**
  * The form in which the client wants to be redirected to the leader (docs/from-redis/other-modes.md).
@@ -65,7 +65,7 @@ const withDoubt = (reply: Reply): Reply =>
  *  if the reply to that copy was lost. */
 const cancelledInSlot = tryAgain('the disks were almost full when this arrived');
 
-/** The reply to a write that an inquiry has cancelled (late-writes.ts). */
+/** The reply to a write that an inquiry has cancelled (forwarding/late-writes.ts). */
 const neverCommitted = error(`NOTAPPLIED no leader has committed this in time${NOTHING_APPLIED}`);
 
 /** The reply to a request that was withdrawn before any copy could take effect. */
@@ -96,7 +96,7 @@ export interface Sender {
   readonly sentAtMs: number;
   /** Whether the client has closed the connection, or its own side of it. */
   readonly hasEnded: boolean;
-  /** Whether the client is a member that this node has fenced (unserved/fences.ts). */
+  /** Whether the client is a member that this node has fenced (forwarding/fences.ts). */
   readonly isFenced: boolean;
 }
 
@@ -317,7 +317,7 @@ class MutableRequest implements PipelinedCommand {
     return reads;
   }
 
-  /** The reads that wait for the outcome of this write in doubt, to run just before it (own-results.ts).
+  /** The reads that wait for the outcome of this write in doubt, to run just before it (`OwnResults`).
    *  They aren't refused at once, because go-redis would then send its whole pipeline again. */
   waitingReads(): readonly Request[] {
     return this.isDoubtful

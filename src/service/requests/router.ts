@@ -8,11 +8,11 @@ import { clusterDown, type ErrorReply, tryAgain } from '../../protocol/errors.ts
 import type { ReadLevel } from '../../protocol/read-level.ts';
 import type { NodeView } from '../../replica/node-view.ts';
 import type { Turns } from '../../replica/turns.ts';
+import { Forwarder } from '../forwarding/forwarder.ts';
 import type { RequestTiming } from '../options.ts';
 import type { ServiceContext } from '../service-context.ts';
 import type { Traces } from '../timing/traces.ts';
 import { Outages } from '../unserved/outages.ts';
-import { Forwarder } from './forwarder.ts';
 import { LocalReads } from './local-reads.ts';
 import type { Proposals } from './proposals.ts';
 import { redirectError } from './redirects.ts';

@@ -35,14 +35,14 @@ export interface OutageWatch {
  * outage is followed by a *review*, in which the node reads each connection as far as it goes, and starts
  * none of its commands. From then on, one rule decides: **a connection that has ended, and has sent
  * nothing since the review, starts no command.** Its writes in doubt are only asked about
- * (requests/late-writes.ts).
+ * (forwarding/late-writes.ts).
  *
  * | outage | noticed by |
  * | --- | --- |
  * | the process was paused | `notice` |
  * | no leader has served this node, and now there is a way to one | `notice`, `connected` |
  * | the connection to the same leader had to be opened again | `connected` |
- * | the leader has fenced this node (fences.ts) | requests/leader-connection.ts |
+ * | the leader has fenced this node (forwarding/fences.ts) | forwarding/leader-connection.ts |
  *
  * A quick failover is no outage, because programs such as `nc -N` close their side before they read their
  * replies.

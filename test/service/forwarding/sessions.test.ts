@@ -6,7 +6,7 @@ import { defaultLimits } from '../../../src/base/limits.ts';
 import { isFollowerId, parseSessionId } from '../../../src/kv/sessions/session-id.ts';
 import { NEW_ID_MS } from '../../../src/protocol/session.ts';
 import type { NodeOptions } from '../../../src/service/options.ts';
-import { GREETED, limited, RequestHarness, wordsOf } from './harness.ts';
+import { GREETED, limited, RequestHarness, wordsOf } from '../requests/harness.ts';
 
 /** A follower that has completed the first write of session S1. */
 function inSession(settings: Partial<NodeOptions> = {}): RequestHarness {

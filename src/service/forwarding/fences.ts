@@ -1,7 +1,7 @@
 import type { NodeId } from '../../base/ids.ts';
-import { libraryNameOf } from '../requests/member-connection.ts';
 import type { ServiceContext } from '../service-context.ts';
-import { OUTAGE_MS } from './outages.ts';
+import { OUTAGE_MS } from '../unserved/outages.ts';
+import { libraryNameOf } from './member-connection.ts';
 
 /** Of a longer time between two checks, only this much counts, because this node wasn't listening. */
 const GAP_MAX_MS = 300;
@@ -23,8 +23,8 @@ interface Watched {
 }
 
 /**
- * The leader's part in outages.ts. A follower can freeze after it has admitted a command and before it
- * has sent it, and the network can delay a command too. So the leader *fences* the connection of a member
+ * The leader's part in unserved/outages.ts. A follower can freeze between admitting a command and
+ * sending it, and the network can delay a command too. So the leader *fences* the connection of a member
  * that was silent for as long as an outage, or has opened a newer one: it applies no further command.
  *
  * The connection stays open, so that the member learns the outcome of each command. Then the member

@@ -5,10 +5,10 @@ import { encodeCommand, userOf } from '../../kv/commands/command.ts';
 import { clusterErrorCode } from '../../protocol/cluster-error.ts';
 import { NOT_APPLIED_CODES } from '../../protocol/errors.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
+import { stillUnknown } from '../requests/refusals.ts';
+import { ELSEWHERE, Request, type Requester } from '../requests/request.ts';
 import type { ServiceContext } from '../service-context.ts';
 import type { OwnResults } from './own-results.ts';
-import { stillUnknown } from './refusals.ts';
-import { ELSEWHERE, Request, type Requester } from './request.ts';
 
 /** The pause after an inquiry has failed. */
 const RETRY_MS = 100;

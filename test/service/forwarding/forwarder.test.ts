@@ -18,13 +18,13 @@ import { defaultTiming } from '../../../src/raft/timing.ts';
 import type { NodeView } from '../../../src/replica/node-view.ts';
 import type { Turns } from '../../../src/replica/turns.ts';
 import type { ClientRequester } from '../../../src/service/clients/client-requester.ts';
+import { Forwarder } from '../../../src/service/forwarding/forwarder.ts';
+import { SessionSlot } from '../../../src/service/forwarding/session-slot.ts';
 import type { FollowerMode, NodeOptions } from '../../../src/service/options.ts';
 import { defaultRequestTiming } from '../../../src/service/options.ts';
-import { Forwarder } from '../../../src/service/requests/forwarder.ts';
 import { LocalReads } from '../../../src/service/requests/local-reads.ts';
 import type { Proposals } from '../../../src/service/requests/proposals.ts';
 import { Request } from '../../../src/service/requests/request.ts';
-import { SessionSlot } from '../../../src/service/requests/session-slot.ts';
 import type { ServiceContext } from '../../../src/service/service-context.ts';
 import { Outages } from '../../../src/service/unserved/outages.ts';
 

@@ -1,4 +1,4 @@
-import { overtaken, type Request, type Requester } from './request.ts';
+import { overtaken, type Request, type Requester } from '../requests/request.ts';
 
 /**
  * The forwarded requests that have to be sent again, oldest first. They wait here until everything in

@@ -16,27 +16,18 @@ import {
 import type { NodeView } from '../../replica/node-view.ts';
 import type { Turns } from '../../replica/turns.ts';
 import { forwardsAll, type NodeOptions } from '../options.ts';
+import type { LocalReads } from '../requests/local-reads.ts';
+import type { Proposals } from '../requests/proposals.ts';
+import { ELSEWHERE, type Request, withdrawn } from '../requests/request.ts';
 import type { ServiceContext } from '../service-context.ts';
 import type { Outages } from '../unserved/outages.ts';
+import { Deadlines } from './deadlines.ts';
 import { ForwardingErrors } from './forwarding-errors.ts';
 import { HeldRequests } from './held-requests.ts';
 import { LateWrites } from './late-writes.ts';
 import { LeaderConnection } from './leader-connection.ts';
-import type { LocalReads } from './local-reads.ts';
 import { OwnResults } from './own-results.ts';
-import type { Proposals } from './proposals.ts';
-import { ELSEWHERE, type Request, withdrawn } from './request.ts';
 import { ForwardingSessions } from './session-slot.ts';
-
-/** The pause after a refusal or a lost connection before the same leader is tried again. */
-const RETRY_MS = 20;
-/** The same while no request waits. */
-const IDLE_RETRY_MS = 250;
-/** How long this node still waits for a deposed leader's replies once its successor is known. */
-const DEPOSED_MS = 200;
-/** How long after its arrival a command stops waiting for a leader that can't be reached, or for the
- *  reply of a member that may no longer lead. */
-const UNREACHABLE_MS = 800;
 
 /** The errors by which the cluster refuses a session, because it is unknown or has no room. The refused
  *  attempt had no effect, and other commands can be sent at once. */
@@ -55,7 +46,7 @@ const isRetryable = (request: Request): boolean =>
 const LEADS_ELSEWHERE: ReadonlySet<string> = new Set(['REDIRECT', 'MOVED', 'CLUSTERDOWN']);
 
 /**
- * Forwards commands to the leader (route.ts says which). One connection carries the commands of all
+ * Forwards commands to the leader (see README.md). One connection carries the commands of all
  * clients, in the order in which they arrived.
  *
  * Each write is sent in a session of this node, so it can be retried when the leader fails, and
@@ -87,17 +78,7 @@ export class Forwarder {
   private readonly held = new HeldRequests();
   /** The connection to the leader, or to the previous one while it owes replies. */
   private link: LeaderConnection | null = null;
-  /** Since when this node has doubted that the member it forwards to still leads; Infinity while that
-   *  member is the known leader. */
-  private doubtedAtMs = Number.POSITIVE_INFINITY;
-  /** No leader gets a request before this time; null: there is no pause. */
-  private retryAtMs: number | null = null;
-  /** When `keepConnected` is due. */
-  private connectAtMs = Number.POSITIVE_INFINITY;
-  /** When this node's last long turn ended. */
-  private stalledAtMs = Number.NEGATIVE_INFINITY;
-  /** When a reply last showed that the leader has run a command. */
-  private resultAtMs = Number.NEGATIVE_INFINITY;
+  private readonly deadlines: Readonly<Deadlines>;
   private closed = false;
 
   constructor(context: ServiceContext, proposals: Proposals, reads: LocalReads, outages: Outages) {
@@ -113,6 +94,7 @@ export class Forwarder {
     this.proposals = proposals;
     this.reads = reads;
     this.outages = outages;
+    this.deadlines = new Deadlines(view, options.requestTiming, outages);
   }
 
   submit(request: Request): void {
@@ -126,82 +108,41 @@ export class Forwarder {
   }
 
   leaderMayHaveChanged(): void {
-    this.retryAtMs = null;
-    this.connectAtMs = Number.NEGATIVE_INFINITY;
+    this.deadlines.leaderMayHaveChanged();
     this.run();
   }
 
   /** Called after a turn has taken long, usually for a script. The leader runs that script too, and can't
    *  have answered meanwhile. So the time limits begin again. */
   stalled(nowMs: number): void {
-    this.stalledAtMs = nowMs;
-  }
-
-  /** The time limits count from this time at the earliest. */
-  private get pausedAtMs(): number {
-    return Math.max(this.stalledAtMs, this.view.progressAtMs, this.outages.heldAtMs);
-  }
-
-  /** When a wait for an outcome ends that began at this time. */
-  private outcomeDeadlineMs(sinceMs: number): number {
-    if (sinceMs === Number.POSITIVE_INFINITY) return sinceMs;
-    return Math.max(sinceMs, this.pausedAtMs) + this.options.requestTiming.outcomeWaitMs;
+    this.deadlines.stalled(nowMs);
   }
 
   /** When `run` has something to do next; Infinity while nothing waits. */
   get nextDeadlineMs(): number {
-    let atMs = Math.min(
-      this.waitingDeadlineMs,
-      this.connectAtMs,
+    const { deadlines, link } = this;
+    const atMs = Math.min(
+      deadlines.forWaiting(this.waiting.peek(), link),
+      deadlines.forOutcome(this.ownResults.waitsSinceMs),
+      deadlines.connectAtMs,
+      this.isWaiting ? deadlines.retryAtMs : Number.POSITIVE_INFINITY,
       this.late.nextDeadlineMs,
-      this.outcomeDeadlineMs(this.ownResults.waitsSinceMs),
     );
-    if (this.isWaiting && this.retryAtMs !== null) atMs = Math.min(atMs, this.retryAtMs);
-    if (this.link === null) return atMs;
-    const { openDeadlineMs, owedSinceMs } = this.link;
-    return Math.min(atMs, openDeadlineMs, this.outcomeDeadlineMs(owedSinceMs), this.doubtEndsMs);
-  }
-
-  /** When the oldest waiting request is refused; Infinity if none waits. */
-  private get waitingDeadlineMs(): number {
-    const oldest = this.waiting.peek();
-    if (oldest === undefined) return Number.POSITIVE_INFINITY;
-    const { elections, hopefulUntilMs, leader, self } = this.view;
-    const isAtLeader = leader !== null && (leader.id === self.id || this.link?.isOpen === true);
-    const isStarting = elections.leaders === 0;
-    const { electionWaitMs, outcomeWaitMs } = this.options.requestTiming;
-    const notSentMs = isAtLeader || isStarting ? electionWaitMs : UNREACHABLE_MS;
-    const handshakeMs = this.link?.handshakeMsSince(oldest.arrivedMs) ?? 0;
-    const waitMs = (oldest.isDoubtful ? outcomeWaitMs : notSentMs) + handshakeMs;
-    // A request that is only queued isn't late while the requests before it make progress.
-    const movedAtMs = Math.max(this.resultAtMs, this.link?.partAtMs ?? this.resultAtMs);
-    const sinceMs = oldest.isDoubtful ? oldest.arrivedMs : Math.max(oldest.arrivedMs, movedAtMs);
-    return Math.min(Math.max(sinceMs, this.pausedAtMs) + waitMs, hopefulUntilMs);
-  }
-
-  /** When to stop waiting for the replies of a member that is no longer known to lead; Infinity while it
-   *  is the known leader. The member may still reply, unless this node has lost contact with it. */
-  private get doubtEndsMs(): number {
-    if (this.link === null || this.doubtedAtMs === Number.POSITIVE_INFINITY) {
-      return this.doubtedAtMs;
-    }
-    const { leader, hopefulUntilMs } = this.view;
-    const waitUntilMs = leader === null ? hopefulUntilMs : this.doubtedAtMs + DEPOSED_MS;
-    const heldAtMs = Math.max(this.view.progressAtMs, this.outages.heldAtMs);
-    const lateMs = Math.max(this.link.oldestArrivalMs, heldAtMs) + UNREACHABLE_MS;
-    return Math.max(this.doubtedAtMs, Math.min(waitUntilMs, lateMs));
+    if (link === null) return atMs;
+    const answerAtMs = Math.min(deadlines.forOutcome(link.owedSinceMs), deadlines.forDoubt(link));
+    return Math.min(atMs, link.openDeadlineMs, answerAtMs);
   }
 
   /** Forwards the waiting requests, as far as the limits allow, and fails those that have timed out. */
   run(): void {
     const nowMs = this.options.clock.now();
     this.outages.notice(nowMs);
-    if (this.retryAtMs !== null && this.retryAtMs <= nowMs) this.retryAtMs = null;
+    this.deadlines.update(nowMs, this.link);
     this.checkConnection(nowMs);
-    if (this.connectAtMs <= nowMs) this.keepConnected(nowMs);
+    if (this.deadlines.takeConnect(nowMs)) this.keepConnected(nowMs);
     this.expireWaiting(nowMs);
     const { late, ownResults } = this;
-    while (this.outcomeDeadlineMs(ownResults.waitsSinceMs) <= nowMs) ownResults.expireOldest();
+    while (this.deadlines.forOutcome(ownResults.waitsSinceMs) <= nowMs) ownResults.expireOldest();
     late.expire(nowMs);
     if (late.hasInquiries) late.inquire((inquiry) => this.route(inquiry));
     for (let head = this.waiting.peek(); head !== undefined; head = this.waiting.peek()) {
@@ -215,7 +156,7 @@ export class Forwarder {
   private get keepsConnected(): boolean {
     const { machine, options, view } = this;
     // A connection that is opened below this level can never act for users. Without a peer secret, only
-    // the commands of the unchanged default user are forwarded (route.ts).
+    // the commands of the unchanged default user are forwarded (requests/route.ts).
     if (!forwardsAll(options) || view.clusterLevel < LEVEL_WITH.users) return false;
     return options.peerAuth !== null || machine.users.default.version === 0;
   }
@@ -223,10 +164,9 @@ export class Forwarder {
   private keepConnected(nowMs: number): void {
     const { options, view } = this;
     const { leader, self } = view;
-    this.connectAtMs = Number.POSITIVE_INFINITY;
     if (!forwardsAll(options) || this.closed || leader === null || leader.id === self.id) return;
     if (this.keepsConnected) this.link ??= new LeaderConnection({ options, view }, leader, this);
-    else if (view.clusterLevel < LEVEL_WITH.users) this.connectAtMs = nowMs + IDLE_RETRY_MS;
+    else if (view.clusterLevel < LEVEL_WITH.users) this.deadlines.connectLater(nowMs);
   }
 
   /** Why clients should avoid this node; null if they needn't. Only a node that connects by itself may
@@ -287,7 +227,7 @@ export class Forwarder {
       }
       return this.proposals.propose(request);
     }
-    if (!this.held.isEmpty || this.retryAtMs !== null) return false;
+    if (!this.held.isEmpty || this.deadlines.isPaused) return false;
     this.link ??= new LeaderConnection({ options: this.options, view: this.view }, leader, this);
     if (!this.link.isOpen || this.link.isFenced || !this.fits(this.link, request)) return false;
     if (this.needsSlot(request) && !this.sessions.place(request)) return false;
@@ -324,7 +264,7 @@ export class Forwarder {
     const code = clusterErrorCode(reply);
     if (!request.isAnswered) this.settle(request, reply, code);
     else if (!request.isRead) this.held.refuse(request.connection, code !== '');
-    if (code === '' || isDroppedReply(reply)) this.resultAtMs = this.options.clock.now();
+    if (code === '' || isDroppedReply(reply)) this.deadlines.gotResult(this.options.clock.now());
     if (!this.held.isEmpty && this.link!.unanswered === 0) this.requeueHeld();
     this.progress();
   }
@@ -335,7 +275,7 @@ export class Forwarder {
     const lacksResult = sessionSlot !== null && (code === 'REPLYTOOLONG' || isDroppedReply(reply));
     if (!lacksResult && this.mustRepeat(request, code)) {
       this.hold(request, code === 'UNKNOWN');
-      if (!SESSION_REFUSED.has(code)) this.pause();
+      if (!SESSION_REFUSED.has(code)) this.deadlines.pause(this.options.clock.now());
     } else if (NOT_APPLIED_CODES.has(code)) {
       request.answer(reply);
     } else if (isRead && held.hasAnyOf(connection)) {
@@ -376,10 +316,8 @@ export class Forwarder {
   lost(requests: readonly Request[], reason: string): void {
     if (this.closed) return;
     const isExpected = this.isDeposed || this.link?.isFenced === true;
-    this.connectAtMs = this.options.clock.now() + (isExpected ? 0 : IDLE_RETRY_MS);
-    if (!isExpected) this.pause();
+    this.deadlines.connectionEnded(this.options.clock.now(), isExpected);
     this.link = null;
-    this.doubtedAtMs = Number.POSITIVE_INFINITY;
     for (const request of requests) {
       if (request.isAnswered) {
         if (!request.isRead) this.held.refuse(request.connection, true);
@@ -396,19 +334,17 @@ export class Forwarder {
 
   /** Closes the connection to the leader if one of its timeouts has passed. */
   private checkConnection(nowMs: number): void {
-    const { link, view } = this;
+    const { link } = this;
     if (link === null) return;
-    const { id, name } = link.member;
-    if (view.leader?.id === id) this.doubtedAtMs = Number.POSITIVE_INFINITY;
-    else if (this.doubtedAtMs === Number.POSITIVE_INFINITY) this.doubtedAtMs = nowMs;
+    const { name } = link.member;
     const { outcomeWaitMs } = this.options.requestTiming;
     if (this.isDeposed && link.unanswered === 0) {
       link.destroy(`${name} no longer leads`);
     } else if (link.isFenced && link.unanswered === 0) {
       link.destroy(`${name} has fenced this node`);
-    } else if (this.doubtEndsMs <= nowMs) {
+    } else if (this.deadlines.forDoubt(link) <= nowMs) {
       link.destroy(`${name} did not answer and is no longer known to lead`);
-    } else if (this.outcomeDeadlineMs(link.owedSinceMs) <= nowMs) {
+    } else if (this.deadlines.forOutcome(link.owedSinceMs) <= nowMs) {
       link.destroy(`${name} did not answer within ${outcomeWaitMs} ms`);
     } else if (link.openDeadlineMs <= nowMs) {
       link.destroy(`${name} did not answer`);
@@ -426,10 +362,6 @@ export class Forwarder {
     }
   }
 
-  private pause(): void {
-    this.retryAtMs = this.options.clock.now() + RETRY_MS;
-  }
-
   /**
    * Holds a request for a retry. If it is a write with an unknown outcome, the client's earlier commands
    * that await a retry fail, because they could see this write's effect. Earlier writes whose outcome is
@@ -445,7 +377,7 @@ export class Forwarder {
   }
 
   private expireWaiting(nowMs: number): void {
-    while (this.waitingDeadlineMs <= nowMs) {
+    while (this.deadlines.forWaiting(this.waiting.peek(), this.link) <= nowMs) {
       const request = this.waiting.shift()!;
       if (!request.isAnswered) request.answer(this.refusal());
     }

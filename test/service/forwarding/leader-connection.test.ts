@@ -8,9 +8,9 @@ import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { defaultTiming } from '../../../src/raft/timing.ts';
 import type { NodeView } from '../../../src/replica/node-view.ts';
 import type { ClientRequester } from '../../../src/service/clients/client-requester.ts';
+import type { Forwarder } from '../../../src/service/forwarding/forwarder.ts';
+import { LeaderConnection } from '../../../src/service/forwarding/leader-connection.ts';
 import type { NodeOptions } from '../../../src/service/options.ts';
-import type { Forwarder } from '../../../src/service/requests/forwarder.ts';
-import { LeaderConnection } from '../../../src/service/requests/leader-connection.ts';
 import { Request } from '../../../src/service/requests/request.ts';
 
 const CLUSTER_ID = 'a'.repeat(32);

@@ -3,7 +3,7 @@ import { describe, test } from 'node:test';
 import { ENTRY_HEADER_BYTES } from '../../../src/base/entry.ts';
 import { sessionOf } from '../../../src/kv/commands/command.ts';
 import { ELSEWHERE } from '../../../src/service/requests/request.ts';
-import { limited, RequestHarness, textOf, withoutSessions, wordsOf } from './harness.ts';
+import { limited, RequestHarness, textOf, withoutSessions, wordsOf } from '../requests/harness.ts';
 
 describe('a forwarded write in a session', () => {
   for (const code of ['REDIRECT', 'MOVED', 'CLUSTERDOWN', 'NOTAPPLIED', 'UNKNOWN']) {

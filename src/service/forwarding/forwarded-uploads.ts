@@ -1,7 +1,7 @@
 import { LONG_WORK_MS } from '../../replica/deadline-pause.ts';
 import type { ReplicaView } from '../../replica/reports/replica-view.ts';
-import { libraryNameOf } from '../requests/member-connection.ts';
-import type { ListedClient } from './client.ts';
+import type { ListedClient } from '../clients/client.ts';
+import { libraryNameOf } from './member-connection.ts';
 
 /** Tells a follower that its long forwarded command is still arriving, which pauses its deadlines. The
  *  follower can't see that itself, because the network buffers megabytes. */

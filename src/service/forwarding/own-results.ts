@@ -4,8 +4,8 @@ import type { Reply } from '../../base/reply.ts';
 import { isPublish, timeOf } from '../../kv/commands/command.ts';
 import { roughReplyBytes } from '../../kv/commands/reply-size.ts';
 import { clusterErrorCode } from '../../protocol/cluster-error.ts';
+import { ELSEWHERE, overtaken, type Request } from '../requests/request.ts';
 import type { ServiceContext } from '../service-context.ts';
-import { ELSEWHERE, overtaken, type Request } from './request.ts';
 import type { ForwardingSessions } from './session-slot.ts';
 
 interface AwaitedWrite {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { index, term } from '../../../src/base/ids.ts';
-import { RequestHarness } from './harness.ts';
+import { RequestHarness } from '../requests/harness.ts';
 
 const INQUIRY = 'ONCE S1 1 ACK 0';
 

@@ -18,8 +18,8 @@ import {
   parseSessionId,
 } from '../../kv/sessions/session-id.ts';
 import { NEW_ID_MS, Session } from '../../protocol/session.ts';
+import type { Request } from '../requests/request.ts';
 import type { ServiceContext } from '../service-context.ts';
-import type { Request } from './request.ts';
 
 /** If other sessions have used up the cluster's session memory (ONCEFULL), writes are forwarded without a
  *  session for this long. */

@@ -3,9 +3,9 @@ import type { Reply } from '../../base/reply.ts';
 import { FENCE_NOTICE } from '../../protocol/forwarding.ts';
 import type { ConnectionErrorCode } from '../../protocol/resp/command-connection.ts';
 import type { Member } from '../../raft/configuration.ts';
+import type { Request } from '../requests/request.ts';
 import type { Forwarder } from './forwarder.ts';
 import { MemberConnection, type MemberContext } from './member-connection.ts';
-import type { Request } from './request.ts';
 
 /**
  * The connection of a follower to the client port of the leader. It carries the commands of all
@@ -14,7 +14,7 @@ import type { Request } from './request.ts';
  * `CLIENT CAPA redirect` makes the other node answer REDIRECT if it doesn't lead, so a command is
  * never forwarded twice. `nowait` lets no blocking command of one client delay the others, and no long
  * reply end the connection. `pairs` and `results` keep what RESP would lose of a reply. `fence` lets the
- * leader refuse commands that arrive after an outage (unserved/fences.ts).
+ * leader refuse commands that arrive after an outage (forwarding/fences.ts).
  */
 export class LeaderConnection extends MemberConnection<Request> {
   /** The size of the unanswered commands. */

@@ -8,7 +8,7 @@ import { droppedReply } from '../../../src/protocol/errors.ts';
 import { defaultRequestTiming } from '../../../src/service/options.ts';
 import { ELSEWHERE } from '../../../src/service/requests/request.ts';
 import { entryOf } from '../../raft/harness.ts';
-import { limited, RequestHarness, withoutSessions } from './harness.ts';
+import { limited, RequestHarness, withoutSessions } from '../requests/harness.ts';
 
 const { outcomeWaitMs } = defaultRequestTiming;
 const DROPPED = `-${droppedReply.text}`;
