@@ -108,6 +108,7 @@ export type {
   LeaderReport,
 } from '../client/reports.ts';
 export type { TransactionScope } from '../client/transactions/transaction-scope.ts';
+export type { PageOptions } from '../client/values/page-options.ts';
 export type { DeleteOptions, Entry, SetOptions, Values } from '../client/values/values.ts';
 export type { ClientTls } from '../host/tls/settings.ts';
 export type { ReadLevel } from '../protocol/read-level.ts';

@@ -55,4 +55,9 @@ export interface Reports {
   /** Runs a function in a copy of the present asynchronous context, so that what it stores there, such as
    *  a trace, stays its own. */
   inOwnContext?<T>(run: () => T): T;
+  /** Captures the present asynchronous context. */
+  captureContext?(): InContext;
 }
+
+/** Runs a function in an asynchronous context that was captured earlier. */
+export type InContext = <T>(run: () => T) => T;

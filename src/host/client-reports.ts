@@ -9,4 +9,8 @@ export const reports: Reports = {
   leader: channel('dkvs:leader'),
   job: channel('dkvs:job'),
   inOwnContext: (run) => new AsyncResource('dkvs:job').runInAsyncScope(run),
+  captureContext: () => {
+    const resource = new AsyncResource('dkvs:lease');
+    return (run) => resource.runInAsyncScope(run);
+  },
 };

@@ -49,9 +49,18 @@ export class Releases {
     if (setsValue) this.values.add(change);
   }
 
-  /** The part of `pendingChanges` that a deletion waits for. Deletions don't wait for each other. */
-  get pendingValues(): Promise<void> | null {
-    return this.values.all;
+  /** Waits for `pendingChanges`, for one timeout at most; null if there are none. */
+  afterChanges(): Promise<unknown> | null {
+    return this.after(this.changes);
+  }
+
+  /** Like `afterChanges`, for a deletion. Deletions don't wait for each other. */
+  afterValues(): Promise<unknown> | null {
+    return this.after(this.values);
+  }
+
+  private after({ all }: Pending): Promise<unknown> | null {
+    return all && this.caller.timers.waitFor(all, this.caller.timeoutMs);
   }
 
   /** Settles after the changes that were given to `follow` so far; null if none is pending. */
@@ -59,11 +68,15 @@ export class Releases {
     return this.changes.all;
   }
 
-  /** Like `release`, after `pendingChanges`. In an outage, they share one timeout. */
-  releaseAfterChanges(key: Releasable): Promise<boolean> {
+  /**
+   * Like `release`, but `afterChanges`. In an outage, they share one timeout.
+   * @param unprotected an earlier `pendingChanges`. The release waits only if a change was added since
+   */
+  releaseAfterChanges(key: Releasable, unprotected: Promise<void> | null): Promise<boolean> {
+    if (this.pendingChanges === unprotected) return this.release(key);
     const { nowMs, unsent } = this.caller;
     const release = () => this.release(key, unsent.timeLeftMs(nowMs));
-    return this.changes.all?.then(release) ?? release();
+    return this.afterChanges()?.then(release) ?? release();
   }
 
   /** Releases a lock. @returns false if this client didn't hold it @throws the error of the first try */

@@ -2,6 +2,7 @@ import type { Clock, Timer } from '../../platform/clock.ts';
 import { pause } from '../pause.ts';
 import { type CancelSignal, inBackground, type Transport } from '../transport.ts';
 import type { DatabaseHost } from './caller.ts';
+import { Cancellation } from './cancellation.ts';
 
 type TimerClock = Pick<Clock, 'now' | 'timer'>;
 
@@ -32,6 +33,15 @@ export class Timers {
   /** Sleeps for this many ms. @param signal ends the pause early, without an error */
   pause(ms: number, signal?: CancelSignal): Promise<void> {
     return pause(this.tracked(this.clock), ms, signal);
+  }
+
+  /** Waits until a promise has settled, for this many ms at most. @returns whether it has */
+  async waitFor(promise: Promise<unknown>, ms: number): Promise<boolean> {
+    const settled = new Cancellation();
+    const end = () => settled.cancel(null);
+    promise.then(end, end);
+    await this.pause(ms, settled);
+    return settled.aborted;
   }
 
   /** Like `pause`, but the process may end meanwhile. */

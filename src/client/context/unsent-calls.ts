@@ -64,7 +64,7 @@ export class UnsentCalls {
   }
 
   /** Makes later commands on a held key wait for a change. */
-  queue(key: string, sent: Promise<void>): void {
+  queue(key: string, sent: Promise<unknown>): void {
     const all = Promise.all([this.queued.get(key), sent]).then(() => {
       if (this.queued.get(key) === all) this.queued.delete(key);
     });

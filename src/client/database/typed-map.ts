@@ -3,7 +3,7 @@ import type { Clock } from '../../platform/clock.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { Change } from '../changes.ts';
 import { checkFunction, keyOf, textOf } from '../context/arguments.ts';
-import { type Caller, checkReplies } from '../context/caller.ts';
+import { type Caller, checkReplies, errorFrom } from '../context/caller.ts';
 import { asText } from '../context/codec.ts';
 import { roundedNumberIn } from '../context/exact-numbers.ts';
 import { checkedJsonOf } from '../context/json-values.ts';
@@ -23,7 +23,7 @@ import type { Duration } from '../duration.ts';
 import { msOf } from '../duration.ts';
 import { ReplyError, UsageError, withKey } from '../errors.ts';
 import { HeldKey, type HoldOptions } from '../lock/held-key.ts';
-import { Holders } from '../lock/holders.ts';
+import { allOf, Holders } from '../lock/holders.ts';
 import type { Condition } from '../lock/revision-key.ts';
 import type { Argument } from '../requests/argument.ts';
 import { sentBy } from '../requests/method-names.ts';
@@ -33,7 +33,9 @@ import type { TransactionRun } from '../transactions/transaction-run.ts';
 import type { TransactionScope } from '../transactions/transaction-scope.ts';
 import { inBackground } from '../transport.ts';
 import { keysWith } from '../values/key-scan.ts';
+import { copiedOptions, type PageOptions, rangeOf } from '../values/page-options.ts';
 import { storedEntries } from '../values/stored-entries.ts';
+import { ValuePages } from '../values/value-pages.ts';
 import { type DeleteOptions, type SetOptions, Values, wordsOf } from '../values/values.ts';
 import { copied } from './copied.ts';
 import { Feed, type FeedOptions } from './feed.ts';
@@ -124,8 +126,8 @@ export class TypedMap<T, Input = never> {
   }
 
   /**
-   * Stores a value as JSON. A key that this client holds stays held, unless `ttl` is longer than that
-   * of `hold`.
+   * Stores a value as JSON. A key that this client holds stays held, unless the `ttl` of this call or of
+   * the map is longer than that of `hold`: such a value outlasts the holder.
    * @returns false if a condition didn't hold, and nothing was written
    * @throws UsageError if the schema rejects the value
    */
@@ -143,13 +145,18 @@ export class TypedMap<T, Input = never> {
     const check = this.check(key, text);
     const pending = isPromise(check) ? check : undefined;
     const { caller, holders } = this;
-    if (!holders.has(full))
-      return isSet(write, (await caller.ask(args, undefined, pending)).take().value);
-    const otherwise = async () => isSet(write, await caller.askDirectly(args));
+    const holder = holders.find(full);
     // A value that is meant to outlast the holder must not go with its release.
-    const outlasts = options?.ttl != null && msOf(options.ttl, 'ttl') > holders.ttlMsOf(full);
+    if (holder === null || this.ttlMsOf(options) > holder.key.ttlMs) {
+      if (holder !== null) holder.isOutlasted = true;
+      const checked = holder === null ? pending : allOf(pending, holder.checked);
+      return isSet(write, (await caller.ask(args, undefined, checked)).take().value);
+    }
+    const otherwise = async () => isSet(write, await caller.askDirectly(args));
+    // `keepTtl` must keep the TTL of such a value, so it doesn't take the key back.
+    const ifNotLost = options?.keepTtl && holder.isOutlasted ? () => true : null;
     return await holders
-      .set(full, { text, check: pending }, outlasts ? () => false : conditionIn(options), otherwise)
+      .set(full, { text, check: pending }, conditionIn(options) ?? ifNotLost, otherwise)
       .catch(failingAs(args[0]!));
   }
 
@@ -157,7 +164,7 @@ export class TypedMap<T, Input = never> {
    * Replaces a value by what `change` makes of it. If another client writes it meanwhile, `change` is
    * called again with the new value: so no update is lost. The updates of one client on one key run one
    * at a time. docs/reference/client.md says what is stored if a schema hides or transforms data.
-   * A key that this client holds stays held.
+   * A key that this client holds stays held, unless the map's `ttl` is longer than that of `hold`.
    * @param change returns null to delete the key
    * @returns the new value; null if there is none
    * @throws ConflictError after 100 attempts; UsageError if the schema rejects the new value or would
@@ -192,8 +199,8 @@ export class TypedMap<T, Input = never> {
     let texts: readonly [string | null, string | null] = [null, null];
     return await transact(this.caller, {
       commit: (run) =>
-        run.hasWrites && this.holders.has(full)
-          ? this.holders.update(full, ...texts, () => run.commit())
+        run.hasWrites && this.holders.find(full) !== null
+          ? this.holders.update(full, ...texts, this.ttlMsOf({}), () => run.commit())
           : run.commit(),
       method: 'map.update',
       keys: [full],
@@ -251,7 +258,7 @@ export class TypedMap<T, Input = never> {
     const { caller, holders } = this;
     const full = this.fullKey(key);
     const ordinary = () => this.texts.delete(full, options);
-    if (!holders.has(full)) return await ordinary();
+    if (holders.find(full) === null) return await ordinary();
     if (Object.keys(options ?? {}).length > 0) return await holders.releaseIf(full, ordinary);
     return await holders
       .delete(full, async () => plainReply(await caller.askDirectly(['DEL', full])) === 1)
@@ -259,11 +266,32 @@ export class TypedMap<T, Input = never> {
   }
 
   /**
-   * Iterates over all keys and values. It reads pages of a few hundred keys, so it isn't a snapshot. Its
-   * user needs the commands `SCAN` and `KEYREV`.
+   * Iterates over the keys and values, in the order of `db.keys`. It reads pages, so it isn't a snapshot.
+   * Its user needs the commands `SCAN` and `MGET`. Without `STRLEN` and `GETRANGE`, the size of a page is
+   * only an estimate.
+   * @throws UsageError for an invalid value, or the error of a schema function. Its field `key` has the
+   *   key, including the map's prefix
    */
-  async *entries(): AsyncGenerator<[string, T], void, undefined> {
-    for await (const [key, value] of this.entriesWithRevisions()) yield [key, value];
+  entries(options: PageOptions = {}): AsyncGenerator<[string, T], void, undefined> {
+    return this.entriesIn(copiedOptions(options));
+  }
+
+  private async *entriesIn(options: PageOptions): AsyncGenerator<[string, T], void, undefined> {
+    const { caller, prefix } = this;
+    const range = rangeOf(caller, 'entries', options, (after) => prefix + textOf(after, 'after'));
+    for await (const page of new ValuePages(caller, range).withPrefix(prefix)) {
+      for (const [name, bytes] of page) {
+        const key = utf8Decode(name).slice(prefix.length);
+        let value: T | Promise<T>;
+        try {
+          value = this.parsed(key, utf8Decode(bytes));
+          if (isPromise(value)) value = await value;
+        } catch (error) {
+          throw naming(prefix + key, error);
+        }
+        yield [key, value];
+      }
+    }
   }
 
   /** @deprecated Internal: use `entries`, or `db.entry` for a revision. */
@@ -351,6 +379,12 @@ export class TypedMap<T, Input = never> {
     return ttl === undefined ? options : { ...options, ttl, keepTtl: undefined };
   }
 
+  /** The TTL of a write with these options; 0 if it has none. */
+  private ttlMsOf(options: SetOptions): number {
+    const ttl = options?.ttl ?? this.options.ttl;
+    return ttl == null ? 0 : msOf(ttl, 'ttl');
+  }
+
   /** Whether an existing key is to keep its TTL, while a new one gets that of the map. */
   private keepsTtl(options: SetOptions): boolean {
     const { ifAbsent, keepTtl, ttl } = options ?? {};
@@ -409,6 +443,15 @@ function failingAs(command: Argument): (error: unknown) => never {
       ? Object.assign(error, { command })
       : error;
   };
+}
+
+/** Gives the error of a schema the field `key`. An error that can't take it becomes the `cause`. */
+function naming(key: string, error: unknown): unknown {
+  if (isOutage(error)) return error;
+  if (typeof error === 'object' && error !== null) {
+    if ('key' in error ? error.key === key : Reflect.set(error, 'key', key)) return error;
+  }
+  return withKey(key, new UsageError(`${key}: ${errorFrom(error).message}`, { cause: error }));
 }
 
 /** Refuses an update that would store a number with other digits than it had. @throws UsageError */

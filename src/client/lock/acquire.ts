@@ -81,7 +81,7 @@ class Acquisition {
     try {
       if (queue.isBusy && wanted.waitMs > 0) await queue.untilFirstAttempt(place);
       // The only attempt must not overtake this client's own release.
-      else if (queue.isBusy) await caller.releases.pendingChanges;
+      else if (queue.isBusy) await caller.releases.afterChanges();
       const taken = await this.take(queue, place);
       if (wanted.signal.aborted) throw wanted.signal.reason;
       this.isWaiting = false;

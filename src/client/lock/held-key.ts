@@ -12,7 +12,8 @@ import {
   withKey,
 } from '../errors.ts';
 import { type Encoded, type Holder, Holders } from './holders.ts';
-import { briefly, Holding } from './holding.ts';
+import { Holding } from './holding.ts';
+import { Keeper } from './keeper.ts';
 import { RENEW } from './lease.ts';
 import { DEFAULT_TTL } from './lock.ts';
 import { RevisionKey } from './revision-key.ts';
@@ -57,9 +58,6 @@ export class HeldKey<V> {
   private holding: Holding<RevisionKey>;
   /** Settles when all changes so far have ended. The release follows them. */
   private changed: Promise<unknown> = Promise.resolve();
-  /** Resolves when the calls of `set` that wait for a schema are queued; undefined if none waits. */
-  private checked: Promise<unknown> | undefined;
-  private isDeleted = false;
   private released: Promise<boolean> | null = null;
   /** Whether a call of `release` has returned. */
   private isReleaseAnswered = false;
@@ -87,7 +85,7 @@ export class HeldKey<V> {
         const renewed = key.renew().then((isRenewed) => {
           if (isRenewed) atMs = nowMs;
         });
-        await briefly(caller, renewed, Math.min(RENEW * ttlMs, caller.timeoutMs));
+        await caller.timers.waitFor(renewed, Math.min(RENEW * ttlMs, caller.timeoutMs));
       }
       return new HeldKey(target, key, { atMs, onProblem, ttlMs });
     });
@@ -106,13 +104,13 @@ export class HeldKey<V> {
     this.leaving = new Cancellation(target.caller.activity.ending);
     this.holder = {
       key,
-      checked: () => this.checked,
+      checked: undefined,
+      isDeleted: false,
+      isOutlasted: false,
       track: (change) => this.track(change),
-      isDeleted: () => this.isDeleted,
       deleted: async () => {
-        this.isDeleted = true;
-        this.leaving.cancel(null);
-        await this.withinTimeout(this.leave()).catch(() => {});
+        this.holder.isDeleted = true;
+        await this.giveUp().catch(() => {});
       },
     };
     Holders.of(target.caller).add(target.name, this.holder);
@@ -143,20 +141,18 @@ export class HeldKey<V> {
       return false;
     }
     const { caller, name } = this.target;
-    const { nowMs, unsent } = caller;
-    const write = async () => !this.isDeleted && (await this.key.set(text, nowMs));
-    if (check === undefined && this.checked === undefined) {
-      const start = () => unsent.inTurn(nameOf(name), undefined, write);
-      return await this.track(Holders.of(caller).beforeReleases(name, 'set', start));
-    }
+    const [{ nowMs }, { holder }] = [caller, this];
+    const write = async () => !holder.isDeleted && (await this.key.set(text, nowMs));
+    if (check === undefined && holder.checked === undefined)
+      return await Holders.of(caller).start(name, holder, 'set', undefined, write);
     // The schema may read this key, so only later changes wait for it.
-    const queued = Promise.allSettled([this.checked, check, this.afterUnsentCalls()])
+    const queued = Promise.allSettled([holder.checked, check, this.afterUnsentCalls()])
       .then(() => check)
       .then(() => ({ written: write() }));
     const checked = Promise.allSettled([queued]).then(() => {
-      if (this.checked === checked) this.checked = undefined;
+      if (holder.checked === checked) holder.checked = undefined;
     });
-    this.checked = checked;
+    holder.checked = checked;
     return await this.track(queued.then(({ written }) => written));
   }
 
@@ -167,8 +163,14 @@ export class HeldKey<V> {
   }
 
   private async track(change: Promise<boolean>): Promise<boolean> {
+    const { activity } = this.target.caller;
+    if (this.leaving.aborted) {
+      // `end` has released the key, and a map writes it again. If this release fails, the key expires.
+      const release = () => this.key.release().catch(() => false);
+      return await activity.during('command', () => change.finally(release));
+    }
     this.releaseAfter(change);
-    const result = await this.target.caller.activity.during('lock', () => change);
+    const result = await activity.during('lock', () => change);
     if (this.key.written === null) this.holding.lose();
     return result;
   }
@@ -181,8 +183,7 @@ export class HeldKey<V> {
    *  another call has released it */
   async release(): Promise<boolean> {
     this.releaseAfter(this.afterUnsentCalls());
-    this.leaving.cancel(null);
-    const isDeleted = await this.withinTimeout(this.leave());
+    const isDeleted = await this.giveUp();
     const isFirst = !this.isReleaseAnswered;
     this.isReleaseAnswered = true;
     return isDeleted && isFirst;
@@ -198,10 +199,9 @@ export class HeldKey<V> {
   private leave(): Promise<boolean> {
     const { caller, name } = this.target;
     if (this.released !== null) return this.released;
-    Holders.of(caller).remove(name, this.holder);
     const { changed, key } = this;
     const { releases } = caller;
-    const released = Promise.all([releases.pendingChanges, changed]).then(() =>
+    const released = Promise.all([releases.afterChanges(), changed]).then(() =>
       releases.release(key),
     );
     // A listener of the signal may call `release` again.
@@ -226,19 +226,18 @@ export class HeldKey<V> {
   /** Tries until the key is this holder's again, or released. @returns when the last attempt began */
   private async regain(): Promise<number> {
     const { key, leaving, ttlMs } = this;
-    const { host, timers } = this.target.caller;
+    const { caller } = this.target;
+    const { leaseClock } = caller.host;
     let isRefusalReported = false;
     for (;;) {
-      const atMs = host.leaseClock.now();
+      const atMs = leaseClock.now();
       try {
-        // The key may have outlasted the doubt about it.
-        const isOwn = (await key.renew()) || (!leaving.aborted && (await key.restore()));
-        if (isOwn && host.leaseClock.now() - atMs < RENEW * ttlMs) return atMs;
+        if ((await key.regain(leaving)) && leaseClock.now() - atMs < RENEW * ttlMs) return atMs;
       } catch (error) {
         if (!isOutage(error) && !isRefusalReported) this.report(errorFrom(error));
         isRefusalReported ||= !isOutage(error);
       }
-      await timers.pause(Math.min(ttlMs / 10, RETURN_PAUSE_MS_MAX), leaving);
+      await Keeper.of(caller).nextRound(Math.min(ttlMs / 10, RETURN_PAUSE_MS_MAX), leaving);
       if (leaving.aborted) return atMs;
     }
   }
@@ -248,15 +247,13 @@ export class HeldKey<V> {
     return new Holding(caller, { name, ttlMs: this.ttlMs }, this.key, { atMs, token: 0 });
   }
 
-  /** Waits for a command for the client's timeout. The command itself may go on for longer. */
-  private async withinTimeout<T>(result: Promise<T>): Promise<T> {
+  /** Makes the key an ordinary one for this client's maps, and waits one timeout for its release. */
+  private async giveUp(): Promise<boolean> {
     const { caller, name } = this.target;
-    let hasEnded = false;
-    const watched = result.finally(() => {
-      hasEnded = true;
-    });
-    await caller.activity.during('lock', () => briefly(caller, watched, caller.timeoutMs));
-    if (hasEnded) return await result;
+    Holders.of(caller).remove(name, this.holder);
+    this.leaving.cancel(null);
+    const wait = () => caller.timers.waitFor(this.leave(), caller.timeoutMs);
+    if (await caller.activity.during('lock', wait)) return await this.leave();
     throw withKey(name, new UnknownOutcomeError(`${name}: the cluster hasn't answered in time`));
   }
 

@@ -9,15 +9,17 @@ export interface Encoded {
   readonly check: Promise<unknown> | undefined;
 }
 
-/** A held key that hasn't been released. */
+/** A held key that the program hasn't released. It stays during `end`, when handlers may write it. */
 export interface Holder {
   readonly key: RevisionKey;
   /** Resolves when the holder's own calls have passed their schema; undefined if they have. */
-  checked(): Promise<unknown> | undefined;
+  checked: Promise<unknown> | undefined;
   /** Notes a change at its call, so that the release follows it. @returns its result */
   track(change: Promise<boolean>): Promise<boolean>;
   /** Whether a map has deleted the key. Changes that were called after that find no holder. */
-  isDeleted(): boolean;
+  isDeleted: boolean;
+  /** Whether a map has ever tried to write the key with a longer TTL. */
+  isOutlasted: boolean;
   /** Tells that a map has deleted the key, or may have. Resolves when the holder has left. */
   deleted(): Promise<void>;
 }
@@ -54,46 +56,36 @@ export class Holders {
     if (holders?.delete(holder) && holders.size === 0) this.byKey.delete(key);
   }
 
-  has(key: string): boolean {
-    return this.byKey.has(key);
+  /** The holder that has written the key last; null if there is none, or the client refuses calls. */
+  find(key: string): Holder | null {
+    const holders = this.byKey.get(key);
+    if (holders === undefined || !this.caller.activity.accepts('command')) return null;
+    const revisionOf = (holder: Holder) => holder.key.written?.revision ?? 0;
+    return [...holders].reduce((a, b) => (revisionOf(a) > revisionOf(b) ? a : b));
   }
 
-  /** The TTL of a key that `has` a holder. */
-  ttlMsOf(key: string): number {
-    return this.latest(key).key.ttlMs;
-  }
-
-  /** Writes a key that `has` a holder. @returns whether it was written */
+  /** Writes a key that has a holder, as `RevisionKey.replace` does. @returns whether it was written */
   set(
     key: string,
     { check, text }: Encoded,
     allows: Condition | null,
     otherwise: Otherwise,
+    ttlMs = 0,
   ): Promise<boolean> {
-    const { nowMs, unsent } = this.caller;
-    const holder = this.latest(key);
-    const checked = allOf(check, holder.checked());
-    const write = async () => {
-      if (holder.isDeleted()) return await otherwise();
-      return (await holder.key.replace(text, nowMs, allows)) || (await otherwise());
-    };
-    return holder.track(
-      this.beforeReleases(key, allows === null ? 'set' : 'conditional', () =>
-        allows === null
-          ? unsent.inTurn(nameOf(key), checked, write)
-          : unsent.exclusively([nameOf(key)], checked, write),
-      ),
-    );
+    const { nowMs } = this.caller;
+    const holder = this.find(key)!;
+    const write = async () =>
+      (!holder.isDeleted && (await holder.key.replace(text, nowMs, allows, ttlMs))) || otherwise();
+    return this.start(key, holder, allows === null ? 'set' : 'conditional', check, write);
   }
 
-  /** Deletes a key that `has` a holder, and releases it unless that is refused. @returns whether it existed */
+  /** Deletes a held key, and releases it unless that is refused. @returns whether it existed */
   delete(key: string, otherwise: Otherwise): Promise<boolean> {
-    const { client, nowMs, releases, unsent } = this.caller;
-    const [holder, all] = [this.latest(key), [...this.byKey.get(key)!]];
-    const checked = holder.checked();
-    const after = allOf(releases.pendingValues, client.pendingWrite);
-    const deletion = async () => {
-      if (holder.isDeleted()) return await otherwise();
+    const { client, nowMs, releases } = this.caller;
+    const [holder, all] = [this.find(key)!, [...this.byKey.get(key)!]];
+    const after = allOf(releases.afterValues(), client.pendingWrite);
+    return this.start(key, holder, 'delete', undefined, async () => {
+      if (holder.isDeleted) return await otherwise();
       try {
         const existed = await holder.key.delete(nowMs, after);
         for (const one of all) void one.deleted();
@@ -102,29 +94,27 @@ export class Holders {
         if (error instanceof UnknownOutcomeError) for (const one of all) void one.deleted();
         throw error;
       }
-    };
-    return holder.track(
-      this.beforeReleases(key, 'delete', () =>
-        unsent.exclusively([nameOf(key)], checked, deletion),
-      ),
-    );
+    });
   }
 
   /**
-   * Starts a change. If it can't be sent at once, later releases wait for it, unless a schema is pending:
-   * that may itself wait for a release.
+   * Starts a change after the earlier calls on its key. If it can't be sent immediately, later releases
+   * wait for it, unless a schema is pending: that may itself wait for a release.
    */
-  beforeReleases(
+  start(
     key: string,
+    holder: Holder,
     kind: 'set' | 'conditional' | 'delete',
-    start: () => Promise<boolean>,
+    check: Encoded['check'],
+    run: () => Promise<boolean>,
   ): Promise<boolean> {
     const { releases, unsent } = this.caller;
-    const isHeldBack = unsent.has(nameOf(key));
-    const change = start();
-    if ((kind === 'conditional' || isHeldBack) && !unsent.awaitsProgram)
-      releases.follow(change, kind !== 'delete');
-    return change;
+    const [name, checked] = [nameOf(key), allOf(check, holder.checked)];
+    const isHeldBack = kind === 'conditional' || unsent.has(name);
+    const change =
+      kind === 'set' ? unsent.inTurn(name, checked, run) : unsent.exclusively([name], checked, run);
+    if (isHeldBack && !unsent.awaitsProgram) releases.follow(change, kind !== 'delete');
+    return holder.track(change);
   }
 
   /** Runs a deletion with a condition, and releases the holders only if it succeeds. */
@@ -135,7 +125,7 @@ export class Holders {
   }
 
   /**
-   * Commits an update of a key that `has` a holder. It compares values, because each renewal changes the
+   * Commits an update of a key that has a holder. It compares values, because each renewal changes the
    * revision. Null stands for an absent key.
    * @param commit the ordinary commit
    * @returns false after a conflict
@@ -144,22 +134,16 @@ export class Holders {
     key: string,
     old: string | null,
     text: string | null,
+    ttlMs: number,
     commit: () => Promise<boolean>,
   ): Promise<boolean> {
     if (text === null) return await this.releaseIf(key, commit);
     const isUnchanged: Condition = (present) => (present?.text ?? null) === old;
     const value = { text, check: undefined };
-    return (await this.set(key, value, isUnchanged, async () => false)) || (await commit());
-  }
-
-  /** The holder that has written the key last. */
-  private latest(key: string): Holder {
-    const revisionOf = (holder: Holder) => holder.key.written?.revision ?? 0;
-    return [...this.byKey.get(key)!].reduce((a, b) => (revisionOf(a) > revisionOf(b) ? a : b));
+    return (await this.set(key, value, isUnchanged, async () => false, ttlMs)) || (await commit());
   }
 }
 
 /** Waits for these promises; undefined if there is none. */
-function allOf(...all: (Promise<unknown> | null | undefined)[]): Promise<unknown> | undefined {
-  return all.some(Boolean) ? Promise.all(all) : undefined;
-}
+export const allOf = (...all: readonly unknown[]): Promise<unknown> | undefined =>
+  all.some(Boolean) ? Promise.all(all) : undefined;

@@ -1,6 +1,7 @@
 import { type AbortHandle, type Caller, CLOSED, type HostSignal } from '../context/caller.ts';
 import { Cancellation } from '../context/cancellation.ts';
 import { LockLostError } from '../errors.ts';
+import type { InContext } from '../reports.ts';
 import { Keeper, type Kept } from './keeper.ts';
 import { KEY_CHANGED, Lease, RENEW, type Renewable } from './lease.ts';
 import type { LockKey } from './lock-key.ts';
@@ -43,7 +44,10 @@ export class Holding<Key extends Renewable = LockKey> implements Kept {
   private readonly ending: Cancellation;
   private readonly lease: Lease;
   private readonly abort: AbortHandle;
-  private readonly checkMs: number;
+  /** The context of the call that took the lock. The keeper's timer has that of any lease. */
+  private readonly inContext: InContext;
+  /** The changes of held keys that were pending when the lock was taken. It doesn't protect them. */
+  private readonly unprotected: Promise<void> | null;
   private readonly keeper: Keeper;
   private readonly ttlMs: number;
   /** Whether the lock is still renewed. */
@@ -76,7 +80,8 @@ export class Holding<Key extends Renewable = LockKey> implements Kept {
     this.lease = new Lease({ renew: () => this.renew() }, host.leaseClock, ttlMs, atMs, () => {});
     this.abort = host.newAbort();
     this.signal = checkedOnUse(this.abort.signal, () => this.check());
-    this.checkMs = Math.min(CHECK_MS, ttlMs / 10);
+    this.inContext = caller.client.transport.reports?.captureContext?.() ?? ((run) => run());
+    this.unprotected = caller.releases.pendingChanges;
     this.keeper = Keeper.of(caller);
     this.keeper.add(this, this.lease.nextCheckAtMs(host.leaseClock.now()));
     activity.begin('lock');
@@ -89,8 +94,8 @@ export class Holding<Key extends Renewable = LockKey> implements Kept {
     if (this.stopped.aborted) return;
     this.renewsUntilMs = this.caller.host.leaseClock.now() + this.caller.timeoutMs;
     this.checkSoon();
-    this.stopped.cancel(reason);
-    this.abort.abort(reason);
+    this.inContext(() => this.stopped.cancel(reason));
+    this.inContext(() => this.abort.abort(reason));
   }
 
   /** Tells the holder to stop, and ends the renewals at once. */
@@ -113,7 +118,7 @@ export class Holding<Key extends Renewable = LockKey> implements Kept {
   release(this: Holding): Promise<boolean> {
     const reason = new LockLostError('the lock was released');
     const { releases } = this.caller;
-    return this.releaseWith(reason, () => releases.releaseAfterChanges(this.key));
+    return this.releaseWith(reason, () => releases.releaseAfterChanges(this.key, this.unprotected));
   }
 
   /** Tells the holder to stop, and goes on renewing until the release is answered or has failed. */
@@ -163,7 +168,7 @@ export class Holding<Key extends Renewable = LockKey> implements Kept {
   }
 
   private renew(): Promise<boolean> {
-    const renewed = this.key.renew();
+    const renewed = this.inContext(() => this.key.renew());
     const nextAtMs = this.caller.host.leaseClock.now() + RENEW * this.ttlMs;
     renewed.then(
       (isRenewed) => this.checkSoon(isRenewed ? nextAtMs : 0),
@@ -172,10 +177,11 @@ export class Holding<Key extends Renewable = LockKey> implements Kept {
     return renewed;
   }
 
-  /** Checks the lease within `checkMs`, or by `dueAtMs` if that is later. */
+  /** Checks the lease soon, or by `dueAtMs` if that is later. */
   private checkSoon(dueAtMs = 0): void {
     if (!this.isKept) return;
-    this.keeper.checkBy(Math.max(dueAtMs, this.caller.host.leaseClock.now() + this.checkMs));
+    const soonMs = this.caller.host.leaseClock.now() + Math.min(CHECK_MS, this.ttlMs / 10);
+    this.keeper.checkBy(Math.max(dueAtMs, soonMs));
   }
 }
 
@@ -193,15 +199,6 @@ function checkedOnUse(signal: HostSignal, check: () => void): HostSignal {
   return signal;
 }
 
-/** Waits briefly for a release. If the cluster is unreachable, the release continues in the
- *  background. */
-export async function briefly(
-  caller: Caller,
-  released: Promise<unknown>,
-  mostMs: number = BRIEF_MS,
-): Promise<void> {
-  const done = new Cancellation();
-  const end = () => done.cancel(null);
-  released.then(end, end);
-  await caller.timers.pause(mostMs, done);
-}
+/** Waits briefly for a release. If the cluster is unreachable, it continues in the background. */
+export const briefly = (caller: Caller, released: Promise<unknown>): Promise<boolean> =>
+  caller.timers.waitFor(released, BRIEF_MS);

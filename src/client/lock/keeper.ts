@@ -1,5 +1,6 @@
 import type { Timer } from '../../platform/clock.ts';
 import type { Caller } from '../context/caller.ts';
+import { aborted, Cancellation } from '../context/cancellation.ts';
 import { ByteWindow } from './byte-window.ts';
 import { RENEW } from './lease.ts';
 import { RenewalBatches } from './renewal-batches.ts';
@@ -56,6 +57,20 @@ export class Keeper {
     if (this.leases.size > 0) return;
     this.timer?.cancel();
     this.checkAtMs = Number.POSITIVE_INFINITY;
+  }
+
+  /** Waits for the next multiple of this time. Lost keys thus wake together, and share commands. */
+  async nextRound(everyMs: number, signal: Cancellation): Promise<void> {
+    const atMs = (Math.floor(this.caller.host.leaseClock.now() / everyMs) + 1) * everyMs;
+    const due = new Cancellation(signal);
+    const keep = (nowMs: number) => {
+      if (nowMs >= atMs) due.cancel(null);
+      return Math.max(nowMs, atMs) + 1;
+    };
+    const waiter = { isRenewalDue: () => false, keep };
+    this.add(waiter, atMs + 1);
+    await aborted(due);
+    this.remove(waiter);
   }
 
   /** Checks all leases at this time, or earlier. */

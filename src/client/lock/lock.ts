@@ -150,7 +150,7 @@ export function withLock<R>(
       else {
         // A transaction around this call can only commit after it. The time limit ends a deadlock, as
         // when that transaction goes on to wait for the same lock.
-        const ended = briefly(caller, Promise.all(holding.requiredUntil), caller.timeoutMs);
+        const ended = caller.timers.waitFor(Promise.all(holding.requiredUntil), caller.timeoutMs);
         void caller.activity.during('lock', async () => {
           await ended;
           holding.wasKeptInVain = holding.requiredUntil.size > 0;

@@ -7,16 +7,16 @@ import { sentBy } from '../requests/method-names.ts';
 import { type Guard, repliesOf, transactionRequest } from '../requests/transaction.ts';
 
 /** A batch stays so short that the client doesn't mistake a silent node for a slow upload. */
-const BATCH_BYTES_MAX = 20_000;
+export const BATCH_BYTES_MAX = 20_000;
 /** Nodes allow 1,024 guards in a transaction. */
 const BATCH_SIZE_MAX = 250;
 
-/** The command that extends or ends one lease. */
+/** The command that extends, restores or ends one lease. */
 export interface Renewal {
-  /** The same object for all renewals of a lease. */
-  readonly lease: object;
+  /** The same object for all renewals of a lease. A lost key isn't renewed alone after a failed guard. */
+  readonly lease: object & { readonly isReturning?: boolean };
   /** Only renewals of one kind share a batch, because they tend to be refused together. */
-  readonly kind: 'lock' | 'job' | 'held key' | 'release';
+  readonly kind: 'lock' | 'job' | 'held key' | 'return' | 'release';
   readonly command: readonly Argument[];
   /** The revision that the key must have. Either all renewals of a kind have one, or none. */
   readonly guard?: Guard;
@@ -25,16 +25,17 @@ export interface Renewal {
 }
 
 export interface Renewed {
-  /** The reply to the command; undefined if the guard didn't hold. */
+  /** The reply to the command; undefined if a guard didn't hold. */
   readonly reply: RespValue | undefined;
-  /** With a guard, the new revision of its key. */
+  /** The revision of a held key after its renewal or return. */
   readonly revision: RespValue | undefined;
 }
 
-interface Pending {
-  readonly renewal: Renewal;
-  resolve(renewed: Renewed): void;
-  reject(error: unknown): void;
+interface Batch {
+  readonly members: Renewal[];
+  bytes: number;
+  /** The result of each member; null if a guard didn't hold. */
+  readonly results: Promise<readonly Renewed[] | null>;
 }
 
 /**
@@ -46,7 +47,7 @@ interface Pending {
 export class RenewalBatches {
   private readonly caller: Caller;
   /** For each kind, the batch that is being filled. */
-  private readonly open = new Map<Renewal['kind'], { members: Pending[]; bytes: number }>();
+  private readonly open = new Map<Renewal['kind'], Batch>();
   /** The leases whose last renewal was refused. They stay alone until one succeeds. */
   private readonly refused = new WeakSet<object>();
 
@@ -55,75 +56,61 @@ export class RenewalBatches {
   }
 
   /** Rejects as a command does. */
-  send(renewal: Renewal): Promise<Renewed> {
-    return new Promise((resolve, reject) => {
-      if (this.refused.has(renewal.lease)) void this.run([{ renewal, resolve, reject }]);
-      else this.add({ renewal, resolve, reject });
-    });
-  }
-
-  private add(pending: Pending): void {
-    const { command, guard, kind } = pending.renewal;
-    const bytes = sizeOfWords(command) + 2 * (guard?.key.length ?? 0);
-    const batch = this.open.get(kind);
-    if (batch && batch.members.length < BATCH_SIZE_MAX && batch.bytes + bytes <= BATCH_BYTES_MAX) {
-      batch.members.push(pending);
-      batch.bytes += bytes;
-      return;
-    }
-    const next = { members: [pending], bytes };
-    this.open.set(kind, next);
-    void Promise.resolve().then(() => {
-      if (this.open.get(kind) === next) this.open.delete(kind);
-      return this.run(next.members);
-    });
-  }
-
-  /** Settles all renewals of a batch. Never rejects. */
-  private async run(batch: readonly Pending[]): Promise<void> {
-    const isAlone = batch.length === 1;
-    let replies: readonly RespValue[] | null = null;
+  async send(renewal: Renewal, isAlone = this.refused.has(renewal.lease)): Promise<Renewed> {
+    const { members, results } = isAlone ? this.newBatch(renewal) : this.batchFor(renewal);
+    const place = members.push(renewal) - 1;
+    let renewed: Renewed | undefined;
     try {
-      replies = await this.ask(batch.map(({ renewal }) => renewal));
+      renewed = (await results)?.[place];
     } catch (error) {
-      const isRefusal = error instanceof ReplyError;
-      if (isRefusal && isAlone) this.refused.add(batch[0]!.renewal.lease);
-      if (!isRefusal || isAlone) {
-        for (const { reject } of batch) reject(error);
-        return;
-      }
+      if (!(error instanceof ReplyError)) throw error;
+      if (members.length > 1) return await this.send(renewal, true);
+      this.refused.add(renewal.lease);
+      throw error;
     }
-    if (replies !== null || isAlone) this.settle(batch, replies ?? []);
-    else for (const pending of batch) void this.run([pending]);
+    if (!renewed && members.length > 1 && !renewal.lease.isReturning)
+      return this.send(renewal, true);
+    this.refused.delete(renewal.lease);
+    const { reply, revision } = renewed ?? {};
+    if (reply?.kind === 'error') throw commandError(renewal.command, reply.text, '');
+    return { reply, revision };
   }
 
-  private settle(batch: readonly Pending[], replies: readonly RespValue[]): void {
-    const last = replies[batch.length];
-    const revisions = last?.kind === 'array' ? last.items : [];
-    batch.forEach(({ reject, renewal, resolve }, i) => {
-      const reply = replies[i];
-      this.refused.delete(renewal.lease);
-      if (reply?.kind === 'error') reject(commandError(renewal.command, reply.text, ''));
-      else resolve({ reply, revision: revisions[i] });
-    });
+  private batchFor(renewal: Renewal): Batch {
+    const { command, guard, kind } = renewal;
+    const bytes = sizeOfWords(command) + 2 * (guard?.key.length ?? 0);
+    let batch = this.open.get(kind);
+    if (!batch || batch.members.length >= BATCH_SIZE_MAX || batch.bytes + bytes > BATCH_BYTES_MAX) {
+      batch = this.newBatch(renewal);
+      this.open.set(kind, batch);
+    }
+    batch.bytes += bytes;
+    return batch;
   }
 
-  /** @returns null if a guard didn't hold */
-  private async ask(renewals: readonly Renewal[]): Promise<readonly RespValue[] | null> {
-    const { caller } = this;
-    const commands = renewals.map((one) => one.command);
-    const guards = renewals.map((one) => one.guard).filter((guard) => guard !== undefined);
-    if (guards.length > 0) commands.push(['KEYREV', ...guards.map(({ key }) => key)]);
-    const deadlineMs = Math.max(...renewals.map((one) => one.deadlineMs ?? caller.timeoutMs));
+  private newBatch({ kind }: Renewal): Batch {
+    const members: Renewal[] = [];
+    return { members, bytes: 0, results: Promise.resolve().then(() => this.ask(kind, members)) };
+  }
+
+  private async ask(kind: Renewal['kind'], members: readonly Renewal[]): Batch['results'] {
+    const { caller, open } = this;
+    if (open.get(kind)?.members === members) open.delete(kind);
+    const commands = members.map((one) => one.command);
+    const guards = members.map((one) => one.guard).filter((guard) => guard !== undefined);
+    if (kind === 'held key' || kind === 'return')
+      commands.push(['KEYREV', ...commands.map(([, key]) => key!)]);
+    const deadlineMs = Math.max(...members.map((one) => one.deadlineMs ?? caller.timeoutMs));
     const isPlain = commands.length === 1;
     const request = isPlain ? commands[0]! : transactionRequest(commands, guards);
-    const action = renewals[0]!.kind === 'release' ? 'release' : 'renewal';
-    const name =
-      renewals.length === 1 ? `the ${action} of` : `${renewals.length} ${action}s, first of`;
-    const reply = await caller.askDirectly(sentBy(name, request), {
-      deadlineMs,
-      hasPriority: true,
-    });
-    return isPlain ? [reply] : repliesOf(reply);
+    const action = kind === 'release' || kind === 'return' ? kind : 'renewal';
+    const name = members.length > 1 ? `${members.length} ${action}s, first of` : `the ${action} of`;
+    // Returns have values, which would delay the renewals.
+    const hasPriority = kind !== 'return';
+    const reply = await caller.askDirectly(sentBy(name, request), { deadlineMs, hasPriority });
+    const replies = isPlain ? [reply] : repliesOf(reply);
+    const last = replies?.[members.length];
+    const revisions = last?.kind === 'array' ? last.items : [];
+    return replies && members.map((_, i) => ({ reply: replies[i], revision: revisions[i] }));
   }
 }

@@ -1,11 +1,13 @@
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
-import { type Caller, checkReplies, commandError } from '../context/caller.ts';
+import { type Caller, commandError } from '../context/caller.ts';
 import type { Argument } from '../requests/argument.ts';
 import { sentBy } from '../requests/method-names.ts';
-import { type Guard, repliesOf, transactionRequest } from '../requests/transaction.ts';
-import { ChangeQueue, type Result, type Send } from './change-queue.ts';
+import { repliesOf, transactionRequest } from '../requests/transaction.ts';
+import type { CancelSignal } from '../transport.ts';
+import { ChangeQueue, type Result, type Send, type Write } from './change-queue.ts';
 import { Keeper } from './keeper.ts';
 import { writeLease } from './lease-write.ts';
+import type { RenewalBatches, Renewed } from './renewal-batches.ts';
 
 /** A held key as its holder has last written it. */
 export interface Written {
@@ -30,7 +32,7 @@ export type Condition = (present: Written | null) => boolean;
 export class RevisionKey {
   readonly ttlMs: number;
   private readonly caller: Caller;
-  private readonly keeper: Keeper;
+  private readonly batches: RenewalBatches;
   private readonly queue: ChangeQueue;
   private readonly key: string;
   /** The value with which a lost key returns. */
@@ -39,10 +41,12 @@ export class RevisionKey {
   private revision: number | null = null;
   /** Whether the deletion has begun. No renewal follows it, even if it fails. */
   private isDeleting = false;
+  /** Whether `regain` waits for a renewal. */
+  isReturning = false;
 
   constructor(caller: Caller, key: string, text: string, ttlMs: number) {
     this.caller = caller;
-    this.keeper = Keeper.of(caller);
+    this.batches = Keeper.of(caller).batches;
     this.key = key;
     this.text = text;
     this.ttlMs = Math.ceil(ttlMs);
@@ -57,62 +61,69 @@ export class RevisionKey {
 
   /** Writes the key, whoever has it. It is the first command. */
   async take(check: Promise<unknown> | undefined): Promise<void> {
-    await this.write('map.hold', this.setting(this.text), async (request) => {
-      return (await this.caller.ask(request, undefined, check)).take().value;
-    });
+    const send: Send = async (request) =>
+      (await this.caller.ask(sentBy('map.hold', request), undefined, check)).take().value;
+    const [result] = await this.overwrite(send, [this.text]);
+    if (typeof result !== 'boolean') throw result;
   }
 
   /** Extends the TTL. @returns false if the key is lost */
   renew(): Promise<boolean> {
     void this.queue.hurry();
     return this.queue.inOrder(async () => {
-      const { keeper, key } = this;
-      const { deadlineMs } = this.queue;
-      if (this.revision === null || this.isDeleting) return false;
+      const { key, revision } = this;
+      if (revision === null || this.isDeleting) return false;
       const command = ['PEXPIRE', key, String(this.ttlMs)];
-      const guard = { key, revision: this.revision };
+      const { deadlineMs } = this.queue;
+      const guard = { key, revision };
       const renewal = { lease: this, kind: 'held key', command, guard, deadlineMs } as const;
-      const { reply, revision } = await keeper.batches.send(renewal);
+      const next = revisionAfter(await this.batches.send(renewal));
       this.queue.noteAnswer();
-      this.revision = revisionAfter(reply, revision);
-      return this.revision !== null;
+      // For a lost key, the guard that has failed may be that of a different key. `regain` finds out.
+      if (next !== null || !this.isReturning) this.revision = next;
+      return next !== null;
     });
   }
 
-  /** Writes a lost key again, unless `replace` has just done that. @returns false if it is another's */
-  restore(): Promise<boolean> {
-    const { caller, queue } = this;
-    const send: Send = (request) => caller.askDirectly(request, { deadlineMs: queue.deadlineMs });
-    return queue.inOrder(
-      async () =>
-        this.revision !== null || (!this.isDeleting && (await this.writeIfAbsent(this.text, send))),
-    );
+  /** Renews a lost key if it has outlasted the doubt about it, and writes it again if it is absent. */
+  async regain(leaving: CancelSignal): Promise<boolean> {
+    this.isReturning = true;
+    const isRenewed = await this.renew().finally(() => {
+      this.isReturning = false;
+    });
+    if (isRenewed) return true;
+    const { revision: before } = this;
+    return await this.queue.inOrder(async () => {
+      if (leaving.aborted || this.isDeleting) return false;
+      // A change has just written it.
+      if (this.revision !== null && this.revision !== before) return true;
+      const { deadlineMs } = this.queue;
+      const found = await writeLease((mark) => {
+        const command = this.setting(this.text, ['NX', ...mark]);
+        return this.batches.send({ lease: this, kind: 'return', command, deadlineMs });
+      });
+      if (numberIn(found.revision) !== this.revision) this.revision = revisionAfter(found);
+      return revisionAfter(found) !== null;
+    });
   }
 
   /** Changes the value. A lost key returns with it. @returns false if the key is lost */
   set(text: string, sinceMs: number): Promise<boolean> {
-    const write = async (send: Send) => {
-      const isWritten = await this.writeIfOwn(text, send);
-      this.text = text;
-      return [isWritten];
-    };
-    return this.queue.add({ text, sinceMs, write });
+    return this.queue.add({ text, sinceMs, writes: [this.change, this.overwrite] });
   }
 
   /**
    * Like `set`, but it also writes an absent key, and has no later effect if it returns false.
    * @param allows null to write in any case, which takes a lost key back as `take` would
+   * @param ttlMs with `allows`, a TTL that is longer than the holder's takes the key from it
    */
-  replace(text: string, sinceMs: number, allows: Condition | null): Promise<boolean> {
-    if (allows === null) return this.queue.add({ text, sinceMs, write: this.writeAll });
-    const write = async (send: Send) => {
-      const isWritten =
-        (allows(this.written) && (await this.writeIfOwn(text, send))) ||
-        (allows(null) && (await this.writeIfAbsent(text, send)));
-      if (isWritten) this.text = text;
-      return [isWritten];
+  replace(text: string, sinceMs: number, allows: Condition | null, ttlMs = 0): Promise<boolean> {
+    if (allows === null) return this.queue.add({ text, sinceMs, writes: [this.overwrite] });
+    const write: Write = async (send, texts) => {
+      const [own] = allows(this.written) ? await this.write(send, texts, ['XX'], ttlMs) : [];
+      return own || !allows(null) ? [own ?? false] : await this.write(send, texts, ['NX'], ttlMs);
     };
-    return this.queue.add({ text, sinceMs, write });
+    return this.queue.add({ text, sinceMs, writes: [write] });
   }
 
   /**
@@ -125,99 +136,76 @@ export class RevisionKey {
       const deleted = await send(['DEL', this.key]);
       this.revision = null;
       this.isDeleting = true;
-      return [deleted.kind === 'integer' && deleted.value === 1];
+      return [numberIn(deleted) === 1];
     };
-    return this.queue.add({ text: '', sinceMs, after, write });
+    return this.queue.add({ text: '', sinceMs, after, writes: [write] });
   }
 
   /** Deletes the key, after the client's earlier writes. @returns false if it was lost */
   async release(): Promise<boolean> {
-    const { client } = this.caller;
-    // If this fails, the deletion is tried all the same, and has its own error.
-    if (this.revision !== null && client.hasPending) await this.queue.afterCalls().catch(() => {});
+    if (this.revision !== null && this.caller.client.hasPending) await this.queue.afterCalls();
     return await this.queue.inOrder(async () => {
-      const { keeper, key, revision } = this;
-      if (revision === null) return false;
+      if (this.revision === null) return false;
       this.isDeleting = true;
-      const command = ['DELEX', key, 'IFREV', String(revision)];
-      const { reply: deleted } = await keeper.batches.send({
-        lease: this,
-        kind: 'release',
-        command,
-      });
+      const command = ['DELEX', this.key, 'IFREV', String(this.revision)];
+      const { reply } = await this.batches.send({ lease: this, kind: 'release', command });
       this.revision = null;
-      return deleted?.kind === 'integer' && deleted.value === 1;
+      return numberIn(reply) === 1;
     });
   }
 
-  /** Writes each value in one transaction, so that a change feed shows them all. */
-  private readonly writeAll = async (send: Send, texts: readonly string[]): Promise<Result[]> => {
+  private readonly overwrite: Write = (send, texts) => this.write(send, texts, []);
+
+  private readonly change: Write = async (send, texts) => {
+    const results = await this.write((request) => send(sentBy('set', request)), texts, ['XX']);
+    if (results.at(-1) === false) this.text = texts.at(-1)!;
+    return results;
+  };
+
+  private setting(text: string, words: readonly string[], ttlMs = 0): readonly Argument[] {
+    return ['SET', this.key, text, 'PX', String(Math.max(ttlMs, this.ttlMs)), ...words];
+  }
+
+  /** Writes all values in one transaction, so a feed shows each. The revision guards XX. */
+  private async write(
+    send: Send,
+    texts: readonly string[],
+    condition: readonly ('NX' | 'XX')[],
+    ttlMs = 0,
+  ): Promise<Result[]> {
+    const { key, revision } = this;
+    const isGuarded = condition.includes('XX');
+    if (isGuarded && revision === null) return texts.map(() => false);
+    const guards = isGuarded ? [{ key, revision: revision! }] : [];
     const replies = await writeLease(async (mark) => {
-      const commands = [...texts.map((text) => this.setting(text, ...mark)), ['KEYREV', this.key]];
-      return repliesOf(await send(sentBy('map.set', transactionRequest(commands)))) ?? [];
+      const sets = texts.map((text) => this.setting(text, [...condition, ...mark], ttlMs));
+      const request = transactionRequest([...sets, ['KEYREV', key]], guards);
+      return repliesOf(await send(sentBy('map.set', request))) ?? [];
     });
     return texts.map((text, i) => {
       const reply = replies[i];
-      if (reply?.kind === 'error') return commandError(this.setting(text), reply.text, '');
-      this.revision = revisionAfter(reply, firstOf(replies.at(-1)));
-      this.text = text;
-      return true;
+      if (reply?.kind === 'error') return commandError(['SET', key], reply.text, '');
+      const next = revisionAfter({ reply, revision: replies.at(-1) });
+      if (next === null && isGuarded) this.revision = null;
+      // The holder never learns the revision of a value that outlasts it, so it can't delete that value.
+      if (next !== null && ttlMs <= this.ttlMs) [this.revision, this.text] = [next, text];
+      return next !== null;
     });
-  };
-
-  private setting(text: string, ...condition: readonly string[]): readonly Argument[] {
-    return ['SET', this.key, text, 'PX', String(this.ttlMs), ...condition];
-  }
-
-  private async writeIfOwn(text: string, send: Send): Promise<boolean> {
-    if (this.revision === null) return false;
-    const guards = [{ key: this.key, revision: this.revision }];
-    const isWritten = await this.write('set', this.setting(text, 'XX'), send, guards);
-    if (!isWritten) this.revision = null;
-    return isWritten;
-  }
-
-  private writeIfAbsent(text: string, send: Send): Promise<boolean> {
-    return this.write('map.hold', this.setting(text, 'NX'), send);
-  }
-
-  /** Sends a write, and notes its revision. @returns whether it has taken effect */
-  private async write(
-    method: string,
-    command: readonly Argument[],
-    send: Send,
-    guards: readonly Guard[] = [],
-  ): Promise<boolean> {
-    const [written, revisions] = await writeLease(async (mark) => {
-      const commands = [
-        [...command, ...mark],
-        ['KEYREV', this.key],
-      ];
-      const replies =
-        repliesOf(await send(sentBy(method, transactionRequest(commands, guards)))) ?? [];
-      checkReplies(commands, replies);
-      return replies;
-    });
-    const revision = revisionAfter(written, firstOf(revisions));
-    this.revision = revision ?? this.revision;
-    return revision !== null;
   }
 }
 
-const firstOf = (reply: RespValue | undefined): RespValue | undefined =>
-  reply?.kind === 'array' ? reply.items[0] : undefined;
-
-/** The key's revision after a write with this reply; null if it hasn't taken effect. */
-function revisionAfter(
-  written: RespValue | undefined,
-  revision: RespValue | undefined,
-): number | null {
-  const isWritten = written?.kind === 'integer' ? written.value === 1 : written?.kind === 'simple';
-  return isWritten && revision?.kind === 'integer' ? Number(revision.value) : null;
+/** The number in a reply, or the first of a list; null if there is none. */
+function numberIn(reply: RespValue | undefined): number | null {
+  if (reply?.kind === 'array') return numberIn(reply.items[0]);
+  return reply?.kind === 'integer' ? Number(reply.value) : null;
 }
+
+/** The key's revision after a write; null if it hasn't taken effect. */
+const revisionAfter = ({ reply, revision }: Renewed): number | null =>
+  reply?.kind === 'simple' || numberIn(reply) === 1 ? numberIn(revision) : null;
 
 /** Whether a command is one that a holder sends periodically: a renewal, or an attempt to return. */
 export const keepsHeldKey = (args: readonly Argument[]): boolean =>
   args[0] === 'TRANSACTION' &&
   args.includes('KEYREV') &&
-  (args.includes('PEXPIRE') || args.at(args.at(-4) === 'LEASE' ? -5 : -4) === 'NX');
+  (args.includes('PEXPIRE') || args[7] === 'NX');

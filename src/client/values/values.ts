@@ -8,6 +8,7 @@ import { type Duration, msOf } from '../duration.ts';
 import { ReplyError, UsageError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 import { keysWith } from './key-scan.ts';
+import { copiedOptions, type PageOptions, rangeOf } from './page-options.ts';
 
 /** The conditions of a write, and the TTL of its value. */
 export interface SetOptions {
@@ -140,18 +141,27 @@ export class Values<V> {
   /**
    * Iterates over the keys that begin with `prefix`, in byte order. It reads pages, not a snapshot, and
    * leaves out keys that are created meanwhile. If the user's key rules aren't prefixes, as `~*:public`,
-   * it visits all keys, newest first. If these rules change during the loop, it can fail with `ERR
-   * invalid cursor`: start it again.
+   * it visits all keys, and sorts them only for `after` or `limit`. If these rules change during the loop,
+   * it can fail with `ERR invalid cursor`: start it again.
    */
-  keys(prefix: Plain = ''): AsyncGenerator<V, void, undefined> {
+  keys(prefix: Plain = '', options: PageOptions<Plain> = {}): AsyncGenerator<V, void, undefined> {
     // The prefix is copied now, because a generator doesn't run until its first value is requested.
-    return this.keysWith(prefix instanceof Uint8Array ? new Uint8Array(prefix) : prefix);
+    const copy = prefix instanceof Uint8Array ? new Uint8Array(prefix) : prefix;
+    return this.keysWith(copy, copiedOptions(options));
   }
 
-  private async *keysWith(prefix: Plain): AsyncGenerator<V, void, undefined> {
+  private async *keysWith(
+    prefix: Plain,
+    options: PageOptions<Plain>,
+  ): AsyncGenerator<V, void, undefined> {
     const given = argumentOf(prefix, 'the prefix');
-    for await (const page of keysWith(this.caller, given)) {
-      yield* page.map((key) => this.codec.decode(key));
+    const range = rangeOf(this.caller, 'keys', options, (after) => argumentOf(after, 'after'));
+    let left = range.limit;
+    for await (const page of keysWith(this.caller, given, range)) {
+      for (const key of page) {
+        yield this.codec.decode(key);
+        if (--left === 0) return;
+      }
     }
   }
 

@@ -78,6 +78,45 @@ describe('the changes of a held key', { skip: slow }, () => {
     });
   }
 
+  for (const isMixed of [false, true]) {
+    it(`of the holder share commands, and delay no later lock (mixed: ${isMixed})`, async (t) => {
+      const { db, map, me, scene, within } = await holding(t);
+      const sets = times(700, (i) => (isMixed && i % 3 === 2 ? map.set('a', i) : me.set(i)));
+      const [results] = await within(8 * TRIP_MS, Promise.all([sets, db.withLock('L', () => {})]));
+      assert.deepEqual([results.every(Boolean), await scene.finish(map.get('a'))], [true, 699]);
+    });
+  }
+
+  it('fail together if the key is lost, until a map takes it back', async (t) => {
+    const { map, me, scene } = await holding(t);
+    await scene.finish(scene.connect().set('a', 9));
+    const calls = [me.set(1), me.set(2), me.set(3), map.set('a', 4), me.set(5), map.get('a')];
+    assert.deepEqual(await scene.finish(Promise.all(calls)), [false, false, false, true, true, 5]);
+  });
+
+  it("don't delay a later lock, and an earlier one for one timeout at most", async (t) => {
+    const { db, scene, within } = await holding(t, 10_000, 1);
+    const me = await scene.finish(db.map('').hold('b', ''));
+    const lock = await scene.finish(db.lock('L'));
+    const sets = watch(times(300, () => me.set('x'.repeat(10_000))));
+    // Each command shares the link with a batch, whose upload takes a second.
+    await within(
+      4000,
+      db.withLock('M', () => {}),
+    );
+    await within(TIMEOUT_MS + 2000, lock.release());
+    assert.equal(sets.state, 'pending');
+  });
+
+  it('need one more round trip after a long write, and follow it', async (t) => {
+    const { db, me, scene, within } = await holding(t);
+    const [earlier, change] = [db.set('long', 'x'.repeat(30_000)), me.set(1)];
+    const watched = watch(change);
+    await scene.finish(earlier);
+    assert.equal(watched.state, 'pending');
+    await within(1.5 * TRIP_MS, change);
+  });
+
   it("don't wait for each other if they delete different keys", async (t) => {
     const { map, scene, within } = await holding(t);
     await scene.finish(times(200, (i) => map.hold(`${i}`, i)));

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { RenewalBatches } from '../../../src/client/lock/renewal-batches.ts';
 import { slow } from '../../amount.ts';
 import { sleep } from '../jobs/helpers.ts';
-import { worlds } from '../test-world.ts';
+import { aborted, worlds } from '../test-world.ts';
 
 const start = worlds();
 
@@ -36,6 +36,67 @@ describe('a map whose client holds a key', () => {
     assert.equal(await me.set(3), true);
     const calls = [map.set('a', 4), map.set('a', 5, { ttl: '1h' }), me.release()];
     assert.deepEqual([await Promise.all(calls), await map.get('a')], [[true, true, false], 5]);
+  });
+
+  for (const method of ['set', 'update']) {
+    it(`keeps the result of ${method} if the map has a longer TTL`, { skip: slow }, async () => {
+      const { db, map, me, warnings } = await holding({ ttl: '7d' });
+      await (method === 'set' ? map.set('a', 2) : map.update('a', (n) => n + 1));
+      assert.deepEqual([await me.release(), await map.get('a'), warnings], [false, 2, []]);
+      assert.ok((await db.call<number>('TTL', 'i:a')) > 6 * 86_400);
+    });
+  }
+
+  it('keeps the result of an update that takes longer than a renewal', { skip: slow }, async () => {
+    const { cluster, db, map, me } = await holding({ ttl: '7d' });
+    let runs = 0;
+    const updated = map.update('a', (n) => sleep(db, 500).then(() => n + ++runs));
+    await cluster.advance('3s');
+    assert.deepEqual([await updated, me.isHeld, await me.set(9)], [2, false, false]);
+    assert.deepEqual([await me.release(), await map.get('a')], [false, 2]);
+  });
+
+  it('keeps a result that keepTtl has changed', { skip: slow }, async () => {
+    const { map, me } = await holding();
+    await map.set('a', 2, { ttl: '1h' });
+    await map.set('a', 3, { keepTtl: true });
+    assert.deepEqual([await me.release(), await map.get('a')], [false, 3]);
+  });
+
+  for (const delayMs of [0, 300]) {
+    it(`leaves only results of a handler ${delayMs} ms after end()`, { skip: slow }, async () => {
+      const { cluster, db, map, other } = await holding();
+      for (const key of 'bcd') await map.hold(key, 1, { ttl: '1m' });
+      const released = await map.hold('e', 1);
+      const queue = db.queue('q');
+      await queue.add(1);
+      let results: unknown[] = [];
+      queue.work(async (_, { signal }) => {
+        await aborted(signal);
+        if (delayMs > 0) await sleep(db, delayMs);
+        results = await Promise.all([
+          map.set('a', 2),
+          map.update('b', () => 2, { initial: 0 }),
+          map.set('c', 2, { keepTtl: true }),
+          map.set('d', 2, { ttl: '1h' }),
+          released.release().then(() => map.set('e', 2)),
+        ]);
+      });
+      await cluster.advance(200);
+      await Promise.all([db.end(), cluster.advance(500)]);
+      assert.deepEqual(results, [true, 2, true, true, true]);
+      assert.deepEqual(await other.call('KEYS', 'i:*'), ['i:d', 'i:e']);
+    });
+  }
+
+  it('ends although loops keep writing the key, and leaves no key', { skip: slow }, async () => {
+    const { db, map, other } = await holding();
+    let count = 0;
+    const loop = async () => {
+      while (await map.set('a', 1)) if (++count === 5) void db.end();
+    };
+    await Promise.all([loop(), loop()].map((one) => assert.rejects(one, /the client is closed/)));
+    assert.deepEqual([count < 20, await other.get('i:a')], [true, null]);
   });
 
   it('releases it with delete, or with an update to null', { skip: slow }, async () => {

@@ -167,6 +167,38 @@ describe('the renewals of a client', { skip: slow }, () => {
     assert.equal(signals.map(({ aborted }) => Number(aborted)).join(''), '00111100');
   });
 
+  it('bring 2,000 keys back in batches, and leave those of a successor alone', async (t) => {
+    const scene = start();
+    const map = scene.connect().map('');
+    const held = await scene.finish(times(2000, (i) => map.hold(`${i}`, i)));
+    await scene.finish(scene.connect().set('7', 'taken'));
+    const before = lastIndex(scene);
+    for (const node of scene.world.nodes) scene.world.kill(node);
+    await scene.pass(12_000);
+    const lost = () => held.filter(({ isHeld }) => !isHeld).length;
+    assert.equal(lost(), 2000);
+    scene.world.startAll();
+    for (let i = 0; i < 50 && lost() > 1; i++) await scene.pass(100);
+    const entries = lastIndex(scene) - before;
+    t.diagnostic(`${entries} entries`);
+    assert.ok(entries < 100 && lost() === 1, `${entries} entries, ${lost()} lost`);
+    const values = held.map((_, i) => (i === 7 ? 'taken' : `${i}`));
+    assert.deepEqual(await scene.finish(scene.connect().getMany([...held.keys()])), values);
+  });
+
+  it('keep a key that has outlasted its loss, although its batch has failed', async () => {
+    const scene = start();
+    const map = scene.connect().map('');
+    const held = await scene.finish(times(2, (i) => map.hold(`${i}`, i, { ttl: '20s' })));
+    await scene.finish(scene.connect().set('1', 'taken'));
+    for (const node of scene.world.nodes) scene.world.kill(node);
+    await scene.pass(14_500);
+    assert.equal(held[0]!.isHeld, false);
+    scene.world.startAll();
+    await scene.pass(4000);
+    assert.deepEqual([held[0]!.isHeld, held[1]!.isHeld], [true, false]);
+  });
+
   it('survive a NAT that forgets both connections', async () => {
     const scene = start();
     const map = scene.connect().map('');

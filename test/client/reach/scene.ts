@@ -38,6 +38,8 @@ export class Scene {
   route: (address: Address) => Address = (address) => address;
   /** How many bytes the programs have written. */
   sentBytes = 0;
+  /** How many bytes have arrived for them. */
+  receivedBytes = 0;
   /** How often the NAT has forgotten its connections. */
   private natResets = 0;
   private readonly databases: Database[] = [];
@@ -118,7 +120,10 @@ export class Scene {
     const isKnown = () => natResets === this.natResets;
     const stream = network.connect(address, {
       onOpen: () => handlers.onOpen(),
-      onBytes: (chunk) => isKnown() && handlers.onBytes(chunk),
+      onBytes: (chunk) => {
+        this.receivedBytes += chunk.length;
+        if (isKnown()) handlers.onBytes(chunk);
+      },
       onEnd: () => isKnown() && handlers.onEnd(),
       onDrain: () => handlers.onDrain(),
       onClose: (...why) => isKnown() && handlers.onClose(...why),

@@ -5,7 +5,28 @@ import { commitOf } from '../../releases.ts';
 import { PATIENCE_MS } from '../../until.ts';
 import { withCluster } from '../cluster.ts';
 import { DKVS } from '../program.ts';
-import { buildRelease, missingRelease } from '../upgrade-build.ts';
+import { buildRelease, missingRelease, RELEASES } from '../upgrade-build.ts';
+
+describe("the library's pages", () => {
+  for (const release of RELEASES.slice(1)) {
+    it(`continue after a key on nodes of ${release}`, {
+      skip: missingRelease(release),
+    }, async () => {
+      const old = await buildRelease(release);
+      await withCluster({ program: () => old }, async (cluster) => {
+        await using db = connect(cluster.addresses, { timeout: PATIENCE_MS });
+        const map = db.map('m:');
+        const ids = Array.from({ length: 3000 }, (_, i) => `${i}`).sort();
+        await Promise.all(ids.map((id) => map.set(id, id)));
+        for (const limit of [20, 2900]) {
+          const found = [];
+          for await (const [, id] of map.entries({ after: ids[9], limit })) found.push(id);
+          assert.deepEqual(found, ids.slice(10, 10 + limit));
+        }
+      });
+    });
+  }
+});
 
 describe("the library's transactions", () => {
   it('guard whole keys while a member has version 0.8', {

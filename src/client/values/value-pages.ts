@@ -1,0 +1,134 @@
+import type { RespValue } from '../../protocol/resp/reply-reader.ts';
+import { type Caller, listIn } from '../context/caller.ts';
+import { withoutDoubt } from '../context/outage.ts';
+import type { Argument } from '../requests/argument.ts';
+import { sentBy } from '../requests/method-names.ts';
+import { repliesOf, transactionRequest } from '../requests/transaction.ts';
+import { type KeyRange, keysWith, nullIfRefused } from './key-scan.ts';
+import { halvesOf, KEYS_MAX, mayBeTooLong } from './values.ts';
+
+const PAGE_BYTES_MIN = 256 * 1024;
+const PAGE_BYTES_MAX = 8 * 1024 * 1024;
+/** A page may be this many times as long as the one before. */
+const GROWTH = 4;
+/** At the speed of the last page, the next one takes this share of the timeout at most. */
+const TIMEOUT_SHARE = 0.2;
+/** The most keys that are measured together, after the first `KEYS_MAX`. */
+const MEASURED_KEYS_MAX = 2048;
+/** The most bytes of values that are read together with their lengths. */
+const PREVIEW_BYTES = 128 * 1024;
+/** The assumed length of the first values, if they can't be measured. */
+const FIRST_ESTIMATE_BYTES = 16 * 1024;
+
+interface Item {
+  readonly key: Uint8Array;
+  /** The length of the value; null if unknown. */
+  readonly length: number | null;
+  /** Null until it is read, and if the key is gone or has a collection. */
+  value: Uint8Array | null;
+}
+
+type Page = (readonly [key: Uint8Array, value: Uint8Array])[];
+
+/**
+ * One listing of keys with their values, in pages that are bounded in bytes.
+ *
+ * No command limits its reply, and earlier values say nothing about later ones. So a transaction measures
+ * the values first, and each MGET then asks for as many as fit a page, at least one. For a few keys, that
+ * transaction also reads the beginning of each value, so that short values need no further round trip.
+ */
+export class ValuePages {
+  private readonly caller: Caller;
+  private readonly range: KeyRange;
+  private pageBytes = PAGE_BYTES_MIN;
+  /** False once the cluster has refused to measure, as for a user without STRLEN. */
+  private mayMeasure = true;
+  /** The mean length of the last page's values. It stands for the lengths that are unknown. */
+  private estimateBytes = FIRST_ESTIMATE_BYTES;
+
+  constructor(caller: Caller, range: KeyRange) {
+    this.caller = caller;
+    this.range = range;
+  }
+
+  async *withPrefix(prefix: string): AsyncGenerator<Page, void> {
+    let left = this.range.limit;
+    // Keys without a value don't count towards the limit. After many of them, more keys are read ahead.
+    let skipped = 0;
+    let keysMax = KEYS_MAX;
+    for await (const keys of keysWith(this.caller, prefix, this.range)) {
+      for (let at = 0; at < keys.length; keysMax = MEASURED_KEYS_MAX) {
+        const items = await this.measure(keys.slice(at, at + Math.min(keysMax, left + skipped)));
+        at += items.length;
+        while (items.length > 0) {
+          const next = items.splice(0, this.countThatFits(items));
+          await this.read(next.filter(({ value }) => value === null));
+          const page: Page = [];
+          for (const { key, value } of next) if (value !== null) page.push([key, value]);
+          yield page.slice(0, left);
+          skipped += next.length - page.length;
+          left -= page.length;
+          if (left <= 0) return;
+        }
+      }
+    }
+  }
+
+  private async measure(keys: readonly Uint8Array[]): Promise<Item[]> {
+    const commands: Argument[][] = keys.map((key) => ['STRLEN', key]);
+    if (keys.length <= KEYS_MAX) {
+      const last = String(Math.floor(PREVIEW_BYTES / keys.length) - 1);
+      for (const key of keys) commands.push(['GETRANGE', key, '0', last]);
+    }
+    const replies = this.mayMeasure ? await this.run(commands) : null;
+    this.mayMeasure = replies !== null;
+    return keys.map((key, i) => {
+      const [size, preview] = [replies?.[i], replies?.[keys.length + i]];
+      const length = size === undefined ? null : size.kind === 'integer' ? Number(size.value) : 0;
+      // Only MGET can tell an empty value from a missing key.
+      const isWhole = length !== 0 && preview?.kind === 'bulk' && preview.bytes.length === length;
+      return { key, length, value: isWhole ? preview.bytes : null };
+    });
+  }
+
+  /** @returns null if the cluster refuses the transaction */
+  private run(commands: readonly Argument[][]): Promise<readonly RespValue[] | null> {
+    return this.caller
+      .command(sentBy('map.entries', transactionRequest(commands)))
+      .then(repliesOf, (error: unknown) => nullIfRefused(withoutDoubt(error)));
+  }
+
+  private countThatFits(items: readonly Item[]): number {
+    let bytes = 0;
+    for (const [i, { length }] of items.entries()) {
+      bytes += length ?? this.estimateBytes;
+      if (bytes > this.pageBytes || (length === null && i === KEYS_MAX)) return Math.max(1, i);
+    }
+    return items.length;
+  }
+
+  /** Fills in the values of these items, and sizes the next page. */
+  private async read(items: readonly Item[]): Promise<void> {
+    if (items.length === 0) return;
+    const { caller } = this;
+    const startMs = caller.nowMs;
+    const request = sentBy('map.entries', ['MGET', ...items.map(({ key }) => key)]);
+    let bytes = 0;
+    try {
+      // The level is that of the transaction, so that all values of a listing are equally fresh.
+      for (const [i, reply] of listIn(await caller.ask(request, { reads: 'log' })).entries()) {
+        if (reply.kind !== 'bulk') continue;
+        items[i]!.value = reply.bytes;
+        bytes += reply.bytes.length;
+      }
+    } catch (error) {
+      if (!mayBeTooLong(error, items)) throw error;
+      for (const half of halvesOf(items)) await this.read(half);
+      return;
+    }
+    const bytesInTime = (bytes * TIMEOUT_SHARE * caller.timeoutMs) / (caller.nowMs - startMs + 1);
+    const mostBytes = Math.min(bytesInTime, GROWTH * this.pageBytes, PAGE_BYTES_MAX);
+    this.pageBytes = Math.max(PAGE_BYTES_MIN, mostBytes);
+    this.estimateBytes = bytes / items.length;
+  }
+}
