@@ -6,6 +6,7 @@ import { Deadline } from './deadline.ts';
 import type { Message } from './messages.ts';
 import { Progress } from './progress.ts';
 import type { Quorum } from './quorum.ts';
+import { Announcements } from './replication/announcements.ts';
 import { CatchUp } from './replication/catch-up.ts';
 import { LateCommits } from './replication/receiving-state.ts';
 import type { RaftState } from './state.ts';
@@ -41,6 +42,7 @@ export class Leader {
   /** Until this time, the leader doesn't step down for lack of answers. */
   readonly firstAnswersDueMs: number;
   transfer: Transfer | null = null;
+  readonly announcements = new Announcements();
   readonly catchUp = new CatchUp();
   readonly lateCommits = new LateCommits();
   /** The follower for which a chunk of a snapshot was read last. The others come first next time. */

@@ -8,7 +8,7 @@ import {
 } from '../base/ids.ts';
 import type { Limits } from '../base/limits.ts';
 import { Queue } from '../base/queue.ts';
-import type { AppendEntriesResponse } from './messages.ts';
+import type { AppendEntries, AppendEntriesResponse } from './messages.ts';
 import type { Peer } from './peer.ts';
 import type { AskedIndex } from './reads.ts';
 import { Pace } from './replication/catch-up.ts';
@@ -44,6 +44,8 @@ export class Progress {
   /** The next entry to send. Invariant: matchIndex < nextIndex <= lastIndex + 1. */
   nextIndex: Index;
   state: ProgressState = 'probe';
+  /** The commitIndex that the follower learns from the last AppendEntries that was sent to it. */
+  toldIndex: Index = INDEX_ZERO;
   /** Whether the follower's log is intact, so that its acknowledgements count. */
   standing: Standing = 'unheard';
   /** The follower has said that its data isn't loaded, so it can't lead yet, and a learner isn't
@@ -207,6 +209,10 @@ export class Progress {
       this.inflights.add(lastIndex, bytes);
       this.nextIndex = indexPlus(lastIndex, 1);
     }
+  }
+
+  told({ entries, leaderCommit, prevLogIndex }: AppendEntries): void {
+    this.toldIndex = Math.min(leaderCommit, prevLogIndex + entries.length) as Index;
   }
 
   hasRoom(bytesMax: number): boolean {

@@ -77,7 +77,8 @@ export class Raft {
   get nextTickMs(): number {
     const { asLeader: leader, electionTimer, reads } = this.state;
     if (leader === null) return Math.min(electionTimer.dueMs, reads.dueMs);
-    return Math.min(leader.heartbeatTimer.dueMs, leader.catchUp.dueMs, reads.dueMs);
+    const { announcements, catchUp, heartbeatTimer } = leader;
+    return Math.min(heartbeatTimer.dueMs, announcements.dueMs(leader), catchUp.dueMs, reads.dueMs);
   }
 
   /** The host was blocked for this long. It couldn't continue a write, so the disk isn't to blame. */

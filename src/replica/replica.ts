@@ -186,7 +186,7 @@ export class Replica {
     });
   }
 
-  /** Sends heartbeats out of turn, from which followers learn the commit index. */
+  /** Sends heartbeats out of turn, while the host is too busy for a turn. */
   sendHeartbeats(): void {
     if (isActive(this.state)) this.state.driver?.sendHeartbeats();
   }

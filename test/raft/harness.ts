@@ -4,8 +4,15 @@ import { type Entry, EntryType, sealEntry, unsealedRecord } from '../../src/base
 import { INDEX_ZERO, index, nodeId, term } from '../../src/base/ids.ts';
 import { LOG_START } from '../../src/base/snapshot.ts';
 import type { Message } from '../../src/raft/messages.ts';
+import type { Raft } from '../../src/raft/raft.ts';
 import { CoreCluster, type CoreClusterOptions } from '../../src/sim/core/core-cluster.ts';
 import type { DurableImage } from '../../src/sim/core/durable-image.ts';
+
+/** When the next timer runs out. The announcement of a commit doesn't count: a heartbeat replaces it. */
+export function nextTimeoutMs({ nextTickMs, state: { asLeader: leader, reads } }: Raft): number {
+  if (leader === null) return nextTickMs;
+  return Math.min(leader.heartbeatTimer.dueMs, leader.catchUp.dueMs, reads.dueMs);
+}
 
 /** A cluster of cores on a table, with what tests ask for besides. */
 export class Harness extends CoreCluster {
@@ -33,7 +40,7 @@ export class Harness extends CoreCluster {
 
   /** One node's timer runs out, exactly on time. The clock of all moves there if it is ahead. */
   timeout(id: number): void {
-    this.nowMs = Math.max(this.nowMs, this.raft(id).nextTickMs);
+    this.nowMs = Math.max(this.nowMs, nextTimeoutMs(this.raft(id)));
     this.act(id, (raft) => raft.tick(this.nowMs));
   }
 

@@ -12,7 +12,7 @@ import type { Progress } from '../../src/raft/progress.ts';
 import { Raft, type RaftOptions } from '../../src/raft/raft.ts';
 import { defaultTiming } from '../../src/raft/timing.ts';
 import { levelSteps } from '../../src/replica/level-steps.ts';
-import { entryOf } from './harness.ts';
+import { entryOf, nextTimeoutMs } from './harness.ts';
 import {
   acknowledgement,
   appendEntries,
@@ -139,7 +139,7 @@ export class Solo {
 
   /** The next timer runs out, exactly on time. */
   timeout(): string[] {
-    this.nowMs = Math.max(this.nowMs, this.raft.nextTickMs);
+    this.nowMs = Math.max(this.nowMs, nextTimeoutMs(this.raft));
     return this.turn((raft) => raft.tick(this.nowMs));
   }
 

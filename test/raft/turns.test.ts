@@ -49,7 +49,7 @@ for (const [who, make] of Object.entries(situations)) {
 }
 
 const work: readonly [who: keyof typeof situations, what: string, Input][] = [
-  ['a leader', 'a heartbeat', ({ raft }) => raft.tick(raft.nextTickMs)],
+  ['a leader', 'a heartbeat', ({ raft }) => raft.tick(raft.state.asLeader!.heartbeatTimer.dueMs)],
   [
     'a leader',
     'a probe',

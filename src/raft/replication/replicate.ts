@@ -35,6 +35,7 @@ export function replicate(leader: Leader, nowMs: number): void {
   );
   const batches = new Batches(state.log);
   leader.catchUp.beginTurn();
+  leader.announcements.beginTurn(nowMs, state.commitIndex);
   for (const progress of leader.followers) {
     // §7: "when the leader has already discarded the next log entry that it needs to send". The
     // term of the base is known, so the first entry after it can be sent.
@@ -100,12 +101,18 @@ export function followResponse(
   return grew;
 }
 
+function send(leader: Leader, progress: Progress, entries: readonly Entry[]): void {
+  const request = appendEntries(leader, progress, entries);
+  leader.state.outbox.send(request);
+  progress.told(request);
+}
+
 function sendHeartbeat(leader: Leader, progress: Progress): void {
-  leader.state.outbox.send(appendEntries(leader, progress, NO_ENTRIES));
+  send(leader, progress, NO_ENTRIES);
 }
 
 function sendEntries(leader: Leader, progress: Progress, entries: readonly Entry[]): void {
-  leader.state.outbox.send(appendEntries(leader, progress, entries));
+  send(leader, progress, entries);
   if (progress.isCatchingUp) for (const entry of entries) progress.pace.spend(sendCost(entry));
   progress.sent(indexPlus(progress.nextIndex, entries.length - 1), sizeOf(entries));
 }
@@ -153,6 +160,8 @@ function sendPipelined(leader: Leader, nowMs: number, progress: Progress, batche
     sendEntries(leader, progress, entries);
   }
   if (progress.nextIndex > log.lastIndex) progress.caughtUp();
+  if (leader.announcements.dueMsOf(progress, log.lastIndex) <= nowMs)
+    sendHeartbeat(leader, progress);
 }
 
 /** Whether `replicate` may have something to send. */

@@ -8,6 +8,7 @@ import { tryAgain, wrongPassword } from '../../protocol/errors.ts';
 import type { NodeView } from '../../replica/node-view.ts';
 import { AwaitedReply } from '../clients/awaited-reply.ts';
 import type { Deferred } from '../clients/deferred-reply.ts';
+import type { LocalReads } from '../requests/local-reads.ts';
 import type { ServiceContext } from '../service-context.ts';
 import type { FirstAdministrator } from './first-administrator.ts';
 
@@ -35,6 +36,10 @@ interface Login {
   refusedMs: number;
   /** The value of `Users.changes` when the password was checked, to detect later changes of users. */
   usersChanges: number;
+  /** The user at that time; null if this node didn't know the user. */
+  account: Account | null;
+  /** After a wrong password: whether this node has applied all that was committed by then. */
+  hasCaughtUp: (() => boolean) | null;
 }
 
 /** The pending logins from one host. */
@@ -52,6 +57,7 @@ interface Host {
 export class Logins {
   private readonly machine: StateView;
   private readonly view: NodeView;
+  private readonly reads: LocalReads;
   private readonly passwords: Passwords;
   private readonly firstAdministrator: FirstAdministrator;
   /** Called when a login has its result. */
@@ -63,10 +69,11 @@ export class Logins {
    *  only in memory. */
   private readonly known = new Set<string>();
 
-  constructor(context: ServiceContext, wake: () => void) {
+  constructor(context: ServiceContext, reads: LocalReads, wake: () => void) {
     const { firstAdministrator, machine, options, view } = context;
     this.machine = machine;
     this.view = view;
+    this.reads = reads;
     this.passwords = options.passwords;
     this.firstAdministrator = firstAdministrator;
     this.wake = wake;
@@ -92,7 +99,13 @@ export class Logins {
         return onRight(account);
       }
     }
-    const checked = { result: undefined, refusedMs: 0, usersChanges: 0 };
+    const checked = {
+      result: undefined,
+      refusedMs: 0,
+      usersChanges: 0,
+      account: null,
+      hasCaughtUp: null,
+    };
     const login: Login = { host, name, secret, arrivedMs: nowMs, nowMs, ...checked };
     this.add(login);
     return new AwaitedReply(
@@ -132,13 +145,21 @@ export class Logins {
    * @returns null while the client has to wait
    */
   private refuse(login: Login, nowMs: number): Reply | null {
-    if (!this.view.hasAppliedUntil(login.arrivedMs)) {
+    login.hasCaughtUp ??= this.reads.beginCatchUp();
+    // A node that can't ask its leader, as in an old cluster, goes by the heartbeats.
+    if (login.hasCaughtUp?.() !== true && !this.view.hasAppliedUntil(login.arrivedMs)) {
       return nowMs < login.refusedMs + USERS_MS ? null : usersUnknown;
     }
     if (login.usersChanges === this.machine.users.changes) return wrongPassword;
     login.result = undefined;
     this.add(login);
+    // If this very user has changed, the password may have been right, and earns no delay.
+    if (login.account !== this.accountOf(login)) this.hosts.get(login.host)!.readyAtMs = 0;
     return null;
+  }
+
+  private accountOf({ name }: Login): Account | null {
+    return this.machine.users.find(name) ?? null;
   }
 
   /** The cluster is new, and its first user doesn't exist yet. */
@@ -199,7 +220,8 @@ export class Logins {
   private check(login: Login, done: (account: Account | null) => void): void {
     const { name, secret } = login;
     login.usersChanges = this.machine.users.changes;
-    const salts = saltsOf(this.machine.users.find(name)?.permissions.user.passwords ?? []);
+    login.account = this.accountOf(login);
+    const salts = saltsOf(login.account?.permissions.user.passwords ?? []);
     const next = (at: number) => {
       this.passwords.hash(secret, salts[at] ?? null, (hash) => {
         const account = this.machine.users.find(name);

@@ -104,7 +104,7 @@ export class NodeServices implements NodeParts {
     this.sentinel =
       follower === 'sentinel' ? new Sentinel(context, clients, this.otherNodes!, this) : null;
     this.fences = new Fences(context);
-    this.logins = new Logins(context, () => turns.soon());
+    this.logins = new Logins(context, router.reads, () => turns.soon());
     this.traces = context.traces;
     this.slowLog = context.slowLog;
     this.runId = sha1Hex(options.freshStartId);

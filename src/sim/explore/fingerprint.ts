@@ -5,8 +5,10 @@ import { Queue } from '../../base/queue.ts';
 import { Deadline } from '../../raft/deadline.ts';
 import { LeaderSearch } from '../../raft/election/leader-search.ts';
 import { Peer } from '../../raft/peer.ts';
+import { Progress } from '../../raft/progress.ts';
 import { VoterSet } from '../../raft/quorum.ts';
 import { Raft } from '../../raft/raft.ts';
+import { Announcements } from '../../raft/replication/announcements.ts';
 import { CatchUp, Pace } from '../../raft/replication/catch-up.ts';
 import { Inflights } from '../../raft/replication/inflights.ts';
 import { Lag } from '../../raft/replication/lag.ts';
@@ -44,6 +46,9 @@ export const IGNORED: ReadonlyMap<unknown, ReadonlySet<string>> = new Map<unknow
   [PreCandidate, new Set(['answers'])],
   // It only explains why there is no leader. A leader goes by its `Progress`.
   [Peer, new Set(['isSuspect'])],
+  // They only decide when a heartbeat is sent early. The step `heartbeat` can send one at any moment.
+  [Announcements, new Set(['commitIndex', 'committedAtMs'])],
+  [Progress, new Set(['toldIndex'])],
   // The model has no limit on the rate of catching up.
   [CatchUp, new Set(['grownCost'])],
   [Pace, new Set(['atRead', 'credit', 'grownCost', 'hasBegun'])],

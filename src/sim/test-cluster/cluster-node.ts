@@ -116,11 +116,6 @@ export class ClusterNode {
     replica.start(() => {});
   }
 
-  /** Makes the node send heartbeats out of turn, if it leads. */
-  sendHeartbeats(): void {
-    if (this.term >= 0 && !this.isFrozen) this.replica?.sendHeartbeats();
-  }
-
   /** Ends the node's process at once, like `kill -9`. */
   kill(): void {
     this.process?.kill();

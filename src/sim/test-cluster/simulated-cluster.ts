@@ -13,7 +13,6 @@ import { SimNetwork } from '../platform/network.ts';
 import { SimProcess } from '../platform/process.ts';
 import { Scheduler } from '../platform/scheduler.ts';
 import { ClusterNode } from './cluster-node.ts';
-import { CommitEvents } from './commit-events.ts';
 import { CountedClient, PendingCalls } from './pending-calls.ts';
 
 /** The options of `testCluster`. */
@@ -47,7 +46,7 @@ interface Advance {
 const DEADLINE = '10s';
 /** How long time still passes after the last call, so that nodes can deliver things such as messages. */
 const SETTLE_MS = 100;
-/** How long to wait for a node that is behind. The next heartbeat tells it what is committed. */
+/** How long to wait for a node that is behind. */
 const CATCH_UP_MS = 1000;
 /** How much simulated time a waiting call gets after a fault, to find a healthy node. */
 const RECOVERY_MS = 10_000;
@@ -76,7 +75,6 @@ export class SimulatedCluster {
   /** The simulated network from which `dial` connects, on behalf of clients outside the simulation. */
   private door: Network | null = null;
   private readonly pending: PendingCalls;
-  private readonly commitEvents: CommitEvents;
   private readonly advances = new Set<Advance>();
   private recoveredAtMs = 0;
   private hasCuts = false;
@@ -107,7 +105,6 @@ export class SimulatedCluster {
     this.nodes = members.map(
       (member) => new ClusterNode(member, members, this.scheduler, this.network),
     );
-    this.commitEvents = new CommitEvents(this.nodes, this.scheduler);
   }
 
   /** Starts all nodes, and waits until they serve. @internal */
@@ -382,7 +379,6 @@ export class SimulatedCluster {
     this.hasClientRun = false;
     const mustWait = () => {
       this.afterEvent();
-      this.commitEvents.check();
       if (this.hasClientRun) return true;
       return ++events > EVENTS_PER_STEP || this.pending.count < count || this.isIdle();
     };

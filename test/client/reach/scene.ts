@@ -6,6 +6,7 @@ import { clientOptions, Database } from '../../../src/client/database/database.t
 import type { Login } from '../../../src/client/transport.ts';
 import { installNodeNative } from '../../../src/host/native.ts';
 import type { Address, Network, Stream, StreamHandlers } from '../../../src/platform/network.ts';
+import { defaultTiming, type RaftTiming } from '../../../src/raft/timing.ts';
 import type { FollowerMode } from '../../../src/service/options.ts';
 import { SimClock } from '../../../src/sim/platform/clock.ts';
 import { SimProcess } from '../../../src/sim/platform/process.ts';
@@ -24,6 +25,7 @@ export const largeLimits: Limits = {
 interface SceneOptions {
   readonly follower?: FollowerMode;
   readonly limits?: Limits;
+  readonly timing?: RaftTiming;
   readonly featureLevel?: number;
   /** Changes each node before its start. */
   readonly prepare?: (node: Node) => void;
@@ -50,10 +52,12 @@ export class Scene {
     follower = 'redirect',
     limits = smallLimits,
     prepare,
+    timing = defaultTiming,
   }: SceneOptions = {}) {
     installNodeNative();
     const world = new World(1, 3, limits);
     world.follower = follower;
+    world.timing = timing;
     world.secret = new Uint8Array(32).fill(7);
     for (const node of world.nodes) node.featureLevel = featureLevel ?? node.featureLevel;
     for (const node of world.nodes) prepare?.(node);
