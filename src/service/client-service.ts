@@ -80,6 +80,7 @@ export class ClientService implements Service {
     const { clients, fences, outages } = this.node;
     outages.start({
       hasRequests: () => this.router.unanswered > 0,
+      lastId: () => clients.lastId,
       readAhead: () => clients.flushAll(),
       pulse: (nowMs) => fences.check(nowMs),
     });
@@ -140,7 +141,7 @@ export class ClientService implements Service {
   }
 
   stillBusy(nowMs: number): void {
-    this.node.outages.notice(nowMs);
+    this.node.outages.worked(nowMs);
   }
 
   wakeWaiters(): void {
@@ -188,6 +189,7 @@ export class ClientService implements Service {
 
   heard(message: ReceivedMessage, nowMs: number): void {
     const { traces } = this.context;
+    this.node.outages.heard(message.from);
     this.node.fences.heard(message.from, nowMs);
     if (traces.isActive) traces.heard(nowMs, message, this.log.raft.status.commitIndex);
   }

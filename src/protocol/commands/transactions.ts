@@ -43,8 +43,8 @@ export const transactionCommands = defineConnectionCommands([
     summary: 'Makes the next EXEC return null if one of these keys changes before it.',
     syntax: 'WATCH key [key ...]',
     remark:
-      'After a WATCH that was refused, EXEC returns EXECABORT, unless the client has sent another WATCH since ' +
-      'the error. A missing key also counts as changed when ' +
+      'After a WATCH that was refused, EXEC returns EXECABORT. If only the cluster was unavailable, a ' +
+      'successful WATCH ends that, and keys that it leaves out count as changed. A missing key also counts as changed when ' +
       'another key of its hash slot is removed. An APPEND of an empty value is not a change.',
     complexity: 'O(1) for every key.',
   },

@@ -64,6 +64,10 @@ export class ClientRequester implements Requester, Sender {
     return UNSERVED.unknown[this.connection.kind] === 'waitThenClose';
   }
 
+  get id(): number {
+    return this.connection.id;
+  }
+
   get mayMove(): boolean {
     return !this.connection.isOwnClient && !this.connection.dispatcher.wasInline;
   }

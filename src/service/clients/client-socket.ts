@@ -310,10 +310,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   flush(): void {
     const { connection, input } = this;
     const { dispatcher, output, requester, transaction } = connection;
-    if (this.isIdle) {
-      transaction.allAnswered();
-      if (this.mustGo && !transaction.needsConnection) this.sendAway();
-    }
+    if (this.mustGo && this.isIdle && !transaction.needsConnection) this.sendAway();
     this.awaitsFlush = false;
     if (this.state === 'closed') return;
     output.send();

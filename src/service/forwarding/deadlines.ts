@@ -114,7 +114,9 @@ export class Deadlines {
     // A request that is only queued isn't late while the requests before it make progress.
     const movedAtMs = Math.max(this.resultAtMs, link?.partAtMs ?? this.resultAtMs);
     const sinceMs = oldest.isDoubtful ? oldest.arrivedMs : Math.max(oldest.arrivedMs, movedAtMs);
-    return Math.min(Math.max(sinceMs, this.restartedAtMs) + waitMs, hopefulUntilMs);
+    // A node that was paused hasn't heard the others yet, so it can't know that no election will succeed.
+    const hopelessAtMs = Math.max(hopefulUntilMs, this.outages.resumedAtMs + electionWaitMs);
+    return Math.min(Math.max(sinceMs, this.restartedAtMs) + waitMs, hopelessAtMs);
   }
 
   /** When to stop waiting for the replies of a member that is no longer known to lead; Infinity while it

@@ -61,7 +61,7 @@ export class LeaderConnection extends MemberConnection<Request> {
   protected override opened(): void {
     this.hasOpened = true;
     this.forwarder.errors.opened(this.member);
-    this.forwarder.outages.connected(this.member.id);
+    this.forwarder.outages.connected();
     this.forwarder.progress();
   }
 

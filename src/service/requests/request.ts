@@ -89,6 +89,7 @@ export interface Origin {
 /** The connection that a request came from, as far as that decides whether it may start
  *  (unserved/outages.ts). */
 export interface Sender {
+  readonly id: number;
   /** Whether the client may give up a command, and go on at another node as if it had failed. DKVS's own
    *  clients have sessions instead, and a person who types commands resends nothing unawares. */
   readonly mayMove: boolean;

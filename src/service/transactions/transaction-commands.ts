@@ -163,10 +163,11 @@ export const watch: RequestHandler = (connection, services, args) => {
       const isCurrent = transaction.guards === guards; // the client no longer watches otherwise
       if (reply.kind !== 'array') {
         if (isCurrent && isRedirect(reply)) transaction.redirectedWatches++;
+        if (isCurrent) transaction.watchFailed(keys, database);
         return reply;
       }
       if (!isCurrent) return OK;
-      transaction.openWatches--;
+      transaction.watchSucceeded();
       for (const [i, revision] of reply.items.entries()) {
         transaction.watch(
           keys[i]!,
@@ -214,15 +215,16 @@ export function execute(
     transaction.end();
     return transactionRefused(forbidden);
   }
-  const { hasScriptAfterRefusal, heapBytes, queue } = transaction;
+  const { hasMissedKeys, hasScriptAfterRefusal, heapBytes, queue } = transaction;
   const isAborted = transaction.isAborted || transaction.openWatches > 0;
   const guards = transaction.guardsFrom(connection.profile.database);
   transaction.end();
-  if (isAborted && session !== null) {
+  if ((isAborted || hasMissedKeys) && session !== null) {
     askForOutcome(connection, services, args, session);
     return null;
   }
   if (isAborted) return transactionAborted;
+  if (hasMissedKeys) return NULL_ARRAY;
   if (session !== null && queue.some((queued) => !('operation' in queued))) return onlyReplicated;
   for (const [at, queued] of queue.entries()) {
     loopStep();

@@ -24,6 +24,9 @@ import type { FollowerMode } from '../options.ts';
 import { MAY_RUN_SCRIPTS } from '../requests/new-request.ts';
 import { catchingUp, needsUpgrade } from '../requests/refusals.ts';
 
+/** How many keys of unserved WATCH commands a connection remembers. */
+const MISSED_KEYS_MAX = 1024;
+
 const QUEUED = simple('QUEUED');
 const notAllowed = error('ERR Command not allowed inside a transaction');
 
@@ -81,8 +84,10 @@ export class Transaction {
   /** How many of the refused WATCH commands were redirected. The client has sent them to another node,
    *  too. */
   redirectedWatches = 0;
-  /** Whether the client has been told that its WATCH was refused, and has sent no other since. */
-  private knowsOfRefusal = false;
+  /** How many WATCH commands the cluster couldn't serve, since the last successful one. */
+  private unservedWatches = 0;
+  /** The keys of such WATCH commands, by `fullName`, until they are watched. They count as changed. */
+  private readonly missedKeys = new Set<string>();
   queue: Queued[] = [];
   queuedBytes = 0;
   /** The database of the next queued command. MULTI sets it. */
@@ -109,7 +114,7 @@ export class Transaction {
   /** What the queue and the watched keys take of the JavaScript heap. */
   get heapBytes(): number {
     const queued = this.isAborted ? 0 : this.queuedArguments * HEAP.argument;
-    return queued + this.guards.size * HEAP.watchedKey + this.watchedBytes;
+    return queued + (this.guards.size + this.missedKeys.size) * HEAP.watchedKey + this.watchedBytes;
   }
 
   /** Ends the transaction and unwatches all keys, as EXEC, DISCARD and RESET do. */
@@ -129,7 +134,8 @@ export class Transaction {
     this.openWatches = 0;
     this.redirectedWatches = 0;
     this.watchedBytes = 0;
-    this.knowsOfRefusal = false;
+    this.unservedWatches = 0;
+    if (this.hasMissedKeys) this.missedKeys.clear();
   }
 
   /** Adds a watched key with its revision. A key that is already watched keeps its first revision. */
@@ -138,7 +144,7 @@ export class Transaction {
     const name = fullName(database, byteString(key));
     if (this.guards.has(name)) return;
     this.guards.set(name, { key, revision, database });
-    this.watchedBytes += key.length;
+    if (!this.missedKeys.delete(name)) this.watchedBytes += key.length;
   }
 
   /** The keys of a WATCH without repetitions, and how many keys would be watched afterwards. */
@@ -178,25 +184,38 @@ export class Transaction {
   /** Must be called once for each request. EXEC has to fail after a refused WATCH, and a WATCH can be
    *  refused in many places. So each one is counted here, and subtracted again when it succeeds. */
   arrived(name: Uint8Array): void {
-    if (!isWord(name, 'watch')) return;
-    // A client that watches again after the error has begun another transaction.
-    if (this.knowsOfRefusal) {
-      this.knowsOfRefusal = false;
-      this.openWatches = 0;
-      this.redirectedWatches = 0;
-    }
-    this.openWatches++;
+    if (isWord(name, 'watch')) this.openWatches++;
   }
 
-  /** Called when every command that has arrived is answered. */
-  allAnswered(): void {
-    this.knowsOfRefusal = this.openWatches > 0;
+  /** The cluster couldn't serve a valid WATCH. The client may start over without UNWATCH. */
+  watchFailed(keys: readonly Uint8Array[], database: number): void {
+    this.unservedWatches++;
+    for (const key of keys) {
+      loopStep();
+      const name = fullName(database, byteString(key));
+      if (this.guards.has(name) || this.missedKeys.has(name)) continue;
+      // No key has the empty name, so beyond the limit, no WATCH makes up for this one.
+      const hasRoom = this.missedKeys.size < MISSED_KEYS_MAX;
+      this.missedKeys.add(hasRoom ? name : '');
+      if (hasRoom) this.watchedBytes += key.length;
+    }
+  }
+
+  watchSucceeded(): void {
+    this.openWatches -= 1 + this.unservedWatches;
+    this.unservedWatches = 0;
+    this.redirectedWatches = 0;
+  }
+
+  /** Whether the client may rely on a key that was never watched. */
+  get hasMissedKeys(): boolean {
+    return this.missedKeys.size > 0;
   }
 
   /** Whether the client relies on this connection. On a new one, it would run EXEC without its watched
    *  keys, or its queued commands one by one. */
   get needsConnection(): boolean {
-    return this.isQueueing || (this.isGuarded && !this.knowsOfRefusal);
+    return this.isQueueing || (this.isGuarded && this.unservedWatches === 0);
   }
 
   /** The hash slot of the first key in the queue; null: no queued command has a key. */

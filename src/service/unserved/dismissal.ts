@@ -9,15 +9,18 @@ type Node = Services<'isolation' | 'router' | 'sentinel'>;
  * learn this node's role. StackExchange.Redis keeps connections to replicas, and reads a role only when
  * it connects.
  * @param hasJob whether the client's latest blocking pop has taken an element. Workers such as RQ lose
- *   their job with their connection, so they stay until they wait again.
+ *   their job with their connection, so a change of roles lets them stay until they wait again.
  */
 export function isDismissed(client: ListedClient, node: Node, hasJob: boolean): boolean {
-  if (hasJob && client.subscribed.isEmpty) return false;
   const needsAnotherNode =
     (!client.subscribed.isEmpty || isStranded(client, node)) &&
     whyCantServe(node, 'connections') !== null;
   if (client.follower !== 'sentinel') return needsAnotherNode;
-  return (needsAnotherNode || node.sentinel!.hasOldRole(client)) && !mayUseAsSentinel(client);
+  const mayStay = hasJob && client.subscribed.isEmpty;
+  return (
+    (needsAnotherNode || (!mayStay && node.sentinel!.hasOldRole(client))) &&
+    !mayUseAsSentinel(client)
+  );
 }
 
 /** Whether a load balancer would give the client a better node. After READS STALE, this one still

@@ -21,6 +21,8 @@ const fenced = clusterDown('the member that has forwarded this was silent for to
 /** What `Outages` needs of the rest of the node. */
 export interface OutageWatch {
   hasRequests(): boolean;
+  /** The id of the newest connection. */
+  lastId(): number;
   /** Makes every connection check whether it has to read ahead. */
   readAhead(): void;
   /** Called regularly while the node runs. */
@@ -41,7 +43,7 @@ export interface OutageWatch {
  * | --- | --- |
  * | the process was paused | `notice` |
  * | no leader has served this node, and now there is a way to one | `notice`, `connected` |
- * | the connection to the same leader had to be opened again | `connected` |
+ * | no leader has served this node, and a silence has ended | `hasContact` |
  * | the leader has fenced this node (forwarding/fences.ts) | forwarding/leader-connection.ts |
  *
  * A quick failover is no outage, because programs such as `nc -N` close their side before they read their
@@ -50,6 +52,8 @@ export interface OutageWatch {
 export class Outages {
   /** The deadlines of waiting requests count from this time at the earliest. */
   heldAtMs = Number.NEGATIVE_INFINITY;
+  /** When the last pause of the process ended. */
+  resumedAtMs = Number.NEGATIVE_INFINITY;
   private readonly context: ServiceContext;
   /** Null while the node has no clients: before `start`, and after `close`. */
   private watch: OutageWatch | null = null;
@@ -59,8 +63,10 @@ export class Outages {
   private servedAtMs = 0;
   /** The term of the known leader; 0 while there is none. */
   private leaderTerm = 0;
-  /** The term in which a connection to the leader has last opened. */
-  private connectedTerm = 0;
+  /** When this node last heard its leader, or as the leader a follower. */
+  private contactAtMs = 0;
+  /** The connections after this one were opened after the outage. */
+  private lastOldId = 0;
   private review: Review | null = null;
   private reviewedAtMs = Number.NEGATIVE_INFINITY;
 
@@ -98,12 +104,13 @@ export class Outages {
   /** Whether all input of this client may have waited through an outage. Then the node has to notice the
    *  end of its connection. */
   covers(sender: Sender): boolean {
-    return (this.review !== null || sender.sentAtMs <= this.reviewedAtMs) && sender.mayMove;
+    if (this.review === null && sender.sentAtMs > this.reviewedAtMs) return false;
+    return sender.id <= this.lastOldId && sender.mayMove;
   }
 
   // The events that show an outage.
 
-  /** Must be called at each event that can start a command, and during long work, which is no pause. */
+  /** Must be called at each event that can start a command. */
   notice(nowMs: number): void {
     const { view } = this.context;
     const wasPaused = nowMs - this.ranAtMs > OUTAGE_MS;
@@ -111,21 +118,38 @@ export class Outages {
     const hasFoundLeader = leaderTerm !== this.leaderTerm && leaderTerm !== 0;
     this.ranAtMs = nowMs;
     this.leaderTerm = leaderTerm;
+    if (wasPaused && this.watch !== null) this.resumedAtMs = nowMs;
     if (wasPaused || (hasFoundLeader && this.wasUnserved)) this.beginReview();
   }
 
+  /** Called during long work. That is no pause, and the messages that it leaves unread are no silence. */
+  worked(nowMs: number): void {
+    this.notice(nowMs);
+    this.contactAtMs = nowMs;
+  }
+
   /** A connection for forwarded commands has opened. */
-  connected(to: NodeId): void {
-    const { options, view } = this.context;
-    this.notice(options.clock.now());
-    if (to !== view.leader?.id) return;
-    if (this.connectedTerm === view.term || this.wasUnserved) this.beginReview();
-    this.connectedTerm = view.term;
+  connected(): void {
+    this.notice(this.context.options.clock.now());
+    if (this.wasUnserved) this.beginReview();
+  }
+
+  /** A message of Raft has arrived. */
+  heard(from: NodeId): void {
+    const { view } = this.context;
+    if (view.role === 'leader' || view.leader?.id === from) this.hasContact();
   }
 
   /** A request has got its result through the log. */
   served(): void {
+    this.hasContact();
     this.servedAtMs = this.ranAtMs;
+  }
+
+  /** A long election timeout can outlast an outage. Unlike slow disks and links, that one is silent. */
+  private hasContact(): void {
+    if (this.ranAtMs - this.contactAtMs > OUTAGE_MS && this.wasUnserved) this.beginReview();
+    this.contactAtMs = this.ranAtMs;
   }
 
   private get wasUnserved(): boolean {
@@ -139,7 +163,8 @@ export class Outages {
     if (this.watch === null || this.context.view.members.length === 1) return;
     // Deadlines begin again only once between two results, so that repeated outages make no request hang.
     const extendsDeadlines = this.review === null && this.servedAtMs > this.reviewedAtMs;
-    this.review = { steps: 0, quietSteps: 0, bytes: 0 };
+    this.review = { steps: 0, quietSteps: 0, bytes: 0, lastId: null };
+    this.lastOldId = Number.POSITIVE_INFINITY;
     if (extendsDeadlines) this.heldAtMs = this.context.options.clock.now();
     this.watch.readAhead();
     this.pulseLater();
@@ -148,14 +173,18 @@ export class Outages {
   /** A connection has delivered this many bytes, or its end. */
   read(sender: Sender, bytes: number): void {
     const { review } = this;
-    if (review === null || !sender.mayMove) return;
+    if (review === null || !this.covers(sender)) return;
     review.bytes += bytes;
     if (review.bytes < QUIET_BYTES_MAX && !sender.hasEnded) return;
     review.bytes = 0;
     review.quietSteps = 0;
   }
 
-  private step(review: Review): void {
+  private step(review: Review, lastId: number): void {
+    // Old connections may still wait in the kernel, until a step passes in which none is accepted.
+    if (lastId === review.lastId) this.lastOldId = Math.min(this.lastOldId, lastId);
+    else if (this.lastOldId > lastId) review.quietSteps = 0;
+    review.lastId = lastId;
     if (++review.quietSteps < QUIET_STEPS && ++review.steps < STEPS_MAX) return;
     if (this.heldAtMs > this.reviewedAtMs) this.heldAtMs = this.ranAtMs;
     this.review = null;
@@ -171,8 +200,8 @@ export class Outages {
 
   private pulse(watch: OutageWatch): void {
     this.notice(this.context.options.clock.now());
-    if (this.review !== null) this.step(this.review);
-    if (this.leaderTerm !== 0 && !watch.hasRequests()) this.served();
+    if (this.review !== null) this.step(this.review, watch.lastId());
+    if (this.leaderTerm !== 0 && !watch.hasRequests()) this.servedAtMs = this.ranAtMs;
     watch.pulse(this.ranAtMs);
     this.pulseLater();
   }
@@ -183,4 +212,6 @@ interface Review {
   quietSteps: number;
   /** The input since the quiet steps began. */
   bytes: number;
+  /** The newest connection at the last step; null before the first. */
+  lastId: number | null;
 }

@@ -11,6 +11,8 @@ import { Scene } from './scene.ts';
 const HEARTBEAT_MS = 500;
 /** Enough for some round trips, and for hashing a password three times. */
 const WAIT_MAX_MS = 80;
+/** A client that waits for a lock asks again after a pause of its own, of up to this length. */
+const POLL_MS = 250;
 
 const quietScene = () =>
   new Scene({ follower: 'standalone', timing: timingFor(HEARTBEAT_MS, 3 * HEARTBEAT_MS) });
@@ -81,7 +83,8 @@ describe('behind one address, the library waits for no heartbeat', { skip: slow 
       await rest(scene);
       assert.equal(running.hasReacted(), false);
       watch(running.prod(other));
-      assert.ok(await scene.pass(WAIT_MAX_MS, () => running.hasReacted()));
+      const pollMs = name === 'lock' || name === 'election' ? POLL_MS : 0;
+      assert.ok(await scene.pass(pollMs + WAIT_MAX_MS, () => running.hasReacted()));
     });
   }
 

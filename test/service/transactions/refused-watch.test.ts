@@ -127,18 +127,18 @@ function lead(world: World, node: Node): void {
   assert.ok(world.until(() => node.replica!.view.role === 'leader'));
 }
 
+/** The stories in which the WATCH of `k` is valid. */
+const UNSERVED = /pending|a leader|a follower/;
+
 describe('after a WATCH that was refused', () => {
   for (const [how, tell] of Object.entries(stories)) {
-    test(`${how}, EXEC runs nothing, unless UNWATCH, DISCARD or a successful WATCH came first`, () => {
+    test(`${how}, EXEC runs nothing, unless UNWATCH or DISCARD came first`, () => {
       const { client, refuse } = tell();
       const transaction = 'MULTI; SET done 1; EXEC';
       for (const [before, expected] of [
         ['', ABORTED],
         ['UNWATCH; ', '[+OK]'],
-        [
-          'WATCH done; ',
-          how === 'without the right to the command' || how.endsWith('in all') ? ABORTED : '[+OK]',
-        ],
+        ['WATCH done; ', UNSERVED.test(how) ? '(nil)' : ABORTED],
         ['MULTI; DISCARD; ', '[+OK]'],
       ] as const) {
         assert.match(refuse(), /^-/);
@@ -146,20 +146,19 @@ describe('after a WATCH that was refused', () => {
         assert.equal(ask(client, transaction).at(-1), '[+OK]', 'EXEC has ended the matter');
       }
     });
+
+    if (!UNSERVED.test(how)) continue;
+    test(`${how}, a transaction that watches the key again runs, and is guarded`, () => {
+      const { client, refuse } = tell();
+      for (const [change, expected] of [
+        ['PING', '[+OK]'],
+        ['SET k 1', '(nil)'],
+      ]) {
+        assert.match(refuse(), /^-/);
+        assert.equal(ask(client, `WATCH k; ${change}; MULTI; SET done 1; EXEC`).at(-1), expected);
+      }
+    });
   }
-
-  test('EXEC runs nothing if the next WATCH was sent before the client could know', () => {
-    const { client, world } = started();
-    client.type('WATCH ""\r\nWATCH done');
-    world.until(() => client.replies.length === 2);
-    assert.equal(ask(client, 'MULTI; SET done 1; EXEC').at(-1), ABORTED);
-  });
-
-  test('the keys of an earlier WATCH still guard the next transaction', () => {
-    const { client } = started();
-    const lines = 'WATCH a; WATCH; WATCH b; SET a 1; MULTI; SET done 1; EXEC';
-    assert.equal(ask(client, lines).at(-1), '(nil)');
-  });
 
   test('inside a transaction, EXEC runs nothing', () => {
     const { client } = started();

@@ -107,6 +107,52 @@ describe('an outage', { skip: slow }, () => {
     assert.equal(stored(world, 'GET', 'order'), '$paid');
   });
 
+  for (const [name, begin] of Object.entries({ frozen: freeze, 'cut off': cutOff })) {
+    it(`can end before the election timeout, if the leader was ${name}`, () => {
+      const { world, leader, followers } = inMode('standalone', timingFor(50, 3000));
+      const client = clientAfter(world, begin === freeze ? followers[0] : leader, 'SET warm up');
+      begin(world, leader);
+      pipeline(client, ...times(100, (at) => `SET k${at} old`));
+      world.run(1200);
+      client.end();
+      world.run(10);
+      heal(world);
+      assert.equal(stored(world, 'EXISTS', 'k99'), ':0');
+    });
+  }
+
+  it('covers connections that the frozen node has not accepted yet, but no later ones', () => {
+    const { world, followers } = inMode();
+    const incrementAndClose = (key: string) => {
+      for (let client = 0; client < 20; client++) {
+        world.run(20);
+        const short = world.client(followers[0]);
+        short.send('INCR', key);
+        short.end();
+      }
+    };
+    freeze(world, followers[0]);
+    incrementAndClose('old');
+    world.run(1500);
+    followers[0].process!.resume();
+    world.run(10);
+    incrementAndClose('new');
+    world.run(1000);
+    assert.equal(stored(world, 'MGET', 'old', 'new'), '[(nil) $20]');
+  });
+
+  it('of a distant leader only delays its clients', () => {
+    const { world, leader } = inMode();
+    const hosts = world.members.map(({ host }) => host);
+    world.network.shapeAll(hosts, { roundTripMs: 80, megabitsPerSecond: 100 });
+    const client = clientAfter(world, leader, 'SET warm up');
+    freeze(world, leader);
+    client.send('INCR', 'n');
+    world.run(2000);
+    heal(world);
+    assert.deepEqual(shown(client), [':1']);
+  });
+
   it('only delays the clients that wait', () => {
     for (const delayMs of [0, 0.3, 0.6, 1, 2]) {
       const { world, followers } = inMode();
@@ -155,6 +201,13 @@ describe('a client that has closed its side loses no write', { skip: slow }, () 
   const events: Record<string, (world: World, leader: Node, own: Node) => unknown> = {
     'when the leader is killed': (world, leader) => world.kill(leader),
     'in a transfer': (world, leader) => world.client(leader).ask('TRANSFER'),
+    'when the connections to the leader are reset': (world, leader, own) =>
+      world.network.breakOff(leader.member.host, own.member.host, () => true),
+    'when all disks stall for 1.3 s': (world) => {
+      for (const node of world.nodes) node.diskDelayMs = 1300;
+      world.run(100);
+      for (const node of world.nodes) node.diskDelayMs = 0;
+    },
     'in a pause of 0.7 s': (world, _leader, own) => [freeze(world, own), world.run(700)],
     'during work of 2 s': (world, _leader, own) => {
       freeze(world, own);
