@@ -7,8 +7,8 @@ import type { Progress } from '../progress.ts';
 export const ANNOUNCE_AFTER_MS = 1;
 
 /**
- * In Figure 2, a follower learns of a commit from the next entry or heartbeat. But its subscribers, readers
- * and blocked clients are waiting for that commit. So a quiet leader *announces* it with an early
+ * In Figure 2, a follower learns of a commit from the next entry or heartbeat. But its subscribers,
+ * readers and blocked clients wait for that commit. So a quiet leader *announces* it with an early
  * heartbeat. That is an ordinary AppendEntries, so no rule of safety is involved.
  *
  * Only a follower that has acknowledged the whole log gets one. A follower that is being probed, is

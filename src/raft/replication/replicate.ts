@@ -34,8 +34,8 @@ export function replicate(leader: Leader, nowMs: number): void {
     () => `leader ${state.id} of term ${state.currentTerm}, which is not durable`,
   );
   const batches = new Batches(state.log);
-  leader.catchUp.beginTurn();
   leader.announcements.beginTurn(nowMs, state.commitIndex);
+  leader.catchUp.beginTurn();
   for (const progress of leader.followers) {
     // §7: "when the leader has already discarded the next log entry that it needs to send". The
     // term of the base is known, so the first entry after it can be sent.

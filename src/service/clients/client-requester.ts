@@ -73,7 +73,7 @@ export class ClientRequester implements Requester, Sender {
   }
 
   get sentAtMs(): number {
-    return this.connection.activity.activeMs;
+    return this.connection.socket.sentAtMs;
   }
 
   get hasEnded(): boolean {

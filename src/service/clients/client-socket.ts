@@ -51,8 +51,10 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   /** Whether the budget of the turn has run out before the input. */
   private awaitsTurn = false;
   private awaitsFlush = false;
-  /** Whether `LargeRequests` has been asked about the incomplete command. */
-  private isUploading = false;
+  /** When the incomplete command began to arrive, if `LargeRequests` has been asked about it. */
+  private uploadSinceMs: number | null = null;
+  /** Whether the connection has ended just after a command that began to arrive in an outage. */
+  private hasEndedInOutage = false;
   /** Whether the client's latest blocking pop has taken an element. */
   private hasJob = false;
 
@@ -120,6 +122,11 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     return this.input.hasEnded;
   }
 
+  /** See `Sender.sentAtMs`. */
+  get sentAtMs(): number {
+    return this.hasEndedInOutage ? Number.NEGATIVE_INFINITY : this.connection.activity.activeMs;
+  }
+
   /** Continues with the input that has waited. */
   resume(): void {
     this.process();
@@ -145,14 +152,15 @@ export class ClientSocket implements StreamHandlers, SocketControl {
         if (input.hasEnded) this.finish();
         break;
       }
-      if (this.isUploading) this.endUpload();
+      const waitMs = this.uploadSinceMs === null ? 0 : this.endUpload(this.uploadSinceMs);
       if ('args' in item) {
         const { args } = item;
         transaction.arrived(args[0]!);
         if (args.length > ARGUMENTS_PER_COMMAND) {
           budget.spend(Math.floor(args.length / ARGUMENTS_PER_COMMAND));
         }
-        dispatcher.dispatch(args, item.inline);
+        if (waitMs === 0) dispatcher.dispatch(args, item.inline);
+        else this.awaitEnd(args, node.now() + waitMs);
       } else if ('protocolError' in item) this.leave(item.protocolError);
       else {
         transaction.arrived(item.name);
@@ -266,13 +274,22 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   private mayUpload(): boolean {
     const { expectedBytes } = this.input;
     if (expectedBytes === 0) return true;
-    this.isUploading = true;
+    this.uploadSinceMs ??= this.connection.activity.activeMs;
     return this.node.clients.largeRequests.mayRead(this.connection, expectedBytes);
   }
 
-  private endUpload(): void {
-    this.isUploading = false;
+  /** @returns how long the command has to wait for the end of its connection */
+  private endUpload(sinceMs: number): number {
+    this.uploadSinceMs = null;
     this.node.clients.largeRequests.release(this.connection);
+    return this.node.outages.waitMsAfterUpload(this.connection.requester, sinceMs);
+  }
+
+  private awaitEnd(args: readonly Uint8Array[], untilMs: number): void {
+    this.connection.dispatcher.delay(args, (nowMs) => {
+      this.hasEndedInOutage = this.input.hasEnded;
+      return nowMs < untilMs;
+    });
   }
 
   private pause(): void {

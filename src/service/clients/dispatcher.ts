@@ -225,7 +225,7 @@ export class Dispatcher implements RequestEntrance {
   }
 
   /** Dispatches the command again when its wait is over. */
-  private delay(args: Args, mustWait: (nowMs: number) => boolean): void {
+  delay(args: Args, mustWait: (nowMs: number) => boolean): void {
     const { connection, node } = this;
     this.keep(copyAll(args));
     const held = this.postponed!;

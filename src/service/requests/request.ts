@@ -93,7 +93,7 @@ export interface Sender {
   /** Whether the client may give up a command, and go on at another node as if it had failed. DKVS's own
    *  clients have sessions instead, and a person who types commands resends nothing unawares. */
   readonly mayMove: boolean;
-  /** When the node last read bytes of the client. */
+  /** The latest time at which the client may have sent something. */
   readonly sentAtMs: number;
   /** Whether the client has closed the connection, or its own side of it. */
   readonly hasEnded: boolean;

@@ -108,6 +108,16 @@ export class Outages {
     return sender.id <= this.lastOldId && sender.mayMove;
   }
 
+  /**
+   * A long command may take longer to arrive than a review lasts. It then gets a review of its own.
+   * @param beganAtMs when the command began to arrive
+   * @returns how long to wait for the end of its connection; 0 if the command is newer than any outage
+   */
+  waitMsAfterUpload(sender: Sender, beganAtMs: number): number {
+    const isOld = beganAtMs <= this.reviewedAtMs && sender.id <= this.lastOldId;
+    return isOld && sender.mayMove ? QUIET_STEPS * STEP_MS : 0;
+  }
+
   // The events that show an outage.
 
   /** Must be called at each event that can start a command. */
@@ -118,7 +128,10 @@ export class Outages {
     const hasFoundLeader = leaderTerm !== this.leaderTerm && leaderTerm !== 0;
     this.ranAtMs = nowMs;
     this.leaderTerm = leaderTerm;
-    if (wasPaused && this.watch !== null) this.resumedAtMs = nowMs;
+    if (wasPaused && this.watch !== null) {
+      this.resumedAtMs = nowMs;
+      this.heldAtMs = nowMs;
+    }
     if (wasPaused || (hasFoundLeader && this.wasUnserved)) this.beginReview();
   }
 
@@ -185,8 +198,8 @@ export class Outages {
     if (lastId === review.lastId) this.lastOldId = Math.min(this.lastOldId, lastId);
     else if (this.lastOldId > lastId) review.quietSteps = 0;
     review.lastId = lastId;
-    if (++review.quietSteps < QUIET_STEPS && ++review.steps < STEPS_MAX) return;
     if (this.heldAtMs > this.reviewedAtMs) this.heldAtMs = this.ranAtMs;
+    if (++review.quietSteps < QUIET_STEPS && ++review.steps < STEPS_MAX) return;
     this.review = null;
     this.reviewedAtMs = this.ranAtMs;
     this.context.turns.soon();

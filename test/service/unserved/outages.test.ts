@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes.ts';
+import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { timingFor } from '../../../src/raft/timing.ts';
 import type { FollowerMode } from '../../../src/service/options.ts';
 import { slow } from '../../amount.ts';
@@ -139,6 +140,26 @@ describe('an outage', { skip: slow }, () => {
     incrementAndClose('new');
     world.run(1000);
     assert.equal(stored(world, 'MGET', 'old', 'new'), '[(nil) $20]');
+  });
+
+  it('covers a long command whose end arrives seconds later', () => {
+    const { world, followers } = inMode();
+    const uploads = ['gone', 'patient'].map((key) => ({
+      client: clientAfter(world, followers[0], 'SET warm up'),
+      bytes: encodeRequest(['SET', key, 'x'.repeat(16_000)]),
+    }));
+    freeze(world, followers[0]);
+    for (const { client, bytes } of uploads) client.raw(bytes.subarray(0, 8000));
+    world.run(1500);
+    heal(world);
+    for (const { client, bytes } of uploads) client.raw(bytes.subarray(8000));
+    uploads[0]!.client.end();
+    world.run(100);
+    assert.deepEqual(
+      uploads.flatMap(({ client }) => codes(client)),
+      ['-LOADING', '+OK'],
+    );
+    assert.equal(stored(world, 'EXISTS', 'gone'), ':0');
   });
 
   it('of a distant leader only delays its clients', () => {
