@@ -38,3 +38,15 @@ function writeGroup(bytes: Uint8Array, from: number, value: number, digits: numb
   }
   return from + digits;
 }
+
+/** The inverse of `writeDigits`. @returns null for a word that it doesn't write, such as `01` or `-1` */
+export function parseDigits(word: Uint8Array): number | null {
+  if (word.length === 0 || (word[0] === ZERO && word.length > 1)) return null;
+  let value = 0;
+  for (let i = 0; i < word.length; i++) {
+    const digit = word[i]! - ZERO;
+    value = 10 * value + digit;
+    if (digit < 0 || digit > 9 || value > Number.MAX_SAFE_INTEGER) return null;
+  }
+  return value;
+}

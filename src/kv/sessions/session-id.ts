@@ -1,4 +1,4 @@
-import { bytesOf, hex, readU32, writeU32, writeU64 } from '../../base/bytes.ts';
+import { hex, readU32, writeU32, writeU64 } from '../../base/bytes.ts';
 import type { Index } from '../../base/ids.ts';
 import { defaultLimits, type SessionLimits } from '../../base/limits.ts';
 
@@ -16,7 +16,6 @@ import { defaultLimits, type SessionLimits } from '../../base/limits.ts';
 export const SESSION_ID_BYTES = 16;
 /** The bit of byte 9 that marks the session of a forwarding follower (follower-sessions.ts). */
 const FOLLOWER_BIT = 0x80;
-const ID_TEXT = /^[0-9a-f]{32}$/;
 
 /** Creates a session id from the log's clock and position. @param random two random numbers below 2^32 */
 export function newSessionId(
@@ -58,8 +57,21 @@ export function isFresh(
 
 export const formatSessionId = hex;
 
-/** @returns null if the text isn't the id of a session. */
-export function parseSessionId(text: string): Uint8Array | null {
-  if (!ID_TEXT.test(text)) return null;
-  return bytesOf(text.replace(/../g, (pair) => String.fromCharCode(Number.parseInt(pair, 16))));
+/** The value of a lower-case hexadecimal digit; -1 for any other byte. */
+function digitOf(byte: number): number {
+  if (byte >= 0x30 && byte <= 0x39) return byte - 0x30;
+  return byte >= 0x61 && byte <= 0x66 ? byte - 0x61 + 10 : -1;
+}
+
+/** @returns null if the word isn't the id of a session. */
+export function parseSessionId(word: Uint8Array): Uint8Array | null {
+  if (word.length !== 2 * SESSION_ID_BYTES) return null;
+  const id = new Uint8Array(SESSION_ID_BYTES);
+  for (let i = 0; i < SESSION_ID_BYTES; i++) {
+    const high = digitOf(word[2 * i]!);
+    const low = digitOf(word[2 * i + 1]!);
+    if (high < 0 || low < 0) return null;
+    id[i] = 16 * high + low;
+  }
+  return id;
 }

@@ -1,4 +1,4 @@
-import { ByteReader, ByteWriter, byteString } from '../../base/bytes.ts';
+import { ByteReader, ByteWriter, byteString, bytesOf, equalBytes } from '../../base/bytes.ts';
 import { parseInt64 } from '../../base/int64.ts';
 import { loopStep } from '../../base/long-loops.ts';
 import {
@@ -17,6 +17,7 @@ import {
   integer,
   NULL,
   NULL_ARRAY,
+  OK,
   type Reply,
   simple,
   verbatim,
@@ -34,6 +35,7 @@ const OBJECT_BYTES_MAX = 64 * 1024;
 const OBJECT_ITEMS_MAX = 65_536;
 /** The length of the format prefix of a verbatim string, `txt:`. */
 const FORMAT_BYTES = 4;
+const OK_LINE = bytesOf('+OK\r\n');
 
 /** A list whose elements are still arriving. */
 interface Frame {
@@ -72,6 +74,7 @@ export class ForwardedReplyReader {
 
   /** The next reply, or 'more' if bytes are missing. No call may follow a protocol error. */
   next(): Reply | 'more' | ProtocolError {
+    if (this.skipOk()) return OK;
     do {
       loopStep();
       const step = this.readElement();
@@ -82,6 +85,16 @@ export class ForwardedReplyReader {
       }
     } while (this.frames.length > 0 || this.packed.length === 0);
     return this.take();
+  }
+
+  /** Skips the next reply if it is OK. That is the most common one, and needs no decoding. */
+  private skipOk(): boolean {
+    const { input } = this;
+    const { length } = OK_LINE;
+    if (this.frames.length > 0 || this.isResult || input.unread < length) return false;
+    if (equalBytes(input.bytes, input.at, OK_LINE, 0, length) < length) return false;
+    input.at += length;
+    return true;
   }
 
   private take(): Reply {

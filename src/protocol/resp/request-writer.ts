@@ -1,5 +1,6 @@
 import type { Arena } from '../../base/arena.ts';
 import { ByteWriter } from '../../base/bytes.ts';
+import { writeDigits } from '../../base/digits.ts';
 import { loopStep } from '../../base/long-loops.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 
@@ -10,13 +11,14 @@ export type RequestWords = readonly (string | Uint8Array)[];
 const REQUEST_BYTES = 64;
 /** The RESP framing bytes of a word below 10 MB, at most. */
 const WORD_BYTES = 12;
+/** The longest line with a length, which is a safe integer. */
+const LENGTH_LINE_BYTES_MAX = 19;
 /** Texts up to this length are written byte by byte. Longer ones go to the platform's UTF-8 encoder. */
 const SHORT_LENGTH_MAX = 128;
 const ARRAY = 0x2a;
 const BULK = 0x24;
 const CR = 0x0d;
 const LF = 0x0a;
-const ZERO = 0x30;
 
 /** About how many bytes a request has. */
 export const sizeOfWords = (words: RequestWords): number =>
@@ -29,7 +31,7 @@ export function encodeRequest(words: RequestWords): Uint8Array {
 
 /** Encodes one request as a piece of the arena, which saves two allocations and a copy. */
 export function encodeRequestIn(arena: Arena, words: RequestWords): Uint8Array {
-  let bytes = WORD_BYTES;
+  let bytes = LENGTH_LINE_BYTES_MAX;
   for (const { length } of words) {
     loopStep();
     bytes += length + WORD_BYTES;
@@ -95,9 +97,11 @@ function writeAscii(out: ByteWriter, text: string): boolean {
 
 /** Writes a line such as `$12`. */
 function writeLength(out: ByteWriter, kind: number, length: number): void {
-  out.u8(kind);
-  if (length < 10) out.u8(ZERO + length);
-  else if (length < 100) out.u8(ZERO + Math.trunc(length / 10)).u8(ZERO + (length % 10));
-  else out.rawText(String(length));
-  out.u8(CR).u8(LF);
+  out.reserve(LENGTH_LINE_BYTES_MAX);
+  const { bytes } = out;
+  bytes[out.length] = kind;
+  const at = writeDigits(bytes, out.length + 1, length);
+  bytes[at] = CR;
+  bytes[at + 1] = LF;
+  out.length = at + 2;
 }

@@ -67,7 +67,14 @@ export class Peers {
    *  is connected. */
   located(id: NodeId): Member | null {
     const member = this.handshakes.has(id) ? this.memberOf(id) : null;
-    return member === null ? null : { ...member, ...this.places.get(id) };
+    const place = this.places.get(id);
+    if (member === null || place === undefined) return member;
+    // A follower asks several times for each command that it forwards, so only a moved peer is copied.
+    const hasMoved =
+      place.host !== member.host ||
+      place.port !== member.port ||
+      place.peerPort !== member.peerPort;
+    return hasMoved ? { ...member, ...place } : member;
   }
 
   /** Where clients reach the peer; null if it hasn't introduced itself since this node's start. */

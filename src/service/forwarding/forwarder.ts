@@ -259,14 +259,13 @@ export class Forwarder {
     return unanswered === 0 || (unanswered < clientPipelineMax && bytes <= inflightBytesMax);
   }
 
-  /** Called by the connection for each reply. */
-  replied(request: Request, reply: Reply): void {
+  /** Called by the connection for each reply. It calls `progress` after the last reply of a chunk. */
+  replied(request: Request, reply: Reply, nowMs: number): void {
     const code = clusterErrorCode(reply);
     if (!request.isAnswered) this.settle(request, reply, code);
     else if (!request.isRead) this.held.refuse(request.connection, code !== '');
-    if (code === '' || isDroppedReply(reply)) this.deadlines.gotResult(this.options.clock.now());
+    if (code === '' || isDroppedReply(reply)) this.deadlines.gotResult(nowMs);
     if (!this.held.isEmpty && this.link!.unanswered === 0) this.requeueHeld();
-    this.progress();
   }
 
   private settle(request: Request, reply: Reply, code: string): void {

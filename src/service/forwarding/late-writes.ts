@@ -1,4 +1,4 @@
-import { bytesOf } from '../../base/bytes.ts';
+import { ByteWriter, bytesOf } from '../../base/bytes.ts';
 import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
 import { INDEX_ZERO } from '../../base/ids.ts';
 import { encodeCommand, userOf } from '../../kv/commands/command.ts';
@@ -96,7 +96,9 @@ export class LateWrites {
     const level = view.clusterLevel;
     const record = encodeCommand({ kind: 'outcome' }, undefined, level, slot.inRecord, user);
     const words = user === null ? [] : ['AS', bytesOf(user.name)];
-    const routing = { route: 'proxy', forwardedBytes: slot.addTo(encodeRequest(words)) } as const;
+    const out = new ByteWriter();
+    slot.write(out, encodeRequest(words));
+    const routing = { route: 'proxy', forwardedBytes: out.view() } as const;
     const requester: Requester = {
       lastIndex: INDEX_ZERO,
       counts: { entries: 0, reads: 0 },

@@ -1,7 +1,9 @@
-import { concatBytes } from '../../base/bytes.ts';
+import { Arena } from '../../base/arena.ts';
+import { ByteWriter } from '../../base/bytes.ts';
 import type { Reply } from '../../base/reply.ts';
 import { FENCE_NOTICE } from '../../protocol/forwarding.ts';
 import type { ConnectionErrorCode } from '../../protocol/resp/command-connection.ts';
+import { ONCE_BYTES_MAX } from '../../protocol/resp/once-writer.ts';
 import type { Member } from '../../raft/configuration.ts';
 import type { Request } from '../requests/request.ts';
 import type { Forwarder } from './forwarder.ts';
@@ -26,6 +28,8 @@ export class LeaderConnection extends MemberConnection<Request> {
   /** Whether the leader refuses all further commands of this connection. */
   isFenced = false;
   private hasOpened = false;
+  /** Holds the encoded commands until the socket has taken them. */
+  private readonly batches = new Arena();
   private readonly forwarder: Forwarder;
 
   constructor(context: MemberContext, member: Member, forwarder: Forwarder) {
@@ -49,7 +53,9 @@ export class LeaderConnection extends MemberConnection<Request> {
     const { oldest } = this;
     if (oldest !== undefined) this.repliedAtMs = this.clock.now();
     super.onBytes(chunk);
-    if (oldest !== undefined && oldest === this.oldest) this.partAtMs = this.repliedAtMs;
+    if (oldest === undefined) return;
+    if (oldest !== this.oldest) this.forwarder.progress();
+    else this.partAtMs = this.repliedAtMs;
   }
 
   /** Sends a request to the leader. Must be called only while the connection is open. */
@@ -74,7 +80,15 @@ export class LeaderConnection extends MemberConnection<Request> {
   }
 
   protected override encode(requests: readonly Request[]): Uint8Array {
-    return concatBytes(requests.map(bytesFor));
+    let bytesMax = 0;
+    for (const { forwardedBytes, sessionSlot } of requests)
+      bytesMax += forwardedBytes!.length + (sessionSlot === null ? 0 : ONCE_BYTES_MAX);
+    const out = new ByteWriter(this.batches.take(bytesMax));
+    for (const { forwardedBytes, sessionSlot } of requests) {
+      if (sessionSlot === null) out.raw(forwardedBytes!);
+      else sessionSlot.write(out, forwardedBytes!);
+    }
+    return out.view();
   }
 
   protected override sizeOf({ forwardedBytes }: Request): number {
@@ -83,7 +97,7 @@ export class LeaderConnection extends MemberConnection<Request> {
 
   protected override replied(request: Request, reply: Reply): void {
     this.unansweredBytes -= request.forwardedBytes!.length;
-    this.forwarder.replied(request, reply);
+    this.forwarder.replied(request, reply, this.repliedAtMs);
   }
 
   protected override ended(
@@ -97,6 +111,3 @@ export class LeaderConnection extends MemberConnection<Request> {
     this.forwarder.lost(requests, isOwnDecision ? reason : lost);
   }
 }
-
-const bytesFor = ({ forwardedBytes, sessionSlot }: Request): Uint8Array =>
-  sessionSlot?.addTo(forwardedBytes!) ?? forwardedBytes!;

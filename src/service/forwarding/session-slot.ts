@@ -1,4 +1,4 @@
-import { bytesOf, concatBytes } from '../../base/bytes.ts';
+import type { ByteWriter } from '../../base/bytes.ts';
 import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
 import { type FeatureLevel, LEVEL_WITH } from '../../base/feature-level.ts';
 import type { Reply } from '../../base/reply.ts';
@@ -7,19 +7,15 @@ import {
   decodeCommand,
   encodeCommand,
   scopeOf,
-  sessionOf,
   userOf,
 } from '../../kv/commands/command.ts';
 import { followerWritesMax } from '../../kv/sessions/follower-sessions.ts';
-import {
-  asFollowerId,
-  formatSessionId,
-  newSessionId,
-  parseSessionId,
-} from '../../kv/sessions/session-id.ts';
-import { NEW_ID_MS, Session } from '../../protocol/session.ts';
+import { asFollowerId, newSessionId } from '../../kv/sessions/session-id.ts';
+import { writeOnce } from '../../protocol/resp/once-writer.ts';
+import { NEW_ID_MS } from '../../protocol/session.ts';
 import type { Request } from '../requests/request.ts';
 import type { ServiceContext } from '../service-context.ts';
+import { OwnSession, PendingWrites } from './pending-writes.ts';
 
 /** If other sessions have used up the cluster's session memory (ONCEFULL), writes are forwarded without a
  *  session for this long. */
@@ -27,37 +23,32 @@ const CROWDED_MS = 1000;
 
 type OnLate = (write: Request) => void;
 
-const nameOf = (id: string, sequence: number): string => `${id} ${sequence}`;
-
 /**
  * The sequence number of one forwarded write in a session of this node. Every copy of the write is
  * sent as `ONCE id sequence …`, so the write can be retried after a failover and still takes effect
  * once.
  */
 export class SessionSlot {
-  readonly session: Session;
-  private readonly sequence: number;
+  readonly session: OwnSession;
+  readonly sequence: number;
   /** The sequence number up to which the latest copy of this write has acknowledged replies, so that the
    *  cluster may forget them. */
   private acknowledged = 0;
   /** This node's own result, if the write still waits for another reply (own-results.ts). The session may
    *  not have stored it. */
   result: Reply | null = null;
-  /** Identifies the write among those of all sessions. */
-  readonly name: string;
   /** Takes over the write if it needs a late answer. */
   readonly onLate: OnLate;
-  private readonly pending: Map<string, Request>;
+  private readonly pending: PendingWrites;
 
   /**
    * Takes the next sequence number.
-   * @param pending loses the slot's name when the slot ends
+   * @param pending loses the write when the slot ends
    */
-  constructor(session: Session, pending: Map<string, Request>, onLate: OnLate) {
+  constructor(session: OwnSession, pending: PendingWrites, onLate: OnLate) {
     this.onLate = onLate;
     this.session = session;
     this.sequence = session.begin();
-    this.name = nameOf(session.id, this.sequence);
     this.pending = pending;
   }
 
@@ -76,27 +67,17 @@ export class SessionSlot {
   /** The write has its outcome, so the cluster may forget the reply. */
   end(): void {
     this.session.end(this.sequence);
-    this.pending.delete(this.name);
+    this.pending.delete(this.session, this.sequence);
   }
 
   /**
-   * Wraps a command in ONCE, for the leader.
+   * Writes a command wrapped in ONCE, for the leader.
    * @param command a RESP array: `[INDB database] [AS user] name …`
    */
-  addTo(command: Uint8Array): Uint8Array {
+  write(out: ByteWriter, command: Uint8Array): void {
     const { sequence, session } = this;
     this.acknowledged = session.acknowledged;
-    const start = endOfLine(command, 0);
-    const at = afterWrapper(command, afterWrapper(command, start, INDB), AS);
-    const words = ['ONCE', session.id, `${sequence}`, 'ACK', `${this.acknowledged}`];
-    const count = numberAt(command, 0) + words.length;
-    const slot = words.map((word) => `$${word.length}\r\n${word}\r\n`).join('');
-    return concatBytes([
-      bytesOf(`*${count}\r\n`),
-      command.subarray(start, at),
-      bytesOf(slot),
-      command.subarray(at),
-    ]);
+    writeOnce(out, command, session.prefix, sequence, this.acknowledged);
   }
 
   /**
@@ -113,29 +94,9 @@ export class SessionSlot {
 
   get inRecord(): CommandSession {
     const { sequence, session } = this;
-    return { id: parseSessionId(session.id)!, sequence, acknowledged: session.acknowledged };
+    return { id: session.idBytes, sequence, acknowledged: session.acknowledged };
   }
 }
-
-const LF = 10;
-const CRLF_BYTES = 2;
-
-const endOfLine = (bytes: Uint8Array, from: number): number => bytes.indexOf(LF, from) + 1;
-
-/** The number in a line such as `*3` or `$12`. */
-const numberAt = (bytes: Uint8Array, from: number): number =>
-  Number(String.fromCharCode(...bytes.subarray(from + 1, endOfLine(bytes, from) - CRLF_BYTES)));
-
-/** The position after the bulk string that begins at `from`. */
-const endOfWord = (bytes: Uint8Array, from: number): number =>
-  endOfLine(bytes, from) + numberAt(bytes, from) + CRLF_BYTES;
-
-const INDB = bytesOf('$4\r\nINDB\r\n');
-const AS = bytesOf('$2\r\nAS\r\n');
-
-/** Skips a wrapper's name and its argument, if they begin at `from`. */
-const afterWrapper = (bytes: Uint8Array, from: number, name: Uint8Array): number =>
-  name.every((byte, i) => bytes[from + i] === byte) ? endOfWord(bytes, from + name.length) : from;
 
 /** The sessions of this node. Each user has one, because a session belongs to its user. */
 export class ForwardingSessions {
@@ -144,9 +105,8 @@ export class ForwardingSessions {
    * The current session of each user, by name. The name is empty for `default` with its initial
    * permissions.
    */
-  private readonly sessions = new Map<string, Session>();
-  /** The writes without an outcome, by the names of their slots. */
-  private readonly pending = new Map<string, Request>();
+  private readonly sessions = new Map<string, OwnSession>();
+  private readonly pending = new PendingWrites();
   /** Whether the current sessions have followers' ids (kv/sessions/follower-sessions.ts). */
   private hasFollowerIds = false;
   private crowdedUntilMs = 0;
@@ -168,7 +128,7 @@ export class ForwardingSessions {
       return false;
     const slot = new SessionSlot(session, this.pending, this.onLate);
     request.joinSession(slot);
-    this.pending.set(slot.name, request);
+    this.pending.add(session, slot.sequence, request);
     return true;
   }
 
@@ -176,7 +136,7 @@ export class ForwardingSessions {
    * @returns null if other sessions have used up the cluster's session memory, or if this node is too far
    *   behind to open a session: the cluster would refuse its id as too old
    */
-  private sessionOfUser(user: string): Session | null {
+  private sessionOfUser(user: string): OwnSession | null {
     const { options, view } = this.context;
     const nowMs = options.clock.now();
     if (nowMs < this.crowdedUntilMs) return null;
@@ -187,7 +147,7 @@ export class ForwardingSessions {
     if (session?.isUsable(nowMs) !== true) {
       const { stateAgeMs } = view;
       if (stateAgeMs === null || stateAgeMs > NEW_ID_MS) return null;
-      session = new Session(this.newId(), nowMs);
+      session = new OwnSession(this.newId(), nowMs);
       this.sessions.set(user, session);
     }
     session.usedAtMs = nowMs;
@@ -196,16 +156,14 @@ export class ForwardingSessions {
 
   /** The unanswered write of which this log record is a copy; null if there is none. */
   requestOf(record: Uint8Array): Request | null {
-    const session = this.pending.size === 0 ? null : sessionOf(record, ENTRY_HEADER_BYTES);
-    if (session === null) return null;
-    return this.pending.get(nameOf(formatSessionId(session.id), session.sequence)) ?? null;
+    return this.pending.find(record);
   }
 
-  private newId(): string {
+  private newId(): Uint8Array {
     const { machine, options } = this.context;
     const random = [options.random.u32(), options.random.u32()] as const;
     const id = newSessionId(machine.clockMs, machine.lastApplied, random);
-    return formatSessionId(this.hasFollowerIds ? asFollowerId(id) : id);
+    return this.hasFollowerIds ? asFollowerId(id) : id;
   }
 
   /** Drops the slot's session, which the cluster doesn't know. */

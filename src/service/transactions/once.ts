@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { parseDigits } from '../../base/digits.ts';
 import { LEVEL_WITH } from '../../base/feature-level.ts';
 import { bulk, error, type Reply } from '../../base/reply.ts';
 import type { CommandSession } from '../../kv/commands/command.ts';
@@ -12,8 +12,6 @@ import type { Deferred } from '../clients/deferred-reply.ts';
 import { needsUpgrade, noLeader } from '../requests/refusals.ts';
 import { MAY_FIND } from '../waiting/waiting-command.ts';
 import { execute } from './transaction-commands.ts';
-
-const SEQUENCE = /^[1-9]\d{0,15}$/;
 
 const badSession = error(
   'ERR the id of a session has 32 hexadecimal digits: get one with ONCE OPEN',
@@ -94,18 +92,10 @@ function parseSession(
   args: readonly Uint8Array[],
   hasAcknowledgement: boolean,
 ): CommandSession | ErrorReply {
-  const id = parseSessionId(byteString(args[1]!));
+  const id = parseSessionId(args[1]!);
   if (id === null) return badSession;
-  const sequence = numberOf(args[2]!);
-  const acknowledged = hasAcknowledgement ? numberOf(args[4]!) : 0;
+  const sequence = parseDigits(args[2]!);
+  const acknowledged = hasAcknowledgement ? parseDigits(args[4]!) : 0;
   if (sequence === null || acknowledged === null || sequence === 0) return notAnInteger;
   return acknowledged < sequence ? { id, sequence, acknowledged } : badAcknowledgement;
-}
-
-/** Parses a number. @returns null unless it is a non-negative safe integer */
-function numberOf(bytes: Uint8Array): number | null {
-  const text = byteString(bytes);
-  if (text !== '0' && !SEQUENCE.test(text)) return null;
-  const value = Number(text);
-  return Number.isSafeInteger(value) ? value : null;
 }

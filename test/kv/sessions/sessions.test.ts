@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { bytesOf } from '../../../src/base/bytes.ts';
 import { EntryType, sealEntry, unsealedRecord } from '../../../src/base/entry.ts';
 import { encodeFeatureLevel } from '../../../src/base/feature-level.ts';
 import { index, term } from '../../../src/base/ids.ts';
@@ -309,9 +310,14 @@ describe('the id of a session', () => {
     const id = newSessionId(START_MS, index(2 ** 40 + 5), [1, 0xffff]);
     const text = formatSessionId(id);
     assert.match(text, /^[0-9a-f]{32}$/);
-    assert.deepEqual(parseSessionId(text), id);
+    assert.deepEqual(parseSessionId(bytesOf(text)), id);
     for (const wrong of ['', text.slice(1), `${text}0`, text.replace(/^./, 'g')]) {
-      assert.equal(parseSessionId(wrong), null);
+      assert.equal(parseSessionId(bytesOf(wrong)), null);
+    }
+    for (let byte = 0; byte < 256; byte++) {
+      const isDigit = /[0-9a-f]/.test(String.fromCharCode(byte));
+      for (const at of [0, 31])
+        assert.equal(parseSessionId(bytesOf(text).with(at, byte)) !== null, isDigit);
     }
   });
 

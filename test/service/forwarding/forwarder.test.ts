@@ -7,18 +7,18 @@ import { INDEX_ZERO, nodeId } from '../../../src/base/ids.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
 import type { Reply } from '../../../src/base/reply.ts';
 import { encodeCommand, sessionOf } from '../../../src/kv/commands/command.ts';
-import { formatSessionId, newSessionId } from '../../../src/kv/sessions/session-id.ts';
+import { newSessionId } from '../../../src/kv/sessions/session-id.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
 import type { Network, Stream, StreamHandlers } from '../../../src/platform/network.ts';
 import { clusterDown, droppedReply } from '../../../src/protocol/errors.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
-import { Session } from '../../../src/protocol/session.ts';
 import type { Member } from '../../../src/raft/configuration.ts';
 import { defaultTiming } from '../../../src/raft/timing.ts';
 import type { NodeView } from '../../../src/replica/node-view.ts';
 import type { Turns } from '../../../src/replica/turns.ts';
 import type { ClientRequester } from '../../../src/service/clients/client-requester.ts';
 import { Forwarder } from '../../../src/service/forwarding/forwarder.ts';
+import { OwnSession, PendingWrites } from '../../../src/service/forwarding/pending-writes.ts';
 import { SessionSlot } from '../../../src/service/forwarding/session-slot.ts';
 import type { FollowerMode, NodeOptions } from '../../../src/service/options.ts';
 import { defaultRequestTiming } from '../../../src/service/options.ts';
@@ -317,13 +317,13 @@ describe('a forwarder', () => {
   });
 
   test('which leads now keeps the place of a write only if another copy may have an effect', () => {
-    const id = formatSessionId(newSessionId(0, INDEX_ZERO, [1, 2]));
+    const id = newSessionId(0, INDEX_ZERO, [1, 2]);
     const writes = (['a', 'b'] as const).map((name) => {
       const write = request(name, 'write');
       write.replaceRecord(
         encodeCommand({ kind: 'incrby', key: bytesOf('n'), delta: 1 }, undefined, 7),
       );
-      write.joinSession(new SessionSlot(new Session(id, 0), new Map(), () => {}));
+      write.joinSession(new SessionSlot(new OwnSession(id, 0), new PendingWrites(), () => {}));
       write.copyWas('forwarded');
       write.copyWas(name === 'b' ? 'lost' : 'refused');
       return write;

@@ -47,7 +47,7 @@ function connect(): {
   const leader = { id: nodeId(1), name: 'n1', host: 'n1', port: 7001, peerPort: 17001 };
   const forwarder: Partial<Forwarder> = {
     outages: { connected() {} } as unknown as Forwarder['outages'],
-    progress: () => events.push('opened'),
+    progress: () => events.push('progress'),
     replied: (request, reply) => events.push(`${nameOf(request)}: ${JSON.stringify(reply)}`),
     lost: (requests) => {
       const names = (isSent: boolean) =>
@@ -99,7 +99,7 @@ describe('the connection of a follower to the leader', () => {
     assert.equal(connection.isOpen, false);
     says('+OK\r\n');
     assert.equal(connection.isOpen, true);
-    assert.deepEqual(events, ['opened']);
+    assert.deepEqual(events, ['progress']);
   });
 
   test('ends if the other node would not redirect', () => {
@@ -130,7 +130,12 @@ describe('the connection of a follower to the leader', () => {
     says('\r\nx\r\n');
     const array =
       '{"kind":"array","items":[{"kind":"integer","value":1},{"kind":"bulk","bytes":"x"}]}';
-    assert.deepEqual(events.slice(1), ['a: {"kind":"null"}', `b: ${array}`]);
+    assert.deepEqual(events.slice(1), [
+      'a: {"kind":"null"}',
+      'progress',
+      `b: ${array}`,
+      'progress',
+    ]);
     assert.deepEqual([connection.unanswered, connection.unansweredBytes], [0, 0]);
   });
 
@@ -145,7 +150,7 @@ describe('the connection of a follower to the leader', () => {
     connection.onClose('reset');
     connection.onClose('reset');
     endTurn();
-    assert.deepEqual(events.slice(2), ['lost b/c d']);
+    assert.deepEqual(events.slice(2), ['progress', 'lost b/c d']);
   });
 
   test('ends after a reply without a command, and after a malformed one', () => {
@@ -154,7 +159,7 @@ describe('the connection of a follower to the leader', () => {
       connection.onOpen();
       says(GREETED);
       says(nonsense);
-      assert.deepEqual(events, ['opened', 'destroyed', 'lost /']);
+      assert.deepEqual(events, ['progress', 'destroyed', 'lost /']);
     }
   });
 });

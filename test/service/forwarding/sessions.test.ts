@@ -3,7 +3,7 @@ import { describe, test } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes.ts';
 import { LEVEL_WITH } from '../../../src/base/feature-level.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
-import { isFollowerId, parseSessionId } from '../../../src/kv/sessions/session-id.ts';
+import { isFollowerId } from '../../../src/kv/sessions/session-id.ts';
 import { NEW_ID_MS } from '../../../src/protocol/session.ts';
 import type { NodeOptions } from '../../../src/service/options.ts';
 import { GREETED, limited, RequestHarness, wordsOf } from '../requests/harness.ts';
@@ -71,7 +71,7 @@ describe("a follower's session", () => {
     const harness = new RequestHarness();
     const marks = [LEVEL_WITH.followerSessions, LEVEL_WITH.followerSessionIds].map((level) => {
       harness.view.clusterLevel = level;
-      return isFollowerId(parseSessionId(harness.forward('INCR a')[0]!.sessionSlot!.session.id)!);
+      return isFollowerId(harness.forward('INCR a')[0]!.sessionSlot!.session.idBytes);
     });
     assert.deepEqual(marks, [false, true]);
   });
