@@ -29,7 +29,7 @@ export class Clients {
   /** The replies that all clients together wait for. */
   private awaited = 0;
 
-  constructor(loop: Loop, network: Network, leader: Address, load: Case) {
+  constructor(loop: Loop, network: Network, node: Address, load: Case) {
     const { pipeline, firstCommand = ['PING'] } = load;
     this.loop = loop;
     this.load = load;
@@ -42,7 +42,7 @@ export class Clients {
         this.awaited--;
         if (--this.clients[i]!.awaited === 0) this.sendNext(i);
       });
-      const stream = network.connect(leader, {
+      const stream = network.connect(node, {
         onOpen: () => stream.write(batchOf([firstCommand]).bytes),
         onBytes: (chunk) => counter.feed(chunk),
         onEnd: () => {},

@@ -27,10 +27,13 @@ describe('the benchmark of instructions', () => {
   it('gets an answer in each case, and stops at an error', { skip: slow }, () => {
     const loop = new Loop();
     const network = new InstantNetwork(loop);
-    const leader = startCluster(loop, network);
+    const { leader, follower } = startCluster(loop, network);
     for (const load of CASES) {
       const few = { ...load, clients: 2, operations: 16 };
-      assert.equal(new Clients(loop, network, leader, few).run(32), 32);
+      assert.equal(
+        new Clients(loop, network, load.isForwarded ? follower : leader, few).run(32),
+        32,
+      );
     }
     const wrong = { ...CASES[0]!, operations: 1, commands: () => [['INCR', 'hash:0']] };
     assert.throws(() => new Clients(loop, network, leader, wrong).run(1), /WRONGTYPE/);
