@@ -57,6 +57,7 @@ export const MUST_HAPPEN: readonly string[] = [
   'the best log two terms behind',
   'power cut under a batch',
   'power cut under a new term and its entries',
+  'failed sync of a new spare segment',
   'suspect needed for a majority',
   'corruption in what a slow follower needs',
   'all followers’ disks hang',

@@ -121,6 +121,24 @@ test('after a failed sync, a later sync succeeds, but the next crash loses the d
   assert.deepEqual([...seen], ['a=old']);
 });
 
+test('a block whose first sync has failed loses later writes, until its file is emptied', () => {
+  const rewritten = (reopen: 'open' | 'create') => {
+    const disk = new SimDisk(later);
+    const first = disk.create('a');
+    first.writeSync(0, Uint8Array.of(1));
+    disk.failNext('sync', 'EIO');
+    assert.throws(() => first.syncSync(), DiskError);
+    disk.kill();
+    const second = disk[reopen]('a');
+    second.writeSync(0, Uint8Array.of(2));
+    second.syncSync();
+    disk.syncDirectorySync();
+    return { cached: second.readSync(0, 1)[0], durable: disk.durableFile('a')![0] };
+  };
+  assert.deepEqual(rewritten('open'), { cached: 2, durable: 0 });
+  assert.deepEqual(rewritten('create'), { cached: 2, durable: 2 });
+});
+
 test('a killed process gets no callbacks, and the page cache stays', () => {
   const disk = new SimDisk(later);
   const file = disk.create('a');

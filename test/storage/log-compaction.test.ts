@@ -365,17 +365,14 @@ test('becomes a suspect with an empty log if no snapshot is intact', () => {
   const { disk } = grown();
   const image = disk.image();
   for (const at of [20, 30]) image.get(snapshotName(index(at)))![3]! ^= 1;
-  const files = [...image.values()].map((bytes) => bytes.slice());
+  const logAndSnapshots = [...image].filter(([name]) => /^(wal|snapshot)-\d/.test(name));
   const world = worldOf(image);
   assert.equal(verdicts(world).at(-1)?.kind, 'corrupt');
   const { recovered, state, base, snapshots } = open(world, limits).storage;
   assert.ok(state.suspect && recovered.corruption !== null);
   assert.deepEqual([base.index, recovered.lastIndex, snapshots.newest], [0, 0, null]);
   const left = [...world.disk.image().values()].map((bytes) => Buffer.from(bytes));
-  const logAndSnapshots = files.filter(
-    (bytes) => bytes.length !== 4096 && bytes.some((b) => b > 0),
-  );
-  for (const bytes of logAndSnapshots) {
+  for (const [, bytes] of logAndSnapshots) {
     assert.ok(
       left.some((kept) => kept.equals(bytes)),
       'everything is kept',

@@ -69,6 +69,31 @@ test('on a full disk, a node can start', () => {
   }
 });
 
+test("a restart keeps the spare segment on a full disk that wouldn't give its space back", () => {
+  const { disk, later, run } = create();
+  run.persistNow({ entries: entries(1, 1, 1) });
+  disk.kill();
+  disk.capacityBytes = 0;
+  const again = open({ disk, later });
+  for (const one of entries(2, 14, 1, 1400)) again.persistNow({ entries: [one] });
+  assert.equal(again.storage.stats.segments, 2);
+});
+
+test('a restart on a full disk gives up an unsealed spare segment, and waits for space', () => {
+  const { disk, later, run } = create();
+  run.persistNow({ entries: entries(1, 1, 1) });
+  disk.kill();
+  disk.damage('wal-next', 0, new Uint8Array(512));
+  disk.capacityBytes = 0;
+  const again = open({ disk, later });
+  again.persistNow({ entries: entries(2, 2, 1) });
+  assert.equal(again.storage.space, 'full');
+  disk.capacityBytes = Number.POSITIVE_INFINITY;
+  again.storage.retryAllocation();
+  for (const one of entries(3, 14, 1, 1400)) again.persistNow({ entries: [one] });
+  assert.equal(again.storage.stats.segments, 2);
+});
+
 test('reuses a spare segment of an earlier run, whatever its contents', () => {
   const { disk, later, run } = create();
   run.persistNow({ entries: entries(1, 1, 1) });

@@ -1,5 +1,7 @@
 import type { Prng } from '../../base/prng.ts';
+import { SPARE_NAME } from '../../storage/log/segment.ts';
 import { pick } from '../pick.ts';
+import type { DiskFaults } from '../platform/disk.ts';
 import type { SimServer } from '../server.ts';
 import { corruptLog, corruptRecent, inflict, laterLoss } from './damage.ts';
 import type { Fault, FaultWorld } from './fault.ts';
@@ -194,6 +196,32 @@ function lostLogEnd(world: FaultWorld, random: Prng): void {
   });
 }
 
+/**
+ * A sync fails while a node fills its spare segment with zeros. The node exits, and restarts with the same
+ * page cache. If it reuses the file, later entries never reach the disk.
+ */
+function failedAllocation(world: FaultWorld, random: Prng): void {
+  const server = pick(random, world.servers);
+  const { disk } = server;
+  let isNew = false;
+  const faults: DiskFaults = {
+    errorOf: (operation, file) => {
+      if (file !== SPARE_NAME) return null;
+      if (operation === 'create') isNew = true;
+      if (operation !== 'sync' || !isNew) return null;
+      world.coverage.count('failed sync of a new spare segment');
+      server.erred = true;
+      disk.faults = null;
+      return 'EIO';
+    },
+    partOf: () => 0,
+  };
+  disk.faults = faults;
+  world.later(SCENARIO_MAX_MS, () => {
+    if (disk.faults === faults) disk.faults = null;
+  });
+}
+
 /** These scenarios need more time than the others, and segments that last. */
 export const LOST_END_SCENARIOS = { 'lost-log-end': lostLogEnd } satisfies Record<string, Fault>;
 
@@ -205,4 +233,5 @@ export const DISK_SCENARIOS = {
   'corrupt-source': corruptSource,
   'hung-disks': hungDisks,
   'failed-transfer': failedTransfer,
+  'failed-allocation': failedAllocation,
 } satisfies Record<string, Fault>;

@@ -109,6 +109,7 @@ export class SimDisk implements Disk {
       existing.cached = EMPTY_BYTES;
       existing.durable = EMPTY_BYTES;
       existing.pending = [];
+      existing.unwritten = [];
       this.tell(existing, 0, EMPTY_BYTES, 'sync');
       return new SimFile(this, name, existing);
     }

@@ -50,7 +50,7 @@ export class SimFile implements DiskFile {
     try {
       this.disk.change('sync', this.name);
     } catch (error) {
-      if (error instanceof DiskError) this.inode.pending = [];
+      if (error instanceof DiskError) this.inode.failSync(this.inode.pending.splice(0));
       throw error;
     }
     this.settle(this.inode.pending.splice(0));
@@ -89,6 +89,7 @@ export class SimFile implements DiskFile {
     this.disk.soon(() => {
       if (fault === null) this.settle(covered);
       this.forget(covered);
+      if (fault !== null) this.inode.failSync(covered);
       done(fault);
     });
   }
@@ -119,7 +120,7 @@ export class SimFile implements DiskFile {
   private overwrite(offset: number, bytes: Uint8Array): void {
     const { inode } = this;
     inode.cached = overwritten(inode.cached, offset, bytes);
-    inode.pending.push({ offset, bytes: this.disk.copyOf(bytes) });
+    inode.addPending({ offset, bytes: this.disk.copyOf(bytes) });
   }
 
   private settle(writes: readonly PendingWrite[]): void {

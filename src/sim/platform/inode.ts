@@ -24,6 +24,11 @@ export class Inode {
    * the kernel marks the pages as clean, and their data never reaches the disk (ATC '20).
    */
   pending: PendingWrite[] = [];
+  /**
+   * The ranges whose first sync has failed. As on ext4, they stay zeros on the disk although later writes
+   * and syncs succeed. That ends when the file is emptied, or the page cache is lost.
+   */
+  unwritten: { readonly from: number; readonly to: number }[] = [];
 
   constructor(number: number, path: string) {
     this.number = number;
@@ -33,6 +38,28 @@ export class Inode {
   /** The file's length, as reads see it. */
   get size(): number {
     return this.cached.length;
+  }
+
+  /** Adds an unsynced write, and takes over its bytes. */
+  addPending(write: PendingWrite): void {
+    this.clearUnwritten(write);
+    this.pending.push(write);
+  }
+
+  /** Records that the sync of these writes has failed. */
+  failSync(writes: readonly PendingWrite[]): void {
+    const allocated = Math.ceil(this.durable.length / SECTOR_BYTES) * SECTOR_BYTES;
+    for (const { offset, bytes } of writes) {
+      const [from, to] = [Math.max(offset, allocated), offset + bytes.length];
+      if (from < to) this.unwritten.push({ from, to });
+    }
+    for (const write of this.pending) this.clearUnwritten(write);
+  }
+
+  private clearUnwritten({ offset, bytes }: PendingWrite): void {
+    for (const { from, to } of this.unwritten) {
+      if (to > offset) bytes.fill(0, Math.max(0, from - offset), to - offset);
+    }
   }
 }
 
@@ -76,6 +103,7 @@ export function crashInode(
   survived: (offset: number, bytes: Uint8Array) => void,
 ): void {
   const { pending } = inode;
+  inode.unwritten = [];
   if (pending.length === 0) {
     // After a failed sync, the cache may differ although no write is pending.
     inode.cached = inode.durable.slice();

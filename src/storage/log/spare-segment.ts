@@ -1,3 +1,4 @@
+import { bytesEqual, bytesOf } from '../../base/bytes.ts';
 import {
   type Disk,
   type DiskDone,
@@ -12,13 +13,16 @@ import { SPARE_NAME } from './segment.ts';
  *  log never waits for much data. */
 const CHUNK_BYTES = 1024 * 1024;
 const ZEROS = new Uint8Array(CHUNK_BYTES);
+/** Begins a spare segment once all its zeros are synced. The segment's header overwrites it. */
+const SEAL = bytesOf('DKVSNEXT');
 
 /**
  * Allocates the next segment in the background, by writing zeros. So the sync of a batch doesn't have
  * to update the size of the file, and a full disk is noticed while the current segment still has space.
  *
- * A spare segment of an earlier run is written again even if it reads as zeros: a sync may have failed
- * then, and the zeros may only be in the page cache.
+ * The file of an earlier run is reused only if it has the seal. Otherwise one of its first writes may have
+ * failed, which writing again doesn't repair (../replace-file.ts). Creating the file anew at every start
+ * would be safe too, but a full disk may not give the freed space back.
  */
 export class SpareSegment {
   /**
@@ -124,7 +128,7 @@ export class SpareSegment {
     // A spare file can already exist only if an earlier process has left it.
     let file = this.isFirst ? openIfThere(this.disk, SPARE_NAME) : null;
     this.isFirst = false;
-    if (file !== null && file.size() > this.segmentBytes) {
+    if (file !== null && (file.size() > this.segmentBytes || !isSealed(file))) {
       file.close();
       file = null;
     }
@@ -137,16 +141,20 @@ export class SpareSegment {
     this.writtenBytes = offset;
     const length = Math.min(CHUNK_BYTES, this.segmentBytes - offset);
     if (length === 0) {
-      // The file's name needs no sync: the segment is renamed before it is used, and the new name is
-      // synced.
-      this.state = 'ready';
-      this.lacksSpace = false;
-      this.settled(null);
+      file.writeSync(0, SEAL);
+      file.sync((error) => this.attempt(error, () => this.becomeReady()));
       return;
     }
     file.write(offset, ZEROS.subarray(0, length), (error) =>
       this.attempt(error, () => this.sync(offset + length)),
     );
+  }
+
+  /** The file's name needs no sync: the segment is renamed before it is used, and that name is synced. */
+  private becomeReady(): void {
+    this.state = 'ready';
+    this.lacksSpace = false;
+    this.settled(null);
   }
 
   private sync(offset: number): void {
@@ -180,5 +188,15 @@ export class SpareSegment {
       if (!(error instanceof DiskError)) throw error;
       this.settled(error.code === 'ENOENT' ? null : error);
     }
+  }
+}
+
+/** An unreadable file counts as unsealed, because it holds no data. */
+function isSealed(file: DiskFile): boolean {
+  try {
+    return bytesEqual(file.readSync(0, SEAL.length), SEAL);
+  } catch (error) {
+    if (error instanceof DiskError) return false;
+    throw error;
   }
 }

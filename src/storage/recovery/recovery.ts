@@ -29,6 +29,7 @@ import {
   tidySnapshots,
 } from './found-snapshots.ts';
 import { LogScanner, manifestOf, type ScannedSegment } from './log-scanner.ts';
+import { rebuildSegment } from './rebuild-segment.ts';
 import { FoundLog, type Recovered, type RemovedCorruption } from './recovered-log.ts';
 import { contradicted, isRefusal, type Refusal, refusal, UNLOADABLE_REMEDY } from './refusal.ts';
 import { becomeSuspect } from './suspect-mode.ts';
@@ -169,6 +170,10 @@ function* recoverLog(
     files.close();
     return kept;
   }
+  if (last.bytes.length < last.header.segmentBytes) {
+    const intact = last.bytes.subarray(0, last.end.offset);
+    rebuildSegment(disk, image.lastSegment, intact, last.header.segmentBytes);
+  }
   const segment = disk.open(segmentName(image.lastSegment));
   settleLog(segment, last, found.lastBatch);
   return {
@@ -224,9 +229,6 @@ function settleLog(segment: DiskFile, last: ScannedSegment, lastBatch: BatchHead
   const { end, bytes, header } = last;
   if (end.kind === 'torn') {
     segment.writeSync(end.offset, new Uint8Array(end.endOffset - end.offset));
-  }
-  if (bytes.length < header.segmentBytes) {
-    segment.writeSync(bytes.length, new Uint8Array(header.segmentBytes - bytes.length));
   }
   if (lastBatch !== null && lastBatch.segmentId === header.segmentId) {
     const to = lastBatch.offset + batchExtent(lastBatch.bodyBytes);

@@ -9,11 +9,13 @@ import {
   SPARE_NAME,
   segmentName,
 } from '../log/segment.ts';
+import { replaceFile } from '../replace-file.ts';
 import type { StateImage } from '../state/hard-state.ts';
 import { type SlotsRead, StateFiles } from '../state/hard-state-files.ts';
 import { CorruptCopies } from './corrupt-copies.ts';
 import type { Corruption } from './corruption.ts';
 import { readSegment } from './read-segment.ts';
+import { rebuildSegment } from './rebuild-segment.ts';
 import { isRefusal, type Refusal } from './refusal.ts';
 
 /**
@@ -73,12 +75,7 @@ function keepCopies(
 function makeFirstSegment(disk: Disk, image: StateImage, segmentBytes: number): LogPosition {
   const segmentId = image.firstSegment;
   const bytes = firstSegment(segmentId, image.state.directoryId, segmentBytes, LOG_START);
-  const file = disk.create(SPARE_NAME);
-  file.writeSync(0, bytes);
-  file.syncSync();
-  file.close();
-  disk.rename(SPARE_NAME, segmentName(segmentId));
-  disk.syncDirectorySync();
+  replaceFile(disk, segmentName(segmentId), bytes, SPARE_NAME);
   return { segmentId, offset: SEGMENT_HEADER_BYTES };
 }
 
@@ -87,8 +84,13 @@ function clearAfter(disk: Disk, { segmentId, offset }: LogPosition): void {
   const file = disk.open(segmentName(segmentId));
   const bytes = readSegment(file);
   const header = decodeSegmentHeader(bytes);
-  const end = Math.max(bytes.length, typeof header === 'object' ? header.segmentBytes : 0);
-  const from = Math.min(firstNonZero(bytes, offset, bytes.length), bytes.length);
+  const end = bytes.length;
+  if (typeof header === 'object' && end < header.segmentBytes) {
+    file.close();
+    rebuildSegment(disk, segmentId, bytes.subarray(0, offset), header.segmentBytes);
+    return;
+  }
+  const from = firstNonZero(bytes, offset, end);
   if (from < end) file.writeSync(from, new Uint8Array(end - from));
   file.syncSync();
   file.close();

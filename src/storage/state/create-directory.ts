@@ -3,11 +3,13 @@ import type { Limits } from '../../base/limits.ts';
 import { LOG_START, type LogPoint } from '../../base/snapshot.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { EMPTY_SEGMENT_BYTES, firstSegment, segmentName } from '../log/segment.ts';
+import { replaceFile } from '../replace-file.ts';
 import { snapshotName } from '../snapshot/snapshot-file.ts';
 import {
   encodeSlot,
   firstImage,
   NEW_STATE_NAME,
+  NEXT_SLOT_NAME,
   type NewDirectory,
   onlySegment,
   SLOT_NAMES,
@@ -78,7 +80,7 @@ function writeDirectory(disk: Disk, image: StateImage, segmentBytes: number, bas
   // the next start creates it.
   disk.rename(NEW_STATE_NAME, SLOT_NAMES[0]);
   disk.syncDirectorySync();
-  writeDurably(disk, SLOT_NAMES[1], slot);
+  replaceFile(disk, SLOT_NAMES[1], slot, NEXT_SLOT_NAME);
 }
 
 function writeDurably(disk: Disk, name: string, bytes: Uint8Array): void {

@@ -12,10 +12,12 @@ import {
 import { step } from '../disk-steps.ts';
 import type { LogPosition } from '../log/segment.ts';
 import { type Refusal, refusal, UNFINISHED_RESTORE_REMEDY } from '../recovery/refusal.ts';
+import { replaceFile } from '../replace-file.ts';
 import {
   decodeSlot,
   encodeSlot,
   type ImageChanges,
+  NEXT_SLOT_NAME,
   SLOT_BYTES,
   SLOT_NAMES,
   type SlotDefect,
@@ -72,12 +74,22 @@ export function readSlot(disk: Disk, name: string): SlotRead {
   }
 }
 
-/** Opens a slot for writing. If it has the wrong size, it is corrupt, and is created again. */
-function openSlot(disk: Disk, name: string): DiskFile {
+/** Writes a slot durably. A file of the right size is overwritten, which works on a full disk. */
+function writeSlot(disk: Disk, name: string, slot: Uint8Array): void {
   const file = openIfThere(disk, name);
-  if (file?.size() === SLOT_BYTES) return file;
-  file?.close();
-  return disk.create(name);
+  if (file?.size() === SLOT_BYTES) {
+    file.writeSync(0, slot);
+    file.syncSync();
+    file.close();
+    disk.syncDirectorySync();
+    return;
+  }
+  if (file !== null) {
+    file.close();
+    // Emptying the corrupt file frees the space for the new one.
+    disk.create(name).close();
+  }
+  replaceFile(disk, name, slot, NEXT_SLOT_NAME);
 }
 
 function choose(first: StateImage, second: StateImage): SlotsRead | Refusal {
@@ -114,20 +126,13 @@ export class StateFiles {
   /**
    * Writes the newer slot's contents to both slot files, and opens them. The newer slot's file is synced
    * first: it may have been read from the page cache without ever having been synced, and until it is
-   * durable, the other slot may be the only intact one. Its name is synced too before the other file is
-   * created, or a crash could leave only that unfinished file.
+   * durable, the other slot may be the only intact one. Its name is synced too.
    * @throws DiskError
    */
   static settle(disk: Disk, read: SlotsRead): StateFiles {
     const slot = encodeSlot(read.image);
     const names = read.winner === 0 ? SLOT_NAMES : [SLOT_NAMES[1], SLOT_NAMES[0]];
-    for (const name of names) {
-      const file = openSlot(disk, name);
-      file.writeSync(0, slot);
-      file.syncSync();
-      file.close();
-      disk.syncDirectorySync();
-    }
+    for (const name of names) writeSlot(disk, name, slot);
     return new StateFiles([disk.open(SLOT_NAMES[0]), disk.open(SLOT_NAMES[1])], read.image);
   }
 

@@ -98,6 +98,8 @@ export const SLOT_BYTES = 4096;
 export const SLOT_NAMES = ['state.0', 'state.1'] as const;
 /** The name of the first slot while the directory is being created. */
 export const NEW_STATE_NAME = 'state.new';
+/** The name of any other new slot, until it is synced. */
+export const NEXT_SLOT_NAME = 'state.next';
 export const MEMBERS_IMAGE_BYTES_MAX = 2048;
 export const BINDINGS_MAX = 16;
 export const NAME_BYTES_MAX = 255;

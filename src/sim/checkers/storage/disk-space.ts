@@ -391,7 +391,7 @@ function isKnown(name: string): boolean {
     snapshotIndexOf(name) > 0 ||
     isSnapshotLeftover(name) ||
     name === SPARE_NAME ||
-    /^state\.[01]$/.test(name) ||
+    /^state\.(0|1|next)$/.test(name) ||
     name.startsWith('rot-')
   );
 }
