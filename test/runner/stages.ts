@@ -1,7 +1,7 @@
 // The stages of `.ci/run` that run tests. `npm test -- --stage NAME` runs one of them.
 
 export interface TestStage {
-  /** Whether every change must pass it. The others run with `.ci/run --full`. */
+  /** Whether every change must pass it. The others run with `.ci/run --full` or `--release`. */
   readonly isInGate: boolean;
   /** Whether its files run one at a time, because a busy neighbour could break their promises. */
   readonly runsAlone: boolean;
@@ -69,6 +69,7 @@ export const STAGES: Readonly<Record<string, TestStage>> = {
     },
   ),
   matrix: stage(['real/matrix/'], { runsAlone: true }),
+  kernel: stage(['real/kernel/']),
 };
 
 /** The stage that a compiled test file belongs to. */

@@ -25,7 +25,7 @@ const NEEDS_NO_BUNDLE = /^(base|raft|storage|lua|kv|protocol|replica|service)\//
 
 /** What must be built for these files, besides the modules. */
 export function needOf(files: readonly string[]): Need | null {
-  if (files.some((file) => file.startsWith('real/') && !file.startsWith(BASIC))) return 'package';
+  if (files.some((file) => /^real\/(?!basic\/|kernel\/)/.test(file))) return 'package';
   return files.every((file) => NEEDS_NO_BUNDLE.test(file)) ? null : 'product';
 }
 

@@ -96,6 +96,7 @@ describe('.ci/run', { skip: missingTool('bash', 'cat', 'dirname', 'mkdir', 'tail
       'quick',
       'use_gate_tools',
       'use_all_tools',
+      'use_kernel_tools',
       'use_programs',
     ]) {
       const script = `#!/bin/sh\necho ${name} "$@"\ncase "${name} $*" in *${failing}*) exit 1; esac\n`;
@@ -107,7 +108,7 @@ describe('.ci/run', { skip: missingTool('bash', 'cat', 'dirname', 'mkdir', 'tail
   const testStagesIn = (output: string) => output.match(/(?<=--stage )\w+/g) ?? [];
   const all = Object.keys(STAGES);
 
-  it('runs the stages of the gate, and all of them with --full or --release', {
+  it('runs the stages of the gate, more with --full, and all with --release', {
     skip: slow,
   }, () => {
     const { stdout, status } = run([]);
@@ -117,8 +118,8 @@ describe('.ci/run', { skip: missingTool('bash', 'cat', 'dirname', 'mkdir', 'tail
       testStagesIn(stdout),
       all.filter((name) => STAGES[name]!.isInGate),
     );
-    for (const size of ['--full', '--release'])
-      assert.deepEqual(testStagesIn(run([size]).stdout), all);
+    assert.deepEqual([...testStagesIn(run(['--full']).stdout), 'kernel'], all);
+    assert.deepEqual(testStagesIn(run(['--release']).stdout), all);
   });
 
   it('goes on after a failed stage, and prints the command that repeats only that stage', () => {
