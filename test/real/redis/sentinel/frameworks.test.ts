@@ -6,7 +6,16 @@ import { until } from '../../../until.ts';
 import { Cluster } from '../../cluster.ts';
 import { type Command, Program } from '../../program.ts';
 import { nodeBehind } from '../haproxy.ts';
-import { hasDone, missingPackage, PHP, PYTHON, RUBY, SOURCES, writeFilesOf } from './programs.ts';
+import {
+  CELERY_PYTHON,
+  hasDone,
+  missingPackage,
+  PHP,
+  PYTHON,
+  RUBY,
+  SOURCES,
+  writeFilesOf,
+} from './programs.ts';
 
 // The files of both pages about frameworks. The programs catch no errors, and retry nothing themselves,
 // except that `resume` does what the page says about a leader that hangs.
@@ -15,7 +24,7 @@ const skip =
   missingPackage('php-laravel-framework') ||
   missingPackage('php-nrk-predis') ||
   missingPackage('php-redis') ||
-  missingPackage('python3-celery') ||
+  missingPackage('celery') ||
   missingPackage('python3-django-redis') ||
   missingPackage('ruby-activesupport') ||
   missingPackage('ruby-redis');
@@ -25,9 +34,9 @@ const PREDIS: Command = [PHP, source('laravel.php'), 'predis'];
 const PHPREDIS: Command = [PHP, source('laravel.php'), 'phpredis'];
 const RAILS: Command = [RUBY, source('rails.rb')];
 const DJANGO: Command = [PYTHON, source('python.py'), 'django'];
-const CELERY: Command = [PYTHON, source('python.py'), 'celery'];
+const CELERY: Command = [CELERY_PYTHON, source('python.py'), 'celery'];
 const WORKER: Command = [
-  PYTHON,
+  CELERY_PYTHON,
   '-m',
   'celery',
   '-A',

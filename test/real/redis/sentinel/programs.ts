@@ -15,6 +15,8 @@ export const SOURCES: string = join(ROOT, 'test', 'real', 'redis', 'sentinel');
 export const PYTHON = '/usr/bin/python3';
 export const RUBY = '/usr/bin/ruby';
 export const PHP = '/usr/bin/php';
+/** Debian's Celery is older than the manual asks for, so `.ci/run` takes it from conda-forge. */
+export const CELERY_PYTHON: string = process.env['CELERY_PYTHON'] ?? 'python3';
 
 const PROBES = {
   'php-laravel-framework': [PHP, '-r', 'require "Illuminate/autoload.php";'],
@@ -22,14 +24,14 @@ const PROBES = {
   'php-redis': [PHP, '-r', 'new Redis;'],
   'python3-django-redis': [PYTHON, '-c', 'import django_redis'],
   'ruby-activesupport': [RUBY, '-e', 'require "active_support/version"'],
-  'python3-celery': [PYTHON, '-c', 'import celery, redis'],
+  celery: [CELERY_PYTHON, '-c', 'import celery, redis; assert celery.VERSION >= (5, 6)'],
   'python3-redis': [PYTHON, '-c', 'import redis'],
   'python3-rq': [PYTHON, '-c', 'import rq'],
   'ruby-redis': [RUBY, '-e', 'require "redis"'],
   'ruby-sidekiq': [RUBY, '-e', 'require "sidekiq"'],
 } as const;
 
-/** As `missingTool`, for a library from Debian. */
+/** As `missingTool`, for a library of Python, Ruby or PHP. */
 export function missingPackage(name: keyof typeof PROBES): string | false {
   const [interpreter, ...args] = PROBES[name];
   try {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { ROOT } from '../../../structure/sources.ts';
 import { mayMiss } from '../../../tools.ts';
 import type { Cluster } from '../../cluster.ts';
-import { missingPackage, PYTHON, RUBY, SOURCES, writeFilesOf } from './programs.ts';
+import { CELERY_PYTHON, missingPackage, PYTHON, RUBY, SOURCES, writeFilesOf } from './programs.ts';
 
 // Four job queues with the files of docs/from-redis/job-queues.md. A producer adds a job for each line N
 // of its input, and the worker prints "mail to N" for it.
@@ -18,8 +18,8 @@ export const QUEUES = {
     producer: [process.execPath, 'produce.mjs'],
   },
   Celery: {
-    worker: [PYTHON, '-m', 'celery', '-A', 'tasks', 'worker', '--concurrency', '1'],
-    producer: [PYTHON, `${PRODUCE}.py`, 'celery'],
+    worker: [CELERY_PYTHON, '-m', 'celery', '-A', 'tasks', 'worker', '--concurrency', '1'],
+    producer: [CELERY_PYTHON, `${PRODUCE}.py`, 'celery'],
   },
   RQ: {
     worker: [PYTHON, '/usr/bin/rq', 'worker', '-c', 'settings'],
@@ -35,7 +35,7 @@ export type QueueName = keyof typeof QUEUES;
 export const missingQueues = (): string | false =>
   (!existsSync(join(MODULES, 'bullmq')) &&
     mayMiss('bullmq', 'npm run packages -- --install was not run')) ||
-  missingPackage('python3-celery') ||
+  missingPackage('celery') ||
   missingPackage('python3-rq') ||
   missingPackage('ruby-sidekiq');
 
@@ -45,24 +45,6 @@ const PAGES = {
 };
 export type QueueSetup = keyof typeof PAGES;
 
-/**
- * Debian's Celery is older than the manual asks for. Its kombu removes the callback that polls for tasks
- * whenever one of its connections closes, also with Redis. So a worker stops polling when a failed
- * connection is garbage collected, and exits if the callback itself reconnects (celery/kombu#1774).
- * This has the effect of kombu's corrections.
- */
-const KOMBU_MENDED = `
-import redis
-from kombu.asynchronous.hub import Hub
-redis.Connection.__del__ = lambda self: None
-class KeptCallbacks(set):
-    def remove(self, callback): pass
-def init_hub(self, *args, original=Hub.__init__, **named):
-    original(self, *args, **named)
-    self.on_tick = KeptCallbacks()
-Hub.__init__ = init_hub
-`;
-
 /** @returns the directory in which the workers and producers run */
 export function writeQueueFiles(
   cluster: Cluster,
@@ -71,7 +53,6 @@ export function writeQueueFiles(
 ): string {
   const directory = writeFilesOf(PAGES[setup], cluster, (text) =>
     adapt(text)
-      .replace(/^app = Celery.*$/m, `$&\n${KOMBU_MENDED}`)
       // A job whose reply was lost would otherwise wait for a minute.
       .replace('maxStalledCount:', 'lockDuration: 3000, stalledInterval: 3000, $&'),
   );
