@@ -16,8 +16,8 @@ export const FEATURE_LEVEL: FeatureLevel = 12;
 
 /**
  * The level that brings each behaviour. Below it, nodes behave as the older builds do. A command names
- * its own level in its definition, and kv/rules.ts has what only the state machine needs. Levels up to 11
- * are released, so their rows never change.
+ * its own level in its definition, and kv/rules.ts has what only the state machine needs. The rows of
+ * released levels never change.
  */
 export const LEVEL_WITH = {
   /** Entries carry the leader's time, so keys can expire. */

@@ -5,6 +5,7 @@ import { ENTRY_HEADER_BYTES, EntryType, sealEntry } from '../../src/base/entry.t
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { installNodeNative } from '../../src/host/native.ts';
 import { stampTime } from '../../src/kv/commands/command.ts';
+import { MARGIN_BYTES_MIN } from '../../src/kv/memory-margin.ts';
 import type { StateMachine } from '../../src/kv/state-machine.ts';
 import { slow } from '../amount.ts';
 import { applyLines, nextEntry } from './entry-lines.ts';
@@ -45,6 +46,21 @@ describe('the memory limit in an entry', () => {
       applyLines(withSetting, 'CONFIG SET maxmemory 1024');
       assert.equal(apply(withSetting, line, 1000 * MIB), expected);
       assert.equal(apply(filled(), line, 1024), expected);
+    });
+
+    it(`has its margin above the limit, however high: ${line}`, { skip: slow }, () => {
+      const limitBytes = MARGIN_BYTES_MIN + 8 * MIB;
+      for (const [maxmemory, ofEntry] of [
+        [0, limitBytes],
+        [1000 * MIB, limitBytes],
+        [limitBytes, 1000 * MIB],
+      ] as const) {
+        const machine = filled();
+        for (let at = 0; machine.dataBytes <= limitBytes; at++)
+          applyLines(machine, `SETRANGE k${at} ${MIB} x`);
+        applyLines(machine, `CONFIG SET maxmemory ${maxmemory}`);
+        assert.equal(apply(machine, line, ofEntry), expected, `with maxmemory ${maxmemory}`);
+      }
     });
   }
 

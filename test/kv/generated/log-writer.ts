@@ -13,8 +13,8 @@ import type { Step } from './scenario.ts';
 export class LogWriter {
   clockMs = START_MS;
   private readonly build: Build;
-  private readonly limits: Limits;
-  private readonly level: number;
+  private limits: Limits;
+  private level: number;
   private readonly sessionId = newSessionId(START_MS, index(1), [1, 2]);
   private sequence = 0;
   private lastIndex = 0;
@@ -27,7 +27,14 @@ export class LogWriter {
 
   /** The first entry, which sets the feature level. */
   first(): Entry {
-    return this.seal(unsealedRecord(encodeFeatureLevel(this.level)), EntryType.FeatureLevel);
+    return this.rise(this.level, this.limits);
+  }
+
+  /** An entry that raises the feature level. Later requests are parsed with these limits. */
+  rise(level: number, limits: Limits): Entry {
+    this.level = level;
+    this.limits = limits;
+    return this.seal(unsealedRecord(encodeFeatureLevel(level)), EntryType.FeatureLevel);
   }
 
   /** @returns the reason if a node would refuse the request before it looks at the length */

@@ -21,6 +21,7 @@ import {
   type Scenario,
   SEEDS_PER_ROUND,
   seedsUpTo,
+  stopsOldLevels,
 } from './scenario.ts';
 
 /* Compares this build with a released one at the released feature levels, where both may be in one
@@ -72,16 +73,11 @@ function compare({ steps, ...scenario }: Scenario, builds: readonly Build[], lev
   }
 }
 
-/** These take seconds and gigabytes at the levels without a limit on work. */
-const stopsRelease = (request: readonly string[]): boolean =>
-  request.some((word) => word.includes('1e6')) ||
-  (request.some((word) => /RAND/.test(word)) && request.some((word) => /^-\d{6}/.test(word)));
-
 const harmless =
   (draw: (seed: number) => Scenario) =>
   (seed: number): Scenario => {
     const { limits, steps } = draw(seed);
-    return { limits, steps: steps.filter(({ request }) => !stopsRelease(request)) };
+    return { limits, steps: steps.filter(({ request }) => !stopsOldLevels(request)) };
   };
 
 /** Seed 0 has the scripts of the tests of Lua. */

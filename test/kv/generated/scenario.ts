@@ -159,6 +159,11 @@ function drawStep(spec: ReplicatedCommand, keys: Keys, random: Prng): Step {
   return { ...circumstances, request: inScript(transaction, random) };
 }
 
+/** These take seconds and gigabytes at the levels without a limit on work. */
+export const stopsOldLevels = (request: readonly string[]): boolean =>
+  request.some((word) => word.includes('1e6')) ||
+  (request.some((word) => /RAND/.test(word)) && request.some((word) => /^-\d{6}/.test(word)));
+
 /** Each attempt runs the scenario again. */
 const SHRINK_ATTEMPTS_MAX = 120;
 
