@@ -22,6 +22,27 @@ export async function until<T>(
   }
 }
 
+/**
+ * Like `until`, but fails as soon as `running` has settled without an answer.
+ * @param running the server or command that the answer depends on
+ */
+export function untilWhile<T>(
+  running: Promise<unknown>,
+  ask: () => Promise<T | null | false> | T | null | false,
+  what: () => string,
+): Promise<T> {
+  let hasEnded = false;
+  const end = () => (hasEnded = true);
+  running.then(end, end);
+  return until(async () => {
+    const isLastChance = hasEnded;
+    const answer = await ask();
+    if (isLastChance && (answer === null || answer === false))
+      assert.fail(`the program has ended while the test waited for ${what()}`);
+    return answer;
+  }, what);
+}
+
 export function sleep(ms: number): Promise<void> {
   return new Promise((resolve) => setTimeout(resolve, ms));
 }

@@ -4,15 +4,10 @@ import { Agent, request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
-import { serveCommand } from '../../../src/cli/commands/serve.ts';
-import { tableOf } from '../../../src/cli/commands.ts';
-import { main } from '../../../src/cli/main.ts';
 import { certificateFiles, writeCertificates } from '../../../src/host/tls/local-certificates.ts';
-import { startServer } from '../../../src/server/start-server.ts';
 import { slow } from '../../amount.ts';
-import { FakeIo } from '../../cli/fake-io.ts';
 import { freePorts } from '../../cli/ports.ts';
-import { until } from '../../until.ts';
+import { ServedNode } from '../served-node.ts';
 
 /** Where other members reach the node. Nothing listens there, as if this were another network. */
 const PUBLIC_HOST = '127.0.0.9';
@@ -32,10 +27,8 @@ async function start(t: TestContext, ...flags: readonly string[]): Promise<Start
   const port = await freePorts(2);
   const secret = join(directory, 'secret');
   writeFileSync(secret, 'a peer secret for tests');
-  const io = new FakeIo();
   const line = [
     ...[
-      'serve',
       '--name',
       'n1',
       '--cluster',
@@ -47,15 +40,9 @@ async function start(t: TestContext, ...flags: readonly string[]): Promise<Start
     ...['--tls-ca', files.authority.cert, '--tls-cert', files.node.cert],
     ...['--tls-key', files.node.key, '--peer-secret-file', secret, ...flags],
   ];
-  const code = main(line, io, tableOf([serveCommand(startServer)]));
-  t.after(async () => {
-    io.signal('SIGTERM');
-    assert.equal(await code, 0);
-  });
-  await until(
-    () => io.stdout.text.startsWith('ready'),
-    () => io.stderr.text,
-  );
+  const node = new ServedNode(line);
+  await node.ready();
+  t.after(() => node.stop());
   const ca = readFileSync(files.authority.cert);
   const get = (path: string, identity: object = {}): Promise<readonly [number, string]> => {
     const agent = new Agent({ ca, checkServerIdentity: () => undefined, ...identity });
