@@ -14,7 +14,7 @@ export const runsAll: boolean = size !== 'quick';
 /** Whether limits on wall time are asserted (stopwatch.ts). */
 export const checksTimes: boolean = process.env[CHECKS_TIMES_SETTING] === '1';
 
-const SLOW_REASON = 'slow; `npm test -- --all` runs them, and so does naming their file';
+const SLOW_REASON = 'slow';
 
 /**
  * Marks a test or suite that plain `npm test` leaves out. It runs with `--all`, or if its file is named.

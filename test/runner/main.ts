@@ -93,7 +93,10 @@ export async function runTests(
       ? []
       : [`--test-name-pattern=${values.name.replaceAll(/[\\^$.*+?()[\]{}|/]/g, '\\$&')}`];
   const { times: showsTimes, name = null } = values;
-  const report = new Report({ fileCount: files.length, showsTimes, size, name }, process.stdout);
+  const report = new Report(
+    { fileCount: files.length, showsTimes, size, name, isPlain },
+    process.stdout,
+  );
   const env = {
     [SIZE_SETTING]: size,
     [SKIPS_SLOW_SETTING]: isPlain ? '1' : '0',

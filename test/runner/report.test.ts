@@ -3,7 +3,13 @@ import { it } from 'node:test';
 import type { TestResult } from './messages.ts';
 import { Report, type ReportOptions } from './report.ts';
 
-const OPTIONS: ReportOptions = { fileCount: 1, showsTimes: false, size: 'quick', name: null };
+const OPTIONS: ReportOptions = {
+  fileCount: 1,
+  showsTimes: false,
+  size: 'quick',
+  name: null,
+  isPlain: false,
+};
 
 function reportOf(options: Partial<ReportOptions>, outcome: TestResult['outcome']) {
   let text = '';
@@ -23,6 +29,13 @@ it('the command that repeats a failed test finds it, also if it exists only in a
   assert.ok(reportOf({}, 'failed').text.includes(`npm test -- ${repeat}`));
   for (const size of ['all', 'release'] as const)
     assert.ok(reportOf({ size }, 'failed').text.includes(`npm test -- --${size} ${repeat}`));
+});
+
+it('plain `npm test` claims only the quick tests, and says how to run the rest', () => {
+  const { text } = reportOf({ isPlain: true }, 'skipped');
+  assert.match(text, /^✔ The quick tests passed: .*\nTo run .*: npm test -- --all .*\n$/);
+  assert.doesNotMatch(text, /skipped/);
+  assert.match(reportOf({ size: 'all' }, 'skipped').text, /^skipped 1: .*\n✔ Passed: .*1 skipped/);
 });
 
 it('a name that no test has is a failure', () => {

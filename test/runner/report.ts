@@ -6,6 +6,8 @@ import type { FileEnd } from './worker.ts';
 
 const PROGRESS_MS = 500;
 const PROGRESS_PLAIN_MS = 15_000;
+const THE_REST =
+  'To run the slow tests too: npm test -- --all (test/README.md says what they need)\n';
 
 /** Where the report goes: a terminal, or a file. */
 interface Output {
@@ -20,6 +22,8 @@ export interface ReportOptions {
   readonly showsTimes: boolean;
   /** Some tests exist only with `--all` or `--release`. */
   readonly size: Size;
+  /** Whether slow tests and files are left out. Skipped suites and files hide how many those are. */
+  readonly isPlain: boolean;
   /** The text that selects tests by their names; null: all tests run. */
   readonly name: string | null;
 }
@@ -81,8 +85,9 @@ export class Report {
     clearInterval(this.timer);
     if (this.options.showsTimes) this.say(costsText(this.costs));
     const { passed, failed, cancelled, skipped } = this.counts;
-    for (const [reason, count] of this.skipped) this.say(`skipped ${count}: ${reason}\n`);
-    const { name } = this.options;
+    const { name, isPlain } = this.options;
+    if (!isPlain)
+      for (const [reason, count] of this.skipped) this.say(`skipped ${count}: ${reason}\n`);
     if (name !== null && !isInterrupted && this.failures.length === 0 && passed === 0) {
       this.say(`✖ No test ran with this text in its name: ${name}\n`);
       return false;
@@ -96,11 +101,13 @@ export class Report {
       `${passed} passed`,
       ...(failed > 0 ? [`${failed} failed`] : []),
       ...(cancelled > 0 ? [`${cancelled} could not run`] : []),
-      ...(skipped > 0 ? [`${skipped} skipped`] : []),
+      ...(skipped > 0 && !isPlain ? [`${skipped} skipped`] : []),
     ];
-    const verdict = isInterrupted ? 'Interrupted' : hasPassed ? '✔ All tests passed' : '✖ Failed';
+    const success = isPlain && name === null ? '✔ The quick tests passed' : '✔ Passed';
+    const verdict = isInterrupted ? 'Interrupted' : hasPassed ? success : '✖ Failed';
     const time = seconds(performance.now() - this.startedMs);
     this.say(`${verdict}: ${counts.join(', ')}, in ${this.filesDone} files and ${time}\n`);
+    if (isPlain && hasPassed && !isInterrupted) this.say(THE_REST);
     return hasPassed && !isInterrupted;
   }
 
