@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { accessSync, constants } from 'node:fs';
+import { accessSync, constants, existsSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { delimiter, join } from 'node:path';
 
@@ -15,6 +15,10 @@ export function missingTool(...names: readonly string[]): string | false {
   const missing = names.filter((name) => pathOfTool(name) === null);
   return missing.map((name) => mayMiss(name, `${name} is not installed`))[0] ?? false;
 }
+
+/** Like `missingTool`, for a file that not every system has. macOS lacks `/proc` and `/dev/full`. */
+export const missingFile = (path: string): string | false =>
+  !existsSync(path) && mayMiss(path, `this system has no ${path}`);
 
 /** Like `missingTool`, for a loopback address such as `::1` or `127.0.0.2`. */
 export function missingAddress(host: string): Promise<string | false> {

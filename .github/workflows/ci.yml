@@ -40,10 +40,29 @@ jobs:
       image: node:${{ matrix.node }}-bookworm
       options: --init
     timeout-minutes: 120
+    env:
+      # The comparisons with Redis 8 fail instead of being skipped.
+      DKVS_REQUIRE_TOOLS: current-redis
     steps:
       - uses: actions/checkout@v7
         with:
           # The upgrade tests build the released versions from their commits.
           fetch-depth: 0
+      # .ci/run takes Redis 8 and Celery from conda-forge.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run "$SIZE" ${{ matrix.stage }}
+
+  macos:
+    name: npm test on macOS
+    runs-on: macos-latest
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 22
+      - run: npm test

@@ -13,6 +13,7 @@ import {
   processStats,
   residentBytes,
 } from '../../bench/measure/processes.ts';
+import { missingFile } from '../tools.ts';
 
 describe('what a process has used', () => {
   it('is parsed correctly for any process name', () => {
@@ -30,7 +31,7 @@ describe('what a process has used', () => {
     assert.deepEqual(parseIo(io), { reads: 3, writes: 4, writtenBytes: 2 });
   });
 
-  it('increases as the process works', { skip: process.platform !== 'linux' }, () => {
+  it('increases as the process works', { skip: missingFile('/proc/self') }, () => {
     const usedMs = () => {
       const { system, user } = process.cpuUsage();
       return (system + user) / 1000;
@@ -47,7 +48,7 @@ describe('what a process has used', () => {
 });
 
 describe('a process with the lowest priority', () => {
-  const needsLinux = process.platform === 'linux' ? false : 'there is no /proc';
+  const needsLinux = missingFile('/proc/self');
 
   it('has it for its autogroup, too', { skip: needsLinux }, () => {
     const child = spawn('sh', ['-c', 'read line'], { detached: true });

@@ -17,7 +17,7 @@ import { slow } from '../amount.ts';
 import { DKVS_IN_SHELL, shellWord } from '../real/program.ts';
 import { backupOf } from '../recovery/backup-file.ts';
 import { clusterOf, logOf, MemberDirectory } from '../recovery/member-directory.ts';
-import { missingTool } from '../tools.ts';
+import { missingFile, missingTool } from '../tools.ts';
 import { FakeIo } from './fake-io.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'dkvs-target-'));
@@ -40,6 +40,9 @@ describe('the file that a backup or an export is written to', () => {
       assert.equal((await exportTo('/dev/null', ...flags)).code, 0);
       assert.ok(lstatSync('/dev/null').isCharacterDevice());
     }
+  });
+
+  it('may be a full device, which is an error', { skip: missingFile('/dev/full') }, async () => {
     const full = await exportTo('/dev/full');
     assert.equal(full.code, 1);
     assert.match(full.err, /can't write \/dev\/full: no space left on device/);

@@ -15,11 +15,14 @@ import { DiskError } from '../../src/platform/disk.ts';
 import { slow } from '../amount.ts';
 import { missingMount, SmallDisk } from '../real/small-disk.ts';
 import { Stopwatch } from '../stopwatch.ts';
-import { missingTool } from '../tools.ts';
+import { missingFile, missingTool } from '../tools.ts';
 
 /** Runs a process that can't see others, as in a container. */
 const CONTAINER = ['unshare', '--pid', '--fork', '--mount-proc', '--net', '--kill-child'];
-const hasContainers = spawnSync(CONTAINER[0]!, [...CONTAINER.slice(1), 'true']).status === 0;
+/** Without /proc, a lock knows only its owner's process id, and can't tell a copy from the original. */
+const missingProc = missingFile('/proc/self');
+const hasContainers =
+  !missingProc && spawnSync(CONTAINER[0]!, [...CONTAINER.slice(1), 'true']).status === 0;
 
 /** Takes the lock and keeps it, or prints which process has it. */
 const LOCKER = `
@@ -49,7 +52,9 @@ function locker(prefix: readonly string[] = []): { child: ChildProcess; answer: 
   const line = [...prefix, process.execPath, '--input-type=module', '-e', LOCKER, directory];
   const child = spawn(line[0]!, line.slice(1), { stdio: ['pipe', 'pipe', 'inherit'] });
   children.push(child);
-  return { child, answer: once(child.stdout!, 'data').then(([text]) => String(text).trim()) };
+  const ended = once(child, 'close').then(([code]) => [`exit code ${code}`]);
+  const answer = Promise.race([once(child.stdout!, 'data'), ended]);
+  return { child, answer: answer.then(([text]) => String(text).trim()) };
 }
 
 async function kill(child: ChildProcess): Promise<void> {
@@ -68,7 +73,8 @@ describe('the lock of a data directory', () => {
       const held = await acquireDirectoryLock(directory);
       assert.ok('pid' in held);
       assert.equal(held.pid, process.pid);
-      assert.equal(held.heldBy, `process ${process.pid} has the directory ${directory}`);
+      if (!missingProc)
+        assert.equal(held.heldBy, `process ${process.pid} has the directory ${directory}`);
       assert.equal(await lockHolder(directory), process.pid);
       lock.release();
       assert.equal(await lockHolder(directory), null);
@@ -86,7 +92,7 @@ describe('the lock of a data directory', () => {
   });
 
   it('does not hold a copy of the directory', {
-    skip: missingTool('cp', 'mkdir', 'tar'),
+    skip: missingProc || missingTool('cp', 'mkdir', 'tar'),
   }, async () => {
     const original = directory;
     const lock = await acquire();
@@ -178,7 +184,8 @@ describe('the lock of a data directory', () => {
     directory = join(short, 'a'.repeat(120));
     fs.mkdirSync(directory);
     const lock = await acquire();
-    assert.ok(files().some((name) => fs.lstatSync(join(directory, name)).isSocket()));
+    const hasSocket = files().some((name) => fs.lstatSync(join(directory, name)).isSocket());
+    assert.equal(hasSocket, !missingProc);
     assert.match(await locker().answer, /has the directory/);
     lock.release();
     directory = short;
@@ -224,7 +231,7 @@ describe('a lock without a beacon', () => {
     return `${pid}:${start}:${boot}`;
   }
 
-  it('holds while its process runs and has the directory open', async () => {
+  it('holds while its process runs and has the directory open', { skip: missingProc }, async () => {
     fs.symlinkSync(await lockOf(process.pid), join(directory, 'lock.7'));
     const descriptor = fs.openSync(directory, 'r');
     const held = await acquireDirectoryLock(directory);
@@ -233,7 +240,9 @@ describe('a lock without a beacon', () => {
     assert.equal(held.pid, process.pid);
   });
 
-  it('came with a copy of the directory if its process does not have this one open', async () => {
+  it('came with a copy of the directory if its process does not have this one open', {
+    skip: missingProc,
+  }, async () => {
     fs.symlinkSync(await lockOf(process.pid), join(directory, 'lock.7'));
     assert.equal(hasOpen(process.pid, directory), false);
     (await acquire()).release();

@@ -10,7 +10,7 @@ import { commonOptions } from '../../../src/host/settings/settings.ts';
 import { slow } from '../../amount.ts';
 import { fc } from '../../properties.ts';
 import { DKVS_IN_SHELL } from '../../real/program.ts';
-import { missingTool } from '../../tools.ts';
+import { missingFile, missingTool } from '../../tools.ts';
 import { FakeIo } from '../fake-io.ts';
 import { FakeServer, keyspace } from '../fake-server.ts';
 
@@ -109,7 +109,7 @@ describe('an argument that is not valid UTF-8', () => {
       });
     });
   };
-  const skip = process.platform !== 'linux' || missingTool('bash');
+  const skip = missingFile('/proc/self') || missingTool('bash');
 
   it('reaches a command unchanged', async () => {
     const command: CliCommand = {

@@ -76,7 +76,11 @@ function serve(...argv: string[]) {
 
 const isReady = (io: FakeIo) =>
   until(
-    () => io.stdout.text !== '',
+    () => {
+      if (io.stdout.text !== '') return true;
+      assert.doesNotMatch(io.stderr.text, /^dkvs: /m, `the start was refused: ${io.stderr.text}`);
+      return false;
+    },
     () => io.stderr.text,
   );
 

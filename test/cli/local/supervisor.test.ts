@@ -10,7 +10,8 @@ import { type NodeExit, Supervisor } from '../../../src/cli/local/supervisor.ts'
 import { CliError } from '../../../src/host/exit.ts';
 import { parseMembers } from '../../../src/server/settings/member-addresses.ts';
 import { slow } from '../../amount.ts';
-import { until } from '../../until.ts';
+import { missingFile } from '../../tools.ts';
+import { until, untilWhile } from '../../until.ts';
 import { FakeIo } from '../fake-io.ts';
 import { freePorts } from '../ports.ts';
 
@@ -87,7 +88,7 @@ describe('a supervisor', () => {
   });
 
   it('freezes and thaws a node, and can stop a frozen one', {
-    skip: slow || process.platform !== 'linux',
+    skip: slow || missingFile('/proc/self'),
   }, async () => {
     const exits: [string, NodeExit][] = [];
     const supervisor = await supervise(1, exits);
@@ -152,7 +153,7 @@ describe('a supervisor', () => {
   });
 
   it('starts each node in its own process group', {
-    skip: process.platform !== 'linux',
+    skip: missingFile('/proc/self'),
   }, async () => {
     const supervisor = await supervise(1);
     await supervisor.start('n1');
@@ -170,7 +171,8 @@ describe('dkvs cluster', () => {
     const io = new FakeIo();
     const members = await membersOf(3);
     const code = runCluster({ members, directory, io, nodes });
-    await until(
+    await untilWhile(
+      code,
       () => /n3 .*leader {2}term 1/.test(io.stdout.text),
       () => io.stdout.text,
     );
@@ -198,7 +200,8 @@ describe('dkvs cluster', () => {
     const io = new FakeIo();
     const members = await membersOf(3);
     const code = runCluster({ members, directory, io, nodes });
-    await until(
+    await untilWhile(
+      code,
       () => io.stdout.text.includes('Ctrl-C'),
       () => io.stdout.text,
     );

@@ -9,6 +9,7 @@ import { connect } from '../../../src/api/index.ts';
 import { main } from '../../../src/cli/main.ts';
 import { mayHoldSecret } from '../../../src/cli/prompt/secrets.ts';
 import { slow } from '../../amount.ts';
+import { missingFile } from '../../tools.ts';
 import { until } from '../../until.ts';
 import { FakeIo } from '../fake-io.ts';
 import { type Answer, bulk, FakeServer, keyspace } from '../fake-server.ts';
@@ -282,7 +283,9 @@ describe('dkvs with --user', () => {
     assert.match(error, /WRONGPASS wrong\. Check --user/);
   });
 
-  it('shows no password in the list of processes', async () => {
+  it('shows no password in the list of processes', {
+    skip: missingFile('/proc/self'),
+  }, async () => {
     const args = [BIN, 'subscribe', 'news', '--connect', server.address, '--user=app'];
     const env = { ...process.env, DKVS_PASSWORD: ' pw ' };
     const before = logins().length;

@@ -9,7 +9,7 @@ import { slow } from '../../amount.ts';
 import { DKVS_IN_SHELL } from '../../real/program.ts';
 import { missingMount, SmallDisk } from '../../real/small-disk.ts';
 import { backupOf } from '../../recovery/backup-file.ts';
-import { missingTool } from '../../tools.ts';
+import { missingFile, missingTool } from '../../tools.ts';
 import { until } from '../../until.ts';
 import { FakeIo } from '../fake-io.ts';
 
@@ -58,7 +58,7 @@ describe('the output of a command', () => {
   });
 
   it('is reported as incomplete if the disk is full, and the command fails', {
-    skip: slow || missingTool('bash'),
+    skip: slow || missingFile('/dev/full') || missingTool('bash'),
   }, async () => {
     const message = 'dkvs: standard output is incomplete: no space left on device (ENOSPC)\n';
     const help = await shell('dkvs --help > /dev/full');
@@ -89,7 +89,7 @@ describe('the output of a command', () => {
   });
 
   it('does not change the exit code if standard error is lost', {
-    skip: slow || missingTool('bash'),
+    skip: slow || missingFile('/dev/full') || missingTool('bash'),
   }, async () => {
     const { code } = await shell('dkvs nonsense 2> /dev/full');
     assert.equal(code, 2);

@@ -8,7 +8,7 @@ import { dkvsProgram } from '../../../src/host/package-root.ts';
 import { FakeIo } from '../../cli/fake-io.ts';
 import { freePorts } from '../../cli/ports.ts';
 import { page } from '../../structure/documents.ts';
-import { until } from '../../until.ts';
+import { until, untilWhile } from '../../until.ts';
 
 const directoryOf = (io: FakeIo) => /^The data is in (\S+) /m.exec(io.stdout.text)![1]!;
 
@@ -97,7 +97,8 @@ describe('dkvs demo', () => {
     const io = new FakeIo();
     const port = await freePorts(3);
     const code = main(['demo', '--fast', `--port=${port}`], io);
-    await until(
+    await untilWhile(
+      code,
       () => io.stdout.text.includes('8 clients write'),
       () => io.stdout.text,
     );

@@ -7,7 +7,7 @@ import { describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { fetchWhole, unanswered } from '../../fetch-whole.ts';
 import { missingTool } from '../../tools.ts';
-import { until } from '../../until.ts';
+import { untilWhile } from '../../until.ts';
 import { Operator } from '../operator.ts';
 import { DKVS } from '../program.ts';
 
@@ -48,7 +48,7 @@ describe('the examples for operators', () => {
         const data = await ask('query?query=dkvs_is_leader');
         return data?.result[0]?.value[1] === '1' ? data.result[0].metric : null;
       };
-      const { job, node } = await until(found, () => 'the leader');
+      const { job, node } = await untilWhile(exited, found, () => 'the leader');
       assert.deepEqual([job, node], ['dkvs', 'n1']);
       const { groups } = await ask('rules?type=alert');
       assert.ok(groups[0].rules.length > 5);

@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { missingTool } from '../../tools.ts';
-import { PATIENCE_MS, until } from '../../until.ts';
+import { PATIENCE_MS, untilWhile } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
 import { type PortBlock, reservePorts } from '../ports.ts';
 import { hostileBytes, refusedAlone, stricter } from './hostile-bytes.ts';
@@ -66,7 +66,7 @@ describe('invalid input', () => {
       const args = ['--port', `${ports.first}`, '--bind', '127.0.0.1', '--save', ''];
       redis = spawn('redis-server', [...args, '--dir', directory], { stdio: 'ignore' });
       const isUp = () => exchange(ports.first, '').then(Boolean, () => null);
-      await until(isUp, () => 'redis-server');
+      await untilWhile(new Promise((ended) => redis.on('exit', ended)), isUp, () => 'redis-server');
     });
     after(() => {
       redis.kill('SIGKILL');

@@ -1,3 +1,4 @@
+import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
@@ -39,7 +40,7 @@ export class RedisServer {
     };
     const args = Object.entries(settings).flatMap(([name, value]) => [`--${name}`, value]);
     const child = spawn(program, args, { cwd: directory, stdio: 'ignore' });
-    return new RedisServer(child, directory, await connected(path));
+    return new RedisServer(child, directory, await connected(child, path));
   }
 
   private constructor(child: ChildProcess, directory: string, socket: Socket) {
@@ -59,7 +60,7 @@ export class RedisServer {
   }
 
   socket(): Promise<Socket> {
-    return connected(join(this.directory, 's'));
+    return connected(this.child, join(this.directory, 's'));
   }
 
   async stop(): Promise<void> {
@@ -131,9 +132,12 @@ export function replyEnd(bytes: Buffer, at: number): number {
   return end > bytes.length ? -1 : end;
 }
 
-const connected = (path: string): Promise<Socket> =>
+const connected = (child: ChildProcess, path: string): Promise<Socket> =>
   until(
-    () => tryConnect(path),
+    () => {
+      assert.equal(child.exitCode ?? child.signalCode, null, 'redis-server has ended');
+      return tryConnect(path);
+    },
     () => 'redis-server',
   );
 
