@@ -7,8 +7,8 @@
  *
  * A write is durable when a `sync` of the file that began after it has succeeded. A created, renamed or
  * removed name needs a sync of the directory in the same way. If a sync fails, the process must stop:
- * what is on the disk is unknown then. Blocks that were new in that sync may lose all later writes too, until
- * the file is emptied or removed (storage/replace-file.ts).
+ * what is on the disk is unknown then. Blocks that were new in that sync may lose all later writes too,
+ * until the file is emptied or removed (storage/replace-file.ts).
  */
 export interface Disk {
   /** The names of all files, sorted. */

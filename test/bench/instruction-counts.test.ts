@@ -63,7 +63,10 @@ describe('the benchmark of instructions', () => {
 
   it('is part of the release run, against the previous release', () => {
     const script = readFileSync(join(ROOT, '.ci', 'run'), 'utf8');
-    assert.ok(script.includes(`npm run bench -- instructions --against ${PREVIOUS}\n`));
+    assert.match(
+      script,
+      /last=.*LAST_RELEASE\.commit.*\n *npm run bench -- instructions --against "\$last"\n/,
+    );
   });
 
   it('runs the source of that release', { skip: slow || missingRelease(PREVIOUS) }, async () => {

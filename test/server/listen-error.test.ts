@@ -4,6 +4,7 @@ import { type AddressInfo, connect, createServer } from 'node:net';
 import { test } from 'node:test';
 import { nodeId } from '../../src/base/ids.ts';
 import { listenFailure, portRemedy, portUserIn } from '../../src/server/listen-error.ts';
+import { missingFile } from '../tools.ts';
 
 const n1 = { id: nodeId(1), name: 'n1', host: '127.0.0.1', port: 7001, peerPort: 17_001 };
 
@@ -21,7 +22,9 @@ test('the socket table tells a listener from an outgoing connection', () => {
   assert.equal(portUserIn('', 7001), 'unknown');
 });
 
-test('an error about a port in use names its user and a remedy', async () => {
+test('an error about a port in use names its user and a remedy', {
+  skip: missingFile('/proc/net/tcp'),
+}, async () => {
   const server = createServer().listen(0, '127.0.0.1');
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;

@@ -197,8 +197,8 @@ function lostLogEnd(world: FaultWorld, random: Prng): void {
 }
 
 /**
- * A sync fails while a node fills its spare segment with zeros. The node exits, and restarts with the same
- * page cache. If it reuses the file, later entries never reach the disk.
+ * A sync fails while a node fills its spare segment with zeros. The node exits, and restarts with the
+ * same page cache. If it reuses the file, later entries never reach the disk.
  */
 function failedAllocation(world: FaultWorld, random: Prng): void {
   const server = pick(random, world.servers);

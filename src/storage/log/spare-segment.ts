@@ -20,9 +20,9 @@ const SEAL = bytesOf('DKVSNEXT');
  * Allocates the next segment in the background, by writing zeros. So the sync of a batch doesn't have
  * to update the size of the file, and a full disk is noticed while the current segment still has space.
  *
- * The file of an earlier run is reused only if it has the seal. Otherwise one of its first writes may have
- * failed, which writing again doesn't repair (../replace-file.ts). Creating the file anew at every start
- * would be safe too, but a full disk may not give the freed space back.
+ * The file of an earlier run is reused only if it has the seal. Otherwise one of its first writes may
+ * have failed, which writing again doesn't repair (../replace-file.ts). Creating the file anew at every
+ * start would be safe too, but a full disk may not give the freed space back.
  */
 export class SpareSegment {
   /**

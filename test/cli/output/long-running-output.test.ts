@@ -8,13 +8,16 @@ import { fileURLToPath } from 'node:url';
 import { LongRunningOutput } from '../../../src/cli/output/long-running-output.ts';
 import { slow } from '../../amount.ts';
 import { missingMount, SmallDisk } from '../../real/small-disk.ts';
-import { missingTool } from '../../tools.ts';
+import { missingFile, missingTool } from '../../tools.ts';
 import { until } from '../../until.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'dkvs-output-'));
 after(() => rmSync(directory, { recursive: true }));
 
 const { O_RDWR, O_RDONLY, O_WRONLY, O_NONBLOCK } = fs.constants;
+
+/** The output reopens its pipe or file through /proc. */
+const missingProc = missingFile('/proc/self');
 
 /** Far more than a busy machine needs. */
 const PATIENCE_MS = 60_000;
@@ -66,7 +69,7 @@ const received = (text: string): string[] =>
 
 describe('the output of a process that must outlive it', () => {
   it('never blocks: a full pipe loses lines, and the gap says how many', {
-    skip: missingTool('mkfifo'),
+    skip: missingProc || missingTool('mkfifo'),
   }, async () => {
     const pipe = new Pipe('stalled');
     const output = longRunning(pipe.writer);
@@ -85,7 +88,7 @@ describe('the output of a process that must outlive it', () => {
   });
 
   it('can lose its reader, and continues with the next', {
-    skip: missingTool('mkfifo'),
+    skip: missingProc || missingTool('mkfifo'),
   }, async () => {
     const pipe = new Pipe('left');
     const output = longRunning(pipe.writer);
@@ -109,7 +112,7 @@ describe('the output of a process that must outlive it', () => {
   });
 
   it('gives a slow reader time to finish, but waits only briefly for a stopped one', {
-    skip: missingTool('mkfifo'),
+    skip: missingProc || missingTool('mkfifo'),
   }, () => {
     const pipe = new Pipe('last');
     const output = longRunning(pipe.writer);
@@ -150,7 +153,7 @@ describe('the output of a process that must outlive it', () => {
     }
   });
 
-  it('starts a new file if the old one was moved', () => {
+  it('starts a new file if the old one was moved', { skip: missingProc }, () => {
     const path = join(directory, 'log');
     const output = longRunning(fs.openSync(path, 'a'));
     output.write('one\n');

@@ -126,7 +126,7 @@ describe('a machine that is restored before every entry agrees with one that nev
       const harmless = steps.filter(({ request }) => !stopsOldLevels(request));
       for (const [at, step] of harmless.entries()) {
         twins.step(step);
-        // The first steps only create keys, so the rises come near the end. Each repeats the last request.
+        // The first steps only create keys, so the rises come near the end.
         if (harmless.length - at > 8 * later.length) continue;
         twins.rise(later.shift()!);
         twins.step(step);
