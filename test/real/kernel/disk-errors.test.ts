@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, before, describe, it } from 'node:test';
+import { after, describe, it } from 'node:test';
 import { installNodeNative } from '../../../src/host/native.ts';
 import { decodeSlot, SLOT_NAMES } from '../../../src/storage/state/hard-state.ts';
 import { FILE_SYSTEMS, Guest, missingGuest } from './guest.ts';
@@ -17,9 +17,6 @@ const isSlot = (data: Buffer) => typeof decodeSlot(data) === 'object';
 for (const type of FILE_SYSTEMS) {
   describe(`on ${type}, nothing acknowledged is lost`, { skip: missingGuest() }, () => {
     let guest: Guest;
-    before(async () => {
-      guest = await Guest.boot(type);
-    });
     after(() => guest?.close());
 
     /** Fails the first write that matches during the command, and waits for the node to exit. */
@@ -33,6 +30,7 @@ for (const type of FILE_SYSTEMS) {
     /** After the steps, the node must take more writes, and have all writes without the page cache. */
     const survives = (title: string, steps: () => Promise<unknown>) =>
       it(`${title} (${type})`, async () => {
+        guest ??= await Guest.boot(type);
         await guest.reset();
         await steps();
         await guest.run('count 20', 'stop', 'umount /data');
@@ -80,17 +78,21 @@ for (const type of FILE_SYSTEMS) {
     survives('if the node restarts on a full disk', async () => {
       // On ext4, root also fills its reserve, so space that the node frees doesn't come back.
       const serve = 'serve -r /tmp/user.cjs';
+      const restart = async (slack: string) => {
+        // Without any space, XFS can't create the lock's files. The node must say so, and need little.
+        const withSlack = `grep -q 'The disk is full' /tmp/log && : > /data/${slack} && ${serve}`;
+        await guest.run('fill_disk', type === 'xfs' ? `${serve} || { ${withSlack}; }` : serve);
+      };
       await guest.run('echo "process.setgid(99); process.setuid(99)" > /tmp/user.cjs');
+      await guest.run('fallocate -l 1M /data/slack1', 'fallocate -l 1M /data/slack2');
       await guest.run('chmod 777 /data', serve, 'put 1 2', 'ask mset a 1 b 2');
-      await guest.run('await has_spare', 'sleep 1', 'crash', 'fill_disk', serve);
+      await guest.run('await has_spare', 'sleep 1', 'crash');
+      await restart('slack1');
       assert.equal(await guest.run('sleep 2; ask del a'), '1');
       await guest.run('has_spare', 'crash');
       // Without its seal, as older versions leave it, the spare segment must be created anew.
-      await guest.run(
-        'dd if=/dev/zero of=/data/n1/wal-next count=1 conv=notrunc',
-        'fill_disk',
-        serve,
-      );
+      await guest.run('dd if=/dev/zero of=/data/n1/wal-next count=1 conv=notrunc');
+      await restart('slack2');
       assert.equal(await guest.run('sleep 2; ask get b'), '2');
       await guest.run('rm /data/other*', 'sync', 'await put 3 3');
     });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { after, before, describe, it } from 'node:test';
+import { after, describe, it } from 'node:test';
 import { Prng } from '../../../src/base/prng.ts';
 import { amount } from '../../amount.ts';
 import { DKVS, Program } from '../program.ts';
@@ -34,7 +34,7 @@ const PHASES: Readonly<Record<string, readonly string[]>> = {
   ],
 };
 
-/** Draws flushes to cut the power before, the latest first. Those near a changed name are preferred. */
+/** Draws flushes to cut the power the latest first. Those near a changed name are preferred. */
 function drawCuts(events: readonly DriveEvent[], from: number, random: Prng): number[] {
   const names = ['wal-', 'snapshot-', 'state.', '.part'];
   const flushes: { at: number; rank: number }[] = [];
@@ -54,9 +54,6 @@ for (const type of FILE_SYSTEMS) {
   describe(`power cuts on ${type}`, { skip: missingGuest() }, () => {
     const random = new Prng(1);
     let guest: Guest;
-    before(async () => {
-      guest = await Guest.boot(type);
-    });
     after(() => guest?.close());
 
     async function lossesAfterCut(events: number): Promise<string[]> {
@@ -78,6 +75,7 @@ for (const type of FILE_SYSTEMS) {
     }
 
     it(`the control, a node without syncs, loses writes (${type})`, async () => {
+      guest ??= await Guest.boot(type);
       await guest.reset();
       const withoutSyncs = 'require("fs").fdatasync = (_, done) => setImmediate(done, null)';
       await guest.run(`echo '${withoutSyncs}' > /tmp/control.cjs`, 'serve -r /tmp/control.cjs');
@@ -91,6 +89,7 @@ for (const type of FILE_SYSTEMS) {
     });
 
     it(`a node loses nothing that was acknowledged (${type})`, async (t) => {
+      guest ??= await Guest.boot(type);
       await guest.reset();
       const { events } = guest.drive;
       const cuts: [when: string, events: number[]][] = [];
