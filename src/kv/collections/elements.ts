@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import { borrowedBlock } from './block.ts';
+import { borrowedBlock, leavesOf } from './block.ts';
 import { BlockTree } from './block-tree.ts';
 import type { Entry } from './entry.ts';
 import type { EntryRange } from './entry-range.ts';
@@ -18,7 +18,7 @@ export abstract class Elements {
     this.tree =
       stored instanceof Uint8Array
         ? new BlockTree(context, sortBytes, borrowedBlock(stored)!, stored.length)
-        : new BlockTree(context, sortBytes, stored.root, stored.bytes);
+        : new BlockTree(context, sortBytes, stored.root, stored.bytes, stored.blocks);
   }
 
   get count(): number {
@@ -44,5 +44,10 @@ export abstract class Elements {
   protected checkTree(isSorted: boolean): void {
     const bytes = this.tree.check(isSorted);
     assert(bytes === this.tree.bytes, () => `${bytes} bytes, but a sum of ${this.tree.bytes}`);
+    const blocks = leavesOf(this.tree.root).length;
+    assert(
+      blocks === this.tree.blocks,
+      () => `${blocks} blocks, but a count of ${this.tree.blocks}`,
+    );
   }
 }

@@ -2,7 +2,7 @@ import { EMPTY_BYTES } from '../../base/bytes.ts';
 import { BlockTree } from './block-tree.ts';
 import { Elements } from './elements.ts';
 import { type Entry, entryHash, NO_EXPIRY } from './entry.ts';
-import { treeMemoryBytes } from './footprint.ts';
+import { sortedMemoryBytes } from './footprint.ts';
 import { scan } from './scan.ts';
 import { byExpiry, byHash, EXPIRY_BYTES, HASH_BYTES } from './sort-keys.ts';
 import { Sorter } from './sorter.ts';
@@ -46,10 +46,10 @@ export class Fields extends Elements {
     const { tree, index, digest } = this;
     if (!this.isLarge) return tree.packed;
     const hasIndex = index !== null && index.count > 0;
-    const { bytes, count, root } = tree;
+    const { blocks, bytes, root } = tree;
     const memoryBytes =
-      treeMemoryBytes(bytes, count, false) + (hasIndex ? index.count * INDEXED_FIELD_BYTES : 0);
-    return { root, index: hasIndex ? index.root : null, bytes, digest, memoryBytes };
+      sortedMemoryBytes(bytes, blocks) + (hasIndex ? index.count * INDEXED_FIELD_BYTES : 0);
+    return { root, index: hasIndex ? index.root : null, bytes, blocks, digest, memoryBytes };
   }
 
   /** The element with this name. Valid until the next call of any method, like all entries here. */

@@ -2,7 +2,7 @@ import { EMPTY_BYTES } from '../../base/bytes.ts';
 import type { BlockTree } from './block-tree.ts';
 import { Elements } from './elements.ts';
 import { entryHash } from './entry.ts';
-import { treeMemoryBytes } from './footprint.ts';
+import { appendedMemoryBytes } from './footprint.ts';
 import { ListDigest } from './list-digest.ts';
 import type { RankList } from './rank-list.ts';
 import { PACKED_BYTES_MAX, SHRUNK_BYTES_MAX, type Stored } from './stored.ts';
@@ -23,8 +23,9 @@ export class List extends Elements {
   get stored(): Stored {
     const { tree, digest } = this;
     if (digest === null) return tree.packed;
-    const memoryBytes = treeMemoryBytes(tree.bytes, tree.count, true);
-    return { root: tree.root, index: null, bytes: tree.bytes, digest: digest.value, memoryBytes };
+    const { blocks, bytes, root } = tree;
+    const memoryBytes = appendedMemoryBytes(bytes, blocks);
+    return { root, index: null, bytes, blocks, digest: digest.value, memoryBytes };
   }
 
   /** Inserts an element before the one at this rank. */

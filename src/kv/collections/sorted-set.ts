@@ -5,7 +5,7 @@ import { borrowedBlock } from './block.ts';
 import { BlockTree } from './block-tree.ts';
 import { Elements } from './elements.ts';
 import { type Entry, entryHash } from './entry.ts';
-import { treeMemoryBytes } from './footprint.ts';
+import { indexMemoryBytes, sortedMemoryBytes } from './footprint.ts';
 import { scan } from './scan.ts';
 import { byHash, byScore, HASH_BYTES, nextScore, readScore, SCORE_BYTES } from './sort-keys.ts';
 import { Sorter } from './sorter.ts';
@@ -56,9 +56,10 @@ export class SortedSet extends Elements {
   get stored(): Stored {
     const { tree, members, digest } = this;
     if (members === null) return tree.packed;
-    const { bytes, count, root } = tree;
-    const memoryBytes = treeMemoryBytes(2 * bytes + count * HASH_BYTES, 2 * count, false);
-    return { root, index: members.root, bytes, digest, memoryBytes };
+    const { blocks, bytes, count, root } = tree;
+    const memoryBytes =
+      sortedMemoryBytes(bytes, blocks) + indexMemoryBytes(bytes + count * HASH_BYTES, count);
+    return { root, index: members.root, bytes, blocks, digest, memoryBytes };
   }
 
   /** The score of a member; undefined if it isn't in the set. */

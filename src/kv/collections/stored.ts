@@ -21,6 +21,8 @@ export interface LargeCollection {
   readonly index: Node | null;
   /** The length of the packed elements. */
   readonly bytes: number;
+  /** The number of blocks in `root`. No result of a command may depend on it. */
+  readonly blocks: number;
   /** A signed 32-bit hash of the content, which doesn't depend on how it is divided into blocks. */
   readonly digest: number;
   /** About how much memory both trees take (footprint.ts). No result of a command may depend on it. */
@@ -31,6 +33,7 @@ export const EMPTY_LARGE: LargeCollection = {
   root: NO_ENTRIES,
   index: null,
   bytes: 0,
+  blocks: 1,
   digest: 0,
   memoryBytes: 0,
 };

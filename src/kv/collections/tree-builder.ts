@@ -45,6 +45,7 @@ export class TreeBuilder {
       sortBytes,
       treeOver(this.context.epoch, this.blocks),
       this.bytes,
+      Math.max(1, this.blocks.length),
     );
   }
 

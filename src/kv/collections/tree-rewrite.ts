@@ -22,8 +22,16 @@ import type { Entry } from './entry.ts';
  */
 export type BlockEdit = (block: Block, from: number, to: number) => readonly Block[];
 
-/** Edits each block that has one of the ranks [from, to), in order. @returns the new root */
-export function rewrite(root: Node, from: number, to: number, age: number, edit: BlockEdit): Node {
+/** Edits each block that has one of the ranks [from, to), in order.
+ *  @returns the new root, and how often two blocks were merged into one */
+export function rewrite(
+  root: Node,
+  from: number,
+  to: number,
+  age: number,
+  edit: BlockEdit,
+): { readonly root: Node; readonly merges: number } {
+  let merges = 0;
   const replacementsOf = (node: Node, firstRank: number): readonly Node[] => {
     if (firstRank >= to || firstRank + node.count <= from) return [node];
     if (node.isBlock)
@@ -31,19 +39,23 @@ export function rewrite(root: Node, from: number, to: number, age: number, edit:
     const children: Node[] = [];
     let rank = firstRank;
     for (const child of node.children) {
-      for (const next of replacementsOf(child, rank)) pushOrMerge(children, next, age);
+      for (const next of replacementsOf(child, rank))
+        if (pushOrMerge(children, next, age)) merges++;
       rank += child.count;
     }
     return parentsOver(age, children);
   };
-  return treeOver(age, replacementsOf(root, 0));
+  const nodes = replacementsOf(root, 0);
+  return { root: treeOver(age, nodes), merges };
 }
 
-function pushOrMerge(nodes: Node[], next: Node, age: number): void {
+/** @returns whether it has merged the node with the last one */
+function pushOrMerge(nodes: Node[], next: Node, age: number): boolean {
   const last = nodes.at(-1);
   const both = last?.isBlock && next.isBlock ? merged(last, next, age) : null;
   if (both === null) nodes.push(next);
   else nodes[nodes.length - 1] = both;
+  return both !== null;
 }
 
 /** A block with these ranks of another one; none if the range is empty. */

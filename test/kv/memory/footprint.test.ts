@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
-import { leavesOf } from '../../../src/kv/collections/block.ts';
-import { BlockTree } from '../../../src/kv/collections/block-tree.ts';
-import { BLOCK_OVERHEAD_BYTES, treeMemoryBytes } from '../../../src/kv/collections/footprint.ts';
+import { blocksOf, leavesOf } from '../../../src/kv/collections/block.ts';
+import { BLOCK_OVERHEAD_BYTES } from '../../../src/kv/collections/footprint.ts';
+import { List } from '../../../src/kv/collections/list.ts';
+import { EMPTY_LARGE, type LargeCollection } from '../../../src/kv/collections/stored.ts';
 import { TreeContext } from '../../../src/kv/collections/tree-context.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
 import { MemoryWalk } from '../../../src/replica/checks/memory-walk.ts';
@@ -35,24 +36,40 @@ test('the memory of the data counts copies in full, and is the same after an und
   assert.equal(machine.memoryBytes, 0);
 });
 
+const largeOf = (list: List) => list.stored as LargeCollection;
+
+/** A list of about 100 kB whose elements have these lengths by turns. */
+function listOf(lengths: readonly number[], isPrepended = false): List {
+  const list = new List(new TreeContext());
+  for (let bytes = 0; bytes < 100_000; ) {
+    const length = lengths[list.count % lengths.length]!;
+    list.insert(isPrepended ? 0 : list.count, new Uint8Array(length));
+    bytes += length;
+  }
+  return list;
+}
+
 test('the estimate for a list is close to what its blocks take, with short and with long elements', () => {
-  for (const length of [10, 1300, 1500, 3000]) {
-    const tree = new BlockTree(new TreeContext(), 0);
-    while (tree.bytes < 50_000) {
-      tree.toRank(tree.count);
-      tree.insert(new Uint8Array(0), new Uint8Array(length));
+  for (const lengths of [[10], [300], [700], [1030], [1100], [1300], [1500], [3000], [10, 2040]]) {
+    const appended = listOf(lengths);
+    const loaded = new List(new TreeContext(), EMPTY_LARGE);
+    for (const chunk of blocksOf(largeOf(appended).root)) loaded.append(chunk);
+    for (const { memoryBytes, root } of [appended, listOf(lengths, true), loaded].map(largeOf)) {
+      let takenBytes = 0;
+      for (const { bytes } of leavesOf(root)) takenBytes += bytes.length + BLOCK_OVERHEAD_BYTES;
+      const ratio = memoryBytes / takenBytes;
+      assert.ok(Math.abs(ratio - 1) < 0.05, `${ratio} with ${lengths} bytes`);
     }
-    let takenBytes = 0;
-    for (const { bytes } of leavesOf(tree.root)) takenBytes += bytes.length + BLOCK_OVERHEAD_BYTES;
-    const ratio = treeMemoryBytes(tree.bytes, tree.count, true) / takenBytes;
-    assert.ok(Math.abs(ratio - 1) < 0.05, `${ratio} with ${length} bytes`);
   }
 });
 
-test("the estimate for a list doesn't jump when a short element is removed", () => {
-  for (let length = 100; length < 3000; length++) {
-    const before = treeMemoryBytes(100_000 * length, 100_000, true);
-    assert.ok(treeMemoryBytes(100_000 * length - 3, 99_999, true) < 1.001 * before, `${length}`);
+test("the estimate for a list doesn't rise when a short element is removed", () => {
+  for (let length = 100; length < 3000; length += 100) {
+    const list = listOf([length]);
+    list.insert(0, new Uint8Array(1));
+    const before = largeOf(list).memoryBytes;
+    list.remove(0);
+    assert.ok(largeOf(list).memoryBytes < before, `${length}`);
   }
 });
 

@@ -2,7 +2,7 @@ import { EMPTY_BYTES } from '../../../base/bytes.ts';
 import type { BlockTree } from '../block-tree.ts';
 import { Elements } from '../elements.ts';
 import { type Entry, entryHash } from '../entry.ts';
-import { treeMemoryBytes } from '../footprint.ts';
+import { appendedMemoryBytes } from '../footprint.ts';
 import { PACKED_BYTES_MAX, SHRUNK_BYTES_MAX, type Stored } from '../stored.ts';
 import { TreeBuilder } from '../tree-builder.ts';
 import type { TreeContext } from '../tree-context.ts';
@@ -32,8 +32,9 @@ export class Records extends Elements {
   get stored(): Stored {
     const { tree, digest } = this;
     if (digest === null) return tree.packed;
-    const memoryBytes = treeMemoryBytes(tree.bytes, tree.count, true);
-    return { root: tree.root, index: null, bytes: tree.bytes, digest, memoryBytes };
+    const { blocks, bytes, root } = tree;
+    const memoryBytes = appendedMemoryBytes(bytes, blocks);
+    return { root, index: null, bytes, blocks, digest, memoryBytes };
   }
 
   /** The record with this key. Valid until the next call of any method. */
