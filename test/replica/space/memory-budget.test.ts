@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { nodeId } from '../../../src/base/ids.ts';
+import type { Collection } from '../../../src/platform/memory.ts';
 import { problemsOf } from '../../../src/protocol/problems.ts';
 import type { Raft } from '../../../src/raft/raft.ts';
 import { MemoryBudget } from '../../../src/replica/space/memory-budget.ts';
@@ -15,6 +16,8 @@ class Process {
   gapBytes = 0;
   resident = 48;
   garbage = 0;
+  isGarbageYoung = false;
+  readonly collections: Collection[] = [];
   private nowMs = 0;
   readonly budget = new MemoryBudget(
     {
@@ -22,8 +25,9 @@ class Process {
       residentBytes: () => (this.resident + this.garbage) * MIB,
       allocatedBytes: () => this.memoryBytes + this.garbage * MIB,
       availableBytes: () => Number.POSITIVE_INFINITY,
-      collectGarbage: () => {
-        this.garbage = 0;
+      collectGarbage: (kind = 'full') => {
+        this.collections.push(kind);
+        if (kind !== 'young' || this.isGarbageYoung) this.garbage = 0;
       },
     },
     this,
@@ -152,6 +156,35 @@ describe('the budget of the data', () => {
       process.change(0, 0, -25);
       assert.equal(process.garbage, left);
     }
+  });
+
+  it('needs no full collection for data that grows, or for young garbage', () => {
+    const process = new Process();
+    process.change(0, 0, 1000);
+    process.fill(1, 0);
+    Object.assign(process, { garbage: 50, isGarbageYoung: true });
+    process.change(0, 0, -50);
+    assert.deepEqual([process.garbage, process.collections], [0, ['young']]);
+  });
+
+  it('has deleted data collected only if the size is critical', () => {
+    for (const [resident, left] of [
+      [1000, 100],
+      [1100, 0],
+    ] as const) {
+      const process = new Process();
+      process.change(500, 500, resident);
+      process.garbage = 100;
+      process.change(-100, -100, -100);
+      assert.equal(process.garbage, left);
+    }
+  });
+
+  it('has one thorough collection at a critical size, even if the heap shrinks and regrows', () => {
+    const process = new Process();
+    for (const resident of [1070, -40, 40, ...Array<number>(100).fill(0)])
+      process.change(0, 0, resident);
+    assert.deepEqual(process.collections, ['thorough', 'full']);
   });
 
   it('holds a second state if both fit into it', () => {
