@@ -114,7 +114,8 @@ spec:
             timeoutSeconds: 2
           resources:
             requests: { cpu: 500m, memory: 512Mi }
-            # The node reads this limit, and refuses more data before it would be killed.
+            # The node reads this limit, and refuses more data before it would be killed. It leaves no
+            # memory for "dkvs backup" or "dkvs history": run those in the pod of kubernetes-tools.yml.
             limits: { memory: 512Mi }
           securityContext:
             allowPrivilegeEscalation: false
@@ -123,7 +124,6 @@ spec:
           volumeMounts:
             - { name: data, mountPath: /data }
             - { name: secrets, mountPath: /secrets, readOnly: true }
-            # "dkvs history" and "dkvs restore -" keep a copy of the data here.
             - { name: tmp, mountPath: /tmp }
       volumes:
         - name: tmp

@@ -61,7 +61,7 @@ describe('the example for Kubernetes', () => {
     }
   });
 
-  it('starts three nodes together, and replaces one whose volume is lost', async () => {
+  it('starts three nodes together, serves the pod for tools, and replaces a node whose volume is lost', async () => {
     const operator = await Operator.create();
     const manifest = readFileSync(MANIFEST, 'utf8');
     const httpPort = (pod: number) => Number(operator.address(10 + pod).split(':')[1]);
@@ -93,6 +93,19 @@ describe('the example for Kubernetes', () => {
         `--connect ${operator.address(0)},${operator.address(2)} --tls-ca secrets/ca.pem ` +
         '--user admin --password-file secrets/admin-password --timeout 30s';
       assert.equal(await operator.run(`dkvs set greeting hello ${client}`), 'OK\n');
+
+      const tools = readFileSync(MANIFEST.replace(/\.yml$/, '-tools.yml'), 'utf8');
+      const variables = [...tools.matchAll(/name: (DKVS_\w+), value: "(.*)"/g)]
+        .map(([, name, value]) => `${name}=${value}`)
+        .join(' ')
+        .replace(/dkvs-(\d)\.dkvs:7001/g, (_, pod) => operator.address(Number(pod)))
+        .replaceAll('/secrets/', 'secrets/');
+      // The image sets DKVS_DATA in every container.
+      const inTools = (command: string) =>
+        operator.run(`export DKVS_DATA=data ${variables}; ${command}`);
+      assert.match(await inTools('dkvs history greeting'), /admin {2}set {2}"greeting"/);
+      await inTools('dkvs backup - > monday.backup');
+      assert.equal(await operator.type('dkvs snapshot verify monday.backup').ended(), 0);
 
       jobs[1]!.process.kill('SIGKILL');
       await jobs[1]!.ended();
