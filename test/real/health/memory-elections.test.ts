@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { timed } from '../../stopwatch.ts';
 import { Cluster, USUAL_TIMING } from '../cluster.ts';
 import { collectionsIn, LIMIT_BYTES, tracedDkvs } from './limited-node.ts';
 import { statusOf } from './reports.ts';
@@ -10,7 +11,7 @@ const PUSH = ['RPUSH', 'jobs', ...Array<string>(100).fill('v'.repeat(1030))];
 const runtime = RUNTIMES[0]!;
 
 test('three full nodes collect their garbage without an election', {
-  skip: runtime.skip,
+  skip: timed || runtime.skip,
 }, async (t) => {
   const cluster = await Cluster.start({
     ...USUAL_TIMING,
