@@ -29,7 +29,7 @@ for (const runtime of RUNTIMES) {
       await node.sendAll(4, 100, setSessions);
       await node.sendAll(1, 1, () => ['SET', 'large', 'v'.repeat(4_000_000)]);
       await node.send(4, setSessions);
-      await node.assertUses(runtime === JEMALLOC ? 0.95 : 0.8);
+      await node.assertUses(runtime === JEMALLOC ? 0.85 : 0.75);
     });
 
     it('fills again after FLUSHALL, with few collections', async (t) => {
