@@ -2,6 +2,7 @@ import { arch, release, totalmem, type } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
 import type { CpuStats, HostStats, MemoryStats } from '../platform/process-stats.ts';
 import { nodeFlags } from './node-flags.ts';
+import { residentSetBytes } from './resident-set.ts';
 
 const MEMORY_VALID_MS = 500;
 
@@ -40,10 +41,10 @@ function oldSpaceBytes(): number {
 }
 
 function readMemory(): MemoryStats {
-  const { heapUsed, external, rss } = process.memoryUsage();
+  const heap = getHeapStatistics();
   return {
-    usedBytes: heapUsed + external,
-    residentBytes: rss,
+    usedBytes: heap.used_heap_size + heap.external_memory,
+    residentBytes: residentSetBytes(),
     residentPeakBytes: process.resourceUsage().maxRSS * 1024,
     systemBytes: totalmem(),
   };

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { gzipSync } from 'node:zlib';
+import { residentSetBytes } from '../../src/host/resident-set.ts';
 import { Crc64 } from '../../src/interchange/redis/crc64.ts';
 import { slow } from '../amount.ts';
 import { newKv } from '../cli/test-machine-server.ts';
@@ -156,11 +157,11 @@ describe('a damaged RDB file', () => {
       `\x0f${text('key')}${huge}`,
       huge,
     ]) {
-      const before = process.memoryUsage().rss;
+      const before = residentSetBytes();
       const { code, err } = await dryRun(latin1(`REDIS0011${claim}`));
       assert.equal(code, 1);
       assert.match(err, /can't read the input at byte \d+: /);
-      assert.ok(process.memoryUsage().rss - before < 2 ** 29);
+      assert.ok(residentSetBytes() - before < 2 ** 29);
     }
   });
 });
