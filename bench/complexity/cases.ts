@@ -17,6 +17,8 @@ export interface Family {
 
 const VALUE = 'sixteen-byte-val';
 const ELEMENTS_PER_COMMAND = 500;
+/** With a lower COUNT, DKVS would still return 1,000 keys, and Redis fewer. */
+const SCAN = 'SCAN 0 COUNT 1000';
 const PUSH_SCRIPT = "return(redis.call('RPUSH',KEYS[1],'a'))";
 
 const times = <T>(count: number, make: (i: number) => T): T[] =>
@@ -46,7 +48,7 @@ const keys: Family = {
   cases: [
     ...['GET key:#', `SET key:# ${VALUE}`, 'MGET key:# key:# key:#', 'INCR counter'],
     ...['SET new v; DEL new', 'EXPIRE key:# 1000', 'RENAME key:0 new; RENAME new key:0'],
-    ...['SCAN 0 COUNT 10', 'KEYS key:12?', 'RANDOMKEY', 'DBSIZE', 'PUBLISH channel hello'],
+    ...[SCAN, 'KEYS key:12?', 'RANDOMKEY', 'DBSIZE', 'PUBLISH channel hello'],
   ],
 };
 
@@ -180,6 +182,8 @@ export interface Ratio {
   readonly title?: string;
   /** The case is this many requests on new data, instead of as many as fit into a round. */
   readonly series?: number;
+  /** So many connections share the requests, and each waits for every reply, instead of one pipeline. */
+  readonly workers?: number;
 }
 
 /** A string of as many zeros as the size says. */
@@ -202,8 +206,15 @@ export const ratios: readonly Ratio[] = [
     commands: "EVAL return(redis.call('HSET',KEYS[1],ARGV[1],'v')) 1 a field:#",
     title: 'EVAL of one HSET',
   },
-  { family: lists, size: 10_000, commands: 'RPUSH a x; BRPOP a 1' },
-  { family: keys, size: 10_000, commands: 'SCAN 0 COUNT 10' },
+  // A blocking pop holds back the rest of its pipeline, and workers don't pipeline it.
+  ...['RPUSH a x; BRPOP a 1', 'RPUSH a x; RPOP a'].map((commands) => ({
+    family: lists,
+    size: 10_000,
+    commands,
+    title: `${commands}, 20 workers`,
+    workers: 20,
+  })),
+  { family: keys, size: 10_000, commands: SCAN },
   ...[10, 1000].flatMap((size) => [
     { family: hashes, size, commands: 'HGETALL a' },
     { family: lists, size, commands: 'LRANGE a 0 -1' },

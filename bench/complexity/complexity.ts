@@ -83,7 +83,7 @@ async function run(context: BenchContext): Promise<Report> {
   if (cases.length > 0) parts.push(await measureGrowth(context, servers, cases, sizes));
   return {
     lines: [
-      'µs of CPU time per request, in a pipeline. One node and one Redis take turns; both sync their logs.',
+      'µs of CPU time per request, in a pipeline unless it has workers. One node and one Redis take turns; both sync their logs.',
       ...(against === null ? [] : [`before: ${against.title}`]),
       ...parts.flatMap(({ lines }) => ['', ...lines]),
     ],
@@ -133,12 +133,12 @@ async function measureRatios(
   compared: typeof ratios,
 ): Promise<Part> {
   const found = [];
-  for (const { family, size, commands, title = commands, series } of compared) {
+  for (const { family, size, commands, title = commands, series, workers } of compared) {
     progress(`${title}, size ${size}`);
     const requests = requestsOf(commands, size);
     const rounds = await withData(servers, family, size, () =>
       series === undefined
-        ? measure(servers, requests, RATIO)
+        ? measure(servers, requests, RATIO, workers)
         : measureSeries(servers, requests, series),
     );
     const [own, redis, before] = rounds.map((costs) => costs && median(costs));

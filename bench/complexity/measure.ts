@@ -36,6 +36,7 @@ export function requestsOf(commands: string, size: number): Requests {
 
 /**
  * Measures a case on servers that take turns.
+ * @param workers as in `Ratio`; 0 for one pipeline
  * @returns for each server, the µs of CPU time per request in each round; null if it doesn't have one of
  *   the commands
  */
@@ -43,17 +44,18 @@ export async function measure(
   servers: readonly MeteredServer[],
   requests: Requests,
   effort: Effort,
+  workers = 0,
 ): Promise<readonly (readonly number[] | null)[]> {
   const turns = [];
   for (const server of servers) {
-    const warmUs = await warmUp(server, requests, effort).catch(unlessUnknown);
+    const warmUs = await warmUp(server, requests, effort, workers).catch(unlessUnknown);
     turns.push({ server, warmUs, costs: [] as number[] });
   }
   for (let round = 0; round < effort.rounds; round++) {
     for (const { server, warmUs, costs } of round % 2 === 0 ? turns : turns.toReversed()) {
       if (warmUs === null) continue;
       const count = Math.ceil((1000 * effort.roundMs) / Math.min(warmUs, ...costs));
-      costs.push(await costOf(server, requests, Math.min(count, effort.requestsMax)));
+      costs.push(await costOf(server, requests, Math.min(count, effort.requestsMax), workers));
     }
   }
   return turns.map(({ warmUs, costs }) => (warmUs === null ? null : costs));
@@ -71,19 +73,33 @@ export async function measureSeries(
 }
 
 /** Sends more and more requests. @returns the lowest µs per request */
-async function warmUp(server: MeteredServer, requests: Requests, effort: Effort): Promise<number> {
+async function warmUp(
+  server: MeteredServer,
+  requests: Requests,
+  effort: Effort,
+  workers: number,
+): Promise<number> {
   let spentUs = 0;
   let lowestUs = Number.POSITIVE_INFINITY;
   for (let count = 1; count <= effort.requestsMax && spentUs < 1000 * effort.warmUpMs; count *= 4) {
-    const costUs = await costOf(server, requests, count);
+    const costUs = await costOf(server, requests, count, workers);
     spentUs += count * costUs;
     lowestUs = Math.min(lowestUs, costUs);
   }
   return lowestUs;
 }
 
-const costOf = async (server: MeteredServer, requests: Requests, count: number): Promise<number> =>
-  (await server.run(Array.from({ length: count }, requests).flat())) / count;
+async function costOf(
+  server: MeteredServer,
+  requests: Requests,
+  count: number,
+  workers = 0,
+): Promise<number> {
+  const all = Array.from({ length: count }, requests);
+  return (
+    (await (workers === 0 ? server.run(all.flat()) : server.runByWorkers(all, workers))) / count
+  );
+}
 
 /** Rethrows an error unless it says that the server doesn't have a command. */
 export function unlessUnknown(error: unknown): null {

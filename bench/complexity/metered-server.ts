@@ -12,16 +12,19 @@ export class CommandRefused extends Error {
   override readonly name = 'CommandRefused';
 }
 
-/** A connection to one server, which tells how much CPU time the server needs for commands (Linux). */
+/** A client of one server, which tells how much CPU time the server needs for commands (Linux). */
 export class MeteredServer {
   readonly name: string;
   private readonly pid: number;
-  private readonly socket: Socket;
+  private readonly connect: () => Promise<Socket>;
+  /** The first one carries the pipelines. */
+  private readonly sockets: Socket[];
 
-  private constructor(name: string, pid: number, socket: Socket) {
+  private constructor(name: string, pid: number, socket: Socket, connect: () => Promise<Socket>) {
     this.name = name;
     this.pid = pid;
-    this.socket = socket;
+    this.sockets = [socket];
+    this.connect = connect;
   }
 
   static async open(
@@ -29,9 +32,12 @@ export class MeteredServer {
     name: string,
     { port, pid }: { readonly port: number; readonly pid: number },
   ): Promise<MeteredServer> {
-    const socket = await openSocket(port, null);
-    context.onEnd(async () => void socket.destroy());
-    return new MeteredServer(name, pid, socket);
+    const connect = async () => {
+      const socket = await openSocket(port, null);
+      context.onEnd(async () => void socket.destroy());
+      return socket;
+    };
+    return new MeteredServer(name, pid, await connect(), connect);
   }
 
   /**
@@ -43,12 +49,25 @@ export class MeteredServer {
   async run(commands: readonly string[]): Promise<number> {
     const before = this.cpuUs();
     for (let from = 0; from < commands.length; from += PIPELINE)
-      await this.exchange(commands.slice(from, from + PIPELINE));
+      await this.exchange(this.sockets[0]!, commands.slice(from, from + PIPELINE));
     return this.cpuUs() - before;
   }
 
-  private exchange(commands: readonly string[]): Promise<void> {
-    const { name, socket } = this;
+  /** Like `run`, but this many connections share the requests, and each sends one command at a time. */
+  async runByWorkers(requests: readonly (readonly string[])[], workers: number): Promise<number> {
+    while (this.sockets.length < workers) this.sockets.push(await this.connect());
+    const left = requests.values();
+    const work = async (socket: Socket) => {
+      for (const commands of left)
+        for (const command of commands) await this.exchange(socket, [command]);
+    };
+    const before = this.cpuUs();
+    await Promise.all(this.sockets.slice(0, workers).map(work));
+    return this.cpuUs() - before;
+  }
+
+  private exchange(socket: Socket, commands: readonly string[]): Promise<void> {
+    const { name } = this;
     return new Promise((resolve, reject) => {
       let left = commands.length;
       const replies = new RespCounter(() => {
