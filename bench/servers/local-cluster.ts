@@ -1,0 +1,70 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import process from 'node:process';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Client, connect } from '../../src/api/client.ts';
+import { askStatus } from '../../src/client/members/member-reports.ts';
+import { CliError, ExitCode } from '../../src/host/exit.ts';
+import type { BenchContext } from '../runner/benchmark.ts';
+import type { Checkout } from './checkout.ts';
+
+const NODES = 3;
+const STATUS_MS = 2000;
+const POLL_MS = 100;
+const PATIENCE_MS = 60_000;
+
+export const addressAt = (port: number): string => `127.0.0.1:${port}`;
+
+/** `dkvs cluster` as a user starts it: three nodes, and the relay of the one address in a process of its own. */
+export class LocalCluster {
+  /** The port of the one address. */
+  readonly standalonePort: number;
+  private readonly ports: readonly number[];
+  private readonly client: Client;
+  /** What the command has printed, once it has ended. */
+  private lastWords: string | null = null;
+
+  /** Starts the command. It stops when the run ends. */
+  constructor({ directory, onEnd, port }: BenchContext, { dkvs }: Checkout) {
+    this.ports = Array.from({ length: NODES }, (_, i) => port + i);
+    this.standalonePort = port + NODES;
+    this.client = connect(this.ports.map(addressAt), { tls: false });
+    const flags = [
+      `--port=${port}`,
+      `--standalone-port=${this.standalonePort}`,
+      `--data=${directory}`,
+    ];
+    const child = spawn(process.execPath, [dkvs, 'cluster', ...flags], {
+      stdio: ['ignore', 'ignore', 'pipe'],
+    });
+    let printed = '';
+    child.stderr.on('data', (chunk: Buffer) => {
+      printed += chunk;
+    });
+    const closed = once(child, 'close').then(() => {
+      this.lastWords = printed.trim();
+    });
+    onEnd(() => {
+      this.client.close();
+      child.kill('SIGTERM');
+      return closed;
+    });
+  }
+
+  /** Waits until all nodes are in the term of a leader. @throws CliError */
+  async leader(): Promise<{ readonly port: number; readonly term: number }> {
+    const deadlineMs = performance.now() + PATIENCE_MS;
+    while (this.lastWords === null && performance.now() < deadlineMs) {
+      const reports = await Promise.all(
+        this.ports.map((port) => askStatus(this.client, addressAt(port), STATUS_MS)),
+      );
+      const at = reports.findIndex((report) => report?.status?.role === 'leader');
+      const term = reports[at]?.status?.term;
+      if (term != null && reports.every((report) => report?.status?.term === term))
+        return { port: this.ports[at]!, term };
+      await sleep(POLL_MS);
+    }
+    const reason = this.lastWords ?? `there is no leader after ${PATIENCE_MS} ms`;
+    throw new CliError(ExitCode.Other, `dkvs cluster has failed: ${reason}`);
+  }
+}
