@@ -40,16 +40,33 @@ export function writeOnce(
 ): void {
   const wordsAt = endOfLine(command, 0);
   const nameAt = afterWrapper(command, afterWrapper(command, wordsAt, INDB), AS);
-  out.reserve(command.length + ONCE_BYTES_MAX);
-  const { bytes } = out;
-  bytes[out.length] = ARRAY;
-  let at = writeLine(bytes, out.length + 1, numberAt(command, 0) + ONCE_WORDS);
+  const words = numberAt(command, 0);
+  const onceBytes = prefix.length + wordBytesOf(sequence) + ACK.length + wordBytesOf(acknowledged);
+  const addedBytes = onceBytes + digitsOf(words + ONCE_WORDS) - digitsOf(words);
+  out.reserve(addedBytes + command.length);
+  const { bytes, length: from } = out;
+  out.length += addedBytes + command.length;
+  // Copying only a part would need a new view. So all is copied, and overwritten up to the name.
+  bytes.set(command, from + addedBytes);
+  bytes[from] = ARRAY;
+  let at = writeLine(bytes, from + 1, words + ONCE_WORDS);
   at = copyBytes(command, wordsAt, nameAt, bytes, at);
   bytes.set(prefix, at);
   at = writeNumberWord(bytes, at + prefix.length, sequence);
   at = copyBytes(ACK, 0, ACK.length, bytes, at);
-  at = writeNumberWord(bytes, at, acknowledged);
-  out.length = copyBytes(command, nameAt, command.length, bytes, at);
+  writeNumberWord(bytes, at, acknowledged);
+}
+
+function digitsOf(value: number): number {
+  let digits = 1;
+  for (let limit = 10; value >= limit; limit *= 10) digits++;
+  return digits;
+}
+
+/** The length of a number as a bulk string. */
+function wordBytesOf(value: number): number {
+  const digits = digitsOf(value);
+  return 1 + digitsOf(digits) + digits + 2 * CRLF_BYTES;
 }
 
 /** Writes a number and a line end. @returns the position after them */
@@ -62,10 +79,8 @@ function writeLine(bytes: Uint8Array, from: number, value: number): number {
 
 /** Writes a number as a bulk string. @returns the position after it */
 function writeNumberWord(bytes: Uint8Array, from: number, value: number): number {
-  let digits = 1;
-  for (let limit = 10; value >= limit; limit *= 10) digits++;
   bytes[from] = BULK;
-  return writeLine(bytes, writeLine(bytes, from + 1, digits), value);
+  return writeLine(bytes, writeLine(bytes, from + 1, digitsOf(value)), value);
 }
 
 function endOfLine(bytes: Uint8Array, from: number): number {
