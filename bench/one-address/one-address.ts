@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { usageError } from '../../src/host/exit.ts';
+import { CliError, ExitCode, usageError } from '../../src/host/exit.ts';
 import { fill, type LoadOrder, runClean } from '../load/load.ts';
 import { LEAD_IN_SECONDS, warmUp } from '../load/warm-up.ts';
 import { median } from '../measure/statistics.ts';
@@ -76,12 +76,11 @@ async function run(context: BenchContext): Promise<Report> {
     );
   }
   const parts: Part[] = [];
-  if (only !== 'rates') parts.push(await measureWaits(context, columns));
-  if (only !== 'waits') parts.push(await measureRates(context, columns));
-  const failures: string[] = [];
-  for (const [cluster, term] of terms) {
-    if ((await cluster.leader()).term !== term)
-      failures.push('an election has disturbed the run; the machine may be too busy');
+  try {
+    if (only !== 'rates') parts.push(await measureWaits(context, columns));
+    if (only !== 'waits') parts.push(await measureRates(context, columns));
+  } finally {
+    await refuseElections(terms);
   }
   return {
     lines: [
@@ -93,8 +92,20 @@ async function run(context: BenchContext): Promise<Report> {
       { columns: columns.map(({ title }) => title) },
       ...parts.map(({ results }) => results),
     ),
-    failures,
+    failures: [],
   };
+}
+
+/** After an election, the columns may not be what their titles say. @throws CliError */
+async function refuseElections(terms: ReadonlyMap<LocalCluster, number>): Promise<void> {
+  for (const [cluster, term] of terms) {
+    if ((await cluster.leader()).term === term) continue;
+    throw new CliError(
+      ExitCode.Other,
+      'an election has disturbed the run',
+      'the machine may be too busy',
+    );
+  }
 }
 
 async function measureWaits(context: BenchContext, columns: readonly Column[]): Promise<Part> {

@@ -21,8 +21,8 @@ export class LocalCluster {
   readonly standalonePort: number;
   private readonly ports: readonly number[];
   private readonly client: Client;
-  /** What the command has printed, once it has ended. */
-  private lastWords: string | null = null;
+  private printed = '';
+  private hasEnded = false;
 
   /** Starts the command. It stops when the run ends. */
   constructor({ directory, onEnd, port }: BenchContext, { dkvs }: Checkout) {
@@ -35,14 +35,15 @@ export class LocalCluster {
       `--data=${directory}`,
     ];
     const child = spawn(process.execPath, [dkvs, 'cluster', ...flags], {
-      stdio: ['ignore', 'ignore', 'pipe'],
+      stdio: ['ignore', 'pipe', 'pipe'],
     });
-    let printed = '';
-    child.stderr.on('data', (chunk: Buffer) => {
-      printed += chunk;
-    });
+    for (const output of [child.stdout, child.stderr]) {
+      output.on('data', (chunk: Buffer) => {
+        this.printed += chunk;
+      });
+    }
     const closed = once(child, 'close').then(() => {
-      this.lastWords = printed.trim();
+      this.hasEnded = true;
     });
     onEnd(() => {
       this.client.close();
@@ -54,7 +55,10 @@ export class LocalCluster {
   /** Waits until all nodes are in the term of a leader. @throws CliError */
   async leader(): Promise<{ readonly port: number; readonly term: number }> {
     const deadlineMs = performance.now() + PATIENCE_MS;
-    while (this.lastWords === null && performance.now() < deadlineMs) {
+    while (!this.hasEnded && performance.now() < deadlineMs) {
+      await sleep(POLL_MS);
+      // The command moves the leadership to the first node before it prints its URL.
+      if (!this.printed.includes('redis://')) continue;
       const reports = await Promise.all(
         this.ports.map((port) => askStatus(this.client, addressAt(port), STATUS_MS)),
       );
@@ -62,9 +66,10 @@ export class LocalCluster {
       const term = reports[at]?.status?.term;
       if (term != null && reports.every((report) => report?.status?.term === term))
         return { port: this.ports[at]!, term };
-      await sleep(POLL_MS);
     }
-    const reason = this.lastWords ?? `there is no leader after ${PATIENCE_MS} ms`;
+    const reason = this.hasEnded
+      ? this.printed.trim()
+      : `there is no leader after ${PATIENCE_MS} ms`;
     throw new CliError(ExitCode.Other, `dkvs cluster has failed: ${reason}`);
   }
 }
