@@ -3,7 +3,7 @@ import type { Clock } from '../../platform/clock.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { Change } from '../changes.ts';
 import { checkFunction, keyOf, textOf } from '../context/arguments.ts';
-import { type Caller, checkReplies, errorFrom } from '../context/caller.ts';
+import { type Caller, checkReplies } from '../context/caller.ts';
 import { asText } from '../context/codec.ts';
 import { roundedNumberIn } from '../context/exact-numbers.ts';
 import { checkedJsonOf } from '../context/json-values.ts';
@@ -39,6 +39,7 @@ import { ValuePages } from '../values/value-pages.ts';
 import { type DeleteOptions, type SetOptions, Values, wordsOf } from '../values/values.ts';
 import { copied } from './copied.ts';
 import { Feed, type FeedOptions } from './feed.ts';
+import { failingWithoutKey, naming } from './listing-errors.ts';
 import { Mirror, type MirrorOptions } from './mirror.ts';
 import { SchemaUpdate, type UpdateTarget } from './updates/schema-update.ts';
 
@@ -147,8 +148,9 @@ export class TypedMap<T, Input = never> {
     const { caller, holders } = this;
     const holder = holders.find(full);
     // A value that is meant to outlast the holder must not go with its release.
-    if (holder === null || this.ttlMsOf(options) > holder.key.ttlMs) {
-      if (holder !== null) holder.isOutlasted = true;
+    const outlasts = holder !== null && this.ttlMsOf(options) > holder.key.ttlMs;
+    if (outlasts) holder.isOutlasted = true;
+    if (holder === null || (outlasts && !this.keepsTtl(options))) {
       const checked = holder === null ? pending : allOf(pending, holder.checked);
       return isSet(write, (await caller.ask(args, undefined, checked)).take().value);
     }
@@ -207,15 +209,16 @@ export class TypedMap<T, Input = never> {
       conflict: `${full}: other clients kept changing it. Nothing was written.`,
       body: async (run) => {
         const { value: bytes } = await run.read(full);
-        if (bytes === null && initial === undefined) return null;
-        const stored = bytes === null ? null : utf8Decode(bytes);
+        const present = bytes === null ? null : utf8Decode(bytes);
+        const stored = present ?? this.holders.textBeforeEnd(full, this.ttlMsOf({}));
+        if (stored === null && initial === undefined) return null;
         // `change` may modify its argument, and may run again.
         const old = stored === null ? copied(initial!) : await this.parsed(key, stored);
         if (stored !== null) await checkUpdatable(this.options.schema, stored, old, full);
         const update = this.options.schema && (await SchemaUpdate.begin(target, stored, old));
         const returned = await change(update ? update.argument : old);
         if (returned === null) {
-          texts = [stored, null];
+          texts = [present, null];
           run.write(['DEL', full]);
           return null;
         }
@@ -223,7 +226,7 @@ export class TypedMap<T, Input = never> {
           ? await update.finish(returned)
           : { text: this.jsonOf(key, returned), value: returned };
         if (stored !== null) checkDigits(full, stored, text);
-        texts = [stored, text];
+        texts = [present, text];
         run.write(['SET', full, text, ...ttlWords]);
         return value;
       },
@@ -269,17 +272,18 @@ export class TypedMap<T, Input = never> {
    * Iterates over the keys and values, in the order of `db.keys`. It reads pages, so it isn't a snapshot.
    * Its user needs the commands `SCAN` and `MGET`. Without `STRLEN` and `GETRANGE`, the size of a page is
    * only an estimate.
-   * @throws UsageError for an invalid value, or the error of a schema function. Its field `key` has the
-   *   key, including the map's prefix
+   * @throws UsageError for an invalid value, or the error of a schema function. With options, these
+   *   errors and no others have the field `key`, which includes the map's prefix
    */
-  entries(options: PageOptions = {}): AsyncGenerator<[string, T], void, undefined> {
+  entries(options?: PageOptions): AsyncGenerator<[string, T], void, undefined> {
     return this.entriesIn(copiedOptions(options));
   }
 
-  private async *entriesIn(options: PageOptions): AsyncGenerator<[string, T], void, undefined> {
+  private async *entriesIn(options?: PageOptions): AsyncGenerator<[string, T], void, undefined> {
     const { caller, prefix } = this;
     const range = rangeOf(caller, 'entries', options, (after) => prefix + textOf(after, 'after'));
-    for await (const page of new ValuePages(caller, range).withPrefix(prefix)) {
+    const pages = new ValuePages(caller, range).withPrefix(prefix);
+    for await (const page of range.isResumable ? failingWithoutKey(pages) : pages) {
       for (const [name, bytes] of page) {
         const key = utf8Decode(name).slice(prefix.length);
         let value: T | Promise<T>;
@@ -287,7 +291,7 @@ export class TypedMap<T, Input = never> {
           value = this.parsed(key, utf8Decode(bytes));
           if (isPromise(value)) value = await value;
         } catch (error) {
-          throw naming(prefix + key, error);
+          throw naming(prefix + key, error, range.isResumable);
         }
         yield [key, value];
       }
@@ -443,15 +447,6 @@ function failingAs(command: Argument): (error: unknown) => never {
       ? Object.assign(error, { command })
       : error;
   };
-}
-
-/** Gives the error of a schema the field `key`. An error that can't take it becomes the `cause`. */
-function naming(key: string, error: unknown): unknown {
-  if (isOutage(error)) return error;
-  if (typeof error === 'object' && error !== null) {
-    if ('key' in error ? error.key === key : Reflect.set(error, 'key', key)) return error;
-  }
-  return withKey(key, new UsageError(`${key}: ${errorFrom(error).message}`, { cause: error }));
 }
 
 /** Refuses an update that would store a number with other digits than it had. @throws UsageError */

@@ -210,7 +210,9 @@ export class ChangeQueue {
       });
     const texts = changes.map(({ text }) => text);
     batch.call = null;
-    const results = await write(send, texts);
+    // Changes that have only joined use their own function if the others were withdrawn.
+    const { writes } = changes.find((one) => one.writes[0] === write) ?? changes[0]!;
+    const results = await writes[0](send, texts);
     for (const [i, change] of changes.entries()) batch.changes.set(change, results[i]!);
   }
 }

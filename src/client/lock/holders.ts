@@ -64,6 +64,12 @@ export class Holders {
     return [...holders].reduce((a, b) => (revisionOf(a) > revisionOf(b) ? a : b));
   }
 
+  /** The value that `end` has deleted, for an update that stores a result with this TTL; else null. */
+  textBeforeEnd(key: string, ttlMs: number): string | null {
+    const holder = this.caller.activity.ending.aborted ? this.find(key) : null;
+    return holder !== null && ttlMs > holder.key.ttlMs ? holder.key.lastText : null;
+  }
+
   /** Writes a key that has a holder, as `RevisionKey.replace` does. @returns whether it was written */
   set(
     key: string,

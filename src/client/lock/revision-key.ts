@@ -59,6 +59,11 @@ export class RevisionKey {
     return revision === null ? null : { revision, text };
   }
 
+  /** The holder's value, even if the key is lost or released. */
+  get lastText(): string {
+    return this.text;
+  }
+
   /** Writes the key, whoever has it. It is the first command. */
   async take(check: Promise<unknown> | undefined): Promise<void> {
     const send: Send = async (request) =>

@@ -15,9 +15,11 @@ export interface KeyRange {
   readonly after: string | null;
   /** How many keys are wanted; infinite for all. */
   readonly limit: number;
+  /** Whether the program has passed options, and so may continue after any key that it gets. */
+  readonly isResumable: boolean;
 }
 
-const ALL: KeyRange = { after: null, limit: Number.POSITIVE_INFINITY };
+const ALL: KeyRange = { after: null, limit: Number.POSITIVE_INFINITY, isResumable: false };
 
 const WILDCARDS = utf8Encode('\\*?[]');
 const BACKSLASH = 0x5c;

@@ -1,10 +1,11 @@
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
-import { type Caller, listIn } from '../context/caller.ts';
+import { type Caller, unexpected } from '../context/caller.ts';
 import { withoutDoubt } from '../context/outage.ts';
 import type { Argument } from '../requests/argument.ts';
 import { sentBy } from '../requests/method-names.ts';
 import { repliesOf, transactionRequest } from '../requests/transaction.ts';
 import { type KeyRange, keysWith, nullIfRefused } from './key-scan.ts';
+import { textKeysIn } from './page-options.ts';
 import { halvesOf, KEYS_MAX, mayBeTooLong } from './values.ts';
 
 const PAGE_BYTES_MIN = 256 * 1024;
@@ -56,7 +57,8 @@ export class ValuePages {
     // Keys without a value don't count towards the limit. After many of them, more keys are read ahead.
     let skipped = 0;
     let keysMax = KEYS_MAX;
-    for await (const keys of keysWith(this.caller, prefix, this.range)) {
+    for await (const names of keysWith(this.caller, prefix, this.range)) {
+      const keys = textKeysIn(this.caller, this.range, names);
       for (let at = 0; at < keys.length; keysMax = MEASURED_KEYS_MAX) {
         const items = await this.measure(keys.slice(at, at + Math.min(keysMax, left + skipped)));
         at += items.length;
@@ -112,17 +114,19 @@ export class ValuePages {
     if (items.length === 0) return;
     const { caller } = this;
     const startMs = caller.nowMs;
-    const request = sentBy('map.entries', ['MGET', ...items.map(({ key }) => key)]);
+    const command = ['MGET', ...items.map(({ key }) => key)];
     let bytes = 0;
     try {
-      // The level is that of the transaction, so that all values of a listing are equally fresh.
-      for (const [i, reply] of listIn(await caller.ask(request, { reads: 'log' })).entries()) {
+      // A transaction is as fresh as the previews, and its timeout isn't blamed on an election.
+      const [values] = await caller.atOnce('map.entries', [command]);
+      if (values?.kind !== 'array') throw unexpected(command, values ?? { kind: 'null' });
+      for (const [i, reply] of values.items.entries()) {
         if (reply.kind !== 'bulk') continue;
         items[i]!.value = reply.bytes;
         bytes += reply.bytes.length;
       }
     } catch (error) {
-      if (!mayBeTooLong(error, items)) throw error;
+      if (!mayBeTooLong(error, items)) throw withoutDoubt(error);
       for (const half of halvesOf(items)) await this.read(half);
       return;
     }

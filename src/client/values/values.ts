@@ -8,7 +8,7 @@ import { type Duration, msOf } from '../duration.ts';
 import { ReplyError, UsageError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 import { keysWith } from './key-scan.ts';
-import { copiedOptions, type PageOptions, rangeOf } from './page-options.ts';
+import { copiedOptions, type PageOptions, rangeOf, textKeysIn } from './page-options.ts';
 
 /** The conditions of a write, and the TTL of its value. */
 export interface SetOptions {
@@ -144,7 +144,7 @@ export class Values<V> {
    * it visits all keys, and sorts them only for `after` or `limit`. If these rules change during the loop,
    * it can fail with `ERR invalid cursor`: start it again.
    */
-  keys(prefix: Plain = '', options: PageOptions<Plain> = {}): AsyncGenerator<V, void, undefined> {
+  keys(prefix: Plain = '', options?: PageOptions<Plain>): AsyncGenerator<V, void, undefined> {
     // The prefix is copied now, because a generator doesn't run until its first value is requested.
     const copy = prefix instanceof Uint8Array ? new Uint8Array(prefix) : prefix;
     return this.keysWith(copy, copiedOptions(options));
@@ -152,13 +152,14 @@ export class Values<V> {
 
   private async *keysWith(
     prefix: Plain,
-    options: PageOptions<Plain>,
+    options?: PageOptions<Plain>,
   ): AsyncGenerator<V, void, undefined> {
     const given = argumentOf(prefix, 'the prefix');
     const range = rangeOf(this.caller, 'keys', options, (after) => argumentOf(after, 'after'));
+    const isText = Object.is(this.codec, asText);
     let left = range.limit;
     for await (const page of keysWith(this.caller, given, range)) {
-      for (const key of page) {
+      for (const key of isText ? textKeysIn(this.caller, range, page) : page) {
         yield this.codec.decode(key);
         if (--left === 0) return;
       }

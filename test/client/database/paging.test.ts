@@ -81,6 +81,30 @@ describe('a listing with after and limit', { skip: slow }, () => {
     assert.deepEqual(seen, ['0', '1', 9, '3', '4', '5', '6']);
   });
 
+  it("leaves a schema's error as it is without options", async () => {
+    const db = (await start({ nodes: 1 })).cluster.connect();
+    await db.set('m:a', 1);
+    for (const thrown of [Object.assign(new TypeError('invalid'), { key: 'field' }), 'text']) {
+      const map = db.map('m:', { schema: () => Promise.reject(thrown) });
+      await assert.rejects(all(map.entries()), (error) => error === thrown);
+    }
+  });
+
+  it("skips keys that aren't UTF-8, because their text can't serve as after", async () => {
+    const { cluster, warnings } = await start({ nodes: 1 });
+    const db = cluster.connect();
+    const texts = ['a', 'é', '\ufffd'];
+    for (const key of [...texts, Uint8Array.of(0x80), Uint8Array.of(0xff)]) await db.set(key, 1);
+    for (const [i, after] of [null, ...texts].entries()) {
+      const [options, keys] = [{ after, limit: 1 }, texts.slice(i, i + 1)];
+      assert.deepEqual(await all(db.keys('', options)), keys);
+      assert.deepEqual([...new Map(await all(db.map('').entries(options))).keys()], keys);
+    }
+    assert.match(warnings.join(), /aren't UTF-8/);
+    assert.equal((await all(db.bytes.keys('', { limit: 9 }))).length, 5);
+    assert.equal((await all(db.keys())).length, 5);
+  });
+
   it('needs two commands for a small map', async () => {
     const { cluster, commands } = await start({ nodes: 1 });
     const map = cluster.connect().map('m:');
@@ -123,6 +147,25 @@ describe('the pages of a map', { skip: slow }, () => {
     const startMs = scene.nowMs;
     await bytesOf(map.entries(), 650);
     assert.ok(scene.nowMs - startMs > 20_000);
+  });
+
+  it('may take most of the timeout, and blame no election if they need more', async (t) => {
+    const { map, scene } = await filled(t, [500_000, 1_500_000]);
+    for (const { host } of scene.world.members)
+      scene.world.network.shape(host, scene.hosts, { megabitsPerSecond: 0.6, roundTripMs: 2 });
+    const entries = map.entries();
+    await scene.finish(entries.next(), 30_000);
+    const expected = { code: 'UNAVAILABLE', message: /didn't answer in time/ };
+    await assert.rejects(scene.finish(entries.next(), 30_000), expected);
+  });
+
+  it('name no key in an outage, because a program would continue after it', async (t) => {
+    const { map, scene } = await filled(t, Array(600).fill(1));
+    const entries = map.entries({ after: undefined });
+    await scene.finish(entries.next());
+    for (const node of scene.world.nodes) scene.world.kill(node);
+    const error = await scene.finish(all(entries), 30_000).catch((thrown) => thrown);
+    assert.deepEqual([error.code, error.key], ['UNAVAILABLE', undefined]);
   });
 
   it('fail as not applied in an outage', async (t) => {

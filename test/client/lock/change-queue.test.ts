@@ -94,6 +94,22 @@ describe('the changes of a held key', { skip: slow }, () => {
     assert.deepEqual(await scene.finish(Promise.all(calls)), [false, false, false, true, true, 5]);
   });
 
+  it("leave a successor's key alone if the map's set among them times out", async (t) => {
+    const { killAll, map, me, scene } = await holding(t, 60_000);
+    await scene.pass(14_000);
+    await scene.finish(scene.connect().set('a', 9));
+    await killAll();
+    // The changes wait for a renewal.
+    await scene.pass(10_000);
+    const early = Promise.allSettled([me.set(1), map.set('a', 2)]);
+    await scene.pass(TIMEOUT_MS - 1000);
+    const late = me.set(3);
+    assert.ok((await scene.finish(early)).every(({ status }) => status === 'rejected'));
+    scene.world.startAll();
+    assert.equal(await scene.finish(late, TIMEOUT_MS), false);
+    assert.equal(await scene.finish(map.get('a')), 9);
+  });
+
   it("don't delay a later lock, and an earlier one for one timeout at most", async (t) => {
     const { db, scene, within } = await holding(t, 10_000, 1);
     const me = await scene.finish(db.map('').hold('b', ''));

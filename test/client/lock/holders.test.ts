@@ -63,7 +63,38 @@ describe('a map whose client holds a key', () => {
     assert.deepEqual([await me.release(), await map.get('a')], [false, 3]);
   });
 
+  it('keeps it held through keepTtl, although the map has a longer TTL', {
+    skip: slow,
+  }, async () => {
+    const { cluster, map, me, warnings } = await holding({ ttl: '7d' });
+    await map.set('a', 2, { keepTtl: true });
+    await cluster.advance('3s');
+    assert.deepEqual([await map.get('a'), me.isHeld, warnings], [2, true, []]);
+    await map.update('a', () => 3);
+    await map.set('a', 4, { keepTtl: true });
+    assert.deepEqual([await me.release(), await map.get('a')], [false, 4]);
+  });
+
   for (const delayMs of [0, 300]) {
+    it(`stores the result of an update ${delayMs} ms after end()`, { skip: slow }, async () => {
+      const { cluster, db, map, me, other } = await holding({ ttl: '7d' });
+      for (const key of 'bc') await map.hold(key, 1, { ttl: '1s' });
+      await me.set(10);
+      await db.queue('q').add(1);
+      db.queue('q').work(async (_, { signal }) => {
+        await aborted(signal);
+        if (delayMs > 0) await sleep(db, delayMs);
+        for (const key of 'aa') await map.update(key, (n) => n + 1);
+        await map.update('b', (n) => n + 1, { initial: 100 });
+        await map.delete('c');
+        await map.update('c', (n) => n + 1);
+        await me.release();
+      });
+      await cluster.advance(200);
+      await Promise.all([db.end(), cluster.advance('3s')]);
+      assert.deepEqual(await other.call('MGET', 'i:a', 'i:b', 'i:c'), ['12', '2', null]);
+    });
+
     it(`leaves only results of a handler ${delayMs} ms after end()`, { skip: slow }, async () => {
       const { cluster, db, map, other } = await holding();
       for (const key of 'bcd') await map.hold(key, 1, { ttl: '1m' });
