@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../src/base/prng.ts';
-import { create, entries, logOf, open, readLog, smallLimits, vote } from './world.ts';
+import { segmentName } from '../../src/storage/log/segment.ts';
+import { create, entries, logOf, open, readLog, smallLimits, vote, worldOf } from './world.ts';
 
 const usedBytes = (image: ReadonlyMap<string, Uint8Array>) =>
   [...image.values()].reduce((sum, bytes) => sum + bytes.length, 0);
@@ -78,6 +79,71 @@ test("a restart keeps the spare segment on a full disk that wouldn't give its sp
   for (const one of entries(2, 14, 1, 1400)) again.persistNow({ entries: [one] });
   assert.equal(again.storage.stats.segments, 2);
 });
+
+test('the spare segment also survives a kill while a restart writes it again', () => {
+  for (let steps = 0, isOver = false; !isOver; steps++) {
+    const { disk, later, run } = create();
+    run.persistNow({ entries: entries(1, 1, 1) });
+    disk.kill();
+    disk.capacityBytes = 0;
+    open({ disk, later }).persist({ entries: entries(2, 2, 1) });
+    for (let step = 0; step < steps; step++) isOver = !later.step();
+    disk.kill();
+    const again = open({ disk, later });
+    again.persistNow({ entries: entries(again.storage.lastIndex + 1, 14, 1, 1400) });
+    assert.equal(again.storage.stats.segments, 2);
+  }
+});
+
+test('an unsealed spare segment is replaced in its own space', () => {
+  const { disk, later, run } = create();
+  run.persistNow({ entries: entries(1, 1, 1) });
+  run.close();
+  disk.damage('wal-next', 0, new Uint8Array(512));
+  disk.capacityBytes = usedBytes(disk.image());
+  const again = open({ disk, later });
+  again.persistNow({ entries: entries(2, 14, 1, 1400) });
+  assert.equal(again.storage.stats.segments, 2);
+});
+
+for (const { lost, length, kept } of [
+  { lost: 'unused space', length: 8000, kept: 3 },
+  { lost: 'half a batch', length: 2560, kept: 1 },
+  { lost: 'whole batches', length: 2048, kept: 1 },
+]) {
+  test(`a segment that has lost ${lost} is repaired on a full disk, despite a power cut`, () => {
+    const made = create();
+    for (const one of entries(1, 3, 1, 1000)) made.run.persistNow({ entries: [one] });
+    made.run.close();
+    const image = made.disk.image();
+    image.set(segmentName(1), image.get(segmentName(1))!.subarray(0, length));
+    image.delete('wal-next');
+    for (let cutAt = 1, isCut = true; isCut; cutAt++) {
+      const world = worldOf(image);
+      const { disk } = world;
+      // Only the copy of a corrupt file fits.
+      disk.capacityBytes = usedBytes(image) + length;
+      disk.cutPowerAt = disk.operations + cutAt;
+      isCut = false;
+      disk.onPowerCut = () => (isCut = true);
+      try {
+        open(world);
+      } catch (error) {
+        if (!isCut) throw error;
+      }
+      disk.crash(new Prng(cutAt));
+      disk.capacityBytes += length;
+      const run = open(world);
+      assert.equal(run.storage.state.suspect, kept < 3);
+      assert.deepEqual(readLog(run), logOf(entries(1, kept, 1, 1000)));
+      disk.capacityBytes = Number.POSITIVE_INFINITY;
+      for (const one of entries(kept + 1, 8, 1, 1000)) run.persistNow({ entries: [one] });
+      assert.equal(disk.image().get(segmentName(1))!.length, length);
+      disk.crash(new Prng(cutAt));
+      assert.deepEqual(readLog(open(world)), logOf(entries(1, 8, 1, 1000)));
+    }
+  });
+}
 
 test('a restart on a full disk gives up an unsealed spare segment, and waits for space', () => {
   const { disk, later, run } = create();

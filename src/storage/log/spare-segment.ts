@@ -128,18 +128,19 @@ export class SpareSegment {
     // A spare file can already exist only if an earlier process has left it.
     let file = this.isFirst ? openIfThere(this.disk, SPARE_NAME) : null;
     this.isFirst = false;
-    if (file !== null && (file.size() > this.segmentBytes || !isSealed(file))) {
+    if (file !== null && (file.size() !== this.segmentBytes || !isSealed(file))) {
       file.close();
       file = null;
     }
     this.file = file ?? this.disk.create(SPARE_NAME);
-    this.chunk(0);
+    // A reused file keeps its seal, in case this process also ends before the zeros are written.
+    this.chunk(file === null ? 0 : SEAL.length);
   }
 
   private chunk(offset: number): void {
     const file = this.file!;
     this.writtenBytes = offset;
-    const length = Math.min(CHUNK_BYTES, this.segmentBytes - offset);
+    const length = Math.min(CHUNK_BYTES - (offset % CHUNK_BYTES), this.segmentBytes - offset);
     if (length === 0) {
       file.writeSync(0, SEAL);
       file.sync((error) => this.attempt(error, () => this.becomeReady()));

@@ -29,9 +29,9 @@ import {
   tidySnapshots,
 } from './found-snapshots.ts';
 import { LogScanner, manifestOf, type ScannedSegment } from './log-scanner.ts';
-import { rebuildSegment } from './rebuild-segment.ts';
 import { FoundLog, type Recovered, type RemovedCorruption } from './recovered-log.ts';
 import { contradicted, isRefusal, type Refusal, refusal, UNLOADABLE_REMEDY } from './refusal.ts';
+import { repairShortSegment } from './short-segment.ts';
 import { becomeSuspect } from './suspect-mode.ts';
 
 /** What `Storage` needs after a recovery. */
@@ -80,6 +80,7 @@ export function* recover(disk: Disk, options: RecoverOptions): Loading<Recovery 
     const snapshots = yield* findSnapshots(disk, slots.image.state, options.sink);
     if (isRefusal(snapshots)) return snapshots;
     const found = yield* recoverLog(disk, slots, snapshots, options);
+    if (found === 'resized') continue;
     if (found === 'installed') {
       finishedInstall = removed === null;
       continue;
@@ -134,14 +135,14 @@ export function findUnfit(disk: Disk, image: StateImage): Refusal | null {
   return findDisowned(image.state) ?? findStraySegment(disk, image.lastSegment);
 }
 
-/** @returns `installed` if it has finished the installation of a snapshot: then the log must be read
- *    again. */
+/** @returns `installed` if it has finished the installation of a snapshot, or `resized` if it has repaired
+ *    a short segment: then the log must be read again. */
 function* recoverLog(
   disk: Disk,
   slots: SlotsRead,
   snapshots: FoundSnapshots,
   { rowEveryBytes = ROW_EVERY_BYTES, segmentBytes }: RecoverOptions,
-): Loading<Recovery | 'installed' | Corruption | Refusal> {
+): Loading<Recovery | 'installed' | 'resized' | Corruption | Refusal> {
   const { image } = slots;
   const log = new LogOutline();
   const found = new FoundLog(log, rowEveryBytes);
@@ -165,14 +166,15 @@ function* recoverLog(
 
   const files = StateFiles.settle(disk, slots);
   dropStraySegments(disk, image);
+  if (last.bytes.length < last.header.segmentBytes) {
+    files.close();
+    repairShortSegment(disk, last.header, last.bytes);
+    return 'resized';
+  }
   const kept = tidySnapshots(disk, snapshots, log, image.state.incarnation);
   if (isRefusal(kept)) {
     files.close();
     return kept;
-  }
-  if (last.bytes.length < last.header.segmentBytes) {
-    const intact = last.bytes.subarray(0, last.end.offset);
-    rebuildSegment(disk, image.lastSegment, intact, last.header.segmentBytes);
   }
   const segment = disk.open(segmentName(image.lastSegment));
   settleLog(segment, last, found.lastBatch);

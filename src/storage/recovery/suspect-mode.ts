@@ -15,8 +15,8 @@ import { type SlotsRead, StateFiles } from '../state/hard-state-files.ts';
 import { CorruptCopies } from './corrupt-copies.ts';
 import type { Corruption } from './corruption.ts';
 import { readSegment } from './read-segment.ts';
-import { rebuildSegment } from './rebuild-segment.ts';
 import { isRefusal, type Refusal } from './refusal.ts';
+import { repairShortSegment } from './short-segment.ts';
 
 /**
  * Truncates a corrupt log to its intact part and makes the node a suspect
@@ -85,13 +85,10 @@ function clearAfter(disk: Disk, { segmentId, offset }: LogPosition): void {
   const bytes = readSegment(file);
   const header = decodeSegmentHeader(bytes);
   const end = bytes.length;
-  if (typeof header === 'object' && end < header.segmentBytes) {
-    file.close();
-    rebuildSegment(disk, segmentId, bytes.subarray(0, offset), header.segmentBytes);
-    return;
-  }
   const from = firstNonZero(bytes, offset, end);
   if (from < end) file.writeSync(from, new Uint8Array(end - from));
   file.syncSync();
   file.close();
+  if (typeof header === 'object' && end < header.segmentBytes)
+    repairShortSegment(disk, header, bytes.fill(0, offset));
 }
