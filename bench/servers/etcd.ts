@@ -89,6 +89,12 @@ export class EtcdCluster implements Target {
     while (performance.now() < deadlineMs) {
       const leader = await this.agreedLeader().catch(() => null);
       if (leader !== null) return leader;
+      const failed = this.members.find((member) => member.process.exitCode);
+      if (failed !== undefined)
+        throw new CliError(
+          ExitCode.Other,
+          `etcd ${failed.name} exited with ${failed.process.exitCode}`,
+        );
       await sleep(POLL_MS);
     }
     throw new CliError(ExitCode.Other, `etcd has no steady leader after ${PATIENCE_MS} ms`);

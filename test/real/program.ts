@@ -1,7 +1,8 @@
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
+import { connect } from 'node:net';
 import { fileURLToPath } from 'node:url';
 import { explainFailures } from '../runner/evidence.ts';
-import { until } from '../until.ts';
+import { until, untilWhile } from '../until.ts';
 
 /** What runs a program, with its first arguments. */
 export type Command = readonly [program: string, ...args: string[]];
@@ -36,6 +37,13 @@ export function lastLines(title: string, text: string): string {
 function readable(line: string): string {
   const log = /^\{"time":"[\d-]+T([\d:.]+)Z".*?"message":("(?:[^"\\]|\\.)*")/.exec(line);
   return log === null ? line : `${log[1]} ${JSON.parse(log[2]!)}`;
+}
+
+function accepts(port: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const socket = connect(port, '127.0.0.1', () => socket.destroy());
+    socket.on('error', () => {}).on('close', (hadError) => resolve(!hadError));
+  });
 }
 
 /**
@@ -96,6 +104,12 @@ export class Program {
         `${this.name} ended with code ${this.code}, and without ${text}:\n${this.output}`,
       );
     }
+  }
+
+  /** Waits until a port on loopback accepts connections. Fails as soon as the program has ended. */
+  async listens(port: number): Promise<void> {
+    const what = () => `port ${port} of ${this.name}:\n${this.output}`;
+    await untilWhile(this.closed, () => accepts(port), what);
   }
 
   /** Waits until the program has ended. @returns its exit code */

@@ -6,8 +6,9 @@ import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { page } from '../../structure/documents.ts';
-import { until } from '../../until.ts';
+import { untilWhile } from '../../until.ts';
 import { Operator } from '../operator.ts';
+import type { Program } from '../program.ts';
 
 const MANIFEST = fileURLToPath(new URL('../../../../examples/kubernetes.yml', import.meta.url));
 
@@ -79,15 +80,16 @@ describe('the example for Kubernetes', () => {
       return operator.type(`dkvs serve ${flags.join(' ')}`);
     };
     const [, readiness] = /readinessProbe:\s+httpGet: \{ path: (\S+),/.exec(manifest)!;
-    const isReady = (pod: number) =>
-      until(
+    const isReady = (job: Program, pod: number) =>
+      untilWhile(
+        job.closed,
         async () => (await probe(httpPort(pod), readiness!)) === 200 || null,
-        () => `dkvs-${pod} to be ready`,
+        () => `dkvs-${pod} to be ready:\n${job.output}`,
       );
     try {
       await operator.run('dkvs certificates secrets --hosts 127.0.0.1');
       const jobs = [0, 1, 2].map((pod) => start(pod, true));
-      await Promise.all([0, 1, 2].map(isReady));
+      await Promise.all(jobs.map(isReady));
       assert.equal(await probe(httpPort(0), '/health/live'), 200);
       const client =
         `--connect ${operator.address(0)},${operator.address(2)} --tls-ca secrets/ca.pem ` +
@@ -112,7 +114,7 @@ describe('the example for Kubernetes', () => {
       rmSync(`${operator.directory}/data-1`, { recursive: true });
       const again = start(1, false);
       await again.prints(/^ready dkvs-1 /m);
-      await isReady(1);
+      await isReady(again, 1);
       // Kubernetes may stop the next pod now.
       const list = await operator.run(`dkvs member list ${client}`);
       assert.match(list, /dkvs-1 .*voter/);

@@ -79,6 +79,7 @@ export class Site {
     writeFileSync(file, haproxyConfig(ports[0]!, portsOf));
     await this.balancer?.end('SIGKILL');
     this.balancer = new Program(['haproxy', '-n', '500', '-f', file]);
+    await this.balancer.listens(ports[0]!);
     const chosen = await nodeBehind(`127.0.0.1:${ports[0]}`);
     if (chosen === 'n1') return;
     await this.balance(order.map((name) => ({ n1: chosen, [chosen]: 'n1' })[name] ?? name));

@@ -78,7 +78,7 @@ test('plain clients work behind HAProxy, and go on after each node is killed as 
   const port = (n: number) => Number(operator.address(n).split(':')[1]);
   const config = haproxyConfig(port(0), (n) => [port(n), port(10 + n)]);
   writeFileSync(join(operator.directory, 'haproxy.cfg'), config);
-  operator.type('exec haproxy -n 200 -f haproxy.cfg');
+  await operator.type('exec haproxy -n 200 -f haproxy.cfg').listens(port(0));
   const url = `redis://${operator.address(0)}`;
   assert.equal(await operator.run(`dkvs set greeting hello --connect ${url}`), 'OK\n');
   const reached = await Promise.all(numbers.map(() => nodeBehind(operator.address(0))));

@@ -10,7 +10,7 @@ import { fetchWhole, unanswered, type WholeResponse } from '../../fetch-whole.ts
 import { page } from '../../structure/documents.ts';
 import { ROOT } from '../../structure/sources.ts';
 import { missingTool } from '../../tools.ts';
-import { until } from '../../until.ts';
+import { until, untilWhile } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
 import { DKVS, Program } from '../program.ts';
 
@@ -89,13 +89,14 @@ describe('the recipes', {
 
   const commandWith = (word: string) => commands.find((line) => line.includes(word))!;
 
-  /** Waits until the server has started. With a `body`, it sends that. */
+  /** Waits until the server, which was started last, answers. With a `body`, it sends that. */
   function ask(server: 0 | 1 | 2 | 3, cookie = '', body?: string): Promise<WholeResponse> {
     const request = {
       headers: { cookie },
       ...(body === undefined ? {} : { method: 'POST', body }),
     };
-    return until(
+    return untilWhile(
+      running.at(-1)!.closed,
       () => fetchWhole(`http://127.0.0.1:${webPort + server}`, request).catch(unanswered),
       () => 'the web server',
     );

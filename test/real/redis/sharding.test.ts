@@ -1,6 +1,4 @@
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { it } from 'node:test';
@@ -10,6 +8,7 @@ import { missingTool } from '../../tools.ts';
 import { until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
 import { reservePorts } from '../ports.ts';
+import { type Command, Program } from '../program.ts';
 
 const { blocks } = page('docs/operating/beyond-one-cluster.md');
 const skip = missingTool('haproxy', 'nutcracker');
@@ -44,17 +43,14 @@ it('keeps each key on one cluster through failovers, as the manual shows', { ski
   undo.push(() => ports.release());
   const file = (language: string) => save(language, clusters, ports.first);
 
-  let log = '';
-  const run = (program: string, ...args: string[]) => {
-    const child = spawn(program, args, { stdio: ['ignore', 'ignore', 'pipe'] });
-    child.stderr.on('data', (chunk) => {
-      log += chunk;
-    });
-    const closed = once(child, 'close');
-    undo.push(() => child.kill('SIGKILL') && closed);
+  const serve = async (port: number, ...command: Command) => {
+    const program = new Program(command);
+    undo.push(() => program.end('SIGKILL'));
+    await program.listens(port);
   };
-  run('haproxy', '-f', file('haproxy'));
-  run('nutcracker', '-c', file('yaml'), '-a', '127.0.0.1', '-s', String(ports.first + 3));
+  await serve(ports.first + 1, 'haproxy', '-f', file('haproxy'));
+  const statistics = ['-a', '127.0.0.1', '-s', String(ports.first + 3)];
+  await serve(ports.first, 'nutcracker', ...statistics, '-c', file('yaml'));
   const proxy = new Redis(ports.first, '127.0.0.1', {
     enableReadyCheck: false,
     disableClientInfo: true,
@@ -79,7 +75,7 @@ it('keeps each key on one cluster through failovers, as the manual shows', { ski
                   () => true,
                   () => false,
                 ),
-            () => `a write of ${key}\n${log}`,
+            () => `a write of ${key}`,
           );
         }
       }),

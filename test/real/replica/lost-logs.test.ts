@@ -89,7 +89,8 @@ async function onClosedTerminal(
   const client = connect([`127.0.0.1:${port}`], { deadlineMs: 120_000 });
   const signal = (name: NodeJS.Signals) => process.kill(Number(read('pid')), name);
   try {
-    await client.command(['SET', 'a', 'b']);
+    await Promise.race([client.command(['SET', 'a', 'b']), once(terminal, 'exit')]);
+    assert.equal(read('exit'), null, 'the start was refused');
     terminal.kill('SIGKILL');
     await once(terminal, 'exit');
     // An interactive shell sends this signal to its children.
@@ -142,7 +143,8 @@ describe('dkvs cluster', () => {
       const exited = once(child, 'exit');
       const client = connect([`127.0.0.1:${port}`], { deadlineMs: 120_000 });
       try {
-        await client.command(['SET', 'a', 'b']);
+        await Promise.race([client.command(['SET', 'a', 'b']), exited]);
+        assert.equal(child.exitCode, null, 'the start was refused');
         // Its status line is printed again after each poll.
         await sleep(1000);
         child.kill('SIGHUP');

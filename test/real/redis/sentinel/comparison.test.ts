@@ -94,16 +94,25 @@ async function startRedis(): Promise<System> {
   const run = (...args: string[]) => new Program(['redis-server', ...args], { cwd: directory });
   const kill = (machine: Machine) =>
     Promise.all(programs.get(machine)!.map((program) => program.end('SIGKILL')));
-  const start = async (machine: Machine) =>
-    programs.set(machine, [run(`${machine}.conf`), run(`${machine}-sentinel.conf`, '--sentinel')]);
-  await Promise.all(MACHINES.map(start));
+  const start = async (machine: Machine) => {
+    const server = run(`${machine}.conf`);
+    const sentinel = run(`${machine}-sentinel.conf`, '--sentinel');
+    programs.set(machine, [server, sentinel]);
+    const port = first + MACHINES.indexOf(machine);
+    await Promise.all([server.listens(port), sentinel.listens(port + 3)]);
+  };
+  const close = () => Promise.all(MACHINES.map(kill));
+  await Promise.all(MACHINES.map(start)).catch(async (error) => {
+    await close();
+    throw error;
+  });
   return {
     firstPort: first,
     firstSentinelPort: first + 3,
     start,
     kill,
     handOverToB: () => answers(first + 5, 'SENTINEL FAILOVER mymaster', /^\+OK/),
-    close: () => Promise.all(MACHINES.map(kill)),
+    close,
   };
 }
 
