@@ -102,7 +102,7 @@ const clusterCommand: CliCommand = {
     const hasLogin = settings.isTyped('user') || settings.isTyped('password-file');
     const login = async () => (hasLogin ? await loginOf(settings, io) : null);
     if (settings.has('replace')) return await replace(settings, await login(), io);
-    checkNotRunning(settings.text('data'));
+    await checkNotRunning(settings.text('data'));
     const size = sizeToStart(settings, (text) => io.stderr.write(`dkvs: ${text}\n`));
     const members = clusterMembers(settings, size);
     return await runCluster({

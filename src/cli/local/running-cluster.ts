@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, request } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { type AddressInfo, connect } from 'node:net';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { SecretLogin } from '../../client/nodes/login.ts';
@@ -46,9 +46,11 @@ export function findRunning(directory: string): RunningCluster | null {
 }
 
 /** @throws CliError if a cluster runs in this data directory */
-export function checkNotRunning(directory: string): void {
+export async function checkNotRunning(directory: string): Promise<void> {
   const found = findRunning(directory);
   if (found === null) return;
+  // Without /proc, an unrelated process that has got the same id passes for the owner.
+  if (!(await isListening(found.port))) return rmSync(join(directory, FILE), { force: true });
   throw new CliError(
     ExitCode.Other,
     `the cluster in ${directory} is already running, as process ${found.owner.pid}`,
@@ -58,6 +60,16 @@ export function checkNotRunning(directory: string): void {
       'A second cluster needs its own --data and --port.',
     ].join('\n  '),
   );
+}
+
+function isListening(port: number): Promise<boolean> {
+  const socket = connect(port, HOST);
+  return once(socket, 'connect')
+    .then(
+      () => true,
+      () => false,
+    )
+    .finally(() => socket.destroy());
 }
 
 /** Lets other commands find this cluster. @returns the function that ends that */
