@@ -60,7 +60,6 @@ export const MUST_HAPPEN: readonly string[] = [
   'failed sync of a new spare segment',
   'suspect needed for a majority',
   'corruption in what a slow follower needs',
-  'all followers’ disks hang',
   'the leader’s disk hangs',
   'successor cut off',
   'power cut under an install',

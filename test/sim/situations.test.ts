@@ -73,6 +73,21 @@ describe('faults', { skip: slow }, () => {
     until(world, () => world.coverage.counts.has(strikeOf('flip-memory')));
   });
 
+  test("hang all followers' disks, so that nothing is committed for a while", () => {
+    const world = serving(quietPlan());
+    const { counts } = world.coverage;
+    for (const random = new Prng(1); !counts.has('all followers’ disks hang'); ) {
+      world.leader!.diskHangsUntilMs = 0;
+      FAULTS['hung-disks']!(world, random);
+    }
+    const state = world.leader!.raftState!;
+    pass(world, 10);
+    const { commitIndex } = state;
+    pass(world, 1000);
+    assert.ok(state.commitIndex === commitIndex && state.log.lastIndex > commitIndex);
+    until(world, () => state.commitIndex > commitIndex);
+  });
+
   test('leave one slot of the hard state, even without a damage limit', () => {
     const world = serving({ ...quietPlan(1), anythingGoes: true });
     const random = new Prng(1);
