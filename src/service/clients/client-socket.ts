@@ -152,15 +152,16 @@ export class ClientSocket implements StreamHandlers, SocketControl {
         if (input.hasEnded) this.finish();
         break;
       }
-      const waitMs = this.uploadSinceMs === null ? 0 : this.endUpload(this.uploadSinceMs);
+      const { uploadSinceMs } = this;
+      if (uploadSinceMs !== null) this.endUpload();
       if ('args' in item) {
         const { args } = item;
         transaction.arrived(args[0]!);
         if (args.length > ARGUMENTS_PER_COMMAND) {
           budget.spend(Math.floor(args.length / ARGUMENTS_PER_COMMAND));
         }
-        if (waitMs === 0) dispatcher.dispatch(args, item.inline);
-        else this.awaitEnd(args, node.now() + waitMs);
+        if (uploadSinceMs === null || !this.awaitsEnd(args, uploadSinceMs))
+          dispatcher.dispatch(args, item.inline);
       } else if ('protocolError' in item) this.leave(item.protocolError);
       else {
         transaction.arrived(item.name);
@@ -278,18 +279,21 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     return this.node.clients.largeRequests.mayRead(this.connection, expectedBytes);
   }
 
-  /** @returns how long the command has to wait for the end of its connection */
-  private endUpload(sinceMs: number): number {
+  private endUpload(): void {
     this.uploadSinceMs = null;
     this.node.clients.largeRequests.release(this.connection);
-    return this.node.outages.waitMsAfterUpload(this.connection.requester, sinceMs);
   }
 
-  private awaitEnd(args: readonly Uint8Array[], untilMs: number): void {
+  /** Delays a command whose connection may be about to end. @returns false if it needn't wait */
+  private awaitsEnd(args: readonly Uint8Array[], sinceMs: number): boolean {
+    const waitMs = this.node.outages.waitMsAfterUpload(this.connection.requester, sinceMs, args);
+    if (waitMs === 0) return false;
+    const untilMs = this.node.now() + waitMs;
     this.connection.dispatcher.delay(args, (nowMs) => {
       this.hasEndedInOutage = this.input.hasEnded;
       return nowMs < untilMs;
     });
+    return true;
   }
 
   private pause(): void {

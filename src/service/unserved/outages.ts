@@ -111,11 +111,13 @@ export class Outages {
   /**
    * A long command may take longer to arrive than a review lasts. It then gets a review of its own.
    * @param beganAtMs when the command began to arrive
-   * @returns how long to wait for the end of its connection; 0 if the command is newer than any outage
+   * @returns how long to wait for the end of its connection; 0 if the command is short or new
    */
-  waitMsAfterUpload(sender: Sender, beganAtMs: number): number {
+  waitMsAfterUpload(sender: Sender, beganAtMs: number, args: readonly Uint8Array[]): number {
     const isOld = beganAtMs <= this.reviewedAtMs && sender.id <= this.lastOldId;
-    return isOld && sender.mayMove ? QUIET_STEPS * STEP_MS : 0;
+    if (!isOld || !sender.mayMove) return 0;
+    const bytes = args.reduce((sum, { length }) => sum + length, 0);
+    return bytes > QUIET_BYTES_MAX ? QUIET_STEPS * STEP_MS : 0;
   }
 
   // The events that show an outage.

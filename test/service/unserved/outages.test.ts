@@ -146,7 +146,7 @@ describe('an outage', { skip: slow }, () => {
     const { world, followers } = inMode();
     const uploads = ['gone', 'patient'].map((key) => ({
       client: clientAfter(world, followers[0], 'SET warm up'),
-      bytes: encodeRequest(['SET', key, 'x'.repeat(16_000)]),
+      bytes: encodeRequest(['SET', key, 'x'.repeat(16_384)]),
     }));
     freeze(world, followers[0]);
     for (const { client, bytes } of uploads) client.raw(bytes.subarray(0, 8000));
@@ -208,9 +208,11 @@ describe('an outage', { skip: slow }, () => {
   it('costs no client anything once it is over', () => {
     const { world, followers } = inMode();
     const client = clientAfter(world, followers[0], 'SET warm up');
+    client.raw(bytesOf('*2\r\n$3\r\nGET\r\n'));
     freeze(world, followers[0]);
     world.run(2000);
     heal(world);
+    client.raw(bytesOf('$1\r\nn\r\n'));
     pipeline(client, ...times(100, () => 'INCR n'));
     client.end();
     world.until(() => client.closed);
