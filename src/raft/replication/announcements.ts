@@ -2,8 +2,8 @@ import { INDEX_ZERO, type Index } from '../../base/ids.ts';
 import type { Leader } from '../leader.ts';
 import type { Progress } from '../progress.ts';
 
-/** How long a commit waits for the next entry to carry it. A client that writes again as soon as it has
- *  its reply is quicker than this, and so causes no extra message. */
+/** How long a commit waits for the next entry to carry it. A client near the leader that writes again
+ *  immediately is quicker than this, and so causes no extra message. */
 export const ANNOUNCE_AFTER_MS = 1;
 
 /**
