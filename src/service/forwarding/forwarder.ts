@@ -229,7 +229,7 @@ export class Forwarder {
     }
     if (!this.held.isEmpty || this.deadlines.isPaused) return false;
     this.link ??= new LeaderConnection({ options: this.options, view: this.view }, leader, this);
-    if (!this.link.isOpen || this.link.isFenced || !this.fits(this.link, request)) return false;
+    if (!this.link.isOpen || this.link.isOutdated || !this.fits(this.link, request)) return false;
     if (this.needsSlot(request) && !this.sessions.place(request)) return false;
     request.copyWas('forwarded');
     this.link.send(request);
@@ -314,7 +314,7 @@ export class Forwarder {
   /** Called by the connection when it has ended. @param requests unanswered, oldest first */
   lost(requests: readonly Request[], reason: string): void {
     if (this.closed) return;
-    const isExpected = this.isDeposed || this.link?.isFenced === true;
+    const isExpected = this.isDeposed || this.link?.isOutdated === true;
     this.deadlines.connectionEnded(this.options.clock.now(), isExpected);
     this.link = null;
     for (const request of requests) {
@@ -339,8 +339,8 @@ export class Forwarder {
     const { outcomeWaitMs } = this.options.requestTiming;
     if (this.isDeposed && link.unanswered === 0) {
       link.destroy(`${name} no longer leads`);
-    } else if (link.isFenced && link.unanswered === 0) {
-      link.destroy(`${name} has fenced this node`);
+    } else if (link.isOutdated && link.unanswered === 0) {
+      link.destroy(`the connection to ${name} is outdated`);
     } else if (this.deadlines.forDoubt(link) <= nowMs) {
       link.destroy(`${name} did not answer and is no longer known to lead`);
     } else if (this.deadlines.forOutcome(link.owedSinceMs) <= nowMs) {

@@ -26,7 +26,7 @@ export class LeaderConnection extends MemberConnection<Request> {
   /** When bytes last arrived that completed no reply. */
   partAtMs = Number.NEGATIVE_INFINITY;
   /** Whether the leader refuses all further commands of this connection. */
-  isFenced = false;
+  private isFenced = false;
   private hasOpened = false;
   /** Holds the encoded commands until the socket has taken them. */
   private readonly batches = new Arena();
@@ -35,6 +35,11 @@ export class LeaderConnection extends MemberConnection<Request> {
   constructor(context: MemberContext, member: Member, forwarder: Forwarder) {
     super(context, member, ['redirect', 'pairs', 'nowait', 'results', 'fence']);
     this.forwarder = forwarder;
+  }
+
+  /** Whether a new connection has to replace this one, once its replies have arrived. */
+  get isOutdated(): boolean {
+    return this.isFenced || (this.lacksProof && this.isOpen);
   }
 
   /** When the oldest unanswered command arrived at this node; Infinity if there is none. */

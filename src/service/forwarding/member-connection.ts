@@ -38,6 +38,8 @@ export abstract class MemberConnection<Command extends PipelinedCommand> extends
    * proof is needed.
    */
   private nonce: Uint8Array | null;
+  private readonly skipsProof: boolean;
+  private readonly view: NodeView;
   private readonly options: NodeOptions;
   private readonly clusterId: string | null;
   private readonly settings: readonly Uint8Array[];
@@ -53,12 +55,19 @@ export abstract class MemberConnection<Command extends PipelinedCommand> extends
     const replies = new ForwardedReplyReader();
     super(network, clock, address, () => handshake, connectMsOf(options.raftTiming), replies);
     this.nonce = nonce;
+    this.skipsProof = !hasUsers && options.peerAuth !== null;
+    this.view = view;
     this.options = options;
     this.clusterId = clusterIdOf(nodeName(view, member));
     this.settings = settings;
     this.member = member;
     this.dialedAtMs = clock.now();
     this.steppedAtMs = this.dialedAtMs;
+  }
+
+  /** Whether the cluster has got its users since this connection was opened without a proof. */
+  protected get lacksProof(): boolean {
+    return this.skipsProof && this.view.clusterLevel >= LEVEL_WITH.users;
   }
 
   /** When to give up a handshake that makes no progress; Infinity once it is complete. */
