@@ -108,7 +108,7 @@ export class Clients {
 
   private acceptBeyondLimit(connection: ClientConnection): StreamHandlers {
     const { limits, memberPlaces, node } = this;
-    const handlers = memberPlaces.examine(connection, (isMember) => {
+    const handlers = memberPlaces.examine(connection, node.view.members, (isMember) => {
       if (isMember) this.admit(connection);
       else {
         node.stats.refused++;

@@ -1,8 +1,9 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString, bytesOf } from '../../base/bytes.ts';
 import type { Limits } from '../../base/limits.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { StreamHandlers } from '../../platform/network.ts';
-import { isMemberHandshake } from '../forwarding/member-connection.ts';
+import type { Member } from '../../raft/configuration.ts';
+import { isMemberHandshake, mayBecomeMemberHandshake } from '../forwarding/member-connection.ts';
 import type { ClientConnection } from './client-connection.ts';
 
 /** Two connections for each other member of the largest cluster, and some that are being replaced. */
@@ -17,7 +18,7 @@ const HANDSHAKE_BYTES = 128;
 export class MemberPlaces {
   /** The members that were admitted beyond the limit, oldest first. */
   readonly taken = new Set<ClientConnection>();
-  /** The connections that have sent nothing yet, oldest first. */
+  /** The connections that have sent too little to tell, oldest first. */
   readonly undecided = new Map<ClientConnection, Timer>();
   private readonly limits: Limits;
   private readonly clock: Clock;
@@ -28,7 +29,11 @@ export class MemberPlaces {
   }
 
   /** @param decided called before the connection's first command runs */
-  examine(connection: ClientConnection, decided: (isMember: boolean) => void): StreamHandlers {
+  examine(
+    connection: ClientConnection,
+    members: readonly Member[],
+    decided: (isMember: boolean) => void,
+  ): StreamHandlers {
     const { clock, limits, undecided } = this;
     const { socket } = connection;
     const decide = (firstBytes: string) => {
@@ -37,6 +42,8 @@ export class MemberPlaces {
       if (isMember) this.admit(connection);
       decided(isMember);
     };
+    /** The network may split the handshake. */
+    let begun = '';
     const lateMs = clock.now() + limits.clientStrangerGraceMs;
     undecided.set(
       connection,
@@ -45,7 +52,13 @@ export class MemberPlaces {
     return {
       onOpen: () => {},
       onBytes: (chunk) => {
-        if (undecided.has(connection)) decide(byteString(chunk.subarray(0, HANDSHAKE_BYTES)));
+        if (undecided.has(connection)) {
+          const earlier = begun;
+          begun += byteString(chunk.subarray(0, HANDSHAKE_BYTES));
+          if (!isMemberHandshake(begun) && mayBecomeMemberHandshake(begun, members)) return;
+          decide(begun);
+          if (earlier !== '') socket.onBytes(bytesOf(earlier));
+        }
         socket.onBytes(chunk);
       },
       onEnd: () => {

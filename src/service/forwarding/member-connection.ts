@@ -1,4 +1,4 @@
-import { bytesOf } from '../../base/bytes.ts';
+import { byteString, bytesOf, concatBytes } from '../../base/bytes.ts';
 import { clusterIdOf } from '../../base/cluster-id.ts';
 import { LEVEL_WITH } from '../../base/feature-level.ts';
 import type { Reply } from '../../base/reply.ts';
@@ -110,9 +110,21 @@ export abstract class MemberConnection<Command extends PipelinedCommand> extends
 export const MEMBER_LIBRARY = 'dkvs-follower-';
 export const libraryNameOf = (member: string): string => MEMBER_LIBRARY + member;
 
+const PROOF = '*2\r\n$7\r\nFORWARD\r\n';
+const HELLO = '*2\r\n$5\r\nHELLO\r\n$1\r\n3\r\n';
+
+/** Whether these bytes may be the first part of a member's handshake. A whole HELLO doesn't count, because
+ *  many clients wait for its reply. */
+export const mayBecomeMemberHandshake = (firstBytes: string, members: readonly Member[]): boolean =>
+  firstBytes !== HELLO &&
+  (PROOF.startsWith(firstBytes) ||
+    members.some(({ name }) =>
+      byteString(concatBytes(settingsOf(name, []))).startsWith(firstBytes),
+    ));
+
 /** Whether a connection begins as a `MemberConnection` does, also one of an older build. */
 export const isMemberHandshake = (firstBytes: string): boolean =>
-  firstBytes.startsWith('*2\r\n$7\r\nFORWARD\r\n') || firstBytes.includes(`\n${MEMBER_LIBRARY}`);
+  firstBytes.startsWith(PROOF) || firstBytes.includes(`\n${MEMBER_LIBRARY}`);
 
 const settingsOf = (name: string, capabilities: readonly string[]): readonly Uint8Array[] => [
   // The connection uses RESP3, so that replies keep their types for clients that speak RESP3.

@@ -106,6 +106,18 @@ describe('a leader whose places are all taken by clients', () => {
     });
   }
 
+  it('admits a member whose handshake arrives in parts', { skip: slow }, () => {
+    const limits = { ...smallLimits, clientsMax: 2 };
+    const { world, followers } = standalone(new Uint8Array(32).fill(7), limits);
+    for (let i = 0; i < 2; i++) clientAfter(world, followers[0]);
+    const member = world.client(followers[0]);
+    for (const line of ['*2', '$7', 'FORWARD', '$5', 'nonce']) {
+      member.type(line);
+      world.run(10);
+    }
+    assert.equal(member.replies[0]?.kind, 'bulk');
+  });
+
   it('keeps its proven followers, however many clients greet as members', () => {
     const secret = new Uint8Array(32).fill(7);
     const { world, leader, followers } = standalone(secret, { ...smallLimits, clientsMax: 2 });
