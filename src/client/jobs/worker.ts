@@ -51,8 +51,9 @@ const OPTIONS: OptionRules<WorkOptions> = {
  */
 const IDLE_MS_MAX = 60_000;
 /**
- * A worker that has taken jobs wakes another one to watch their leases. That one gets this head start.
- * Otherwise the first often takes the wake-up back, and if it dies, its jobs wait for an idle check.
+ * A worker that has taken jobs, or has learned of a delayed one, wakes another worker to watch them too.
+ * That one gets this head start. Otherwise the first often takes the wake-up back, and if it dies, the
+ * jobs wait for an idle check.
  */
 const HEAD_START_MS = 10;
 
@@ -74,6 +75,8 @@ export class Worker<T = unknown> {
    *  succeed. */
   private readonly waitErrors: ErrorBackoff;
   private hasWaitFailed = false;
+  /** Whether the last wait has ended with a wake-up. */
+  private wasWoken = false;
   private takes = 0;
   /** The holder, as JSON, of a take whose reply was lost; null if there is none. */
   private doubtful: string | null = null;
@@ -122,9 +125,11 @@ export class Worker<T = unknown> {
         continue;
       }
       try {
-        const { jobs, waitMs } = await this.take(Math.min(this.room, BATCH_MAX));
+        const { isWatcher, jobs, waitMs } = await this.take(Math.min(this.room, BATCH_MAX));
         this.errors.clear();
-        const pauseMs = jobs.length > 0 && waitMs > 2 * HEAD_START_MS ? HEAD_START_MS : 0;
+        const hasNews = jobs.length > 0 || (this.wasWoken && isWatcher);
+        this.wasWoken = false;
+        const pauseMs = hasNews && waitMs > 2 * HEAD_START_MS ? HEAD_START_MS : 0;
         if (pauseMs > 0) await this.giveHeadStart(jobs);
         if (waitMs > 0 && !leaving.aborted) await this.wait(waitMs - pauseMs);
       } catch (error) {
@@ -137,16 +142,18 @@ export class Worker<T = unknown> {
     await Promise.all([handedOver, ...running]);
   }
 
-  /** Pauses for the head start, but only while one of these jobs has a lease to watch. */
+  /** Pauses for the head start. If it is for the leases of these jobs, it ends with them. */
   private async giveHeadStart(jobs: readonly Promise<void>[]): Promise<void> {
     const over = new Cancellation(this.leaving);
-    void Promise.all(jobs).then(() => over.cancel(null));
+    if (jobs.length > 0) void Promise.all(jobs).then(() => over.cancel(null));
     await this.caller.timers.pause(HEAD_START_MS, over);
     over.detach();
   }
 
   /** Starts up to `wanted` jobs. `waitMs` says how long to wait before asking for more. */
-  private async take(wanted: number): Promise<{ jobs: Promise<void>[]; waitMs: number }> {
+  private async take(
+    wanted: number,
+  ): Promise<{ jobs: Promise<void>[]; waitMs: number; isWatcher: boolean }> {
     const { caller, owner, queue } = this;
     if (this.doubtful !== null) await this.undoTake(this.doubtful);
     const holder = JSON.stringify(`${owner}/${++this.takes}`);
@@ -165,7 +172,7 @@ export class Worker<T = unknown> {
     const jobs = taken.map((job) => this.start(job, atMs));
     // A worker that got all the jobs it wanted isn't registered to watch for delayed ones, so it has to
     // ask again before it waits.
-    return { jobs, waitMs: taken.length < wanted ? waitMs : 0 };
+    return { jobs, waitMs: taken.length < wanted ? waitMs : 0, isWatcher: waitMs < idleMs };
   }
 
   /** Gives back the jobs of a take whose reply was lost, so that they needn't wait for their leases. */
@@ -192,7 +199,8 @@ export class Worker<T = unknown> {
     const { caller, leaving, queue } = this;
     try {
       const options = { signal: leaving, isWakeUp: true };
-      await caller.command(['BLPOP', queue.key('wake'), String(ms / 1000)], options);
+      const reply = await caller.command(['BLPOP', queue.key('wake'), String(ms / 1000)], options);
+      this.wasWoken = reply.kind !== 'null';
       this.hasWaitFailed = false;
       this.waitErrors.clear();
     } catch (error) {
