@@ -107,7 +107,6 @@ describe('every answer is true', () => {
     const [a, b] = world.followers as [Node, Node];
     const client = world.client(leader);
     client.ask('PING');
-    // With this seed, a wins before the deposed leader has to answer that it doesn't know.
     // The entry reaches a, but no acknowledgement comes back; a wins, for its log is longer.
     world.network.cut(leader.member.host, b.member.host);
     world.network.cutOneWay(a.member.host, leader.member.host);
@@ -115,8 +114,12 @@ describe('every answer is true', () => {
     world.run(50);
     assert.equal(a.replica!.view.lastIndex, leader.replica!.view.lastIndex);
     world.network.cut(a.member.host, leader.member.host);
+    // The pause lets a win before the deposed leader has to answer that it doesn't know.
+    leader.process!.pause();
     assert.ok(world.until(() => a.replica!.view.role === 'leader', 1500));
     world.network.healAll();
+    world.network.breakOff(a.member.host, leader.member.host, () => true);
+    leader.process!.resume();
     assert.ok(world.until(() => client.replies.length === 2, 2500));
     assert.equal(lastReply(client), ':1');
   });
