@@ -119,12 +119,14 @@ describe('the budget of the data', () => {
   });
 
   it('is not lost when an emptied process returns to its earlier size', () => {
-    const process = new Process();
-    process.fill(1, 1);
-    process.change(-852, -852, 270);
-    process.change(0, 0, -60);
-    process.change(10, 10, 60);
-    assert.ok(process.fill(1, 0) > 700);
+    for (const dip of [60, 100, 200]) {
+      const process = new Process();
+      process.fill(1, 1);
+      process.change(-852, -852, 270);
+      process.change(0, 0, -dip);
+      process.change(10, 10, dip);
+      assert.ok(process.fill(1, 0) > 700, `after it was smaller by ${dip} MiB`);
+    }
   });
 
   it('is lent to clients only as far as the process can grow', () => {
