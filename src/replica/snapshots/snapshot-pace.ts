@@ -102,7 +102,7 @@ export class SnapshotPace {
     if (headroomBytes < this.headroomBytesMin && copiedBytes + this.excessBytes > 2 * bytesMax)
       return false;
     const moreBytes = Math.max(2 * bytesMax, lendableBytes, headroomBytes / 2);
-    return this.state.limitCopies(Math.max(copiedBytes, this.burstBytes) + moreBytes);
+    return this.state.limitCopies(Math.max(copiedBytes + moreBytes, this.burstBytes + bytesMax));
   }
 
   private get isBehind(): boolean {
