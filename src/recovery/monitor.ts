@@ -14,8 +14,6 @@ export interface Monitor {
   /** Prints a line on standard error, unless it was printed before. */
   note(line: string): void;
   freeHeapBytes(): number;
-  /** Call it often while a state grows. @throws RecoveryError if the process is about to be killed */
-  checkMemory(): void;
   /** Unpredictable bytes, for ids and the keys of hash tables. They never influence a state. */
   random(count: number): Uint8Array;
 }
@@ -26,6 +24,5 @@ export const UNMONITORED: Monitor = {
   print() {},
   note() {},
   freeHeapBytes: () => Number.MAX_SAFE_INTEGER,
-  checkMemory() {},
   random: (count) => new Uint8Array(count),
 };

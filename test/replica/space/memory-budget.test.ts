@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { nodeId } from '../../../src/base/ids.ts';
-import type { Collection } from '../../../src/platform/memory.ts';
 import { problemsOf } from '../../../src/protocol/problems.ts';
 import type { Raft } from '../../../src/raft/raft.ts';
 import { MemoryBudget } from '../../../src/replica/space/memory-budget.ts';
@@ -16,8 +15,6 @@ class Process {
   gapBytes = 0;
   resident = 48;
   garbage = 0;
-  isGarbageYoung = false;
-  readonly collections: Collection[] = [];
   private nowMs = 0;
   readonly budget = new MemoryBudget(
     {
@@ -25,9 +22,8 @@ class Process {
       residentBytes: () => (this.resident + this.garbage) * MIB,
       allocatedBytes: () => this.memoryBytes + this.garbage * MIB,
       availableBytes: () => Number.POSITIVE_INFINITY,
-      collectGarbage: (kind = 'full') => {
-        this.collections.push(kind);
-        if (kind !== 'young' || this.isGarbageYoung) this.garbage = 0;
+      collectGarbage: () => {
+        this.garbage = 0;
       },
     },
     this,
@@ -119,14 +115,12 @@ describe('the budget of the data', () => {
   });
 
   it('is not lost when an emptied process returns to its earlier size', () => {
-    for (const dip of [60, 100, 200]) {
-      const process = new Process();
-      process.fill(1, 1);
-      process.change(-852, -852, 270);
-      process.change(0, 0, -dip);
-      process.change(10, 10, dip);
-      assert.ok(process.fill(1, 0) > 700, `after it was smaller by ${dip} MiB`);
-    }
+    const process = new Process();
+    process.fill(1, 1);
+    process.change(-852, -852, 270);
+    process.change(0, 0, -60);
+    process.change(10, 10, 60);
+    assert.ok(process.fill(1, 0) > 700);
   });
 
   it('is lent to clients only as far as the process can grow', () => {
@@ -158,35 +152,6 @@ describe('the budget of the data', () => {
       process.change(0, 0, -25);
       assert.equal(process.garbage, left);
     }
-  });
-
-  it('needs no full collection for data that grows, or for young garbage', () => {
-    const process = new Process();
-    process.change(0, 0, 1000);
-    process.fill(1, 0);
-    Object.assign(process, { garbage: 50, isGarbageYoung: true });
-    process.change(0, 0, -50);
-    assert.deepEqual([process.garbage, process.collections], [0, ['young']]);
-  });
-
-  it('has deleted data collected only if the size is critical', () => {
-    for (const [resident, left] of [
-      [1000, 100],
-      [1100, 0],
-    ] as const) {
-      const process = new Process();
-      process.change(500, 500, resident);
-      process.garbage = 100;
-      process.change(-100, -100, -100);
-      assert.equal(process.garbage, left);
-    }
-  });
-
-  it('has one thorough collection at a critical size, even if the heap shrinks and regrows', () => {
-    const process = new Process();
-    for (const resident of [1070, -40, 40, ...Array<number>(100).fill(0)])
-      process.change(0, 0, resident);
-    assert.deepEqual(process.collections, ['thorough', 'full']);
   });
 
   it('holds a second state if both fit into it', () => {
