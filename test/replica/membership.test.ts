@@ -100,6 +100,8 @@ describe('a running cluster', () => {
     const [dead, needed] = world.followers;
     // Like `echo MEMBER REMOVE … | nc`.
     const piped = world.client(leader);
+    // An answer that is still in flight would rightly show that the member was alive.
+    world.run(5);
     world.kill(dead!);
     for (const asking of [client, piped]) asking.send('MEMBER', 'REMOVE', needed!.member.name);
     piped.end();

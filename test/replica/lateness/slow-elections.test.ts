@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { defaultTiming } from '../../../src/raft/timing.ts';
+import { SAVE_END_AFTER_MS } from '../../../src/replica/disk-maintenance.ts';
 import { statusJson } from '../../../src/replica/reports/status-json.ts';
 import { amount, slow } from '../../amount.ts';
 import { type Node, World } from '../world.ts';
@@ -79,7 +80,8 @@ describe('L15: a new cluster starts, keeps its leader, and replaces it within te
 
 test('L15: disks that became slow after the last write delay the election, but don’t prevent it', () => {
   const world = started(1, all(3, 0));
-  world.run(1000);
+  // The last write is that of the log's end.
+  world.run(SAVE_END_AFTER_MS + 1000);
   for (const node of world.nodes) node.diskDelayMs = 700;
   assert.ok(failoverMs(world) < 5 * 700 + 50, 'two syncs for each vote, and one for the entry');
 });

@@ -241,7 +241,7 @@ describe('BACKUP', () => {
     const { id } = begin(reader);
     const header = readChunk(reader, id, 0);
     const name = follower.disk.list().find((file) => file.startsWith('snapshot-'))!;
-    follower.disk.damage(name, header.length + 50, Uint8Array.of(0));
+    follower.disk.damage(name, header.length + 50, new Uint8Array(8).fill(0xa5));
     assert.match(reader.ask('BACKUP', 'READ', `${id}`, `${header.length}`), /^-NOBACKUP no piece /);
     const sound = begin(reader, 'AFTER', '1');
     assert.notEqual(sound.id, id, 'the bad one is not offered again');

@@ -141,9 +141,10 @@ it('a node that is cut off for 3 s closes the idle connections that it has from 
     clientAfter(world, followers[0], ...lines),
   );
   cutOff(world, followers[0]);
-  world.run(3000);
+  world.until(() => followers[0].replica!.view.leader === null);
+  world.run(2990);
   assert.equal(clients[0]!.closed, false);
-  world.run(500);
+  world.run(20);
   const operator = world.client(followers[0]);
   operator.ask('INFO');
   world.run(500);
