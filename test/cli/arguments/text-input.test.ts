@@ -65,7 +65,8 @@ for (const [how, save] of savings) {
       ];
       assert.deepEqual(await sent('SET a grö\nSET b "two words"\n'), expected);
       const lines = '{"key":"a","value":"grö"}\n{"key":"b","value":"two words"}\n';
-      assert.deepEqual(await sent(lines, 'import'), expected);
+      // An import writes different keys concurrently, and the client orders only the writes of one key.
+      assert.deepEqual((await sent(lines, 'import')).sort(), expected);
       await server.close();
     });
   });
