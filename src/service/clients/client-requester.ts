@@ -159,8 +159,7 @@ export class ClientRequester implements Requester, Sender {
     if (answer === 'loadingThenClose') this.isSentAway = true;
     else if (reply === EXEC_WITHOUT_LEADER) this.isSentAway = isOneServer(connection.kind);
     // What a client has pipelined after a refused WATCH doesn't show that the node serves again.
-    else if (!connection.transaction.isQueueing && reply !== transactionAborted)
-      this.isSentAway = false;
+    else this.isSentAway &&= connection.transaction.isQueueing || reply === transactionAborted;
     if (reply.kind === 'error' && (answer === 'close' || answer === 'waitThenClose')) {
       if (withheld.push(reply) === 1) {
         node.clients.closesInsteadOf(reply);

@@ -124,11 +124,13 @@ export class Outages {
 
   /** Must be called at each event that can start a command. */
   notice(nowMs: number): void {
-    const { view } = this.context;
     const wasPaused = nowMs - this.ranAtMs > OUTAGE_MS;
+    this.ranAtMs = nowMs;
+    // This runs for each command, so a node that is being served doesn't look at its leader.
+    if (nowMs - this.servedAtMs < PULSE_MS / 2) return;
+    const { view } = this.context;
     const leaderTerm = view.leader === null ? 0 : view.term;
     const hasFoundLeader = leaderTerm !== this.leaderTerm && leaderTerm !== 0;
-    this.ranAtMs = nowMs;
     this.leaderTerm = leaderTerm;
     if (wasPaused && this.watch !== null) {
       this.resumedAtMs = nowMs;
@@ -216,7 +218,7 @@ export class Outages {
   private pulse(watch: OutageWatch): void {
     this.notice(this.context.options.clock.now());
     if (this.review !== null) this.step(this.review, watch.lastId());
-    if (this.leaderTerm !== 0 && !watch.hasRequests()) this.servedAtMs = this.ranAtMs;
+    if (this.context.view.leader !== null && !watch.hasRequests()) this.servedAtMs = this.ranAtMs;
     watch.pulse(this.ranAtMs);
     this.pulseLater();
   }
