@@ -127,9 +127,9 @@ export class Worker<T = unknown> {
       try {
         const { isWatcher, jobs, waitMs } = await this.take(Math.min(this.room, BATCH_MAX));
         this.errors.clear();
-        const hasNews = jobs.length > 0 || (this.wasWoken && isWatcher);
+        const wakesAnother = jobs.length > 0 || (this.wasWoken && isWatcher);
         this.wasWoken = false;
-        const pauseMs = hasNews && waitMs > 2 * HEAD_START_MS ? HEAD_START_MS : 0;
+        const pauseMs = wakesAnother && waitMs > 2 * HEAD_START_MS ? HEAD_START_MS : 0;
         if (pauseMs > 0) await this.giveHeadStart(jobs);
         if (waitMs > 0 && !leaving.aborted) await this.wait(waitMs - pauseMs);
       } catch (error) {
