@@ -133,7 +133,7 @@ class Run {
     for (const [row, user] of users) {
       const own = parts.get(row)!;
       if (user.hasExited) own.old = 'exits';
-      const outcome = Object.values(own).reduce((a, b) => (isWorse(b, a) ? b : a), 'goes on');
+      const outcome = Object.values(own).reduce((a, b) => (isWorse(b, a) ? b : a), 'continues');
       const account = await user.account(site.cluster.client, isWorse(outcome, 'waits'));
       cells.push({ row, fault, outcome, parts: own, ...account });
     }

@@ -14,7 +14,7 @@ import type { Site } from './site.ts';
 import { Counter, Queue, type User } from './users.ts';
 
 /** How a client fares in a fault, from best to worst. */
-export const OUTCOMES = ['goes on', 'subscriber waits', 'waits', 'stuck', 'exits'] as const;
+export const OUTCOMES = ['continues', 'subscriber waits', 'waits', 'stuck', 'exits'] as const;
 export type Outcome = (typeof OUTCOMES)[number];
 
 export const isWorse = (outcome: Outcome, than: Outcome): boolean =>

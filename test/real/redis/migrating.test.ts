@@ -65,9 +65,9 @@ it('the page "Migrating" brings data from Redis, and back', {
   const exists = await cluster.client.command(['EXISTS', ...READS.map(([, key]) => key!)]);
   assert.deepEqual(exists, { kind: 'integer', value: READS.length });
   await cluster.client.command(['FLUSHALL']);
-  await follow('From a file');
+  await follow('Import an RDB file');
   await redis.ask([['FLUSHALL']]);
-  await follow('The way back');
+  await follow('Move back to Redis');
   assert.deepEqual((await redis.ask(READS)).map(String), before.map(String));
   assert.deepEqual(page.left, []);
 });
