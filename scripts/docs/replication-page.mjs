@@ -73,13 +73,13 @@ function stepsOf(one, many) {
 
 const rangeOf = (values) => [Math.min(...values), Math.max(...values)];
 
-/** The cells with three nodes' share of the floor's median throughput, and its range by round. */
+/** The cells with three nodes' share of the floor's throughput: the rounds' median, and their range. */
 function sharesOf({ shareOfFloor, steps }) {
   const [floor, three] = ['floor', '3'].map((wanted) => steps.find(({ name }) => name === wanted));
   if (shareOfFloor === null) throw mismatch(`${RUN} lacks the floor or three nodes`);
   const shares = three.perSecondByRound.map((rate, round) => rate / floor.perSecondByRound[round]);
   const range = rangeOf(shares).map((share) => share.toFixed(2));
-  return [(three.perSecond / floor.perSecond).toFixed(2), range.join(' to ')];
+  return [shareOfFloor.toFixed(2), range.join(' to ')];
 }
 
 function answerOf(steps) {

@@ -44,6 +44,16 @@ describe('the page about the cost of replication', () => {
     );
   });
 
+  it("has the same shares of the floor's throughput as the linked output", () => {
+    const [page] = replicationFiles().values();
+    const row = /^(\d+ client.*?) +([\d.]+) \(([\d.]+)-([\d.]+)\)$/gm;
+    const rows = [...read('bench/results/replication.txt').matchAll(row)];
+    assert.equal(rows.length, savedRun().results.loads.length);
+    for (const [line, load, share, lowest, highest] of rows) {
+      assert.ok(page!.includes(`| ${load} | ${share} | ${lowest} to ${highest} |`), line);
+    }
+  });
+
   it('and its chart follow a changed figure', () => {
     const run = savedRun();
     run.results.loads[0]!.steps[1]!.p50Ms = 777;
