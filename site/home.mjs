@@ -24,12 +24,11 @@ export function homePage(readme, sidebar) {
       { text: 'Open the playground', link: '/playground/', target: '_self', theme: 'alt' },
     ],
   };
-  // theme.mjs shows the README's first commands and its picture.
+  // theme.mjs shows the README's first commands.
   const [, needs, block] = /^(.*)\n\n```sh\n([^`]*)\n```/m.exec(readme);
   const commands = block.split('\n').map((line) => line.split(/ +# /));
-  const [, caption] = /!\[(.*)\]\(docs\/playground\.png\)/.exec(readme);
   const page = { layout: 'home', title: 'DKVS', titleTemplate: hero.text };
-  const settings = { ...page, hero, features, needs, commands, caption };
+  const settings = { ...page, hero, features, needs, commands };
   // The cards take the place of that table.
   const text = readme.replace(/^# .*/, '## Try it').replace(/^\| part \|.*\n(\|.*\n)+/m, '');
   return `---\n${JSON.stringify(settings)}\n---\n\n${text}`;

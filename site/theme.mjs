@@ -3,11 +3,12 @@
 import { useData, withBase } from 'vitepress';
 import theme from 'vitepress/theme-without-fonts';
 import { h } from 'vue';
-import picture from '../docs/playground.png';
-import logs from './figure-8-logs.png';
+import picture from '../docs/live-page.png';
+import logs from './live-page-logs.png';
 import './site.css';
 
-const SCENE = '/playground/#scene=figure-8&without=count-own-term';
+const LIVE_PAGE = '/docs/operating/live-page.html';
+const CAPTION = 'The live page after a failover: n1 is down, n3 leads, and no write is lost.';
 
 const Layout = {
   setup() {
@@ -21,13 +22,13 @@ const Layout = {
           ),
         ]),
       'home-hero-image': () =>
-        h('a', { href: withBase(SCENE), target: '_self' }, [
+        h('a', { href: withBase(LIVE_PAGE) }, [
           h('picture', [
-            // The whole playground is unreadable on a phone, so that gets only the scene's logs.
+            // The whole picture is unreadable on a phone, which gets only the part with the nodes' logs.
             h('source', { media: '(max-width: 640px)', srcset: logs }),
             h('img', { src: picture, alt: '' }),
           ]),
-          frontmatter.value.caption,
+          CAPTION,
         ]),
     };
     return () => h(theme.Layout, null, slots);

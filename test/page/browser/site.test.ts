@@ -241,7 +241,7 @@ describe('the site in a browser', { skip: missingTool('chromium') }, () => {
     });
   }
 
-  it('has the two commands and a readable picture on its first screen', async () => {
+  it('has the two commands and a readable picture of the live page on its first screen', async () => {
     for (const screen of [PHONE, LAPTOP]) {
       await page.setViewportSize(screen);
       await open('');
@@ -253,6 +253,10 @@ describe('the site in a browser', { skip: missingTool('chromium') }, () => {
         const { y, height } = (await page.locator(part).boundingBox())!;
         assert.ok(height > 50 && y + height < screen.height, `${part} at ${y}, ${height} px high`);
       }
+      const source = await page
+        .locator('.VPHero img')
+        .evaluate((image: HTMLImageElement) => image.currentSrc);
+      assert.match(source, /live-page/);
       const shrunk = await page
         .locator('.VPHero img')
         .evaluate((image: HTMLImageElement) => image.naturalWidth / image.width);
