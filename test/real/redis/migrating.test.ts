@@ -61,7 +61,7 @@ it('the page "Migrating" brings data from Redis, and back', {
     ...words(['SAVE', 'ACL SETUSER copier on >PASSWORD ~* +@read +@transaction +@connection']),
   ]);
   const before = await redis.ask(READS);
-  await follow('From a running server');
+  await follow('Copy data from a running Redis');
   const exists = await cluster.client.command(['EXISTS', ...READS.map(([, key]) => key!)]);
   assert.deepEqual(exists, { kind: 'integer', value: READS.length });
   await cluster.client.command(['FLUSHALL']);
