@@ -7,6 +7,8 @@ export const miniSearch = {
   searchOptions: {
     // Only a function's own source reaches the browser, so this one contains the two that it calls.
     tokenize: new Function('text', `return [...(${synonymsOf})(text), ...(${wordsOf})(text)];`),
+    // By VitePress's default, one common word in a heading beats a text that has the whole question.
+    boost: { title: 2.5, text: 2, titles: 0.6 },
     boostDocument: weightOf,
     boostTerm: importanceOf,
     fuzzy: typosIn,
@@ -24,11 +26,13 @@ function synonymsOf(question) {
       'remote\\w*|bind|firewall|expose|(another|other) (machine|host|computer)s?',
     alternatives: 'vs|versus|competitors?|comparison|compared?(?= (to|with))|zookeeper|consul',
     backup: 'back(ing)? up',
+    certificates: 'certs?',
     'change feed': 'notif\\w+|cdc|(watch|listen).* changes?',
     'change addresses': '(ip|hostname).* chang\\w+|(new|chang\\w+) .*(ip|hostname)',
     changelog: 'release notes|what.?s new',
     'client library': 'sdk|typescript|javascript|node\\.?js',
     clocks: 'ntp|skew|drift',
+    'closed connections': 'disconnect\\w*|econnreset|connection (reset|lost|drop\\w*)',
     collections: 'data (types?|structures?)|leaderboards?',
     'command line': 'cli|shell',
     concepts: 'how does (it|dkvs|replication|raft) work|overview',
@@ -36,6 +40,7 @@ function synonymsOf(question) {
     crashes: 'dies|dead|(goes|is|are|went) down|offline',
     databases: 'namespaces?|\\w*tenan\\w+',
     delete: 'wipe|erase|purge|clear',
+    directory: 'folders?|dir',
     docker: 'podman',
     durable: 'persist\\w*|durability|surviv\\w* .*(reboot|restart|crash)',
     'exactly once': 'idempoten\\w+|duplicates?',
@@ -67,6 +72,7 @@ function synonymsOf(question) {
     node: 'servers?|instances?|replicas?',
     'nodes inside your service': 'embed\\w*|in.process',
     objects: 'json|documents?|serializ\\w+',
+    'off site': 's3|offsite|object stor\\w+|cloud storage',
     'one address': 'load balanc\\w+|connection string|nginx',
     partition: 'netsplit|network split|cap theorem',
     performance: 'speed|faster|benchmarks?|[qrt]ps|ops|per second',
@@ -109,7 +115,7 @@ function synonymsOf(question) {
  */
 function wordsOf(text) {
   const common =
-    `a about an and are as at be by can could did do does for from has have how i if in into
+    `a about am an and are as at be by can could did do does doesn don for from has have how i if in into
     is it its me my of on or our s should t that the there this to up use using want was we what when which why will
     with would you your`.split(/\s+/);
   const words = text
@@ -133,7 +139,7 @@ function stemOf(word) {
 
 /** These stems say little about a question's topic. */
 function importanceOf(word) {
-  return /^(data|dkv|get|mak|need|run|support|tak|work|enabl|allow|happen|possibl|way|best)$/.test(
+  return /^(data|dkv|get|mak|need|run|support|tak|work|enabl|allow|happen|possibl|way|best|see|keep|mean|sur|too|becom|wher)$/.test(
     word,
   )
     ? 0.3

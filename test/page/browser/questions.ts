@@ -28,4 +28,11 @@ export const QUESTIONS: Readonly<Record<string, RegExp>> = {
   'how do I delete all data and start over': /#how-do-i-stop/,
   '--from': /migrating|command-line|backup|undo/,
   'allow remote connections': /#addresses-and-ports/,
+  'what does REDIRECT mean': /#what-does-redirect-mean/,
+  'I deleted the data folder of a node': /#i-deleted-the-data-folder/,
+  'job keeps failing': /#retries-of-failed-jobs/,
+  'make sure only one instance runs': /#leader-election/,
+  'is it safe to retry after a timeout': /#is-it-safe-to-retry/,
+  'leader keeps changing': /#.*leader-keep/,
+  'client gets disconnected': /#closed-connections/,
 };
