@@ -1,6 +1,6 @@
 import { timeText } from './cluster-time.ts';
 import { lateCommitsText } from './late-commits.ts';
-import type { HealthStatus, MemoryStatus, Problem } from './status.ts';
+import type { CertificateStatus, HealthStatus, MemoryStatus, Problem } from './status.ts';
 
 /*
  * The one list of what can be wrong with a node. STATUS, `dkvs status`, the log, the metrics and the live
@@ -35,7 +35,17 @@ const error = (find: Row['find']): Row => ({ severity: 'error', hasEvent: false,
 const warning = (find: Row['find']): Row => ({ severity: 'warning', hasEvent: false, find });
 const withEvent = (row: Row): Row => ({ ...row, hasEvent: true });
 
-const RENEW = 'Renew it with "dkvs certificates", as docs/operating/security.md describes.';
+const renewal = ({ issuedByDkvs }: CertificateStatus): string =>
+  issuedByDkvs
+    ? 'Renew it with "dkvs certificates", as docs/operating/security.md describes.'
+    : 'Renew it with your certificate authority, and replace the file. The node loads it without a restart.';
+
+/** Why a certificate for servers only is not enough, for the problem and for the log. */
+export const SERVER_ONLY = {
+  what: "permits no clientAuth, so members with --tls-client-auth refuse this node's connections",
+  remedy:
+    'Get one that permits serverAuth and clientAuth, or start all nodes without --tls-client-auth',
+} as const;
 
 /** The problems by their codes, the most urgent first. A released code never changes. */
 export const PROBLEMS: Readonly<Record<string, Row>> = {
@@ -120,7 +130,7 @@ export const PROBLEMS: Readonly<Record<string, Row>> = {
         certificate &&
         certificate.daysLeft < 0 && [
           `The certificate of ${name} in ${certificate.file} has expired (${certificate.expires}), so new connections fail.`,
-          RENEW,
+          renewal(certificate),
         ],
     ),
   ),
@@ -130,6 +140,16 @@ export const PROBLEMS: Readonly<Record<string, Row>> = {
         typeof certificate?.error === 'string' && [
           `${name} can't use its TLS files as they are now: ${certificate.error}.`,
           'It runs with the ones that it has loaded before. Correct the files and their owner before its next start.',
+        ],
+    ),
+  ),
+  // Only a warning, because a cluster of one node works with such a certificate.
+  'certificate-server-only': withEvent(
+    warning(
+      ({ name, certificate }) =>
+        certificate?.lacksClientAuth && [
+          `The certificate of ${name} ${SERVER_ONLY.what}.`,
+          `${SERVER_ONLY.remedy}.`,
         ],
     ),
   ),
@@ -205,7 +225,7 @@ export const PROBLEMS: Readonly<Record<string, Row>> = {
         certificate.daysLeft >= 0 &&
         certificate.expiring && [
           `The certificate of ${name} in ${certificate.file} expires on ${certificate.expires}.`,
-          RENEW,
+          renewal(certificate),
         ],
     ),
   ),

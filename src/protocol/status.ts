@@ -178,6 +178,10 @@ export interface CertificateStatus {
   readonly expiring: boolean;
   /** Why the node can't use its TLS files as they are now; null if it can. */
   readonly error: Sentence | null;
+  /** `dkvs certificates` has issued it, and can renew it. */
+  readonly issuedByDkvs: boolean;
+  /** The node runs with `--tls-client-auth`, but its certificate doesn't permit `clientAuth`. */
+  readonly lacksClientAuth: boolean;
 }
 
 /** Something that is wrong with a node. */

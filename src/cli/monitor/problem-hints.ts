@@ -64,7 +64,7 @@ export function expiryHint(reports: readonly MemberReport[]): string | null {
   if (expired.length === 0) return null;
   return (
     `Renew the certificate of ${listed(expired.map(({ status }) => status.name ?? status.address))} with ` +
-    '"dkvs certificates DIR --renew", as docs/operating/security.md describes. Running nodes load the new file. ' +
+    'its authority (if DKVS issued it: "dkvs certificates DIR --renew"), as docs/operating/security.md describes. Running nodes load the new file. ' +
     "If it should be valid, check this machine's clock."
   );
 }

@@ -124,8 +124,9 @@ function healthOf(report: MemberReport): string {
   if (isMisplaced(report)) return 'address unreachable';
   if (status.snapshotPercent !== null) return `snapshot ${status.snapshotPercent}%`;
   if (vote === false) return 'no vote yet';
-  // A node that only listens on loopback never gets beyond `joining`, so the cause says more.
-  if (phase !== null && phase !== 'running' && problem?.code !== 'loopback-only') return phase;
+  // A node that has no connections to the others never gets beyond `joining`, so the cause says more.
+  const isCause = ['loopback-only', 'certificate-server-only'].includes(problem?.code ?? '');
+  if (phase !== null && phase !== 'running' && !isCause) return phase;
   if (problem !== undefined) return problemLabel(problem);
   if (status.leader === null && role !== 'leader') return 'no leader';
   if (status.behind === true) return 'behind';

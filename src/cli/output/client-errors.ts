@@ -40,9 +40,12 @@ const CONNECTION_HINTS: ReadonlyMap<Finding['state'], string> = new Map([
   ['unknown-authority', 'Name the file with the authority of the nodes: --tls-ca FILE.'],
   [
     'wrong-host',
-    'Use an address in the certificate, or add this one to it: `dkvs certificates DIR --hosts HOST,…`.',
+    'Use an address in the certificate, or add this one to it (if DKVS issued it: `dkvs certificates DIR --hosts HOST,…`).',
   ],
-  ['expired', 'Renew it: `dkvs certificates DIR --renew`. Running nodes load the new file.'],
+  [
+    'expired',
+    'Renew it with its authority (if DKVS issued it: `dkvs certificates DIR --renew`). Running nodes load the new file.',
+  ],
   ['certificate-needed', 'Add --tls-cert FILE and --tls-key FILE.'],
 ]);
 export const CHECK_NAMES =

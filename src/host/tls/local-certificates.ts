@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { PendingFile } from '../pending-file.ts';
 import { createAuthority, type Issued, issueCertificate } from './issue.ts';
 import type { ClientTls } from './settings.ts';
+import { LOCAL_AUTHORITY } from './traits.ts';
 
 const DAY_MS = 86_400_000;
 const CERTIFICATE_MODE = 0o644;
@@ -132,7 +133,7 @@ function issueAll(existing: Issued | null, { hosts, days }: LocalCertificates) {
     untilMs: Date.now() + count * DAY_MS,
   });
   // The name is unique, so that certificates of two such authorities aren't confused.
-  const name = `DKVS local authority ${new Date().toISOString()}`;
+  const name = `${LOCAL_AUTHORITY} ${new Date().toISOString()}`;
   const authority = existing ?? createAuthority({ name, ...validFor(AUTHORITY_DAYS) });
   return {
     authority,

@@ -1,6 +1,7 @@
 import type { X509Certificate } from 'node:crypto';
 import { checkServerIdentity } from 'node:tls';
 import type { Log, LogLevel, LogLine } from '../../platform/log.ts';
+import { SERVER_ONLY } from '../../protocol/problems.ts';
 import type { CertificateStatus } from '../../protocol/status.ts';
 import { type Credentials, certificatesIn } from './credentials.ts';
 import { tlsDetail, tlsErrorCodeOf } from './error-code.ts';
@@ -8,6 +9,7 @@ import { DAY_MS, type Expiry, expiryOf } from './expiry.ts';
 import { isSameIdentity, type PemFiles, readPemFiles } from './pem-files.ts';
 import { refusalOfOwn, type TlsRole } from './self-check.ts';
 import type { TlsIdentity } from './settings.ts';
+import { type Traits, traitsOf } from './traits.ts';
 
 /** How often the certificate files are read, to see whether they have changed. */
 const LOOK_MS = 5000;
@@ -42,6 +44,7 @@ export class CertificateReloader {
   private seen: TlsIdentity;
   /** When the certificates in use expire; null if the node has none of its own. */
   private expiry: Expiry | null;
+  private traits: Traits;
   /** Why the files couldn't be read at the last look, and why `tried` isn't in use; null: no reason. */
   private readError: string | null = null;
   private loadError: string | null = null;
@@ -63,6 +66,7 @@ export class CertificateReloader {
     this.log = log;
     this.used = loaded;
     this.expiry = expiryOf(loaded, files);
+    this.traits = traitsOf(loaded);
     this.tried = loaded;
     this.seen = loaded;
     this.timer = setInterval(() => void this.look(false), lookMs).unref();
@@ -70,7 +74,9 @@ export class CertificateReloader {
     this.warnOfExpiry();
     const missing = this.hosts.filter((host) => !isNamedIn(loaded, host));
     if (missing.length > 0)
-      this.warn('The TLS certificate', wrongHosts(missing), 'They refuse to connect');
+      this.warn('The TLS certificate', wrongHosts(missing, loaded), 'They refuse to connect');
+    if (this.status?.lacksClientAuth)
+      this.warn('The TLS certificate', SERVER_ONLY, "The node can't work with other members");
   }
 
   get status(): CertificateStatus | null {
@@ -79,7 +85,10 @@ export class CertificateReloader {
     const daysLeft = Math.floor((atMs - Date.now()) / DAY_MS);
     const error = this.readError ?? this.loadError;
     const expiring = Date.now() >= warnAtMs;
-    return { file, expires: new Date(atMs).toISOString(), daysLeft, expiring, error };
+    const { issuedByDkvs, permitsClientAuth } = this.traits;
+    const lacksClientAuth = this.roles.includes('client') && !permitsClientAuth;
+    const expires = new Date(atMs).toISOString();
+    return { file, expires, daysLeft, expiring, error, issuedByDkvs, lacksClientAuth };
   }
 
   stop(): void {
@@ -120,6 +129,7 @@ export class CertificateReloader {
       }
       this.credentials.replace(found);
       this.used = found;
+      this.traits = traitsOf(found);
       this.expiry = expiryOf(found, this.files);
       this.loadError = null;
       this.log(
@@ -149,10 +159,13 @@ export class CertificateReloader {
     const own = ownIn(found);
     if (own === null || !isValid(ownIn(used))) return null;
     const lost = this.hosts.filter((host) => !isNamedIn(found, host) && isNamedIn(used, host));
-    if (lost.length > 0) return wrongHosts(lost);
+    if (lost.length > 0) return wrongHosts(lost, found);
     if (!isValid(own)) {
       const what = `is valid only from ${own.validFrom} until ${own.validTo}`;
-      return { what, remedy: "Check this machine's clock, or renew it (dkvs certificates)" };
+      return {
+        what,
+        remedy: `Check this machine's clock, or renew it (${howToGet(found, '--renew')})`,
+      };
     }
     // This also protects a node whose `ca` lacks the root, so that it fails every handshake with itself.
     if (!isSigned(found) && isSigned(used)) return wrongAuthority(files);
@@ -200,9 +213,12 @@ function refused(role: TlsRole, code: string, files: PemFiles): Defect {
   };
 }
 
-const wrongHosts = (hosts: readonly string[]): Defect => ({
+const howToGet = (identity: TlsIdentity, flag: string): string =>
+  traitsOf(identity).issuedByDkvs ? `dkvs certificates ${flag}` : 'ask your certificate authority';
+
+const wrongHosts = (hosts: readonly string[], identity: TlsIdentity): Defect => ({
   what: `doesn't name ${hosts.join(' or ')}, where clients and members reach this node`,
-  remedy: 'Replace it by one for that address (dkvs certificates --hosts)',
+  remedy: `Replace it by one for that address (${howToGet(identity, '--hosts')})`,
 });
 
 function isNamedIn(identity: TlsIdentity, host: string): boolean {

@@ -4,8 +4,10 @@ import { type DialErrorCode, TLS_ERROR_TEXTS } from '../../protocol/dial-error.t
 const REMEDIES: Record<TlsErrorCode, string> = {
   'not-tls': 'start every node with the same --tls',
   'unknown-authority': 'give every node the same --tls-ca, and a certificate from that authority',
-  'wrong-host': 'add that host to the certificate with "dkvs certificates --hosts"',
-  expired: 'check the clocks, or renew it with "dkvs certificates --renew"',
+  'wrong-host':
+    'get a certificate for that host from its authority (if DKVS issued it: "dkvs certificates --hosts")',
+  expired:
+    'check the clocks, or renew it with its authority (if DKVS issued it: "dkvs certificates --renew")',
   'tls-failed': 'compare the TLS settings of the two nodes',
 };
 

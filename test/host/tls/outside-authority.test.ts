@@ -8,6 +8,7 @@ import { Credentials } from '../../../src/host/tls/credentials.ts';
 import { readPemFiles } from '../../../src/host/tls/pem-files.ts';
 import { CertificateReloader } from '../../../src/host/tls/reload.ts';
 import type { TlsRole } from '../../../src/host/tls/self-check.ts';
+import { problemsOf } from '../../../src/protocol/problems.ts';
 import { slow } from '../../amount.ts';
 import { missingTool } from '../../tools.ts';
 
@@ -84,6 +85,32 @@ describe('TLS: certificates of an outside authority', {
       assert.equal(failing.status!.error, null);
     });
   }
+
+  const problems = ({ status }: CertificateReloader) =>
+    problemsOf({ name: 'n1', certificate: status });
+
+  it('a start with a certificate for servers only is a problem if clients need one, until it is replaced', async (t) => {
+    write('servers middle');
+    assert.deepEqual(problems(await start(t, ['server'])), []);
+    const reloader = await start(t);
+    assert.deepEqual(
+      problems(reloader).map(({ code }) => code),
+      ['certificate-server-only'],
+    );
+    write('leaf middle');
+    await reloader.look(true);
+    assert.deepEqual(problems(reloader), []);
+  });
+
+  it('the advice on an expiry names the authority, not "dkvs certificates"', async (t) => {
+    for (const chain of ['leaf ending', 'leaf ended']) {
+      write(chain);
+      assert.match(
+        problems(await start(t))[0]!.advice,
+        /^Renew it with your certificate authority/,
+      );
+    }
+  });
 
   it('a certificate for servers is enough if clients need none', async (t) => {
     write('leaf middle');

@@ -82,7 +82,10 @@ describe('a node reports its certificate', () => {
     ] as const) {
       shiftClock(days);
       await untilProblem(cluster, 'n1', code);
-      assert.match((await status()).err, /certificate of n1 in .*node\.pem .*Renew it/);
+      assert.match(
+        (await status()).err,
+        /certificate of n1 in .*node\.pem .*Renew it with "dkvs certificates"/,
+      );
       assert.match(
         await page('/metrics'),
         new RegExp(`^dkvs_problem{node="n1",code="${code}",.*} 1$`, 'm'),
