@@ -26,9 +26,9 @@ spec:
         - { name: DKVS_USER, value: "admin" }
         - { name: DKVS_PASSWORD_FILE, value: "/secrets/admin-password" }
       resources:
-        # At least the memory of a node, because "dkvs history" loads all data.
+        # The limit is that of a node, because "dkvs history" loads all data.
         requests: { memory: 512Mi }
-        limits: { memory: 512Mi }
+        limits: { memory: 2560Mi }
       securityContext:
         allowPrivilegeEscalation: false
         readOnlyRootFilesystem: true

@@ -1,4 +1,5 @@
 # Three nodes on Kubernetes, with TLS and an administrator. docs/operating/kubernetes.md has the steps.
+# kubernetes-archive.yml adds the backups.
 apiVersion: v1
 kind: Service
 metadata:
@@ -113,10 +114,11 @@ spec:
             periodSeconds: 2
             timeoutSeconds: 2
           resources:
-            requests: { cpu: 500m, memory: 512Mi }
+            # Enough for 1 GiB of data.
+            requests: { cpu: 500m, memory: 2560Mi }
             # The node reads this limit, and refuses more data before it would be killed. It leaves no
             # memory for "dkvs backup" or "dkvs history": run those in the pod of kubernetes-tools.yml.
-            limits: { memory: 512Mi }
+            limits: { memory: 2560Mi }
           securityContext:
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

@@ -1,5 +1,5 @@
-# Scrapes three nodes that were started with --http. Their names must be in --http or --address, or be IP
-# addresses. If the cluster has users, create one that may only look:
+# Scrapes the cluster of docs/operating/production.md. A target must be an IP address, or the node's host in
+# --cluster, --address or --http. Prometheus logs in as a user that may only look:
 #   dkvs acl setuser monitor on '>PASSWORD' +status +info '%R~*'
 # '%R~*' reveals the metrics about all keys. The user still has no command that reads one.
 global:
@@ -12,14 +12,14 @@ rule_files:
 
 scrape_configs:
   - job_name: dkvs
-    # With TLS:
-    # scheme: https
-    # tls_config: { ca_file: /etc/dkvs/ca.pem }
-    # basic_auth: { username: monitor, password_file: /etc/prometheus/dkvs-password }
+    # For nodes without TLS and users, remove the next three lines.
+    scheme: https
+    tls_config: { ca_file: /etc/dkvs/ca.pem }
+    basic_auth: { username: monitor, password_file: /etc/prometheus/dkvs-password }
     static_configs:
-      - targets: ["127.0.0.1:7101", "127.0.0.1:7102", "127.0.0.1:7103"]
+      - targets: ["n1.dkvs.internal:7100", "n2.dkvs.internal:7100", "n3.dkvs.internal:7100"]
 
-  # The node exporter on the machine of "dkvs backup --follow":
-  # - job_name: dkvs-archive
-  #   static_configs:
-  #     - targets: ["10.0.0.9:9100"]
+  # The node exporter on the machine of "dkvs backup --follow".
+  - job_name: dkvs-archive
+    static_configs:
+      - targets: ["ops.dkvs.internal:9100"]

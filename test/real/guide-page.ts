@@ -9,25 +9,33 @@ export interface Step {
   readonly shown: string | null;
 }
 
-/** A page with the commands of an operator. */
+/** The `sh` blocks below each heading, with the `text` block that follows. */
+export const stepsByHeading = (text: string): (readonly [string, readonly Step[]])[] =>
+  text.split(/^## /m).map((section) => {
+    const blocks = section.matchAll(/```sh\n([\s\S]*?)```(?:\n+```text\n([\s\S]*?)```)?/g);
+    const steps = [...blocks].map(([, script, shown]) => ({
+      script: script!,
+      shown: shown ?? null,
+    }));
+    return [section.split('\n')[0]!, steps];
+  });
+
+/** Replaces the nodes' host names by addresses, which `Site` maps to ports on loopback. */
+export const withAddresses = (text: string): string =>
+  text.replaceAll(/\bn(\d)\.dkvs\.internal/g, '10.0.0.$1');
+
+/** A page with the commands of an operator, for a test on loopback. */
 export class GuidePage {
   readonly text: string;
-  /** The `sh` blocks below each heading that a test can run, with the `text` block that follows. */
+  /** The steps below each heading that such a test can run. */
   private readonly sections: Map<string, readonly Step[]>;
 
   constructor(path: string) {
-    this.text = page(path).text;
+    this.text = withAddresses(page(path).text);
     this.sections = new Map(
-      this.text.split(/^## /m).flatMap((section) => {
-        const blocks = section.matchAll(/```sh\n([\s\S]*?)```(?:\n+```text\n([\s\S]*?)```)?/g);
-        const steps = [...blocks]
-          .filter(([, script]) => canRun(script!))
-          .map(([, script, shown]) => ({
-            script: script!,
-            shown: shown ?? null,
-          }));
-        return steps.length === 0 ? [] : [[section.split('\n')[0]!, steps] as const];
-      }),
+      stepsByHeading(this.text)
+        .map(([heading, steps]) => [heading, steps.filter(({ script }) => canRun(script))] as const)
+        .filter(([, steps]) => steps.length > 0),
     );
   }
 

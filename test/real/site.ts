@@ -43,13 +43,16 @@ export class Site {
   private exports = '';
 
   /** @param paths on the page, and the files of a machine that stand for them */
-  static async create(page: GuidePage, paths: Readonly<Record<string, string>>): Promise<Site> {
+  static async create(
+    page: Pick<GuidePage, 'text'>,
+    paths: Readonly<Record<string, string>>,
+  ): Promise<Site> {
     return new Site(await reservePorts(), page, paths);
   }
 
   private constructor(
     ports: PortBlock,
-    { text }: GuidePage,
+    { text }: Pick<GuidePage, 'text'>,
     paths: Readonly<Record<string, string>>,
   ) {
     this.ports = ports;

@@ -69,6 +69,7 @@ export const STAGES: Readonly<Record<string, TestStage>> = {
     },
   ),
   matrix: stage(['real/matrix/'], { runsAlone: true }),
+  production: stage(['real/production/'], { runsAlone: true }),
   kernel: stage(['real/kernel/']),
 };
 

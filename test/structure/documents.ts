@@ -40,6 +40,7 @@ export function allPages(): readonly Page[] {
     ...pagesBelow('examples/sentinel'),
     ...pagesBelow('test/examples'),
     'bench/results/experiments.md',
+    'examples/README.md',
     'src/raft/README.md',
     'src/recovery/README.md',
     'src/service/forwarding/README.md',

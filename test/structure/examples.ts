@@ -33,7 +33,7 @@ export const OWN_TESTS: Readonly<Record<string, string>> = {
   'docs/operating/beyond-one-cluster.md': 'test/real/redis/sharding.test.ts',
   'docs/operating/cluster.md': 'test/real/manual/operating.test.ts',
   'docs/operating/failures.md': 'test/cli/failures-page.test.ts',
-  'docs/operating/production.md': 'test/real/manual/securing.test.ts',
+  'docs/operating/production.md': 'test/real/production/deployment.ts',
   'docs/operating/recovery.md': 'test/real/recovery/recovery-page.test.ts',
   'docs/operating/security.md': 'test/real/manual/securing.test.ts',
   'docs/operating/undo.md': 'test/real/recovery/undo.test.ts',

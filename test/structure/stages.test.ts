@@ -97,6 +97,7 @@ describe('.ci/run', { skip: missingTool('bash', 'cat', 'dirname', 'mkdir', 'tail
       'use_gate_tools',
       'use_all_tools',
       'use_kernel_tools',
+      'use_production_tools',
       'use_programs',
     ]) {
       const script = `#!/bin/sh\necho ${name} "$@"\ncase "${name} $*" in *${failing}*) exit 1; esac\n`;

@@ -9,6 +9,12 @@ describe('examples/compose.yml', () => {
     execFileSync('docker-compose', ['--file', COMPOSE_FILE, 'config', '--quiet']);
   });
 
+  it('is extended by a file whose one address survives a killed node, and whose archive has the writes', {
+    skip: missingTool('docker-compose', 'haproxy') || missingHosts(),
+  }, async () => {
+    await runInNamespaces(new URL('./one-address.js', import.meta.url));
+  });
+
   it('serves clients at its published ports, and members inside', {
     skip: missingTool('redis-cli') || missingHosts(),
   }, async () => {

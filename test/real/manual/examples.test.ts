@@ -30,6 +30,8 @@ describe('the examples for operators', () => {
     const nodes = `--name n1 --cluster n1=${client} --data n1`;
     await operator.serve(`dkvs serve ${nodes} --http ${http}`);
     const config = readFileSync(join(EXAMPLES, 'prometheus.yml'), 'utf8')
+      .replace(/remove the next three lines.(\n.*){3}/, '')
+      .replace(/ +- job_name: dkvs-archive.*/s, '')
       .replace(/targets: .*/, `targets: ["${http}"]`)
       .replaceAll('15s', '200ms')
       .replace('alerts.yml', join(EXAMPLES, 'alerts.yml'));

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { page } from '../../structure/documents.ts';
+import { missingTool } from '../../tools.ts';
 import { untilWhile } from '../../until.ts';
 import { Operator } from '../operator.ts';
 import type { Program } from '../program.ts';
@@ -62,7 +63,9 @@ describe('the example for Kubernetes', () => {
     }
   });
 
-  it('starts three nodes together, serves the pod for tools, and replaces a node whose volume is lost', async () => {
+  it('starts three nodes together, serves the tools and the archiver, and replaces a node whose volume is lost', {
+    skip: missingTool('openssl'),
+  }, async () => {
     const operator = await Operator.create();
     const manifest = readFileSync(MANIFEST, 'utf8');
     const httpPort = (pod: number) => Number(operator.address(10 + pod).split(':')[1]);
@@ -96,18 +99,31 @@ describe('the example for Kubernetes', () => {
         '--user admin --password-file secrets/admin-password --timeout 30s';
       assert.equal(await operator.run(`dkvs set greeting hello ${client}`), 'OK\n');
 
-      const tools = readFileSync(MANIFEST.replace(/\.yml$/, '-tools.yml'), 'utf8');
-      const variables = [...tools.matchAll(/name: (DKVS_\w+), value: "(.*)"/g)]
-        .map(([, name, value]) => `${name}=${value}`)
-        .join(' ')
-        .replace(/dkvs-(\d)\.dkvs:7001/g, (_, pod) => operator.address(Number(pod)))
-        .replaceAll('/secrets/', 'secrets/');
+      const variablesOf = (pod: string) =>
+        [
+          ...page(`examples/kubernetes-${pod}.yml`).text.matchAll(
+            /name: (DKVS_\w+), value: "(.*)"/g,
+          ),
+        ]
+          .map(([, name, value]) => `${name}=${value}`)
+          .join(' ')
+          .replace(/dkvs-(\d)\.dkvs:7001/g, (_, pod) => operator.address(Number(pod)))
+          .replaceAll('/secrets/', 'secrets/');
       // The image sets DKVS_DATA in every container.
       const inTools = (command: string) =>
-        operator.run(`export DKVS_DATA=data ${variables}; ${command}`);
+        operator.run(`export DKVS_DATA=data ${variablesOf('tools')}; ${command}`);
       assert.match(await inTools('dkvs history greeting'), /admin {2}set {2}"greeting"/);
       await inTools('dkvs backup - > monday.backup');
       assert.equal(await operator.type('dkvs snapshot verify monday.backup').ended(), 0);
+
+      const guide = page('docs/operating/kubernetes.md').text;
+      await operator.run(/^\(umask .*/m.exec(guide)![0]);
+      assert.equal(await inTools(/dkvs <<END.*?^END/ms.exec(guide)![0]), 'OK\nOK\n');
+      const [, words] = /command: \[(.*)\]/.exec(page('examples/kubernetes-archive.yml').text)!;
+      const follow = words!.replaceAll(',', '').replace('/data/', '');
+      await operator
+        .type(`export DKVS_DATA=data ${variablesOf('archive')}; ${follow}`)
+        .prints(/is up to date/);
 
       jobs[1]!.process.kill('SIGKILL');
       await jobs[1]!.ended();

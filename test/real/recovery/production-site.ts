@@ -1,6 +1,6 @@
 import { cpSync, rmSync, writeFileSync } from 'node:fs';
 import { page as readPage } from '../../structure/documents.ts';
-import type { Step } from '../guide-page.ts';
+import { type Step, withAddresses } from '../guide-page.ts';
 import { OPERATOR, type Site } from '../site.ts';
 
 export const PRODUCTION = 'docs/operating/production.md';
@@ -24,11 +24,9 @@ export function setUp(site: Site, number: number): string {
   const machine = `n${number}`;
   cpSync(site.file(OPERATOR, 'secrets'), site.file(machine, 'secrets'), { recursive: true });
   rmSync(site.file(machine, 'secrets/ca-key.pem'));
-  const { lines } = readPage(PRODUCTION).blocks.find(({ language }) => language === 'json')!;
-  const config = lines
-    .join('\n')
+  const config = withAddresses(readPage('examples/dkvs.json').text)
     .replace('"n1"', `"${machine}"`)
-    .replace('0.0.0.0', `10.0.0.${number}`);
+    .replaceAll('0.0.0.0', `10.0.0.${number}`);
   writeFileSync(site.file(machine, 'secrets.json'), site.toLocal(config, machine));
   return machine;
 }

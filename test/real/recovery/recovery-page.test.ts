@@ -3,6 +3,7 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { after, before, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, type Database, TooOldError } from '../../../src/api/index.ts';
+import { missingTool } from '../../tools.ts';
 import { PATIENCE_MS, until } from '../../until.ts';
 import { GuidePage } from '../guide-page.ts';
 import type { Program } from '../program.ts';
@@ -113,13 +114,15 @@ async function recover(sources: string, token: string, above: string): Promise<s
   return /above (\d+)/.exec(outputs[0]!)![1]!;
 }
 
-it('the page "Recover a cluster" leads through two disasters', async (t) => {
+it('the page "Recover a cluster" leads through two disasters', {
+  skip: missingTool('openssl'),
+}, async (t) => {
   assert.deepEqual(page.left, []);
   await site.run(onLoopback(production.stepsOf('Create the secrets', 1)[0]!));
   setUpMachines();
   await startNodes();
   await site.run(production.stepsOf('Start the nodes', 1)[0]!);
-  await site.run(production.stepsOf('Create users', 2)[0]!);
+  await site.run(production.stepsOf('Create users', 1)[0]!);
   await site.run(production.stepsOf('Schedule backups', 1)[0]!);
   await startArchiver();
   mkdirSync(site.file(OPERATOR, 'offsite'));
