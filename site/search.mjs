@@ -1,14 +1,24 @@
 // How the search reads a question and ranks sections. test/page/browser/questions.ts has examples.
-// If a question misses, first use its words in the manual; add a synonym if they don't fit there.
+// If a question misses, first use its words in the manual; if they don't fit there, add keywords to the
+// section (keywords.mjs), or a synonym for a word that many sections use.
+
+import { keywordsAt } from './keywords.mjs';
 
 /** The settings of MiniSearch. */
 export const miniSearch = {
-  options: { tokenize: wordsOf, processTerm: stemOf },
+  options: {
+    fields: ['title', 'titles', 'text', 'keywords'],
+    // Only the build calls this function. The browser loads the finished index.
+    extractField: (section, field) =>
+      field === 'keywords' ? keywordsAt(section.id) : section[field],
+    tokenize: wordsOf,
+    processTerm: stemOf,
+  },
   searchOptions: {
     // Only a function's own source reaches the browser, so this one contains the two that it calls.
     tokenize: new Function('text', `return [...(${synonymsOf})(text), ...(${wordsOf})(text)];`),
     // By VitePress's default, one common word in a heading beats a text that has the whole question.
-    boost: { title: 2.5, text: 2, titles: 0.6 },
+    boost: { title: 2.5, text: 2, titles: 0.6, keywords: 2 },
     boostDocument: weightOf,
     boostTerm: importanceOf,
     fuzzy: typosIn,

@@ -32,6 +32,9 @@ const anchorOf = (heading: string): string =>
     .replaceAll(/[^\w\- ]/g, '')
     .replaceAll(' ', '-');
 
+const anchorsIn = (path: string): string[] =>
+  [...page(path).text.matchAll(/^#+ (.*)$/gm)].map(([, title]) => anchorOf(title!));
+
 async function helpOf(command: string): Promise<string> {
   const io = new FakeIo();
   assert.equal(await main(['help', command], io), 0, `dkvs ${command}: ${io.stderr.text}`);
@@ -55,8 +58,17 @@ describe('the documentation', () => {
           `${path} links to ${target}, which is not in the package`,
         );
         if (anchor === undefined) continue;
-        const headings = [...page(target).text.matchAll(/^#+ (.*)$/gm)].map(([, title]) => title!);
-        assert.ok(headings.map(anchorOf).includes(anchor), `${path} links to ${link}`);
+        assert.ok(anchorsIn(target).includes(anchor), `${path} links to ${link}`);
+      }
+    }
+  });
+
+  it("has every section to which the site's search adds keywords", async () => {
+    const { KEYWORDS } = await import(join(ROOT, 'site/keywords.mjs'));
+    for (const [name, sections] of Object.entries<object>(KEYWORDS)) {
+      const anchors = anchorsIn(`docs/${name}.md`);
+      for (const anchor of Object.keys(sections)) {
+        assert.ok(anchors.includes(anchor), `site/keywords.mjs names ${name}#${anchor}`);
       }
     }
   });

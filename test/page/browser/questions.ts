@@ -35,4 +35,5 @@ export const QUESTIONS: Readonly<Record<string, RegExp>> = {
   'is it safe to retry after a timeout': /#is-it-safe-to-retry/,
   'leader keeps changing': /#.*leader-keep/,
   'client gets disconnected': /#closed-connections/,
+  'decommission a node': /#remove-a-member/,
 };

@@ -1,0 +1,190 @@
+// The manual has one name for each thing, but readers search with many. As in the index of a book, these
+// keywords lead to a section whose heading doesn't have them.
+
+/** By page below docs/, and by the anchor of the section. */
+export const KEYWORDS = {
+  'start/concepts': {
+    'nodes-and-the-leader': 'master, slave, primary, secondary, roles',
+    'the-log-and-the-majority': 'synchronous replication, consensus, quorum, WAL, commit',
+    failover: 'automatic promotion, election, term, duration',
+    'keys-and-revisions': 'data model, supported types, version number',
+  },
+  'start/getting-started': {
+    'start-a-cluster': 'local development, laptop, launch, try',
+    'type-commands': 'REPL, interactive console, terminal',
+    install: 'download, npm package not found, dependency',
+  },
+  'start/playground': {
+    playground: 'visualize, animation, learn Raft, demo',
+  },
+  'start/when-to-use': {
+    'choose-postgresql-if': 'SQL, query, filter, search by value or field, index',
+  },
+  'building/change-feed': {
+    'change-feed': 'watch a prefix, observe, react, trigger, live reload',
+    'watch-keys-from-a-program': 'resume, replay, offset, checkpoint',
+  },
+  'building/client': {
+    objects: 'save a record, modify a field, read-modify-write',
+    'locks-and-elections': 'distributed lock, acquire, critical section, exclusive',
+    'a-time-limit-for-a-task-that-hangs': 'stuck lock, deadlock, held forever',
+    'track-which-processes-are-alive': 'presence, heartbeat, ephemeral key, online, local cache',
+    'when-a-call-fails': 'error handling, catch exceptions, write timed out',
+    'one-reachable-address': 'SSH tunnel, port-forward, behind a proxy',
+    'close-the-connection-and-shut-down': 'quit, exit, graceful, program hangs at the end',
+  },
+  'building/databases': {
+    databases: 'multiple apps, share a cluster, separate, DB index out of range',
+    'clearing-a-database': 'flush, empty, truncate, disabled',
+  },
+  'building/pubsub': {
+    pubsub: 'messaging, topics, channels, fan-out, event bus',
+    'what-is-guaranteed': 'lost or dropped messages, delivery, ordering',
+    'key-events': 'keyspace notifications, callback on expiry',
+  },
+  'building/queues': {
+    queues: 'task, worker, producer, consumer, FIFO',
+    'add-delay-inspect-or-cancel-a-job':
+      'enqueue, send later, defer, minutes, unique, queue length, parallel',
+    'retries-of-failed-jobs': 'task throws, poison, stalled, exponential backoff, twice',
+    schedules: 'repeat a task, interval, timer, hourly, weekly',
+    'rate-limits': 'requests or attempts per user or IP, API abuse, brute force',
+  },
+  'building/read-consistency': {
+    'read-consistency': 'strong, linearizable, stale, faster reads, isolation',
+  },
+  'building/recipes': {
+    'lock-with-a-fencing-token': 'flock, bash, crontab, unlock, lock owner',
+    'leader-election-run-only-one-instance': 'singleton, active, passive, standby',
+    'chat-between-servers': 'websockets, real time',
+  },
+  'building/scripts': {
+    'lua-scripts': 'EVAL, server-side logic, NOSCRIPT',
+    limits: 'script timeout, timed out, infinite loop, kill, steps exceeded',
+  },
+  'building/testing': {
+    'test-your-program': 'mock, fake, stub, integration tests, CI, Jest, Vitest, Mocha',
+  },
+  'building/transactions': {
+    'keys-that-expire': 'temporary, delete automatically, lifetime, TTL',
+    transactions: 'MULTI, EXEC, rollback, batch, all or nothing',
+    'guards-and-compare-and-set':
+      'race condition, concurrent clients overwrite, lost update, conditional write',
+    'limit-the-size-of-the-data': 'maxmemory policy, cap, memory full, writes rejected',
+  },
+  'from-redis/clients': {
+    'redis-clients': 'drivers, ioredis, node-redis, redis-py, go-redis',
+    'writes-that-are-sent-twice': 'double, repeated, counted twice',
+  },
+  'from-redis/migrating': {
+    'copy-data-from-a-running-redis': 'transfer, sync, live',
+    'migrate-with-little-downtime': 'cutover, switch',
+    'move-back-to-redis': 'leave, lock-in, return',
+  },
+  'from-redis/missing-commands': {
+    'missing-commands': 'unknown command, not implemented, compatibility, modules',
+  },
+  'from-redis/one-address': {
+    'one-address': 'single endpoint, URL, host, proxy, avoid MOVED',
+  },
+  'from-redis/packages': {
+    packages: 'Express, middleware, adapter, third-party libraries',
+  },
+  'operating/archive': {
+    'continuous-backup-and-point-in-time-recovery': 'PITR, incremental, WAL shipping, RPO',
+    'retention-how-long-backups-are-kept': 'prune, clean up old backups, archive size',
+  },
+  'operating/backup': {
+    backup: 'save to a file, snapshot, BGSAVE, verify, restore',
+    'export-and-import': 'download, extract, clone or copy keys to another cluster',
+  },
+  'operating/beyond-one-cluster': {
+    'beyond-one-cluster': 'outgrow a machine, dataset too big to fit, split, scale out',
+  },
+  'operating/clocks': {
+    clocks: 'wrong system time, date jumps, keys expire early or late',
+  },
+  'operating/cluster': {
+    'start-a-cluster': 'bootstrap, multiple machines, hosts, VMs',
+    'add-a-member': 'grow, expand, extra node, more nodes',
+    'remove-a-member': 'decommission, retire, drop or take out a node, shrink, permanently',
+    'replace-a-lost-member': 'rebuild or swap a failed node, disk died, hardware',
+    'choose-the-leader':
+      'force, promote, pin or switch the leader node, manual failover, step down',
+    upgrade: 'new release, patch, reboot one by one',
+    signals: 'graceful stop, kill, reload',
+    'addresses-and-ports': 'listen, interface, localhost, outside, open ports',
+    'the-data-directory': 'files, layout, path, locked',
+  },
+  'operating/containers': {
+    'containers-and-nat': 'Docker image, Dockerfile, volume',
+    'announce-an-address': 'advertise, public or external IP, port mapping',
+  },
+  'operating/failures': {
+    failures: 'runbook, incident, outage, diagnose, fix',
+    'no-leader-is-elected': "cluster stuck, unavailable, candidate, nodes can't reach each other",
+    'full-disks': 'ENOSPC, out of storage space',
+    'late-commits': 'high latency, spikes, writes stall or hang',
+    'a-node-crashes-on-every-start': 'crash loop, keeps restarting, panic',
+    'nodes-have-different-data': 'diverged, inconsistent, mismatch, disagree',
+    'corrupt-logs-on-a-majority-of-the-nodes': 'damaged WAL, checksum, CRC, corruption, repair',
+  },
+  'operating/live-page': {
+    'live-page': 'dashboard, view, browse or edit keys, browser',
+  },
+  'operating/monitoring': {
+    'metrics-and-health': 'liveness, readiness probe, endpoint, scrape, statistics',
+    problems: 'warnings in status',
+    'follower-lag': 'replication delay, behind, catch up, out of sync',
+    'find-slow-commands-and-queries': 'slowlog, profile, expensive, high CPU',
+  },
+  'operating/production': {
+    production: 'checklist, best practices, go live',
+    'monitor-it': 'alerts, alarms, on call',
+    'schedule-backups': 'automatic, regular, daily, nightly backup',
+    'test-a-backup': 'check, validate, usable, restore drill',
+  },
+  'operating/recovery': {
+    'recover-a-cluster':
+      'all machines destroyed, majority gone, last survivor, restore from backup',
+  },
+  'operating/security': {
+    'threat-model': 'attacker, internet, untrusted network',
+    'users-and-authentication': 'ACL, account, role, grant, revoke, auth',
+    'change-the-password-of-admin': 'forgot, lost, reset, locked out, root',
+    tls: 'in transit, mutual, mTLS, generate certificates',
+    'use-your-own-certificate-authority': 'company CA, PKI',
+    'renew-certificates': 'rotate, expired',
+  },
+  'operating/sizing': {
+    members: 'odd or even number of nodes, minimum, CPU cores',
+    'the-memory-limit': 'OOMKilled, high memory usage, RSS',
+    disk: 'storage, SSD, file system, disk usage',
+    'while-a-node-loads': 'startup, boot, long start, not ready',
+    'several-regions': 'availability zones, multi-region, countries, continents',
+  },
+  'operating/undo': {
+    'undo-a-mistake': 'roll back bad writes, human error',
+    'bring-back-deleted-keys': 'recover or restore one key, previous value, audit',
+    'points-in-time': 'time travel, yesterday, an hour ago',
+  },
+  'operating/versions': {
+    compatibility: 'breaking changes, downgrade, older release, stable API',
+    'while-older-members-remain': 'mixed or different versions',
+  },
+  'reference/errors': {
+    'closed-connections': 'broken pipe, socket hang up, idle timeout',
+  },
+  'reference/limits': {
+    'maximum-key-and-value-size': 'too long, too large, length, files, blobs',
+  },
+  'reference/performance': {
+    'measure-your-own-machine': 'load test, stress test',
+  },
+};
+
+/** @param {string} address a section's address on the site */
+export function keywordsAt(address) {
+  const [, page, anchor] = /.*\/docs\/(.+)\.html#(.+)/.exec(address) ?? [];
+  return KEYWORDS[page]?.[anchor];
+}
