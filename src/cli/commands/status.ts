@@ -153,6 +153,8 @@ function hintFor(reports: readonly MemberReport[]): string {
     return 'Stop the nodes whose files are missing, and follow the advice above.';
   if (codes.includes('loopback-only'))
     return 'Give each node an address that the others reach, with --listen.';
+  if (codes.includes('certificate-server-only'))
+    return 'Replace the certificates that permit no clientAuth. Running nodes load the new files.';
   const ports = peerPortHint(reports);
   if (ports !== null) return ports;
   if (reachable.length < reports.length) {

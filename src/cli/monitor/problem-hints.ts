@@ -35,10 +35,11 @@ export function peerPortHint(reports: readonly MemberReport[]): string | null {
     const names = listed(simulated.map(({ status }) => status.name ?? status.address));
     return `The live page has cut off ${names}. Press Reconnect there.`;
   }
-  // A node without its files closes its connections itself.
+  // These problems already explain why a node lacks connections.
+  const causes = ['files-missing', 'certificate-server-only'];
   const running = reports.filter(
     ({ details, status }) =>
-      details !== null && !status.problems?.some(({ code }) => code === 'files-missing'),
+      details !== null && !status.problems?.some(({ code }) => causes.includes(code)),
   );
   const leaderless = running.filter(({ status }) => status.leader === null);
   const hasCut = (a: MemberReport, b: MemberReport) =>
