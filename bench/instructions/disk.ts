@@ -87,8 +87,13 @@ class ForgetfulFile implements DiskFile {
     this.bytes = Math.max(this.bytes, offset + bytes.length);
   }
 
-  write(offset: number, bytes: Uint8Array, done: DiskDone): void {
-    this.writeSync(offset, bytes);
+  /** @param chunks releases up to 0.12 pass a single one */
+  write(offset: number, chunks: readonly Uint8Array[] | Uint8Array, done: DiskDone): void {
+    let at = offset;
+    for (const chunk of [chunks].flat()) {
+      this.writeSync(at, chunk);
+      at += chunk.length;
+    }
     this.sync(done);
   }
 

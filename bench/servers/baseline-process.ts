@@ -55,7 +55,7 @@ class BaselineLog {
       this.file.writeSync(offset, batch);
       this.file.sync(synced);
     } else {
-      this.file.write(offset, batch, (error) => {
+      this.file.write(offset, [batch], (error) => {
         if (error !== null) throw error;
         this.file.sync(synced);
       });

@@ -224,21 +224,21 @@ class NodeFile implements DiskFile {
     readOn(0);
   }
 
-  write(offset: number, bytes: Uint8Array, done: DiskDone): void {
+  write(offset: number, chunks: readonly Uint8Array[], done: DiskDone): void {
     if (!this.mayChange()) {
       setImmediate(done, takenOver('write', this.name));
       return;
     }
-    const writeOn = (written: number) => {
-      const rest = bytes.length - written;
-      fs.write(this.descriptor, bytes, written, rest, offset + written, (error, count) => {
-        if (error !== null) done(diskError(error, 'write', this.name));
-        else if (count === rest) done(null);
+    const writeOn = (at: number, pending: readonly Uint8Array[]) => {
+      fs.writev(this.descriptor, pending, at, (error, count) => {
+        if (error !== null) return done(diskError(error, 'write', this.name));
+        const rest = withoutFirst(count, pending);
+        if (rest.length === 0) done(null);
         else if (count === 0) done(nothingWritten(this.name));
-        else writeOn(written + count);
+        else writeOn(at + count, rest);
       });
     };
-    writeOn(0);
+    writeOn(offset, chunks);
   }
 
   sync(done: DiskDone): void {
@@ -249,6 +249,16 @@ class NodeFile implements DiskFile {
     this.onClose();
     attempt('close', this.name, () => fs.closeSync(this.descriptor));
   }
+}
+
+/** The chunks that remain after this many bytes. */
+function withoutFirst(bytes: number, chunks: readonly Uint8Array[]): Uint8Array[] {
+  let left = bytes;
+  for (const [at, chunk] of chunks.entries()) {
+    if (left < chunk.length) return [chunk.subarray(left), ...chunks.slice(at + 1)];
+    left -= chunk.length;
+  }
+  return [];
 }
 
 /** Allocates memory without clearing it. The result is a plain Uint8Array, because a Buffer's `slice`

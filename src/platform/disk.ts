@@ -50,8 +50,8 @@ export interface DiskFile {
     length: number,
     done: (error: DiskError | null, bytes: Uint8Array) => void,
   ): void;
-  /** Writes asynchronously. The bytes must not change before `done` is called. */
-  write(offset: number, bytes: Uint8Array, done: DiskDone): void;
+  /** Writes the chunks one after another, asynchronously. They must not change before `done` is called. */
+  write(offset: number, chunks: readonly Uint8Array[], done: DiskDone): void;
   /** Like fdatasync: makes the contents durable, and the size if it has changed. */
   sync(done: DiskDone): void;
   close(): void;

@@ -62,7 +62,7 @@ export function diskConformance(under: DiskUnderTest): void {
     const other = disk.open('a');
     assert.equal(other.name, 'a');
     assert.equal(text(other.readSync(6, 3)), 'the');
-    assert.equal(await called((done) => file.write(0, bytes('HELLO'), done)), null);
+    assert.equal(await called((done) => file.write(0, [bytes('HELLO')], done)), null);
     assert.equal(text(other.readSync(0, 11)), 'HELLO there');
     file.close();
     other.close();
@@ -107,9 +107,18 @@ export function diskConformance(under: DiskUnderTest): void {
     const disk = under.make();
     const file = disk.create('a');
     file.writeSync(4, bytes('x'));
-    assert.equal(await called((done) => file.write(7, bytes('y'), done)), null);
+    assert.equal(await called((done) => file.write(7, [bytes('y')], done)), null);
     assert.equal(file.size(), 8);
     assert.equal(text(file.readSync(0, 8)), '\0\0\0\0x\0\0y');
+    file.close();
+  });
+
+  test(`${name}: writes no chunks, and more than one system call takes`, async () => {
+    const file = under.make().create('a');
+    const words = Array.from({ length: 3000 }, (_, at) => `${at},`);
+    assert.equal(await called((done) => file.write(0, [], done)), null);
+    assert.equal(await called((done) => file.write(0, words.map(bytes), done)), null);
+    assert.equal(text(file.readSync(0, file.size())), words.join(''));
     file.close();
   });
 
@@ -172,7 +181,7 @@ export function diskConformance(under: DiskUnderTest): void {
     const file = disk.create('a');
     const large = new Uint8Array(3 * 1024 * 1024 + 7);
     for (let at = 0; at < large.length; at += 511) large[at] = at;
-    assert.equal(await called((done) => file.write(513, large, done)), null);
+    assert.equal(await called((done) => file.write(513, [large], done)), null);
     const read = await called<Uint8Array>((done) =>
       file.read(513, large.length, (_, got) => done(got)),
     );

@@ -68,7 +68,7 @@ test('reports the error code of the operating system', () => {
 });
 
 test('continues short reads and writes', async (t) => {
-  const { read, readSync, write, writeSync } = fs;
+  const { read, readSync, writeSync, writev } = fs;
   const most = 3;
   const short = (length: number) => Math.min(length, most);
   type Io = [descriptor: number, bytes: Uint8Array, from: number, length: number, at: number];
@@ -79,15 +79,16 @@ test('continues short reads and writes', async (t) => {
   t.mock.method(fs, 'readSync', (...[fd, bytes, from, length, at]: Io) =>
     readSync(fd, bytes, from, short(length), at),
   );
-  t.mock.method(fs, 'write', (...[fd, bytes, from, length, at, done]: [...Io, Done]) =>
-    write(fd, bytes, from, short(length), at, done),
+  t.mock.method(fs, 'writev', (fd: number, chunks: Uint8Array[], at: number, done: Done) =>
+    writev(fd, [Buffer.concat(chunks).subarray(0, most)], at, done),
   );
   t.mock.method(fs, 'read', (...[fd, bytes, from, length, at, done]: [...Io, Done]) =>
     read(fd, bytes, from, short(length), at, done),
   );
   const file = new NodeDisk(newDirectory()).create('a');
   file.writeSync(0, Buffer.from('at once, '));
-  await new Promise((resolve) => file.write(9, Buffer.from('or later'), resolve));
+  const chunks = ['o', '', 'r l', 'at', 'er', ''].map((text) => Buffer.from(text));
+  await new Promise((resolve) => file.write(9, chunks, resolve));
   assert.equal(Buffer.from(file.readSync(0, 100)).toString(), 'at once, or later');
   const late = await new Promise<Uint8Array>((resolve) => {
     file.read(0, 100, (_error, bytes) => resolve(bytes));

@@ -315,7 +315,7 @@ describe('the owner of a lock', () => {
     const { now } = Date;
     t.mock.method(Date, 'now', () => now() + 60_000);
     assert.throws(() => file.writeSync(0, Uint8Array.of(1)), DiskError);
-    const error = await new Promise((resolve) => file.write(0, Uint8Array.of(1), resolve));
+    const error = await new Promise((resolve) => file.write(0, [Uint8Array.of(1)], resolve));
     assert.ok(error instanceof DiskError);
     for (const change of [
       () => disk.create('b'),

@@ -142,7 +142,7 @@ test('a block whose first sync has failed loses later writes, until its file is 
 test('a killed process gets no callbacks, and the page cache stays', () => {
   const disk = new SimDisk(later);
   const file = disk.create('a');
-  file.write(0, Buffer.from('x'), () => assert.fail('called back'));
+  file.write(0, [Buffer.from('x')], () => assert.fail('called back'));
   disk.kill();
   run();
   assert.equal(Buffer.from(disk.open('a').readSync(0, 1)).toString(), 'x');

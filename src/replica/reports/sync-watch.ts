@@ -128,8 +128,8 @@ class WatchedFile implements DiskFile {
     this.file.read(offset, length, done);
   }
 
-  write(offset: number, bytes: Uint8Array, done: DiskDone): void {
-    this.file.write(offset, bytes, done);
+  write(offset: number, chunks: readonly Uint8Array[], done: DiskDone): void {
+    this.file.write(offset, chunks, done);
   }
 
   close(): void {

@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import { EMPTY_BYTES } from '../../base/bytes.ts';
+import { concatBytes, EMPTY_BYTES } from '../../base/bytes.ts';
 import { type DiskDone, DiskError, type DiskFile } from '../../platform/disk.ts';
 import type { SimDisk } from './disk.ts';
 import { type Inode, overwritten, type PendingWrite } from './inode.ts';
@@ -69,7 +69,8 @@ export class SimFile implements DiskFile {
     });
   }
 
-  write(offset: number, bytes: Uint8Array, done: DiskDone): void {
+  write(offset: number, chunks: readonly Uint8Array[], done: DiskDone): void {
+    const bytes = concatBytes(chunks);
     this.checkOpen();
     const fault = this.disk.begin('write', this.name);
     if (fault === 'cut') return;

@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import { EMPTY_BYTES } from '../../base/bytes.ts';
+import { concatBytes, EMPTY_BYTES } from '../../base/bytes.ts';
 import { native } from '../../base/native.ts';
 import { type Disk, type DiskDone, DiskError, type DiskFile } from '../../platform/disk.ts';
 
@@ -119,7 +119,8 @@ class MemoryFile implements DiskFile {
     this.disk.soon(() => done(null, this.contents.read(offset, length)));
   }
 
-  write(offset: number, bytes: Uint8Array, done: DiskDone): void {
+  write(offset: number, chunks: readonly Uint8Array[], done: DiskDone): void {
+    const bytes = concatBytes(chunks);
     this.writeSync(offset, bytes);
     this.disk.soon(() => done(null));
   }

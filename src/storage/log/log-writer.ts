@@ -98,7 +98,7 @@ export class LogWriter {
     };
     step(done, () => {
       if (bytes.length > WRITE_SYNC_BYTES_MAX) {
-        segment.write(end.offset, bytes, (error) => {
+        segment.write(end.offset, [bytes], (error) => {
           if (error !== null) return done(error);
           step(done, () => segment.sync(synced));
         });

@@ -146,7 +146,7 @@ export class SpareSegment {
       file.sync((error) => this.attempt(error, () => this.becomeReady()));
       return;
     }
-    file.write(offset, ZEROS.subarray(0, length), (error) =>
+    file.write(offset, [ZEROS.subarray(0, length)], (error) =>
       this.attempt(error, () => this.sync(offset + length)),
     );
   }

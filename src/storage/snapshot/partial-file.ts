@@ -42,15 +42,16 @@ export class PartialFile {
     this.events = events;
   }
 
-  /** Appends bytes to the file. The caller must not change them before `done` is called. */
-  append(bytes: Uint8Array, done: () => void): void {
+  /** Appends chunks to the file. The caller must not change them before `done` is called. */
+  append(chunks: readonly Uint8Array[], done: () => void): void {
+    const bytes = chunks.reduce((sum, { length }) => sum + length, 0);
     const run = (ended: DiskDone) => {
       const file = this.openFile();
       const { offset } = this;
-      this.offset += bytes.length;
-      this.unsyncedBytes += bytes.length;
-      file.write(offset, bytes, (error) => {
-        if (error === null) this.writtenBytes += bytes.length;
+      this.offset += bytes;
+      this.unsyncedBytes += bytes;
+      file.write(offset, chunks, (error) => {
+        if (error === null) this.writtenBytes += bytes;
         if (error !== null || this.over || this.unsyncedBytes < SYNC_EVERY_BYTES) ended(error);
         else step(ended, () => this.syncNow(ended));
       });

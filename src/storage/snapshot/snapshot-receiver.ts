@@ -68,8 +68,8 @@ export class SnapshotReceiver {
     const defect = offset === this.offset ? this.verify(bytes) : 'this is not the next part';
     // A defect is reported through the write queue too, so that it follows the results of the earlier
     // chunks.
-    if (defect === null) this.file.append(bytes.slice(), () => this.written());
-    else this.file.append(new Uint8Array(0), () => this.refuse(defect));
+    if (defect === null) this.file.append([bytes.slice()], () => this.written());
+    else this.file.append([], () => this.refuse(defect));
   }
 
   /** Stops, and removes the file. No callback follows. */

@@ -1,5 +1,4 @@
 import { assert } from '../../base/assert.ts';
-import { ByteWriter } from '../../base/bytes.ts';
 import type { Index } from '../../base/ids.ts';
 import type { SnapshotInfo } from '../../base/snapshot.ts';
 import type { Disk, DiskError } from '../../platform/disk.ts';
@@ -39,9 +38,12 @@ export class SnapshotWriter {
   private readonly encoder: SnapshotEncoder;
   private readonly host: SnapshotWriterHost;
   private readonly file: PartialFile;
-  private building = new ByteWriter(4096);
-  /** A buffer that can be reused. */
-  private spare = new ByteWriter(4096);
+  /** The blocks for the next write. They stay apart, because one long buffer wouldn't fit into the
+   *  allocator's holes, and so would make a full node's process grow. */
+  private blocks: Uint8Array[] = [];
+  private blocksBytes = 0;
+  /** Written blocks, whose memory can be reused. */
+  private readonly spares: Uint8Array[] = [];
   private isWriting = false;
   private finished = false;
   private over = false;
@@ -60,7 +62,7 @@ export class SnapshotWriter {
       },
     });
     this.encoder = new SnapshotEncoder(meta, blockBytes, (chunk) => this.collect(chunk));
-    this.pendingBytes = this.building.length;
+    this.pendingBytes = this.blocksBytes;
   }
 
   /** The last entry that the snapshot covers. */
@@ -120,26 +122,27 @@ export class SnapshotWriter {
 
   private collect(encoded: Uint8Array): void {
     if (this.over) return;
-    this.building.raw(encoded);
+    const spare = this.spares.pop();
+    const block = spare?.length === encoded.length ? spare : new Uint8Array(encoded.length);
+    block.set(encoded);
+    this.blocks.push(block);
+    this.blocksBytes += block.length;
     this.handOverIfDue();
   }
 
   private handOverIfDue(): void {
-    if (this.building.length >= CHUNK_BYTES && !this.isWriting && !this.finished) this.handOver();
+    if (this.blocksBytes >= CHUNK_BYTES && !this.isWriting && !this.finished) this.handOver();
   }
 
   private handOver(): void {
-    const chunk = this.building;
-    this.building = this.spare;
-    this.building.clear();
-    this.spare = new ByteWriter(0);
-    const bytes = chunk.view();
+    const { blocks, blocksBytes } = this;
+    this.blocks = [];
+    this.blocksBytes = 0;
     this.isWriting = true;
-    this.file.append(bytes, () => {
+    this.file.append(blocks, () => {
       this.isWriting = false;
-      this.pendingBytes = Math.max(0, this.pendingBytes - bytes.length);
-      chunk.clear();
-      this.spare = chunk;
+      this.pendingBytes = Math.max(0, this.pendingBytes - blocksBytes);
+      for (const block of blocks) this.spares.push(block);
       this.handOverIfDue();
       if (!this.finished && !this.over) this.onDrain();
     });

@@ -1,3 +1,4 @@
+import { concatBytes } from '../../../src/base/bytes.ts';
 import { type Disk, type DiskDone, DiskError, type DiskFile } from '../../../src/platform/disk.ts';
 import { overwritten } from '../../../src/sim/platform/inode.ts';
 
@@ -199,7 +200,8 @@ class RecordingFile implements DiskFile {
     this.disk.later(() => done(null, this.readSync(offset, length)));
   }
 
-  write(offset: number, bytes: Uint8Array, done: DiskDone): void {
+  write(offset: number, chunks: readonly Uint8Array[], done: DiskDone): void {
+    const bytes = concatBytes(chunks);
     let failed: DiskError | null = null;
     try {
       this.writeSync(offset, bytes);
