@@ -200,7 +200,7 @@ export const PROBLEMS: Readonly<Record<string, Row>> = {
     ({ name, memory }) =>
       memory?.fragmented && [
         `The process of ${name} has almost reached its limit of ${megabytes(memory.limitBytes)}, so its data may take only ${megabytes(memory.dataLimitBytes)}.`,
-        'Restart the node, or give it more memory.',
+        'Restart the node. If this happens again, give it more memory, or use jemalloc.',
       ],
   ),
   'snapshots-failing': warning(

@@ -14,6 +14,8 @@ export interface Monitor {
   /** Prints a line on standard error, unless it was printed before. */
   note(line: string): void;
   freeHeapBytes(): number;
+  /** Call it often while a state grows. @throws RecoveryError if the process is about to be killed */
+  checkMemory(): void;
   /** Unpredictable bytes, for ids and the keys of hash tables. They never influence a state. */
   random(count: number): Uint8Array;
 }
@@ -24,5 +26,6 @@ export const UNMONITORED: Monitor = {
   print() {},
   note() {},
   freeHeapBytes: () => Number.MAX_SAFE_INTEGER,
+  checkMemory() {},
   random: (count) => new Uint8Array(count),
 };

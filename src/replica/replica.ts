@@ -94,8 +94,8 @@ export class Replica {
     const state = new LoadingState(hashKey);
     const syncs = new SyncWatch(options.disk, options.clock);
     const opening = openStorage({ ...options, disk: syncs }, state);
-    const watch = options.memory ? new ResidentWatch(options.memory, options.clock) : null;
-    const storage = yield* watch?.during(opening) ?? opening;
+    const watch = options.memory ? new ResidentWatch(options.memory) : null;
+    const storage = yield* watch?.during(opening, options.clock) ?? opening;
     if (!(storage instanceof Storage)) return storage;
     const machine = new StateMachine(hashKey, options.limits);
     machine.postponeOrder();
@@ -123,7 +123,7 @@ export class Replica {
     this.operatorLog = new OperatorLog(log, () => this.view.members);
     this.turns = new Turns(clock, () => this.turn());
     const headroom = new DiskHeadroom(storage, machine, this.turns, options.limits);
-    const memory = new MemoryBudget(options.memory ?? null, machine, clock);
+    const memory = new MemoryBudget(options.memory ?? null, machine, clock.now());
     const { operatorLog, turns } = this;
     const parts = { ...opened, options, operatorLog, turns, headroom, memory };
     const view = new ReplicaView(parts, operatorLog.elections, this);

@@ -24,6 +24,18 @@ function spacesWith(limitMib: number): { youngMib: number; oldUsedShare: number 
   return JSON.parse(`${execFileSync(process.execPath, ['--input-type=module', '-e', source])}`);
 }
 
+test('a thorough collection frees old objects on every Node.js', { skip: slow }, () => {
+  const source = `
+    import { NodeMemory } from ${JSON.stringify(new URL('../../src/host/memory.js', import.meta.url))};
+    const memory = new NodeMemory(null);
+    globalThis.kept = new Uint8Array(50e6);
+    for (let i = 0; i < 3; i++) memory.collectGarbage();
+    kept = null;
+    for (let i = 0; i < 2; i++) memory.collectGarbage('thorough');
+    console.log(String(memory.allocatedBytes()));`;
+  assert.ok(Number(execFileSync(process.execPath, ['--input-type=module', '-e', source])) < 50e6);
+});
+
 test('a node with little memory keeps its heap small and dense', { skip: slow }, () => {
   const { youngMib, oldUsedShare } = spacesWith(128);
   assert.ok(youngMib <= 8, `the young generation has ${youngMib} MiB`);

@@ -45,6 +45,7 @@ export const STAGES: Readonly<Record<string, TestStage>> = {
     [
       'real/cli/explain',
       'real/client/held-keys',
+      'real/health/memory-elections',
       'real/redis/sentinel/clients',
       'real/redis/tools',
       'real/replica/half-working',

@@ -13,6 +13,7 @@ import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';
 import { ProgressLine } from '../output/progress-line.ts';
 import { chunksOf, readRange, temporaryCopy } from './backup-file.ts';
+import { QUIET } from './monitor.ts';
 
 export const runningCluster = (client: Client, settings: Settings): RunningCluster => ({
   client,
@@ -51,11 +52,13 @@ export async function withClusterSource<T>(
   io: Io,
   use: (source: HistorySource, node: string) => Promise<T>,
 ): Promise<T> {
+  QUIET.checkMemory();
   const progress = new ProgressLine(io);
   const descriptors: number[] = [];
   let bytes = 0;
   async function* shown(chunks: Chunks): Chunks {
     for await (const chunk of chunks) {
+      QUIET.checkMemory();
       bytes += chunk.length;
       progress.show(`${bytesText(bytes)} read from the cluster`);
       yield chunk;

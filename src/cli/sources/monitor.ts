@@ -6,17 +6,24 @@ import { type Monitor, UNMONITORED } from '../../recovery/monitor.ts';
 import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';
 import { ProgressLine } from '../output/progress-line.ts';
+import { memoryCheck } from './container-memory.ts';
 
 /** The longest time to work without a pause in which Ctrl-C can be handled. */
 const STRETCH_MS = 50;
 /** How often progress is printed if standard error isn't a terminal. */
 const PLAIN_PROGRESS_MS = 10_000;
 
+let checkMemory: (() => void) | null = null;
+
 /** A monitor that prints nothing, and lets a signal end the process. */
 export const QUIET: Monitor = {
   ...UNMONITORED,
   pause: () => nextTurn(),
   random: (count) => new Uint8Array(randomBytes(count)),
+  checkMemory() {
+    checkMemory ??= memoryCheck();
+    checkMemory();
+  },
   freeHeapBytes() {
     const { heap_size_limit: limitBytes, used_heap_size: usedBytes } = getHeapStatistics();
     return limitBytes - usedBytes;

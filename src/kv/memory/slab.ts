@@ -18,6 +18,9 @@ export const PAGES_MAX: number = 2 ** (32 - PLACE_BITS);
 
 const PAGE_BYTES_MIN = 2 ** 14;
 const USUAL_PAGE_BYTES = 2 ** 18;
+/** The usual page of small cells is shorter, so that it fits into the holes that deleted collections
+ *  leave in the host's allocator. */
+const SHORT_PAGE_BYTES = 2 ** 16;
 const PAGE_BYTES_MAX = 2 ** 26;
 /** A page may exceed the usual size as long as it is this share of the slab. */
 const LARGE_PAGE_SHARE = 1 / 4096;
@@ -180,7 +183,7 @@ export class Slab {
     const { cells, sizeClass, used } = page;
     if (used === 0 || used > cells * this.sweepShare) return;
     const isOversized =
-      page.bytes.length > 2 * Math.max(USUAL_PAGE_BYTES, pageBytesAt(this.reserved));
+      page.bytes.length > 2 * Math.max(USUAL_PAGE_BYTES, this.reserved * LARGE_PAGE_SHARE);
     if (sizeClass.freeCells < cells && !isOversized) return;
     sizeClass.unlink(page);
     this.emptying = page;
@@ -243,15 +246,16 @@ export function pageOf(address: Address): number {
   return address >>> PLACE_BITS;
 }
 
-/** How many cells of this size the next page of a slab has. */
+/** How many cells of this size the next page has. A small slab has small pages, because each size
+ *  needs one. */
 export function cellsOfPage(cellBytes: number, reservedBytes: number): number {
-  return Math.max(1, Math.min(PAGE_CELLS_MAX, Math.floor(pageBytesAt(reservedBytes) / cellBytes)));
-}
-
-/** The size that pages should have. A small slab has small ones, because each size needs a page. */
-function pageBytesAt(reservedBytes: number): number {
-  const usual = Math.max(PAGE_BYTES_MIN, Math.min(USUAL_PAGE_BYTES, reservedBytes / 4));
-  return Math.max(usual, Math.min(PAGE_BYTES_MAX, reservedBytes * LARGE_PAGE_SHARE));
+  const usualBytes = cellBytes <= SMALL_BYTES_MAX ? SHORT_PAGE_BYTES : USUAL_PAGE_BYTES;
+  const bytes = Math.max(
+    PAGE_BYTES_MIN,
+    Math.min(usualBytes, reservedBytes / 4),
+    Math.min(PAGE_BYTES_MAX, reservedBytes * LARGE_PAGE_SHARE),
+  );
+  return Math.max(1, Math.min(PAGE_CELLS_MAX, Math.floor(bytes / cellBytes)));
 }
 
 const unitsToMove = ({ cellBytes }: SizeClass): number => MOVE_UNITS + cellBytes / BYTES_PER_UNIT;

@@ -63,8 +63,16 @@ export async function loadStart(
   const salvage = async (start: Start) => {
     const file = new SnapshotVerifier();
     const blocks: Uint8Array[] = [];
-    for await (const block of blocksOf(source, start, file)) blocks.push(new Uint8Array(block));
-    const { state, lostKeys } = salvageState((onChunk) => blocks.forEach(onChunk), hashKey);
+    for await (const block of blocksOf(source, start, file)) {
+      monitor.checkMemory();
+      blocks.push(new Uint8Array(block));
+    }
+    const { state, lostKeys } = salvageState((onChunk) => {
+      for (const block of blocks) {
+        monitor.checkMemory();
+        onChunk(block);
+      }
+    }, hashKey);
     return adopt(state, file, lostKeys.map(quotedKey));
   };
   for (const start of starts) {
@@ -92,8 +100,10 @@ export async function loadState(
   monitor: Monitor,
 ): Promise<RestoredState> {
   const restorer = new StateRestorer(hashKey);
-  const pause = () =>
-    monitor.pause(`loading the snapshot at entry ${start.index}: ${bytesText(file.offset)}`);
+  const pause = () => {
+    monitor.checkMemory();
+    return monitor.pause(`loading the snapshot at entry ${start.index}: ${bytesText(file.offset)}`);
+  };
   for await (const block of blocksOf(source, start, file)) {
     restorer.add(block);
     await pause();

@@ -77,6 +77,7 @@ export async function replaySpan(
         const level = `feature level ${machine.featureLevel}`;
         throw new RecoveryError(`${source.name} has entries of ${level}`, 'upgrade this dkvs');
       }
+      monitor.checkMemory();
       step(entry, applier);
       last = entry;
       if (entry.type === EntryType.Configuration) configuration = new Uint8Array(entry.payload);

@@ -31,6 +31,7 @@ export async function writeBackup(
   };
   const id = 1 + monitor.random(ID_BYTES).reduce((sum, byte) => 256 * sum + byte, 0);
   for (const chunk of chunksOf(state, id, verify)) {
+    monitor.checkMemory();
     await monitor.pause('', sink.flushed?.());
     stream.take(chunk);
     sink.write(chunk);

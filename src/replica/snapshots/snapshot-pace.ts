@@ -102,13 +102,19 @@ export class SnapshotPace {
     if (headroomBytes < this.headroomBytesMin && copiedBytes + this.excessBytes > 2 * bytesMax)
       return false;
     const moreBytes = Math.max(2 * bytesMax, lendableBytes, headroomBytes / 2);
-    return this.state.limitCopies(copiedBytes + moreBytes);
+    return this.state.limitCopies(Math.max(copiedBytes + moreBytes, this.burstBytes + bytesMax));
   }
 
   private get isBehind(): boolean {
     const { lendableBytes, oldDataBytesMax } = this.memory;
-    const lagBytes = Math.max(this.state.copiedBytes, this.owedBytes - this.walkedBytes);
-    return lagBytes > (oldDataBytesMax + lendableBytes) / 4;
+    const lagBytesMax = (oldDataBytesMax + lendableBytes) / 4;
+    if (this.owedBytes - this.walkedBytes > lagBytesMax) return true;
+    return this.state.copiedBytes > Math.max(lagBytesMax, this.burstBytes);
+  }
+
+  /** Copies up to this size delay no entry, because the process has the memory for them. */
+  private get burstBytes(): number {
+    return Math.min(2 * this.memory.oldDataBytesMax, this.memory.headroomBytes);
   }
 
   private chargeRetained(): void {

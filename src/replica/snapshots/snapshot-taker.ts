@@ -249,6 +249,7 @@ export class SnapshotTaker {
     if (!pace.fitsIntoMemory(this.limits.entryBytesMax)) {
       this.context.operatorLog.snapshotPostponed('its old values would not fit into the memory');
       this.abandon();
+      this.freeRetained(taking);
       this.failures++;
       this.notBeforeMs = nowMs + TIGHT_RETRY_MS;
       return;
@@ -263,8 +264,7 @@ export class SnapshotTaker {
 
   private pendingBytesMax(isLate: boolean): number {
     const { lendableBytes, oldDataBytesMax } = this.context.memory;
-    // The writer has two buffers, which grow by doubling.
-    const lateBytes = Math.min(LATE_PENDING_BYTES_MAX, (oldDataBytesMax + lendableBytes) / 8);
+    const lateBytes = Math.min(LATE_PENDING_BYTES_MAX, (oldDataBytesMax + lendableBytes) / 4);
     return Math.max(PENDING_BYTES_MAX, isLate ? lateBytes : 0);
   }
 
@@ -282,11 +282,19 @@ export class SnapshotTaker {
     if (bytes === null) {
       state.end();
       taking.phase = 'waiting';
+      this.freeRetained(taking);
       return;
     }
     // A slice may be empty, if all of its keys have changed since the snapshot began.
     if (bytes.length > 0) writer.write(bytes);
     if (writer.pendingBytes < PENDING_BYTES_MAX) this.context.turns.soon();
+  }
+
+  /** Follows the end of a walk, which may have kept much deleted data in memory, as after FLUSHALL. */
+  private freeRetained({ state: { retainedBytes } }: Taking): void {
+    const { memory } = this.context;
+    if (retainedBytes > memory.oldDataBytesMax + memory.lendableBytes)
+      memory.stateDropped(retainedBytes);
   }
 
   private finish(taking: Taking): void {

@@ -5,14 +5,28 @@ import { UnknownOutcomeError } from '../../../src/client/errors.ts';
 import { figureIn } from '../../../src/host/memory-limit.ts';
 import { amount } from '../../amount.ts';
 import { Cluster } from '../cluster.ts';
-import { DKVS } from '../program.ts';
+import { type Command, DKVS } from '../program.ts';
 import { statusOf } from './reports.ts';
+import { RUNTIMES, type Runtime } from './runtimes.ts';
 
 export const MIB = 2 ** 20;
 export const LIMIT_BYTES = amount('DKVS_MEMORY_MIB', 512) * MIB;
 const NAME = 'n1';
 
 export type Words = readonly string[];
+
+/** What docs/operating/sizing.md promises. */
+export const budgetOf = (limitBytes: number): number => (3 / 4) * limitBytes - 48 * MIB;
+
+export const tracedDkvs = ({ node }: Runtime): Command => [
+  ...node,
+  `--import=${new URL('log-collections.js', import.meta.url)}`,
+  DKVS[1],
+];
+
+/** The duration in ms of each full collection that the node has forced, from the log of `tracedDkvs`. */
+export const collectionsIn = (log: string): number[] =>
+  [...log.matchAll(/collected for (\d+) ms/g)].map(([, ms]) => Number(ms));
 
 /** A busy machine may take seconds to apply a command. A single node still applies it. */
 function ignoreLate(error: unknown): void {
@@ -24,17 +38,23 @@ function ignoreLate(error: unknown): void {
 export class LimitedNode {
   private readonly cluster: Cluster;
   private readonly t: TestContext;
+  private readonly limitBytes: number;
 
-  static async start(t: TestContext): Promise<LimitedNode> {
-    const flags = () => [`--memory-limit=${LIMIT_BYTES}`];
-    const cluster = await Cluster.start({ size: 1, program: () => DKVS, flags });
+  static async start(
+    t: TestContext,
+    runtime: Runtime = RUNTIMES[0]!,
+    limitBytes: number = LIMIT_BYTES,
+  ): Promise<LimitedNode> {
+    const flags = () => [`--memory-limit=${limitBytes}`, '--allow-flushall'];
+    const cluster = await Cluster.start({ size: 1, program: () => tracedDkvs(runtime), flags });
     t.after(() => cluster.close());
-    return new LimitedNode(cluster, t);
+    return new LimitedNode(cluster, t, limitBytes);
   }
 
-  private constructor(cluster: Cluster, t: TestContext) {
+  private constructor(cluster: Cluster, t: TestContext, limitBytes: number) {
     this.cluster = cluster;
     this.t = t;
+    this.limitBytes = limitBytes;
   }
 
   status(): ReturnType<typeof statusOf> {
@@ -102,14 +122,25 @@ export class LimitedNode {
     this.assertHealthy();
   }
 
-  get peakBytes(): number {
+  /** Asserts that the data takes more than this share of its budget. */
+  async assertUses(shareMin: number): Promise<void> {
+    const share = (await this.status()).memory!.dataUsedBytes / budgetOf(this.limitBytes);
+    this.report(`at ${share.toFixed(2)} of the budget`);
+    assert.ok(share > shareMin, `writes are refused at ${share} of the budget`);
+  }
+
+  get collections(): number {
+    return collectionsIn(this.cluster.log(NAME)).length;
+  }
+
+  private get peakBytes(): number {
     const status = readFileSync(`/proc/${this.cluster.pid(NAME)}/status`, 'latin1');
     return 1024 * (figureIn(status, 'VmHWM:')! - figureIn(status, 'RssFile:')!);
   }
 
   private assertHealthy(): void {
     const { peakBytes } = this;
-    assert.ok(peakBytes < LIMIT_BYTES, `the node has used ${Math.round(peakBytes / MIB)} MiB`);
+    assert.ok(peakBytes < this.limitBytes, `the node has used ${Math.round(peakBytes / MIB)} MiB`);
     assert.equal(
       this.cluster.log(NAME).match(/(snapshot-postponed|client-memory).*/)?.[0],
       undefined,

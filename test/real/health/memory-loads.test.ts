@@ -3,11 +3,13 @@ import { describe, it } from 'node:test';
 import { Prng } from '../../../src/base/prng.ts';
 import { pick } from '../../../src/sim/pick.ts';
 import { amount } from '../../amount.ts';
-import { LIMIT_BYTES, LimitedNode, MIB, type Words } from './limited-node.ts';
+import { budgetOf, LIMIT_BYTES, LimitedNode, MIB, type Words } from './limited-node.ts';
+import { JEMALLOC, RUNTIMES } from './runtimes.ts';
 
-const skip = process.platform !== 'linux' && 'needs /proc';
-/** What docs/operating/sizing.md promises. */
-const BUDGET_BYTES = (3 / 4) * LIMIT_BYTES - 48 * MIB;
+const { skip } = RUNTIMES[0]!;
+const BUDGET_BYTES = budgetOf(LIMIT_BYTES);
+/** The share of the budget that docs/operating/sizing.md states for glibc after scattered deletes. */
+const FRAGMENTED_SHARE_MIN = 2 / 3;
 /** The data that most of these commands add. */
 const STEP_BYTES = 100_000;
 const stepsFor = (share: number) => Math.floor((share * BUDGET_BYTES) / STEP_BYTES);
@@ -94,13 +96,20 @@ describe('a node stays within its memory limit', { skip }, () => {
 
   const seeds = amount('DKVS_MEMORY_SEEDS', 1, 2, 8);
   for (let seed = 1; seed <= seeds; seed++) {
-    it(`with the data, loads, snapshots and restarts of seed ${seed}`, async (t) => {
-      const node = await LimitedNode.start(t);
-      const random = new Prng(seed);
-      await node.sendAll(1, 1, () => SET_LARGE);
-      for (let round = 0; round < 3; round++) await runRound(node, random, `r${round}`);
-      node.report('at the end');
-    });
+    for (const runtime of RUNTIMES) {
+      it(`with the data, loads, snapshots and restarts of seed ${seed}, on "${runtime.name}"`, {
+        skip: runtime.skip,
+      }, async (t) => {
+        const node = await LimitedNode.start(t, runtime);
+        const random = new Prng(seed);
+        await node.sendAll(1, 1, () => SET_LARGE);
+        for (let round = 0; round < 3; round++) {
+          const shareMin = round === 0 || runtime === JEMALLOC ? 0.8 : FRAGMENTED_SHARE_MIN;
+          await runRound(node, random, `r${round}`, shareMin);
+        }
+        node.report('at the end');
+      });
+    }
   }
 });
 
@@ -128,35 +137,27 @@ const SHAPES: readonly Shape[] = [
 ];
 
 /** Fills the node with one shape of data, takes a snapshot under load, and deletes half of that data. */
-async function runRound(node: LimitedNode, random: Prng, name: string): Promise<void> {
+async function runRound(
+  node: LimitedNode,
+  random: Prng,
+  name: string,
+  shareMin: number,
+): Promise<void> {
   const shape = pick(random, SHAPES);
   const bytes = pick(random, [300, 1500, 7000, 50_000]);
   const clients = pick(random, [4, 30, 120]);
   const step = (i: number) => shape(`${name}:${i}`, bytes);
   // The number of commands varies between runs, so they have a generator of their own.
   const order = random.fork();
-  let steps = await node.send(clients, (i) => step(i).write);
-  const usedShare = async () => (await node.status()).memory!.dataUsedBytes / BUDGET_BYTES;
-  const share = await usedShare();
-  // Long values don't fit into the holes that deleted short ones have left in the allocator. So the
-  // backstop may end the fill, but only if the kernel confirms the shortage, and only until a restart.
-  const isFragmented = share <= 0.8;
-  if (isFragmented)
-    assert.ok(name !== 'r0' && node.peakBytes > (11 / 12) * LIMIT_BYTES, `refused at ${share}`);
+  const steps = await node.send(clients, (i) => step(i).write);
+  await node.assertUses(shareMin);
   const load = pick<(i: number) => Words>(random, [
     () => step(order.below(steps)).write,
     (i) => step(order.below(steps))[i % 2 === 0 ? 'remove' : 'write'],
     () => SET_LARGE,
   ]);
   await node.sendDuringSnapshot(clients, load);
-  node.report(
-    `with ${step(0).write[0]} of ${bytes} bytes from ${clients} clients, at ${share.toFixed(2)}`,
-  );
-  if (random.chance(0.5) || isFragmented) await node.restart();
-  if (isFragmented) {
-    const from = steps;
-    steps += await node.send(clients, (i) => step(from + i).write);
-    assert.ok((await usedShare()) > 0.8, 'writes are refused after a restart');
-  }
+  node.report(`with ${step(0).write[0]} of ${bytes} bytes from ${clients} clients`);
+  if (random.chance(0.5)) await node.restart();
   await node.sendAll(4, steps / 2, (i) => step(2 * i).remove);
 }

@@ -11,11 +11,13 @@ import { missingHosts } from '../cut-off/namespaces.ts';
 import { DKVS } from '../program.ts';
 import { imitatedCgroups, realCgroups } from './cgroups.ts';
 import { dkvsStatus, statusOf } from './reports.ts';
+import { RUNTIMES } from './runtimes.ts';
 
 const MIB = 2 ** 20;
 const LIMIT_BYTES = 512 * MIB;
 const WRITERS = 8;
-const skip = missingHosts();
+const runtime = RUNTIMES[0]!;
+const skip = runtime.skip || missingHosts();
 
 /** Three nodes with default settings, each under a limit as in a container. */
 async function cagedCluster(t: TestContext): Promise<Cluster> {
@@ -23,7 +25,9 @@ async function cagedCluster(t: TestContext): Promise<Cluster> {
   const real = realCgroups(['n1', 'n2', 'n3'], LIMIT_BYTES);
   t.diagnostic(real === null ? 'the cgroups are imitated' : 'the cgroups are real');
   const cages = real ?? imitatedCgroups(directory, LIMIT_BYTES);
-  const cluster = await Cluster.create({ program: (name) => cages.around(name, DKVS) });
+  const cluster = await Cluster.create({
+    program: (name) => cages.around(name, [...runtime.node, DKVS[1]]),
+  });
   t.after(async () => {
     await cluster.close();
     cages.close();

@@ -66,6 +66,18 @@ describe('the examples for operators', () => {
     assert.match(file, /^# podman build --format docker /m);
   });
 
+  it('offer jemalloc with settings that also start a node without it', async (t) => {
+    const settingsIn = (name: string) =>
+      /LD_PRELOAD=.*/.exec(readFileSync(join(EXAMPLES, name), 'utf8'))![0];
+    assert.equal(settingsIn('dkvs.service'), settingsIn('Containerfile'));
+    const operator = await Operator.create();
+    t.after(() => operator.close());
+    const missing = settingsIn('dkvs.service').replace('libjemalloc', 'libmissing');
+    await operator.serve(
+      `export ${missing}; dkvs serve --name n1 --cluster n1=${operator.address(0)} --data n1`,
+    );
+  });
+
   it('create the user of the service', { skip: missingTool('systemd-sysusers') }, () => {
     const unit = readFileSync(join(EXAMPLES, 'dkvs.service'), 'utf8');
     const [, user] = /^User=(.*)$/m.exec(unit) ?? [];

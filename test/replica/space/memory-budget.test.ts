@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { nodeId } from '../../../src/base/ids.ts';
+import type { Collection } from '../../../src/platform/memory.ts';
 import { problemsOf } from '../../../src/protocol/problems.ts';
 import type { Raft } from '../../../src/raft/raft.ts';
 import { MemoryBudget } from '../../../src/replica/space/memory-budget.ts';
@@ -15,6 +16,8 @@ class Process {
   gapBytes = 0;
   resident = 48;
   garbage = 0;
+  isGarbageYoung = false;
+  readonly collections: Collection[] = [];
   private nowMs = 0;
   readonly budget = new MemoryBudget(
     {
@@ -22,12 +25,13 @@ class Process {
       residentBytes: () => (this.resident + this.garbage) * MIB,
       allocatedBytes: () => this.memoryBytes + this.garbage * MIB,
       availableBytes: () => Number.POSITIVE_INFINITY,
-      collectGarbage: () => {
-        this.garbage = 0;
+      collectGarbage: (kind = 'full') => {
+        this.collections.push(kind);
+        if (kind !== 'young' || this.isGarbageYoung) this.garbage = 0;
       },
     },
     this,
-    { now: () => this.nowMs },
+    this.nowMs,
   );
 
   get snapshotBytes(): number {
@@ -115,12 +119,14 @@ describe('the budget of the data', () => {
   });
 
   it('is not lost when an emptied process returns to its earlier size', () => {
-    const process = new Process();
-    process.fill(1, 1);
-    process.change(-852, -852, 270);
-    process.change(0, 0, -60);
-    process.change(10, 10, 60);
-    assert.ok(process.fill(1, 0) > 700);
+    for (const dip of [60, 100, 200]) {
+      const process = new Process();
+      process.fill(1, 1);
+      process.change(-852, -852, 270);
+      process.change(0, 0, -dip);
+      process.change(10, 10, dip);
+      assert.ok(process.fill(1, 0) > 700, `after it was smaller by ${dip} MiB`);
+    }
   });
 
   it('is lent to clients only as far as the process can grow', () => {
@@ -152,6 +158,43 @@ describe('the budget of the data', () => {
       process.change(0, 0, -25);
       assert.equal(process.garbage, left);
     }
+  });
+
+  it('needs no full collection for data that grows, or for young garbage', () => {
+    const process = new Process();
+    process.change(0, 0, 1000);
+    process.fill(1, 0);
+    Object.assign(process, { garbage: 50, isGarbageYoung: true });
+    process.change(0, 0, -50);
+    assert.deepEqual([process.garbage, process.collections], [0, ['young']]);
+  });
+
+  it('has a thorough collection whenever the data has halved', () => {
+    const process = new Process();
+    process.change(800, 800, 900);
+    for (let step = 0; step < 100; step++) process.change(-8, -8, 0);
+    for (let step = 0; step < 100; step++) process.change(0, 0, 0);
+    assert.deepEqual(process.collections, Array(4).fill('thorough'));
+  });
+
+  it('leaves an emptied node less, the closer the process is to its limit', () => {
+    const fitting = [1090, 1110, 1160, 1190].map((resident) => {
+      const process = new Process();
+      process.change(5, 5, resident - 48);
+      return 5 + process.fill(1, 0);
+    });
+    assert.deepEqual(fitting, [746, 357, 107, 5]);
+  });
+
+  it('gets the flushed data back that a snapshot has held', () => {
+    const process = new Process();
+    process.fill(1, 1);
+    process.change(-852, -852, 0);
+    assert.ok(process.fill(1, 1) < 300);
+    process.budget.stateDropped(852 * MIB);
+    process.change(0, 0, 0);
+    process.fill(1, 0);
+    assert.equal(process.memoryBytes, 852 * MIB);
   });
 
   it('holds a second state if both fit into it', () => {

@@ -17,7 +17,7 @@ test("a node doesn't blame other programs for the pages of its deleted data", ()
     availableBytes: () => 50 * MIB,
     collectGarbage() {},
   };
-  const headroom = new MemoryBudget(memory, machine, { now: () => 0 });
+  const headroom = new MemoryBudget(memory, machine, 0);
   machine.dataBytes -= 100 * MIB;
   machine.memoryBytes -= 100 * MIB;
   headroom.run(1000);

@@ -52,6 +52,19 @@ describe('a snapshot of a full node', () => {
     });
   }
 
+  it('has a deleted hash collected as soon as it no longer needs it', { skip: slow }, (t) => {
+    const { world, node, client, limitTo } = start();
+    for (let at = 0; at < KEYS; at++) client.ask('HSET', 'hash', `k${at}`, VALUE);
+    limitTo(16 * MIB);
+    node.diskDelayMs = 20;
+    world.client(node).send('BACKUP', 'BEGIN');
+    world.until(() => node.disk.image().has('snapshot-next'));
+    client.ask('DEL', 'hash');
+    const { mock } = t.mock.method(node.memory!, 'collectGarbage');
+    world.until(() => count(node, 'snapshot') === 1);
+    assert.equal(mock.calls.filter(({ arguments: [kind] }) => kind === 'full').length, 1);
+  });
+
   it('delays entries on a slow disk, but lets no request time out', { skip: slow }, () => {
     const { world, node, client, limitTo } = start();
     for (let at = 0; at < KEYS; at++) client.ask('SET', `k${at}`, VALUE);
@@ -77,6 +90,32 @@ describe('a snapshot of a full node', () => {
     };
     assert.deepEqual([0, 400, 401, 801, 802].map(delaysAt), [true, false, true, false, true]);
     assert.deepEqual([2000, 2001].map(delaysAt), [false, false]);
+  });
+
+  it('delays no entry for a burst of copies that the process has the memory for', () => {
+    const delays = (copiedMib: number, headroomMib: number) => {
+      const state = { copiedBytes: copiedMib * MIB, retainedBytes: 0 };
+      const memory = {
+        lendableBytes: 0,
+        headroomBytes: headroomMib * MIB,
+        oldDataBytesMax: 8 * MIB,
+      };
+      const pace = new SnapshotPace(state as never, { memoryBytes: 0 } as never, memory as never);
+      pace.walked(1, 0);
+      pace.review(0);
+      return pace.delaysEntries;
+    };
+    assert.deepEqual([delays(8, 20), delays(8, 5), delays(17, 20)], [false, true, true]);
+  });
+
+  it('allows one entry beyond a burst of copies, and no more', () => {
+    const limitsMib: number[] = [];
+    const state = { copiedBytes: 0, limitCopies: (bytes: number) => limitsMib.push(bytes / MIB) };
+    for (const headroomBytes of [0, 8 * MIB, 20 * MIB]) {
+      const memory = { lendableBytes: 0, headroomBytes, oldDataBytesMax: 8 * MIB };
+      new SnapshotPace(state as never, {} as never, memory as never).fitsIntoMemory(4 * MIB);
+    }
+    assert.deepEqual(limitsMib, [16, 16, 24]);
   });
 
   it('is a problem while huge entries keep ending it', { skip: slow }, () => {

@@ -1,0 +1,80 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { Prng } from '../../../src/base/prng.ts';
+import { LimitedNode, MIB } from './limited-node.ts';
+import { JEMALLOC, RUNTIMES } from './runtimes.ts';
+
+const SMALL_LIMIT_BYTES = 256 * MIB;
+const BATCH = 50;
+
+const batchOf = <T>(item: (at: number) => T) => Array.from({ length: BATCH }, (_, at) => item(at));
+const value = (random: Prng, from: number, to: number) =>
+  'v'.repeat(from + random.below(to - from));
+
+for (const runtime of RUNTIMES) {
+  describe(`a node on the runtime "${runtime.name}"`, { skip: runtime.skip }, () => {
+    it('takes different data after a backlog has filled it and drained', async (t) => {
+      const node = await LimitedNode.start(t, runtime, SMALL_LIMIT_BYTES);
+      const random = new Prng(1);
+      const pushes = await node.send(4, () => [
+        'RPUSH',
+        'jobs',
+        ...batchOf(() => value(random, 900, 1200)),
+      ]);
+      await node.sendAll(4, pushes, () => ['LPOP', 'jobs', `${BATCH}`]);
+      const setSessions = (i: number) => [
+        'MSET',
+        ...batchOf((at) => [`session:${i}:${at}`, value(random, 300, 2000)]).flat(),
+      ];
+      await node.sendAll(4, 100, setSessions);
+      await node.sendAll(1, 1, () => ['SET', 'large', 'v'.repeat(4_000_000)]);
+      await node.send(4, setSessions);
+      await node.assertUses(0.8);
+    });
+
+    it('gives its whole budget to one backlog after another', async (t) => {
+      const node = await LimitedNode.start(t, runtime, SMALL_LIMIT_BYTES);
+      const random = new Prng(1);
+      const push = () => ['RPUSH', 'jobs', ...batchOf(() => value(random, 900, 1200))];
+      for (let round = 0; round < 3; round++) {
+        const pushes = await node.send(4, push);
+        await node.assertUses(0.99);
+        await node.sendAll(4, pushes, () => ['LPOP', 'jobs', `${BATCH}`]);
+      }
+    });
+
+    it('stays within its limit while jobs and strings fill it by turns', async (t) => {
+      const node = await LimitedNode.start(t, runtime, SMALL_LIMIT_BYTES);
+      const push = () => ['RPUSH', 'jobs', ...batchOf(() => 'v'.repeat(2000))];
+      const set = (i: number) => ['SET', `k${i}`, 'v'.repeat(100_000)];
+      const pushes = await node.send(4, push);
+      await node.sendAll(4, pushes, () => ['LPOP', 'jobs', `${BATCH}`]);
+      await node.send(4, set);
+      await node.assertUses(0.8);
+      await node.sendAll(1, 1, () => ['FLUSHALL']);
+      // A running snapshot keeps the flushed keys in memory. This one follows it.
+      await node.sendDuringSnapshot(1, () => null);
+      await node.send(4, push);
+      await node.assertUses(runtime === JEMALLOC ? 0.8 : 0.2);
+    });
+
+    it('fills again after FLUSHALL, with few collections', async (t) => {
+      const node = await LimitedNode.start(t, runtime, SMALL_LIMIT_BYTES);
+      const random = new Prng(1);
+      const fill = () => node.send(4, (i) => ['SET', `k${i}`, value(random, 2000, 200_000)]);
+      await fill();
+      await node.sendAll(1, 1, () => ['FLUSHALL']);
+      await fill();
+      const { collections } = node;
+      t.diagnostic(`${collections} collections`);
+      assert.ok(collections > 0 && collections < 70, `${collections} collections`);
+      await node.assertUses(0.85);
+    });
+
+    it('gives its whole budget to elements of just over half a block', async (t) => {
+      const node = await LimitedNode.start(t, runtime);
+      await node.send(4, () => ['RPUSH', 'jobs', ...batchOf(() => 'v'.repeat(1030))]);
+      await node.assertUses(0.99);
+    });
+  });
+}

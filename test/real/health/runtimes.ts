@@ -1,0 +1,53 @@
+import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { mayMiss } from '../../tools.ts';
+import type { Command } from '../program.ts';
+
+/** A Node.js with an allocator. Both decide how much memory a process keeps. */
+export interface Runtime {
+  readonly name: string;
+  readonly node: Command;
+  readonly skip: string | false;
+}
+
+const CONTAINERFILE = readFileSync(
+  new URL('../../../../examples/Containerfile', import.meta.url),
+  'utf8',
+);
+const settingsIn = (line: RegExp) => line.exec(CONTAINERFILE)![1]!.split(' ');
+/** A Node.js of the image's major version. */
+const IMAGE_NODE = process.env['IMAGE_NODE'];
+
+function missingJemalloc(): string | false {
+  const env = { LD_PRELOAD: 'libjemalloc.so.2' };
+  const { stderr } = spawnSync(process.execPath, ['--version'], { env });
+  return stderr.length > 0 && mayMiss('libjemalloc2', 'jemalloc is not installed');
+}
+
+const PLAIN: Runtime = {
+  name: 'plain',
+  node: [process.execPath],
+  skip: process.platform !== 'linux' && 'needs /proc',
+};
+
+const IMAGE: Runtime = {
+  name: 'image',
+  node: ['env', ...settingsIn(/^ENV (GLIBC_TUNABLES=.*)/m), IMAGE_NODE ?? 'node'],
+  skip:
+    PLAIN.skip ||
+    (!IMAGE_NODE && mayMiss('image-node', "needs the image's Node.js: set IMAGE_NODE")),
+};
+
+export const JEMALLOC: Runtime = {
+  name: 'jemalloc',
+  node: ['env', ...settingsIn(/^# ENV (LD_PRELOAD=.*)/m), ...IMAGE.node],
+  skip: IMAGE.skip || missingJemalloc(),
+};
+
+const WANTED = process.env['DKVS_MEMORY_RUNTIME'];
+
+/** Tests of fragmentation run on each of these. All other memory tests use only the first. */
+export const RUNTIMES: readonly Runtime[] = [PLAIN, IMAGE, JEMALLOC].filter(
+  ({ name }) => name === (WANTED ?? name),
+);
+if (RUNTIMES.length === 0) throw new Error('DKVS_MEMORY_RUNTIME must be plain, image or jemalloc');
