@@ -108,6 +108,8 @@ export class Deployment {
   async replace(name: string): Promise<void> {
     const machine = await this.installLike(NODES.find((other) => other !== name)!, name);
     await this.guide.follow(machine, 'Replace a machine');
+    // Later replacements and recoveries copy this file.
+    assert.doesNotMatch(await machine.run('cat /etc/dkvs.json'), /"(join|address|replace)"/);
     await this.guide.follow(this.app, 'Replace a machine', 1, name);
   }
 
