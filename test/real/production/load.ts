@@ -126,7 +126,16 @@ export class Load {
   private async applied(): Promise<number[]> {
     if (this.worker !== null) return numbersAfter('done', this.worker);
     const read = `redis-cli -e -u "$REDIS_URL" --cacert ca.pem lrange ${this.name} 0 -1`;
-    return (await this.machine.run(read)).trim().split('\n').map(Number);
+    // The nodes have the usual election timeout, so a busy machine can cause an election at any time.
+    let reader!: Program;
+    await untilSlowly(
+      async () => {
+        reader = this.machine.start(read);
+        return (await reader.ended()) === 0;
+      },
+      () => `the list of ${this.name}: ${reader.output}`,
+    );
+    return reader.stdout.trim().split('\n').map(Number);
   }
 
   async stop(): Promise<void> {
