@@ -122,7 +122,8 @@ export const KEYWORDS = {
   },
   'operating/failures': {
     failures: 'runbook, incident, outage, diagnose, fix',
-    'no-leader-is-elected': "cluster stuck, unavailable, candidate, nodes can't reach each other",
+    'errors-because-no-leader-is-elected':
+      "cluster stuck, unavailable, candidate, nodes can't reach each other",
     'full-disks': 'ENOSPC, out of storage space',
     'late-commits': 'high latency, spikes, writes stall or hang',
     'a-node-crashes-on-every-start': 'crash loop, keeps restarting, panic',
