@@ -8,6 +8,8 @@ import { ResidentWatch } from '../../replica/space/resident-watch.ts';
  *  page cache for the files of Node.js. */
 const RESERVE_BYTES = 16 * 2 ** 20;
 const SHARED_RESERVE_BYTES = 48 * 2 ** 20;
+/** A smaller process is neither a node nor a replay of much data. */
+const SMALL_PROCESS_BYTES = 40 * 2 ** 20;
 
 /** Counts all processes of the container as resident, because the kernel may kill them together. */
 class ContainerMemory extends NodeMemory {
@@ -23,8 +25,9 @@ class ContainerMemory extends NodeMemory {
   }
 
   get reserveBytes(): number {
-    const othersBytes = this.residentBytes() - super.residentBytes();
-    return othersBytes > SHARED_RESERVE_BYTES ? SHARED_RESERVE_BYTES : RESERVE_BYTES;
+    const ownBytes = super.residentBytes();
+    const competes = Math.min(ownBytes, this.residentBytes() - ownBytes) > SMALL_PROCESS_BYTES;
+    return competes ? SHARED_RESERVE_BYTES : RESERVE_BYTES;
   }
 }
 
@@ -48,7 +51,7 @@ export function memoryCheck(
     watch.collect(0);
     if (limitBytes - watch.residentBytes >= memory.reserveBytes) return;
     throw new RecoveryError(
-      `this command needs memory for all data, but its container has almost reached its limit of ${Math.round(limitBytes / 2 ** 20)} MiB`,
+      `this command needs memory for all data, but the processes in its container have almost reached the limit of ${Math.round(limitBytes / 2 ** 20)} MiB`,
       'run it in a container of its own, with at least as much memory as a node; to try it here anyway, set DKVS_MEMORY_LIMIT=off',
     );
   };

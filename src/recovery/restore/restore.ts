@@ -89,6 +89,7 @@ async function changer(
     const next = () => parts.next(shape.blockBytes);
     for (let part = next(); part !== null; part = next()) {
       encoder.write(part);
+      monitor.checkMemory();
       await monitor.pause('');
     }
   };

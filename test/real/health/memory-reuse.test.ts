@@ -58,6 +58,18 @@ for (const runtime of RUNTIMES) {
       await node.assertUses(runtime === JEMALLOC ? 0.8 : 0.2);
     });
 
+    it('stays within its limit while the largest values follow a backlog', async (t) => {
+      const node = await LimitedNode.start(t, runtime, SMALL_LIMIT_BYTES);
+      const pushes = await node.send(4, () => [
+        'RPUSH',
+        'jobs',
+        ...batchOf(() => 'v'.repeat(2000)),
+      ]);
+      await node.sendAll(4, pushes, () => ['LPOP', 'jobs', `${BATCH}`]);
+      await node.send(1, (i) => ['SET', `k${i}`, 'v'.repeat(4_000_000)]);
+      await node.assertUses(runtime === JEMALLOC ? 0.8 : 0.1);
+    });
+
     it('fills again after FLUSHALL, with few collections', async (t) => {
       const node = await LimitedNode.start(t, runtime, SMALL_LIMIT_BYTES);
       const random = new Prng(1);

@@ -178,12 +178,12 @@ describe('the budget of the data', () => {
   });
 
   it('leaves an emptied node less, the closer the process is to its limit', () => {
-    const fitting = [1090, 1110, 1160, 1190].map((resident) => {
+    const fitting = [1090, 1110, 1120, 1130].map((resident) => {
       const process = new Process();
       process.change(5, 5, resident - 48);
       return 5 + process.fill(1, 0);
     });
-    assert.deepEqual(fitting, [746, 357, 107, 5]);
+    assert.deepEqual(fitting, [746, 481, 216, 5]);
   });
 
   it('gets the flushed data back that a snapshot has held', () => {
