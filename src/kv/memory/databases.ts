@@ -150,6 +150,7 @@ class DatabasesUndo implements Savepoint {
   private covered: number;
   private readonly databases: Databases;
   private readonly outer: DatabasesUndo | null;
+  private readonly retiredBytes: number;
 
   constructor(databases: Databases, current: Keyspace, start: UndoStart) {
     this.start = start;
@@ -157,6 +158,7 @@ class DatabasesUndo implements Savepoint {
     this.covered = 1 << current.database;
     this.databases = databases;
     this.outer = databases.innermost;
+    this.retiredBytes = databases.commons.treeContext.retiredBytes;
   }
 
   /** Adds a keyspace, also to the outer savepoints. It hasn't changed since those that lack it began. */
@@ -176,5 +178,7 @@ class DatabasesUndo implements Savepoint {
   rollBack(): void {
     this.databases.innermost = this.outer;
     for (const undo of this.undos) undo.rollBack();
+    // The state again uses everything that the changes and their rollback have counted as removed.
+    this.databases.commons.treeContext.retiredBytes = this.retiredBytes;
   }
 }

@@ -54,6 +54,17 @@ describe('the old data that a running snapshot holds', () => {
     });
   }
 
+  it('includes nothing of a collection whose change was undone', () => {
+    for (const change of ["'RPUSH','list','new'", "'DEL','list'", "'FLUSHALL'"]) {
+      const machine = filled();
+      const snapshot = machine.beginSnapshot();
+      const line = `EVAL "redis.call(${change}) local function f() f() end f()" 0`;
+      const { dataBytes } = machine;
+      assert.equal(machine.apply(nextEntry(machine, line)).kind, 'error');
+      assert.deepEqual([machine.dataBytes, snapshot.retainedBytes], [dataBytes, 0], change);
+    }
+  });
+
   it('never completes a stream that has missed a key, even if room returns', () => {
     const machine = filled();
     const snapshot = machine.beginSnapshot();
