@@ -122,18 +122,19 @@ export class LimitedNode {
     this.assertHealthy();
   }
 
-  /** Asserts that the data takes more than this share of its budget. */
-  async assertUses(shareMin: number): Promise<void> {
+  /** Asserts that the data takes more than this share of its budget, and returns its share. */
+  async assertUses(shareMin: number): Promise<number> {
     const share = (await this.status()).memory!.dataUsedBytes / budgetOf(this.limitBytes);
     this.report(`at ${share.toFixed(2)} of the budget`);
     assert.ok(share > shareMin, `writes are refused at ${share} of the budget`);
+    return share;
   }
 
   get collections(): number {
     return collectionsIn(this.cluster.log(NAME)).length;
   }
 
-  private get peakBytes(): number {
+  get peakBytes(): number {
     const status = readFileSync(`/proc/${this.cluster.pid(NAME)}/status`, 'latin1');
     return 1024 * (figureIn(status, 'VmHWM:')! - figureIn(status, 'RssFile:')!);
   }

@@ -4,12 +4,12 @@ import { Prng } from '../../../src/base/prng.ts';
 import { pick } from '../../../src/sim/pick.ts';
 import { amount } from '../../amount.ts';
 import { budgetOf, LIMIT_BYTES, LimitedNode, MIB, type Words } from './limited-node.ts';
-import { JEMALLOC, RUNTIMES } from './runtimes.ts';
+import { JEMALLOC, RUNTIMES, type Runtime } from './runtimes.ts';
 
 const { skip } = RUNTIMES[0]!;
 const BUDGET_BYTES = budgetOf(LIMIT_BYTES);
-/** The share of the budget that docs/operating/sizing.md states for glibc after scattered deletes. */
-const FRAGMENTED_SHARE_MIN = 2 / 3;
+/** The share of the budget that docs/operating/sizing.md states after scattered deletes. */
+const fragmentedShareMin = (runtime: Runtime) => (runtime === JEMALLOC ? 3 / 4 : 1 / 2);
 /** The data that most of these commands add. */
 const STEP_BYTES = 100_000;
 const stepsFor = (share: number) => Math.floor((share * BUDGET_BYTES) / STEP_BYTES);
@@ -104,7 +104,7 @@ describe('a node stays within its memory limit', { skip }, () => {
         const random = new Prng(seed);
         await node.sendAll(1, 1, () => SET_LARGE);
         for (let round = 0; round < 3; round++) {
-          const shareMin = round === 0 || runtime === JEMALLOC ? 0.8 : FRAGMENTED_SHARE_MIN;
+          const shareMin = round === 0 ? 0.8 : fragmentedShareMin(runtime);
           await runRound(node, random, `r${round}`, shareMin);
         }
         node.report('at the end');
@@ -149,8 +149,10 @@ async function runRound(
   const step = (i: number) => shape(`${name}:${i}`, bytes);
   // The number of commands varies between runs, so they have a generator of their own.
   const order = random.fork();
-  const steps = await node.send(clients, (i) => step(i).write);
-  await node.assertUses(shareMin);
+  let steps = await node.send(clients, (i) => step(i).write);
+  const isFragmented = (await node.assertUses(shareMin)) <= 0.8;
+  if (isFragmented)
+    assert.ok(node.peakBytes > (11 / 12) * LIMIT_BYTES, 'refused without a shortage');
   const load = pick<(i: number) => Words>(random, [
     () => step(order.below(steps)).write,
     (i) => step(order.below(steps))[i % 2 === 0 ? 'remove' : 'write'],
@@ -158,6 +160,11 @@ async function runRound(
   ]);
   await node.sendDuringSnapshot(clients, load);
   node.report(`with ${step(0).write[0]} of ${bytes} bytes from ${clients} clients`);
-  if (random.chance(0.5)) await node.restart();
+  if (random.chance(0.5) || isFragmented) await node.restart();
+  if (isFragmented) {
+    const from = steps;
+    steps += await node.send(clients, (i) => step(from + i).write);
+    await node.assertUses(0.8);
+  }
   await node.sendAll(4, steps / 2, (i) => step(2 * i).remove);
 }
