@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -59,6 +59,23 @@ describe('the examples for operators', () => {
       await exited;
       await operator.close();
     }
+  });
+
+  it("let HAProxy start although a node's name doesn't resolve", {
+    skip: missingTool('haproxy'),
+  }, (t) => {
+    const folder = mkdtempSync(join(tmpdir(), 'dkvs-haproxy-'));
+    t.after(() => rmSync(folder, { recursive: true }));
+    // This name is too long for DNS, so it fails without a query.
+    const config = readFileSync(join(EXAMPLES, 'haproxy.cfg'), 'utf8')
+      .replaceAll('n3.dkvs.internal', 'n'.repeat(64))
+      .replaceAll(/n\d\.dkvs\.internal/g, '127.0.0.1')
+      .replaceAll(/(user|group) haproxy|check-ssl ca-file \S+/g, '');
+    const file = join(folder, 'haproxy.cfg');
+    writeFileSync(file, config);
+    const { status, stderr } = spawnSync('haproxy', ['-c', '-f', file], { encoding: 'utf8' });
+    assert.equal(status, 0, stderr);
+    assert.match(stderr, /dkvs\/n3.*falling back to configured address/);
   });
 
   it('build an image that keeps its health check', () => {
