@@ -107,6 +107,9 @@ export class Deployment {
 
   async replace(name: string): Promise<void> {
     const machine = await this.installLike(NODES.find((other) => other !== name)!, name);
+    const { script } = this.guide.step('Replace a machine', 0);
+    // The first attempt is interrupted while it waits.
+    await machine.run(script.replace(/^name=n\d/, `name=${name}`).replace(/^until .*/ms, ''));
     await this.guide.follow(machine, 'Replace a machine');
     // Later replacements and recoveries copy this file.
     assert.doesNotMatch(await machine.run('cat /etc/dkvs.json'), /"(join|address|replace)"/);
@@ -115,7 +118,7 @@ export class Deployment {
 
   async addNode(): Promise<void> {
     await this.guide.follow(await this.installLike('n1', 'n4'), 'Add a node');
-    await this.guide.follow(this.app, 'Add a node', 1);
+    for (let time = 0; time < 2; time++) await this.guide.follow(this.app, 'Add a node', 1);
   }
 
   /** Recovers from the loss of all nodes but one. */

@@ -123,7 +123,7 @@ async function followGuides(): Promise<void> {
     await site.recover(network.get(lost.name));
     await site.untilBalanced();
     await site.ops.run(
-      'systemctl start dkvs-backup dkvs-offsite; dkvs snapshot verify /mnt/offsite/*',
+      'ls /var/lib/dkvs-backups/*.backup && systemctl start dkvs-offsite && dkvs snapshot verify /mnt/offsite/*',
     );
   });
   await step('a fourth node', 'planned', () => site.addNode());
