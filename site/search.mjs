@@ -43,6 +43,7 @@ function synonymsOf(question) {
     'client library': 'sdk|typescript|javascript|node\\.?js',
     clocks: 'ntp|skew|drift',
     'closed connections': 'disconnect\\w*|econnreset|connection (reset|lost|drop\\w*)',
+    'compare and set guards': 'optimistic',
     collections: 'data (types?|structures?)|leaderboards?',
     'command line': 'cli|shell',
     concepts: 'how does (it|dkvs|replication|raft) work|overview',
