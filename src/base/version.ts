@@ -1,6 +1,6 @@
 /** The version of DKVS. The minor version is the feature level. Tests compare it with that, and with
  *  package.json. */
-export const VERSION = '0.12.0';
+export const VERSION = '0.13.0';
 
 /** The version of Redis whose commands and replies DKVS follows. Clients use it to decide which
  *  commands they can send. */
