@@ -42,13 +42,13 @@ function stepsFor(user: LocalUser): readonly Step[] {
   }
   return [
     [/^npm start/gm, () => user.start()],
-    [/Stop the cluster and start it again/g, () => user.stop().then(() => user.start())],
+    [/run `npm start` again/g, () => user.stop().then(() => user.start())],
     [
       /^\$ npx (dkvs .*)\n"?(\w*)/gm,
       async (line, shown) => assert.ok((await user.run(line)).includes(shown)),
     ],
     [
-      /`kill -9` command/g,
+      /`kill -9`\scommand/g,
       async () => {
         fail('n1');
         await user.run(await user.printed(/kill -9 \d+/));
@@ -57,7 +57,7 @@ function stepsFor(user: LocalUser): readonly Step[] {
       },
     ],
     [
-      /`kill -USR2` command/g,
+      /`kill -USR2`\scommand/g,
       async () => {
         await user.run(await user.printed(/kill -USR2 \d+/));
         await recovered();
@@ -104,6 +104,7 @@ for (const [path, count] of [
         [...page(path).text.matchAll(words)].map((match) => ({ follow, match })),
       )
       .sort((a, b) => a.match.index - b.match.index);
+    assert.equal(steps.length, count, 'the steps that this test recognizes');
     let visits = 0;
     for (const { follow, match } of steps) {
       await follow(...match.slice(1));
@@ -113,6 +114,5 @@ for (const [path, count] of [
       );
       assert.equal(await ask(user.redisPort, 'INCR visits'), `:${++visits}\r\n`, match[0]);
     }
-    assert.equal(steps.length, count, 'the steps that this test recognizes');
   });
 }
