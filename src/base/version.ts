@@ -1,5 +1,4 @@
-/** The version of DKVS. The minor version is the feature level. Tests compare it with that, and with
- *  package.json. */
+/** The version of DKVS. Tests compare it with package.json and with the feature level. */
 export const VERSION = '0.13.0';
 
 /** The version of Redis whose commands and replies DKVS follows. Clients use it to decide which

@@ -189,7 +189,7 @@ describe('the documentation', () => {
 
   it('has the numbers of the code', () => {
     const { keyBytesMax, valueBytesMax } = defaultLimits;
-    const limits = `1 byte to ${keyBytesMax / 1024} KiB, a value up to ${valueBytesMax / 1024 ** 2} MiB`;
+    const limits = `1 byte to ${keyBytesMax / 1024} KiB long. Values are limited to ${valueBytesMax / 1024 ** 2} MiB`;
     assert.ok(readme.includes(limits), limits);
     assert.ok(readme.includes(`Version ${manifest.version.replace(/\.\d+$/, '')}:`));
     const [oldest, next] = manifest.engines.node.match(/\d+\.\d+(?=\.0)/g);

@@ -6,6 +6,7 @@ import { defaultLimits } from '../../src/base/limits.ts';
 import { VERSION } from '../../src/base/version.ts';
 import { commandTable } from '../../src/cli/commands.ts';
 import { slow } from '../amount.ts';
+import { LAST_RELEASE } from '../releases.ts';
 import { World } from '../replica/world.ts';
 import { page } from './documents.ts';
 import { ROOT } from './sources.ts';
@@ -101,7 +102,8 @@ test('the reference of limits describes every limit of a node, without its name 
   }
 });
 
-test('the minor version is the feature level, and the table of versions has it', () => {
-  assert.equal(VERSION.split('.')[1], String(FEATURE_LEVEL));
+test('a new feature level has the number of the minor version, and the table of versions has it', () => {
+  if (FEATURE_LEVEL !== LAST_RELEASE.level)
+    assert.equal(VERSION.split('.')[1], String(FEATURE_LEVEL));
   assert.ok(page('docs/operating/versions.md').text.includes(`\n| 0.${FEATURE_LEVEL} |`));
 });
