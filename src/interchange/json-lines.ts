@@ -168,6 +168,7 @@ function takeElements(fields: Map<string, unknown>, type: CollectionType): Conte
   for (const texts of hasPairs ? Object.entries(given) : items) {
     const element: Uint8Array[] = [];
     for (const text of texts) {
+      if (typeof text !== 'string') return `each value in ${name} must be a string`;
       const decoded = decodeText(name, text, isBase64);
       if (typeof decoded === 'string') return decoded;
       element.push(decoded);

@@ -88,7 +88,7 @@ describe('dkvs export', () => {
     const file = join(root, 'out.csv');
     const { code, err } = await dkvs(['export', file, '--from', backup]);
     assert.deepEqual([code, readFileSync(file, 'utf8')], [0, LINES]);
-    assert.match(err, /out.csv has JSON lines/);
+    assert.match(err, /out.csv has uncompressed JSON lines/);
   });
 
   it('prints nothing from a corrupt backup, and leaves no file', async () => {
@@ -151,7 +151,7 @@ describe('a line of an export', () => {
       ['{"key":"a","value":"","hash":{"f":"v"}}', /unknown field "value"/],
       ['{"key":"a","hash":["f","v"]}', /hash must be an object/],
       ['{"key":"a","hash":{}}', /hash has no fields/],
-      ['{"key":"a","hash":{"f":1}}', /hash must be a string/],
+      ['{"key":"a","hash":{"f":1}}', /each value in hash must be a string/],
       ['{"key":"a","hash64":{"f":"YQ=="}}', /hash64 is not valid base64/],
       ['{"key":"a","hash":{"f":"v"},"more":1}', /more must be true or false/],
       ['{"key":"a","hash":{"f":"v"},"fieldsExpireAtMs":[]}', /fieldsExpireAtMs must be an object/],

@@ -87,7 +87,9 @@ export const command: CliCommand = {
         io.stderr.write(`${target.name}: ${counted(lines.count, 'key')}\n`);
       }
       if (OTHER_FORMAT.test(file))
-        io.stderr.write(`note: despite its name, ${target.name} has JSON lines: ${LINE_FORMAT}\n`);
+        io.stderr.write(
+          `note: despite its name, ${target.name} has uncompressed JSON lines: ${LINE_FORMAT}\n`,
+        );
       if (lines.count === 0) io.stderr.write(patternHint(settings));
       return ExitCode.Ok;
     } finally {

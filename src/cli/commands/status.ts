@@ -149,7 +149,8 @@ function hintFor(reports: readonly MemberReport[]): string {
     return 'A node still names a leader. Check the network between here and the leader, and try again.';
   }
   const codes = reports.flatMap(({ status }) => status.problems ?? []).map(({ code }) => code);
-  if (codes.includes('files-missing'))
+  // An unreachable node may still have its data, so getting it back comes first.
+  if (codes.includes('files-missing') && reachable.length === reports.length)
     return 'Stop the nodes whose files are missing, and follow the advice above.';
   if (codes.includes('loopback-only'))
     return 'Give each node an address that the others reach, with --listen.';

@@ -14,6 +14,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { TRUST_MS } from '../../../src/host/lock/directory-lock.ts';
 import { acquireDirectoryLock } from '../../../src/host/lock.ts';
 import { fetchWhole } from '../../fetch-whole.ts';
+import { until } from '../../until.ts';
 import { withCluster } from '../cluster.ts';
 import { reservePorts } from '../ports.ts';
 import { dkvsStatus, statusOf, untilProblem } from './reports.ts';
@@ -90,6 +91,18 @@ test('a leader whose directory is moved under load keeps running, and the others
     await cluster.start(leader);
     await cluster.verify(writers);
     await cluster.caughtUp();
+  });
+});
+
+test('dkvs status asks for a stopped node first, if another has lost its files', async () => {
+  await withCluster({}, async (cluster) => {
+    await cluster.stop('n1');
+    rmSync(cluster.dataDirectory('n3'), { recursive: true, maxRetries: 10 });
+    await untilProblem(cluster, 'n3', 'files-missing');
+    await until(
+      async () => /Start the unreachable nodes/.test((await dkvsStatus(cluster)).err),
+      () => 'the advice to start n1',
+    );
   });
 });
 
