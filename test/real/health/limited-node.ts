@@ -99,12 +99,14 @@ export class LimitedNode {
   /** Sends commands until the node has written the snapshot for a backup. */
   async sendDuringSnapshot(clients: number, command: (i: number) => Words | null): Promise<void> {
     const client = this.cluster.connect();
+    const startedMs = performance.now();
     let isOver = false;
     const backup = client.commandTo(this.cluster.address(NAME), ['BACKUP', 'BEGIN']).finally(() => {
       isOver = true;
       client.close();
     });
     await Promise.all([backup, this.send(clients, (i) => (isOver ? null : command(i)))]);
+    this.t.diagnostic(`the snapshot took ${Math.round(performance.now() - startedMs)} ms`);
   }
 
   async restart(): Promise<void> {
