@@ -59,8 +59,10 @@ export class DiskMaintenance {
       this.saveEndAtMs = storage.isEndSaved ? Number.POSITIVE_INFINITY : nowMs + SAVE_END_AFTER_MS;
       storage.saveEnd();
     }
+    // Space gets low gradually, so that isn't checked in every turn.
+    const measures = nowMs >= this.headroom.nextDeadlineMs;
     this.headroom.run(nowMs);
-    this.report();
+    if (measures || storage.space !== this.space) this.report();
     this.retryAllocation(nowMs);
   }
 

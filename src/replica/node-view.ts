@@ -23,6 +23,8 @@ export interface NodeView {
   readonly clusterId: string;
   /** The current leader; null while none is known. */
   readonly leader: Member | null;
+  /** Its id, or NOBODY. Unlike `leader`, this looks up no address. */
+  readonly leaderId: NodeId;
   /** Requests wait for a leader until this time, because there may soon be one. Infinity while one
    *  is known. */
   readonly hopefulUntilMs: number;

@@ -35,8 +35,11 @@ export class Announcements {
   /** When the first announcement is due. */
   dueMs({ followers, state }: Leader): number {
     let dueMs = Number.POSITIVE_INFINITY;
-    for (const progress of followers)
+    for (let i = 0; i < followers.length; i++) {
+      const progress = followers[i]!;
+      if (progress.toldIndex >= this.commitIndex) continue;
       dueMs = Math.min(dueMs, this.dueMsOf(progress, state.log.lastIndex));
+    }
     return dueMs;
   }
 }

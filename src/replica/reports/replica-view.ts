@@ -133,11 +133,15 @@ export class ReplicaView implements NodeView {
     return null;
   }
 
+  get leaderId(): NodeId {
+    return this.raft?.status.leaderId ?? NOBODY;
+  }
+
   get leader(): Member | null {
-    const leaderId = this.raft?.status.leaderId ?? NOBODY;
-    return leaderId === NOBODY
-      ? null
-      : (this.parts.peers.located(leaderId) ?? this.memberOf(leaderId));
+    const { leaderId } = this;
+    if (leaderId === NOBODY) return null;
+    const peer = leaderId === this.firstSelf.id ? null : this.parts.peers.located(leaderId);
+    return peer ?? this.memberOf(leaderId);
   }
 
   announcedBy(member: NodeId): Announced | null {

@@ -49,6 +49,7 @@ export class Fences {
   }
 
   heard(from: NodeId, nowMs: number): void {
+    if (this.watched.size === 0) return;
     const watched = this.watched.get(from);
     if (watched !== undefined) watched.heardAtMs = nowMs;
   }

@@ -121,13 +121,13 @@ export class Forwarder {
   /** When `run` has something to do next; Infinity while nothing waits. */
   get nextDeadlineMs(): number {
     const { deadlines, link } = this;
-    const atMs = Math.min(
-      deadlines.forWaiting(this.waiting.peek(), link),
-      deadlines.forOutcome(this.ownResults.waitsSinceMs),
-      deadlines.connectAtMs,
-      this.isWaiting ? deadlines.retryAtMs : Number.POSITIVE_INFINITY,
-      this.late.nextDeadlineMs,
-    );
+    let atMs = Math.min(deadlines.connectAtMs, this.late.nextDeadlineMs);
+    // Every turn asks, also on a node that forwards nothing.
+    if (this.isWaiting)
+      atMs = Math.min(atMs, deadlines.retryAtMs, deadlines.forWaiting(this.waiting.peek(), link));
+    const { waitsSinceMs } = this.ownResults;
+    if (waitsSinceMs !== Number.POSITIVE_INFINITY)
+      atMs = Math.min(atMs, deadlines.forOutcome(waitsSinceMs));
     if (link === null) return atMs;
     const answerAtMs = Math.min(deadlines.forOutcome(link.owedSinceMs), deadlines.forDoubt(link));
     return Math.min(atMs, link.openDeadlineMs, answerAtMs);

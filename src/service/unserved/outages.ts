@@ -154,7 +154,7 @@ export class Outages {
   /** A message of Raft has arrived. */
   heard(from: NodeId): void {
     const { view } = this.context;
-    if (view.role === 'leader' || view.leader?.id === from) this.hasContact();
+    if (view.role === 'leader' || view.leaderId === from) this.hasContact();
   }
 
   /** A request has got its result through the log. */

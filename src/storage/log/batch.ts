@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import { readU32, readU64, writeU32, writeU64 } from '../../base/bytes.ts';
+import { EMPTY_BYTES, readU32, readU64, writeU32, writeU64 } from '../../base/bytes.ts';
 import { ENTRY_HEADER_BYTES, EntryType, isEntryType } from '../../base/entry.ts';
 import { type Index, index, type Term } from '../../base/ids.ts';
 import { native } from '../../base/native.ts';
@@ -110,6 +110,10 @@ export class BatchBuilder {
   records = 0;
   private version = VERSION;
   private bytes = new Uint8Array(4096);
+  /** The last sealed batch, and its part after the header. Small batches mostly have the same number of
+   *  sectors, and so need no new views. */
+  private sealed: Uint8Array = EMPTY_BYTES;
+  private sealedBody: Uint8Array = EMPTY_BYTES;
   private length = BATCH_HEADER_BYTES;
   private bodyBytesMax = 0;
 
@@ -147,7 +151,11 @@ export class BatchBuilder {
     const bodyBytes = this.length - BATCH_HEADER_BYTES;
     const extent = batchExtent(bodyBytes);
     this.reserve(extent - this.length);
-    const bytes = this.bytes.subarray(0, extent);
+    if (this.sealed.length !== extent) {
+      this.sealed = this.bytes.subarray(0, extent);
+      this.sealedBody = this.sealed.subarray(BATCH_HEADER_BYTES);
+    }
+    const { sealed: bytes, sealedBody } = this;
     bytes.fill(0, this.length);
     writeU32(bytes, 0, MAGIC);
     writeU32(bytes, 4, this.version);
@@ -159,7 +167,7 @@ export class BatchBuilder {
     writeU32(bytes, 44, this.records);
     writeU32(bytes, 48, countZeroSectors(bytes, SECTOR_BYTES, extent));
     writeU32(bytes, 52, chain.headerCrc);
-    writeU32(bytes, 56, native.crc32(bytes, BATCH_HEADER_BYTES, extent, 0));
+    writeU32(bytes, 56, native.crc32(sealedBody, 0, sealedBody.length, 0));
     const headerCrc = native.crc32(bytes, 0, 60, salt);
     writeU32(bytes, 60, headerCrc);
     return { bytes, headerCrc };
@@ -171,6 +179,7 @@ export class BatchBuilder {
     const grown = new Uint8Array(sectorsUp(Math.max(needed, this.bytes.length * 2)));
     grown.set(this.bytes.subarray(0, this.length));
     this.bytes = grown;
+    this.sealed = EMPTY_BYTES;
   }
 }
 

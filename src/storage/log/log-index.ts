@@ -18,6 +18,8 @@ export const ROW_EVERY_BYTES = 64 * 1024;
  */
 export class LogIndex {
   private rows: IndexRow[] = [];
+  /** The row that `find` tries first, because every turn asks for the entry after the snapshot. */
+  private foundAt = 0;
   private readonly rowEveryBytes: number;
   private bytesSinceRow = Number.POSITIVE_INFINITY;
   /** For each completed segment, the offset at which its last batch ends. */
@@ -53,14 +55,22 @@ export class LogIndex {
 
   /** Where to start looking for `wanted`: the last row at or before it. */
   find(wanted: Index): IndexRow | null {
+    const { rows, foundAt } = this;
+    const isSame =
+      foundAt + 1 < rows.length &&
+      rows[foundAt]!.firstIndex <= wanted &&
+      wanted < rows[foundAt + 1]!.firstIndex;
+    if (isSame) return rows[foundAt]!;
     let low = 0;
-    let high = this.rows.length;
+    let high = rows.length;
     while (low < high) {
       const middle = (low + high) >> 1;
-      if (this.rows[middle]!.firstIndex <= wanted) low = middle + 1;
+      if (rows[middle]!.firstIndex <= wanted) low = middle + 1;
       else high = middle;
     }
-    return low === 0 ? null : this.rows[low - 1]!;
+    if (low === 0) return null;
+    this.foundAt = low - 1;
+    return rows[low - 1]!;
   }
 
   /** The offset at which a segment's last batch ends; undefined for the segment that is still being
