@@ -307,7 +307,8 @@ test('after a failed write or sync nothing more is reported as durable', { skip:
         const storage = life.start();
         disk.failLater(operation, code, after);
         life.work(storage);
-        if (life.fatal === null) continue;
+        if (disk.hasPlannedFailure) continue;
+        assert.ok(life.fatal !== null, `${code} of ${operation} ${after} was ignored`);
         failures++;
         assert.equal((life.fatal as DiskError).code, code);
         // The page cache may have data that never reached the disk. If the next start uses it, it must

@@ -172,6 +172,11 @@ export class SimDisk implements Disk {
     this.planned.push({ operation, code, file: '', after });
   }
 
+  /** Whether a failure from `failNext` or `failLater` is still to come. */
+  get hasPlannedFailure(): boolean {
+    return this.planned.length > 0;
+  }
+
   /** Whether there are unsynced writes, which a power cut could tear. */
   get hasUnsynced(): boolean {
     for (const { pending } of this.names.values()) if (pending.length > 0) return true;
