@@ -86,14 +86,10 @@ test('a cluster that is filled until it refuses survives a restart, and takes wr
   await cluster.client.command(['RPUSH', 'jobs', 'a', 'b']);
   const stored = await fill(cluster, setLarge);
   assert.ok(stored.length * VALUE.length > LIMIT_BYTES / 2, `only ${stored.length} values fit`);
-  const full = /The memory of n\d is full: with a limit of 512 MB, its data takes \d+ MB of \d+ MB/;
-  // The backstop's refusals end when the process shrinks (docs/internals/memory.md).
-  while (!full.test((await dkvsStatus(cluster)).err)) {
-    const first = Math.max(...stored) + 1;
-    const more = await fill(cluster, (i) => setLarge(first + i));
-    assert.ok(more.length > 0, 'writes are refused, but dkvs status shows no full memory');
-    stored.push(...more.map((i) => first + i));
-  }
+  assert.match(
+    (await dkvsStatus(cluster)).err,
+    /The memory of n\d is full: with a limit of 512 MB, its data takes \d+ MB of \d+ MB/,
+  );
   await cluster.client.command(['LMOVE', 'jobs', 'running', 'LEFT', 'RIGHT']);
   // A backup makes the leader write a snapshot.
   await cluster.client.command(['BACKUP', 'BEGIN']);
