@@ -149,9 +149,12 @@ function hintFor(reports: readonly MemberReport[]): string {
     return 'A node still names a leader. Check the network between here and the leader, and try again.';
   }
   const codes = reports.flatMap(({ status }) => status.problems ?? []).map(({ code }) => code);
-  // An unreachable node may still have its data, so getting it back comes first.
-  if (codes.includes('files-missing') && reachable.length === reports.length)
-    return 'Stop the nodes whose files are missing, and follow the advice above.';
+  if (codes.includes('files-missing')) {
+    const start = 'Start the unreachable nodes that still have their data, or reconnect them.';
+    const stop = 'Stop the nodes whose files are missing, and follow the advice above.';
+    const recover = 'If a majority is lost for good, follow docs/operating/recovery.md.';
+    return reachable.length < reports.length ? `${start} ${stop} ${recover}` : stop;
+  }
   if (codes.includes('loopback-only'))
     return 'Give each node an address that the others reach, with --listen.';
   if (codes.includes('certificate-server-only'))

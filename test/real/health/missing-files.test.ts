@@ -99,8 +99,9 @@ test('dkvs status asks for a stopped node first, if another has lost its files',
     await cluster.stop('n1');
     rmSync(cluster.dataDirectory('n3'), { recursive: true, maxRetries: 10 });
     await untilProblem(cluster, 'n3', 'files-missing');
+    const advice = /Start the unreachable nodes that still have their data.* Stop the nodes whose/s;
     await until(
-      async () => /Start the unreachable nodes/.test((await dkvsStatus(cluster)).err),
+      async () => advice.test((await dkvsStatus(cluster)).err),
       () => 'the advice to start n1',
     );
   });
