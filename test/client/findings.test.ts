@@ -53,6 +53,12 @@ describe('why no node has carried out a command', () => {
       'No leader: 1 of 3 nodes reachable, 2 needed',
     ],
     [
+      'a reply is still on its way',
+      'a:1 answers',
+      null,
+      'No reply in time (1 of 1 nodes reachable)',
+    ],
+    [
       'no node has been elected yet',
       'a:1 answers, b:1 answers, c:1 answers',
       leaderless({}),

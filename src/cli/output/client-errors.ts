@@ -52,6 +52,7 @@ export const CHECK_NAMES =
   'Check the host names in --connect. If they are right, a name server is slow or down: check /etc/resolv.conf, ' +
   'or raise --timeout.';
 const SEE_NODES = '"dkvs status" in a shell shows what each node says.';
+const WAIT_LONGER = 'To wait longer, give --timeout a time with a unit, such as 1m.';
 const READ_FIRST =
   'It may still be applied. Once "dkvs status" shows a leader, read the key before you retry the command.';
 
@@ -91,8 +92,12 @@ function hintFor({ nodes = [] }: UnavailableError): string {
   const states = nodes.map(({ state }) => state);
   const [hint] = states.flatMap((state) => CONNECTION_HINTS.get(state) ?? []);
   if (hint !== undefined) return hint;
-  if (states.length === 0 || states.includes('answers')) return SEE_NODES;
-  return states.includes('unresolved') ? CHECK_NAMES : START_NODES;
+  if (states.length === 0) return SEE_NODES;
+  if (states.includes('answers')) return `${SEE_NODES} ${WAIT_LONGER}`;
+  if (states.includes('unresolved')) return CHECK_NAMES;
+  return states.every((state) => state === 'refused')
+    ? START_NODES
+    : `${START_NODES} ${WAIT_LONGER}`;
 }
 
 /** Makes the error for a command with an unknown outcome. `hint` replaces the client library's advice. */

@@ -52,7 +52,12 @@ export type NodeError = Extract<RespValue, { readonly kind: 'error' }>;
 export function whyUnavailable(findings: readonly Finding[], reply: NodeError | null): string {
   const answering = findings.filter(({ state }) => state === 'answers').length;
   if (answering === 0) return `No node reachable${inBrackets(findings)}`;
-  if (reply === null) return whyNoLeader(findings, answering, null, '');
+  if (reply === null) {
+    // No node has said that it lacks a leader. The reply may be long, or the link slow.
+    return answering < majorityOf(findings.length)
+      ? whyNoLeader(findings, answering, null, '')
+      : `No reply in time (${reachableText(answering, findings.length)})`;
+  }
   const { text } = reply;
   if (loadingIn(text) !== null) return `No leader has answered (last reply: ${reasonIn(text)})`;
   switch (errorCode(text)) {

@@ -285,6 +285,15 @@ describe('a failure', () => {
     );
   });
 
+  it('of a read with an unfinished reply names --timeout, and blames no election', async () => {
+    const server = await FakeServer.listen(() => '$4000000\r\nabc');
+    const { code, err } = await run(new FakeIo(), server, 'get', 'k', '--timeout', '200');
+    await server.close();
+    assert.equal(code, 5);
+    assert.match(err, /--timeout a time with a unit/);
+    assert.doesNotMatch(err, /No leader/);
+  });
+
   it('of a write without a reply exits with 6', async () => {
     const server = await FakeServer.listen(() => null);
     const { code } = await run(new FakeIo(), server, 'set', 'k', 'v', '--timeout', '100');
