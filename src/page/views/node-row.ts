@@ -23,7 +23,7 @@ const possibleActions: Record<LiveCondition, readonly NodeAction[]> = {
   'cut-off': ['connect', 'kill'],
   stopped: ['start'],
   lost: ['replace'],
-  unreachable: ['start'],
+  unreachable: ['start', 'kill'],
 };
 
 /** The row of one node, with its name and role, its log, its health, and its buttons. */

@@ -7,6 +7,8 @@ import { explanationIn, waterfall } from './waterfall.ts';
 const SHOWN_MAX = 100;
 /** The transcript grows while its newest reply has more lines than this. */
 const SHORT_LINES = 5;
+/** Laying out megabytes of text blocks the page for seconds, so more is shown only on request. */
+const CHARACTERS_MAX = 20_000;
 
 const input = byId<HTMLInputElement>('line');
 const history: string[] = [];
@@ -69,5 +71,13 @@ async function show(line: string, answer: Promise<CommandReply>): Promise<void> 
   const explanation = explanationIn(text);
   reply.className = outcome === 'ok' ? 'reply' : 'reply failure';
   reply.classList.toggle('long', explanation !== null || text.split('\n').length > SHORT_LINES);
-  reply.replaceChildren(explanation === null ? text : waterfall(explanation));
+  if (explanation === null) showText(reply, text);
+  else reply.replaceChildren(waterfall(explanation));
+}
+
+function showText(reply: HTMLElement, text: string): void {
+  reply.replaceChildren(text.slice(0, CHARACTERS_MAX));
+  if (text.length <= CHARACTERS_MAX) return;
+  const showAll = () => reply.replaceChildren(text);
+  reply.append('… ', button('suggestion', 'Show all', showAll));
 }

@@ -114,6 +114,26 @@ describe('the live page in a browser', { skip: missingTool('chromium') }, () => 
     assert.deepEqual(offences, []);
   });
 
+  it('shows the whole of a long reply only on request', async () => {
+    const { page, server } = visitor;
+    await visitor.open(calm);
+    const text = 'long '.repeat(20_000);
+    server.onCommand = () => text;
+    await page.fill('#line', 'GET long');
+    await page.press('#line', 'Enter');
+    const reply = page.locator('.reply:not(.pending)');
+    assert.ok((await reply.textContent())!.length < text.length / 4);
+    await reply.getByRole('button', { name: 'Show all' }).click();
+    assert.equal(await reply.textContent(), text);
+  });
+
+  it('offers to kill a node that hangs', async () => {
+    const [first, ...others] = calm.nodes;
+    await visitor.open({ ...calm, nodes: [{ ...first!, condition: 'unreachable' }, ...others] });
+    await visitor.page.getByRole('button', { name: 'Start n1' }).waitFor();
+    assert.equal(await visitor.page.getByRole('button', { name: 'Kill n1' }).count(), 1);
+  });
+
   it('is used with the keyboard alone', async () => {
     const { page, server } = visitor;
     await visitor.open(calm);
