@@ -10,7 +10,8 @@ export const modules = (root, files) =>
   compile(root, files, { sourcemap: 'linked', sourcesContent: false });
 
 /** Browsers load these as they are, so they have no comments and no indentation. */
-export const pageModules = (root, files) => compile(root, files, { minifyWhitespace: true });
+export const pageModules = (root, files) =>
+  compile(root, files, { minifyWhitespace: true, minifySyntax: true });
 
 /** @returns {Promise<import('./stamps.mjs').Output[]>} */
 async function compile(root, files, options) {
