@@ -5,6 +5,7 @@ import { byExpiry, EXPIRY_BYTES, readExpiry } from '../collections/sort-keys.ts'
 import type { LargeCollection, Stored } from '../collections/stored.ts';
 import { TreeContext } from '../collections/tree-context.ts';
 import { ValueType } from '../collections/value-type.ts';
+import { Holes } from './holes.ts';
 import { SerialMap } from './serial-map.ts';
 
 /** The keyspace's bookkeeping for collections: the trees of large ones, and which hash has the field that
@@ -14,6 +15,8 @@ export class CollectionTable {
   count = 0;
   /** The sum of `LargeCollection.memoryBytes`. */
   memoryBytes = 0;
+  /** A keyspace replaces this with the estimate that all databases share. */
+  holes = new Holes();
   /** When the first field of any hash expires, in ms since 1970; Infinity if none does. */
   earliestMs = Number.POSITIVE_INFINITY;
   private readonly large = new SerialMap<LargeCollection>();
@@ -51,7 +54,9 @@ export class CollectionTable {
 
   private setLarge(serial: number, large: LargeCollection | null): void {
     const before = this.large.get(serial);
-    this.memoryBytes += (large?.memoryBytes ?? 0) - (before?.memoryBytes ?? 0);
+    const freedBytes = (before?.memoryBytes ?? 0) - (large?.memoryBytes ?? 0);
+    this.memoryBytes -= freedBytes;
+    this.holes.add(freedBytes);
     if (large !== null) this.large.set(serial, large);
     else if (before !== undefined) this.large.delete(serial);
   }

@@ -1,12 +1,13 @@
 import type { Revision } from '../../base/ids.ts';
 import type { LargeCollection } from '../collections/stored.ts';
 import type { ValueType } from '../collections/value-type.ts';
-import type { CellTable } from './cell-table.ts';
-import type { Cells } from './cells.ts';
-import type { CollectionTable } from './collection-table.ts';
-import type { CreationOrder } from './creation-order.ts';
-import type { ExpiryOrder } from './expiry-order.ts';
-import type { KeyOrder } from './key-order.ts';
+import { CellTable } from './cell-table.ts';
+import { Cells } from './cells.ts';
+import { CollectionTable } from './collection-table.ts';
+import { CreationOrder } from './creation-order.ts';
+import { ExpiryOrder } from './expiry-order.ts';
+import type { HashKey } from './half-sip-hash.ts';
+import { KeyOrder } from './key-order.ts';
 import type { Address } from './slab.ts';
 
 /* What a keyspace exchanges with snapshots and savepoints. */
@@ -46,4 +47,19 @@ export interface KeyspaceParts {
   readonly collections: CollectionTable;
   readonly digest: number;
   readonly dataBytes: number;
+}
+
+export function emptyParts(hashKey: HashKey): KeyspaceParts {
+  const cells = new Cells();
+  const creation = new CreationOrder(cells);
+  return {
+    cells,
+    table: new CellTable(cells, hashKey),
+    order: new KeyOrder(cells, creation),
+    creation,
+    expiries: new ExpiryOrder(cells),
+    collections: new CollectionTable(),
+    digest: 0,
+    dataBytes: 0,
+  };
 }

@@ -8,19 +8,20 @@ import { murmur3 } from '../murmur3.ts';
 import { itemCode, itemShare } from '../snapshot/state-hash.ts';
 import { BYTES_PER_UNIT } from '../work.ts';
 import { hashAgain } from './cell-share.ts';
-import { CellTable } from './cell-table.ts';
+import type { CellTable } from './cell-table.ts';
 import { CellUndo, type UndoStart } from './cell-undo.ts';
-import { Cells, LARGE, NO_EXPIRY } from './cells.ts';
-import { CollectionTable } from './collection-table.ts';
+import { type Cells, LARGE, NO_EXPIRY } from './cells.ts';
+import type { CollectionTable } from './collection-table.ts';
 import { Commons } from './commons.ts';
-import { CreationOrder } from './creation-order.ts';
+import type { CreationOrder } from './creation-order.ts';
 import { editCell } from './edit-cell.ts';
-import { ExpiryOrder } from './expiry-order.ts';
+import type { ExpiryOrder } from './expiry-order.ts';
 import type { HashKey } from './half-sip-hash.ts';
 import { dataLength, Item, typeIn } from './item.ts';
-import { KeyOrder } from './key-order.ts';
+import type { KeyOrder } from './key-order.ts';
 import { indexBytesOf, KEY_OVERHEAD_BYTES } from './key-overhead.ts';
 import type { CellWatch, ClearedKeys, KeptItem, KeyspaceParts } from './keyspace-parts.ts';
+import { emptyParts } from './keyspace-parts.ts';
 import { type Indexes, moveCell, replaceCell } from './move-cell.ts';
 import type { PendingHashes } from './pending-hashes.ts';
 import type { Reread, RereadFindings } from './reread.ts';
@@ -54,12 +55,12 @@ export class Keyspace {
   undo: CellUndo | null = null;
   private readonly hashKey: HashKey;
   private readonly source = new SourceView();
-  private cells: Cells;
-  private table: CellTable;
-  private order: KeyOrder;
-  private creation: CreationOrder;
-  private expiries: ExpiryOrder;
-  private collections = new CollectionTable();
+  private cells!: Cells;
+  private table!: CellTable;
+  private order!: KeyOrder;
+  private creation!: CreationOrder;
+  private expiries!: ExpiryOrder;
+  private collections!: CollectionTable;
   private sum = 0;
   private bytes = 0;
   private watch: CellWatch | null = null;
@@ -70,11 +71,7 @@ export class Keyspace {
     this.database = database;
     this.commons = commons;
     this.hashKey = hashKey;
-    this.cells = new Cells();
-    this.table = new CellTable(this.cells, hashKey);
-    this.creation = new CreationOrder(this.cells);
-    this.order = new KeyOrder(this.cells, this.creation);
-    this.expiries = new ExpiryOrder(this.cells);
+    this.takeOver(emptyParts(hashKey));
   }
 
   /** Replaces all keys. */
@@ -87,6 +84,8 @@ export class Keyspace {
     this.collections = parts.collections;
     this.sum = parts.digest;
     this.bytes = parts.dataBytes;
+    this.cells.slab.holes = this.commons.holes;
+    this.collections.holes = this.commons.holes;
   }
 
   /** The methods of the hash table that speed up later look-ups. A flush replaces the table. */
@@ -373,14 +372,8 @@ export class Keyspace {
     const { collections } = this;
     this.treeContext.retiredBytes += this.memoryBytes;
     this.watch = null;
-    this.collections = new CollectionTable();
-    this.cells = new Cells();
-    this.table = new CellTable(this.cells, this.hashKey);
-    this.creation = new CreationOrder(this.cells);
-    this.order = new KeyOrder(this.cells, this.creation);
-    this.expiries = new ExpiryOrder(this.cells);
-    this.sum = 0;
-    this.bytes = 0;
+    this.commons.holes.add(collections.memoryBytes);
+    this.takeOver(emptyParts(this.hashKey));
     const numbers = { digest: sum, dataBytes: bytes };
     const parts = { cells, table, order, creation, expiries, collections, ...numbers };
     this.undo?.keepCleared({ parts, watch });
@@ -402,6 +395,7 @@ export class Keyspace {
   }
 
   undoClear({ parts, watch }: ClearedKeys): void {
+    this.commons.holes.add(-parts.collections.memoryBytes);
     this.takeOver(parts);
     this.watch = watch;
   }

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts';
+import { Holes } from './holes.ts';
 import { Page, SizeClass } from './page.ts';
 import { bytesOfClass, SMALL_BYTES_MAX, sizeClassOf } from './size-classes.ts';
 import { SpareBuffers } from './spare-buffers.ts';
@@ -18,8 +19,8 @@ export const PAGES_MAX: number = 2 ** (32 - PLACE_BITS);
 
 const PAGE_BYTES_MIN = 2 ** 14;
 const USUAL_PAGE_BYTES = 2 ** 18;
-/** The usual page of small cells is shorter, so that it fits into the holes that deleted collections
- *  leave in the host's allocator. */
+/** Pages of small cells are shorter while there are holes to fill (holes.ts). At other times, short pages
+ *  would only fragment the host's allocator. */
 const SHORT_PAGE_BYTES = 2 ** 16;
 const PAGE_BYTES_MAX = 2 ** 26;
 /** A page may exceed the usual size as long as it is this share of the slab. */
@@ -55,6 +56,8 @@ export class Slab {
   readonly pageWords: Int32Array[] = [EMPTY.words];
   /** The work that `compact` has to do to free as much memory as the sparse slab has taken anew. */
   owedWork = 0;
+  /** A keyspace replaces this with the estimate that all databases share. */
+  holes = new Holes();
   private readonly cellBytes: number[] = [0];
   private readonly pages: Page[] = [EMPTY];
   private readonly freeNumbers: number[] = [];
@@ -211,7 +214,8 @@ export class Slab {
     const sizeClass = this.classes[classNumber];
     const number = this.freeNumbers.pop() ?? this.pages.length;
     assert(number < PAGES_MAX, () => `more than ${PAGES_MAX} pages of data`);
-    const cells = cellsOfPage(sizeClass.cellBytes, this.reserved);
+    const fillsHoles = this.holes.areNotableBeside(this.reserved);
+    const cells = cellsOfPage(sizeClass.cellBytes, this.reserved, fillsHoles);
     const page = new Page(number, sizeClass, cells, this.spares);
     if (this.needsCompaction)
       this.owedWork += MOVED_PER_FREED * page.cells * unitsToMove(sizeClass);
@@ -248,8 +252,9 @@ export function pageOf(address: Address): number {
 
 /** How many cells of this size the next page has. A small slab has small pages, because each size
  *  needs one. */
-export function cellsOfPage(cellBytes: number, reservedBytes: number): number {
-  const usualBytes = cellBytes <= SMALL_BYTES_MAX ? SHORT_PAGE_BYTES : USUAL_PAGE_BYTES;
+export function cellsOfPage(cellBytes: number, reservedBytes: number, fillsHoles: boolean): number {
+  const usualBytes =
+    fillsHoles && cellBytes <= SMALL_BYTES_MAX ? SHORT_PAGE_BYTES : USUAL_PAGE_BYTES;
   const bytes = Math.max(
     PAGE_BYTES_MIN,
     Math.min(usualBytes, reservedBytes / 4),

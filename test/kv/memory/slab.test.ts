@@ -113,7 +113,7 @@ test('the addresses suffice for four billion cells or 100 TiB', () => {
   for (const cellBytes of [32, 1024, 33_792, 140_000, 2 ** 22, 2 ** 25 + 2 ** 20]) {
     let cells = 0;
     for (let pages = 0; pages < PAGES_MAX; pages += batch)
-      cells += batch * cellsOfPage(cellBytes, cells * cellBytes);
+      cells += batch * cellsOfPage(cellBytes, cells * cellBytes, true);
     assert.ok(
       cells > 4e9 || cells * cellBytes > 100 * 2 ** 40,
       `${cells} cells of ${cellBytes} bytes`,
