@@ -97,7 +97,7 @@ function hintFor({ nodes = [] }: UnavailableError): string {
   if (states.includes('unresolved')) return CHECK_NAMES;
   return states.every((state) => state === 'refused')
     ? START_NODES
-    : `${START_NODES} ${WAIT_LONGER}`;
+    : `${WAIT_LONGER} ${START_NODES}`;
 }
 
 /** Makes the error for a command with an unknown outcome. `hint` replaces the client library's advice. */

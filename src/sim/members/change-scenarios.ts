@@ -69,7 +69,7 @@ function* rebuild(
 ): ClientScenario {
   if (!old.abandoned) {
     // If a member has never contacted the cluster, its replacement gets the same id. The simulator has
-    // one machine per id, so it avoids that case.
+    // one machine per id, so it avoids that case, unless the leader changes meanwhile (at-rest.ts).
     if (!isVoter(fleet, old) && !fleet.hasHeard(old)) return;
     if (!fleet.mayDestroy(old)) return;
     old.destroy();
