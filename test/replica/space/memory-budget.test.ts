@@ -147,15 +147,19 @@ describe('the budget of the data', () => {
   });
 
   it('tolerates less garbage close to the limit', () => {
-    for (const [resident, left] of [
-      [900, 25],
-      [1100, 0],
+    for (const [resident, garbage, left] of [
+      [900, 25, 25],
+      [1020, 25, 0],
+      [1020, 8, 8],
+      [1100, 25, 0],
+      [1100, 8, 0],
+      [1150, 4, 4],
     ] as const) {
       const process = new Process();
       process.change(500, 500, resident);
       // The garbage reuses pages, so the process doesn't grow.
-      process.garbage = 25;
-      process.change(0, 0, -25);
+      process.garbage = garbage;
+      process.change(0, 0, -garbage);
       assert.equal(process.garbage, left);
     }
   });
