@@ -190,6 +190,17 @@ describe('the budget of the data', () => {
     assert.deepEqual(fitting, [746, 481, 216, 5]);
   });
 
+  it('ends with the headroom if the data grows in leaps, also between small writes', () => {
+    const process = new Process();
+    process.change(0, 0, 1020);
+    process.change(15, 15, 15);
+    process.change(2, 2, 27);
+    assert.deepEqual([process.resident, process.fill(1, 0)], [1110, 0]);
+    process.change(-17, -17, -100);
+    process.change(5, 5, 110);
+    assert.ok(process.fill(1, 0) > 200, 'leaps are forgotten once the process has shrunk');
+  });
+
   it('gets the flushed data back that a snapshot has held', () => {
     const process = new Process();
     process.fill(1, 1);
