@@ -18,8 +18,8 @@ const TIMEOUT_SHARE = 0.2;
 const MEASURED_KEYS_MAX = 2048;
 /** The most bytes of values that are read together with their lengths. */
 const PREVIEW_BYTES = 128 * 1024;
-/** The assumed length of the first values, if they can't be measured. */
-const FIRST_ESTIMATE_BYTES = 16 * 1024;
+/** The assumed length of the first values, if they can't be measured. A small map is then one page. */
+const FIRST_ESTIMATE_BYTES = Math.floor(PAGE_BYTES_MIN / KEYS_MAX);
 
 interface Item {
   readonly key: Uint8Array;
@@ -64,7 +64,8 @@ export class ValuePages {
         at += items.length;
         while (items.length > 0) {
           const next = items.splice(0, this.countThatFits(items));
-          await this.read(next.filter(({ value }) => value === null));
+          // Previewed values are read again with the others, so that a page shows one instant.
+          if (next.some(({ value }) => value === null)) await this.read(next);
           const page: Page = [];
           for (const { key, value } of next) if (value !== null) page.push([key, value]);
           yield page.slice(0, left);
@@ -111,7 +112,6 @@ export class ValuePages {
 
   /** Fills in the values of these items, and sizes the next page. */
   private async read(items: readonly Item[]): Promise<void> {
-    if (items.length === 0) return;
     const { caller } = this;
     const startMs = caller.nowMs;
     const command = ['MGET', ...items.map(({ key }) => key)];
@@ -121,9 +121,9 @@ export class ValuePages {
       const [values] = await caller.atOnce('map.entries', [command]);
       if (values?.kind !== 'array') throw unexpected(command, values ?? { kind: 'null' });
       for (const [i, reply] of values.items.entries()) {
-        if (reply.kind !== 'bulk') continue;
-        items[i]!.value = reply.bytes;
-        bytes += reply.bytes.length;
+        const value = reply.kind === 'bulk' ? reply.bytes : null;
+        items[i]!.value = value;
+        bytes += value?.length ?? 0;
       }
     } catch (error) {
       if (!mayBeTooLong(error, items)) throw withoutDoubt(error);

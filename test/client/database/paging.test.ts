@@ -105,6 +105,27 @@ describe('a listing with after and limit', { skip: slow }, () => {
     assert.equal((await all(db.keys())).length, 5);
   });
 
+  for (const rules of ['+@all', '-@all +scan +mget +mset']) {
+    it(`reads a small map at one instant, for a user with ${rules}`, async () => {
+      const { cluster } = await start({ nodes: 1 });
+      const [db, writer] = [cluster.connect(), cluster.connect()];
+      await db.call('ACL', 'SETUSER', 'admin', 'on', 'nopass', '~*', '&*', '+@all');
+      await db.call('ACL', 'SETUSER', 'default', ...rules.split(' '));
+      const pairs = (n: number) =>
+        Array.from({ length: 100 }, (_, i) => [`m:${i}`, `${n}`.padEnd(i === 7 ? 2000 : 0)]).flat();
+      await writer.call('MSET', ...pairs(0));
+      const writes = (async () => {
+        for (let n = 1; n <= 30; n++) await writer.call('MSET', ...pairs(n));
+      })();
+      const listings = [];
+      for (let i = 0; i < 5; i++) listings.push(new Map(await all(db.map('m:').entries())));
+      await writes;
+      for (const map of listings)
+        assert.deepEqual([map.size, new Set(map.values()).size], [100, 1]);
+      assert.notDeepEqual(listings[0], listings[4]);
+    });
+  }
+
   it('needs two commands for a small map', async () => {
     const { cluster, commands } = await start({ nodes: 1 });
     const map = cluster.connect().map('m:');
