@@ -81,7 +81,7 @@ function checkingFrames(handlers: StreamHandlers, level: FeatureLevel): StreamHa
 
 function checkHeader(header: Uint8Array, level: FeatureLevel): void {
   const type = header[8]!;
-  const name = frameNames.get(type);
+  const name = frameNames[type];
   if (name === undefined) return;
   // Later releases skip the added fields that they don't know.
   const hasUnknownFields = level === 1 && type >= FrameType.PreVote && header[10] !== 0;

@@ -80,7 +80,7 @@ export class FrameReader {
     if (this.failed || partialBytes < FRAME_HEADER_BYTES) return null;
     const type = partial[8]!;
     if (type !== FrameType.AppendEntries && type !== FrameType.InstallSnapshot) return null;
-    const bodyBytes = partialBytes - (FRAME_HEADER_BYTES + fieldBytes.get(type)! + partial[10]!);
+    const bodyBytes = partialBytes - (FRAME_HEADER_BYTES + fieldBytes[type]! + partial[10]!);
     if (bodyBytes < 0) return null;
     const hasEntries = type === FrameType.AppendEntries;
     const read = new ByteReader(partial, FRAME_HEADER_BYTES, partialBytes);
@@ -106,7 +106,7 @@ export class FrameReader {
     }
     this.at = at + needed;
     // A frame is copied only if entries or a chunk of a snapshot follow its fields.
-    const known = fieldBytes.get(chunk[at + 8]!);
+    const known = fieldBytes[chunk[at + 8]!];
     const stays = known !== undefined && needed > FRAME_HEADER_BYTES + known + chunk[at + 10]!;
     if (!stays) return this.decode(chunk, at, at + needed);
     const copy = this.arena.take(needed);
@@ -155,26 +155,26 @@ export class FrameReader {
     const length = readU32(bytes, at + 4);
     const type = bytes[at + 8]!;
     const version = bytes[at + 9]!;
-    if (!frameNames.has(type)) return defect(`frame of unknown type ${type}`);
+    if (frameNames[type] === undefined) return defect(`frame of unknown type ${type}`);
     if (version !== FRAME_VERSION) {
-      return defect(`${frameNames.get(type)} frame of unknown version ${version}`);
+      return defect(`${frameNames[type]} frame of unknown version ${version}`);
     }
     // The size of the proof of a handshake, or of the added fields of a message.
     const more = bytes[at + 10]!;
-    const known = fieldBytes.get(type);
+    const known = fieldBytes[type];
     const isClean =
       more === 0 || (known === undefined ? more === PROOF_BYTES : type >= FrameType.PreVote);
-    if (!isClean || bytes[at + 11] !== 0) return defect(`${frameNames.get(type)} frame, not clean`);
+    if (!isClean || bytes[at + 11] !== 0) return defect(`${frameNames[type]} frame, not clean`);
     if (this.handshaking && type >= FrameType.PreVote)
-      return defect(`${frameNames.get(type)} before a handshake`);
+      return defect(`${frameNames[type]} before a handshake`);
     const fieldsEnd = known === undefined ? length : FRAME_HEADER_BYTES + known + more;
     const lengthMin = Math.max(fieldsEnd, FRAME_HEADER_BYTES + more);
     if (length < lengthMin || length > this.lengthMax(type, fieldsEnd)) {
-      return defect(`${frameNames.get(type)} frame of ${length} bytes`);
+      return defect(`${frameNames[type]} frame of ${length} bytes`);
     }
     if (available < fieldsEnd) return fieldsEnd;
     if (native.crc32(bytes, at + 4, at + fieldsEnd, 0) !== readU32(bytes, at)) {
-      return defect(`${frameNames.get(type)} frame with a wrong checksum`);
+      return defect(`${frameNames[type]} frame with a wrong checksum`);
     }
     return length;
   }
@@ -182,7 +182,7 @@ export class FrameReader {
   private lengthMax(type: number, fieldsEnd: number): number {
     if (type === FrameType.AppendEntries) return this.limits.peerFrameBytesMax;
     if (type === FrameType.InstallSnapshot) return fieldsEnd + this.limits.snapshotChunkBytesMax;
-    return fieldBytes.has(type) ? fieldsEnd : HANDSHAKE_FRAME_BYTES_MAX;
+    return fieldBytes[type] !== undefined ? fieldsEnd : HANDSHAKE_FRAME_BYTES_MAX;
   }
 
   /** Decodes a complete frame whose checksum is right. */
@@ -191,8 +191,8 @@ export class FrameReader {
     if (type === FrameType.Ping) return PING;
     if (type === FrameType.Pong) return PONG;
     const { fields } = this;
-    const kind = frameNames.get(type)!;
-    const known = fieldBytes.get(type);
+    const kind = frameNames[type]!;
+    const known = fieldBytes[type];
     const fieldsEnd = known === undefined ? end - bytes[at + 10]! : at + FRAME_HEADER_BYTES + known;
     let frame: Frame;
     if (known === undefined) {

@@ -71,8 +71,13 @@ export const FrameType = {
   ReadIndexResponse: 30,
   ReceiveProgress: 31,
 } as const;
-export const frameNames: ReadonlyMap<number, keyof typeof FrameType> = new Map(
-  Object.entries(FrameType).map(([name, type]) => [type, name as keyof typeof FrameType]),
+type FrameName = keyof typeof FrameType;
+
+/** A table with a place for each value of the type byte. It is quicker to read than a map. */
+export type ByFrameType<T> = readonly (T | undefined)[];
+
+export const frameNames: ByFrameType<FrameName> = Array.from({ length: 256 }, (_, type) =>
+  (Object.keys(FrameType) as FrameName[]).find((name) => FrameType[name] === type),
 );
 
 /** How both nodes of a new connection identify themselves and each other. */

@@ -13,10 +13,11 @@ import type {
 import { FieldStream } from './field-stream.ts';
 import {
   type Busy,
+  type ByFrameType,
   type Challenge,
   type Deny,
   DenyCode,
-  FrameType,
+  frameNames,
   type Padding,
   type Ping,
   type Pong,
@@ -272,11 +273,10 @@ export function readFields(fields: FieldStream, kind: Kind, chunk: Uint8Array): 
 }
 
 /** For each type of frame, the length of the fields that the first release knows. */
-export const fieldBytes: ReadonlyMap<number, number> = new Map(
-  (Object.keys(fieldsOf) as Kind[]).map((kind) => {
-    const fields = new FieldStream();
-    fields.startReading(ZEROS, 0, ZEROS.length);
-    readFields(fields, kind, EMPTY_BYTES);
-    return [FrameType[kind], fields.at - fields.addedBytes];
-  }),
-);
+export const fieldBytes: ByFrameType<number> = frameNames.map((name) => {
+  if (name === undefined || !(name in fieldsOf)) return undefined;
+  const fields = new FieldStream();
+  fields.startReading(ZEROS, 0, ZEROS.length);
+  readFields(fields, name as Kind, EMPTY_BYTES);
+  return fields.at - fields.addedBytes;
+});

@@ -7,6 +7,7 @@ import { mayGrow } from '../../kv/commands/growth.ts';
 import { marginEnd } from '../../kv/memory-margin.ts';
 import type { StateView } from '../../kv/state-view.ts';
 import type { Raft } from '../../raft/raft.ts';
+import { MemberReadings, type Reading } from '../member-readings.ts';
 import { SILENT_AFTER_MS } from '../node-view.ts';
 import { type DiskHeadroom, SPACE_FOR_DELETES } from './disk-headroom.ts';
 import { ballastBytes, mayShrink } from './may-shrink.ts';
@@ -22,11 +23,6 @@ const BALLAST_SHARE = 1 / 256;
 
 type Machine = Pick<StateView, 'lastApplied' | 'dataBytes'>;
 
-interface Report {
-  readonly diskBytes: number;
-  readonly heardMs: number;
-}
-
 /**
  * Whether the cluster has the disk space for more data. Each member says how much of its disk it
  * can use, and the leader refuses what a majority couldn't store. So a single full disk stops
@@ -40,7 +36,7 @@ export class GrowthLimit {
   private readonly raft: Raft;
   private readonly headroom: DiskHeadroom;
   private readonly machine: Machine;
-  private readonly reports = new Map<NodeId, Report>();
+  private readonly reports = new MemberReadings();
   /**
    * The bytes that a majority can still store, minus what this leader has appended since the
    * measurement. Most commands only subtract from it.
@@ -67,17 +63,17 @@ export class GrowthLimit {
   }
 
   heard(from: NodeId, diskBytes: number, nowMs: number): void {
-    if (diskBytes !== this.reports.get(from)?.diskBytes) {
+    if (diskBytes !== this.reports.get(from)?.value) {
       this.measureMs = nowMs;
       this.ceilingUntilMs = nowMs;
       this.sparingUntilMs = nowMs;
     }
-    this.reports.set(from, { diskBytes, heardMs: nowMs });
+    this.reports.set(from, diskBytes, nowMs);
   }
 
   /** Whether the member has said that its log has no space at all. */
   isFull(member: NodeId): boolean {
-    return this.reports.get(member)?.diskBytes === 0;
+    return this.reports.get(member)?.value === 0;
   }
 
   /** The members whose lack of disk space keeps this leader from appending the record; empty if the
@@ -116,7 +112,7 @@ export class GrowthLimit {
   }
 
   private needsSpaceForDeletes(nowMs: number): boolean {
-    const disks = [...this.reports.keys()].map((member) => this.diskOf(member, nowMs));
+    const disks = this.reports.members().map((member) => this.diskOf(member, nowMs));
     return [this.headroom.usableBytes, ...disks].includes(SPACE_FOR_DELETES);
   }
 
@@ -145,7 +141,7 @@ export class GrowthLimit {
   private likelyDiskBytes(nowMs: number): number {
     const { quorum } = this.raft.status;
     const { usableBytes } = this.headroom;
-    const last = (peer: NodeId) => this.reports.get(peer)?.diskBytes ?? usableBytes;
+    const last = (peer: NodeId) => this.reports.get(peer)?.value ?? usableBytes;
     const recent = (peer: NodeId) => Math.min(last(peer), this.diskOf(peer, nowMs));
     return quorum.reached(usableBytes, recent) || quorum.reached(usableBytes, last);
   }
@@ -184,7 +180,7 @@ export class GrowthLimit {
     return [...voters].filter((voter) => {
       if (voter === id) return !this.fits(bytes, this.headroom.usableBytes);
       const report = this.reports.get(voter);
-      return report !== undefined && !isOld(report, nowMs) && !this.fits(bytes, report.diskBytes);
+      return report !== undefined && !isOld(report, nowMs) && !this.fits(bytes, report.value);
     });
   }
 
@@ -212,8 +208,8 @@ export class GrowthLimit {
   private diskOf(member: NodeId, nowMs: number): number {
     const report = this.reports.get(member);
     if (report === undefined) return Number.POSITIVE_INFINITY;
-    return isOld(report, nowMs) ? 0 : report.diskBytes;
+    return isOld(report, nowMs) ? 0 : report.value;
   }
 }
 
-const isOld = ({ heardMs }: Report, nowMs: number): boolean => nowMs - heardMs >= SILENT_AFTER_MS;
+const isOld = ({ heardMs }: Reading, nowMs: number): boolean => nowMs - heardMs >= SILENT_AFTER_MS;

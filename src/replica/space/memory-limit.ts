@@ -1,6 +1,7 @@
 import { LEVEL_WITH } from '../../base/feature-level.ts';
 import type { NodeId } from '../../base/ids.ts';
 import type { Raft } from '../../raft/raft.ts';
+import { MemberReadings } from '../member-readings.ts';
 import { SILENT_AFTER_MS } from '../node-view.ts';
 import type { MemoryBudget } from './memory-budget.ts';
 
@@ -24,7 +25,7 @@ type Own = Pick<MemoryBudget, 'dataBytesMax' | 'density' | 'limitBytes'>;
 export class MemoryLimit {
   private readonly raft: Raft;
   private readonly own: Own;
-  private readonly reports = new Map<NodeId, { bytes: number; heardMs: number }>();
+  private readonly reports = new MemberReadings();
   /** When the limit was first needed. A member without a report has been silent since then. */
   private sinceMs: number | null = null;
   private bytes = Number.POSITIVE_INFINITY;
@@ -36,7 +37,7 @@ export class MemoryLimit {
   }
 
   heard(from: NodeId, dataBytesMax: number, nowMs: number): void {
-    this.reports.set(from, { bytes: dataBytesMax, heardMs: nowMs });
+    this.reports.set(from, dataBytesMax, nowMs);
   }
 
   /** Forgets the reports. Members report only to their leader, so old ones may be wrong. */
@@ -65,7 +66,7 @@ export class MemoryLimit {
     const own = this.own.dataBytesMax;
     const sinceMs = this.sinceMs ?? nowMs;
     this.sinceMs = sinceMs;
-    const last = (peer: NodeId) => this.reports.get(peer)?.bytes ?? own;
+    const last = (peer: NodeId) => this.reports.get(peer)?.value ?? own;
     const recent = (peer: NodeId) => {
       const heardMs = this.reports.get(peer)?.heardMs ?? sinceMs;
       return nowMs - heardMs < SILENT_AFTER_MS ? last(peer) : SILENT;

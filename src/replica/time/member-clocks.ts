@@ -1,5 +1,6 @@
 import type { NodeId } from '../../base/ids.ts';
 import { WRONG_CLOCK_MS } from '../../protocol/cluster-time.ts';
+import { MemberReadings } from '../member-readings.ts';
 
 /** Returns the largest value that a majority of all voters has reached. */
 export type Majority = (read: (voter: NodeId) => number) => number;
@@ -7,8 +8,7 @@ export type Majority = (read: (voter: NodeId) => number) => number;
 /** A report that arrives this soon after a jump may have been sent before it. */
 const IN_FLIGHT_MS = 500;
 
-interface Reading {
-  /** The member's wall clock minus this node's monotonic clock. */
+interface Jump {
   readonly offsetMs: number;
   readonly heardMs: number;
 }
@@ -19,11 +19,12 @@ interface Reading {
  * are silent. `nowMs` is this node's monotonic clock.
  */
 export class MemberClocks {
-  private readonly readings = new Map<NodeId, Reading>();
+  /** Each member's *offset*: its wall clock minus this node's monotonic clock. */
+  private readonly readings = new MemberReadings();
   private readonly majority: Majority;
   private readonly ageMaxMs: number;
   /** This node's own clock, right after it last jumped ahead. */
-  private jump: Reading | null = null;
+  private jump: Jump | null = null;
 
   /** @param ageMaxMs a member's clock is unknown if the member has not reported it for this long */
   constructor(majority: Majority, ageMaxMs: number) {
@@ -37,7 +38,7 @@ export class MemberClocks {
     const offsetMs = clockMs - nowMs;
     const mayBeOld = jump !== null && nowMs < jump.heardMs + IN_FLIGHT_MS;
     if (mayBeOld && offsetMs < jump.offsetMs - IN_FLIGHT_MS) return;
-    this.readings.set(member, { offsetMs, heardMs: nowMs });
+    this.readings.set(member, offsetMs, nowMs);
   }
 
   /**
@@ -53,7 +54,7 @@ export class MemberClocks {
   clockOf(member: NodeId, nowMs: number): number | null {
     const reading = this.readings.get(member);
     if (reading === undefined || reading.heardMs < nowMs - this.ageMaxMs) return null;
-    return reading.offsetMs + nowMs;
+    return reading.value + nowMs;
   }
 
   /**

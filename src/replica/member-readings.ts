@@ -1,0 +1,35 @@
+import type { NodeId } from '../base/ids.ts';
+
+export interface Reading {
+  value: number;
+  heardMs: number;
+}
+
+/** The number that each member has reported last, such as its free space, and when it did. */
+export class MemberReadings {
+  private readonly readings = new Map<NodeId, Reading>();
+
+  /** The result changes with the member's next report. */
+  get(member: NodeId): Readonly<Reading> | undefined {
+    return this.readings.get(member);
+  }
+
+  /** Every acknowledgement has a report, so only a member's first one allocates. */
+  set(member: NodeId, value: number, nowMs: number): void {
+    const reading = this.readings.get(member);
+    if (reading === undefined) {
+      this.readings.set(member, { value, heardMs: nowMs });
+      return;
+    }
+    reading.value = value;
+    reading.heardMs = nowMs;
+  }
+
+  members(): NodeId[] {
+    return [...this.readings.keys()];
+  }
+
+  clear(): void {
+    this.readings.clear();
+  }
+}
