@@ -29,8 +29,14 @@ describe('reads without a log entry', () => {
 
   it('are answered by all nodes, and see every earlier write', async () => {
     const client = open('index');
-    await client.command(['GET', 'k']);
     const count = () => Promise.all(cluster.names.map((name) => commandsOf(cluster, name)));
+    // A node whose first reply was slow counts as distant, until the client measures it again.
+    const areAllNear = async () => {
+      const counts = await count();
+      for (let i = 0; i < 30; i++) await client.command(['GET', 'k']);
+      return (await count()).every((commands, i) => commands - counts[i]! >= 10);
+    };
+    await until(areAllNear, () => 'reads at every node');
     const earlier = await count();
     const { lastIndex } = await cluster.runningStatus(await cluster.leader());
     const writes = 100;
