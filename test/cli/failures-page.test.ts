@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { it } from 'node:test';
 import { main } from '../../src/cli/main.ts';
-import { clusterOf, logOf, MemberDirectory } from '../recovery/member-directory.ts';
+import { clusterOf, logOf, MemberDirectory } from '../backup/member-directory.ts';
 import { page } from '../structure/documents.ts';
 import { FakeIo } from './fake-io.ts';
 

@@ -14,9 +14,9 @@ import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
 import { main } from '../../src/cli/main.ts';
 import { slow } from '../amount.ts';
+import { backupOf } from '../backup/backup-file.ts';
+import { clusterOf, logOf, MemberDirectory } from '../backup/member-directory.ts';
 import { DKVS_IN_SHELL, shellWord } from '../real/program.ts';
-import { backupOf } from '../recovery/backup-file.ts';
-import { clusterOf, logOf, MemberDirectory } from '../recovery/member-directory.ts';
 import { missingFile, missingTool } from '../tools.ts';
 import { FakeIo } from './fake-io.ts';
 

@@ -12,11 +12,11 @@ import {
   linesOf,
 } from '../../src/interchange/json-lines.ts';
 import { slow } from '../amount.ts';
+import { backupOf, backupOfMachine } from '../backup/backup-file.ts';
 import { FakeIo } from '../cli/fake-io.ts';
 import { type Answer, FakeServer, keyspace } from '../cli/fake-server.ts';
 import { newKv, serveTold } from '../cli/test-machine-server.ts';
 import { fc } from '../properties.ts';
-import { backupOf, backupOfMachine } from '../recovery/backup-file.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'dkvs-export-'));
 after(() => rmSync(root, { recursive: true, force: true }));

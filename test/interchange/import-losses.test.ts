@@ -6,10 +6,10 @@ import { describe, it } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { defaultLimits } from '../../src/base/limits.ts';
 import { slow } from '../amount.ts';
+import { backupOf } from '../backup/backup-file.ts';
 import { type Answer, FakeServer } from '../cli/fake-server.ts';
 import { answerOf, newKv } from '../cli/test-machine-server.ts';
 import type { TestMachine } from '../kv/test-machine.ts';
-import { backupOf } from '../recovery/backup-file.ts';
 import { dryRun, fileOf, importInto, latin1, runImport, text } from './importing.ts';
 
 /* An import either stores exactly what its source has, or says what it has left out. */

@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { DATABASES, defaultLimits } from '../../src/base/limits.ts';
 import { main } from '../../src/cli/main.ts';
 import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
+import { backupOfMachine } from '../backup/backup-file.ts';
 import { FakeIo } from '../cli/fake-io.ts';
 import { type Answer, FakeServer } from '../cli/fake-server.ts';
 import { answerOf, newKv } from '../cli/test-machine-server.ts';
 import { plain, type TestMachine } from '../kv/test-machine.ts';
-import { backupOfMachine } from '../recovery/backup-file.ts';
 
 const { entryBytesMax, keyBytesMax, valueBytesMax } = defaultLimits;
 const LIMITS = `key-bytes-max ${keyBytesMax} value-bytes-max ${valueBytesMax} entry-bytes-max ${entryBytesMax}`;

@@ -8,7 +8,7 @@ import { createDirectoryFromSnapshot } from '../../src/storage/state/create-dire
 import type { IdentityChange } from '../../src/storage/state/hard-state.ts';
 import { Storage } from '../../src/storage/storage.ts';
 import { slow } from '../amount.ts';
-import { writeSnapshot } from '../recovery/backup-file.ts';
+import { writeSnapshot } from '../backup/backup-file.ts';
 import { RecordingDisk } from './crash-images/recording-disk.ts';
 import {
   create,

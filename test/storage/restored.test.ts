@@ -7,7 +7,7 @@ import { isRefusal } from '../../src/storage/recovery/refusal.ts';
 import { createDirectoryFromSnapshot } from '../../src/storage/state/create-directory.ts';
 import { SLOT_NAMES } from '../../src/storage/state/hard-state.ts';
 import { Storage } from '../../src/storage/storage.ts';
-import { writeSnapshot } from '../recovery/backup-file.ts';
+import { writeSnapshot } from '../backup/backup-file.ts';
 import { Reachable } from './crash-images/reachable.ts';
 import { RecordingDisk } from './crash-images/recording-disk.ts';
 import { directory, smallLimits } from './world.ts';

@@ -42,7 +42,7 @@ export function allPages(): readonly Page[] {
     'bench/results/experiments.md',
     'examples/README.md',
     'src/raft/README.md',
-    'src/recovery/README.md',
+    'src/backup/README.md',
     'src/service/forwarding/README.md',
     'test/README.md',
     'test/mutants/results.md',

@@ -21,8 +21,8 @@ const arrows: Record<string, readonly string[]> = {
   replica: ['base', 'platform', 'raft', 'storage', 'kv', 'protocol'],
   service: ['base', 'platform', 'raft', 'storage', 'kv', 'protocol', 'replica'],
   client: ['base', 'protocol', 'platform'],
-  recovery: ['base', 'platform', 'raft', 'storage', 'kv', 'protocol', 'replica', 'client'],
-  sim: [...NODE, 'client', 'recovery'],
+  backup: ['base', 'platform', 'raft', 'storage', 'kv', 'protocol', 'replica', 'client'],
+  sim: [...NODE, 'client', 'backup'],
   // In the browser. The HTTP server delivers it.
   page: ['protocol'],
   playground: [...NODE, 'client', 'sim'],
@@ -36,7 +36,7 @@ const arrows: Record<string, readonly string[]> = {
   cli: [
     ...NODE,
     'client',
-    'recovery',
+    'backup',
     'sim',
     'page',
     'playground',

@@ -1,6 +1,6 @@
 import { type Stats, statSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ArchiveFolder } from '../../recovery/archive/folder.ts';
+import type { ArchiveFolder } from '../../backup/archive/folder.ts';
 
 /*
  * Reading a whole copy at another site every few minutes would cost too much. So a verified file gets a

@@ -1,12 +1,12 @@
 import { existsSync, lstatSync, mkdirSync } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
+import { markName } from '../../backup/archive/file-names.ts';
+import type { ArchiveFolder } from '../../backup/archive/folder.ts';
 import { counted } from '../../base/texts.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { PendingFile, syncDirectory } from '../../host/pending-file.ts';
 import { systemText } from '../../host/system-error.ts';
-import { markName } from '../../recovery/archive/file-names.ts';
-import type { ArchiveFolder } from '../../recovery/archive/folder.ts';
 import { guaranteed } from '../output/clean-up.ts';
 import type { Io } from '../output/io.ts';
 import { checkCopy, stamp } from './check-copy.ts';

@@ -1,5 +1,8 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { ArchiveFollower, type Progress } from '../../backup/archive/follower.ts';
+import { ARCHIVE_LIMITS } from '../../backup/archive/maintenance.ts';
+import { memberLister } from '../../backup/sources/running-cluster.ts';
 import { parseDuration } from '../../base/duration.ts';
 import { INDEX_ZERO } from '../../base/ids.ts';
 import { ExitCode, usageError } from '../../host/exit.ts';
@@ -7,9 +10,6 @@ import { flag, type OptionSpec, option } from '../../host/settings/options.ts';
 import type { Settings } from '../../host/settings/settings.ts';
 import { systemText } from '../../host/system-error.ts';
 import type { Log } from '../../platform/log.ts';
-import { ArchiveFollower, type Progress } from '../../recovery/archive/follower.ts';
-import { ARCHIVE_LIMITS } from '../../recovery/archive/maintenance.ts';
-import { memberLister } from '../../recovery/sources/running-cluster.ts';
 import { withClient } from '../connect.ts';
 import type { Io } from '../output/io.ts';
 import { logger } from '../output/node-log.ts';

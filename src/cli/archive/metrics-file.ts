@@ -1,5 +1,5 @@
 import { renameSync, writeFileSync } from 'node:fs';
-import type { Progress } from '../../recovery/archive/follower.ts';
+import type { Progress } from '../../backup/archive/follower.ts';
 
 /** Replaces a file with the archive's metrics, in Prometheus's text format. @throws what node:fs throws */
 export function writeMetrics(path: string, archive: string, progress: Progress): void {

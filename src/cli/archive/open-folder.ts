@@ -1,4 +1,6 @@
 import { mkdirSync, readdirSync } from 'node:fs';
+import { isPartName, parseFileName } from '../../backup/archive/file-names.ts';
+import { ArchiveFolder } from '../../backup/archive/folder.ts';
 import { nodeCompression } from '../../host/compression.ts';
 import { NodeDisk } from '../../host/disk.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
@@ -6,8 +8,6 @@ import { acquireDirectoryLock } from '../../host/lock.ts';
 import { syncPath } from '../../host/pending-file.ts';
 import { systemText } from '../../host/system-error.ts';
 import { DiskError } from '../../platform/disk.ts';
-import { isPartName, parseFileName } from '../../recovery/archive/file-names.ts';
-import { ArchiveFolder } from '../../recovery/archive/folder.ts';
 
 /** Whether this path is a folder with a file of an archive. */
 export function isArchive(path: string): boolean {

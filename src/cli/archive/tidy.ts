@@ -1,9 +1,9 @@
+import { closedGaps } from '../../backup/archive/catalog.ts';
+import { examine } from '../../backup/archive/examine.ts';
+import { UnusableFile } from '../../backup/archive/folder.ts';
+import { prune, removeSuperseded } from '../../backup/archive/maintenance.ts';
 import { counted } from '../../base/texts.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
-import { closedGaps } from '../../recovery/archive/catalog.ts';
-import { examine } from '../../recovery/archive/examine.ts';
-import { UnusableFile } from '../../recovery/archive/folder.ts';
-import { prune, removeSuperseded } from '../../recovery/archive/maintenance.ts';
 import type { Io } from '../output/io.ts';
 import { withSharedFolder } from './open-folder.ts';
 

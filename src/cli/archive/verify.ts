@@ -1,16 +1,12 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
+import { describeGap } from '../../backup/archive/catalog.ts';
+import { type ArchiveReport, examine, type RestorableSpan } from '../../backup/archive/examine.ts';
+import type { ArchiveFolder } from '../../backup/archive/folder.ts';
+import { recordedAheadMs } from '../../backup/archive/time-ahead.ts';
+import { AHEAD_MS_MAX, formatTime } from '../../backup/times.ts';
 import { bytesText, counted, linesText } from '../../base/texts.ts';
 import { approximately } from '../../protocol/cluster-time.ts';
-import { describeGap } from '../../recovery/archive/catalog.ts';
-import {
-  type ArchiveReport,
-  examine,
-  type RestorableSpan,
-} from '../../recovery/archive/examine.ts';
-import type { ArchiveFolder } from '../../recovery/archive/folder.ts';
-import { recordedAheadMs } from '../../recovery/archive/time-ahead.ts';
-import { AHEAD_MS_MAX, formatTime } from '../../recovery/times.ts';
 import { type Io, paint } from '../output/io.ts';
 import { ProgressLine } from '../output/progress-line.ts';
 import { withFolder } from './open-folder.ts';

@@ -1,5 +1,5 @@
+import { formatTime } from '../../backup/times.ts';
 import { DAY_MS, MINUTE_MS } from '../../base/duration.ts';
-import { formatTime } from '../../recovery/times.ts';
 
 // Times of day as people type them.
 

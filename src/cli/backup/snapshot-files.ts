@@ -1,17 +1,17 @@
 import { closeSync, existsSync, readdirSync, statSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { FIRST_FEATURE_LEVEL } from '../../base/feature-level.ts';
-import { compressorOf } from '../../host/compressed-input.ts';
-import { NodeDisk } from '../../host/disk.ts';
-import { CliError, ExitCode, usageError } from '../../host/exit.ts';
-import type { StateItemReader } from '../../kv/snapshot/state-item-reader.ts';
-import { configurationOf, READ_BYTES, readBackup } from '../../recovery/backup/backup-input.ts';
+import { configurationOf, READ_BYTES, readBackup } from '../../backup/snapshot/backup-input.ts';
 import {
   CorruptSnapshot,
   type SnapshotListener,
   SnapshotStream,
   type WholeSnapshot,
-} from '../../recovery/backup/snapshot-stream.ts';
+} from '../../backup/snapshot/snapshot-stream.ts';
+import { FIRST_FEATURE_LEVEL } from '../../base/feature-level.ts';
+import { compressorOf } from '../../host/compressed-input.ts';
+import { NodeDisk } from '../../host/disk.ts';
+import { CliError, ExitCode, usageError } from '../../host/exit.ts';
+import type { StateItemReader } from '../../kv/snapshot/state-item-reader.ts';
 import {
   BLOCK_HEADER_BYTES,
   SNAPSHOT_FOOTER_BYTES,

@@ -1,13 +1,13 @@
+import { entryText } from '../../backup/replay/point.ts';
+import { replaySelection, type SelectedState } from '../../backup/replay/skip.ts';
+import { writeBackup } from '../../backup/replay/state-backup.ts';
+import { lastOf } from '../../backup/sources/joined-source.ts';
+import type { StoredData } from '../../backup/sources/stored-data.ts';
 import { counted, linesText } from '../../base/texts.ts';
 import { ExitCode, usageError } from '../../host/exit.ts';
 import { installNodeNative } from '../../host/native.ts';
 import { shellWord } from '../../host/quoting.ts';
 import { option } from '../../host/settings/options.ts';
-import { entryText } from '../../recovery/replay/point.ts';
-import { replaySelection, type SelectedState } from '../../recovery/replay/skip.ts';
-import { writeBackup } from '../../recovery/replay/state-backup.ts';
-import { lastOf } from '../../recovery/sources/joined-source.ts';
-import type { StoredData } from '../../recovery/sources/stored-data.ts';
 import { newDirectory } from '../../server/directory/new-directory.ts';
 import { formatEndpoint } from '../../server/settings/member-addresses.ts';
 import { isStandardOutput, openTarget } from '../backup/open-target.ts';

@@ -1,5 +1,13 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
+import { entryText } from '../../backup/replay/point.ts';
+import type { RestoreChoices, RestoreInput } from '../../backup/restore/identity.ts';
+import {
+  prepareRestore,
+  type RestoredMember,
+  restoreMembers,
+  writing,
+} from '../../backup/restore/restore.ts';
 import { hex } from '../../base/bytes.ts';
 import { counted } from '../../base/texts.ts';
 import { ExitCode, usageError } from '../../host/exit.ts';
@@ -8,14 +16,6 @@ import { shellWord } from '../../host/quoting.ts';
 import { type OptionSpec, option } from '../../host/settings/options.ts';
 import type { Settings } from '../../host/settings/settings.ts';
 import { certificateFiles, secretFiles } from '../../host/tls/local-certificates.ts';
-import { entryText } from '../../recovery/replay/point.ts';
-import type { RestoreChoices, RestoreInput } from '../../recovery/restore/identity.ts';
-import {
-  prepareRestore,
-  type RestoredMember,
-  restoreMembers,
-  writing,
-} from '../../recovery/restore/restore.ts';
 import {
   isLoopback,
   numberedMembers,

@@ -1,3 +1,4 @@
+import { RecoveryError } from '../../backup/error.ts';
 import {
   ReplyError,
   UnavailableError,
@@ -16,7 +17,6 @@ import {
   otherDatabase,
   reasonIn,
 } from '../../protocol/errors.ts';
-import { RecoveryError } from '../../recovery/error.ts';
 
 const NOT_ALLOWED = new Set(['NOAUTH', 'NOPERM', 'WRONGPASS', 'DENIED']);
 /** Hints for errors about a missing login or permission, by the error code of the reply. */

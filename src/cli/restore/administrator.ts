@@ -1,3 +1,5 @@
+import type { RestoreChoices } from '../../backup/restore/identity.ts';
+import type { Restore } from '../../backup/restore/restore.ts';
 import { bytesOf } from '../../base/bytes.ts';
 import { sha256 } from '../../base/sha256.ts';
 import { listed } from '../../base/texts.ts';
@@ -9,8 +11,6 @@ import { passwordOf } from '../../host/settings/password.ts';
 import type { Settings } from '../../host/settings/settings.ts';
 import { ADMINISTRATOR } from '../../kv/access/user.ts';
 import { decodeParts } from '../../kv/snapshot/state-parts.ts';
-import type { RestoreChoices } from '../../recovery/restore/identity.ts';
-import type { Restore } from '../../recovery/restore/restore.ts';
 
 const NAMED_USERS_MAX = 10;
 

@@ -3,12 +3,12 @@ import { closeSync, fstatSync, open, openSync, read, unlinkSync, writeFileSync }
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { type BackupInput, READ_BYTES } from '../../backup/snapshot/backup-input.ts';
+import { CorruptSnapshot } from '../../backup/snapshot/snapshot-stream.ts';
 import type { Chunks } from '../../base/bytes.ts';
 import { CorruptGzip, decompressed } from '../../host/compressed-input.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
 import { systemText } from '../../host/system-error.ts';
-import { type BackupInput, READ_BYTES } from '../../recovery/backup/backup-input.ts';
-import { CorruptSnapshot } from '../../recovery/backup/snapshot-stream.ts';
 import type { Io } from '../output/io.ts';
 
 /** The name that messages use for the input `-`. */

@@ -1,12 +1,12 @@
 import { closeSync } from 'node:fs';
+import { BackupFetcher, type BackupSink, type FetchedBackup } from '../../backup/snapshot/fetch.ts';
+import { clusterSource, type Scratch } from '../../backup/sources/cluster-source.ts';
+import type { HistorySource } from '../../backup/sources/history-source.ts';
+import type { RunningCluster } from '../../backup/sources/running-cluster.ts';
 import type { Chunks } from '../../base/bytes.ts';
 import { bytesText } from '../../base/texts.ts';
 import type { Client } from '../../client/client.ts';
 import type { Settings } from '../../host/settings/settings.ts';
-import { BackupFetcher, type BackupSink, type FetchedBackup } from '../../recovery/backup/fetch.ts';
-import { clusterSource, type Scratch } from '../../recovery/sources/cluster-source.ts';
-import type { HistorySource } from '../../recovery/sources/history-source.ts';
-import type { RunningCluster } from '../../recovery/sources/running-cluster.ts';
 import { FetchProgress } from '../backup/progress.ts';
 import { nodesOf, withClient } from '../connect.ts';
 import { Interruption } from '../output/interruption.ts';

@@ -1,8 +1,8 @@
 import { randomBytes } from 'node:crypto';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { getHeapStatistics } from 'node:v8';
-import { interrupted } from '../../recovery/error.ts';
-import { type Monitor, UNMONITORED } from '../../recovery/monitor.ts';
+import { interrupted } from '../../backup/error.ts';
+import { type Monitor, UNMONITORED } from '../../backup/monitor.ts';
 import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';
 import { ProgressLine } from '../output/progress-line.ts';

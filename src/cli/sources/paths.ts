@@ -1,18 +1,18 @@
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { RecoveryError } from '../../backup/error.ts';
+import type { Monitor } from '../../backup/monitor.ts';
+import { NoStart } from '../../backup/replay/load-start.ts';
+import { CorruptSnapshot } from '../../backup/snapshot/snapshot-stream.ts';
+import { ArchiveSource } from '../../backup/sources/archive-source.ts';
+import { backupSource } from '../../backup/sources/backup-source.ts';
+import type { HistorySource } from '../../backup/sources/history-source.ts';
+import { type SourceEnd, sourceEnd, sourceList } from '../../backup/sources/source-ends.ts';
+import { readStoredData, type StoredData } from '../../backup/sources/stored-data.ts';
 import { NodeDisk } from '../../host/disk.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { lockHolder } from '../../host/lock.ts';
 import { DiskError } from '../../platform/disk.ts';
-import { CorruptSnapshot } from '../../recovery/backup/snapshot-stream.ts';
-import { RecoveryError } from '../../recovery/error.ts';
-import type { Monitor } from '../../recovery/monitor.ts';
-import { NoStart } from '../../recovery/replay/load-start.ts';
-import { ArchiveSource } from '../../recovery/sources/archive-source.ts';
-import { backupSource } from '../../recovery/sources/backup-source.ts';
-import type { HistorySource } from '../../recovery/sources/history-source.ts';
-import { type SourceEnd, sourceEnd, sourceList } from '../../recovery/sources/source-ends.ts';
-import { readStoredData, type StoredData } from '../../recovery/sources/stored-data.ts';
 import { isArchive, withFolder } from '../archive/open-folder.ts';
 import type { Io } from '../output/io.ts';
 import {

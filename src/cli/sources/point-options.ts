@@ -1,11 +1,11 @@
+import { END, type Point } from '../../backup/replay/point.ts';
+import type { Selection } from '../../backup/replay/skip.ts';
+import { formatTime } from '../../backup/times.ts';
 import { parseDuration } from '../../base/duration.ts';
 import { type Index, index } from '../../base/ids.ts';
 import { usageError } from '../../host/exit.ts';
 import { flag, type OptionSpec, option } from '../../host/settings/options.ts';
 import type { Settings } from '../../host/settings/settings.ts';
-import { END, type Point } from '../../recovery/replay/point.ts';
-import type { Selection } from '../../recovery/replay/skip.ts';
-import { formatTime } from '../../recovery/times.ts';
 import { parseTime } from '../arguments/times.ts';
 import type { Io } from '../output/io.ts';
 

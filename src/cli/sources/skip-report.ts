@@ -1,5 +1,5 @@
+import type { SkipReport } from '../../backup/replay/skip.ts';
 import { counted, linesText } from '../../base/texts.ts';
-import type { SkipReport } from '../../recovery/replay/skip.ts';
 
 /** A line for each entry that was left out, and for each one whose outcome has changed. */
 export const skipDetails = ({ changed, leftOut }: SkipReport): readonly string[] => [

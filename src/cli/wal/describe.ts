@@ -1,3 +1,4 @@
+import { formatTime } from '../../backup/times.ts';
 import { unreachable } from '../../base/assert.ts';
 import { EMPTY_BYTES, hex } from '../../base/bytes.ts';
 import { type Entry, EntryType } from '../../base/entry.ts';
@@ -21,7 +22,6 @@ import {
 } from '../../kv/commands/definitions.ts';
 import { revisionWord } from '../../kv/commands/guards.ts';
 import { type Configuration, decodeConfiguration } from '../../raft/configuration.ts';
-import { formatTime } from '../../recovery/times.ts';
 import { batchExtent } from '../../storage/log/batch.ts';
 import { describeCorruption } from '../../storage/recovery/corruption.ts';
 import type { InspectItem } from '../../storage/recovery/inspect.ts';

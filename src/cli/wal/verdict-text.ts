@@ -1,6 +1,6 @@
+import { formatTime } from '../../backup/times.ts';
 import { unreachable } from '../../base/assert.ts';
 import { counted } from '../../base/texts.ts';
-import { formatTime } from '../../recovery/times.ts';
 import { describeCorruption } from '../../storage/recovery/corruption.ts';
 import { type Io, paint } from '../output/io.ts';
 import type { Report } from './verdict.ts';

@@ -18,9 +18,9 @@ import {
   SNAPSHOT_FOOTER_BYTES,
 } from '../../../src/storage/snapshot/snapshot-file.ts';
 import { slow } from '../../amount.ts';
+import { backupOf, backupOfMachine } from '../../backup/backup-file.ts';
 import { machineOfLevel } from '../../kv/snapshots.ts';
 import { TestMachine } from '../../kv/test-machine.ts';
-import { backupOf, backupOfMachine } from '../../recovery/backup-file.ts';
 import { FakeIo } from '../fake-io.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'dkvs-snapshot-'));

@@ -6,9 +6,9 @@ import { afterEach, beforeEach, describe, it } from 'node:test';
 import { commandTable } from '../../../src/cli/commands.ts';
 import { main } from '../../../src/cli/main.ts';
 import { slow } from '../../amount.ts';
+import { backupOf } from '../../backup/backup-file.ts';
+import { clusterOf, logOf, MemberDirectory } from '../../backup/member-directory.ts';
 import { DKVS, Program } from '../../real/program.ts';
-import { backupOf } from '../../recovery/backup-file.ts';
-import { clusterOf, logOf, MemberDirectory } from '../../recovery/member-directory.ts';
 import { until } from '../../until.ts';
 import { FakeIo } from '../fake-io.ts';
 

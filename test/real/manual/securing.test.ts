@@ -6,8 +6,8 @@ import { Cluster, Redis } from 'ioredis';
 import { createClient, createCluster } from 'redis';
 import { missingTool } from '../../tools.ts';
 import { PATIENCE_MS } from '../../until.ts';
+import { changed, commandOf, onLoopback, setUp } from '../backup/production-site.ts';
 import { GuidePage, type Step } from '../guide-page.ts';
-import { changed, commandOf, onLoopback, setUp } from '../recovery/production-site.ts';
 import { OPERATOR, Site } from '../site.ts';
 
 // Follows the page on production, and then the procedures of the page on security. In the place of

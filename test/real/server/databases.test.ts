@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
+import { dkvs } from '../../backup/replay/archived-log.ts';
 import { fileOf, runImport, text } from '../../interchange/importing.ts';
-import { dkvs } from '../../recovery/replay/archived-log.ts';
 import { commitOf } from '../../releases.ts';
 import { missingTool } from '../../tools.ts';
 import { withCluster } from '../cluster.ts';

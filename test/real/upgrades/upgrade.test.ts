@@ -13,8 +13,8 @@ import { formatAddress } from '../../../src/client/address.ts';
 import type { Client } from '../../../src/client/client.ts';
 import { ReplyError } from '../../../src/client/errors.ts';
 import type { RespValue } from '../../../src/protocol/resp/reply-reader.ts';
+import { backupOf } from '../../backup/backup-file.ts';
 import { FakeIo } from '../../cli/fake-io.ts';
-import { backupOf } from '../../recovery/backup-file.ts';
 import { commitOf } from '../../releases.ts';
 import { PATIENCE_MS, sleep, until } from '../../until.ts';
 import { Cluster, type ClusterOptions, USUAL_TIMING, withCluster } from '../cluster.ts';
@@ -391,7 +391,7 @@ describe('a cluster of the second released build', { skip: missingRelease(SECOND
   });
 });
 
-/** The formats in which the log files of an archive begin (`recovery/archive/log-blocks.ts`). */
+/** The formats in which the log files of an archive begin (`backup/archive/log-blocks.ts`). */
 const formatsIn = (archive: string): readonly number[] =>
   readdirSync(archive)
     .filter((name) => name.endsWith('.log'))

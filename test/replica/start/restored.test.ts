@@ -6,7 +6,7 @@ import { encodeConfiguration } from '../../../src/raft/configuration.ts';
 import { restoredMembersImage } from '../../../src/replica/peers/identity-store.ts';
 import { createDirectoryFromSnapshot } from '../../../src/storage/state/create-directory.ts';
 import { slow } from '../../amount.ts';
-import { machineOf, streamOf, writeSnapshot } from '../../recovery/backup-file.ts';
+import { machineOf, streamOf, writeSnapshot } from '../../backup/backup-file.ts';
 import { RecordingDisk } from '../../storage/crash-images/recording-disk.ts';
 import { type Node, World } from '../world.ts';
 
