@@ -66,6 +66,20 @@ class Two {
 const bytes = (text: string) => new Uint8Array(Buffer.from(text));
 
 describe('the simulated network', () => {
+  it('delivers to a machine that was paused only with the next retransmission', () => {
+    const two = new Two();
+    two.net.pauseMachine('b');
+    two.dialer.stream!.write(bytes('late'));
+    const unanswered = two.dial();
+    two.run(4000);
+    assert.deepEqual([two.b.process.state, unanswered.opened], ['paused', 0]);
+    two.net.resumeMachine('b');
+    two.run(2100);
+    assert.deepEqual([two.b.process.state, two.acceptor.text], ['running', '']);
+    two.run(200);
+    assert.equal(two.acceptor.text, 'late');
+  });
+
   it('splits and joins data at any place', () => {
     const two = new Two();
     const sent = new Prng(2).bytes(20_000);

@@ -40,6 +40,8 @@ export class SimNetwork {
   private readonly hosts = new Map<string, SimHost>();
   /** For each host, those that its packets don't reach. */
   private readonly cuts = new Map<string, Set<string>>();
+  /** The hosts that neither send nor receive a packet (`pauseMachine`). */
+  private readonly pausedMachines = new Set<string>();
   /** For each pair of hosts, until when the link between them delays all packets. */
   private readonly clogs = new Map<string, Map<string, number>>();
   /** The links with distance and limited bandwidth, by sender and receiver. */
@@ -125,6 +127,24 @@ export class SimNetwork {
     this.changes++;
     this.cuts.clear();
     this.clogs.clear();
+    for (const host of this.pausedMachines) this.resumeMachine(host);
+  }
+
+  /**
+   * Pauses a host's process together with its kernel, like a virtual machine, until `resumeMachine` or
+   * `healAll`. A process that was only stopped finds its input waiting. This one gets it with each sender's
+   * next retransmission, which can take as long again as the pause.
+   */
+  pauseMachine(host: string): void {
+    this.changes++;
+    this.pausedMachines.add(host);
+    this.hosts.get(host)?.process.pause();
+  }
+
+  resumeMachine(host: string): void {
+    if (!this.pausedMachines.delete(host)) return;
+    this.changes++;
+    this.hosts.get(host)?.process.resume();
   }
 
   /** Delays all packets in flight, and those sent later, until this time. */
@@ -159,6 +179,8 @@ export class SimNetwork {
   }
 
   passes(from: string, to: string): boolean {
+    const paused = this.pausedMachines;
+    if (paused.size > 0 && (paused.has(from) || paused.has(to))) return false;
     return this.cuts.size === 0 || this.cuts.get(from)?.has(to) !== true;
   }
 
