@@ -47,6 +47,8 @@ const rules = {
   farBits: true,
   /** XREADGROUP accepts the option CLAIM. */
   claimingReads: true,
+  /** SORT with DESC and a BY pattern without an asterisk reverses a list. */
+  reversesUnsortedLists: true,
   /** How the error about too many elements ends. */
   elementsAdvice: ' for a command on the elements of one key: send them in several commands',
 

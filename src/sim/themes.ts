@@ -30,6 +30,8 @@ export interface Theme {
 const MIXED_SEEDS = 59;
 /** Neighbouring seeds get themes that are this far apart. It has no factor in common with `MIXED_SEEDS`. */
 const STRIDE = 13;
+/** How many of the older releases have their run among the mixed seeds. */
+const MIXED_OLDER_RELEASES = 6;
 
 /** Scenarios and damage need a cluster that can do without a node. */
 const TOLERANT_SIZES = [3, 3, 3, 3, 5];
@@ -62,13 +64,20 @@ const THEMES: readonly Theme[] = [
   { sizes: [7], series: null },
   { sizes: TOLERANT_SIZES, series: null, changesMembers: false, anythingGoes: true },
   ...times(7, (at) => ({ builds: FROM_PREVIOUS_RELEASE, changesMembers: at % 2 === 0 })),
-  ...FROM_OLDER_RELEASES.map((builds) => ({ builds })),
+  ...FROM_OLDER_RELEASES.slice(0, MIXED_OLDER_RELEASES).map((builds) => ({ builds })),
   { builds: TO_NEXT_RELEASE, sizes: TOLERANT_SIZES, changesMembers: false },
   ...Object.values(SERIES).flatMap(themesOf),
 ];
 
 /** These end a round. A theme that is added here changes no other run of the first round. */
-const LAST_THEMES: readonly Theme[] = PROGRAM_SERIES.flatMap(themesOf);
+const LAST_THEMES: readonly Theme[] = [
+  ...PROGRAM_SERIES.flatMap(themesOf),
+  // Each further release adds two runs, so most upgrades still start from the previous release.
+  ...FROM_OLDER_RELEASES.slice(MIXED_OLDER_RELEASES).flatMap((builds) => [
+    { builds },
+    { builds: FROM_PREVIOUS_RELEASE },
+  ]),
+];
 
 export const ROUND_SEEDS: number = MIXED_SEEDS + LAST_THEMES.length;
 

@@ -6,9 +6,10 @@ import { promisify } from 'node:util';
 import { prepareForRuns } from '../../src/cli/sim/fast-runs.ts';
 import { RunThread } from '../../src/cli/sim/pool.ts';
 import { commandOf, Report } from '../../src/cli/sim/report.ts';
+import { TO_NEXT_RELEASE } from '../../src/sim/builds.ts';
 import { defaultSettings } from '../../src/sim/plan.ts';
 import { runSeed } from '../../src/sim/run.ts';
-import { ROUND_SEEDS } from '../../src/sim/themes.ts';
+import { ROUND_SEEDS, themeOf } from '../../src/sim/themes.ts';
 import { amount, slow } from '../amount.ts';
 import { ROOT } from '../structure/sources.ts';
 import { CI_SEEDS } from './ci-seeds.ts';
@@ -65,9 +66,12 @@ test('so many simulated clusters cover everything that they should', {
 test('a cluster that is upgraded to the next release is recovered with that build', {
   skip: slow,
 }, async () => {
+  // Every third seed ends with a recovery.
+  let seed = 3;
+  while (themeOf(seed).builds !== TO_NEXT_RELEASE) seed += 3;
   const { coverage, failure } = await runSeed({
     ...defaultSettings,
-    seed: 99,
+    seed,
     seconds: 1,
     nodes: 1,
   });

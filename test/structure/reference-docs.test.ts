@@ -3,10 +3,10 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
-import { VERSION } from '../../src/base/version.ts';
 import { commandTable } from '../../src/cli/commands.ts';
+import { minorWithLevel } from '../../src/protocol/commands/first-versions.ts';
 import { slow } from '../amount.ts';
-import { LAST_RELEASE } from '../releases.ts';
+import { RELEASE_TABLE } from '../releases.ts';
 import { World } from '../replica/world.ts';
 import { page } from './documents.ts';
 import { ROOT } from './sources.ts';
@@ -102,8 +102,12 @@ test('the reference of limits describes every limit of a node, without its name 
   }
 });
 
-test('a new feature level has the number of the minor version, and the table of versions has it', () => {
-  if (FEATURE_LEVEL !== LAST_RELEASE.level)
-    assert.equal(VERSION.split('.')[1], String(FEATURE_LEVEL));
-  assert.ok(page('docs/operating/versions.md').text.includes(`\n| 0.${FEATURE_LEVEL} |`));
+test('each feature level is dated with its first version, and the manual names the newest', () => {
+  const [, version] = /^## ([\d.]+)$/m.exec(page('CHANGELOG.md').text)!;
+  const builds = [...RELEASE_TABLE, { version, level: FEATURE_LEVEL }];
+  const firstWith = (level: number) => builds.find((build) => build.level >= level)!.version;
+  for (let level = 1; level <= FEATURE_LEVEL; level++)
+    assert.equal(`0.${minorWithLevel(level)}`, firstWith(level));
+  const { text } = page('docs/operating/versions.md');
+  assert.ok(text.includes(`level ${FEATURE_LEVEL} with ${firstWith(FEATURE_LEVEL)}`));
 });

@@ -4,6 +4,9 @@ import { ITEM_MEASURE } from './reply-measure.ts';
 
 /** For each feature level, the rules that were different below it. Released rows never change. */
 const BELOW: Readonly<Record<FeatureLevel, Partial<Rules>>> = {
+  13: {
+    reversesUnsortedLists: false,
+  },
   12: {
     limitOnScriptFrames: false,
     guardsMax: 1024,

@@ -1,3 +1,4 @@
+import type { FeatureLevel } from '../../base/feature-level.ts';
 import type { CommandSpec } from './command-table.ts';
 import type { ConnectionCommandName } from './connection.ts';
 
@@ -33,6 +34,11 @@ export const firstVersion = (specs: readonly CommandSpec[]): string =>
 
 function minorOf(spec: CommandSpec): number {
   if (spec.where === 'connection') return MINOR[spec.name] ?? MINOR[spec.name.split('|')[0]!]!;
-  // The levels 2 to 6 were released together.
-  return MINOR[spec.name] ?? (spec.featureLevel === 1 ? 1 : Math.max(spec.featureLevel, 6));
+  return MINOR[spec.name] ?? minorWithLevel(spec.featureLevel);
+}
+
+/** The minor version that introduced a level. 0.6 brought the levels 2 to 6, and 0.13 none. */
+export function minorWithLevel(level: FeatureLevel): number {
+  if (level === 1) return 1;
+  return level <= 12 ? Math.max(level, 6) : level + 1;
 }

@@ -38,3 +38,18 @@ test('a set that nothing sorts has the order of its members in a script and in a
   kv.run('SORT tags BY _ STORE sorted');
   assert.deepEqual(kv.plain('LRANGE sorted 0 -1'), ['a', 'b', 'c']);
 });
+
+test('DESC reverses a list that nothing sorts, from feature level 13', () => {
+  for (const [level, all, page] of [
+    [12, '31254', '12'],
+    [13, '45213', '52'],
+  ] as const) {
+    const kv = new TestMachine({}, machineOfLevel(level));
+    kv.run('RPUSH l 3 1 2 5 4');
+    assert.deepEqual(kv.plain('SORT l BY nosort DESC'), [...all]);
+    assert.deepEqual(kv.plain('SORT_RO l BY nosort DESC LIMIT 1 2'), [...page]);
+    assert.deepEqual(kv.plain('SORT missing BY nosort DESC'), []);
+    kv.run('SORT l BY nosort DESC STORE l');
+    assert.deepEqual(kv.plain('LRANGE l 0 -1'), [...all]);
+  }
+});

@@ -192,6 +192,8 @@ function selected(
   if (by === null || by.includes('*')) return sorted(state, elements, options, { from, to });
   if (type === 'zset' && isDescending)
     return namesOf(sortedSetOf(state, key).reversed(size - to, size - from));
+  if (type === 'list' && isDescending && state.rules.reversesUnsortedLists)
+    return namesOf(listOf(state, key).reversed(size - to, size - from));
   // A set has no defined order, so it is sorted anyway if the result is stored or goes to a script.
   if (type === 'set' && (storeAt !== -1 || state.entry.runsScript))
     return sorted(state, elements, { ...options, by: null, isAlphabetic: true }, { from, to });
