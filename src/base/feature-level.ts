@@ -81,6 +81,8 @@ export const LEVEL_WITH = {
   higherCounts: 12,
   /** SET has the option LEASE, with which locks work on a full cluster. */
   leaseWrites: 12,
+  /** A session can demand that its commands are applied in order (kv/sessions/session-id.ts). */
+  orderedSessions: 13,
 } as const satisfies Readonly<Record<string, FeatureLevel>>;
 
 /** Whether this rise marks a new cluster, which gets all databases at once. The leader of any other

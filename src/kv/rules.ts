@@ -27,6 +27,8 @@ const rules = {
   markedResults: true,
   /** The session of a follower drops long replies, instead of refusing writes. */
   followerSessionIds: true,
+  /** An ordered session refuses a command whose predecessor is missing. */
+  orderedSessions: true,
   /** Every command that creates or replaces a key publishes a key event for that, and HSETEX publishes
    *  one when it deletes a field. */
   completeKeyEvents: true,

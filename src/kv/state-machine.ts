@@ -37,7 +37,7 @@ import { Observers } from './observers.ts';
 import { removalsAfter, removeDue } from './remove-due.ts';
 import { ReplicatedState } from './replicated-state.ts';
 import { newScriptHost } from './scripts/script-host.ts';
-import { indexIn } from './sessions/session-id.ts';
+import { indexIn, isOrderedId } from './sessions/session-id.ts';
 import { noSession } from './sessions/sessions.ts';
 import { SetPrefetcher } from './set-prefetcher.ts';
 import { isSkippable, SKIPPED } from './skipped-reads.ts';
@@ -240,7 +240,9 @@ export class StateMachine extends StateView {
   }
 
   private executeOnce(session: CommandSession, record: Uint8Array, at: number): Reply {
-    if (indexIn(session.id) < this.state.parts.sessionsFrom) return noSession;
+    // To older builds, an ordered id is from the future. `replyTo` refuses it as they do.
+    const isReadable = this.state.rules.orderedSessions || !isOrderedId(session.id);
+    if (indexIn(session.id) < this.state.parts.sessionsFrom && isReadable) return noSession;
     const { clockMs, lastApplied } = this.state;
     const { sessions } = this.state.parts;
     const earlier = sessions.replyTo(session, clockMs, lastApplied, this.sender, this.state.rules);

@@ -362,3 +362,16 @@ function printable(bytes: Uint8Array, max: number): string {
   const end = Math.min(max, nul < 0 ? bytes.length : nul);
   return byteString(bytes, 0, end).replace(/[\r\n]/g, ' ');
 }
+
+/** Redis's form of a refusal. The client's library may have sent the command before, so the text speaks
+ *  only of this attempt. */
+export const asLoading = ({ text }: ErrorReply): ErrorReply =>
+  error(text.replace(/^\w+/, 'LOADING').replace(NOTHING_APPLIED, '; this attempt was not applied'));
+
+/** The most input that a client may send while its blocking command waits. */
+export const BLOCKED_INPUT_BYTES_MAX = 16 * 1024 * 1024;
+
+export const tooMuchInput: ErrorReply = error(
+  `UNBLOCKED more than ${BLOCKED_INPUT_BYTES_MAX} bytes were sent while this command waited: give blocking ` +
+    'commands a connection of their own',
+);

@@ -75,7 +75,7 @@ export class ClientService implements Service {
   }
 
   listen(address: Address, done: Listening): void {
-    this.node.isolation?.leaderMayHaveChanged();
+    this.node.isolation.leaderMayHaveChanged();
     this.node.sentinel?.watch();
     const { clients, fences, outages } = this.node;
     outages.start({
@@ -183,7 +183,7 @@ export class ClientService implements Service {
   leaderMayHaveChanged(): void {
     this.router.leaderMayHaveChanged();
     this.node.waiting.leaderMayHaveChanged();
-    const searchMs = this.node.isolation?.leaderMayHaveChanged() ?? 0;
+    const searchMs = this.node.isolation.leaderMayHaveChanged();
     this.node.sentinel?.leaderMayHaveChanged(searchMs);
   }
 

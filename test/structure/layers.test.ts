@@ -21,6 +21,7 @@ const arrows: Record<string, readonly string[]> = {
   replica: ['base', 'platform', 'raft', 'storage', 'kv', 'protocol'],
   service: ['base', 'platform', 'raft', 'storage', 'kv', 'protocol', 'replica'],
   client: ['base', 'protocol', 'platform'],
+  gateway: ['base', 'platform', 'kv', 'protocol', 'client'],
   backup: ['base', 'platform', 'raft', 'storage', 'kv', 'protocol', 'replica', 'client'],
   sim: [...NODE, 'client', 'backup'],
   // In the browser. The HTTP server delivers it.

@@ -32,8 +32,8 @@ bzpopmin bzpopmax bzmpop blpop brpop blmpop blmove brpoplpush xread xreadgroup`;
 export const ANYWHERE = `
 xinfo object memory config acl script ping echo quit hello auth reset select client reads
 subscribe psubscribe ssubscribe unsubscribe punsubscribe sunsubscribe pubsub cluster readonly
-readwrite asking sentinel forward command info lolwut module role slowlog status time wait
-function backup changes`;
+readwrite asking sentinel forward gateway command info lolwut module role slowlog status time
+wait function backup changes`;
 
 /** The commands in READS and WRITES that name no key. */
 export const KEYLESS = `

@@ -5,7 +5,7 @@ import { defaultLimits, type SessionLimits } from '../../base/limits.ts';
 /*
  * The id of a session says when it was made, by the log of the node that made it: never by a clock.
  *
- *     seconds u32 of the log's clock · lastApplied u47 · of a follower, 1 bit · random u48
+ *     seconds u32 of the log's clock · lastApplied u46 · kind, 2 bits · random u48
  *
  * Numbers are little-endian.
  *
@@ -16,6 +16,9 @@ import { defaultLimits, type SessionLimits } from '../../base/limits.ts';
 export const SESSION_ID_BYTES = 16;
 /** The bit of byte 9 that marks the session of a forwarding follower (follower-sessions.ts). */
 const FOLLOWER_BIT = 0x80;
+/** The bits of an *ordered* session, which gateways use. It stores replies as a follower's does, and
+ *  applies a command only after the one before it. So no retry can reorder a pipeline. */
+const ORDERED_BITS = 0xc0;
 
 /** Creates a session id from the log's clock and position. @param random two random numbers below 2^32 */
 export function newSessionId(
@@ -36,9 +39,14 @@ export const asFollowerId = (id: Uint8Array): Uint8Array => id.with(9, id[9]! | 
 
 export const isFollowerId = (id: Uint8Array): boolean => id[9]! >= FOLLOWER_BIT;
 
+export const asOrderedId = (id: Uint8Array): Uint8Array => id.with(9, id[9]! | ORDERED_BITS);
+
+export const isOrderedId = (id: Uint8Array): boolean => id[9]! >= ORDERED_BITS;
+
 /** The last entry that was applied when the id was made. */
 export const indexIn = (id: Uint8Array): number =>
-  readU32(id, 4) + (id[8]! + (id[9]! & ~FOLLOWER_BIT) * 256) * 2 ** 32;
+  readU32(id, 4) +
+  (id[8]! + (id[9]! & ~(isOrderedId(id) ? ORDERED_BITS : FOLLOWER_BIT)) * 256) * 2 ** 32;
 
 /** Whether the id may create a session at this point of the log. */
 export function isFresh(

@@ -16,7 +16,7 @@ import { REREAD_BYTES, type Reread, type RereadFindings } from '../memory/reread
 import { mix, murmur3 } from '../murmur3.ts';
 import { NEWEST_RULES, type Rules } from '../rules.ts';
 import { followerReplyBudget, REPLY_BYTES, withReserve } from './follower-sessions.ts';
-import { isFollowerId, isFresh, SESSION_ID_BYTES } from './session-id.ts';
+import { isFollowerId, isFresh, isOrderedId, SESSION_ID_BYTES } from './session-id.ts';
 
 /** Identifies one command of a client, so that it is applied only once. */
 export interface CommandSession {
@@ -40,6 +40,9 @@ export const noSession = error(
 );
 const acknowledgedBefore = error(
   'ACKNOWLEDGED the client has acknowledged the reply to this command: nothing was applied again',
+);
+const outOfOrder = error(
+  'TRYAGAIN the previous command of the session is missing; nothing was applied',
 );
 const full = (what: string): ErrorReply => error(`ONCEFULL ${what}: nothing was applied`);
 const tooManySessions = full('there are too many sessions');
@@ -118,12 +121,15 @@ export class Sessions {
   ): Reply | null {
     this.removeExpired(clockMs, index);
     if (isFollowerId(command.id) && !rules.followerSessionIds) return noSession;
+    const isOrdered = isOrderedId(command.id);
+    if (isOrdered && !rules.orderedSessions) return noSession;
     const session = this.use(command.id, clockMs, index, owner);
     if ('kind' in session) return session;
     this.acknowledge(session, command.acknowledged);
     if (command.sequence <= session.acknowledged) return acknowledgedBefore;
     const stored = session.replies.get(command.sequence);
     if (stored !== undefined) return replyIn(stored);
+    if (isOrdered && !hasOutcome(session, command.sequence - 1)) return outOfOrder;
     const { sessionBytesMax } = this.limits;
     const hasRoom =
       session.bytes < sessionBytesMax && this.makeRoom(session.id, clockMs, index, session);
@@ -351,6 +357,9 @@ export class Sessions {
     return reader.ok ? sessions : null;
   }
 }
+
+const hasOutcome = ({ acknowledged, replies }: Session, sequence: number): boolean =>
+  sequence <= acknowledged || replies.has(sequence);
 
 const replyIn = ({ reply }: StoredReply): Reply =>
   typeof reply === 'string' ? readReply(new ByteReader(bytesOf(reply))) : reply;

@@ -22,6 +22,7 @@ const MINOR: Readonly<Record<FirstWord<ConnectionCommandName>, number> & Record<
   ...since(7, ['client|unblock', 'config|resetstat']),
   ...since(8, ['module', 'sentinel', 'slowlog']),
   ...since(9, ['backup|entries', 'backup|log', 'backup|open', 'indb']),
+  ...since(14, ['gateway']),
 };
 
 function since<const Name extends string>(minor: number, names: readonly Name[]) {

@@ -2,7 +2,8 @@ import { defineConnectionCommands } from './connection-definition.ts';
 
 const forwarding = { flags: ['admin', 'noscript'], group: 'cluster' } as const;
 
-/** The commands with which a follower forwards the commands of its users (protocol/forwarding.ts). */
+/** The commands with which a follower forwards the commands of its users (protocol/forwarding.ts), and
+ *  a gateway those of its clients (protocol/gateway.ts). */
 export const forwardingCommands = defineConnectionCommands([
   {
     ...forwarding,
@@ -21,5 +22,14 @@ export const forwardingCommands = defineConnectionCommands([
     summary: 'Runs a command for a user who is connected to another member.',
     syntax: 'AS username command [arg ...]',
     remark: 'Only a follower can send it, after FORWARD. Returns the reply of the command.',
+  },
+  {
+    ...forwarding,
+    name: 'gateway',
+    flags: ['admin', 'noscript', 'fast'],
+    inOrder: true,
+    summary: 'Lets a gateway find the leader, and move its clients there.',
+    syntax: 'GATEWAY request [arg ...]',
+    remark: 'Only `dkvs gateway` needs it. Returns no data, so it needs no permission.',
   },
 ]);

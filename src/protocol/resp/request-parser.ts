@@ -116,6 +116,17 @@ export class RespParser {
     return Math.min(limits.requestBytesMax, Math.ceil(eachBytes * (argumentsRead + argsLeft)));
   }
 
+  /** The bytes of the array that `next` has just returned. They are valid as long as its arguments. */
+  get lastArray(): Uint8Array {
+    return this.input.slice(this.input.at - this.cursor, this.input.at);
+  }
+
+  /** The unread bytes; null if they don't begin with a request. */
+  get rest(): Uint8Array | null {
+    const { failed, input, skipper } = this;
+    return failed === null && skipper === null ? input.slice(input.at, input.end) : null;
+  }
+
   /** Takes the next chunk of input, at any time. The caller must not change the chunk afterwards. */
   feed(chunk: Uint8Array): void {
     if (this.failed !== null) return;

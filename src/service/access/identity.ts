@@ -12,6 +12,7 @@ import type { FirstAdministrator } from './first-administrator.ts';
 const FREE: ReadonlySet<string> = new Set([
   ...['auth', 'hello', 'quit', 'reset'],
   ...['forward', 'as'], // only for members, which prove that they are
+  'gateway', // each of its requests checks what it needs
 ]);
 
 export const isFree = ({ name }: CommandSpec): boolean => FREE.has(name);

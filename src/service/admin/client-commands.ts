@@ -15,11 +15,13 @@ import {
 } from '../../protocol/errors.ts';
 import { inSlices } from '../clients/awaited-reply.ts';
 import type {
+  Client,
   ConnectedClient,
   ConnectionHandler,
   ListedClient,
   Services,
 } from '../clients/client.ts';
+import { shownId } from '../gateway/gateway-link.ts';
 import { fits, killFilter, listFilter } from './client-filter.ts';
 import { nameError } from './setup-commands.ts';
 
@@ -51,7 +53,7 @@ export const capa: ConnectionHandler<'fences', ListedClient> = (connection, serv
   return OK;
 };
 
-export const id: ConnectionHandler = (connection) => integer(connection.id);
+export const id: ConnectionHandler = (connection) => integer(shownId(connection));
 
 export const getName: ConnectionHandler = ({ profile }) =>
   profile.name === '' ? NULL : bulk(profile.name);
@@ -120,8 +122,12 @@ export const tracking: ConnectionHandler = ({ profile }, _services, args) => {
 export const info: ConnectionHandler<'address', ListedClient> = (connection, services) =>
   verbatim(`${clientLine(connection, services)}\n`);
 
+/** The client of a gateway takes the cluster for one server, which has no connections of its own. */
+const isHiddenFrom = (caller: Client, other: ListedClient): boolean =>
+  caller.gateway !== null && other.isInternal;
+
 /** CLIENT LIST, made in several turns. It includes clients that connect in the meantime. */
-export const list: ConnectionHandler<'address' | 'connections'> = (_connection, services, args) => {
+export const list: ConnectionHandler<'address' | 'connections'> = (connection, services, args) => {
   const filter = listFilter(args);
   if ('kind' in filter) return filter;
   const rest = services.connections[Symbol.iterator]();
@@ -135,6 +141,7 @@ export const list: ConnectionHandler<'address' | 'connections'> = (_connection, 
       const next = rest.next();
       isLast = next.done === true;
       if (next.done === true || !fits(filter, next.value, services)) continue;
+      if (isHiddenFrom(connection, next.value)) continue;
       lines.push(clientLine(next.value, services), '\n');
     }
     slices.push(lines.join(''));
@@ -153,7 +160,7 @@ function clientLine(client: ListedClient, services: Services<'address'>): string
   const nowMs = services.now();
   const seconds = (sinceMs: number) => Math.max(0, Math.floor((nowMs - sinceMs) / 1000));
   return (
-    `id=${client.id} addr=${formatAddress(client.remote)} ` +
+    `id=${shownId(client)} addr=${formatAddress(client.remote)} ` +
     `laddr=${formatAddress(services.address)} fd=0 name=${profile.name} ` +
     `age=${seconds(activity.connectedMs)} idle=${seconds(activity.activeMs)} ` +
     `flags=${flagsOf(client)} db=${client.profile.database} ` +
@@ -188,7 +195,7 @@ export const unblock: ConnectionHandler<'connections'> = (_connection, services,
   const wanted = parseInt64(byteString(idText));
   if (wanted === null) return notAnInteger;
   for (const client of services.connections) {
-    if (client.id === wanted) return integer(client.socket.unblock(isError) ? 1 : 0);
+    if (shownId(client) === wanted && client.socket.unblock(isError)) return integer(1);
   }
   return integer(0);
 };
@@ -206,11 +213,10 @@ export const kill: ConnectionHandler<'address' | 'connections', ListedClient> = 
   if ('kind' in filter) return filter;
   let killed = 0;
   for (const client of services.connections) {
-    if (client === connection && filter.skipMe) continue;
-    if (!fits(filter, client, services)) continue;
+    if (shownId(client) === shownId(connection) && filter.skipMe) continue;
+    if (!fits(filter, client, services) || isHiddenFrom(connection, client)) continue;
     killed++;
-    if (client === connection) client.socket.finish();
-    else client.shed();
+    client.socket.expel(client !== connection);
   }
   if (args.length > 3) return integer(killed);
   return killed === 0 ? noSuchClient : OK;

@@ -13,6 +13,7 @@ import {
   unknownClientType,
 } from '../../protocol/errors.ts';
 import type { ListedClient, Services } from '../clients/client.ts';
+import { shownId } from '../gateway/gateway-link.ts';
 
 /** Selects clients for CLIENT LIST and CLIENT KILL. All conditions must hold. */
 export interface ClientFilter {
@@ -47,7 +48,7 @@ export function fits(
 ): boolean {
   const type = client.subscribed.isEmpty ? 'normal' : 'pubsub';
   if (filter.type !== 'any' && filter.type !== type) return false;
-  if (filter.ids !== null && !filter.ids.has(client.id)) return false;
+  if (filter.ids !== null && !filter.ids.has(shownId(client))) return false;
   if (filter.address !== null && filter.address !== formatAddress(client.remote)) return false;
   if (filter.user !== null && filter.user !== client.identity.name) return false;
   const { localAddress } = filter;

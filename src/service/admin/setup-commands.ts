@@ -23,6 +23,7 @@ import {
   newProfile,
   type Services,
 } from '../clients/client.ts';
+import { hidesOnce, shownId } from '../gateway/gateway-link.ts';
 import { isInSubscribedMode } from '../messages/subscribed-mode.ts';
 import { usualLevelOf } from '../requests/read-level.ts';
 import { catchingUp, noLeader } from '../requests/refusals.ts';
@@ -46,7 +47,8 @@ function refusalOfPing(
   services: Services<'isolation' | 'router'>,
 ): ErrorReply | null {
   const { view } = services;
-  if (client.kind !== 'standalone' || client.activity.lastCommand?.name !== 'ping') return null;
+  const expectsRedis = client.kind === 'standalone' || hidesOnce(client);
+  if (!expectsRedis || client.activity.lastCommand?.name !== 'ping') return null;
   if (view.elections.leaders === 0 || usualLevelOf(client, services, null) === 'stale') return null;
   const cause = whyCantServe(services, 'pings');
   if (cause === null) return null;
@@ -172,7 +174,7 @@ const greeting = (connection: ConnectedClient, services: Services<'sentinel'>): 
     [bulk('server'), bulk('dkvs')],
     [bulk('version'), bulk(REDIS_VERSION)],
     [bulk('proto'), integer(connection.protocol)],
-    [bulk('id'), integer(connection.id)],
+    [bulk('id'), integer(shownId(connection))],
     [bulk('mode'), bulk(redisModeOf(connection.mode))],
     ...(connection.mode === 'sentinel'
       ? []

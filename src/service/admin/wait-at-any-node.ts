@@ -81,7 +81,7 @@ export class WaitAtAnyNode implements Deferred {
     this.askAtMs = nowMs + this.pauseMs;
     this.pauseMs = Math.min(2 * this.pauseMs, PAUSE_MAX_MS);
     if (leader === null || view.role === 'leader' || this.question?.member.id === leader.id) return;
-    this.question = otherNodes!.askMember(leader, QUESTION);
+    this.question = otherNodes.askMember(leader, QUESTION);
   }
 
   private takeAnswer(): void {

@@ -1,4 +1,5 @@
 import { byteString } from '../../base/bytes.ts';
+import { INDEX_ZERO } from '../../base/ids.ts';
 import { parseInt64 } from '../../base/int64.ts';
 import { integer } from '../../base/reply.ts';
 import {
@@ -32,7 +33,10 @@ export const wait: ConnectionHandler<'otherNodes' | 'router', RequestingClient> 
   if (timeoutMs < 0) return negativeTimeout;
   const nowMs = services.now();
   const untilMs = timeoutMs === 0 ? Number.POSITIVE_INFINITY : nowMs + Number(timeoutMs);
-  const { lastIndex } = connection.requester;
+  const { gateway, requester } = connection;
+  // The client of a gateway may have written on an earlier link.
+  const lastIndex =
+    gateway !== null && requester.lastIndex === INDEX_ZERO ? ELSEWHERE : requester.lastIndex;
   if (isStandalone) return new WaitAtAnyNode(services, lastIndex, Number(wanted), untilMs);
   // The index of a forwarded command is not known here. The command was committed, so this node's last
   // index covers it.

@@ -1,4 +1,4 @@
-import { type ErrorReply, error } from '../../base/reply.ts';
+import { BLOCKED_INPUT_BYTES_MAX } from '../../protocol/errors.ts';
 import type { Deferred } from './deferred-reply.ts';
 
 /*
@@ -11,12 +11,6 @@ import type { Deferred } from './deferred-reply.ts';
  */
 
 const PAUSE_BYTES = 64 * 1024;
-const END_WAIT_BYTES = 16 * 1024 * 1024;
-
-export const tooMuchInput: ErrorReply = error(
-  `UNBLOCKED more than ${END_WAIT_BYTES} bytes were sent while this command waited: give blocking ` +
-    'commands a connection of their own',
-);
 
 /** Whether the command waits for an element, or waits without a timeout. */
 const mustNoticeEnd = (deferred: Deferred | null): boolean =>
@@ -29,11 +23,12 @@ const mustNoticeEnd = (deferred: Deferred | null): boolean =>
  * @param unread the bytes that arrived after the command
  */
 export const hasTooMuchInput = (deferred: Deferred | null, unread: number): boolean =>
-  unread > END_WAIT_BYTES && mustNoticeEnd(deferred);
+  unread > BLOCKED_INPUT_BYTES_MAX && mustNoticeEnd(deferred);
 
 /** Whether to stop reading from a blocked connection. @param isFull it has too many replies pending */
 export const mustPauseBlocked = (
   deferred: Deferred | null,
   unread: number,
   isFull: boolean,
-): boolean => (mustNoticeEnd(deferred) ? unread > END_WAIT_BYTES : isFull || unread > PAUSE_BYTES);
+): boolean =>
+  mustNoticeEnd(deferred) ? unread > BLOCKED_INPUT_BYTES_MAX : isFull || unread > PAUSE_BYTES;

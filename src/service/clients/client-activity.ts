@@ -24,6 +24,8 @@ export class ClientActivity {
   }
 
   accepted(spec: CommandSpec): void {
+    // What a gateway asks for itself doesn't hide its client's last command.
+    if (spec.name === 'gateway' && this.lastCommand !== null) return;
     this.lastCommand = spec;
     if (spec.where !== 'connection') return;
     this.hasAskedCluster ||= spec.name === 'readonly' || spec.name.startsWith('cluster|');

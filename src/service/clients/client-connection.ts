@@ -3,6 +3,7 @@ import type { Address, Stream } from '../../platform/network.ts';
 import type { ProtocolVersion } from '../../protocol/resp/reply-writer.ts';
 import { Identity } from '../access/identity.ts';
 import { MEMBER_LIBRARY } from '../forwarding/member-connection.ts';
+import type { GatewayLink } from '../gateway/gateway-link.ts';
 import { Subscribed } from '../messages/subscribed.ts';
 import { type FollowerMode, isOneServer } from '../options.ts';
 import { routeOf } from '../requests/route.ts';
@@ -24,15 +25,18 @@ import { Dispatcher } from './dispatcher.ts';
 import type { NodeServices } from './node-services.ts';
 import { RejectedModes } from './rejected-modes.ts';
 
-/** One client, as command handlers get it (client.ts). It never changes: its parts own the state. */
+/** One client, as command handlers get it (client.ts). Its parts own the state. */
 export class ClientConnection implements ListedClient, RequestingClient {
   readonly id: number;
   readonly remote: Address;
   readonly activity: Readonly<ClientActivity>;
-  readonly follower: FollowerMode;
-  readonly seesOneServer: boolean;
-  private readonly portMode: ServerMode;
   private readonly node: NodeServices;
+
+  // Only `attach` changes these.
+  gateway: GatewayLink | null = null;
+  follower: FollowerMode;
+  seesOneServer: boolean;
+  private portMode: ServerMode;
 
   // What the client's commands have set up.
   readonly identity: Identity;
@@ -63,6 +67,15 @@ export class ClientConnection implements ListedClient, RequestingClient {
     this.socket = new ClientSocket(this, node, stream);
   }
 
+  attach(link: GatewayLink): void {
+    this.gateway = link;
+    this.follower = 'standalone';
+    this.seesOneServer = true;
+    this.portMode = 'standalone';
+    this.capabilities.codes = link.kind === 'commands';
+    this.output.marksResults = link.kind === 'commands';
+  }
+
   get permissions(): Permissions | null {
     return this.identity.permissions;
   }
@@ -74,12 +87,22 @@ export class ClientConnection implements ListedClient, RequestingClient {
 
   /** Whether this is DKVS's own client or another member, which find the leader without a Sentinel. */
   get isOwnClient(): boolean {
-    const { capabilities, identity, profile } = this;
-    const isMember =
+    return this.capabilities.redirect || this.capabilities.ordered || this.isMember;
+  }
+
+  private get isMember(): boolean {
+    const { identity, profile } = this;
+    return (
       identity.isMember ||
       identity.challenge !== null ||
-      profile.libraryName.startsWith(MEMBER_LIBRARY);
-    return capabilities.redirect || capabilities.ordered || isMember;
+      profile.libraryName.startsWith(MEMBER_LIBRARY)
+    );
+  }
+
+  get isInternal(): boolean {
+    return (
+      this.gateway === null && (this.isMember || this.activity.lastCommand?.name === 'gateway')
+    );
   }
 
   get kind(): ClientKind {

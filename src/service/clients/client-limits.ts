@@ -1,11 +1,11 @@
 import type { Limits } from '../../base/limits.ts';
+import { MemoryAccount } from '../../base/memory-account.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { Log } from '../../platform/log.ts';
 import type { MemoryBudget } from '../../replica/space/memory-budget.ts';
 import type { NodeOptions } from '../options.ts';
 import type { ClientConnection } from './client-connection.ts';
 import { CLIENTS_HEAP_SHARE } from './heap-use.ts';
-import { MemoryAccount } from './memory-account.ts';
 
 const TOO_MUCH = {
   buffers:

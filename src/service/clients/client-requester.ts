@@ -1,19 +1,18 @@
 import { INDEX_ZERO, type Index } from '../../base/ids.ts';
 import { error, type Reply } from '../../base/reply.ts';
 import { roughReplyBytes } from '../../kv/commands/reply-size.ts';
-import { droppedReply, type ErrorReply, transactionAborted } from '../../protocol/errors.ts';
+import {
+  asLoading,
+  droppedReply,
+  type ErrorReply,
+  transactionAborted,
+} from '../../protocol/errors.ts';
 import { FENCE_NOTICE } from '../../protocol/forwarding.ts';
 import { isOneServer } from '../options.ts';
 import { RefusalWindow } from '../requests/refusal-window.ts';
 import type { Origin, Request, Requester, Sender } from '../requests/request.ts';
 import { FallbackRedirect } from '../unserved/fallback-redirect.ts';
-import {
-  type Answer,
-  answerTo,
-  asLoading,
-  EXEC_WITHOUT_LEADER,
-  UNSERVED,
-} from '../unserved/table.ts';
+import { type Answer, answerTo, EXEC_WITHOUT_LEADER, UNSERVED } from '../unserved/table.ts';
 import type { ClientConnection } from './client-connection.ts';
 import { makesRequest } from './command-delay.ts';
 import type { NodeServices } from './node-services.ts';

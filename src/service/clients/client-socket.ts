@@ -1,10 +1,18 @@
 import { assert } from '../../base/assert.ts';
+import { bytesOf } from '../../base/bytes.ts';
 import { error, type Reply } from '../../base/reply.ts';
 import type { Stream, StreamHandlers } from '../../platform/network.ts';
-import { type ErrorReply, TOO_MANY_CLIENTS, unblockedByClient } from '../../protocol/errors.ts';
+import {
+  type ErrorReply,
+  TOO_MANY_CLIENTS,
+  tooMuchInput,
+  unblockedByClient,
+} from '../../protocol/errors.ts';
+import { EXPELLED } from '../../protocol/gateway.ts';
 import { oversizedError } from '../../protocol/resp/oversized-error.ts';
+import { hidesOnce } from '../gateway/gateway-link.ts';
 import { isDismissed } from '../unserved/dismissal.ts';
-import { hasTooMuchInput, mustPauseBlocked, tooMuchInput } from './blocked-input.ts';
+import { hasTooMuchInput, mustPauseBlocked } from './blocked-input.ts';
 import { isLibraryLogin } from './capabilities.ts';
 import type { SocketControl } from './client.ts';
 import type { ClientConnection } from './client-connection.ts';
@@ -15,6 +23,8 @@ import type { NodeServices } from './node-services.ts';
 
 /** In the budget of a turn, this many arguments cost as much as one more command. */
 const ARGUMENTS_PER_COMMAND = 16;
+
+const EXPELLED_LINE = bytesOf(`-${EXPELLED}\r\n`);
 
 type State =
   /** Commands run. */
@@ -57,6 +67,8 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   private hasEndedInOutage = false;
   /** Whether the client's latest blocking pop has taken an element. */
   private hasJob = false;
+  /** Whether the client's gateway must be told not to replace the connection. */
+  private isExpelled = false;
 
   constructor(connection: ClientConnection, node: NodeServices, stream: Stream) {
     this.charge = new MemoryCharge(connection, node.clients.limits);
@@ -336,6 +348,8 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     if (this.state === 'closed') return;
     output.send();
     if ((this.state === 'ending' || this.state === 'hungUp') && !requester.owesReplies) {
+      if (this.isExpelled) this.stream.write(EXPELLED_LINE);
+      this.isExpelled = false;
       this.stream.end();
       this.node.clients.limits.ended(connection);
       return;
@@ -395,6 +409,13 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     // client may lose its last replies.
     this.input.enter('parsing');
     this.flushLater();
+  }
+
+  expel(isAbrupt: boolean): void {
+    this.isExpelled = hidesOnce(this.connection);
+    if (isAbrupt && !this.isExpelled) this.shed();
+    else this.finish();
+    if (isAbrupt) this.hangUp();
   }
 
   /** Ends the connection with an error, because there are too many clients. */

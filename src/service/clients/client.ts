@@ -1,7 +1,7 @@
 import type { Arena } from '../../base/arena.ts';
 import type { Limits } from '../../base/limits.ts';
 import type { Prng } from '../../base/prng.ts';
-import type { Reply } from '../../base/reply.ts';
+import type { ErrorReply, Reply } from '../../base/reply.ts';
 import type { Permissions } from '../../kv/access/permissions.ts';
 import type { CommandSession } from '../../kv/commands/command.ts';
 import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
@@ -19,6 +19,7 @@ import type { Backups } from '../backups/backups.ts';
 import type { LogReaders } from '../backups/log-readers.ts';
 import type { ChangeReaders } from '../changes/change-readers.ts';
 import type { Fences } from '../forwarding/fences.ts';
+import type { GatewayLink } from '../gateway/gateway-link.ts';
 import type { OtherNodes } from '../messages/other-nodes.ts';
 import type { Subscriber, Subscriptions } from '../messages/subscriptions.ts';
 import type { FollowerMode } from '../options.ts';
@@ -75,9 +76,11 @@ export const newProfile = (): ClientProfile => ({
 export interface Client {
   /** The connection's id. No other member has the same, but the next start of this node will. */
   readonly id: number;
-  /** The mode of the port that the client has connected to. A node's ports can differ in it. */
+  /** Null unless a gateway has opened the connection for one of its clients. */
+  readonly gateway: GatewayLink | null;
+  /** The node's `--follower` mode, or `standalone` for the client of a gateway. */
   readonly follower: FollowerMode;
-  /** Whether the clients of that port take the cluster for one server, and stay with one node. */
+  /** Whether the client takes the cluster for one server, and stays with one node. */
   readonly seesOneServer: boolean;
   /** The kind of Redis that the node describes itself as on this connection. */
   readonly mode: ServerMode;
@@ -108,6 +111,11 @@ export interface SocketControl {
   account(): void;
   /** Reads no more commands, answers those that were read, and then ends the connection. */
   finish(): void;
+  /**
+   * Disconnects the client, even from its gateway.
+   * @param isAbrupt whether a command that waits gets no reply
+   */
+  expel(isAbrupt: boolean): void;
   /** Whether the client is waiting for the reply to a command. */
   readonly isWaiting: boolean;
   /**
@@ -124,11 +132,16 @@ export interface ListedClient extends ConnectedClient {
   readonly activity: Readonly<ClientActivity>;
   /** Refuses all further commands of a member (forwarding/fences.ts). */
   fence(): void;
+  /** Makes the connection the link of a gateway's client. */
+  attach(link: GatewayLink): void;
+  /** Whether this is a gateway's probe or another member, rather than a client. */
+  readonly isInternal: boolean;
 }
 
 /** A client connection, as seen by handlers that make requests for the log or wait for it, such as ONCE,
  *  EXEC and WAIT. */
 export interface RequestingClient extends Client {
+  readonly activity: Readonly<ClientActivity>;
   readonly requester: Requester;
   readonly dispatcher: RequestEntrance;
   /** Continues the deferred reply. @returns true if it was written, or the connection is closed */
@@ -143,6 +156,10 @@ export interface RequestEntrance {
    * @returns false if they already are
    */
   hold(args: readonly Uint8Array[]): boolean;
+  /** Answers a command that this node doesn't know. */
+  rejectUnknown(args: readonly Uint8Array[], why: ErrorReply): void;
+  /** Answers a command that can't run. */
+  rejectRequest(args: readonly Uint8Array[], why: ErrorReply): void;
   /** Runs a command that is not replicated. */
   run(spec: ConnectionCommand, args: readonly Uint8Array[]): Reply | Deferred | null;
   /** Makes a request from a replicated command, and submits it.
@@ -205,10 +222,9 @@ export interface NodeParts {
   readonly subscriptions: Subscriptions;
   /** Makes the node act as a Redis Sentinel; null unless it runs with `--follower sentinel`. */
   readonly sentinel: Sentinel | null;
-  /** Null if no port has clients that take the cluster for one server. */
-  readonly isolation: Isolation | null;
-  /** Asks the other members, for replies about the whole cluster. Null if no port's mode needs that. */
-  readonly otherNodes: OtherNodes | null;
+  readonly isolation: Isolation;
+  /** Asks the other members, for replies about the whole cluster. */
+  readonly otherNodes: OtherNodes;
   readonly fences: Fences;
   readonly logins: Logins;
   readonly traces: Traces;

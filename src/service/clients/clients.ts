@@ -130,20 +130,25 @@ export class Clients {
   /** Ends the connections of users who were deleted or turned off (`Identity.review`). The client that
    *  has made the change still gets its reply. */
   reviewLogins(hasSkipped: boolean): void {
-    this.endConnections(({ identity }) => !identity.review(hasSkipped));
+    this.endConnections(({ identity }) => !identity.review(hasSkipped), !hasSkipped);
   }
 
   /** Ends the connections whose SELECT was refused, once the cluster has got its databases. Otherwise a
    *  program would use database 0 on its old connections, and another on new ones. */
   databasesAdded(): void {
-    this.endConnections(({ rejectedModes }) => rejectedModes.isSelectRefused);
+    this.endConnections(({ rejectedModes }) => rejectedModes.isSelectRefused, true);
   }
 
-  private endConnections(mustEnd: (connection: ClientConnection) => boolean): void {
+  /** @param isFinal false if a gateway may try to log its client in again */
+  private endConnections(
+    mustEnd: (connection: ClientConnection) => boolean,
+    isFinal: boolean,
+  ): void {
     for (const connection of this.open) {
       if (!mustEnd(connection)) continue;
       const { socket } = connection;
-      if (socket.deferred === null) socket.finish();
+      if (isFinal) socket.expel(socket.deferred !== null);
+      else if (socket.deferred === null) socket.finish();
       else socket.shed();
     }
   }

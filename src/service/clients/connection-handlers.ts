@@ -15,6 +15,7 @@ import { wait } from '../admin/wait.ts';
 import * as backup from '../backups/backup-commands.ts';
 import { changes } from '../changes/changes.ts';
 import { indb, select } from '../databases/select.ts';
+import { gateway } from '../gateway/gateway-command.ts';
 import * as pubsub from '../messages/pubsub.ts';
 import * as counts from '../messages/pubsub-counts.ts';
 import { reads } from '../requests/reads-command.ts';
@@ -31,6 +32,7 @@ type AnyHandler = ConnectionHandler<keyof NodeParts, ListedClient & RequestingCl
 export const connectionHandlers: Record<ConnectionCommandName, AnyHandler> = {
   as: forwarded.as,
   forward: forwarded.forward,
+  gateway,
   'acl|cat': acl.categories,
   'acl|dryrun': acl.dryRun,
   'acl|genpass': acl.generatePassword,

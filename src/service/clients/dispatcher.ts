@@ -3,8 +3,10 @@ import type { Reply } from '../../base/reply.ts';
 import { isPublish } from '../../kv/commands/command.ts';
 import { hasTooMany } from '../../kv/commands/command-info.ts';
 import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
+import { isWord } from '../../kv/commands/keywords.ts';
 import { type CommandSpec, hasKey, resolveCommand } from '../../protocol/commands/command-table.ts';
 import type { ConnectionCommand } from '../../protocol/commands/connection.ts';
+import { isExecOnce } from '../../protocol/commands/once.ts';
 import { type ErrorReply, wrongArity } from '../../protocol/errors.ts';
 import type { ReadLevel } from '../../protocol/read-level.ts';
 import {
@@ -14,6 +16,7 @@ import {
   refusalOfNewRules,
 } from '../access/hash-passwords.ts';
 import { typedHelp } from '../admin/help.ts';
+import { hidesOnce } from '../gateway/gateway-link.ts';
 import { addOwnReceivers } from '../messages/own-receivers.ts';
 import { refusalInSubscribedMode } from '../messages/subscribed-mode.ts';
 import { newRequest } from '../requests/new-request.ts';
@@ -177,7 +180,7 @@ export class Dispatcher implements RequestEntrance {
   private answerInRejectedMode(args: Args): boolean {
     const { rejectedModes, transaction } = this.connection;
     const wasInTransaction = rejectedModes.isInTransaction;
-    const answer = rejectedModes.answerTo(args);
+    const answer = isWord(args[0]!, 'gateway') ? null : rejectedModes.answerTo(this.asSent(args));
     if (answer === null) return false;
     if (transaction.isQueueing) transaction.abort();
     else if (wasInTransaction && !rejectedModes.isInTransaction) transaction.end();
@@ -185,10 +188,19 @@ export class Dispatcher implements RequestEntrance {
     return true;
   }
 
+  /** EXEC without the ONCE that a gateway has added, or else the same arguments. */
+  private asSent(args: Args): Args {
+    return hidesOnce(this.connection) && isExecOnce(args) ? args.slice(-1) : args;
+  }
+
+  rejectUnknown(args: Args, why: ErrorReply): void {
+    if (!this.answerInRejectedMode(args)) this.rejectRequest(args, why);
+  }
+
   /** Answers a command that can't run. Between MULTI and EXEC, that makes EXEC fail.
    *  @param args at least the command's name */
   rejectRequest(args: Args, why: ErrorReply): void {
-    this.reject(args, this.connection.transaction.reject(args[0]!, why));
+    this.reject(args, this.connection.transaction.reject(this.asSent(args)[0]!, why));
   }
 
   private reject(args: Args, why: ErrorReply): void {
@@ -359,6 +371,8 @@ export class Dispatcher implements RequestEntrance {
 
   run(spec: ConnectionCommand, args: Args): Reply | Deferred | null {
     const { connection, node } = this;
+    // No statistics count what a gateway asks for itself.
+    if (spec.name === 'gateway') return connectionHandlers.gateway(connection, node, args);
     connection.activity.countCommand();
     if (hasTooMany(spec, args.length)) return wrongArity(spec.name);
     const waits = deferUntilAclApplied(spec, node, args, (kept) => {

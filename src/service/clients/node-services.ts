@@ -19,7 +19,7 @@ import { Fences } from '../forwarding/fences.ts';
 import { ForwardedUploads } from '../forwarding/forwarded-uploads.ts';
 import { OtherNodes } from '../messages/other-nodes.ts';
 import type { Subscriptions } from '../messages/subscriptions.ts';
-import { type FollowerMode, isOneServer } from '../options.ts';
+import type { FollowerMode } from '../options.ts';
 import type { Router } from '../requests/router.ts';
 import { Sentinel } from '../sentinel/sentinel.ts';
 import type { ServiceContext } from '../service-context.ts';
@@ -50,8 +50,8 @@ export class NodeServices implements NodeParts {
   readonly waiting: WaitingCommands;
   readonly subscriptions: Subscriptions;
   readonly sentinel: Sentinel | null;
-  readonly isolation: Isolation | null;
-  readonly otherNodes: OtherNodes | null;
+  readonly isolation: Isolation;
+  readonly otherNodes: OtherNodes;
   readonly fences: Fences;
   readonly logins: Logins;
   readonly traces: Traces;
@@ -85,7 +85,7 @@ export class NodeServices implements NodeParts {
 
   constructor(context: ServiceContext, router: Router) {
     const { machine, options, storage, turns, view } = context;
-    const { follower = 'redirect', limits, listenStandalone = null } = options;
+    const { follower = 'redirect', limits } = options;
     const clients = new Clients(options, this, context.memory);
     this.fullLimits = limits;
     this.view = view;
@@ -98,11 +98,10 @@ export class NodeServices implements NodeParts {
     this.waiting = new WaitingCommands(context);
     this.subscriptions = context.subscriptions;
     this.follower = follower;
-    const actsAsOne = isOneServer(follower) || listenStandalone !== null;
-    this.isolation = actsAsOne ? new Isolation(context, clients) : null;
-    this.otherNodes = actsAsOne ? new OtherNodes(context) : null;
+    this.isolation = new Isolation(context, clients);
+    this.otherNodes = new OtherNodes(context);
     this.sentinel =
-      follower === 'sentinel' ? new Sentinel(context, clients, this.otherNodes!, this) : null;
+      follower === 'sentinel' ? new Sentinel(context, clients, this.otherNodes, this) : null;
     this.fences = new Fences(context);
     this.logins = new Logins(context, router.reads, () => turns.soon());
     this.traces = context.traces;

@@ -1,10 +1,10 @@
 import { byteString } from '../../base/bytes.ts';
 import { loopStep, mapLong } from '../../base/long-loops.ts';
 import { array, bulk, error, integer, type Reply } from '../../base/reply.ts';
+import { ChannelPattern } from '../../protocol/channel-pattern.ts';
 import { subcommandUsage } from '../../protocol/errors.ts';
 import type { Client, ConnectionHandler, Services } from '../clients/client.ts';
 import type { Deferred } from '../clients/deferred-reply.ts';
-import { ChannelPattern } from './channel-pattern.ts';
 
 // The subcommands of PUBSUB describe the subscribers of this node, because cluster clients ask every node
 // and add up the replies. The clients of `--follower standalone` and `sentinel` ask one, which counts
@@ -29,7 +29,7 @@ function withOtherNodes(
   combine: (others: readonly Reply[]) => Reply,
 ): Reply | Deferred {
   const countsAll = (sentinel !== null || mode === 'standalone') && !capabilities.local;
-  if (otherNodes === null || !countsAll) return combine([]);
+  if (!countsAll) return combine([]);
   if (identity.forEntry !== null && peerAuth === null) return needsSecret;
   return otherNodes.ask(args, combine);
 }

@@ -4,7 +4,7 @@ import type { Subscriber } from './subscriptions.ts';
 
 const ALLOWED: ReadonlySet<string> = new Set([
   ...['subscribe', 'psubscribe', 'ssubscribe', 'unsubscribe', 'punsubscribe', 'sunsubscribe'],
-  ...['ping', 'quit', 'reset'],
+  ...['ping', 'quit', 'reset', 'gateway'],
 ]);
 
 /** Whether a connection uses RESP2 and has a subscription. Its client then can't tell messages from other

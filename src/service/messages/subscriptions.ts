@@ -6,9 +6,9 @@ import type { Permissions } from '../../kv/access/permissions.ts';
 import { READ } from '../../kv/access/user.ts';
 import type { Publication } from '../../kv/changes/publications.ts';
 import type { StateView } from '../../kv/state-view.ts';
+import { ChannelPattern } from '../../protocol/channel-pattern.ts';
 import { type ProtocolVersion, RespWriter } from '../../protocol/resp/reply-writer.ts';
 import type { ServerMode } from '../sentinel/server-mode.ts';
-import { ChannelPattern } from './channel-pattern.ts';
 import { DeliveryStart } from './delivery-start.ts';
 import type { Subscribed, SubscriptionKind } from './subscribed.ts';
 

@@ -9,6 +9,7 @@ import { resolveCommand } from '../../protocol/commands/command-table.ts';
 import { type ErrorReply, notAnInteger, wrongArity } from '../../protocol/errors.ts';
 import type { RequestingClient, RequestParts, Services } from '../clients/client.ts';
 import type { Deferred } from '../clients/deferred-reply.ts';
+import { hidesOnce } from '../gateway/gateway-link.ts';
 import { needsUpgrade, noLeader } from '../requests/refusals.ts';
 import { MAY_FIND } from '../waiting/waiting-command.ts';
 import { execute } from './transaction-commands.ts';
@@ -53,7 +54,11 @@ export function once(
   const spec = resolveCommand(command);
   if ('kind' in spec) return spec;
   const forbidden = connection.identity.refusalTo(spec, command);
-  if (forbidden !== null) return forbidden;
+  if (forbidden !== null)
+    return hidesOnce(connection)
+      ? connection.transaction.reject(command[0]!, forbidden)
+      : forbidden;
+  if (hidesOnce(connection)) connection.activity.accepted(spec);
   if (spec.name === 'exec') return execute(connection, services, args, session);
   if (spec.where === 'connection') {
     return error(
@@ -85,6 +90,7 @@ function waitWithoutTaking(
     return onlyPops;
   if (connection.capabilities.nowait) return MAY_FIND;
   if (connection.dispatcher.hold(args)) return null;
+  if (hidesOnce(connection)) connection.activity.accepted(spec);
   return waiting.begin(connection, services, spec, command, false, false);
 }
 

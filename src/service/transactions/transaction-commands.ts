@@ -32,10 +32,12 @@ import type {
 } from '../clients/client.ts';
 import type { Deferred } from '../clients/deferred-reply.ts';
 import { HEAP } from '../clients/heap-use.ts';
+import { hidesOnce } from '../gateway/gateway-link.ts';
 import { recordOf } from '../requests/new-request.ts';
 import { redirectFormOf } from '../requests/redirects.ts';
 import { DISK_CODE, needsUpgrade } from '../requests/refusals.ts';
 import {
+  isCancellation,
   ORDINARY,
   type RedirectForm,
   Request,
@@ -219,19 +221,40 @@ export function execute(
   const isAborted = transaction.isAborted || transaction.openWatches > 0;
   const guards = transaction.guardsFrom(connection.profile.database);
   transaction.end();
-  if ((isAborted || hasMissedKeys) && session !== null) {
-    askForOutcome(connection, services, args, session);
+  /** Submits the request, and runs the commands that aren't replicated after it. */
+  const submit = (request: Request): Deferred | null => {
+    if (!hasLocal) {
+      connection.dispatcher.submit(request, command, args);
+      return null;
+    }
+    services.router.submit(request, command, args);
+    return new LocalCommands(connection, services, queue, heapBytes, request);
+  };
+  // A gateway's client gets the replies of a plain EXEC. After an error, the gateway asks for the outcome.
+  const isOwnSession = session !== null && !hidesOnce(connection);
+  if ((isAborted || hasMissedKeys) && isOwnSession) {
+    const convert = (reply: Reply) => resultOf(reply, null, false);
+    connection.dispatcher.submit(
+      outcomeRequest(connection, services, args, session, convert),
+      outcome,
+      args,
+    );
     return null;
   }
   if (isAborted) return transactionAborted;
+  if (hasMissedKeys && session !== null) {
+    const convert = (reply: Reply) =>
+      isCancellation(reply) ? NULL_ARRAY : resultOf(reply, hasLocal ? null : queue, false);
+    return submit(outcomeRequest(connection, services, args, session, convert));
+  }
   if (hasMissedKeys) return NULL_ARRAY;
-  if (session !== null && queue.some((queued) => !('operation' in queued))) return onlyReplicated;
+  if (isOwnSession && queue.some((queued) => !('operation' in queued))) return onlyReplicated;
   for (const [at, queued] of queue.entries()) {
     loopStep();
     if ('limit' in queued) return limitReached(at + 1, queued);
   }
   const operations = queue.filter((queued) => 'operation' in queued);
-  if (operations.length === 0 && guards.length === 0 && session === null) {
+  if (operations.length === 0 && guards.length === 0 && !isOwnSession) {
     return hasLocal
       ? new LocalCommands(connection, services, queue, heapBytes, null)
       : array(queue as Reply[]);
@@ -257,33 +280,28 @@ export function execute(
     guards.length > 0 ? redirectFormOf(connection, true) : undefined,
     hasScriptAfterRefusal,
   );
-  if (!hasLocal) {
-    connection.dispatcher.submit(request, command, args);
-    return null;
-  }
-  services.router.submit(request, command, args);
-  return new LocalCommands(connection, services, queue, heapBytes, request);
+  return submit(request);
 }
 
-/** Submits a query for the outcome of a transaction that can't run now. An earlier copy may have been
+/** A query for the outcome of a transaction that can't run now. An earlier copy may have been
  *  applied, and only the log can tell. If none was, the session cancels the command. */
-function askForOutcome(
+function outcomeRequest(
   connection: RequestingClient,
   services: Services<RequestParts>,
   args: readonly Uint8Array[],
   session: CommandSession,
-): void {
-  const request = convertedRequest(
+  convert: (reply: Reply) => Reply,
+): Request {
+  return convertedRequest(
     connection,
     services,
     { kind: 'outcome' },
     session,
     routeOf(connection, services),
     () => args.slice(0, -1),
-    (reply) => resultOf(reply, null, false),
+    convert,
     ORDINARY,
   );
-  connection.dispatcher.submit(request, outcome, args);
 }
 
 /**

@@ -201,6 +201,17 @@ export class Transaction {
     }
   }
 
+  /** The client of a gateway has watched keys on an earlier link. They count as changed. */
+  watchWasLost(): void {
+    this.missedKeys.add('');
+  }
+
+  /** Continues a transaction that was aborted on an earlier link of a gateway's client. */
+  beginAborted(): void {
+    this.isQueueing = true;
+    this.abort();
+  }
+
   watchSucceeded(): void {
     this.openWatches -= 1 + this.unservedWatches;
     this.unservedWatches = 0;
@@ -240,6 +251,7 @@ export class Transaction {
     follower: FollowerMode,
   ): Reply | null {
     if (ENDING.has(spec.name) || isExecOnce(args)) return null;
+    if (spec.name === 'gateway') return null; // the client hasn't sent it
     if (spec.name === 'multi' || spec.name === 'watch') return null; // they answer with an error
     const { limits } = services;
     if (NOT_ALLOWED.has(spec.name)) return this.refuse(notAllowed);

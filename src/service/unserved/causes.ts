@@ -12,8 +12,7 @@ import { whyNoLeader } from '../requests/refusals.ts';
 
 export interface ServingNode {
   readonly view: NodeView;
-  /** Null if no port has clients that take the cluster for one server. */
-  readonly isolation: { readonly isCutOff: boolean } | null;
+  readonly isolation: { readonly isCutOff: boolean };
   readonly router: {
     readonly forwarder: { readonly whyUnusable: string | null; readonly lacksSession: boolean };
   };
@@ -33,7 +32,7 @@ const CAUSES = {
   'no leader': ({ view }) => view.leader === null && lacksLeader(view),
   'no election in sight': (node) =>
     node.view.hopefulUntilMs <= node.now() && lacksLeader(node.view),
-  'cut off': ({ isolation, view }) => isolation?.isCutOff === true && lacksLeader(view),
+  'cut off': ({ isolation, view }) => isolation.isCutOff && lacksLeader(view),
   'leads with a full disk': ({ view }) => view.role === 'leader' && fullDisk(view),
   'no majority': ({ view }) => view.role === 'leader' && lacksMajority(view),
   "can't forward": ({ router }) => router.forwarder.whyUnusable ?? false,

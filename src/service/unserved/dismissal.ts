@@ -26,12 +26,13 @@ export function isDismissed(client: ListedClient, node: Node, hasJob: boolean): 
 /** Whether a load balancer would give the client a better node. After READS STALE, this one still
  *  serves it, and a new connection would lose that level. */
 const isStranded = (client: ListedClient, { isolation }: Node): boolean =>
-  client.id <= isolation!.lastStrandedId &&
+  client.id <= isolation.lastStrandedId &&
   client.kind === 'standalone' &&
+  !client.isInternal &&
   client.profile.reads !== 'stale';
 
 /** Before its first command, a connection may turn out to be anything. */
 function mayUseAsSentinel({ activity: { lastCommand }, mode, subscribed }: ListedClient): boolean {
-  if (mode === 'sentinel' || lastCommand === null) return true;
+  if (mode === 'sentinel' || lastCommand === null || lastCommand.name === 'gateway') return true;
   return lastCommand.name.startsWith('sentinel|') || wantsAnnouncements(subscribed);
 }

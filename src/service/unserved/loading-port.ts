@@ -1,11 +1,11 @@
 import type { Limits } from '../../base/limits.ts';
+import { MemoryAccount } from '../../base/memory-account.ts';
 import { utf8Encode } from '../../base/utf8.ts';
 import { isWord } from '../../kv/commands/keywords.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Stream, StreamHandlers } from '../../platform/network.ts';
 import { tryAgain } from '../../protocol/errors.ts';
 import { RespParser, requestLimits } from '../../protocol/resp/request-parser.ts';
-import { MemoryAccount } from '../clients/memory-account.ts';
 import { UNSERVED } from './table.ts';
 
 const CAPA = ['client', 'capa'];

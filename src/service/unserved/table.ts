@@ -1,6 +1,5 @@
-import { type ErrorReply, error, NULL_ARRAY, type Reply } from '../../base/reply.ts';
+import { type ErrorReply, NULL_ARRAY, type Reply } from '../../base/reply.ts';
 import { clusterErrorCode } from '../../protocol/cluster-error.ts';
-import { NOTHING_APPLIED } from '../../protocol/errors.ts';
 
 /*
  * What a client gets from a node that can't serve it. The code that refuses a command only makes one of
@@ -87,7 +86,3 @@ export function answerTo(reply: ErrorReply, kind: ClientKind, command = ''): Ans
 /** The null reply that stands for `noLeader` after WATCH (transactions/transaction-commands.ts). Where
  *  that row ends the connection, so does this reply. */
 export const EXEC_WITHOUT_LEADER: Reply = { ...NULL_ARRAY };
-
-/** The client's library may have sent the command before, so the text speaks only of this attempt. */
-export const asLoading = ({ text }: ErrorReply): ErrorReply =>
-  error(text.replace(/^\w+/, 'LOADING').replace(NOTHING_APPLIED, '; this attempt was not applied'));

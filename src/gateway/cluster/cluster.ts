@@ -1,0 +1,183 @@
+import type { Limits } from '../../base/limits.ts';
+import type { Log } from '../../platform/log.ts';
+import { type Address, formatAddress, type Network } from '../../platform/network.ts';
+import { type RequestLimits, requestLimits } from '../../protocol/resp/request-parser.ts';
+import { CHECK_MS, DEAD_MS, HOPELESS_MS, PATIENCE_MS, SILENT_MS } from '../constants.ts';
+import type { Waiter } from '../tasks.ts';
+import type { KnownNode, NodeWatcher } from './known-node.ts';
+import { Members } from './members.ts';
+
+export interface ClusterOptions {
+  /** The client ports of some members. The gateway learns the others. */
+  readonly nodes: readonly Address[];
+  readonly network: Pick<Network, 'connect'>;
+  readonly log: Log;
+  /** The nodes' own sizes of keys, values and buffers replace those that are given here. */
+  readonly limits: Limits;
+}
+
+const leads = ({ report }: KnownNode): boolean => report !== null && report.leader === report.name;
+
+/** Chooses the node for commands, from the probes of all nodes. No safety depends on that choice. */
+export class Cluster implements NodeWatcher {
+  readonly network: Pick<Network, 'connect'>;
+  readonly log: Log;
+  readonly members: Members;
+  /** These two objects are updated in place. */
+  readonly limits: Limits;
+  readonly requestLimits: RequestLimits;
+  id: string | null = null;
+  /** The leader of the highest term, or a follower if only the gateway has lost that leader. */
+  target: KnownNode | null = null;
+  /** Whether there has been no target for so long that commands don't wait for one. */
+  isRefusing = false;
+  /** The target. While commands are refused, any node that answers, which can say why. */
+  destination: KnownNode | null = null;
+  /** How often the target has become a different node. */
+  moves = 0;
+  /** These are woken once, at the next tick or the next change of the destination. */
+  readonly sleepers: Set<Waiter> = new Set();
+  private lastTargetName: string | null = null;
+  private lastFollower: KnownNode | null = null;
+  /** The highest term in which a node knows a leader. */
+  private term = 0;
+  private leaderlessMs = 0;
+  private loggedState = '';
+
+  constructor({ limits, log, network, nodes }: ClusterOptions) {
+    this.network = network;
+    this.log = log;
+    this.limits = { ...limits };
+    this.requestLimits = requestLimits(limits);
+    this.members = new Members(nodes, this);
+  }
+
+  get nodes(): readonly KnownNode[] {
+    return this.members.nodes;
+  }
+
+  get isForwarded(): boolean {
+    return this.target !== null && !leads(this.target);
+  }
+
+  get whyNotReady(): string | null {
+    if (this.target?.answers) return null;
+    const states = this.nodes.map(({ address, answers, problem }) => {
+      const state = problem?.text ?? (answers ? 'not ready' : 'no answer');
+      return `${formatAddress(address)}: ${state}`;
+    });
+    return `the gateway reaches no leader (${states.join('; ')})`;
+  }
+
+  /** The node for clients that can't move. It is a follower if possible, so that they survive the leader,
+   *  and stays the same while it is ready, so that they fail together. */
+  get follower(): KnownNode | null {
+    const ready = this.nodes.filter((node) => this.isReady(node) && !leads(node));
+    this.lastFollower = ready.find((node) => node === this.lastFollower) ?? ready[0] ?? null;
+    return this.lastFollower ?? this.destination;
+  }
+
+  /** Whether the node can finish the commands that it has. */
+  isCurrent({ answers, report }: KnownNode): boolean {
+    return answers && report!.term === this.term && report!.leader !== null;
+  }
+
+  private isReady(node: KnownNode): boolean {
+    return this.isCurrent(node) && node.report!.isReady;
+  }
+
+  tick(elapsedMs: number): void {
+    for (const node of this.nodes) node.silentMs += elapsedMs;
+    if (this.target === null) this.leaderlessMs += elapsedMs;
+    this.choose();
+    this.wakeSleepers();
+  }
+
+  /** Closes the links that won't get their replies, and follows changes of the members. */
+  check(elapsedMs: number): void {
+    for (const node of this.nodes) node.age(elapsedMs);
+    this.leaveFailedNodes();
+    if (this.target?.answers) this.members.refresh(this.target);
+  }
+
+  probed(node: KnownNode): void {
+    const { report } = node;
+    if (report !== null && (this.id === null || node === this.target)) {
+      this.id = report.cluster;
+      Object.assign(this.limits, report.limits);
+      Object.assign(this.requestLimits, requestLimits(this.limits));
+    }
+    this.choose();
+  }
+
+  private choose(): void {
+    const { destination, nodes } = this;
+    const answering = nodes.filter((node) => node.answers);
+    this.term = Math.max(...answering.map(({ report }) => (report!.leader ? report!.term : 0)));
+    // If all nodes are silent, they are probably applying the same long script.
+    if (answering.length > 0 || !this.target?.report) this.target = this.findTarget();
+    if (this.target !== null) this.leaderlessMs = 0;
+    const isHopeless =
+      answering.length > 0
+        ? answering.every(({ report }) => report!.lacksMajority)
+        : nodes.some(({ problem }) => problem?.isLasting);
+    this.isRefusing = this.leaderlessMs >= (isHopeless ? HOPELESS_MS : PATIENCE_MS);
+    this.destination = this.target ?? (this.isRefusing ? (answering[0] ?? null) : null);
+    this.noteTarget();
+    if (this.destination === destination) return;
+    this.leaveFailedNodes();
+    this.wakeSleepers();
+  }
+
+  private findTarget(): KnownNode | null {
+    const ready = this.nodes.filter((node) => this.isReady(node));
+    const forwarders = ready.filter(({ report }) => this.hasLost(report!.leader!));
+    const forwarder = forwarders.find((node) => node === this.target) ?? forwarders[0];
+    return ready.find(leads) ?? forwarder ?? null;
+  }
+
+  /** Whether the gateway has missed this leader for longer than its followers would follow a dead one. */
+  private hasLost(leader: string): boolean {
+    return this.nodes.every(({ name, problem, silentMs }) =>
+      name === null
+        ? problem !== null || silentMs >= CHECK_MS
+        : name !== leader || silentMs >= SILENT_MS,
+    );
+  }
+
+  private leaveFailedNodes(): void {
+    if (this.target === null && !this.isRefusing) return;
+    const hasAlternative = this.target?.answers === true;
+    for (const node of this.nodes) {
+      if (node === this.destination || this.isCurrent(node)) continue;
+      if (hasAlternative || this.isRefusing)
+        node.closeLinks(hasAlternative && node.silentMs >= DEAD_MS);
+    }
+  }
+
+  private wakeSleepers(): void {
+    const sleepers = [...this.sleepers];
+    this.sleepers.clear();
+    for (const sleeper of sleepers) sleeper.wake();
+  }
+
+  private noteTarget(): void {
+    const { isForwarded, target } = this;
+    if (target === null && !this.isRefusing) return;
+    const { leader = null, name = null } = target?.report ?? {};
+    const state = `${name} ${leader}`;
+    if (state === this.loggedState) return;
+    this.loggedState = state;
+    if (name !== null && name !== (this.lastTargetName ?? name)) this.moves++;
+    this.lastTargetName = name ?? this.lastTargetName;
+    const use = isForwarded
+      ? `Doesn't reach the leader, ${leader}, so ${name} forwards the commands`
+      : `Sends commands to the leader, ${leader}`;
+    this.log({
+      level: target === null || isForwarded ? 'warn' : 'info',
+      event: 'gateway-leader',
+      message: target === null ? `Refuses commands, because ${this.whyNotReady}` : use,
+      fields: { leader, node: name },
+    });
+  }
+}

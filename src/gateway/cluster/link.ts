@@ -1,0 +1,176 @@
+import { shortLivedCopy } from '../../base/bytes.ts';
+import type { CloseReason, Stream, StreamHandlers, TlsErrorCode } from '../../platform/network.ts';
+import type { DialErrorCode } from '../../protocol/dial-error.ts';
+import { EXPELLED } from '../../protocol/gateway.ts';
+import { Type } from '../../protocol/resp/reply-reader.ts';
+import { STUCK_MS, UPLOAD_BYTES_PER_MS } from '../constants.ts';
+import type { Waiter } from '../tasks.ts';
+import type { KnownNode } from './known-node.ts';
+import { codeOf, ReplySplitter } from './replies.ts';
+
+/** The user of a link. It is woken after each event. */
+export interface LinkOwner extends Waiter {
+  /** Whether replies may be kept for long, so that they must not share memory with others. */
+  readonly isBackedUp?: boolean;
+  /** Called when the node wants the client to be disconnected. */
+  expel?(): void;
+}
+
+type Receiver = (bytes: Uint8Array) => void;
+
+const ignore: Receiver = () => {};
+
+/** One connection to a node. It carries one request at a time, which may have many replies. */
+export class Link implements StreamHandlers {
+  readonly node: KnownNode;
+  /** Why the link has closed; null while it is open. */
+  closedBy: DialErrorCode | null = null;
+  /** Whether the client can't move, so that the link stays until its node is dead. */
+  isPinned = false;
+  /** Gets the messages and replies that no request awaits. */
+  onMessage: Receiver = ignore;
+  private readonly owner: LinkOwner;
+  private readonly stream: Stream;
+  private readonly splitter = new ReplySplitter();
+  private onReply: Receiver = ignore;
+  private onRelayedBytes: Receiver | null = null;
+  private awaited = 0;
+  /** The number of replies to drop before the awaited ones. */
+  private unwanted = 0;
+  private silentMs = 0;
+  private patienceMs = 0;
+  private hasEnded = false;
+  private isPaused = false;
+
+  constructor(node: KnownNode, owner: LinkOwner) {
+    this.node = node;
+    this.owner = owner;
+    this.stream = node.connect(this);
+  }
+
+  get isClosed(): boolean {
+    return this.closedBy !== null;
+  }
+
+  get takesRequests(): boolean {
+    return !this.isClosed && !this.hasEnded;
+  }
+
+  get owesReplies(): boolean {
+    return this.awaited > 0 && !this.isClosed;
+  }
+
+  /** The length of an incomplete reply. */
+  get receivedBytes(): number {
+    return this.isClosed ? 0 : this.splitter.input.unread;
+  }
+
+  get unsentBytes(): number {
+    return this.isClosed ? 0 : this.stream.bufferedBytes;
+  }
+
+  ask(bytes: Uint8Array, replies: number, onReply: Receiver, patienceMs: number = STUCK_MS): void {
+    this.awaited = replies;
+    this.onReply = onReply;
+    this.silentMs = 0;
+    this.patienceMs = patienceMs + bytes.length / UPLOAD_BYTES_PER_MS;
+    this.stream.write(bytes);
+  }
+
+  /** Sends commands between two requests, and drops their replies. */
+  tell(bytes: Uint8Array, replies: number): void {
+    this.unwanted += replies;
+    this.stream.write(bytes);
+  }
+
+  /** Stops looking for replies: all further bytes go to the receiver. */
+  relayTo(receiver: Receiver): void {
+    const { input } = this.splitter;
+    this.isPinned = true;
+    this.onRelayedBytes = receiver;
+    receiver(input.slice(input.at, input.end));
+    input.at = input.end;
+    input.release();
+  }
+
+  setPaused(isPaused: boolean): void {
+    if (isPaused === this.isPaused || this.isClosed) return;
+    this.isPaused = isPaused;
+    if (isPaused) this.stream.pause();
+    else this.stream.resume();
+  }
+
+  /** Called for the time during which the node has answered its probes. */
+  age(elapsedMs: number): void {
+    if (!this.owesReplies || this.isPaused) return;
+    this.silentMs += elapsedMs;
+    if (this.silentMs > this.patienceMs) this.close('silent');
+  }
+
+  /** Closes the sending side. The node then ends a blocking command, replies, and closes. */
+  end(): void {
+    if (this.takesRequests) this.stream.end();
+    this.hasEnded = true;
+  }
+
+  /** Closes a link that is no longer needed, after the commands of `tell` have arrived. */
+  retire(): void {
+    this.setPaused(false);
+    if (this.unwanted > 0) this.end();
+    else this.close();
+  }
+
+  /** Resets the connection, which also discards the bytes that the kernel hasn't delivered. */
+  close(reason: DialErrorCode = 'lost'): void {
+    if (this.isClosed) return;
+    this.closedBy = reason;
+    this.node.links.delete(this);
+    this.stream.destroy();
+    this.owner.wake();
+  }
+
+  // The events of the network.
+
+  onOpen(): void {}
+
+  onBytes(chunk: Uint8Array): void {
+    if (this.isClosed) return;
+    this.silentMs = 0;
+    this.node.heard();
+    const bytes = this.owner.isBackedUp ? chunk.slice() : shortLivedCopy(chunk, 0, chunk.length);
+    if (this.onRelayedBytes === null) this.split(bytes);
+    else this.onRelayedBytes(bytes);
+    this.owner.wake();
+  }
+
+  private split(bytes: Uint8Array): void {
+    this.splitter.input.feed(bytes);
+    while (!this.isClosed) {
+      const reply = this.splitter.next();
+      if (reply === 'more') return;
+      if (reply === 'malformed') this.close();
+      else if (!this.isPinned && codeOf(reply) === EXPELLED) this.owner.expel?.();
+      else if (reply[0] === Type.Push || this.unwanted + this.awaited === 0) this.onMessage(reply);
+      else if (this.unwanted > 0) this.unwanted--;
+      else {
+        const { onReply } = this;
+        // An idle link must not keep its last request in memory.
+        if (--this.awaited === 0) this.onReply = ignore;
+        onReply(reply);
+      }
+    }
+  }
+
+  onDrain(): void {
+    this.owner.wake();
+  }
+
+  onEnd(): void {
+    this.close();
+  }
+
+  onClose(reason: CloseReason, isNameUnknown = false, tlsError: TlsErrorCode | null = null): void {
+    const wasOpen = reason === 'closed' || reason === 'reset';
+    this.close(tlsError ?? (isNameUnknown ? 'unresolved' : wasOpen ? 'lost' : reason));
+  }
+}

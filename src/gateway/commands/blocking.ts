@@ -1,0 +1,97 @@
+import { bytesOf } from '../../base/bytes.ts';
+import { BlockingRequest } from '../../client/requests/blocking.ts';
+import { keyPlaces } from '../../kv/commands/command-info.ts';
+import { findCommand } from '../../protocol/commands/command-table.ts';
+import { encodeRequest, type RequestWords } from '../../protocol/resp/request-writer.ts';
+import {
+  decode,
+  isError,
+  isInteger,
+  isNull,
+  lineReply,
+  type RawReply,
+  stringsIn,
+  textOf,
+} from '../cluster/replies.ts';
+import type { Connection } from '../connections/connection.ts';
+import { ask, type Receiver, Round } from '../rounds/round.ts';
+import { stepOf } from '../rounds/step.ts';
+import type { Task } from '../tasks.ts';
+import { type Command, ownCommand } from './command.ts';
+
+const TIMED_OUT = { 2: lineReply('*-1'), 3: lineReply('_') } as const;
+const DOLLAR = 0x24;
+
+/** Serves a command that waits for a key. @returns null if the connection must end without a reply */
+export function* block(connection: Connection, lent: Command): Task<RawReply | null> {
+  // The wait may be long, and the command shares its memory with those of other clients.
+  const args = lent.args.map((arg) => arg.slice());
+  const command = { ...lent, args, bytes: lent.bytes.slice() };
+  if (command.name !== 'xread') return yield* pop(connection, command);
+  const refusal = yield* replaceLastIds(connection, command, args);
+  return refusal ?? (yield* wait(connection, command, wordsOf(connection, command)));
+}
+
+/** A function that returns the command with the rest of its timeout. */
+function wordsOf({ context }: Connection, { args, name }: Command): () => RequestWords {
+  const request = BlockingRequest.of(name, args, context.clock);
+  return () => request?.words() ?? args;
+}
+
+/** Waits at a node. Each attempt encodes the words again, so that a move doesn't restart the timeout. */
+function wait(
+  connection: Connection,
+  command: Command,
+  words: () => RequestWords,
+): Task<RawReply | null> {
+  const waiting: Command = {
+    ...command,
+    get bytes() {
+      return encodeRequest(words());
+    },
+  };
+  return ask(connection, stepOf(waiting, 'read'), 'blocked');
+}
+
+/** A pop alternates between an attempt, which is an ordinary write, and a wait that takes nothing. */
+function* pop(connection: Connection, command: Command): Task<RawReply | null> {
+  const words = wordsOf(connection, command);
+  const timedOut = TIMED_OUT[connection.setup.state.protocol];
+  for (;;) {
+    const reply = yield* ask(connection, stepOf(command, 'write'));
+    if (reply === null || !isNull(reply)) return reply;
+    if (connection.hasInputEnded) return timedOut;
+    const woken = yield* wait(connection, command, () => ['ONCE', 'WAIT', ...words()]);
+    if (woken === null || !isInteger(woken)) return woken;
+    // No element is taken for a client that may be gone.
+    if (textOf(woken) === '0' || connection.hasInputEnded) return timedOut;
+  }
+}
+
+/**
+ * Replaces each `$` of XREAD by its stream's last id, so that it means the same at the next node.
+ * @returns an error if the cluster couldn't tell the ids. XREAD itself will report any other error.
+ */
+function* replaceLastIds(
+  connection: Connection,
+  { isTyped }: Command,
+  args: Uint8Array[],
+): Task<RawReply | null> {
+  const keys = keyPlaces(findCommand(args[0]!)!.keys, args);
+  const isLastId = (id: Uint8Array | undefined) => id?.length === 1 && id[0] === DOLLAR;
+  const asked = keys.filter((at) => isLastId(args[at + keys.length]));
+  if (asked.length === 0) return null;
+  const steps = asked.map((at) =>
+    stepOf({ ...ownCommand('read', ['XREAD', 'STREAMS', args[at]!, '+']), isTyped }, 'read'),
+  );
+  let answered = 0;
+  let failure: RawReply | null = null;
+  const replace: Receiver = (_command, reply) => {
+    const at = asked[answered++]! + keys.length;
+    if (isError(reply)) failure = reply;
+    else args[at] = bytesOf(stringsIn(decode(reply))[1] ?? '0-0');
+  };
+  const round = new Round(connection, steps, replace, 'plain');
+  yield* round.run();
+  return round.wasRefused ? failure : null;
+}

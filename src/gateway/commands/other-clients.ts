@@ -1,0 +1,51 @@
+import { Type } from '../../protocol/resp/reply-reader.ts';
+import {
+  decode,
+  isError,
+  isInteger,
+  lineReply,
+  type RawReply,
+  stringsIn,
+  textOf,
+} from '../cluster/replies.ts';
+import type { Connection } from '../connections/connection.ts';
+import { exchange, openLink } from '../connections/links.ts';
+import { ask } from '../rounds/round.ts';
+import { stepOf } from '../rounds/step.ts';
+import type { Task } from '../tasks.ts';
+import type { Command } from './command.ts';
+
+/** Runs CLIENT LIST, KILL or UNBLOCK at every node that has clients of this gateway. */
+export function* aboutClients(connection: Connection, command: Command): Task<RawReply | null> {
+  const { cluster } = connection.context;
+  let reply = yield* ask(connection, stepOf(command, 'local'));
+  const asked = new Set([connection.link?.node.name]);
+  for (const node of cluster.nodes) {
+    if (reply === null || !node.hasClients || !cluster.isCurrent(node) || asked.has(node.name))
+      continue;
+    asked.add(node.name);
+    const link = yield* openLink(connection, () => node, 'commands');
+    const [other] = (link && (yield* exchange(link, command.bytes, 1))) ?? [];
+    link?.close();
+    if (other !== undefined && !isError(other)) reply = combine(reply, other);
+  }
+  return reply;
+}
+
+function combine(first: RawReply, second: RawReply): RawReply {
+  // CLIENT KILL with an address succeeds at only one node.
+  if (second[0] === Type.Simple) return second;
+  if (isError(first)) return first;
+  if (isInteger(first)) return lineReply(`:${Number(textOf(first)) + Number(textOf(second))}`);
+  const lines = new Map<string, string>();
+  for (const line of [first, second].flatMap(
+    (one) => stringsIn(decode(one))[0]!.match(/.*\n/g) ?? [],
+  )) {
+    const id = line.slice(0, line.indexOf(' '));
+    // A subscriber may have two links.
+    if (!lines.has(id) || line.includes(' flags=P')) lines.set(id, line);
+  }
+  const isVerbatim = first[0] === Type.Verbatim;
+  const text = (isVerbatim ? 'txt:' : '') + [...lines.values()].join('');
+  return lineReply(`${isVerbatim ? '=' : '$'}${text.length}\r\n${text}`);
+}

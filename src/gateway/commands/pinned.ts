@@ -1,0 +1,109 @@
+import { clusterDown } from '../../protocol/errors.ts';
+import { encodeRequest } from '../../protocol/resp/request-writer.ts';
+import type { Link } from '../cluster/link.ts';
+import { errorReply } from '../cluster/replies.ts';
+import type { Connection } from '../connections/connection.ts';
+import { attachCommand, exchange, openLink, setUp, usableLink } from '../connections/links.ts';
+import { Subscriptions } from '../connections/subscriptions.ts';
+import { SMALL_BYTES } from '../constants.ts';
+import { type Outcome, retry } from '../rounds/retry.ts';
+import { refusalFor } from '../rounds/step.ts';
+import type { Task } from '../tasks.ts';
+import type { Command } from './command.ts';
+
+// Subscribers and relayed clients stay at one follower, and are disconnected if it fails.
+
+const CATCH_UP = encodeRequest(['GATEWAY', 'STATE', 'CURRENT']);
+
+/**
+ * Opens a link at a follower, or ends the connection with an error for this command.
+ * @param use returns false if a different link must replace this one
+ */
+function atFollower(
+  connection: Connection,
+  command: Command,
+  use: (link: Link) => Task<boolean>,
+): Task {
+  const { cluster, departures } = connection.context;
+  departures.settle(connection);
+  return retry(connection, {
+    *attempt(patience): Task<Outcome> {
+      if (connection.mustEnd) return 'done';
+      const link =
+        patience === 'abandoned'
+          ? null
+          : yield* openLink(connection, () => cluster.follower, 'relayed');
+      if (link !== null && (yield* use(link))) return 'done';
+      if (patience === 'patient') return 'failed';
+      const why = cluster.whyNotReady ?? 'no node has accepted the connection in time';
+      connection.send(refusalFor(command, errorReply(clusterDown(why))));
+      connection.finish();
+      return 'done';
+    },
+  });
+}
+
+/** Runs commands on the link of the client's subscriptions. */
+export function* subscribe(connection: Connection, commands: readonly Command[]): Task {
+  function* use(link: Link): Task<boolean> {
+    connection.subscriptions ??= new Subscriptions(
+      link,
+      connection.context.audiences,
+      connection.send,
+    );
+    const { subscriptions } = connection;
+    subscriptions.ask(commands);
+    while (!subscriptions.isAnswered && !link.isClosed && !connection.isGone) yield;
+    if (!link.isPinned || (subscriptions.isAnswered && subscriptions.isEmpty))
+      unsubscribe(connection);
+    return link.isPinned;
+  }
+  if (connection.subscriptions !== null) return void (yield* use(connection.subscriptions.link));
+  // Most subscribers send no other commands, and shouldn't take two of the nodes' connections.
+  if (!connection.setup.isInTransaction) connection.link?.retire();
+  yield* atFollower(connection, commands[0]!, use);
+}
+
+export function unsubscribe(connection: Connection): void {
+  connection.subscriptions?.forget();
+  connection.subscriptions?.link.close();
+  connection.subscriptions = null;
+}
+
+/** Copies bytes in both directions, as a load balancer does, from the client's next command on. */
+export function* relay(connection: Connection): Task {
+  const { input, setup, subscriptions } = connection;
+  const current = setup.state.isWatching ? usableLink(connection) : null;
+  connection.context.departures.settle(connection);
+  if (subscriptions !== null) {
+    yield* setUp(connection, subscriptions.link, 'relayed');
+    yield* copy(connection, subscriptions.link);
+  } else if (current !== null) {
+    current.tell(attachCommand(connection, 'relayed'), 1);
+    yield* copy(connection, current);
+  } else yield* atFollower(connection, input.commands.peek()!, (link) => copy(connection, link));
+  connection.finish();
+}
+
+/** @returns false if the link has closed before it got any of the client's bytes */
+function* copy(connection: Connection, link: Link): Task<boolean> {
+  const { input, setup } = connection;
+  if (setup.capabilities.length > 0 && setup.state.transaction === 'none')
+    link.tell(setup.capabilities, 1);
+  if ((yield* exchange(link, CATCH_UP, 1)) === null) return false;
+  if (connection.link !== link) connection.link?.retire();
+  connection.link = link;
+  connection.activity = 'relayed';
+  const parsed = input.unparse();
+  if (parsed === null) return true;
+  setup.update({ ...setup.state, isWatching: false, transaction: 'none' });
+  link.relayTo(connection.send);
+  for (const bytes of parsed) link.tell(bytes, 0);
+  while (!link.isClosed && !connection.isGone) {
+    while (link.takesRequests && link.unsentBytes < SMALL_BYTES && !input.isExhausted)
+      link.tell(input.takeChunk()!, 0);
+    if (connection.mustEnd || (connection.hasInputEnded && input.isExhausted)) link.end();
+    yield;
+  }
+  return true;
+}

@@ -1,0 +1,134 @@
+import { shortLivedCopy } from '../../base/bytes.ts';
+import { Queue } from '../../base/queue.ts';
+import { RespParser } from '../../protocol/resp/request-parser.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import {
+  type Command,
+  commandOf,
+  malformedCommand,
+  memoryOf,
+  oversizedCommand,
+} from '../commands/command.ts';
+import { OBJECT_BYTES } from '../constants.ts';
+
+/** What the parser keeps for each argument of an incomplete command. */
+const OFFSETS_BYTES = 16;
+
+/** The bytes of one client. They are parsed only when their commands are about to be sent. */
+export class Input {
+  /** The parsed commands that haven't been taken. */
+  readonly commands: Queue<Command> = new Queue();
+  /** The memory of the chunks that the parser hasn't got yet. */
+  backlogBytes = 0;
+  private readonly cluster: Pick<Cluster, 'limits' | 'requestLimits'>;
+  private readonly chunks = new Queue<Uint8Array>();
+  private parser: RespParser;
+  private needsChunk = true;
+  /** Whether the client has ever sent MULTI, after which more commands lead to relaying. */
+  private mayQueue = false;
+  private commandsBytes = 0;
+  /** The memory of the commands that were taken since the last `parse`. */
+  private takenBytes = 0;
+
+  constructor(cluster: Pick<Cluster, 'limits' | 'requestLimits'>) {
+    this.cluster = cluster;
+    this.parser = new RespParser(cluster.requestLimits);
+  }
+
+  get heldBytes(): number {
+    const { argumentsRead, unread } = this.parser;
+    const parsedBytes = this.commandsBytes + this.takenBytes + argumentsRead * OFFSETS_BYTES;
+    return this.backlogBytes + unread + parsedBytes;
+  }
+
+  /** Whether no further command can come without more bytes. */
+  get isExhausted(): boolean {
+    return this.commands.length === 0 && this.needsChunk && this.chunks.length === 0;
+  }
+
+  /** The parsed command that has arrived last. */
+  get newest(): Command | null {
+    return this.commands.length === 0 ? null : this.commands.at(this.commands.length - 1);
+  }
+
+  push(chunk: Uint8Array): void {
+    this.chunks.push(
+      this.chunks.length === 0 ? shortLivedCopy(chunk, 0, chunk.length) : chunk.slice(),
+    );
+    this.backlogBytes += chunk.length + OBJECT_BYTES;
+  }
+
+  /** Parses the commands of the next round. The earlier ones must have their replies. */
+  parse(commandsMax: number): void {
+    const { commands, parser } = this;
+    const { limits } = this.cluster;
+    this.takenBytes = 0;
+    for (let left = commandsMax - commands.length; left > 0 && this.mayParse; left--) {
+      if (this.needsChunk) {
+        const chunk = this.takeChunk();
+        if (chunk === null) return;
+        parser.feed(chunk);
+      }
+      const item = parser.next();
+      this.needsChunk = item === 'more';
+      if (item === 'more') parser.keep();
+      else if (item === 'again') continue;
+      else if ('args' in item)
+        this.add(commandOf(item.args, item.inline ? null : parser.lastArray));
+      else if ('protocolError' in item) this.add(malformedCommand(item.protocolError));
+      else this.add(oversizedCommand(item, limits));
+    }
+  }
+
+  /** The bytes after some commands may have to be relayed as they are. */
+  private get mayParse(): boolean {
+    const kind = this.newest?.kind;
+    if (kind === 'relay' || kind === 'unknown' || kind === 'malformed') return false;
+    if (this.mayQueue && (kind === 'login' || kind === 'subscription' || kind === 'capa'))
+      return false;
+    return this.commandsBytes < this.cluster.limits.clientPipelineBytesMax;
+  }
+
+  private add(command: Command): void {
+    this.mayQueue ||= command.kind === 'multi';
+    this.commands.push(command);
+    this.commandsBytes += memoryOf(command);
+  }
+
+  take(): Command {
+    const command = this.commands.shift()!;
+    this.commandsBytes -= memoryOf(command);
+    this.takenBytes += memoryOf(command);
+    return command;
+  }
+
+  /** Takes the next command, and those after it that fit. */
+  takeWhile(fits: (command: Command) => boolean): readonly Command[] {
+    const taken = [this.take()];
+    while (this.commands.length > 0 && fits(this.commands.peek()!)) taken.push(this.take());
+    return taken;
+  }
+
+  takeChunk(): Uint8Array | null {
+    const chunk = this.chunks.shift() ?? null;
+    if (chunk !== null) this.backlogBytes -= chunk.length + OBJECT_BYTES;
+    return chunk;
+  }
+
+  /** Takes back all bytes that the parser has got. @returns null if it has dropped some of them */
+  unparse(): readonly Uint8Array[] | null {
+    const { rest } = this.parser;
+    const parts: Uint8Array[] = [];
+    while (this.commands.length > 0) parts.push(this.take().bytes);
+    this.parser = new RespParser(this.cluster.requestLimits);
+    this.needsChunk = true;
+    this.takenBytes = 0;
+    return rest && [...parts, rest];
+  }
+
+  clear(): void {
+    this.unparse();
+    this.chunks.clear();
+    this.backlogBytes = 0;
+  }
+}

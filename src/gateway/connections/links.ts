@@ -1,0 +1,107 @@
+import { EMPTY_BYTES } from '../../base/bytes.ts';
+import { TOO_MANY_CLIENTS } from '../../protocol/errors.ts';
+import { type LinkKind, parseState } from '../../protocol/gateway.ts';
+import { encodeRequest, encodeRequests } from '../../protocol/resp/request-writer.ts';
+import type { KnownNode } from '../cluster/known-node.ts';
+import { Link } from '../cluster/link.ts';
+import { codeOf, isError, isTemporary, type RawReply, textOf } from '../cluster/replies.ts';
+import type { Task } from '../tasks.ts';
+import type { Connection } from './connection.ts';
+
+// How a client gets a link, with its login and its state.
+
+/** Thrown if the client can't have a link any more, as after a change of its password. */
+export class Rejected extends Error {}
+
+/** Sends commands, and waits. @returns their replies; null if the link has closed before the last */
+export function* exchange(
+  link: Link,
+  bytes: Uint8Array,
+  count: number,
+): Task<readonly RawReply[] | null> {
+  const replies: RawReply[] = [];
+  link.ask(bytes, count, (reply) => replies.push(reply));
+  while (link.owesReplies) yield;
+  return replies.length === count ? replies : null;
+}
+
+/** Waits for the next tick, or a change of the cluster's destination. */
+export function* nap(connection: Connection): Task {
+  connection.context.cluster.sleepers.add(connection);
+  yield;
+}
+
+export const attachCommand = ({ context, id }: Connection, kind: LinkKind): Uint8Array =>
+  encodeRequest(['GATEWAY', 'ATTACH', context.cluster.id!, `${id}`, kind]);
+
+/** Gives a link the client's setup, or closes it. @throws Rejected */
+export function* setUp(connection: Connection, link: Link, kind: LinkKind): Task {
+  const { setup } = connection;
+  const commands = [attachCommand(connection, kind), ...setup.commands];
+  const replies: RawReply[] = [];
+  const count = commands.length + setup.queuedCommands;
+  link.ask(encodeRequests(commands.concat(setup.queue)), count, (reply) => replies.push(reply));
+  while (link.owesReplies) yield;
+  const [first = EMPTY_BYTES] = replies;
+  const state = first.length === 0 ? null : parseState(textOf(first));
+  const hasFailed =
+    state === null || replies.length < count || replies.some((reply) => isTemporary(codeOf(reply)));
+  // The error of a queued command only aborts the transaction.
+  const isRejected = !hasFailed && replies.slice(0, commands.length).some(isError);
+  if (hasFailed || isRejected) link.close();
+  else if (state.isLoggedIn || setup.login.length > 0) admit(connection);
+  if (isRejected) throw new Rejected();
+  if (connection.isAdmitted || !isError(first) || textOf(first) !== TOO_MANY_CLIENTS) return;
+  connection.send(first);
+  throw new Rejected();
+}
+
+/** Called when a node has accepted the client's login, or needs none. */
+export function admit(connection: Connection): void {
+  connection.isAdmitted = true;
+  connection.context.cluster.members.loggedIn(connection.setup.login);
+}
+
+/**
+ * Opens a link, when it is the client's turn.
+ * @param choose returns the node, which may change during the wait
+ * @returns null if that has failed
+ * @throws Rejected
+ */
+export function* openLink(
+  connection: Connection,
+  choose: () => KnownNode | null,
+  kind: LinkKind,
+): Task<Link | null> {
+  const { openings } = connection.context;
+  try {
+    while (!openings.take(connection)) yield;
+    const node = choose();
+    if (node === null) return null;
+    const link = new Link(node, connection);
+    yield* setUp(connection, link, kind);
+    return link.isClosed ? null : link;
+  } finally {
+    openings.leave(connection);
+  }
+}
+
+/** The client's link, if its next commands can use it. A transaction stays where it has begun, because a
+ *  move makes EXEC fail after WATCH. */
+export function usableLink({ context: { cluster }, link, setup }: Connection): Link | null {
+  if (link === null || !link.takesRequests) return null;
+  const mayStay = setup.isInTransaction && cluster.isCurrent(link.node);
+  return link.node === cluster.destination || mayStay ? link : null;
+}
+
+/** Replaces the client's link by one to the cluster's destination. @returns null if that has failed */
+export function* move(connection: Connection): Task<Link | null> {
+  connection.link?.retire();
+  const link = yield* openLink(
+    connection,
+    () => connection.context.cluster.destination,
+    'commands',
+  );
+  connection.link = link ?? connection.link;
+  return link;
+}

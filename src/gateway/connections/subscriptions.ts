@@ -1,0 +1,94 @@
+import { byteString } from '../../base/bytes.ts';
+import { STATE_PREFIX } from '../../protocol/gateway.ts';
+import { Type } from '../../protocol/resp/reply-reader.ts';
+import { encodeRequest, encodeRequests } from '../../protocol/resp/request-writer.ts';
+import type { Link } from '../cluster/link.ts';
+import { decode, type RawReply, stringsIn, textOf } from '../cluster/replies.ts';
+import type { Command } from '../commands/command.ts';
+import { OBJECT_BYTES } from '../constants.ts';
+import type { Audiences, SubscriptionKind } from './audiences.ts';
+
+const CATCH_UP = encodeRequest(['GATEWAY', 'STATE', 'CURRENT']);
+const END_MARK = encodeRequest(['GATEWAY', 'STATE']);
+
+const CONFIRMATION = /^[*>]3\r\n\$\d+\r\n([ps]?)(un)?subscribe\r\n/;
+const CONFIRMATION_BYTES = '*3\r\n$12\r\npunsubscribe\r\n'.length;
+/** The gateway's three maps and their keys. */
+const SUBSCRIPTION_BYTES = 4 * OBJECT_BYTES;
+
+/**
+ * A client's subscriptions, on a link of their own at a follower. They can't move, because the client
+ * would miss messages without knowing it. So the client is disconnected if that link ends.
+ */
+export class Subscriptions {
+  readonly link: Link;
+  private readonly node: string;
+  private readonly audiences: Audiences;
+  private readonly send: (reply: RawReply) => void;
+  private readonly names = new Map<string, readonly [SubscriptionKind, string]>();
+  private namesBytes = 0;
+  private missingMarks = 0;
+
+  constructor(link: Link, audiences: Audiences, send: (reply: RawReply) => void) {
+    this.link = link;
+    this.node = link.node.name!;
+    this.audiences = audiences;
+    this.send = send;
+    link.onMessage = (reply) => this.received(reply);
+  }
+
+  get isEmpty(): boolean {
+    return this.names.size === 0;
+  }
+
+  /** Until the client has got something from the link, a different one can replace it. */
+  get isLost(): boolean {
+    return this.link.isPinned && this.link.isClosed;
+  }
+
+  get isAnswered(): boolean {
+    return this.missingMarks === 0;
+  }
+
+  get heldBytes(): number {
+    return this.namesBytes + this.link.receivedBytes;
+  }
+
+  /** A command has any number of replies, so a mark follows the last. A subscription changes only when
+   *  the follower has delivered the messages that were published before. */
+  ask(commands: readonly Command[]): void {
+    const before = commands[0]!.kind === 'subscription' ? [CATCH_UP] : [];
+    this.missingMarks = before.length + 1;
+    this.link.tell(encodeRequests([...before, ...commands.map(({ bytes }) => bytes), END_MARK]), 0);
+  }
+
+  private received(reply: RawReply): void {
+    if (reply[0] === Type.Simple && textOf(reply).startsWith(STATE_PREFIX)) {
+      this.missingMarks--;
+      return;
+    }
+    if (!this.isAnswered) this.noteConfirmation(reply);
+    this.link.isPinned = true;
+    this.send(reply);
+  }
+
+  private noteConfirmation(reply: RawReply): void {
+    const match = CONFIRMATION.exec(byteString(reply.subarray(0, CONFIRMATION_BYTES)));
+    const name = match === null ? undefined : stringsIn(decode(reply))[1];
+    if (name !== undefined) this.change(match![1] as SubscriptionKind, name, match![2] ? -1 : 1);
+  }
+
+  private change(kind: SubscriptionKind, name: string, step: 1 | -1): void {
+    const key = `${kind} ${name}`;
+    if (this.names.has(key) === step > 0) return;
+    if (step > 0) this.names.set(key, [kind, name]);
+    else this.names.delete(key);
+    this.namesBytes += step * (SUBSCRIPTION_BYTES + 2 * name.length);
+    this.audiences.change(kind, name, this.node, step);
+  }
+
+  /** Stops counting the subscriptions. */
+  forget(): void {
+    for (const [kind, name] of this.names.values()) this.change(kind, name, -1);
+  }
+}

@@ -1,0 +1,45 @@
+// The gateway's own times and sizes. The limits that it shares with the nodes are in base/limits.ts.
+
+/** The interval of the gateway's timer, and the interval while commands wait for a leader. */
+export const TICK_MS = 100;
+export const URGENT_TICK_MS = 15;
+/** How often nodes are probed, and clients checked, while nothing is urgent. */
+export const CHECK_MS = 250;
+
+/** A node that sends nothing for this time gets no more commands, if another one can take them. */
+export const SILENT_MS = 1500;
+/** After this silence, a node also loses its subscribers and relayed clients, which have to reconnect. */
+export const DEAD_MS = 5000;
+export const CONNECT_MS = 2000;
+/** A link is replaced if it is silent for this time while its node answers probes. A retry doubles it. */
+export const STUCK_MS = 5000;
+/** The slowest upload for which a link doesn't count as stuck. */
+export const UPLOAD_BYTES_PER_MS = 8;
+export const RETRY_PAUSE_MS = 10;
+export const RETRY_PAUSE_MAX_MS = 200;
+
+/** Unsent commands are refused after this time without a leader, if no election can succeed. */
+export const HOPELESS_MS = 1500;
+/** In any other trouble, they are refused after this time. */
+export const PATIENCE_MS = 10_000;
+/** As at a node, a client that has closed its side is served through an outage of this length. */
+export const SHORT_OUTAGE_MS = 900;
+/** In a clean stop, an idle client has this time to close its side. */
+export const STOP_LINGER_MS = 100;
+
+/** The rounds of all clients share this many commands. That limits the replies that sessions store. */
+export const ALL_ROUNDS_COMMANDS = 8192;
+export const ROUND_COMMANDS_MIN = 32;
+/** The most sessions in use. A cluster has room for those of 64 gateways. */
+export const SESSIONS_MAX = 512;
+/** An idle session may keep this many bytes of replies in the memory of the nodes. */
+export const IDLE_SESSION_BYTES = 2048;
+/** The most links that open concurrently. More would overflow a node's backlog of connections. */
+export const OPENING_LINKS_MAX = 256;
+/** The most idle clients that get a new link in one check. */
+export const IDLE_MOVES_MAX = 128;
+
+/** A client may always buffer this much in each direction, even if memory is scarce. */
+export const SMALL_BYTES = 64 * 1024;
+/** What a chunk, an argument or a command takes of the heap, besides its bytes. */
+export const OBJECT_BYTES = 128;

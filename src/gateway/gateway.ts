@@ -1,0 +1,203 @@
+import type { Prng } from '../base/prng.ts';
+import type { Clock, Timer } from '../platform/clock.ts';
+import type { Accept } from '../platform/network.ts';
+import { TOO_MANY_CLIENTS } from '../protocol/errors.ts';
+import { GATEWAY_CLIENT_ID_MIN } from '../protocol/gateway.ts';
+import { Cluster, type ClusterOptions } from './cluster/cluster.ts';
+import { lineReply } from './cluster/replies.ts';
+import { serve } from './commands/serve.ts';
+import { Audiences } from './connections/audiences.ts';
+import { Connection } from './connections/connection.ts';
+import { Memory } from './connections/memory.ts';
+import {
+  CHECK_MS,
+  IDLE_MOVES_MAX,
+  OPENING_LINKS_MAX,
+  TICK_MS,
+  URGENT_TICK_MS,
+} from './constants.ts';
+import type { Context, Counts } from './context.ts';
+import { Departures } from './rounds/departures.ts';
+import { SessionPool } from './rounds/sessions.ts';
+import { Places, Scheduler } from './tasks.ts';
+
+export interface GatewayOptions extends ClusterOptions {
+  readonly clock: Clock;
+  readonly random: Prng;
+}
+
+export interface GatewayStats extends Readonly<Omit<Counts, 'rounds'>> {
+  readonly connections: number;
+  readonly relayedConnections: number;
+  readonly subscribers: number;
+  readonly sessions: number;
+  readonly bufferedBytes: number;
+  /** How often commands have moved to a different node. */
+  readonly moves: number;
+  readonly leader: string | null;
+  /** Whether a follower forwards the commands, because the gateway doesn't reach the leader. */
+  readonly isForwarded: boolean;
+}
+
+/** Makes a cluster look like one Redis that never fails. README.md in this folder is its guide. */
+export class Gateway {
+  private readonly context: Context;
+  /** The clients that are served, oldest first, and those that only wait for their error. */
+  private readonly connections = new Set<Connection>();
+  private readonly refused = new Set<Connection>();
+  /** Random, so that the clients of two gateways have different ids. */
+  private readonly firstId: number;
+  private timer: Timer | null = null;
+  private tickedAtMs = 0;
+  private uncheckedMs = 0;
+  private onStopped: (() => void) | null = null;
+  private isStopping = false;
+  private isClosed = false;
+
+  constructor(options: GatewayOptions) {
+    const cluster = new Cluster(options);
+    this.firstId = GATEWAY_CLIENT_ID_MIN + options.random.u32() * 2 ** 16;
+    this.context = {
+      clock: options.clock,
+      cluster,
+      scheduler: new Scheduler(),
+      sessions: new SessionPool(),
+      departures: new Departures(),
+      memory: new Memory(cluster.limits),
+      audiences: new Audiences(),
+      openings: new Places(OPENING_LINKS_MAX),
+      counts: { rounds: 0, waitingCommands: 0, accepted: 0, commands: 0, retries: 0, refusals: 0 },
+    };
+  }
+
+  /** Begins to probe the nodes. Clients that were accepted earlier wait until then. */
+  start(): void {
+    this.tickedAtMs = this.context.clock.now();
+    if (!this.isClosed) this.tick();
+  }
+
+  get whyNotReady(): string | null {
+    return this.isStopping ? 'the gateway is stopping' : this.context.cluster.whyNotReady;
+  }
+
+  get stats(): GatewayStats {
+    const {
+      cluster,
+      counts: { rounds: _, ...counts },
+      memory,
+      sessions,
+    } = this.context;
+    const open = [...this.connections].filter(({ isGone }) => !isGone);
+    return {
+      ...counts,
+      connections: open.length,
+      relayedConnections: open.filter(({ activity }) => activity === 'relayed').length,
+      subscribers: open.filter(({ subscriptions }) => subscriptions !== null).length,
+      sessions: sessions.size,
+      bufferedBytes: memory.usedBytes,
+      moves: cluster.moves,
+      leader: cluster.target?.report?.leader ?? null,
+      isForwarded: cluster.isForwarded,
+    };
+  }
+
+  readonly accept: Accept = (stream) => {
+    const { context, refused } = this;
+    const id = this.firstId + ++context.counts.accepted;
+    const connection = new Connection(context, stream, id, this.forget);
+    if (this.isStopping) connection.destroy();
+    else if (this.makeRoom()) {
+      this.connections.add(connection);
+      connection.start(serve(connection));
+    } else if (refused.size < context.cluster.limits.clientRefusalsMax) {
+      refused.add(connection);
+      connection.send(lineReply(`-${TOO_MANY_CLIENTS}`));
+      connection.finish();
+    } else connection.destroy();
+    return connection;
+  };
+
+  /** Connections that never log in must not keep the users out. */
+  private makeRoom(): boolean {
+    const {
+      clock,
+      cluster: { limits },
+    } = this.context;
+    if (this.connections.size < limits.clientsMax) return true;
+    const beforeMs = clock.now() - limits.clientStrangerGraceMs;
+    for (const connection of this.connections) {
+      const { activity, connectedMs, isAdmitted, isGone, link } = connection;
+      if (isAdmitted || isGone || link === null || activity === 'relayed' || connectedMs > beforeMs)
+        continue;
+      connection.destroy();
+      return true;
+    }
+    return false;
+  }
+
+  private readonly forget = (connection: Connection): void => {
+    this.connections.delete(connection);
+    this.refused.delete(connection);
+    this.reportStop();
+  };
+
+  private tick(): void {
+    const { clock, cluster, counts } = this.context;
+    const nowMs = clock.now();
+    // If the gateway itself was paused, that time says nothing about the others.
+    const elapsedMs = Math.min(nowMs - this.tickedAtMs, 2 * TICK_MS);
+    this.tickedAtMs = nowMs;
+    this.uncheckedMs += elapsedMs;
+    const { target } = cluster;
+    const isHeldUp =
+      target === null || cluster.sleepers.size > 0 || (counts.rounds > 0 && target.silentMs > 0);
+    const isUrgent = isHeldUp && !cluster.isRefusing;
+    const isCheckDue = this.uncheckedMs >= CHECK_MS || this.isStopping;
+    this.timer = clock.timer(nowMs + (isUrgent ? URGENT_TICK_MS : TICK_MS), () => this.tick());
+    cluster.tick(elapsedMs);
+    if (isHeldUp || isCheckDue) for (const node of cluster.nodes) node.probe();
+    if (isCheckDue) this.check(nowMs);
+  }
+
+  private check(nowMs: number): void {
+    const { cluster, memory, sessions } = this.context;
+    const elapsedMs = this.uncheckedMs;
+    this.uncheckedMs = 0;
+    cluster.check(elapsedMs);
+    memory.check();
+    sessions.forgetExpired(nowMs);
+    for (const connection of this.refused) connection.check(elapsedMs);
+    // Idle clients move gradually, so that they don't delay the busy ones.
+    let moves = 0;
+    for (const connection of this.connections) {
+      connection.check(elapsedMs);
+      if (moves === IDLE_MOVES_MAX || !connection.isStranded) continue;
+      moves++;
+      connection.requestLink();
+    }
+  }
+
+  /** Answers the writes in flight, lets open transactions end, and closes all connections. So a command
+   *  that a client sends again hasn't run. The caller must then call `close`. */
+  stop(done: () => void): void {
+    this.isStopping = true;
+    this.onStopped = done;
+    for (const connection of this.connections) connection.stop();
+    this.reportStop();
+  }
+
+  private reportStop(): void {
+    if (this.onStopped === null || this.connections.size > 0) return;
+    this.context.clock.soon(this.onStopped);
+    this.onStopped = null;
+  }
+
+  /** Ends all connections at once. */
+  close(): void {
+    this.isStopping = true;
+    this.isClosed = true;
+    this.timer?.cancel();
+    for (const connection of [...this.connections, ...this.refused]) connection.abort();
+    for (const node of this.context.cluster.nodes) node.close();
+  }
+}

@@ -1,0 +1,85 @@
+import { bytesOf } from '../../base/bytes.ts';
+import { isOrderedId, parseSessionId } from '../../kv/sessions/session-id.ts';
+import { oncePrefix } from '../../protocol/resp/once-writer.ts';
+import { encodeRequest } from '../../protocol/resp/request-writer.ts';
+import { SESSIONS_MAX } from '../constants.ts';
+import { Places } from '../tasks.ts';
+
+/** How long an idle session is reused. The cluster keeps it for ten minutes, so the rest of that time is
+ *  left for the retries of its next write. */
+const REUSE_MS = 60_000;
+/** An unordered session is replaced after this time, because the cluster may have been upgraded. */
+const UNORDERED_MS = 30_000;
+
+/** A session of one user. It carries one round at a time. */
+export class Session {
+  readonly user: string;
+  readonly prefix: Uint8Array;
+  /** False below feature level 13. Then only one command may be in flight. */
+  readonly isOrdered: boolean;
+  /** The session can be reused until this time; never, unless the cluster has accepted it. */
+  untilMs = Number.NEGATIVE_INFINITY;
+  private readonly id: string;
+  private readonly createdMs: number;
+  private lastSequence = 0;
+
+  constructor(id: string, user: string, nowMs: number) {
+    const bytes = parseSessionId(bytesOf(id));
+    this.id = id;
+    this.user = user;
+    this.prefix = oncePrefix(id);
+    this.isOrdered = bytes !== null && isOrderedId(bytes);
+    this.createdMs = nowMs;
+  }
+
+  nextSequence(): number {
+    return ++this.lastSequence;
+  }
+
+  /** Called when a command that was sent after this time has had its result. */
+  worked(sinceMs: number): void {
+    this.untilMs = this.isOrdered ? sinceMs + REUSE_MS : this.createdMs + UNORDERED_MS;
+  }
+
+  /** The request that returns the reply to a command, or cancels it. */
+  inquiry(sequence: number): Uint8Array {
+    return encodeRequest(['GATEWAY', 'OUTCOME', this.id, `${sequence}`]);
+  }
+
+  /** The request that acknowledges all numbers: it frees their replies, and cancels any late copy. */
+  fence(): Uint8Array {
+    return this.inquiry(this.nextSequence());
+  }
+}
+
+/** The idle sessions. All connections of a user share them, so that short connections create none. */
+export class SessionPool {
+  /** A round needs a place before it takes or creates a session. */
+  readonly places: Places = new Places(SESSIONS_MAX);
+  /** By user, the one that was used last at the end. */
+  private readonly idle = new Map<string, Session[]>();
+
+  get size(): number {
+    return [...this.idle.values()].reduce((sum, { length }) => sum + length, this.places.taken);
+  }
+
+  take(user: string, nowMs: number): Session | null {
+    const session = this.idle.get(user)?.pop();
+    return session !== undefined && session.untilMs > nowMs ? session : null;
+  }
+
+  giveBack(session: Session): void {
+    if (session.untilMs === Number.NEGATIVE_INFINITY) return;
+    const sessions = this.idle.get(session.user);
+    if (sessions === undefined) this.idle.set(session.user, [session]);
+    else sessions.push(session);
+  }
+
+  forgetExpired(nowMs: number): void {
+    for (const [user, sessions] of this.idle) {
+      const usable = sessions.filter(({ untilMs }) => untilMs > nowMs);
+      if (usable.length === 0) this.idle.delete(user);
+      else this.idle.set(user, usable);
+    }
+  }
+}

@@ -1,0 +1,85 @@
+import type { Limits } from '../base/limits.ts';
+
+/*
+ * What a gateway and a node say to each other, with the command GATEWAY. It needs no permission, and
+ * is never queued after MULTI. service/gateway/gateway-command.ts answers it.
+ *
+ *     PROBE                          a `NodeReport` as JSON. It needs no login
+ *     MEMBERS                        the members' client addresses, as JSON
+ *     ATTACH cluster id kind         makes the connection a link of the gateway's client with this id
+ *     STATE [CURRENT]                the `ConnectionState`; CURRENT first catches up with the leader
+ *     RESUME state…                  gives a new link the state of an earlier one
+ *     SESSION                        the id of a new session, which is ordered if the cluster allows it
+ *     OUTCOME session sequence       as ONCE without a command, and acknowledges all earlier numbers
+ *     REJECT name error              the error, with the effect of rejecting a command of that name
+ *     CLASSIFY command [arg …]       a `NewCommand`, or the command's error if the node lacks it too
+ */
+
+/** A link carries single commands, and gets DKVS's error codes; or it is relayed, and is treated like a
+ *  client of `--follower standalone`. */
+export type LinkKind = 'commands' | 'relayed';
+
+/** The ids that gateways give to their clients begin here, above those that nodes give. */
+export const GATEWAY_CLIENT_ID_MIN = 2 ** 48;
+
+/** The limits that a gateway takes from the nodes. */
+export const SHARED_LIMITS = [
+  'keyBytesMax',
+  'valueBytesMax',
+  'entryBytesMax',
+  'argumentsMax',
+  'commandKeysMax',
+  'clientsBytesMax',
+  'subscriberOutputBytesMax',
+] as const satisfies readonly (keyof Limits)[];
+
+export interface NodeReport {
+  /** A hash of the cluster's id; null while the cluster is forming. */
+  readonly cluster: string | null;
+  readonly name: string;
+  readonly term: number;
+  /** The name of the leader; null if the node knows none. */
+  readonly leader: string | null;
+  /** Whether the node leads or can forward, and has applied what was recently committed. */
+  readonly isReady: boolean;
+  /** Whether the node reaches too few members for an election. */
+  readonly lacksMajority: boolean;
+  /** A hash that changes with the reply to MEMBERS. */
+  readonly members: string;
+  readonly limits: Pick<Limits, (typeof SHARED_LIMITS)[number]>;
+}
+
+/** A command that only the node knows: `write` if it can run in a session. */
+export type NewCommand = 'write' | 'relay';
+
+/** A node's last reply on a link whose client must be disconnected too, as after CLIENT KILL. */
+export const EXPELLED = 'EXPELLED';
+
+/** What a client's commands have set up, apart from its login, its subscriptions and its queue. */
+export interface ConnectionState {
+  readonly isLoggedIn: boolean;
+  readonly protocol: 2 | 3;
+  readonly transaction: 'none' | 'open' | 'aborted';
+  readonly isWatching: boolean;
+  /** The database, the name and so on. Only nodes read it, so a later build can add to it. */
+  readonly profile: string;
+}
+
+export const STATE_PREFIX = 'STATE ';
+
+export const formatState = (state: ConnectionState): string =>
+  `${STATE_PREFIX}${Number(state.isLoggedIn)} ${state.protocol} ${state.transaction} ${Number(state.isWatching)} ${state.profile}`;
+
+/** @returns null for any other text */
+export function parseState(text: string): ConnectionState | null {
+  const match = /^STATE ([01]) ([23]) (none|open|aborted) ([01]) ([ -~]*)$/.exec(text);
+  return (
+    match && {
+      isLoggedIn: match[1] === '1',
+      protocol: match[2] === '2' ? 2 : 3,
+      transaction: match[3] as ConnectionState['transaction'],
+      isWatching: match[4] === '1',
+      profile: match[5]!,
+    }
+  );
+}

@@ -1,0 +1,19 @@
+import type { LinkKind } from '../../protocol/gateway.ts';
+
+/** What a node knows about a connection that a gateway has opened for one of its clients. */
+export interface GatewayLink {
+  /** The id that the client knows. It is the same at every node. */
+  readonly clientId: number;
+  readonly kind: LinkKind;
+}
+
+interface MayBeLink {
+  readonly id: number;
+  readonly gateway: GatewayLink | null;
+}
+
+/** The id in HELLO and the subcommands of CLIENT. */
+export const shownId = ({ gateway, id }: MayBeLink): number => gateway?.clientId ?? id;
+
+/** Whether a gateway adds ONCE to this connection's commands. Its client must not notice that. */
+export const hidesOnce = ({ gateway }: MayBeLink): boolean => gateway?.kind === 'commands';

@@ -1,0 +1,50 @@
+import { bytesOf, hex } from '../../base/bytes.ts';
+import { sha256 } from '../../base/sha256.ts';
+import type { Address } from '../../platform/network.ts';
+import { type NodeReport, SHARED_LIMITS } from '../../protocol/gateway.ts';
+import type { NodeView } from '../../replica/node-view.ts';
+import type { Services } from '../clients/client.ts';
+import { whyCantServe } from '../unserved/causes.ts';
+
+/** Returns a function that hashes a text, and remembers the last result. A probe needs no login, so it
+ *  gets only hashes of the cluster's id and addresses. */
+function hasher(): (text: string) => string {
+  let last = { text: '', hash: '' };
+  return (text) => {
+    if (text !== last.text) last = { text, hash: hex(sha256(bytesOf(text)).subarray(0, 12)) };
+    return last.hash;
+  };
+}
+
+const hashCluster = hasher();
+const hashMembers = hasher();
+
+export const clusterHashOf = ({ clusterId }: NodeView): string | null =>
+  /^0*$/.test(clusterId) ? null : hashCluster(clusterId);
+
+/** The members' client addresses as JSON. A gateway may be on either side of a NAT, so it gets the
+ *  announced ones too. */
+export function addressesOf(view: NodeView): string {
+  const announced = view.members.flatMap(({ id }) => view.announcedBy(id)?.client ?? []);
+  const all: readonly Address[] = [...view.members, ...announced];
+  return JSON.stringify(all, ['host', 'port']);
+}
+
+export function reportOf(services: Services<'isolation' | 'router'>): NodeReport {
+  const { fullLimits, view } = services;
+  const isReady =
+    view.role === 'leader'
+      ? view.isSettled
+      : view.isCurrent && whyCantServe(services, 'writes') === null;
+  const limits = SHARED_LIMITS.map((name) => [name, fullLimits[name]]);
+  return {
+    cluster: clusterHashOf(view),
+    name: view.self.name,
+    term: view.term,
+    leader: view.leader?.name ?? null,
+    isReady,
+    lacksMajority: view.leader === null && view.reachableMembers !== null,
+    members: hashMembers(view.clusterId + addressesOf(view)),
+    limits: Object.fromEntries(limits),
+  };
+}
