@@ -26,6 +26,7 @@ import { memory } from './memory/keys.ts';
 import { large } from './memory/large.ts';
 import { neighbours } from './neighbours/collections.ts';
 import { expiry } from './neighbours/expiry.ts';
+import { manyConnections } from './one-address/connections.ts';
 import { oneAddress } from './one-address/one-address.ts';
 import { peers } from './peers/peers.ts';
 import { regions } from './regions/regions.ts';
@@ -49,7 +50,7 @@ const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 /** In the order of the help. The first case of a benchmark runs if the command names none. */
 export const benchmarks: readonly Benchmark[] = [
   peers,
-  oneAddress,
+  ...[oneAddress, manyConnections],
   regions,
   throughput,
   latency,

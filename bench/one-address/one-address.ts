@@ -8,6 +8,7 @@ import { type BenchContext, type Benchmark, count, text } from '../runner/benchm
 import { ms, perSecond, type Report, roundsOf, spread, table } from '../runner/report.ts';
 import { checkOut, here } from '../servers/checkout.ts';
 import { LocalCluster } from '../servers/local-cluster.ts';
+import { PROGRAMS } from './programs.ts';
 import { waitsAt } from './waits.ts';
 
 /** Distance between the ports of the two clusters. */
@@ -18,13 +19,16 @@ const PAUSE_MS = 10;
 const VALUE_BYTES = 100;
 
 const LOADS: Readonly<Record<string, Partial<LoadOrder>>> = {
+  'SET, one client': {},
+  'GET, one client': { getPercent: 100 },
+  'SET, pipelines of 1,000': { pipeline: 1000 },
   'SET, 50 clients': { connections: 50 },
   'SET, 64 clients': { connections: 64 },
   'GET, 64 clients': { connections: 64, getPercent: 100 },
 };
 
 export const oneAddress: Benchmark = {
-  name: 'one-address',
+  name: 'one-address speed',
   summary: "How fast is the one address of `dkvs cluster`, beside the leader's own port?",
   options: [
     text('only', 'waits|rates', 'only the waits of an idle cluster, or only the rates under load'),
@@ -137,9 +141,10 @@ async function measureRates(context: BenchContext, columns: readonly Column[]): 
   const seconds = settings.count('seconds', 1, 600);
   const data = { keys: settings.count('keys', 1, 1e8), valueBytes: VALUE_BYTES };
   const rate = async (title: string, column: number, time: Partial<LoadOrder>) =>
+    (await PROGRAMS[title]?.(columns[column]!.port, time.seconds!)) ??
     (await runClean(context, { ...data, ...LOADS[title], ...time, port: columns[column]!.port }))
       .perSecond;
-  const titles = Object.keys(LOADS);
+  const titles = Object.keys({ ...LOADS, ...PROGRAMS });
   progress('warming up');
   for (const { isRelayed, port } of columns) {
     // Forwarded commands also warm up the leader.
@@ -150,9 +155,11 @@ async function measureRates(context: BenchContext, columns: readonly Column[]): 
   progress('measuring the rates');
   const time = { seconds, leadInSeconds: LEAD_IN_SECONDS };
   const rows = await byTurns(titles, columns, rounds, (title, column) => rate(title, column, time));
-  const shares = Object.entries(rows).map(([title, [direct, relayed]]) => {
-    const share = median(relayed!.map((value, round) => value / direct![round]!));
-    return `${title}: the one address reaches ${Math.round(100 * share)} % of the leader's rate.`;
+  const shares = Object.entries(rows).map(([title, [direct, relayed, , before]]) => {
+    const share = (other: readonly number[]) =>
+      Math.round(100 * median(relayed!.map((value, round) => value / other[round]!)));
+    const ofBefore = before === undefined ? '' : `, and ${share(before)} % of its rate before`;
+    return `${title}: the one address reaches ${share(direct!)} % of the leader's rate${ofBefore}.`;
   });
   return {
     lines: [

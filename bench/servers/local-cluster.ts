@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Redis } from 'ioredis';
 import { type Client, connect } from '../../src/api/client.ts';
 import { askStatus } from '../../src/client/members/member-reports.ts';
 import { CliError, ExitCode } from '../../src/host/exit.ts';
@@ -15,10 +16,13 @@ const PATIENCE_MS = 60_000;
 
 export const addressAt = (port: number): string => `127.0.0.1:${port}`;
 
-/** `dkvs cluster` as a user starts it: three nodes, and the relay of the one address in a process of its own. */
+/** `dkvs cluster` as a user starts it: three nodes, and the gateway in a process of its own. */
 export class LocalCluster {
   /** The port of the one address. */
   readonly standalonePort: number;
+  /** The process of the command, which runs the gateway. */
+  readonly pid: number;
+  readonly stop: () => Promise<void>;
   private readonly ports: readonly number[];
   private readonly client: Client;
   private printed = '';
@@ -45,11 +49,28 @@ export class LocalCluster {
     const closed = once(child, 'close').then(() => {
       this.hasEnded = true;
     });
-    onEnd(() => {
+    this.pid = child.pid!;
+    this.stop = () => {
       this.client.close();
       child.kill('SIGTERM');
       return closed;
-    });
+    };
+    onEnd(this.stop);
+  }
+
+  async killLeader(): Promise<void> {
+    const { port } = await this.leader();
+    const redis = new Redis(port, '127.0.0.1');
+    const info = await redis.info('server').finally(() => redis.disconnect());
+    this.printed = 'redis://';
+    process.kill(Number(/^process_id:([1-9]\d*)/m.exec(info)![1]), 'SIGKILL');
+  }
+
+  /** Restarts the killed node, and waits until it follows the leader. */
+  async restartNodes(): Promise<void> {
+    while (!this.hasEnded && !this.printed.includes('USR2')) await sleep(POLL_MS);
+    process.kill(this.pid, 'SIGUSR2');
+    await this.leader();
   }
 
   /** Waits until all nodes are in the term of a leader. @throws CliError */

@@ -1,4 +1,4 @@
-import { byteString, bytesOf, EMPTY_BYTES } from '../../base/bytes.ts';
+import { bytesOf, EMPTY_BYTES, hex } from '../../base/bytes.ts';
 import type { Limits } from '../../base/limits.ts';
 import { resolveCommand } from '../../protocol/commands/command-table.ts';
 import { isWord } from '../../protocol/commands/word-hash.ts';
@@ -51,9 +51,9 @@ export function commandOf(args: readonly Uint8Array[], encoded: Uint8Array | nul
   return { kind, name, bytes, args: needsArgs ? args : NO_ARGS, isTyped };
 }
 
-/** Nodes answer HELP only if it is typed. No topic has more than two words, or needs quotes. */
+/** Nodes answer HELP only if it is typed. No topic has more than two words. */
 function typedHelp(args: readonly Uint8Array[]): Command {
-  const words = args.slice(0, 3).map((word) => byteString(word).replace(/[^\w@|.-]/g, '?'));
+  const words = args.slice(0, 3).map((word) => `"${hex(word).replace(/../g, '\\x$&')}"`);
   return { ...ownCommand('setup', []), bytes: bytesOf(`${words.join(' ')}\r\n`), isTyped: true };
 }
 

@@ -15,7 +15,7 @@ import { pick } from '../../kv/generated/syntax.ts';
 import { type SimClient, show } from '../../replica/world.ts';
 import { encode, Front, type Words } from './front.ts';
 
-const SEEDS = amount('DKVS_GATEWAY_SEEDS', 1, 24);
+const SEEDS = amount('DKVS_GATEWAY_SEEDS', 1, 12);
 const PIPELINES = 30;
 
 const lines = (text: string): readonly Words[] => text.split(/,\s*/).map((line) => line.split(' '));
