@@ -55,7 +55,7 @@ export class Gateway {
   private isClosed = false;
 
   constructor(options: GatewayOptions) {
-    const cluster = new Cluster(options);
+    const cluster = new Cluster(options, () => this.hurry());
     this.firstId = GATEWAY_CLIENT_ID_MIN + options.random.u32() * 2 ** 16;
     this.context = {
       clock: options.clock,
@@ -140,6 +140,15 @@ export class Gateway {
     this.refused.delete(connection);
     this.reportStop();
   };
+
+  private hurry(): void {
+    if (this.timer === null || this.isClosed) return;
+    this.timer.cancel();
+    const { clock } = this.context;
+    this.timer = clock.timer(Math.max(clock.now(), this.tickedAtMs + URGENT_TICK_MS), () =>
+      this.tick(),
+    );
+  }
 
   private tick(): void {
     const { clock, cluster, counts } = this.context;

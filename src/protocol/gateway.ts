@@ -37,6 +37,8 @@ export interface NodeReport {
   /** A hash of the cluster's id; null while the cluster is forming. */
   readonly cluster: string | null;
   readonly name: string;
+  /** A random word that changes with each start of the node. */
+  readonly run: string;
   readonly term: number;
   /** The name of the leader; null if the node knows none. */
   readonly leader: string | null;

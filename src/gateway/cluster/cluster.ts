@@ -22,7 +22,9 @@ const leads = ({ report }: KnownNode): boolean => report !== null && report.lead
 export class Cluster implements NodeWatcher {
   readonly network: Pick<Network, 'connect'>;
   readonly log: Log;
-  readonly members: Members;
+  /** Makes the next tick come soon. */
+  private readonly hurry: () => void;
+  private readonly members: Members;
   /** These two objects are updated in place. */
   readonly limits: Limits;
   readonly requestLimits: RequestLimits;
@@ -44,7 +46,8 @@ export class Cluster implements NodeWatcher {
   private leaderlessMs = 0;
   private loggedState = '';
 
-  constructor({ limits, log, network, nodes }: ClusterOptions) {
+  constructor({ limits, log, network, nodes }: ClusterOptions, hurry: () => void) {
+    this.hurry = hurry;
     this.network = network;
     this.log = log;
     this.limits = { ...limits };
@@ -97,7 +100,24 @@ export class Cluster implements NodeWatcher {
   check(elapsedMs: number): void {
     for (const node of this.nodes) node.age(elapsedMs);
     this.leaveFailedNodes();
-    if (this.target?.answers) this.members.refresh(this.target);
+    this.refreshMembers();
+  }
+
+  /** Called when a node has accepted a client with this login. */
+  loggedIn(login: Uint8Array): void {
+    this.members.loggedIn(login);
+    if (!this.members.areKnown) this.refreshMembers();
+  }
+
+  /** A node without a leader may have an old list, but that is better than none. */
+  private refreshMembers(): void {
+    const node = this.members.areKnown ? this.target : this.nodes.find(({ answers }) => answers);
+    if (node?.answers) this.members.refresh(node);
+  }
+
+  sleep(waiter: Waiter): void {
+    if (this.sleepers.size === 0 && !this.isRefusing) this.hurry();
+    this.sleepers.add(waiter);
   }
 
   probed(node: KnownNode): void {
@@ -107,6 +127,7 @@ export class Cluster implements NodeWatcher {
       Object.assign(this.limits, report.limits);
       Object.assign(this.requestLimits, requestLimits(this.limits));
     }
+    if (!this.members.areKnown) this.refreshMembers();
     this.choose();
   }
 
@@ -138,6 +159,7 @@ export class Cluster implements NodeWatcher {
 
   /** Whether the gateway has missed this leader for longer than its followers would follow a dead one. */
   private hasLost(leader: string): boolean {
+    if (this.members.isLearning && this.target === null) return false;
     return this.nodes.every(({ name, problem, silentMs }) =>
       name === null
         ? problem !== null || silentMs >= CHECK_MS

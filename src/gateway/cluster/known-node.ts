@@ -43,6 +43,7 @@ export class KnownNode {
   /** For how long the node has sent nothing. A pause of the gateway doesn't count. */
   silentMs = 0;
   private readonly watcher: NodeWatcher;
+  private run: string | null = null;
   private probeLink: Link | null = null;
   private hasProbeAnswered = false;
 
@@ -125,6 +126,9 @@ export class KnownNode {
     this.report = report;
     this.name = report.name;
     this.silentMs = 0;
+    // After a reboot, nothing has reset the links that only wait.
+    if (report.run !== (this.run ?? report.run)) this.closeLinks(true);
+    this.run = report.run;
     this.watcher.probed(this);
   }
 

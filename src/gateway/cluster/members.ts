@@ -28,6 +28,15 @@ export class Members {
     this.use([]);
   }
 
+  get areKnown(): boolean {
+    return this.hash !== '';
+  }
+
+  /** Whether the first list is on its way. */
+  get isLearning(): boolean {
+    return !this.areKnown && this.link?.isClosed === false;
+  }
+
   /** Called when a node has accepted a client with this login. */
   loggedIn(login: Uint8Array): void {
     this.login = login;

@@ -24,8 +24,7 @@ function atFollower(
   command: Command,
   use: (link: Link) => Task<boolean>,
 ): Task {
-  const { cluster, departures } = connection.context;
-  departures.settle(connection);
+  const { cluster } = connection.context;
   return retry(connection, {
     *attempt(patience): Task<Outcome> {
       if (connection.mustEnd) return 'done';

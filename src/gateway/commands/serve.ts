@@ -221,7 +221,7 @@ function* changeState(
   effect: Effect = 'local',
 ): Task {
   const { setup, subscriptions } = connection;
-  const { login, state } = setup;
+  const { hasQueuedSetup, login, state } = setup;
   const receive: Receiver = (command, reply) => {
     if (command.kind === 'login' && !isError(reply)) setup.loggedIn(command);
     answer(connection, command, reply);
@@ -233,7 +233,13 @@ function* changeState(
   else missed(connection, commands);
   // Some clients ignore an error of SELECT, and would then write to the wrong database.
   if (round.wasRefused && commands.some(({ name }) => MUST_SUCCEED.has(name))) connection.finish();
-  if (setup.login !== login) admit(connection);
+  if (round.state === null && effect === 'write' && hasQueuedSetup) connection.finish();
+  if (setup.login !== login) {
+    // No other writer has waited for a client that left before its login (rounds/departures.ts).
+    connection.isAbandoned ||=
+      !connection.isAdmitted && connection.hasInputEnded && connection.wasJustDelayed;
+    admit(connection);
+  }
   const hasChanged =
     setup.login !== login ||
     setup.state.protocol !== state.protocol ||

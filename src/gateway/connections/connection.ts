@@ -45,6 +45,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser {
   private state: 'open' | 'ending' | 'closed' = 'open';
   private isStopping = false;
   private isExpelled = false;
+  private roundsAfterEnd = 0;
   private isDue = false;
   private isPaused = false;
   /** For how long the client has left the same replies unread, or has had none. */
@@ -239,9 +240,16 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser {
     this.destroy();
   }
 
+  /** Called after each round of a client that has closed its side. If it takes the replies without a
+   *  reset, it hasn't given up. Other writers then needn't wait for the rest of a bulk load. */
+  servedAfterEnd(): void {
+    const isReading = ++this.roundsAfterEnd > 2 && !this.wasJustDelayed;
+    if (isReading && this.input.backlogBytes > SMALL_BYTES) this.context.departures.settle(this);
+  }
+
   private left(): void {
     const { activity, input, isAdmitted, link } = this;
-    const hasMore = !input.isExhausted && activity !== 'blocked' && activity !== 'relayed';
+    const hasMore = !input.isExhausted && activity !== 'relayed';
     const mayWrite = this.task !== null && (isAdmitted || link === null);
     if (mayWrite && (activity === 'writing' || hasMore)) this.context.departures.add(this);
     if (this.state !== 'open') this.input.clear();

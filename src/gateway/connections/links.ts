@@ -27,7 +27,7 @@ export function* exchange(
 
 /** Waits for the next tick, or a change of the cluster's destination. */
 export function* nap(connection: Connection): Task {
-  connection.context.cluster.sleepers.add(connection);
+  connection.context.cluster.sleep(connection);
   yield;
 }
 
@@ -59,7 +59,7 @@ export function* setUp(connection: Connection, link: Link, kind: LinkKind): Task
 /** Called when a node has accepted the client's login, or needs none. */
 export function admit(connection: Connection): void {
   connection.isAdmitted = true;
-  connection.context.cluster.members.loggedIn(connection.setup.login);
+  connection.context.cluster.loggedIn(connection.setup.login);
 }
 
 /**

@@ -26,6 +26,8 @@ export class Setup {
   /** MULTI and the commands after it, while the transaction is open. */
   queue: Uint8Array[] = [];
   queuedCommands = 0;
+  /** Whether EXEC will change the state, as with a queued SELECT. */
+  hasQueuedSetup = false;
   heldBytes = 0;
 
   /** Whether the client is between WATCH or MULTI and EXEC. */
@@ -46,11 +48,13 @@ export class Setup {
     if (state.transaction !== 'open') {
       this.queue = [];
       this.queuedCommands = 0;
+      this.hasQueuedSetup = false;
       this.heldBytes = 0;
     } else if (commands.length > 0) {
       const bytes = concatBytes(commands.map((command) => command.bytes));
       this.queue.push(bytes);
       this.queuedCommands += commands.length;
+      this.hasQueuedSetup ||= commands.some(({ kind }) => kind === 'setup');
       this.heldBytes += bytes.length + OBJECT_BYTES;
     }
   }

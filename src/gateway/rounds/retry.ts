@@ -51,11 +51,15 @@ export function* retry(connection: Connection, work: Work): Task {
       counts.retries++;
       connection.delayedAtMs = clock.now();
       failedAtMs = Math.min(failedAtMs, clock.now());
+      if (connection.mustEnd && failures++ === 0) continue;
       const untilMs = clock.now() + Math.min(RETRY_PAUSE_MS * ++failures, RETRY_PAUSE_MAX_MS);
       while (clock.now() < untilMs && cluster.destination === destination) yield* nap(connection);
     } else if (destination === null) {
       connection.delayedAtMs = nowMs;
       yield* nap(connection);
-    } else yield;
+    } else {
+      failedAtMs = Math.min(failedAtMs, nowMs);
+      yield;
+    }
   }
 }

@@ -26,7 +26,7 @@ import {
 import type { Command } from '../commands/command.ts';
 import type { Connection } from '../connections/connection.ts';
 import { exchange, move, usableLink } from '../connections/links.ts';
-import { IDLE_SESSION_BYTES, SHORT_OUTAGE_MS, SILENT_MS, STUCK_MS } from '../constants.ts';
+import { IDLE_SESSION_BYTES, SILENT_MS, STUCK_MS } from '../constants.ts';
 import type { Task } from '../tasks.ts';
 import { type Outcome, type Patience, retry, type Work } from './retry.ts';
 import { Session } from './sessions.ts';
@@ -102,13 +102,12 @@ export class Round implements Work {
 
   *run(): Task {
     const { connection, kind, steps, writesEnd } = this;
-    const { clock, counts, departures, sessions } = connection.context;
+    const { counts, departures, sessions } = connection.context;
     const weight = kind === 'blocked' ? 0 : 1;
     connection.activity = kind === 'blocked' ? kind : writesEnd > 0 ? 'writing' : 'reading';
     counts.rounds += weight;
     counts.waitingCommands += weight * steps.length;
-    if (kind === 'blocked') departures.settle(connection);
-    else if (connection.hasInputEnded && writesEnd > 0) departures.add(connection);
+    if (connection.hasInputEnded && writesEnd > 0) departures.add(connection);
     try {
       yield* retry(connection, this);
       this.returnSession();
@@ -118,10 +117,7 @@ export class Round implements Work {
       connection.activity = 'idle';
       if (writesEnd > 0) sessions.places.leave(connection);
     }
-    if (!connection.hasInputEnded) return;
-    // After a delay, the client's further commands are as old as these, so other writes await them too.
-    if (clock.now() - this.beganMs > SHORT_OUTAGE_MS) connection.delayedAtMs = clock.now();
-    if (!connection.wasJustDelayed) departures.settle(connection);
+    if (connection.hasInputEnded) connection.servedAfterEnd();
   }
 
   private returnSession(): void {
@@ -142,12 +138,21 @@ export class Round implements Work {
     return this.connection.context.clock.now() - this.blockedAtMs > SILENT_MS;
   }
 
+  /** A delayed pop could take an element that was pushed after its worker had left. */
+  private get isPopOfLeaver(): boolean {
+    const { delayedAtMs, hasInputEnded } = this.connection;
+    return (
+      hasInputEnded && delayedAtMs >= this.beganMs && this.steps[0]!.command.kind === 'blocking'
+    );
+  }
+
   *attempt(patience: Patience): Task<Outcome> {
     const { connection, isInDoubt, next } = this;
     const { cluster } = connection.context;
     if (connection.isGone) connection.finish();
     if (connection.mustEnd && !isInDoubt) return 'done';
-    if (patience === 'abandoned' && !isInDoubt) return this.refuse(ABANDONED);
+    const isAbandoned = patience === 'abandoned' || this.isPopOfLeaver;
+    if (isAbandoned && !isInDoubt) return this.refuse(ABANDONED);
     const mayRefuse = patience === 'last-attempt' && !isInDoubt;
     if (cluster.destination === null || !this.hasTurn()) return mayRefuse ? this.refuse() : 'wait';
     const link = usableLink(connection);
@@ -158,7 +163,7 @@ export class Round implements Work {
     // A client without a login can't write, and must not hold up those that can.
     if (!connection.isAdmitted) connection.context.departures.settle(connection);
     if (connection.isGone) return yield* this.cancel(link);
-    if (this.refusal !== null || patience === 'abandoned') yield* this.inquire(link);
+    if (this.refusal !== null || isAbandoned) yield* this.inquire(link);
     else yield* this.send(link, mayRefuse);
     if (this.next === this.steps.length) return 'done';
     // A new link has the state from before the step.

@@ -1,13 +1,7 @@
-import { error, type Reply } from '../../base/reply.ts';
+import { cancelled } from '../sessions/sessions.ts';
 import { NO_KEYS } from './command-info.ts';
 import { defineCommand } from './definition.ts';
 import { fields } from './encoding.ts';
-
-/** The reply for a command of a session that was not applied, and now never will be. */
-const cancelled = error('CANCELLED the command was not applied, and never will be');
-
-export const isCancelled = (reply: Reply): boolean =>
-  reply.kind === 'error' && reply.text === cancelled.text;
 
 /**
  * `ONCE id sequence` without a command asks for the outcome of an earlier command. It uses the same

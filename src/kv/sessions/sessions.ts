@@ -52,6 +52,12 @@ const tooLongReply = error(
   'REPLYTOOLONG the command was applied once, and its reply was too long to keep',
 );
 
+/** The reply for a command of a session that was not applied, and now never will be. */
+export const cancelled = error('CANCELLED the command was not applied, and never will be');
+
+export const isCancelled = (reply: Reply): boolean =>
+  reply.kind === 'error' && reply.text === cancelled.text;
+
 const ENCODED_OK = encodedOk();
 
 function encodedOk(): { readonly bytes: number; readonly hash: number } {
@@ -129,7 +135,7 @@ export class Sessions {
     if (command.sequence <= session.acknowledged) return acknowledgedBefore;
     const stored = session.replies.get(command.sequence);
     if (stored !== undefined) return replyIn(stored);
-    if (isOrdered && !hasOutcome(session, command.sequence - 1)) return outOfOrder;
+    if (isOrdered && !mayFollow(session, command.sequence - 1)) return outOfOrder;
     const { sessionBytesMax } = this.limits;
     const hasRoom =
       session.bytes < sessionBytesMax && this.makeRoom(session.id, clockMs, index, session);
@@ -358,8 +364,13 @@ export class Sessions {
   }
 }
 
-const hasOutcome = ({ acknowledged, replies }: Session, sequence: number): boolean =>
-  sequence <= acknowledged || replies.has(sequence);
+/** Whether a command of an ordered session may follow this one. After a cancelled one, a late copy of a
+ *  pipeline would run with a gap. */
+function mayFollow({ acknowledged, replies }: Session, sequence: number): boolean {
+  const reply = replies.get(sequence)?.reply;
+  if (reply === undefined) return sequence <= acknowledged;
+  return typeof reply === 'string' || !isCancelled(reply);
+}
 
 const replyIn = ({ reply }: StoredReply): Reply =>
   typeof reply === 'string' ? readReply(new ByteReader(bytesOf(reply))) : reply;

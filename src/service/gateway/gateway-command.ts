@@ -31,7 +31,7 @@ import { addressesOf, clusterHashOf, reportOf } from './node-report.ts';
 // The node's side of protocol/gateway.ts.
 
 type Handler = ConnectionHandler<
-  RequestParts | 'isolation' | 'random' | 'waiting',
+  RequestParts | 'isolation' | 'random' | 'runId' | 'waiting',
   ListedClient & RequestingClient
 >;
 

@@ -30,7 +30,7 @@ export function addressesOf(view: NodeView): string {
   return JSON.stringify(all, ['host', 'port']);
 }
 
-export function reportOf(services: Services<'isolation' | 'router'>): NodeReport {
+export function reportOf(services: Services<'isolation' | 'router' | 'runId'>): NodeReport {
   const { fullLimits, view } = services;
   const isReady =
     view.role === 'leader'
@@ -40,6 +40,7 @@ export function reportOf(services: Services<'isolation' | 'router'>): NodeReport
   return {
     cluster: clusterHashOf(view),
     name: view.self.name,
+    run: services.runId.slice(0, 12),
     term: view.term,
     leader: view.leader?.name ?? null,
     isReady,

@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import { INDEX_ZERO, type Index, index, TERM_ZERO, type Term } from '../../base/ids.ts';
 import { error, type Reply } from '../../base/reply.ts';
-import { isCancelled } from '../../kv/commands/once.ts';
+import { isCancelled } from '../../kv/sessions/sessions.ts';
 import type { Address } from '../../platform/network.ts';
 import { clusterErrorCode } from '../../protocol/cluster-error.ts';
 import { type CommandSpec, commandSlot } from '../../protocol/commands/command-table.ts';

@@ -1,4 +1,5 @@
 import { array, error, type Reply } from '../../base/reply.ts';
+import { clusterErrorCode } from '../../protocol/cluster-error.ts';
 import type { RequestingClient, Services } from '../clients/client.ts';
 import { type Deferred, isDeferred } from '../clients/deferred-reply.ts';
 import { type CatchUp, catchUpWith, readsState } from '../clients/own-writes.ts';
@@ -65,20 +66,24 @@ export class LocalCommands implements Deferred {
 
   proceed(nowMs: number): Reply | null {
     const applied = this.request === null ? array([]) : this.request.reply;
-    if (applied?.kind !== 'array') return applied;
+    if (applied === null) return null;
+    // Only the reply of this transaction is lost, so a queued SELECT must still take effect.
+    const isLost = clusterErrorCode(applied) === 'REPLYTOOLONG';
+    if (applied.kind !== 'array' && !isLost) return applied;
     if (this.awaitsWrites(nowMs)) return null;
     for (let runs = 0; this.replies.length < this.queue.length; ) {
       const queued = this.queue[this.replies.length]!;
       let reply: Reply | null;
       if ('kind' in queued) reply = queued;
-      else if (!('spec' in queued)) reply = applied.items[this.applied]!;
+      else if (!('spec' in queued))
+        reply = applied.kind === 'array' ? applied.items[this.applied]! : applied;
       else if (++runs > LOCAL_PER_TURN) return null;
       else reply = this.run(queued, nowMs);
       if (reply === null) return null;
       if ('operation' in queued) this.applied++;
       this.replies.push(reply);
     }
-    return array(this.replies);
+    return isLost ? applied : array(this.replies);
   }
 
   private awaitsWrites(nowMs: number): boolean {
