@@ -51,6 +51,8 @@ const rules = {
   claimingReads: true,
   /** SORT with DESC and a BY pattern without an asterisk reverses a list. */
   reversesUnsortedLists: true,
+  /** Such a pattern prevents sorting even if another BY follows it. */
+  anyConstantBy: true,
   /** How the error about too many elements ends. */
   elementsAdvice: ' for a command on the elements of one key: send them in several commands',
 

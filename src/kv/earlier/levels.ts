@@ -7,6 +7,7 @@ const BELOW: Readonly<Record<FeatureLevel, Partial<Rules>>> = {
   13: {
     orderedSessions: false,
     reversesUnsortedLists: false,
+    anyConstantBy: false,
   },
   12: {
     limitOnScriptFrames: false,

@@ -49,6 +49,7 @@ test('DESC reverses a list that nothing sorts, from feature level 13', () => {
     assert.deepEqual(kv.plain('SORT l BY nosort DESC'), [...all]);
     assert.deepEqual(kv.plain('SORT_RO l BY nosort DESC LIMIT 1 2'), [...page]);
     assert.deepEqual(kv.plain('SORT missing BY nosort DESC'), []);
+    assert.deepEqual(kv.plain('SORT l BY nosort BY w_*'), [...(level < 13 ? '12345' : '31254')]);
     kv.run('SORT l BY nosort DESC STORE l');
     assert.deepEqual(kv.plain('LRANGE l 0 -1'), [...all]);
   }

@@ -37,6 +37,8 @@ interface Options {
   /** The pattern of the keys whose values are compared, or null. If it has no asterisk, nothing is
    *  sorted. */
   readonly by: string | null;
+  /** Whether any BY pattern has no asterisk, even one that a later BY replaces. */
+  readonly hasConstantBy: boolean;
   /** What to return of each element: patterns of keys, and "#" for the element. */
   readonly gets: readonly string[];
   readonly start: Int64;
@@ -52,7 +54,7 @@ interface Options {
 /** Parses the options of SORT. @param words the arguments after the key */
 function parseOptions(words: readonly Uint8Array[]): Options | ErrorReply {
   const gets: string[] = [];
-  let by: string | null = null;
+  const patterns: string[] = [];
   let [start, count]: [Int64, Int64] = [0, -1];
   let [isDescending, isAlphabetic, storeAt] = [false, false, -1];
   for (let i = 0; i < words.length; i++) {
@@ -68,11 +70,13 @@ function parseOptions(words: readonly Uint8Array[]): Options | ErrorReply {
       [start, count] = [first, most];
       i += 2;
     } else if (isWord(word, 'store') && left >= 1) storeAt = ++i;
-    else if (isWord(word, 'by') && left >= 1) by = byteString(words[++i]!);
+    else if (isWord(word, 'by') && left >= 1) patterns.push(byteString(words[++i]!));
     else if (isWord(word, 'get') && left >= 1) gets.push(byteString(words[++i]!));
     else return syntaxError;
   }
-  return { by, gets, start, count, isDescending, isAlphabetic, storeAt };
+  const by = patterns.at(-1) ?? null;
+  const hasConstantBy = patterns.some((pattern) => !pattern.includes('*'));
+  return { by, hasConstantBy, gets, start, count, isDescending, isAlphabetic, storeAt };
 }
 
 /** The keys of SORT: its first argument, and the one after STORE. */
@@ -189,7 +193,10 @@ function selected(
   state.spend(ELEMENT_UNITS * size);
   const from = Math.min(size, Math.max(0, Number(start)));
   const to = count < 0 ? size : Math.min(size, from + Number(count));
-  if (by === null || by.includes('*')) return sorted(state, elements, options, { from, to });
+  const sorts = state.rules.anyConstantBy
+    ? !options.hasConstantBy
+    : by === null || by.includes('*');
+  if (sorts) return sorted(state, elements, options, { from, to });
   if (type === 'zset' && isDescending)
     return namesOf(sortedSetOf(state, key).reversed(size - to, size - from));
   if (type === 'list' && isDescending && state.rules.reversesUnsortedLists)
