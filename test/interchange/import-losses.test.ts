@@ -254,7 +254,7 @@ describe('an RDB file', () => {
   it('keeps entries pending that were released with XNACK', async () => {
     const kv = newKv();
     kv.clockMs = 1_000_000;
-    assert.equal((await importInto(kv, released)).err, '1 key set\n');
+    assert.match((await importInto(kv, released)).err, /^note: .*\n1 key set\n$/);
     assert.deepEqual(kv.plain('XPENDING s g - + 9'), [
       ['1-1', '', 1_000_000, 1],
       ['2-1', '', 1_000_000, Number.MAX_SAFE_INTEGER],

@@ -89,12 +89,41 @@ describe('dkvs import of an RDB file', () => {
     assert.match(first.err, /^2 keys can be imported, 1 left out$/m);
     const kv = newKv();
     const { code, err } = await importInto(kv, file, '--db', '5');
-    assert.deepEqual(
-      [code, err],
-      [0, 'warning: database 2 has keys, which --db 2 imports\n2 keys set\n'],
+    assert.equal(code, 0);
+    assert.match(
+      err,
+      /^warning: database 2 has keys, which --db 2 imports\nwarning: .* pass --database 5\n2 keys set\n$/,
     );
     assert.deepEqual(kv.plain('EXISTS c d a b'), 2);
     assert.match((await dryRun(file, '--db', '1')).err, /^warning: database 1 has no keys$/m);
+  });
+
+  it('says that a database goes into database 0, unless the user has chosen the target', async () => {
+    const file = fileOf('\xfe\x02', `\x00${text('a')}${text('v')}`);
+    const kv = newKv();
+    for (const { code, err } of [await dryRun(file), await importInto(kv, file)]) {
+      assert.equal(code, 0);
+      assert.match(
+        err,
+        /^warning: the keys of database 2 go into database 0.*--all-databases\n1 key/,
+      );
+    }
+    assert.equal(kv.plain('GET a'), 'v');
+    for (const flag of ['--all-databases', '--database=0', '--database=2'])
+      assert.equal((await dryRun(file, flag)).err, '1 key can be imported\n');
+  });
+
+  it('says how old the file is', async () => {
+    const said = async (ctime: unknown) =>
+      (await dryRun(fileOf(`\xfa${text('ctime')}${text(`${ctime}`)}`))).err;
+    const now = Math.floor(Date.now() / 1000);
+    assert.match(
+      await said(now - 3 * 3600),
+      /^note: the RDB file was saved at \S+Z, 3 hours ago$/m,
+    );
+    assert.match(await said(1e9), /2001-09-09T01:46:40Z, \d+ days ago/);
+    assert.match(await said(now + 3600), /ahead of this machine's clock/);
+    assert.doesNotMatch(await said(1e20), /saved/);
   });
 
   it('names functions, modules and unknown types', async () => {

@@ -48,7 +48,7 @@ export const command: CliCommand = {
     'Keys that change meanwhile arrive as they were when they were read. REDISCLI_AUTH can hold the',
     'password.',
     'The keys of an export go back into their databases. From Redis, one database goes into --database,',
-    'or with --all-databases each into its own.',
+    'which is 0 by default, or with --all-databases each into its own.',
     'It stops at the first key that DKVS cannot store exactly, and prints how many keys were set. With',
     '--skip it names such keys and continues. --dry-run names them beforehand. It needs no cluster, but',
     'takes the size limits from the one that --connect names.',

@@ -98,7 +98,7 @@ export async function runImport(
       if (next === null) throw new CliError(ExitCode.Other, `interrupted after ${last}`);
       if (next.done === true) break;
       const { value } = next;
-      if ('warning' in value) print(`warning: ${value.warning}`);
+      if ('warning' in value) print(`${value.isNote ? 'note' : 'warning'}: ${value.warning}`);
       else {
         last = value.place;
         await ('why' in value ? refuse(value) : take(value));

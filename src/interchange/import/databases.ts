@@ -39,6 +39,22 @@ export function otherDatabase(
   );
 }
 
+/** Warns if the keys of a database go into database 0 only because the user has named no target. */
+export function* renumbering(
+  database: number,
+  { from, into }: DatabaseChoice,
+): Generator<Warning, void> {
+  if (database === 0 || from === 'all' || into !== null) return;
+  const flag = from === null ? '--all-databases' : `--database ${database}`;
+  const advice =
+    database < DATABASES
+      ? `to keep the number, pass ${flag}`
+      : `DKVS has databases 0 to ${DATABASES - 1}, and --database chooses one`;
+  yield {
+    warning: `the keys of database ${database} go into database 0, so a program at /${database} won't find them; ${advice}`,
+  };
+}
+
 /** Takes the chosen databases of a file, by default the first with keys, and reports the others. */
 export async function* chosenOf(
   all: AsyncGenerator<Found, void>,
@@ -53,6 +69,7 @@ export async function* chosenOf(
       continue;
     }
     wanted ??= database;
+    if (database === wanted && !seen.has(database)) yield* renumbering(database, { from, into });
     if (wanted === 'all' && database < DATABASES) yield found;
     else if (database === wanted) yield inDatabase(found, into ?? 0);
     else if (!seen.has(database))

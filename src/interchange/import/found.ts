@@ -38,6 +38,8 @@ export interface Refusal {
 /** Something that the user should know, and that doesn't stop the import. */
 export interface Warning {
   readonly warning: string;
+  /** Whether it is only a fact about the source, and no sign of a problem. */
+  readonly isNote?: boolean;
 }
 
 const NAME_CHARS_MAX = 100;

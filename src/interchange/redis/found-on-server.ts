@@ -4,7 +4,7 @@ import { formatAddress } from '../../client/address.ts';
 import { tlsDetail, tlsErrorCodeOf } from '../../host/tls/error-code.ts';
 import { ImportError } from '../error.ts';
 import type { WallClock } from '../import/cluster-clock.ts';
-import { type DatabaseChoice, inDatabase } from '../import/databases.ts';
+import { type DatabaseChoice, inDatabase, renumbering } from '../import/databases.ts';
 import type { Found, Source } from '../import/found.ts';
 import type { SizeLimits } from '../import/size-limits.ts';
 import { MalformedInput, MORE, type Reading, type ReadingEach } from './byte-input.ts';
@@ -42,6 +42,7 @@ export function foundOnServer(
       // A server with only one database may refuse SELECT.
       const selected = yield* talk.ask('SELECT', String(database));
       if (database !== 0) accepted(selected);
+      yield* renumbering(database, { from, into });
       for (const each of new ServerKeys(talk, found.isValkey, limits, now).found())
         yield each === MORE ? each : inDatabase(each, from === 'all' ? database : (into ?? 0));
     }

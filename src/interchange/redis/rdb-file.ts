@@ -5,6 +5,7 @@ import { inDatabase } from '../import/databases.ts';
 import type { Found, Refusal, Warning } from '../import/found.ts';
 import { longKey, type SizeLimits } from '../import/size-limits.ts';
 import { ByteInput, MalformedInput, MORE, type Reading, type ReadingEach } from './byte-input.ts';
+import { fileAge } from './file-age.ts';
 import { foundValue } from './found-value.ts';
 import { refusedFunctions } from './left-behind.ts';
 import { RdbReader } from './rdb-reader.ts';
@@ -157,6 +158,7 @@ class RdbFile {
         return refusedFunctions(FUNCTIONS_NAME.exec(byteString(yield* reader.text()))?.[1] ?? '');
       case Mark.Information: {
         const [name, value] = [yield* reader.text(), yield* reader.text()];
+        if (byteString(name) === 'ctime') return fileAge(byteString(value), Date.now());
         if (byteString(name) === 'slot-info') return ONE_SHARD; // Valkey's form of Mark.Slot
         return `${byteString(name)} ${byteString(value)}` === 'aof-base 1' ? AFTER_BASE : null;
       }

@@ -81,7 +81,7 @@ describe('dkvs import from a real Redis', { skip }, () => {
       assert.equal(code, 0, err);
       assert.match(
         err,
-        /^warning: forgot 1 pending entry that the source had deleted.*\n4 keys set/,
+        /^(note: .* ago\n)?warning: forgot 1 pending entry that the source had deleted.*\n4 keys set/,
       );
       assert.deepEqual(kv.plain('LRANGE list 0 -1'), [long, 'b', 'c']);
       assert.deepEqual(kv.plain('XRANGE stream - +'), [['1-1', ['f', long, 'g', '1']]]);
@@ -183,6 +183,13 @@ describe('dkvs import from a real Redis', { skip }, () => {
     assert.match(err, /a replica that is not connected to its master/);
   });
 
+  it('says that the database of a URL goes into database 0', async (t) => {
+    const { port } = await start(t, () => ({ databases: '16' }));
+    const { code, err } = await dryRun('', '--from', `redis://127.0.0.1:${port}/2`);
+    assert.equal(code, 0);
+    assert.match(err, /^warning: the keys of database 2 go into database 0.*--database 2$/m);
+  });
+
   it('names the base file of an append-only directory', async (t) => {
     const dir = directoryFor(t);
     await start(t, () => ({ dir, appendonly: 'yes' })).then(({ ask }) => ask('SET k v'));
@@ -190,7 +197,8 @@ describe('dkvs import from a real Redis', { skip }, () => {
     const file = join(dir, 'appendonlydir', name);
     for (const { code, err } of [await dryRun('', file), await dryRun(readFileSync(file))]) {
       assert.equal(code, 1);
-      assert.match(err, /^left out: later changes: this is the base file.*\n.* 1 left out\n$/);
+      const rest = err.replace(/^note: the RDB file was saved .*\n/m, '');
+      assert.match(rest, /^left out: later changes: this is the base file.*\n.* 1 left out\n$/);
     }
   });
 
