@@ -431,6 +431,7 @@ describe('CONFIG SET with settings of Redis that have no effect', () => {
   it('refuses what would be a lie, and values that Redis refuses', () => {
     const kv = new TestMachine({}, machineOfLevel(7));
     assert.equal(kv.plain('CONFIG SET appendonly yes maxmemory-policy noeviction'), 'OK');
+    assert.match(failure(kv, 'CONFIG SET requirepass x'), /acl setuser default on resetpass/);
     assert.match(failure(kv, 'CONFIG SET appendonly no'), /DKVS always has 'yes'/);
     assert.match(failure(kv, 'CONFIG SET maxmemory-policy allkeys-lru'), /always has 'noeviction'/);
     assert.match(failure(kv, 'CONFIG SET hz fast'), /must be a number/);

@@ -1,6 +1,6 @@
 import { CliError, usageError } from '../../host/exit.ts';
 import { commonOptions, resolveSettings, type Settings } from '../../host/settings/settings.ts';
-import { didYouMean } from '../../host/settings/suggest.ts';
+import { unknownSettingHint } from '../../host/settings/suggest.ts';
 import { rejoinAfter } from '../../server/joining/join-advice.ts';
 import { isBug } from '../../server/run-node.ts';
 import type { ServeSettings } from '../../server/serve-contract.ts';
@@ -30,7 +30,10 @@ export function settingsOf(given: NodeSettings): { settings: Settings; replaces:
   const values = new Map(Object.entries(given).map(([name, text]) => [name, [text]]));
   const unknown = [...values.keys()].find((name) => !NAMES.includes(name));
   if (unknown !== undefined) {
-    throw usageError(`unknown setting ${JSON.stringify(unknown)}`, didYouMean(unknown, NAMES));
+    throw usageError(
+      `unknown setting ${JSON.stringify(unknown)}`,
+      unknownSettingHint(unknown, NAMES),
+    );
   }
   const hasJoin = values.has('join');
   if (!hasJoin) values.delete('replace');

@@ -1,3 +1,5 @@
+import { LOGIN_ADVICE } from '../../base/redis-logins.ts';
+
 /**
  * The number of insertions, deletions, replacements and swaps of neighbours that turn `a` into `b`.
  */
@@ -45,7 +47,7 @@ const CLUSTER_SETTINGS = [
 export const unknownSettingHint = (name: string, known: Iterable<string>, prefix = ''): string =>
   CLUSTER_SETTINGS.includes(name)
     ? `it is a setting of the whole cluster. Set it once, while the cluster runs: dkvs config set ${name} VALUE`
-    : didYouMean(name, known, prefix);
+    : (LOGIN_ADVICE.get(name) ?? didYouMean(name, known, prefix));
 
 /** Suggests the most similar known word, as in "did you mean `x`?". Returns an empty text if none is
  *  similar. */

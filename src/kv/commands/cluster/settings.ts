@@ -1,6 +1,7 @@
 import { byteString } from '../../../base/bytes.ts';
 import { LEVEL_WITH } from '../../../base/feature-level.ts';
 import { DATABASES } from '../../../base/limits.ts';
+import { LOGIN_ADVICE } from '../../../base/redis-logins.ts';
 import { type ErrorReply, error, OK } from '../../../base/reply.ts';
 import { EARLIER_EVENTS, EVENTS_MAX, parseKeyEvents } from '../../changes/key-events.ts';
 import { DATABASES_SETTING, databaseCountOf } from '../../database-count.ts';
@@ -80,7 +81,7 @@ export const configSet = defineCommand({
       } else {
         const name = byteString(args[i]!.subarray(0, SHOWN_MAX)).toLowerCase();
         const setting = otherSetting(name, text, rulesAt(level));
-        if (typeof setting === 'string') return failed(name, setting);
+        if (typeof setting === 'string') return failed(name, LOGIN_ADVICE.get(name) ?? setting);
         if (others.has(setting.name)) return failed(name, 'duplicate parameter');
         others.set(setting.name, setting.value);
       }
