@@ -171,9 +171,9 @@ export class Attempt {
         conflict,
         body: (current) => this.body(holding, current, run),
         commit: (current) => this.commit(current),
-        onConflict: () => {
+        onConflict: (isLast) => {
           this.permanent = null;
-          if (this.calls < CALLS_MAX && this.callsMs < CALLS_MS_MAX) return;
+          if (!isLast && this.calls < CALLS_MAX && this.callsMs < CALLS_MS_MAX) return;
           this.conflict = new ConflictError(conflict);
           throw this.conflict;
         },

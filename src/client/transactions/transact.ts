@@ -16,6 +16,8 @@ import { type KeysAtOnce, readAtOnce, TransactionRun } from './transaction-run.t
  * - Calls of one client don't compete. They hold a mutex on their keys: an update from the start, and a
  *   transaction after its first conflict, when its keys are known.
  * - A retry reads all keys of the last run in one step. A function that only reads then needs no check.
+ * - A new TTL, as in the renewal of a held key, raises a revision too. If that read finds the same
+ *   values, only the commit is repeated, with the new revisions.
  * - Every second retry sends that read right after the commit, and doesn't pause. That makes it one
  *   round trip faster than a client that works through a long queue, which would otherwise always win.
  */
@@ -30,72 +32,129 @@ export interface Transaction<T> {
   body(run: TransactionRun): Promise<T>;
   /** A custom commit step. Later commands on its keys must not overtake it. */
   commit?(run: TransactionRun): Promise<boolean>;
-  /** Called after each conflict. It throws to end the retries early. */
-  onConflict?(): void;
+  /** Called when a conflict has voided a run. It throws to end the retries with its own error. */
+  onConflict?(isLast: boolean): void;
 }
 
 /** The result of one run; null if another client has changed what it read. */
 type Result<T> = { readonly value: T } | null;
 
-/** Runs a transaction until it commits. @throws ConflictError */
-export function transact<T>(caller: Caller, transaction: Transaction<T>): Promise<T> {
-  return caller.transaction(async () => {
-    const exclusively = (keys: readonly Argument[], earlier: TransactionRun | null) =>
-      caller.writers.take(keys.map(nameOf), (awaitProgram) =>
-        retry(caller, transaction, awaitProgram, earlier),
-      );
-    if (transaction.keys !== undefined) return await exclusively(transaction.keys, null);
-    const run = new TransactionRun(caller, transaction.method);
-    const result = await finish(transaction, run, transaction.body(run), () => {}).finally(
-      run.ended.resolve,
-    );
-    if (result !== null) return result.value;
-    transaction.onConflict?.();
-    return await exclusively(run.keys, run);
-  });
+/** A run with the result of its function. */
+interface Called<T> {
+  readonly run: TransactionRun;
+  readonly returned: Promise<T>;
 }
 
-/**
- * Runs the transaction again and again until it commits.
- * @param earlier the run that had a conflict; null if there was none yet
- */
-async function retry<T>(
-  caller: Caller,
-  transaction: Transaction<T>,
-  awaitProgram: AwaitProgram,
-  earlier: TransactionRun | null,
-): Promise<T> {
-  const { body, conflict, keys = [], method } = transaction;
-  let last = earlier;
-  let readAhead: Promise<KeysAtOnce> | null = null;
-  for (let tries = 0; tries < RETRIES_MAX; tries++) {
-    const hasPaused = tries > 0 && readAhead === null;
-    if (hasPaused) await caller.timers.pause(retryPauseMs(caller.client, tries));
-    const prefetched =
-      last === null ? undefined : await (readAhead ?? readAtOnce(caller, method, last.keys));
-    readAhead = null;
-    const run = new TransactionRun(caller, method, prefetched);
-    // The reads come first, so that their latency doesn't count against the time limit of the function.
-    await Promise.all(keys.map((key) => run.read(key)));
-    const result = await finish(transaction, run, awaitProgram(body(run)), () => {
-      if (!hasPaused || !run.hasWrites) return;
-      readAhead = readAtOnce(caller, method, run.keys);
-      // If the commit succeeds, nothing awaits this read, so its rejection must be handled here.
-      readAhead.catch(() => {});
-    }).finally(run.ended.resolve);
-    if (result !== null) return result.value;
-    transaction.onConflict?.();
-    last = run;
+/** Runs a transaction until it commits. @throws ConflictError */
+export function transact<T>(caller: Caller, transaction: Transaction<T>): Promise<T> {
+  return caller.transaction(() => new Tries(caller, transaction).untilCommitted());
+}
+
+/** The tries of one transaction. */
+class Tries<T> {
+  private readonly caller: Caller;
+  private readonly transaction: Transaction<T>;
+  /** The run that may still commit; null if the function must be called. */
+  private open: Called<T> | null = null;
+  /** The latest run, even if it is void. */
+  private last: TransactionRun | null = null;
+
+  constructor(caller: Caller, transaction: Transaction<T>) {
+    this.caller = caller;
+    this.transaction = transaction;
   }
-  const error = new ConflictError(conflict);
-  throw typeof keys[0] === 'string' ? withKey(keys[0], error) : error;
+
+  async untilCommitted(): Promise<T> {
+    const { caller, transaction } = this;
+    const { conflict, keys } = transaction;
+    try {
+      let result = keys === undefined ? await this.tryWithoutMutex() : null;
+      result ??= await caller.writers.take((keys ?? this.last!.keys).map(nameOf), (awaitProgram) =>
+        this.retry(awaitProgram),
+      );
+      if (result !== null) return result.value;
+      this.discard(true);
+      const error = new ConflictError(conflict);
+      throw typeof keys?.[0] === 'string' ? withKey(keys[0], error) : error;
+    } finally {
+      this.last?.ended.resolve();
+    }
+  }
+
+  private async tryWithoutMutex(): Promise<Result<T>> {
+    const { caller, transaction } = this;
+    const run = new TransactionRun(caller, transaction.method);
+    this.last = run;
+    this.open = { run, returned: transaction.body(run) };
+    const result = await finish(transaction, this.open, () => {});
+    if (result !== null || !run.requiresLocks) return result;
+    // An open run keeps its locks, so it must not queue after a transaction that waits for them.
+    const repeated = await this.retry(null);
+    if (repeated === null) this.discard(false);
+    return repeated;
+  }
+
+  /**
+   * Tries again and again.
+   * @param awaitProgram null to try only the open run
+   * @returns null if no try has committed
+   */
+  private async retry(awaitProgram: AwaitProgram | null): Promise<Result<T>> {
+    const { caller, transaction } = this;
+    const { body, keys = [], method } = transaction;
+    let readAhead: Promise<KeysAtOnce> | null = null;
+    for (let tries = 0; tries < RETRIES_MAX; tries++) {
+      const hasPaused = tries > 0 && readAhead === null;
+      if (hasPaused) await caller.timers.pause(retryPauseMs(caller.client, tries));
+      const prefetched =
+        this.last === null
+          ? undefined
+          : await this.refresh(readAhead ?? readAtOnce(caller, method, this.last.keys));
+      readAhead = null;
+      if (this.open === null) {
+        if (awaitProgram === null) break;
+        const next = new TransactionRun(caller, method, prefetched);
+        this.last = next;
+        // The reads come first, so that their latency doesn't count against the time limit of the function.
+        await Promise.all(keys.map((key) => next.read(key)));
+        this.open = { run: next, returned: awaitProgram(body(next)) };
+      }
+      const { run } = this.open;
+      const result = await finish(transaction, this.open, () => {
+        if (!hasPaused || !run.hasWrites) return;
+        readAhead = readAtOnce(caller, method, run.keys);
+        // If the commit succeeds, nothing awaits this read, so its rejection must be handled here.
+        readAhead.catch(() => {});
+      });
+      if (result !== null) return result;
+    }
+    return null;
+  }
+
+  /** Discards the open run, unless this read shows that its values are unchanged. */
+  private async refresh(reading: Promise<KeysAtOnce>): Promise<KeysAtOnce> {
+    let isValid = false;
+    try {
+      const present = await reading;
+      isValid = this.open?.run.refresh(present) ?? false;
+      return present;
+    } finally {
+      if (!isValid) this.discard(false);
+    }
+  }
+
+  private discard(isLast: boolean): void {
+    if (this.open === null) return;
+    this.open.run.ended.resolve();
+    this.open = null;
+    this.transaction.onConflict?.(isLast);
+  }
 }
 
 /** Waits for the function, and commits. @param onSent called when the commit was sent */
 async function finish<T>(
   { commit = (run) => run.commit() }: Transaction<T>,
-  run: TransactionRun,
-  returned: Promise<T>,
+  { run, returned }: Called<T>,
   onSent: () => void,
 ): Promise<Result<T>> {
   let value: T;

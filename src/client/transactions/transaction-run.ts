@@ -1,3 +1,4 @@
+import { bytesEqual } from '../../base/bytes.ts';
 import { type Settlable, settlable } from '../../base/settlable.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { nameOf } from '../context/arguments.ts';
@@ -36,7 +37,7 @@ export class TransactionRun {
   /** `transact` resolves it when this run has committed, conflicted or failed. */
   readonly ended: Settlable<void> = settlable();
   private readonly method: string;
-  private readonly prefetched: KeysAtOnce;
+  private prefetched: KeysAtOnce;
   /** The reads by key name. Two concurrent reads of one key have to return the same value. */
   private readonly reads = new Map<string, Promise<Found>>();
   /** The reads that have returned. None of these keys may change before the commit. */
@@ -73,6 +74,28 @@ export class TransactionRun {
 
   get hasWrites(): boolean {
     return this.commands.length > 0;
+  }
+
+  get requiresLocks(): boolean {
+    return this.requirements.length > 0;
+  }
+
+  /**
+   * After a conflict, takes over the present revisions if all values are still those that the function
+   * has seen.
+   * @returns whether the commit is worth another try. It isn't if only a collection can have conflicted
+   */
+  refresh(present: KeysAtOnce): boolean {
+    let hasNewRevision = false;
+    for (const [name, { revision, value }] of this.found) {
+      const now = present.get(name);
+      if (now === undefined || !isSameValue(now.value, value)) return false;
+      hasNewRevision ||= now.revision !== revision;
+    }
+    if (!hasNewRevision) return false;
+    for (const name of this.found.keys()) this.found.set(name, present.get(name)!);
+    this.prefetched = present;
+    return true;
   }
 
   read(key: Argument): Promise<Found> {
@@ -245,6 +268,9 @@ export class TransactionRun {
     }
   }
 }
+
+const isSameValue = (a: Uint8Array | null, b: Uint8Array | null): boolean =>
+  a === null || b === null ? a === b : bytesEqual(a, b);
 
 /** Reads keys in one step at the leader. A key that can't be read this way is left out. */
 export async function readAtOnce(

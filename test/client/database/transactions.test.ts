@@ -164,14 +164,13 @@ describe('updates of one key', () => {
       'new',
       async (value) => {
         value.n++;
-        if (++runs > 1) return value;
-        await other.set('new', 1);
-        await other.delete('new');
+        if (++runs === 1) await other.set('new', '{"n":7}');
+        if (runs === 2) await other.delete('new');
         return value;
       },
       { initial },
     );
     initial.n = 50;
-    assert.deepEqual([await updated, runs], [{ n: 1 }, 2]);
+    assert.deepEqual([await updated, runs], [{ n: 1 }, 3]);
   });
 });

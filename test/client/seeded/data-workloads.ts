@@ -91,7 +91,8 @@ async function mirrorOfAccounts(
 export const updates: Workload = async (context) => {
   const endings: Awaited<ReturnType<typeof ending>>[] = [];
   let next = 0;
-  for (const db of context.clients) {
+  // The last client's timeout is shorter than an election, so some of its updates fail.
+  for (const db of [...context.clients, context.cluster.connect({ timeout: 500 })]) {
     const append = async () => {
       const id = next++;
       endings[id] = await ending(

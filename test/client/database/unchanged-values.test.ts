@@ -1,0 +1,89 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import type { TransactionScope } from '../../../src/api/index.ts';
+import { slow } from '../../amount.ts';
+import { sleep } from '../jobs/helpers.ts';
+import { watch, worlds } from '../test-world.ts';
+
+const start = worlds();
+
+/** Each key has a holder of its own, so the renewals aren't in step. */
+async function withHolders(count = 2) {
+  const { cluster } = await start({ nodes: 1 });
+  const db = cluster.connect();
+  const keys = Array.from({ length: count }, (_, i) => `${i}`);
+  for (const key of keys) {
+    await cluster
+      .connect()
+      .map('online:')
+      .hold(key, 1, { ttl: '1s', onProblem: () => {} });
+    await cluster.advance(7);
+  }
+  const online = db.map<number>('online:');
+  const runs: unknown[] = [];
+  const readAndWait = async (tx: TransactionScope) => {
+    runs.push(await Promise.all(keys.map((key) => tx.in(online).get(key))));
+    await sleep(db, 2000);
+  };
+  return { cluster, db, online, readAndWait, runs };
+}
+
+describe('while only the revisions of its values change', { skip: slow }, () => {
+  for (const count of [1, 40]) {
+    it(`a job that has read ${count} held keys runs once`, async () => {
+      const { cluster, db, readAndWait, runs } = await withHolders(count);
+      const queue = db.queue('q', { attempts: 1 });
+      await queue.add(1);
+      queue.work((_, { tx }) => readAndWait(tx).then(() => tx.increment('n')));
+      await cluster.advance('4s');
+      assert.deepEqual([runs.length, await db.get('n')], [1, '1']);
+    });
+  }
+
+  it('a transaction runs once if it only reads, throws, or requires a lock', async () => {
+    const { cluster, db, readAndWait, runs } = await withHolders();
+    const calls = [
+      db.transaction(readAndWait),
+      db.transaction((tx) => readAndWait(tx).then(() => assert.fail())),
+      db.transaction((tx) =>
+        db.withLock('L', (lock) => readAndWait(tx).then(() => tx.require(lock))),
+      ),
+    ].map(watch);
+    await cluster.advance('3s');
+    assert.deepEqual(
+      calls.map(({ state }) => state),
+      ['fulfilled', 'rejected', 'fulfilled'],
+    );
+    assert.deepEqual([runs.length, await db.get('L')], [3, null]);
+  });
+
+  it('an update runs once', async () => {
+    const { cluster, db, online } = await withHolders();
+    const updated = watch(online.update('0', (n) => sleep(db, 2000).then(() => n + 1)));
+    await cluster.advance('3s');
+    assert.equal(updated.value, 2);
+  });
+
+  for (const change of [
+    ['SET', 'k', ''],
+    ['RPUSH', 'k', 1],
+    ['HSET', 'h', 'f', 1],
+    ['RPUSH', 'l', 1],
+  ]) {
+    it(`${change.join(' ')} still makes a transaction run again`, async () => {
+      const { cluster, db, readAndWait, runs } = await withHolders();
+      const call = watch(
+        db.transaction(async (tx) => {
+          await tx.get('k').catch(() => {});
+          await Promise.all([tx.in(db.hash('h')).get('f'), tx.in(db.list('l')).size()]);
+          await readAndWait(tx);
+          tx.increment('n');
+        }),
+      );
+      await cluster.advance('1s');
+      await db.command(change);
+      await cluster.advance('5s');
+      assert.deepEqual([call.state, runs.length, await db.get('n')], ['fulfilled', 2, '1']);
+    });
+  }
+});
