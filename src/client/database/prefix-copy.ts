@@ -7,7 +7,7 @@ import { ReplyError, UnavailableError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 import { valueAndRevisionOf } from '../requests/transaction.ts';
 import { keysWith } from '../values/key-scan.ts';
-import { type StoredEntry, storedEntries } from '../values/stored-entries.ts';
+import { type StoredEntry, ValuePages } from '../values/value-pages.ts';
 
 /** All keys with a prefix, as they were at one moment. */
 export interface PrefixCopy {
@@ -21,8 +21,9 @@ export interface PrefixCopy {
 
 /** The pause between two requests to a node that lags behind. */
 const PAUSE_MS = 20;
-/** The changes are read once for this many copied keys. */
+/** The changes are read once for this many copied keys. A long value counts as several keys. */
 const KEYS_PER_READ = 256;
+const BYTES_PER_KEY = 1024;
 
 /**
  * Copies all keys with a prefix. The pages are read at different times, so together they may have half
@@ -43,10 +44,16 @@ export async function copyPrefix(caller: Caller, prefix: string): Promise<Prefix
   const entries = new Map<string, StoredEntry>();
   let newest = 0;
   try {
-    for await (const entry of storedEntries(caller, 'map.mirror', pages.flat())) {
-      entries.set(byteString(entry.key), entry);
-      newest = Math.max(newest, entry.revision);
-      changes.advance(1);
+    const values = new ValuePages(caller, 'map.mirror', { hasRevisions: true });
+    for await (const page of values.of(pages.flat())) {
+      for (const entry of page) {
+        entries.set(byteString(entry.key), entry);
+        newest = Math.max(newest, entry.revision);
+      }
+      changes.advance(
+        page.length,
+        page.reduce((sum, { value }) => sum + (value?.length ?? 0), 0),
+      );
     }
   } catch (error) {
     throw withoutDoubt(error);
@@ -88,8 +95,8 @@ class RecentChanges {
   }
 
   /** Called when the copy has got more keys. A read that fails here is retried by `finish`. */
-  advance(keys: number): void {
-    this.keysSinceRead += keys;
+  advance(keys: number, bytes = 0): void {
+    this.keysSinceRead += keys + bytes / BYTES_PER_KEY;
     if (this.keysSinceRead < KEYS_PER_READ || this.reading !== null || this.hasGap) return;
     this.keysSinceRead = 0;
     const done = () => {

@@ -2,8 +2,8 @@ import { utf8Decode } from '../../base/utf8.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { Change } from '../changes.ts';
-import { checkFunction, keyOf, textOf } from '../context/arguments.ts';
-import { type Caller, checkReplies } from '../context/caller.ts';
+import { checkFunction, keyOf, listOf, textOf } from '../context/arguments.ts';
+import { type Caller, checkReplies, listIn } from '../context/caller.ts';
 import { asText } from '../context/codec.ts';
 import { roundedNumberIn } from '../context/exact-numbers.ts';
 import { checkedJsonOf } from '../context/json-values.ts';
@@ -34,7 +34,6 @@ import type { TransactionScope } from '../transactions/transaction-scope.ts';
 import { inBackground } from '../transport.ts';
 import { keysWith } from '../values/key-scan.ts';
 import { copiedOptions, type PageOptions, rangeOf } from '../values/page-options.ts';
-import { storedEntries } from '../values/stored-entries.ts';
 import { ValuePages } from '../values/value-pages.ts';
 import { type DeleteOptions, type SetOptions, Values, wordsOf } from '../values/values.ts';
 import { copied } from './copied.ts';
@@ -79,6 +78,8 @@ export interface UpdateOptions<T> {
 export interface MapInTransaction<T, Input = never> {
   /** Reads a value, as `tx.get` does. */
   get(key: string): Promise<T | null>;
+  /** Reads several values, each as `get` does. */
+  getMany(keys: readonly string[]): Promise<(T | null)[]>;
   /** Sets a value when the transaction commits. */
   set(key: string, value: T | Input, options?: Pick<SetOptions, 'ttl' | 'keepTtl'>): void;
   /** Deletes a value when the transaction commits. */
@@ -124,6 +125,23 @@ export class TypedMap<T, Input = never> {
   async get(key: string): Promise<T | null> {
     const text = await this.texts.get(this.fullKey(key));
     return text === null ? null : this.parsed(key, text);
+  }
+
+  /**
+   * Reads several values at one instant, so the result has all of a transaction or nothing.
+   * @returns a value for each key, in the same order; null for a missing key
+   * @throws UsageError as `get` does; ReplyError beyond the limits on a command's keys and its reply
+   */
+  async getMany(keys: readonly string[]): Promise<(T | null)[]> {
+    const given = [...listOf(keys, 'the keys')];
+    if (given.length === 0) return [];
+    const command = ['MGET', ...given.map((key) => keyOf(this.fullKey(key)))];
+    const replies = listIn(await this.caller.ask(command));
+    return await Promise.all(
+      replies.map(async (reply, i) =>
+        reply.kind === 'bulk' ? await this.parsed(given[i]!, utf8Decode(reply.bytes)) : null,
+      ),
+    );
   }
 
   /**
@@ -269,7 +287,8 @@ export class TypedMap<T, Input = never> {
   }
 
   /**
-   * Iterates over the keys and values, in the order of `db.keys`. It reads pages, so it isn't a snapshot.
+   * Iterates over the keys and values, in the order of `db.keys`. It reads pages, so it isn't a snapshot,
+   * even in a transaction: use `getMany` for that.
    * Its user needs the commands `SCAN` and `MGET`. Without `STRLEN` and `GETRANGE`, the size of a page is
    * only an estimate.
    * @throws UsageError for an invalid value, or the error of a schema function. With options, these
@@ -282,7 +301,7 @@ export class TypedMap<T, Input = never> {
   private async *entriesIn(options?: PageOptions): AsyncGenerator<[string, T], void, undefined> {
     const { caller, prefix } = this;
     const range = rangeOf(caller, 'entries', options, (after) => prefix + textOf(after, 'after'));
-    const pages = new ValuePages(caller, range).withPrefix(prefix);
+    const pages = new ValuePages(caller, 'map.entries').withPrefix(prefix, range);
     for await (const page of range.isResumable ? failingWithoutKey(pages) : pages) {
       for (const [name, bytes] of page) {
         const key = utf8Decode(name).slice(prefix.length);
@@ -300,14 +319,13 @@ export class TypedMap<T, Input = never> {
 
   /** @deprecated Internal: use `entries`, or `db.entry` for a revision. */
   async *entriesWithRevisions(): AsyncGenerator<[string, T, number], void, undefined> {
+    const values = new ValuePages(this.caller, 'map.entries', { hasRevisions: true });
     for await (const keys of keysWith(this.caller, this.prefix)) {
-      for await (const { key: bytes, revision, value } of storedEntries(
-        this.caller,
-        'map.entries',
-        keys,
-      )) {
-        const key = utf8Decode(bytes).slice(this.prefix.length);
-        if (value !== null) yield [key, await this.parsed(key, utf8Decode(value)), revision];
+      for await (const page of values.of(keys)) {
+        for (const { key: bytes, revision, value } of page) {
+          const key = utf8Decode(bytes).slice(this.prefix.length);
+          if (value !== null) yield [key, await this.parsed(key, utf8Decode(value)), revision];
+        }
       }
     }
   }
@@ -334,11 +352,13 @@ export class TypedMap<T, Input = never> {
 
   /** @deprecated Internal: use `tx.in`. */
   viewIn(run: TransactionRun, scope: TransactionScope): MapInTransaction<T, Input> {
+    const get = async (key: string): Promise<T | null> => {
+      const text = await scope.get(this.fullKey(key));
+      return text === null ? null : this.parsed(key, text);
+    };
     return {
-      get: async (key) => {
-        const text = await scope.get(this.fullKey(key));
-        return text === null ? null : this.parsed(key, text);
-      },
+      get,
+      getMany: async (keys) => await Promise.all(Array.from(listOf(keys, 'the keys'), get)),
       set: (key, value, options = {}) => {
         const text = this.jsonOf(key, value);
         const check = this.check(key, text);

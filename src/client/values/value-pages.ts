@@ -20,9 +20,21 @@ const MEASURED_KEYS_MAX = 2048;
 const PREVIEW_BYTES = 128 * 1024;
 /** The assumed length of the first values, if they can't be measured. A small map is then one page. */
 const FIRST_ESTIMATE_BYTES = Math.floor(PAGE_BYTES_MIN / KEYS_MAX);
+/** The same for a listing with revisions, whose caller needs no page to be complete. */
+const CAUTIOUS_ESTIMATE_BYTES = PAGE_BYTES_MIN;
+
+/** A key as the cluster has it. */
+export interface StoredEntry {
+  readonly key: Uint8Array;
+  /** The key's value; null if the key is gone, or has a collection. */
+  readonly value: Uint8Array | null;
+  /** 0 in a listing without revisions. */
+  readonly revision: number;
+}
 
 interface Item {
   readonly key: Uint8Array;
+  revision: number;
   /** The length of the value; null if unknown. */
   readonly length: number | null;
   /** Null until it is read, and if the key is gone or has a collection. */
@@ -40,39 +52,53 @@ type Page = (readonly [key: Uint8Array, value: Uint8Array])[];
  */
 export class ValuePages {
   private readonly caller: Caller;
-  private readonly range: KeyRange;
+  private readonly method: string;
+  private readonly hasRevisions: boolean;
   private pageBytes = PAGE_BYTES_MIN;
   /** False once the cluster has refused to measure, as for a user without STRLEN. */
   private mayMeasure = true;
   /** The mean length of the last page's values. It stands for the lengths that are unknown. */
-  private estimateBytes = FIRST_ESTIMATE_BYTES;
+  private estimateBytes: number;
+  private keysMax = KEYS_MAX;
 
-  constructor(caller: Caller, range: KeyRange) {
+  /** @param method the method of the library that errors name */
+  constructor(caller: Caller, method: string, { hasRevisions = false } = {}) {
     this.caller = caller;
-    this.range = range;
+    this.method = method;
+    this.hasRevisions = hasRevisions;
+    this.estimateBytes = hasRevisions ? CAUTIOUS_ESTIMATE_BYTES : FIRST_ESTIMATE_BYTES;
   }
 
-  async *withPrefix(prefix: string): AsyncGenerator<Page, void> {
-    let left = this.range.limit;
+  async *withPrefix(prefix: string, range: KeyRange): AsyncGenerator<Page, void> {
+    let left = range.limit;
     // Keys without a value don't count towards the limit. After many of them, more keys are read ahead.
     let skipped = 0;
-    let keysMax = KEYS_MAX;
-    for await (const names of keysWith(this.caller, prefix, this.range)) {
-      const keys = textKeysIn(this.caller, this.range, names);
-      for (let at = 0; at < keys.length; keysMax = MEASURED_KEYS_MAX) {
-        const items = await this.measure(keys.slice(at, at + Math.min(keysMax, left + skipped)));
-        at += items.length;
-        while (items.length > 0) {
-          const next = items.splice(0, this.countThatFits(items));
-          // Previewed values are read again with the others, so that a page shows one instant.
-          if (next.some(({ value }) => value === null)) await this.read(next);
-          const page: Page = [];
-          for (const { key, value } of next) if (value !== null) page.push([key, value]);
-          yield page.slice(0, left);
-          skipped += next.length - page.length;
-          left -= page.length;
-          if (left <= 0) return;
-        }
+    for await (const names of keysWith(this.caller, prefix, range)) {
+      const keys = textKeysIn(this.caller, range, names);
+      for await (const entries of this.of(keys, () => left + skipped)) {
+        const page: Page = [];
+        for (const { key, value } of entries) if (value !== null) page.push([key, value]);
+        yield page.slice(0, left);
+        skipped += entries.length - page.length;
+        left -= page.length;
+        if (left <= 0) return;
+      }
+    }
+  }
+
+  /** Reads these keys. Each page shows one instant. @param wanted how many keys to read ahead at most */
+  async *of(
+    keys: readonly Uint8Array[],
+    wanted: () => number = () => keys.length,
+  ): AsyncGenerator<readonly StoredEntry[], void> {
+    for (let at = 0; at < keys.length; this.keysMax = MEASURED_KEYS_MAX) {
+      const items = await this.measure(keys.slice(at, at + Math.min(this.keysMax, wanted())));
+      at += items.length;
+      while (items.length > 0) {
+        const page = items.splice(0, this.countThatFits(items));
+        // Previewed values are read again with the others, so that a page shows one instant.
+        if (page.some(({ value }) => value === null)) await this.read(page);
+        yield page;
       }
     }
   }
@@ -82,6 +108,7 @@ export class ValuePages {
     if (keys.length <= KEYS_MAX) {
       const last = String(Math.floor(PREVIEW_BYTES / keys.length) - 1);
       for (const key of keys) commands.push(['GETRANGE', key, '0', last]);
+      if (this.hasRevisions) commands.push(['KEYREV', ...keys]);
     }
     const replies = this.mayMeasure ? await this.run(commands) : null;
     this.mayMeasure = replies !== null;
@@ -90,14 +117,15 @@ export class ValuePages {
       const length = size === undefined ? null : size.kind === 'integer' ? Number(size.value) : 0;
       // Only MGET can tell an empty value from a missing key.
       const isWhole = length !== 0 && preview?.kind === 'bulk' && preview.bytes.length === length;
-      return { key, length, value: isWhole ? preview.bytes : null };
+      const revision = revisionIn(replies?.[2 * keys.length], i);
+      return { key, length, revision, value: isWhole ? preview.bytes : null };
     });
   }
 
   /** @returns null if the cluster refuses the transaction */
   private run(commands: readonly Argument[][]): Promise<readonly RespValue[] | null> {
     return this.caller
-      .command(sentBy('map.entries', transactionRequest(commands)))
+      .command(sentBy(this.method, transactionRequest(commands)))
       .then(repliesOf, (error: unknown) => nullIfRefused(withoutDoubt(error)));
   }
 
@@ -114,15 +142,18 @@ export class ValuePages {
   private async read(items: readonly Item[]): Promise<void> {
     const { caller } = this;
     const startMs = caller.nowMs;
-    const command = ['MGET', ...items.map(({ key }) => key)];
+    const keys = items.map(({ key }) => key);
+    const command = ['MGET', ...keys];
+    const commands = this.hasRevisions ? [command, ['KEYREV', ...keys]] : [command];
     let bytes = 0;
     try {
       // A transaction is as fresh as the previews, and its timeout isn't blamed on an election.
-      const [values] = await caller.atOnce('map.entries', [command]);
+      const [values, revisions] = await caller.atOnce(this.method, commands);
       if (values?.kind !== 'array') throw unexpected(command, values ?? { kind: 'null' });
       for (const [i, reply] of values.items.entries()) {
         const value = reply.kind === 'bulk' ? reply.bytes : null;
         items[i]!.value = value;
+        items[i]!.revision = revisionIn(revisions, i);
         bytes += value?.length ?? 0;
       }
     } catch (error) {
@@ -135,4 +166,10 @@ export class ValuePages {
     this.pageBytes = Math.max(PAGE_BYTES_MIN, mostBytes);
     this.estimateBytes = bytes / items.length;
   }
+}
+
+/** One number of the reply to KEYREV; 0 if there is no such reply. */
+function revisionIn(reply: RespValue | undefined, i: number): number {
+  const item = reply?.kind === 'array' ? reply.items[i] : undefined;
+  return item?.kind === 'integer' ? Number(item.value) : 0;
 }

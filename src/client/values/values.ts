@@ -66,7 +66,10 @@ export class Values<V> {
     return this.decoded(bytesIn(await this.caller.ask(['GET', keyOf(key)])));
   }
 
-  /** Reads several values. @returns one for each key, in the same order; null for a missing key */
+  /**
+   * Reads several values: up to 500 at one instant, if they fit a reply. A map's `getMany` is never split.
+   * @returns one for each key, in the same order; null for a missing key
+   */
   async getMany(keys: readonly Plain[]): Promise<(V | null)[]> {
     const replies = await Promise.all(
       pages(listOf(keys, 'the keys')).map((page) => this.valuesOf(page)),

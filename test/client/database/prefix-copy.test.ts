@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { slow } from '../../amount.ts';
+import { nowOf } from '../jobs/helpers.ts';
 import { worlds } from '../test-world.ts';
 
 const start = worlds();
@@ -30,3 +31,23 @@ test('a mirror opens with whole transactions while writes to other keys replace 
   await assert.rejects(db.call('CHANGES', 'n:', 'FROM', revision + 10), /TOOOLD/);
   assert.deepEqual(warnings, []);
 });
+
+for (const rule of ['+strlen', '-strlen']) {
+  test(`a mirror of 20 MB loads at 1 MB/s, for a user with ${rule}`, { skip: slow }, async () => {
+    const { cluster, warnings } = await start({ nodes: 1 });
+    const [db, reader] = [cluster.connect(), cluster.connect()];
+    const value = 'x'.repeat(40_000);
+    for (let i = 0; i < 500; i++) await db.map('m:').set(`${i}`, value);
+    await db.call('ACL', 'SETUSER', 'default', rule);
+    const link = { megabitsPerSecond: 8, roundTripMs: 2 };
+    cluster['network'].shape('n1', cluster['clientHosts'].slice(-1), link);
+    const startMs = nowOf(db);
+    const opening = reader.map('m:').mirror();
+    await cluster.advance('5s');
+    await db.call('MSET', 'm:0', 1, 'm:99', 1);
+    const mirror = await opening;
+    assert.ok(nowOf(db) - startMs > 19_000);
+    assert.deepEqual([mirror.size, mirror.get('0'), mirror.get('99'), warnings], [500, 1, 1, []]);
+    assert.equal(mirror.get('98'), value);
+  });
+}
