@@ -80,6 +80,16 @@ export class Answer implements Recipient {
     this.resolve(this);
   }
 
+  /** The reply; null if the command has failed. Unlike `take`, it reports nothing. */
+  get reply(): Reply['value'] | null {
+    return this.outcome?.kind === 'reply' ? this.outcome.value : null;
+  }
+
+  /** Whether the command has ended with an unknown outcome. */
+  get isInDoubt(): boolean {
+    return this.outcome?.kind === 'unknown';
+  }
+
   /** The error reply as the node has sent it; null if the command has ended in another way. */
   get refusal(): string | null {
     return this.outcome?.kind === 'refused' ? this.outcome.text : null;

@@ -15,6 +15,7 @@ import { Activity } from './activity.ts';
 import { nameOf } from './arguments.ts';
 import type { Write } from './json-values.ts';
 import { KeyedMutex } from './keyed-mutex.ts';
+import { LatestValues } from './latest-values.ts';
 import { OptionCheck } from './option-check.ts';
 import { type PlainReply, plainReply } from './plain-reply.ts';
 import { Releases } from './releases.ts';
@@ -71,6 +72,7 @@ export class Caller {
   /** The updates and transactions that wait for each other. */
   readonly writers: KeyedMutex;
   readonly unsent: UnsentCalls;
+  readonly latestValues: LatestValues = new LatestValues();
   private readonly warnedOf = new Set<string>();
   /** The prefix of the ids that this client creates; empty until the first id is needed. */
   private idPrefix = '';
@@ -108,7 +110,7 @@ export class Caller {
       return Promise.reject(Object.assign(new UnavailableError(CLOSED), errorSourceOf(args, null)));
     }
     const isFree = check === undefined && this.unsent.isEmpty;
-    const answer = isFree ? this.client.ask(args, options) : this.askInOrder(args, options, check);
+    const answer = isFree ? this.send(args, options) : this.askInOrder(args, options, check);
     this.activity.begin('command');
     answer.then(this.answered, this.answered);
     return answer;
@@ -118,6 +120,12 @@ export class Caller {
   async askDirectly(args: readonly Argument[], options?: OwnCommandOptions): Promise<RespValue> {
     const answer = await this.activity.during('command', () => this.client.ask(args, options));
     return answer.take().value;
+  }
+
+  private send(args: readonly Argument[], options: CommandOptions | undefined): Promise<Answer> {
+    const answer = this.client.ask(args, options);
+    this.latestValues.follow(args, answer);
+    return answer;
   }
 
   private async askInOrder(
@@ -131,14 +139,14 @@ export class Caller {
     const keys = (check === undefined ? args.slice(1) : keysOf(name, args)).map(nameOf);
     const { nowMs, unsent } = this;
     if (check === undefined && !keys.some((key) => unsent.has(key)))
-      return await this.client.ask(args, options);
+      return await this.send(args, options);
     const copy = { ...options };
     const sending = unsent.exclusively(keys, check, async () => {
       for (const sent of unsent.changesOf(keys)) await sent;
       const leftMs = unsent.timeLeftMs(nowMs, copy.deadlineMs);
       if (leftMs !== undefined) copy.deadlineMs = leftMs;
       // The next command on these keys may go once this one is sent, without waiting for its reply.
-      return { answer: this.client.ask(args, copy) };
+      return { answer: this.send(args, copy) };
     });
     // A pending schema may itself wait for a release.
     if (!unsent.awaitsProgram) this.releases.follow(sending, false);

@@ -45,7 +45,7 @@ export interface KeyToHold<V> {
 
 /**
  * A key that exists while this process lives and reaches the cluster. It is renewed like a lock. If it is
- * lost, it returns by itself as soon as it is absent.
+ * lost, it returns by itself as soon as it is absent, with the last value that this client has written.
  */
 export class HeldKey<V> {
   private readonly target: KeyToHold<V>;
@@ -78,7 +78,14 @@ export class HeldKey<V> {
     if (activity.ending.aborted) throw activity.ending.reason;
     return await activity.during('lock', async () => {
       let atMs = host.leaseClock.now();
-      await key.take(check);
+      const taken = key.take(check);
+      // Only the writes that are called after `hold` replace its value.
+      const follow = async () => caller.latestValues.add(name, key.latest);
+      const followed = caller.unsent.inTurn(nameOf(name), undefined, follow).catch(follow);
+      await taken.catch((error: unknown) => {
+        void followed.then(() => caller.latestValues.remove(name, key.latest));
+        throw error;
+      });
       // After a slow write, as in a failover, too little of the TTL is certain to be left.
       const nowMs = host.leaseClock.now();
       if (nowMs - atMs >= RENEW * ttlMs) {
@@ -251,6 +258,7 @@ export class HeldKey<V> {
   private async giveUp(): Promise<boolean> {
     const { caller, name } = this.target;
     Holders.of(caller).remove(name, this.holder);
+    caller.latestValues.remove(name, this.key.latest);
     this.leaving.cancel(null);
     const wait = () => caller.timers.waitFor(this.leave(), caller.timeoutMs);
     if (await caller.activity.during('lock', wait)) return await this.leave();

@@ -1,6 +1,7 @@
 import { nameOf } from '../context/arguments.ts';
 import type { Caller } from '../context/caller.ts';
 import { UnknownOutcomeError } from '../errors.ts';
+import { textOf } from '../requests/keys.ts';
 import type { Condition, RevisionKey } from './revision-key.ts';
 
 /** A value as JSON, with its schema check if that is still pending. */
@@ -67,7 +68,7 @@ export class Holders {
   /** The value that `end` has deleted, for an update that stores a result with this TTL; else null. */
   textBeforeEnd(key: string, ttlMs: number): string | null {
     const holder = this.caller.activity.ending.aborted ? this.find(key) : null;
-    return holder !== null && ttlMs > holder.key.ttlMs ? holder.key.lastText : null;
+    return holder !== null && ttlMs > holder.key.ttlMs ? textOf(holder.key.latest.value) : null;
   }
 
   /** Writes a key that has a holder, as `RevisionKey.replace` does. @returns whether it was written */
@@ -80,8 +81,19 @@ export class Holders {
   ): Promise<boolean> {
     const { nowMs } = this.caller;
     const holder = this.find(key)!;
+    const forAllHolders = async (store: () => Promise<boolean>) => {
+      const end = this.caller.latestValues.begin(key);
+      let isStored = false;
+      try {
+        isStored = await store();
+        return isStored;
+      } finally {
+        end?.(isStored ? text : null);
+      }
+    };
+    const replace = () => holder.key.replace(text, nowMs, allows, ttlMs);
     const write = async () =>
-      (!holder.isDeleted && (await holder.key.replace(text, nowMs, allows, ttlMs))) || otherwise();
+      (!holder.isDeleted && (await forAllHolders(replace))) || forAllHolders(otherwise);
     return this.start(key, holder, allows === null ? 'set' : 'conditional', check, write);
   }
 

@@ -1,6 +1,9 @@
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { type Caller, commandError } from '../context/caller.ts';
+import { LatestValue } from '../context/latest-values.ts';
+import { UnknownOutcomeError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
+import { textOf } from '../requests/keys.ts';
 import { sentBy } from '../requests/method-names.ts';
 import { repliesOf, transactionRequest } from '../requests/transaction.ts';
 import type { CancelSignal } from '../transport.ts';
@@ -31,11 +34,12 @@ export type Condition = (present: Written | null) => boolean;
  */
 export class RevisionKey {
   readonly ttlMs: number;
+  readonly latest: LatestValue;
   private readonly caller: Caller;
   private readonly batches: RenewalBatches;
   private readonly queue: ChangeQueue;
   private readonly key: string;
-  /** The value with which a lost key returns. */
+  /** The value that the key has at `revision`. */
   private text: string;
   /** The revision of this holder's last write; null once the key is known to be another's, or gone. */
   private revision: number | null = null;
@@ -49,6 +53,7 @@ export class RevisionKey {
     this.batches = Keeper.of(caller).batches;
     this.key = key;
     this.text = text;
+    this.latest = new LatestValue(text);
     this.ttlMs = Math.ceil(ttlMs);
     this.queue = new ChangeQueue(caller, key, this.ttlMs);
   }
@@ -57,11 +62,6 @@ export class RevisionKey {
   get written(): Written | null {
     const { revision, text } = this;
     return revision === null ? null : { revision, text };
-  }
-
-  /** The holder's value, even if the key is lost or released. */
-  get lastText(): string {
-    return this.text;
   }
 
   /** Writes the key, whoever has it. It is the first command. */
@@ -98,17 +98,22 @@ export class RevisionKey {
     });
     if (isRenewed) return true;
     const { revision: before } = this;
+    const { settled } = this.latest;
+    if (settled !== null) await settled;
     return await this.queue.inOrder(async () => {
       if (leaving.aborted || this.isDeleting) return false;
       // A change has just written it.
       if (this.revision !== null && this.revision !== before) return true;
       const { deadlineMs } = this.queue;
+      const { value } = this.latest;
       const found = await writeLease((mark) => {
-        const command = this.setting(this.text, ['NX', ...mark]);
+        const command = this.setting(value, ['NX', ...mark]);
         return this.batches.send({ lease: this, kind: 'return', command, deadlineMs });
       });
       if (numberIn(found.revision) !== this.revision) this.revision = revisionAfter(found);
-      return revisionAfter(found) !== null;
+      if (revisionAfter(found) === null) return false;
+      this.text = textOf(value);
+      return true;
     });
   }
 
@@ -161,22 +166,41 @@ export class RevisionKey {
 
   private readonly overwrite: Write = (send, texts) => this.write(send, texts, []);
 
-  private readonly change: Write = async (send, texts) => {
-    const results = await this.write((request) => send(sentBy('set', request)), texts, ['XX']);
-    if (results.at(-1) === false) this.text = texts.at(-1)!;
-    return results;
-  };
+  private readonly change: Write = (send, texts) =>
+    this.write((request) => send(sentBy('set', request)), texts, ['XX'], 0, true);
 
-  private setting(text: string, words: readonly string[], ttlMs = 0): readonly Argument[] {
+  private setting(text: Argument, words: readonly string[], ttlMs = 0): readonly Argument[] {
     return ['SET', this.key, text, 'PX', String(Math.max(ttlMs, this.ttlMs)), ...words];
   }
 
-  /** Writes all values in one transaction, so a feed shows each. The revision guards XX. */
+  /** Stores values, and notes the last one for a return. @param evenIfLost although it isn't stored */
   private async write(
     send: Send,
     texts: readonly string[],
     condition: readonly ('NX' | 'XX')[],
     ttlMs = 0,
+    evenIfLost = false,
+  ): Promise<Result[]> {
+    const end = this.latest.begin();
+    try {
+      const results = await this.store(send, texts, condition, ttlMs);
+      const isLost = results.at(-1) === false;
+      end((isLost && evenIfLost ? texts.at(-1) : texts[results.lastIndexOf(true)]) ?? null);
+      return results;
+    } catch (error) {
+      // The old value may be replaced, and a write with an unknown outcome may take effect late.
+      const mayReplace = error instanceof UnknownOutcomeError && !condition.includes('NX');
+      end(mayReplace ? texts.at(-1)! : null);
+      throw error;
+    }
+  }
+
+  /** Writes all values in one transaction, so a feed shows each. The revision guards XX. */
+  private async store(
+    send: Send,
+    texts: readonly string[],
+    condition: readonly ('NX' | 'XX')[],
+    ttlMs: number,
   ): Promise<Result[]> {
     const { key, revision } = this;
     const isGuarded = condition.includes('XX');

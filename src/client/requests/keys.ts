@@ -5,9 +5,11 @@ import { firstKey } from './known-commands.ts';
 /** Finds the keys among the arguments of a command, which begin with its name. */
 type KeyFinder = (args: readonly Argument[]) => readonly Argument[];
 
-const textOf = (arg: Argument = ''): string => (typeof arg === 'string' ? arg : utf8Decode(arg));
+export const textOf = (arg: Argument = ''): string =>
+  typeof arg === 'string' ? arg : utf8Decode(arg);
+export const lowerCase = (arg: Argument | undefined): string => textOf(arg).toLowerCase();
 const isWord = (arg: Argument | undefined, word: string): boolean =>
-  arg?.length === word.length && textOf(arg).toLowerCase() === word;
+  arg?.length === word.length && lowerCase(arg) === word;
 
 /** The keys after the argument that has their number. @param step 2 if a value follows each key */
 function counted(args: readonly Argument[], countAt: number, step = 1): readonly Argument[] {
@@ -31,24 +33,35 @@ function streams(args: readonly Argument[], from: number): readonly Argument[] {
   return at === -1 ? [] : args.slice(at + 1, at + 1 + (args.length - at - 1) / 2);
 }
 
-/** The keys of a TRANSACTION. Its guards come first, and then the commands, each after its number of
+/** Splits a TRANSACTION. Its guards come first, and then the commands, each after its number of
  *  arguments. */
-function inTransaction(args: readonly Argument[]): readonly Argument[] {
-  const keys: Argument[] = [];
+export function partsOfTransaction(args: readonly Argument[]): {
+  readonly guarded: Argument[];
+  readonly commands: (readonly Argument[])[];
+} {
+  const guarded: Argument[] = [];
+  const commands: (readonly Argument[])[] = [];
   for (let at = 1; at < args.length; ) {
     const length = Number(textOf(args[at]));
     if (isWord(args[at], 'ifrev')) {
-      keys.push(...args.slice(at + 1, at + 2));
+      guarded.push(...args.slice(at + 1, at + 2));
       at += 3;
     } else if (isWord(args[at], 'ifreply') || isWord(args[at], 'ifnull')) {
-      keys.push(...args.slice(at + 2, at + 3));
+      guarded.push(...args.slice(at + 2, at + 3));
       at += isWord(args[at], 'ifnull') ? 4 : 5;
     } else if (Number.isInteger(length) && length > 0) {
-      const command = args.slice(at + 1, at + 1 + length);
-      const name = textOf(command[0]).toLowerCase();
-      if (name !== 'transaction') for (const key of keysOf(name, command)) keys.push(key);
+      commands.push(args.slice(at + 1, at + 1 + length));
       at += 1 + length;
     } else at++;
+  }
+  return { guarded, commands };
+}
+
+function inTransaction(args: readonly Argument[]): readonly Argument[] {
+  const { commands, guarded: keys } = partsOfTransaction(args);
+  for (const command of commands) {
+    const name = lowerCase(command[0]);
+    if (name !== 'transaction') for (const key of keysOf(name, command)) keys.push(key);
   }
   return keys;
 }

@@ -1,0 +1,103 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { slow } from '../../amount.ts';
+import { worlds } from '../test-world.ts';
+
+const start = worlds();
+const HOLD = { ttl: '1s', onProblem: () => {} } as const;
+const SHORT = { ttl: '2s' } as const;
+
+async function holding(options: object = {}) {
+  const { cluster } = await start({ nodes: 1 });
+  const [db, other] = [cluster.connect({ timeout: '1s' }), cluster.connect()];
+  const map = db.map<number>('', { ...SHORT, ...options });
+  return { cluster, db, map, me: await map.hold('ä', 1, HOLD), other };
+}
+
+type Step = (scene: Awaited<ReturnType<typeof holding>>) => Promise<unknown>;
+
+/** Each of these leaves 2 as the last value that the holder's client has written. */
+const REPLACING: Record<string, Step> = {
+  set: ({ map }) => map.set('ä', 2),
+  update: ({ map }) => map.update('ä', (n) => n + 1),
+  'an update of the lost key': ({ map }) => map.set('ä', 5).then(() => map.update('ä', () => 2)),
+  'keepTtl on the lost key': ({ map }) =>
+    map.set('ä', 5).then(() => map.set('ä', 2, { keepTtl: true })),
+  'a set with a condition': async ({ db, map }) =>
+    map.set('ä', 2, { ifRevision: (await db.entry('ä'))!.revision }),
+  "a set and the holder's set": ({ map, me }) => Promise.all([map.set('ä', 5), me.set(2)]),
+  "the holder's sets and a set": ({ map, me }) =>
+    Promise.all([me.set(4), me.set(5), map.set('ä', 2)]),
+  'db.set and db.delete': ({ db }) => Promise.all([db.set('ä', 2), db.delete('ä')]),
+  bytes: ({ db }) => db.bytes.set(Buffer.from('ä'), Buffer.from('2'), SHORT),
+  'db.increment': ({ db }) => db.increment('ä'),
+  'a transaction': ({ db, map }) => db.transaction((tx) => tx.in(map).set('ä', 2)),
+  'keepTtl in a transaction': ({ db, map }) =>
+    db.transaction((tx) => tx.in(map).set('ä', 2, { keepTtl: true })),
+  async 'a job'({ db, map }) {
+    db.queue('q').work((_, { tx }) => tx.in(map).set('ä', 2));
+    await db.queue('q').add(1);
+  },
+  SETEX: ({ db }) => db.call('setex', 'ä', 1, 2),
+  MSET: ({ db }) => db.call('MSET', 'b', 'ä', 'ä', 2).then(() => db.expire('ä', 1)),
+  'a set without a reply': ({ cluster, map }) =>
+    assert.rejects(cluster.loseReply(() => map.set('ä', 2))),
+  'an update without a reply': ({ cluster, map }) =>
+    assert.rejects(cluster.loseReply(() => map.update('ä', () => 2))),
+  async 'a set through a second holder'({ map }) {
+    const second = await map.hold('ä', 5, HOLD);
+    await map.set('ä', 2, { ttl: '1s' });
+    await second.release();
+  },
+};
+
+const KEEPING: Record<string, Step> = {
+  "another client's write": ({ other }) => other.set('ä', 2, SHORT),
+  'a condition that fails': ({ map }) => map.set('ä', 2, { ifAbsent: true }),
+  'SET NX GET': ({ db }) => db.call('SET', 'ä', 2, 'NX', 'GET'),
+  'a refused write': ({ db }) => assert.rejects(db.call('SET', 'ä', 2, 'PX', 0)),
+  'a transaction that is undone': ({ db }) =>
+    assert.rejects(db.transaction((tx) => [tx.set('ä', '"text"'), tx.increment('ä')])),
+  'the release of a second holder': async ({ map }) => (await map.hold('ä', 2, HOLD)).release(),
+};
+
+for (const options of [{}, { schema: async (n: number) => n }]) {
+  describe(`a held key ${'schema' in options ? 'with' : 'without'} a schema returns`, {
+    skip: slow,
+  }, () => {
+    for (const [name, step] of Object.entries(REPLACING)) {
+      it(`with the new value after ${name}`, async () => {
+        const scene = await holding(options);
+        const seen: unknown[] = [];
+        await scene.other.map('ä').mirror({ onChange: ({ value }) => seen.push(value) });
+        await step(scene);
+        await scene.cluster.advance('5s');
+        assert.deepEqual([await scene.map.get('ä'), seen.includes(1)], [2, false]);
+        assert.deepEqual([scene.me.isHeld, await scene.me.release()], [true, true]);
+      });
+    }
+
+    for (const [name, step] of Object.entries(KEEPING)) {
+      it(`with its own value after ${name}`, async () => {
+        const scene = await holding(options);
+        await step(scene);
+        await scene.other.delete('ä');
+        await scene.cluster.advance('2s');
+        assert.equal(await scene.map.get('ä'), 1);
+      });
+    }
+
+    it('with the value of the last call, if neither hold nor set is awaited', async () => {
+      const { cluster, map, other } = await holding(options);
+      await Promise.all([
+        map.hold('b', 1, HOLD),
+        map.set('b', 2),
+        map.set('c', 1),
+        map.hold('c', 2, HOLD),
+      ]);
+      await other.delete('c');
+      await cluster.advance('5s');
+      assert.deepEqual([await map.get('b'), await map.get('c')], [2, 2]);
+    });
+  });
+}
