@@ -1,5 +1,6 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 // The line above stays in the declarations: without @types/node, programs need it for `await using`.
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { reports } from '../host/client-reports.ts';
 import { LoopTurns } from '../host/loop-turns.ts';
@@ -108,6 +109,7 @@ export async function testCluster(options: ClusterOptions = {}): Promise<TestClu
 
 const HOST: Omit<ClusterHost, 'soon'> = {
   reports,
+  newAsyncContext: () => new AsyncLocalStorage(),
   newAbort: () => {
     const controller = new AbortController();
     return { signal: controller.signal, abort: (reason) => controller.abort(reason) };

@@ -68,6 +68,16 @@ describe('a cluster for tests', () => {
     assert.equal(await db.get('n'), '1');
   });
 
+  it('tells the time by which keys expire', async () => {
+    await using cluster = await testCluster();
+    const [db, { now }] = [cluster.connect(), cluster];
+    const startMs = now();
+    await cluster.advance('12s');
+    assert.equal(now() - startMs, 12_000);
+    await db.set('k', 1, { ttl: '1s' });
+    assert.ok(Math.abs((await db.entry('k'))!.expiresAt! - now() - 1000) < 50);
+  });
+
   it('delivers messages and changes', async () => {
     await using cluster = await testCluster({ nodes: 1 });
     const [db, other] = [cluster.connect(), cluster.connect()];

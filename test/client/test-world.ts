@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { afterEach } from 'node:test';
 import type { CommandReport } from '../../src/client/reports.ts';
 import { reports } from '../../src/host/client-reports.ts';
@@ -24,6 +25,7 @@ export async function startWorld(options: ClusterOptions = {}): Promise<World> {
         ...reports,
         command: { hasSubscribers: true, publish: (one) => commands.push(one) },
       },
+      newAsyncContext: () => new AsyncLocalStorage(),
       newAbort: () => new AbortController(),
       warn: (message) => warnings.push(message),
       soon: (callback) => void setImmediate(callback),

@@ -17,6 +17,9 @@ const PERIODIC: ReadonlySet<Argument> = new Set(
   [RENEW, ...SCHEDULE_SCRIPTS].map(({ source }) => source),
 );
 
+export const isLockValue = (arg: Argument): boolean =>
+  typeof arg === 'string' && LOCK_VALUE.test(arg);
+
 /**
  * The calls that wait for a test cluster. They decide whether its time passes:
  *
@@ -83,7 +86,6 @@ export class CountedClient extends Client {
   /** Runs code that tells the transport that a command has begun or ended, and notes if it is a periodic
    *  one. */
   private reporting<T>(args: readonly Argument[], report: () => T): T {
-    const isLockValue = (arg: Argument) => typeof arg === 'string' && LOCK_VALUE.test(arg);
     this.counts.isPolling =
       keepsHeldKey(args) ||
       args.some((arg) => PERIODIC.has(arg)) ||

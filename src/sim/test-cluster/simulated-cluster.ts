@@ -12,8 +12,10 @@ import { SimClock } from '../platform/clock.ts';
 import { SimNetwork } from '../platform/network.ts';
 import { SimProcess } from '../platform/process.ts';
 import { Scheduler } from '../platform/scheduler.ts';
+import { WORLD_BEGAN_MS } from '../platform/wall-clock.ts';
 import { ClusterNode } from './cluster-node.ts';
-import { CountedClient, PendingCalls } from './pending-calls.ts';
+import { type AsyncContext, LossyClient, LostReplies } from './lost-replies.ts';
+import { PendingCalls } from './pending-calls.ts';
 
 /** The options of `testCluster`. */
 export interface ClusterOptions {
@@ -29,6 +31,7 @@ export interface ClusterOptions {
 /** What the cluster needs from the platform. */
 export interface ClusterHost extends Pick<DatabaseHost, 'newAbort' | 'realTimer' | 'warn'> {
   readonly reports: Reports;
+  newAsyncContext(): AsyncContext;
   /** Calls back after the program has reacted to everything that has happened. */
   soon(callback: () => void): void;
 }
@@ -75,6 +78,7 @@ export class SimulatedCluster {
   /** The simulated network from which `dial` connects, on behalf of clients outside the simulation. */
   private door: Network | null = null;
   private readonly pending: PendingCalls;
+  private readonly lost: LostReplies;
   private readonly advances = new Set<Advance>();
   private recoveredAtMs = 0;
   private hasCuts = false;
@@ -84,7 +88,6 @@ export class SimulatedCluster {
   private isRunning = false;
   /** Whether an event may have resolved a promise. The program must see that before more time passes. */
   private hasClientRun = false;
-  private afterEvent: () => void = () => {};
   private isClosed = false;
 
   constructor(host: ClusterHost, { autoAdvance = true, nodes = 3, seed = 1 }: ClusterOptions) {
@@ -95,6 +98,7 @@ export class SimulatedCluster {
     this.pending = new PendingCalls(autoAdvance, () => {
       if (this.isImpaired) this.disturbed();
     });
+    this.lost = new LostReplies(host.newAsyncContext(), this.pending);
     this.scheduler = new Scheduler(seed);
     this.network = new SimNetwork(this.scheduler);
     const members: readonly Member[] = Array.from({ length: nodes }, (_, i) => {
@@ -133,16 +137,21 @@ export class SimulatedCluster {
     });
     const clock = new SimClock(this.scheduler, process);
     const random = this.scheduler.random.fork();
+    const { reports } = this.host;
+    const { inOwnContext = (run) => run() } = reports;
     const transport: Transport = {
       network: this.network.attach(name, process),
       clock,
       random: () => random.float(),
       callsChanged: (change) => this.callsChanged(change),
-      reports: this.host.reports,
+      reports: {
+        ...reports,
+        inOwnContext: (run) => inOwnContext(() => this.lost.inBackground(run)),
+      },
       database: databaseNumber(database),
     };
     const deadlineMs = msOf(timeout, 'timeout');
-    const client = new CountedClient(this.pending, transport, {
+    const client = new LossyClient(this.lost, transport, {
       ...clientOptions,
       nodes: this.nodes.map(({ member }) => member),
       reads: 'index',
@@ -173,6 +182,12 @@ export class SimulatedCluster {
     const [first] = [...this.nodes].sort((a, b) => b.term - a.term);
     return first!.term < 0 ? null : first!.member.name;
   }
+
+  /**
+   * The cluster's time in ms since 1970, by which keys expire and schedules run. Pass `cluster.now` to
+   * your program in place of `Date.now`.
+   */
+  readonly now = (): number => Math.floor(WORLD_BEGAN_MS + this.scheduler.nowMs);
 
   /**
    * Advances the simulated time of the cluster and its clients. It doesn't wait in real time. If there
@@ -235,30 +250,15 @@ export class SimulatedCluster {
   }
 
   /**
-   * Loses the reply to a write, and all later ones until its call has ended. So its outcome is
-   * unknown, although it takes effect.
+   * Loses the reply to the function's first write, and all its later replies. So the outcome is unknown,
+   * although the write takes effect. Other calls, such as those of workers, get their replies.
    *
    *     await assert.rejects(cluster.loseReply(() => db.increment('n')), UnknownOutcomeError);
    */
   async loseReply<T>(write: () => Promise<T>): Promise<T> {
     // Some clients may be closed.
     await Promise.allSettled(this.databases.map((database) => database.ready()));
-    const written = () => Math.max(...this.nodes.map(({ lastIndex }) => lastIndex));
-    const before = written();
-    this.afterEvent = () => {
-      if (written() === before) return;
-      this.afterEvent = () => {};
-      for (const { member } of this.nodes) {
-        for (const host of this.clientHosts) this.network.cutOneWay(member.host, host);
-      }
-    };
-    const call = write();
-    try {
-      return await call;
-    } finally {
-      this.afterEvent = () => {};
-      this.reconnect();
-    }
+    return await this.lost.during(write);
   }
 
   /** Opens a connection to a running node, for clients outside the simulation. Null if no node runs. */
@@ -359,7 +359,7 @@ export class SimulatedCluster {
         // to do.
         await new Promise<void>((resolve) => this.host.soon(resolve));
         if (this.isClosed || this.isIdle()) break;
-        this.step();
+        this.lost.inBackground(() => this.step());
       }
       for (const { resolve } of this.advances) resolve();
     } catch (error) {
@@ -378,7 +378,6 @@ export class SimulatedCluster {
     let events = 0;
     this.hasClientRun = false;
     const mustWait = () => {
-      this.afterEvent();
       if (this.hasClientRun) return true;
       return ++events > EVENTS_PER_STEP || this.pending.count < count || this.isIdle();
     };
