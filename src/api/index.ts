@@ -162,6 +162,13 @@ const TIMEOUT = '10s';
 /** The longest delay that Node's timers accept. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
 
+/** Any other field, such as `host` or `url`, may name a cluster, which the default must not replace. */
+const hasOnlyOptions = (given: unknown): given is DatabaseOptions =>
+  Object.prototype.toString.call(given) === '[object Object]' &&
+  Object.keys(given as object).every((name) => Object.hasOwn(OPTIONS, name));
+
+/** Connects to the default nodes, as in `connect({ timeout: '2s' })`. */
+export function connect(options: DatabaseOptions): Database;
 /**
  * Connects to a cluster. It returns at once; the first call opens the connections. One address is enough,
  * because the client finds the other members.
@@ -175,17 +182,20 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
  *   never go to another cluster. DKVS_PASSWORD_FILE is never read.
  * @throws UsageError
  */
+export function connect(where?: string | readonly string[], options?: DatabaseOptions): Database;
 export function connect(
-  where?: string | readonly string[],
-  options: DatabaseOptions = {},
+  first?: string | readonly string[] | DatabaseOptions,
+  second?: DatabaseOptions,
 ): Database {
+  const [where, options = {}] =
+    second === undefined && hasOnlyOptions(first) ? [undefined, first] : [first, second];
   const checked = optionCheck.check('connect', options, OPTIONS);
   const { env } = process;
   const given = where ?? env['DKVS_CONNECT'] ?? LOCAL_NODES;
   if (typeof given !== 'string' && !Array.isArray(given)) {
     const example = "connect('db1:7001,db2:7001', { user, password })";
     throw new UsageError(
-      `the nodes must be a list, not ${shown(given)}. Text works too, as in ${example}`,
+      `the nodes must be a list, not ${shown(given)}. Text works too, as in ${example}. For the default nodes, pass only options: ${Object.keys(OPTIONS).join(', ')}`,
     );
   }
   const target: ClusterTarget =

@@ -13,6 +13,7 @@ import {
 } from '../../../src/api/index.ts';
 import { ANY_READ } from '../../../src/client/nodes/node-state.ts';
 import { slow } from '../../amount.ts';
+import { page } from '../../structure/documents.ts';
 import { OneNode } from './one-node.ts';
 
 const node = new OneNode();
@@ -21,6 +22,19 @@ const node = new OneNode();
 async function until(isTrue: () => boolean): Promise<void> {
   while (!isTrue()) await new Promise((resolve) => setTimeout(resolve, 5));
 }
+
+it('connect takes options alone, but no object that may name other nodes', async (t) => {
+  const { env } = process;
+  t.after(() => {
+    process.env = env;
+  });
+  process.env = { DKVS_CONNECT: node.address, DKVS_DATABASE: '3' };
+  await using db = connect({ timeout: '45s' });
+  await db.ready();
+  assert.deepEqual([db['caller'].timeoutMs, db['client'].database], [45_000, 3]);
+  for (const other of [{ host: 'db1', timeout: 1 }, new URL('dkvs://db1')])
+    assert.throws(() => connect(other as never), /as in connect\('db1:7001/);
+});
 
 describe('plain values', () => {
   it('are text, or bytes', async () => {
@@ -493,4 +507,12 @@ describe('an error', () => {
     const others: readonly unknown[] = [null, 'text', new Error('x'), Object.create(null)];
     for (const other of others) assert.ok(!(other instanceof module.DkvsError));
   });
+});
+
+it("the manual's monitoring user sees the memory, but no value", async () => {
+  const [line] = /^ACL SETUSER exporter .*/m.exec(page('docs/operating/monitoring.md').text)!;
+  await node.connect().command(line.split(' '));
+  const exporter = node.connect({ user: 'exporter', password: 'PASSWORD' });
+  assert.match(await exporter.call<string>('INFO'), /^used_memory:/m);
+  await assert.rejects(exporter.get('plain'), /NOPERM/);
 });
