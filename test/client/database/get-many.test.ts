@@ -7,7 +7,7 @@ const start = worlds();
 
 test("a map's getMany applies the schema, and sees its transaction's writes", async () => {
   const db = (await start({ nodes: 1 })).cluster.connect();
-  const map = db.map('m:', { schema: async (n: unknown) => 10 * Number(n) });
+  const map = db.map('m:', { schema: (n: unknown) => 10 * Number(n) });
   await db.call('MSET', 'm:a', 1, 'm:invalid', '{');
   assert.deepEqual(await map.getMany(['a', 'b', 'a']), [10, null, 10]);
   assert.deepEqual(await map.getMany([]), []);
