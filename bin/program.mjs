@@ -28,6 +28,8 @@ const WRITABLE_BY_OTHERS = 0o022;
 /** The commands that may compute for a long time. */
 const HEAVY = [
   'serve',
+  'gateway',
+  'cluster',
   'backup',
   'export',
   'history',

@@ -27,8 +27,10 @@ export async function referencePages() {
 
 async function metricsParts() {
   const { metrics } = await built('server/http/metrics');
-  const rows = metrics.map(({ name, type, help }) => [code(name), type, help]);
-  return { metrics: table(['metric', 'type', 'meaning'], rows) };
+  const { gatewayMetrics } = await built('server/gateway/gateway-metrics');
+  const rowOf = ({ name, type, help }) => [code(name), type, help];
+  const tableOf = (list) => table(['metric', 'type', 'meaning'], list.map(rowOf));
+  return { metrics: tableOf(metrics), gateway: tableOf(gatewayMetrics) };
 }
 
 /** Limits that are constants in the code that enforces them: name, meaning, and the folder if the name

@@ -13,13 +13,15 @@ import { loginOf, loginOptions } from './login/options.ts';
 import type { Io } from './output/io.ts';
 import { outputOptions } from './output/reply-format.ts';
 
+export const connectOption: OptionSpec = option(
+  'connect HOST:PORT,…',
+  'one or more nodes of the cluster, or a redis:// or rediss:// URL',
+  '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003',
+);
+
 /** Options for the addresses, the time limit and the security of a connection. */
 export const nodeOptions: readonly OptionSpec[] = [
-  option(
-    'connect HOST:PORT,…',
-    'one or more nodes of the cluster, or a redis:// or rediss:// URL',
-    '127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003',
-  ),
+  connectOption,
   option('timeout TIME', 'time limit of a command, including elections: 500ms, 2s, 1m', '2s'),
   ...loginOptions,
   ...tlsOptions,

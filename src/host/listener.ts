@@ -7,6 +7,11 @@ import type { SharedLookup } from './lookup.ts';
 const FATAL_CODES = ['EADDRINUSE', 'EACCES'];
 /** For port 0: how many ports are tried until one is free at every address. */
 const ANY_PORT_ATTEMPTS = 10;
+/**
+ * How many connections may wait to be accepted; the system lowers it to `net.core.somaxconn`. After a
+ * failover or a restart, thousands arrive together, and each one beyond the backlog is delayed by a second.
+ */
+export const BACKLOG = 16_384;
 
 /**
  * Listens at every address of a host name. `localhost`, for example, is usually 127.0.0.1 and ::1, and
@@ -77,7 +82,7 @@ export class NodeListener implements Listener {
     return new Promise((resolve) => {
       const server = this.makeServer();
       server.once('error', (error: NodeJS.ErrnoException) => resolve(error.code ?? error.message));
-      server.listen(port, host, () => {
+      server.listen(port, host, BACKLOG, () => {
         this.servers.push(server);
         resolve(null);
       });

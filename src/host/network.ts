@@ -77,7 +77,7 @@ export class NodeNetwork implements Network {
     return new NodeListener(address, this.names, () => this.makeServer(accept), done);
   }
 
-  private makeServer(accept: Accept): net.Server {
+  protected makeServer(accept: Accept): net.Server {
     const options = { ...socketOptions, pauseOnConnect: true };
     const { connectionWork } = this;
     const handshakes = connectionWork.pacer(HANDSHAKES_PER_PASS);

@@ -172,8 +172,12 @@ export class NodeStream implements Stream {
     // Node never closes a socket that is reset just after `end`. No reset is needed then, because
     // everything was sent.
     const hasEnded = this.isEnding && socket.writableLength === 0;
-    if (this.dial === null && !hasEnded) tcp.resetAndDestroy();
+    if (this.dial === null && !hasEnded) this.reset(tcp);
     else socket.destroy();
+  }
+
+  protected reset(tcp: Socket): void {
+    tcp.resetAndDestroy();
   }
 
   pause(): void {

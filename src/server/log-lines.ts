@@ -51,6 +51,10 @@ export function readyEarly(waitingFor: readonly string[]): LogLine {
   };
 }
 
+export const stopping = (reason: string): LogLine => {
+  return { level: 'info', event: 'stopping', message: `Stopping: ${reason}`, fields: { reason } };
+};
+
 export const stopped = (message: string): LogLine => {
   return { level: 'info', event: 'stopped', message, fields: {} };
 };

@@ -1,9 +1,8 @@
 import { randomBytes } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { byteString, readU32 } from '../base/bytes.ts';
 import { CLUSTER_ID_BYTES } from '../base/cluster-id.ts';
 import type { NodeId } from '../base/ids.ts';
-import { defaultLimits, type Limits } from '../base/limits.ts';
+import { defaultLimits } from '../base/limits.ts';
 import { Prng } from '../base/prng.ts';
 import { settlable } from '../base/settlable.ts';
 import { START_ID_BYTES } from '../base/start-history.ts';
@@ -17,7 +16,6 @@ import { NodeNetwork } from '../host/network.ts';
 import { NodePasswords } from '../host/passwords.ts';
 import { NodeHost } from '../host/process-stats.ts';
 import type { TlsPolicy } from '../host/tls/policy.ts';
-import type { Log } from '../platform/log.ts';
 import type { Address } from '../platform/network.ts';
 import { NONCE_BYTES, type PeerAuth } from '../protocol/peer/peer-proof.ts';
 import type { Member, NodeAddress } from '../raft/configuration.ts';
@@ -32,10 +30,9 @@ import { type OpenDirectory, openDataDirectory } from './directory/data-director
 import { clearLeftDirectory, hasLeft } from './directory/left-mark.ts';
 import type { Health } from './health-check.ts';
 import { listenFailure } from './listen-error.ts';
+import { acceptLogger, withDescriptors } from './open-files.ts';
 import { ProblemLog } from './problem-log.ts';
 import { showLoading } from './show-loading.ts';
-
-const ACCEPT_LOG_MS = 10_000;
 
 const ON_WINDOWS: Failure = {
   code: 'directory',
@@ -259,7 +256,7 @@ async function openReplica(
   onFatal: (reason: Failure) => void,
 ): Promise<Replica> {
   const seed = randomBytes(8);
-  const limits = withDescriptors(settings.limits ?? defaultLimits, settings.log);
+  const limits = withDescriptors(settings.limits ?? defaultLimits, 1, settings.log);
   const options: NodeOptions = {
     raftTiming: defaultTiming,
     requestTiming: defaultRequestTiming,
@@ -288,46 +285,6 @@ async function openReplica(
   if (replica instanceof Replica) return replica;
   release();
   throw new StartError(replica);
-}
-
-/** Logs at most one line in ACCEPT_LOG_MS, because without free descriptors every connection fails. */
-function acceptLogger(log: Log): (error: Error) => void {
-  let loggedMs = Number.NEGATIVE_INFINITY;
-  return (error) => {
-    if (performance.now() - loggedMs < ACCEPT_LOG_MS) return;
-    loggedMs = performance.now();
-    const message = `Can't accept connections: ${error.message}`;
-    log({ level: 'warn', event: 'accept', message, fields: {} });
-  };
-}
-
-/**
- * Lowers the limit of clients if the process may not open enough files. So clients never use the
- * descriptors that files and peers need. (Node has already raised the soft limit to the hard one.)
- */
-function withDescriptors(limits: Limits, log: Log): Limits {
-  const descriptors = descriptorLimit();
-  const room = Math.max(1, descriptors - limits.descriptorsReserved);
-  if (limits.clientsMax <= room) return limits;
-  log({
-    level: 'warn',
-    event: 'max-clients',
-    message:
-      `Accepts at most ${room} clients, not ${limits.clientsMax}, because this process may only open ` +
-      `${descriptors} files. Raise that limit (ulimit -n), or lower --max-clients`,
-    fields: { clients: room, descriptors },
-  });
-  return { ...limits, clientsMax: room };
-}
-
-/** The number of files that this process may open; infinity if it is unknown. */
-function descriptorLimit(): number {
-  try {
-    const limits = readFileSync('/proc/self/limits', 'latin1');
-    return Number(/^Max open files\s+(\d+)/m.exec(limits)?.[1] ?? Number.POSITIVE_INFINITY);
-  } catch {
-    return Number.POSITIVE_INFINITY;
-  }
 }
 
 /** The authentication of peers by their shared secret. The nonces must be unpredictable, or a recorded

@@ -3,7 +3,7 @@ import type { Environment } from '../host/settings/environment.ts';
 import type { Settings } from '../host/settings/settings.ts';
 import type { Log, LogLine } from '../platform/log.ts';
 import { joining } from '../replica/reports/operator-log.ts';
-import { evenSize, JOINED, readyEarly, starting, stopped } from './log-lines.ts';
+import { evenSize, JOINED, readyEarly, starting, stopped, stopping } from './log-lines.ts';
 import type { RunningServer, ServeSettings, StartServer } from './serve-contract.ts';
 import { WITHOUT_TLS } from './settings/open-network.ts';
 import { serveSettings } from './settings/serve-settings.ts';
@@ -69,12 +69,7 @@ export async function runNode<Server extends RunningServer>(
   if (await joined(server, log, end)) owner.ready(server);
   const ending = await end;
   if (ending instanceof Error) throw ending;
-  log({
-    level: 'info',
-    event: 'stopping',
-    message: `Stopping: ${ending}`,
-    fields: { reason: ending },
-  });
+  log(stopping(ending));
   const ended = await Promise.race([server.stop(), stops.second, server.failed]);
   if (ended instanceof Error) throw ended;
   const isClean = ended === undefined;

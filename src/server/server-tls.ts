@@ -4,7 +4,7 @@ import type { TlsFiles } from '../host/settings/tls-options.ts';
 import { Credentials } from '../host/tls/credentials.ts';
 import { readPemFiles } from '../host/tls/pem-files.ts';
 import { TlsPolicy } from '../host/tls/policy.ts';
-import { CertificateReloader } from '../host/tls/reload.ts';
+import { CertificateReloader, type Uses } from '../host/tls/reload.ts';
 import type { TlsNotice } from '../host/tls/settings.ts';
 import type { Log, LogLine } from '../platform/log.ts';
 import { TLS_ERROR_TEXTS } from '../protocol/dial-error.ts';
@@ -27,24 +27,37 @@ export interface ServerTls {
 }
 
 /**
- * Reads the certificates, and reloads them when their files change.
+ * Loads the certificates of a node.
  * @param hosts where members and clients reach this node
  * @throws CliError if they can't be used
  */
-export async function loadServerTls(
+export function loadServerTls(
   tls: ServerTlsFiles,
   hosts: readonly string[],
   log: Log,
 ): Promise<ServerTls> {
-  const { mode, files, needsClientCertificate } = tls;
+  const roles = tls.needsClientCertificate
+    ? (['server', 'client'] as const)
+    : (['server'] as const);
+  return loadTls(tls, { owner: 'node', hosts, roles }, log);
+}
+
+/**
+ * Reads certificates, and reloads them when their files change.
+ * @throws CliError if they can't be used
+ */
+export async function loadTls(
+  { mode, files, needsClientCertificate = false }: TlsFiles & Partial<ServerTlsFiles>,
+  uses: Required<Uses>,
+  log: Log,
+): Promise<ServerTls> {
   try {
     const identity = await readPemFiles(files);
     const credentials = new Credentials(identity);
     const onNotice = (notice: TlsNotice) => log(noticeLine(notice));
     const policy = new TlsPolicy({ mode, credentials, needsClientCertificate, onNotice });
-    const roles = needsClientCertificate ? (['server', 'client'] as const) : (['server'] as const);
-    const reloader = new CertificateReloader(files, identity, credentials, { hosts, roles }, log);
-    if (mode === 'optional') log(STILL_OPTIONAL);
+    const reloader = new CertificateReloader(files, identity, credentials, uses, log);
+    if (mode === 'optional') log(stillOptional(uses.owner));
     const policyWith = (names: ReadonlyMap<string, string>) =>
       new TlsPolicy({ mode, credentials, names, onNotice });
     return {
@@ -59,14 +72,14 @@ export async function loadServerTls(
   }
 }
 
-const STILL_OPTIONAL: LogLine = {
+const stillOptional = (owner: string): LogLine => ({
   level: 'warn',
   event: 'tls-optional',
   message:
-    'Connections without TLS are allowed too. Once all nodes and clients use it, start this node with ' +
-    '--tls=required',
+    'Connections without TLS are allowed too. Once all nodes and clients use it, start this ' +
+    `${owner} with --tls=required`,
   fields: {},
-};
+});
 
 function noticeLine(notice: TlsNotice): LogLine {
   const { kind, detail } = notice;

@@ -85,6 +85,8 @@ describe('the installed program', () => {
       return /([\w-]+)\.cjs:/.exec(withProgram(failing, args).stdout)?.[1];
     };
     assert.equal(bundleOf('serve', '--name', 'n1'), 'dkvs-eager');
+    assert.equal(bundleOf('gateway'), 'dkvs-eager');
+    assert.equal(bundleOf('cluster', '--http'), 'dkvs-eager');
     assert.equal(bundleOf('--config', 'dkvs.json', 'SERVE'), 'dkvs-eager');
     assert.equal(bundleOf('get', 'history'), 'dkvs');
     assert.equal(bundleOf(), 'dkvs');

@@ -1,4 +1,3 @@
-import { settlable } from '../../base/settlable.ts';
 import { formatAddress } from '../../client/address.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
 import type { Settings } from '../../host/settings/settings.ts';
@@ -18,12 +17,10 @@ import { serveOptions } from '../../server/settings/serve-settings.ts';
 import { startServer } from '../../server/start-server.ts';
 import { checkNoArguments } from '../arguments/positionals.ts';
 import type { CliCommand } from '../command.ts';
-import type { Io, StopSignal } from '../output/io.ts';
+import type { Io } from '../output/io.ts';
 import { longRunning, onLostLogLines } from '../output/long-running-command.ts';
 import { logger } from '../output/node-log.ts';
-
-/** Time limit for a clean stop after the supervisor has ended, in ms. */
-const ORPHAN_MS = 5000;
+import { StopRequests } from '../output/stop-requests.ts';
 
 export function serveCommand(startServer: StartServer): CliCommand {
   return {
@@ -91,29 +88,4 @@ function obeySupervisor(server: RunningServer, io: Io): void {
     if (order === CUT_OFF || order === CONNECT) server.setCutOff(order === CUT_OFF);
     else if (order === CHECK) io.stdout.write(`${formatHealth(server.health())}\n`);
   });
-}
-
-/** Listens for requests to stop the node: signals, and the end of its supervisor. The first and the
- *  second request each resolve a promise with their reason. */
-class StopRequests {
-  readonly first: Promise<string>;
-  readonly second: Promise<string>;
-  readonly release: () => void;
-
-  constructor(io: Io, isSupervised: boolean) {
-    const [first, second] = [settlable<string>(), settlable<string>()];
-    this.first = first.promise;
-    this.second = second.promise;
-    let signals = 0;
-    this.release = io.onStop((signal: StopSignal) => {
-      signals++;
-      (signals === 1 ? first : second).resolve(signal);
-    });
-    if (!isSupervised) return;
-    io.onStdinEnd(() => {
-      first.resolve('the supervisor has ended');
-      // A dead supervisor sends no second signal, so a timeout acts as the second request to stop.
-      setTimeout(() => second.resolve('the supervisor has ended'), ORPHAN_MS).unref();
-    });
-  }
 }

@@ -11,7 +11,7 @@ const LOCAL_FILE_SYSTEMS = [0xef53, 0x58465342, 0x9123683e, 0xf2f52010, 0x2fc12f
  * The longest path of a Unix socket. Its address has 108 bytes on Linux and 104 elsewhere,
  * including a final zero.
  */
-const SOCKET_PATH_BYTES_MAX = 103;
+export const SOCKET_PATH_BYTES_MAX = 103;
 const HOST_CHARACTERS_MAX = 32;
 
 const BEACON_NAME =

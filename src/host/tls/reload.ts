@@ -14,12 +14,19 @@ import { type Traits, traitsOf } from './traits.ts';
 /** How often the certificate files are read, to see whether they have changed. */
 const LOOK_MS = 5000;
 
-/** What a node needs its certificate for. */
-interface Uses {
+/** What a process needs its certificate for. */
+export interface Uses {
+  /** What the log calls this process. Default: node. */
+  readonly owner?: 'node' | 'gateway';
   /** The host names or addresses at which members and clients reach this node. */
   readonly hosts: readonly string[];
   readonly roles: readonly TlsRole[];
 }
+
+const WITHOUT_CLIENT_AUTH = {
+  node: "The node can't work with other members",
+  gateway: 'Nodes with --tls-client-auth refuse the gateway',
+};
 
 /** What is wrong with a certificate, and what the operator can do. */
 interface Defect {
@@ -35,6 +42,7 @@ export class CertificateReloader {
   private readonly files: PemFiles;
   private readonly credentials: Credentials;
   private readonly hosts: readonly string[];
+  private readonly owner: string;
   private readonly roles: readonly TlsRole[];
   private readonly log: Log;
   private used: TlsIdentity;
@@ -55,13 +63,14 @@ export class CertificateReloader {
     files: PemFiles,
     loaded: TlsIdentity,
     credentials: Credentials,
-    { hosts, roles }: Uses,
+    { hosts, owner = 'node', roles }: Uses,
     log: Log,
     lookMs: number = LOOK_MS,
   ) {
     this.files = files;
     this.credentials = credentials;
     this.hosts = [...new Set(hosts)];
+    this.owner = owner;
     this.roles = roles;
     this.log = log;
     this.used = loaded;
@@ -76,7 +85,7 @@ export class CertificateReloader {
     if (missing.length > 0)
       this.warn('The TLS certificate', wrongHosts(missing, loaded), 'They refuse to connect');
     if (this.status?.lacksClientAuth)
-      this.warn('The TLS certificate', SERVER_ONLY, "The node can't work with other members");
+      this.warn('The TLS certificate', SERVER_ONLY, WITHOUT_CLIENT_AUTH[owner]);
   }
 
   get status(): CertificateStatus | null {
@@ -187,7 +196,7 @@ export class CertificateReloader {
     if (status === null || !status.expiring) return;
     const { daysLeft: days, expires, file } = status;
     const when = days < 0 ? 'has expired' : `expires in ${days} days`;
-    const message = `The TLS certificate of this node ${when} (${expires}): replace ${file}`;
+    const message = `The TLS certificate of this ${this.owner} ${when} (${expires}): replace ${file}`;
     const state = String(days);
     const about = 'tls-expiry';
     this.log({ level: 'warn', event: about, message, fields: { days }, change: { about, state } });

@@ -6,6 +6,7 @@ import { SharedLookup } from '../../host/lookup.ts';
 import type { Credentials } from '../../host/tls/credentials.ts';
 import type { Address } from '../../platform/network.ts';
 import { httpLimits } from './limits.ts';
+import type { Handler } from './reply.ts';
 import { Routes } from './routes.ts';
 import type { Site } from './site.ts';
 
@@ -23,7 +24,7 @@ export interface HttpServer {
 }
 
 /**
- * Starts the HTTP server.
+ * Starts the HTTP server of a node or a local cluster.
  * @throws Error with a code such as EADDRINUSE as its message
  */
 export async function listenHttp(
@@ -32,7 +33,22 @@ export async function listenHttp(
   site: Site,
 ): Promise<HttpServer> {
   const scheme = tls === null ? 'http' : 'https';
-  const routes = new Routes(site, scheme, tls?.needsClientCertificate ?? false);
+  return await serveHttp(
+    address,
+    tls,
+    new Routes(site, scheme, tls?.needsClientCertificate ?? false),
+  );
+}
+
+/**
+ * Serves any routes within `httpLimits`.
+ * @throws as `listenHttp` does
+ */
+export async function serveHttp(
+  address: Address,
+  tls: HttpTls | null,
+  routes: { readonly answer: Handler; close(): void },
+): Promise<HttpServer> {
   const servers: (Server | SecureServer)[] = [];
   const make = () => {
     const server = makeServer(tls);

@@ -8,6 +8,7 @@ import type { FollowerStatus, LatencyStats, Status } from '../../protocol/status
 import { SILENT_AFTER_MS } from '../../replica/node-view.ts';
 import { httpLimits } from './limits.ts';
 import { askStatus } from './node-status.ts';
+import { familyText, type MetricFamily, type Samples, samplesOf } from './prometheus.ts';
 import type { SiteNode } from './site.ts';
 
 /** What one node says about itself. */
@@ -37,14 +38,7 @@ export async function statsOf(client: Client, node: SiteNode): Promise<NodeMetri
   };
 }
 
-type Labels = Readonly<Record<string, string>>;
-/** The values of a metric, each with the labels that it has besides the node's name. */
-type Samples = readonly (readonly [Labels, number | null])[];
-
-interface Metric {
-  readonly name: string;
-  readonly type: 'gauge' | 'counter';
-  readonly help: string;
+interface Metric extends MetricFamily {
   readonly read: (stats: NodeMetrics) => number | null | Samples;
 }
 
@@ -285,24 +279,13 @@ export function metricsText(nodes: readonly NodeMetrics[]): string {
   return metrics.map((metric) => metricText(metric, nodes)).join('');
 }
 
-function metricText({ name, type, help, read }: Metric, nodes: readonly NodeMetrics[]): string {
-  const lines = nodes.flatMap((stats) => {
-    const found = read(stats);
-    const samples: Samples = typeof found === 'object' && found !== null ? found : [[{}, found]];
-    return samples.flatMap(([labels, value]) => {
-      return value === null
-        ? []
-        : `${name}{${labelsText({ node: stats.name, ...labels })}} ${value}\n`;
-    });
-  });
-  return lines.length === 0
-    ? ''
-    : `# HELP ${name} ${help}\n# TYPE ${name} ${type}\n${lines.join('')}`;
+function metricText(metric: Metric, nodes: readonly NodeMetrics[]): string {
+  const samples = nodes.flatMap(
+    (stats): Samples =>
+      samplesOf(metric.read(stats)).map(([labels, value]) => [
+        { node: stats.name, ...labels },
+        value,
+      ]),
+  );
+  return familyText(metric, samples);
 }
-
-const ESCAPES: Readonly<Record<string, string>> = { '\\': '\\\\', '"': '\\"', '\n': '\\n' };
-
-const labelsText = (labels: Labels): string =>
-  Object.entries(labels)
-    .map(([name, value]) => `${name}="${value.replace(/[\\"\n]/g, (char) => ESCAPES[char]!)}"`)
-    .join(',');

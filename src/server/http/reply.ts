@@ -33,6 +33,10 @@ export class HttpError extends Error {
   }
 }
 
+/** The path of a request, also if it has an absolute URL, as proxies send it. */
+export const pathOf = ({ url = '' }: IncomingMessage): string =>
+  url.replace(/^https?:\/\/[^/?]*/i, '').replace(/\?.*$/s, '') || '/';
+
 export function setCommonHeaders(response: ServerResponse): void {
   for (const [name, value] of Object.entries(HEADERS)) response.setHeader(name, value);
 }

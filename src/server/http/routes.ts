@@ -16,10 +16,12 @@ import {
   PLAYGROUND_PATH,
 } from './page-files.ts';
 import { pastEvents } from './past-events.ts';
+import { METRICS_TYPE } from './prometheus.ts';
 import {
   bodyOf,
   type Handler,
   HttpError,
+  pathOf,
   type Route,
   send,
   sendJson,
@@ -41,7 +43,6 @@ const ACTIONS: Readonly<Record<NodeAction, true>> = {
   connect: true,
   replace: true,
 };
-const METRICS_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
 
 /** Answers the requests to one site. */
 export class Routes {
@@ -295,10 +296,6 @@ export class Routes {
     });
   }
 }
-
-/** The path of a request, also if it has an absolute URL, as proxies send it. */
-const pathOf = ({ url = '' }: IncomingMessage): string =>
-  url.replace(/^https?:\/\/[^/?]*/i, '').replace(/\?.*$/s, '') || '/';
 
 const isAction = (text: string): text is NodeAction => Object.hasOwn(ACTIONS, text);
 

@@ -67,6 +67,18 @@ export const readsOption: OptionSpec = option(
   'log',
 );
 
+export const maxClientsOption: OptionSpec = option(
+  'max-clients N',
+  'maximum number of connected clients; lower if the system allows fewer open files',
+  defaultLimits.clientsMax,
+);
+
+export const logLevelOption: OptionSpec = option(
+  `log-level ${LOG_LEVELS.join('|')}`,
+  'minimum log level',
+  'info',
+);
+
 export const serveOptions: readonly OptionSpec[] = [
   option('name NAME', 'name of this node, one of --cluster'),
   option(
@@ -105,11 +117,7 @@ export const serveOptions: readonly OptionSpec[] = [
     'insecure',
     'allow a network without a secret, TLS or users: anyone who can connect can read and change everything',
   ),
-  option(
-    'max-clients N',
-    'maximum number of connected clients; lower if the system allows fewer open files',
-    defaultLimits.clientsMax,
-  ),
+  maxClientsOption,
   memoryLimitOption,
   flag(
     'supervised',
@@ -131,8 +139,11 @@ export const serveOptions: readonly OptionSpec[] = [
     'take the leadership from nodes without this flag, when healthy and caught up',
   ),
   ...flushOptions,
-  option(`log-level ${LOG_LEVELS.join('|')}`, 'minimum log level', 'info'),
+  logLevelOption,
 ];
+
+export const clientsMaxOf = (settings: Settings): number =>
+  settings.count(maxClientsOption.name, 1, 1_000_000);
 
 export const followerModeOf = (settings: Settings): FollowerMode =>
   settings.word(followerOption.name, FOLLOWER_MODES);
@@ -236,7 +247,7 @@ export function serveSettings(settings: Settings, log: Log, env: Environment): S
       ...limitsFor(keyBytesMaxOf(settings), valueBytesMaxOf(settings)),
       allowFlushall: settings.flag('allow-flushall'),
       flushableDatabases: flushableDatabasesOf(settings).reduce((bits, n) => bits | (1 << n), 0),
-      clientsMax: settings.count('max-clients', 1, 1_000_000),
+      clientsMax: clientsMaxOf(settings),
     },
     memoryLimitBytes: memoryLimitOf(settings),
     prefersLeader: settings.flag('prefer-leader'),
@@ -250,7 +261,7 @@ export function serveSettings(settings: Settings, log: Log, env: Environment): S
 }
 
 /** The address of the HTTP server; null if it is off. @throws CliError */
-function httpAddressOf(settings: Settings): Address | null {
+export function httpAddressOf(settings: Settings): Address | null {
   if (settings.isOff('http')) return null;
   const text = settings.text('http');
   const address = parseAddress(/^\d+$/.test(text) ? `127.0.0.1:${text}` : text);

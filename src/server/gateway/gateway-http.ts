@@ -1,0 +1,43 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import { CliError, ExitCode } from '../../host/exit.ts';
+import { type Address, formatAddress } from '../../platform/network.ts';
+import { type HttpServer, serveHttp } from '../http/http-server.ts';
+import { METRICS_TYPE } from '../http/prometheus.ts';
+import { pathOf, send, sendText, setCommonHeaders } from '../http/reply.ts';
+import { gatewayMetricsText } from './gateway-metrics.ts';
+import type { OpenGateway } from './open-gateway.ts';
+
+type Page = (response: ServerResponse, open: OpenGateway) => void;
+
+const PAGES: ReadonlyMap<string, Page> = new Map<string, Page>([
+  ['/health/live', (response) => sendText(response, 'ok')],
+  [
+    '/health/ready',
+    (response, { gateway: { whyNotReady } }) =>
+      sendText(response, whyNotReady ?? 'ok', whyNotReady === null ? 200 : 503),
+  ],
+  ['/metrics', (response, open) => send(response, METRICS_TYPE, gatewayMetricsText(open))],
+]);
+
+/**
+ * Serves a gateway's health checks and metrics. They show no keys, values or users, and need no login.
+ * @throws CliError if it can't listen
+ */
+export function openGatewayHttp(address: Address, open: OpenGateway): Promise<HttpServer> {
+  const answer = (request: IncomingMessage, response: ServerResponse) => {
+    setCommonHeaders(response);
+    const page = PAGES.get(pathOf(request));
+    if (page === undefined)
+      sendText(response, `A gateway serves only ${[...PAGES.keys()].join(', ')}.`, 404);
+    else if (request.method === 'GET' || request.method === 'HEAD') page(response, open);
+    else sendText(response.setHeader('Allow', 'GET, HEAD'), 'Use GET or HEAD.', 405);
+  };
+  return serveHttp(address, null, { answer, close: () => {} }).catch(({ message }: Error) => {
+    const reason = message === 'EADDRINUSE' ? 'the port is in use' : message;
+    throw new CliError(
+      ExitCode.Other,
+      `the gateway can't serve HTTP at ${formatAddress(address)}: ${reason}`,
+      'choose another port with --http',
+    );
+  });
+}

@@ -1,0 +1,122 @@
+import { randomInt } from 'node:crypto';
+import { defaultLimits } from '../../base/limits.ts';
+import { Prng } from '../../base/prng.ts';
+import { settlable } from '../../base/settlable.ts';
+import { Gateway } from '../../gateway/gateway.ts';
+import { SharedLookup } from '../../host/lookup.ts';
+import { installNodeNative } from '../../host/native.ts';
+import { NodeNetwork } from '../../host/network.ts';
+import { pauseAwareClock } from '../../host/pause-aware-clock.ts';
+import type { TlsFiles } from '../../host/settings/tls-options.ts';
+import type { TlsPolicy } from '../../host/tls/policy.ts';
+import { type SocketFile, UnixNetwork } from '../../host/unix-network.ts';
+import type { Log } from '../../platform/log.ts';
+import { type Accept, type Address, formatAddress, type Listener } from '../../platform/network.ts';
+import { acceptLogger, withDescriptors } from '../open-files.ts';
+import { loadTls, type ServerTlsFiles } from '../server-tls.ts';
+
+/** Each client has its own connection to a node. */
+const SOCKETS_PER_CLIENT = 2;
+
+export interface GatewaySettings {
+  readonly nodes: readonly Address[];
+  /** TLS to the nodes; null if they have none. */
+  readonly tls: TlsFiles | null;
+  readonly listen: Address | SocketFile;
+  /** TLS for the clients at a TCP port; null if they connect without it. */
+  readonly listenTls: ServerTlsFiles | null;
+  readonly clientsMax: number;
+  readonly log: Log;
+}
+
+/** A gateway that listens. Its clients wait until `gateway.start()`. */
+export interface OpenGateway {
+  readonly gateway: Pick<Gateway, 'start' | 'stats' | 'whyNotReady'>;
+  /** Lower than the setting if the process may not open enough files. */
+  readonly clientsMax: number;
+  /**
+   * Takes no more clients, and finishes the commands in flight. `close` must follow.
+   * @returns whether they have finished in time
+   */
+  stop(timeoutMs: number): Promise<boolean>;
+  /** Ends all connections immediately. */
+  close(): void;
+}
+
+export class ListenError extends Error {
+  /** The operating system's error code. */
+  readonly code: string;
+
+  constructor(code: string) {
+    super(code);
+    this.code = code;
+  }
+}
+
+export const formatListen = (listen: GatewaySettings['listen']): string =>
+  'path' in listen ? listen.path : formatAddress(listen);
+
+/**
+ * Opens a gateway on real sockets and time, for `dkvs gateway` and `dkvs cluster`.
+ * @throws ListenError, or CliError if a certificate can't be used
+ */
+export async function openGateway(settings: GatewaySettings): Promise<OpenGateway> {
+  const { clientsMax, log, nodes } = settings;
+  installNodeNative();
+  const cleanUps: (() => void)[] = [];
+  const close = () => {
+    for (const cleanUp of cleanUps.splice(0).reverse()) cleanUp();
+  };
+  const policyOf = async (files: TlsFiles | null, role: 'client' | 'server') => {
+    if (files === null) return null;
+    const tls = await loadTls(files, { owner: 'gateway', hosts: [], roles: [role] }, log);
+    cleanUps.push(tls.stop);
+    return tls.policy;
+  };
+  try {
+    const toNodes = await policyOf(settings.tls, 'client');
+    const toClients = await policyOf(settings.listenTls, 'server');
+    const limits = withDescriptors({ ...defaultLimits, clientsMax }, SOCKETS_PER_CLIENT, log);
+    const gateway = new Gateway({
+      nodes,
+      network: new NodeNetwork(() => {}, new SharedLookup(), toNodes),
+      // A pause of this process must not look like silence of the nodes.
+      clock: pauseAwareClock,
+      random: new Prng(randomInt(2 ** 48 - 1)),
+      log,
+      limits,
+    });
+    cleanUps.push(() => gateway.close());
+    const listener = await openListener(settings, toClients, gateway.accept);
+    cleanUps.push(() => listener.close());
+    const stop = (timeoutMs: number) =>
+      new Promise<boolean>((resolve) => {
+        const timer = setTimeout(resolve, timeoutMs, false);
+        cleanUps.push(() => clearTimeout(timer));
+        listener.close();
+        gateway.stop(() => resolve(true));
+      });
+    return { gateway, clientsMax: limits.clientsMax, stop, close };
+  } catch (error) {
+    close();
+    throw error;
+  }
+}
+
+async function openListener(
+  { listen, log }: GatewaySettings,
+  tls: TlsPolicy | null,
+  accept: Accept,
+): Promise<Pick<Listener, 'close'>> {
+  if ('path' in listen) {
+    return await new UnixNetwork(acceptLogger(log)).listenAt(listen, accept).catch((error) => {
+      throw new ListenError(error.code ?? error.message);
+    });
+  }
+  const listening = settlable<string | null>();
+  const network = new NodeNetwork(acceptLogger(log), new SharedLookup(), tls);
+  const listener = network.listen(listen, accept, listening.resolve);
+  const code = await listening.promise;
+  if (code !== null) throw new ListenError(code);
+  return listener;
+}

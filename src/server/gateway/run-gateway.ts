@@ -1,0 +1,93 @@
+import { version } from '../../host/build-version.ts';
+import { CliError, ExitCode } from '../../host/exit.ts';
+import { SOCKET_PATH_BYTES_MAX } from '../../host/lock/beacon.ts';
+import type { Settings } from '../../host/settings/settings.ts';
+import type { Log, LogLine } from '../../platform/log.ts';
+import { formatAddress } from '../../platform/network.ts';
+import type { HttpServer } from '../http/http-server.ts';
+import { stopped, stopping } from '../log-lines.ts';
+import type { NodeOwner } from '../run-node.ts';
+import { httpAddressOf } from '../settings/serve-settings.ts';
+import { openGatewayHttp } from './gateway-http.ts';
+import { gatewaySettings } from './gateway-settings.ts';
+import { formatListen, type GatewaySettings, ListenError, openGateway } from './open-gateway.ts';
+
+/**
+ * The life of `dkvs gateway`, from its settings to its stop.
+ * @param ready called when programs can connect, even if the cluster is down
+ * @returns false if the stop was cut short
+ * @throws CliError if it can't start
+ */
+export async function runGateway(
+  given: Settings,
+  log: Log,
+  stops: NodeOwner<unknown>['stops'],
+  ready: (address: string) => void,
+): Promise<boolean> {
+  const httpAddress = httpAddressOf(given);
+  const stopTimeoutMs = given.duration('stop-timeout', 1);
+  const settings = gatewaySettings(given, log);
+  const open = await openGateway(settings).catch((error) => {
+    throw error instanceof ListenError ? listenFailure(settings, error.code) : error;
+  });
+  let http: HttpServer | null = null;
+  try {
+    http = httpAddress && (await openGatewayHttp(httpAddress, open));
+    log(starting(settings));
+    open.gateway.start();
+    ready(formatListen(settings.listen));
+    log(stopping(await stops.first));
+    // A successor can have both ports while this process finishes its commands.
+    http?.close();
+    const isClean = await Promise.race([open.stop(stopTimeoutMs), stops.second.then(() => false)]);
+    log(isClean ? stopped('Stopped') : CUT_SHORT);
+    return isClean;
+  } finally {
+    http?.close();
+    open.close();
+  }
+}
+
+function starting({ listen, listenTls, nodes: addresses, tls }: GatewaySettings): LogLine {
+  const clients = formatListen(listen);
+  const nodes = addresses.map(formatAddress).join();
+  const security = (files: object | null) => (files === null ? 'without TLS' : 'with TLS');
+  return {
+    level: 'info',
+    event: 'starting',
+    message: `Starting the gateway: clients at ${clients} ${security(listenTls)}, nodes at ${nodes} ${security(tls)}, DKVS ${version()}`,
+    fields: { version: version(), clients, nodes, pid: process.pid },
+  };
+}
+
+const CUT_SHORT: LogLine = {
+  ...stopped(
+    'Stopped before all clients had finished. A write without a reply may have been applied',
+  ),
+  level: 'warn',
+};
+
+/** The reason and the remedy, by the operating system's error code. */
+type Problems = Readonly<Record<string, readonly [reason: string, remedy: string]>>;
+
+const ELSEWHERE = 'choose another address with --listen';
+
+const PORT_PROBLEMS: Problems = {
+  EADDRINUSE: ['the port is in use', `stop the Redis or gateway that has it, or ${ELSEWHERE}`],
+  EACCES: ['this process may not use the port', 'choose a port above 1023 with --listen'],
+  EADDRNOTAVAIL: ["the address doesn't belong to this machine", ELSEWHERE],
+};
+
+const SOCKET_PROBLEMS: Problems = {
+  EADDRINUSE: ['the socket is in use', `stop the process that has it, or ${ELSEWHERE}`],
+  EACCES: ['its directory is missing or not writable', `create it for this user, or ${ELSEWHERE}`],
+  ENOTSOCK: ['the file exists, and is not a socket', ELSEWHERE],
+  ENAMETOOLONG: [`the path is longer than ${SOCKET_PATH_BYTES_MAX} bytes`, ELSEWHERE],
+};
+
+function listenFailure({ listen }: GatewaySettings, code: string): CliError {
+  const problems = 'path' in listen ? SOCKET_PROBLEMS : PORT_PROBLEMS;
+  const [reason, remedy] = problems[code] ?? [code, ELSEWHERE];
+  const message = `the gateway can't listen at ${formatListen(listen)}: ${reason}`;
+  return new CliError(ExitCode.Other, message, remedy);
+}
