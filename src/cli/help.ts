@@ -104,7 +104,9 @@ function flagLines(options: readonly OptionSpec[]): readonly string[] {
       ? `  --${name}[=${placeholder}]`
       : `  --${name} ${placeholder}`.trimEnd();
   });
-  const isShort = (flag: string) => flag.length < COLUMNS / 2;
+  // A default can't be wrapped, so the summaries need room for the longest.
+  const defaults = options.map(({ fallback = '' }) => `  ${fallback})`.length);
+  const isShort = (flag: string) => flag.length <= COLUMNS - Math.max(COLUMNS / 2 + 1, ...defaults);
   const indent = Math.max(0, ...flags.filter(isShort).map((flag) => flag.length)) + 2;
   return options.flatMap(({ summary, fallback }, i) => {
     const text = fallback === undefined ? summary : `${summary} (default ${fallback})`;

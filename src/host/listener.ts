@@ -9,7 +9,7 @@ const FATAL_CODES = ['EADDRINUSE', 'EACCES'];
 const ANY_PORT_ATTEMPTS = 10;
 /**
  * How many connections may wait to be accepted; the system lowers it to `net.core.somaxconn`. After a
- * failover or a restart, thousands arrive together, and each one beyond the backlog is delayed by a second.
+ * failover or a restart, thousands arrive together, and any beyond the backlog wait a second.
  */
 export const BACKLOG = 16_384;
 

@@ -26,7 +26,7 @@ class UnixStream extends NodeStream {
 export class UnixNetwork extends NodeNetwork {
   /**
    * Creates the socket, or replaces one that a killed process has left. Closing the listener removes it.
-   * @throws Error with a code: EADDRINUSE if a process listens there, ENOTSOCK for a different kind of file
+   * @throws Error with a code: EADDRINUSE if a process listens there, ENOTSOCK for any other file
    */
   async listenAt(file: SocketFile, accept: Accept): Promise<Pick<Listener, 'close'>> {
     // Node would silently truncate the path.

@@ -45,8 +45,6 @@ export type Listening = (error: string | null, address: Address) => void;
 export interface Service {
   /** The address that clients connect to. */
   readonly address: Address;
-  /** The further client port with the mode `standalone`; 0 if there is none. */
-  readonly standalonePort: number;
   /** The number of connected clients. */
   readonly clients: number;
   /** Why this node can't take writes, or stand in for another voter; null if it can. */

@@ -28,7 +28,6 @@ import { defaultRequestTiming, type NodeOptions } from '../service/options.ts';
 import { Storage } from '../storage/storage.ts';
 import { type OpenDirectory, openDataDirectory } from './directory/data-directory.ts';
 import { clearLeftDirectory, hasLeft } from './directory/left-mark.ts';
-import type { Health } from './health-check.ts';
 import { listenFailure } from './listen-error.ts';
 import { acceptLogger, withDescriptors } from './open-files.ts';
 import { ProblemLog } from './problem-log.ts';
@@ -52,7 +51,7 @@ type Optional = Pick<
   NodeOptions,
   | ('adminPassword' | 'expectsUsers' | 'follower' | 'isListEditable' | 'limits' | 'prefersLeader')
   | ('raftTiming' | 'reads' | 'requestTiming' | 'sentinelMasters' | 'sentinelPort' | 'trace')
-  | ('listenStandalone' | 'setup')
+  | 'setup'
 >;
 
 /** The settings of `openServer`. */
@@ -100,7 +99,6 @@ export interface RunningServer {
   whyNotReady(): string | null;
   /** Why the cluster can't count on this node's vote yet; null if it can. */
   whyNotVoting(): string | null;
-  health(): Health;
   /** Tells the node where a member is, if the log doesn't know it. */
   locate(member: NodeId, place: NodeAddress): void;
   /** All members that this node knows. */
@@ -190,7 +188,6 @@ export async function openServer(settings: ServerSettings): Promise<RunningServe
     leaderContact: () => leaderContact(replica.view),
     whyNotReady: () => replica.service.whyCantServe('writes')?.text.concat('.') ?? null,
     whyNotVoting: () => replica.service.whyCantServe('votes')?.text.concat('.') ?? null,
-    health: () => healthOf(replica),
     setCutOff: (isCutOff) => cutOff?.setCutOff(isCutOff),
     locate: (member, place) => replica.peers.locate(member, place),
     members: () => replica.knownMembers,
@@ -198,14 +195,6 @@ export async function openServer(settings: ServerSettings): Promise<RunningServe
     waitingFor: () => replica.waitingFor,
     failure,
     stop,
-  };
-}
-
-function healthOf({ service, view }: Replica): Health {
-  const role = view.role === 'leader' ? 'leader' : 'follower';
-  return {
-    port: service.standalonePort,
-    state: service.whyCantServe('writes') === null ? role : 'unready',
   };
 }
 

@@ -31,8 +31,6 @@ export interface ServeSettings extends PeerSecrets {
   readonly dataDirectory: string;
   readonly listen: Address;
   readonly listenPeers: Address;
-  /** The further client port of `--relayed`; null or absent if there is none. */
-  readonly listenStandalone?: Address | null;
   /** Where clients reach this node. Default: where the members do. */
   readonly announced?: Announced | undefined;
   /** Where to listen for browsers and monitoring; null: nowhere. */
@@ -72,7 +70,7 @@ export interface ServeTiming {
 
 /** What `runNode` and its callers need of a running node. */
 export interface RunningServer
-  extends Pick<NodeServer, 'address' | 'health' | 'joined' | 'waitingFor' | 'setCutOff' | 'stop'> {
+  extends Pick<NodeServer, 'address' | 'joined' | 'waitingFor' | 'setCutOff' | 'stop'> {
   members(): readonly MemberAddress[];
   /** Resolves with the reason if the server can't continue, for example after a failed fsync. */
   readonly failed: Promise<Error>;

@@ -62,10 +62,6 @@ export class ClientService implements Service {
     return this.node.address;
   }
 
-  get standalonePort(): number {
-    return this.node.clients.standalonePort;
-  }
-
   get clients(): number {
     return this.node.connections.size;
   }

@@ -1,5 +1,4 @@
 import type { Reply } from '../base/reply.ts';
-import type { Address } from '../platform/network.ts';
 import type { Passwords } from '../platform/passwords.ts';
 import type { ReadLevel } from '../protocol/read-level.ts';
 import type { ReplicaOptions } from '../replica/options.ts';
@@ -71,9 +70,6 @@ export interface NodeOptions extends ReplicaOptions {
   readonly requestTiming: RequestTiming;
   /** What this node does with replicated commands while it doesn't lead. Default: redirect. */
   readonly follower?: FollowerMode;
-  /** A further client port, which has the mode `standalone` whatever `follower` is. `dkvs cluster` relays
-   *  its one address to it. Default: null, for none. */
-  readonly listenStandalone?: Address | null;
   /** The master names that SENTINEL MASTERS lists. Default: mymaster. */
   readonly sentinelMasters?: readonly string[];
   /** A second port, which is only a Sentinel (sentinel/server-mode.ts). Default: 0, for none. */
@@ -84,11 +80,9 @@ export interface NodeOptions extends ReplicaOptions {
   readonly probe: NodeProbe | null;
 }
 
-/** Whether a follower forwards commands with keys, too, for the clients of any of its ports. */
-export const forwardsAll = ({
-  follower = 'redirect',
-  listenStandalone = null,
-}: NodeOptions): boolean => follower !== 'redirect' || listenStandalone !== null;
+/** Whether a follower forwards commands with keys, too. */
+export const forwardsAll = ({ follower = 'redirect' }: NodeOptions): boolean =>
+  follower !== 'redirect';
 
 /** Whether the Redis clients of this mode take the cluster for one server, and stay with one node. */
 export const isOneServer = (mode: FollowerMode | ClientKind): mode is 'standalone' | 'sentinel' =>

@@ -5,14 +5,16 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { SlowRelay } from '../../bench/servers/slow-relay.ts';
 import { type ClientTls, connect } from '../../src/api/client.ts';
+import { defaultLimits } from '../../src/base/limits.ts';
 import { Writers } from '../../src/cli/demo/writers.ts';
+import { openLocalGateway } from '../../src/cli/local/local-gateway.ts';
 import { STANDALONE_OFFSET } from '../../src/cli/local/local-ports.ts';
-import { Relay } from '../../src/cli/local/relay.ts';
 import { type NodeExit, Supervisor } from '../../src/cli/local/supervisor.ts';
 import { formatAddress } from '../../src/client/address.ts';
 import type { Client } from '../../src/client/client.ts';
 import { UnknownOutcomeError } from '../../src/client/errors.ts';
 import type { RespValue } from '../../src/protocol/resp/reply-reader.ts';
+import type { OpenGateway } from '../../src/server/gateway/open-gateway.ts';
 import { PEER_PORT_OFFSET, parseMembers } from '../../src/server/settings/member-addresses.ts';
 import { explainFailures } from '../runner/evidence.ts';
 import { until } from '../until.ts';
@@ -105,7 +107,7 @@ export class Cluster extends Supervisor {
   isClosed = false;
   private readonly loads: Writers[] = [];
   private readonly relay: SlowRelay | null;
-  private oneAddress: Relay | null = null;
+  private oneAddress: OpenGateway | null = null;
   private readonly ports: PortBlock;
   private readonly tls: ClientTls | false;
   private readonly isOver: () => void;
@@ -118,9 +120,7 @@ export class Cluster extends Supervisor {
       await cluster.startAll();
       await cluster.firstWrite();
       await cluster.levelRaised();
-      if (options.oneAddress)
-        cluster.oneAddress = await Relay.listen(cluster.standalonePort, cluster);
-      cluster.oneAddress?.start();
+      if (options.oneAddress) await cluster.openOneAddress();
       return cluster;
     } catch (error) {
       await cluster.close();
@@ -155,7 +155,6 @@ export class Cluster extends Supervisor {
         ...(proxy === null ? [] : [`--listen=127.0.0.1:${port}@${peerPort + BEHIND_PROXY}`]),
         ...(relay === null ? [] : [`--listen=127.0.0.1:${port + BEHIND_PROXY}`]),
         `--election-timeout=${options.electionTimeoutMs?.(name) ?? STEADY_MS}ms`,
-        ...(options.oneAddress ? ['--relayed'] : []),
         ...(options.flags?.(name) ?? []),
       ],
       program: (name) => options.program?.(name, directory) ?? SMALL_DKVS,
@@ -176,6 +175,13 @@ export class Cluster extends Supervisor {
 
   get standalonePort(): number {
     return this.ports.first + STANDALONE_OFFSET;
+  }
+
+  private async openOneAddress(): Promise<void> {
+    const { clientsMax } = defaultLimits;
+    const options = { port: this.standalonePort, clientsMax, needsClientCertificate: false };
+    this.oneAddress = await openLocalGateway(options, this.members, null, () => {});
+    this.oneAddress.gateway.start();
   }
 
   /** Replaces the ports of `dkvs cluster` in an example with the ports of this cluster. */

@@ -5,7 +5,7 @@ import { defaultLimits, type Limits } from '../../src/base/limits.ts';
 import type { StateMachine } from '../../src/kv/state-machine.ts';
 import type { LogLine } from '../../src/platform/log.ts';
 import type { Memory } from '../../src/platform/memory.ts';
-import type { Address, Stream } from '../../src/platform/network.ts';
+import type { Stream } from '../../src/platform/network.ts';
 import type { HostStats } from '../../src/platform/process-stats.ts';
 import type { Announced } from '../../src/protocol/announced.ts';
 import { NONCE_BYTES } from '../../src/protocol/peer/peer-proof.ts';
@@ -59,7 +59,6 @@ export class Node {
   adminUser = 'admin';
   prefersLeader = false;
   sentinelPort = 0;
-  listenStandalone: Address | null = null;
   announced: Announced | undefined;
   /** The configuration that has added it to a running cluster. */
   joined: Uint8Array | null = null;
@@ -187,7 +186,6 @@ export class World {
       prefersLeader: node.prefersLeader,
       follower: this.follower,
       sentinelPort: node.sentinelPort,
-      listenStandalone: node.listenStandalone,
       announced: node.announced,
       reads: this.reads,
       featureLevel: node.featureLevel,

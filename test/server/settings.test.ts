@@ -1,13 +1,10 @@
 import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
-import { createConnection } from 'node:net';
 import { join } from 'node:path';
-import { text } from 'node:stream/consumers';
 import { describe, it, type TestContext } from 'node:test';
 import { certificateFiles, writeCertificates } from '../../src/host/tls/local-certificates.ts';
 import { timingFor } from '../../src/raft/timing.ts';
 import { Replica } from '../../src/replica/replica.ts';
-import { CHECK, type Health, parseHealth } from '../../src/server/health-check.ts';
 import { CONNECT, CUT_OFF } from '../../src/server/serve-contract.ts';
 import { serveOptions } from '../../src/server/settings/serve-settings.ts';
 import { Storage } from '../../src/storage/storage.ts';
@@ -28,11 +25,6 @@ const replies =
     await rig.alone(flag);
     for (const [line, reply] of Object.entries(expected)) assert.match(await rig.ask(line), reply);
   };
-
-function healthOf({ io }: ServedNode): Health {
-  io.typeLine(CHECK);
-  return parseHealth(io.stdout.text.trim().split('\n').at(-1)!)!;
-}
 
 function certificatesOf({ folder }: Rig) {
   writeCertificates(folder, { hosts: ['127.0.0.1'], days: 30 });
@@ -121,18 +113,22 @@ const CHECKS: Readonly<Record<string, Check>> = {
   },
 
   async 'supervised, relayed'(rig) {
-    const flags = ['--supervised', '--relayed'];
-    const nodes = await rig.cluster(flags, flags);
+    const flags = (http: number) => ['--supervised', '--relayed', `--http=${rig.port(http)}`];
+    const nodes = await rig.cluster(flags(5), flags(6));
     const node = nodes[0]!;
-    const states = () => nodes.map((each) => healthOf(each).state).sort();
-    const report = (expected: string) => node.until(() => `${states()}` === expected, expected);
-    await report('follower,leader');
-    const info = createConnection(healthOf(node).port, '127.0.0.1').end('INFO server\r\n');
-    assert.match(await text(info), /redis_mode:standalone/);
+    const statusAt = async (http: number) =>
+      (
+        await fetchWhole(`http://${rig.address(http)}/health/ready`, {
+          headers: { connection: 'close' },
+        })
+      ).status;
+    const report = (expected: string) =>
+      node.until(async () => `${await Promise.all([5, 6].map(statusAt))}` === expected, expected);
+    await report('200,200');
     node.io.typeLine(CUT_OFF);
-    await report('unready,unready');
+    await report('503,503');
     node.io.typeLine(CONNECT);
-    await report('follower,leader');
+    await report('200,200');
     await nodes[1]!.stop();
     node.io.endStdin();
     await node.exitCode;

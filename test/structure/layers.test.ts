@@ -32,7 +32,7 @@ const arrows: Record<string, readonly string[]> = {
   // Only these may use Node.js.
   host: ['base', 'platform', 'protocol', 'client'],
   interchange: ['base', 'platform', 'kv', 'protocol', 'client', 'host'],
-  server: [...NODE, 'client', 'page', 'host'],
+  server: [...NODE, 'client', 'gateway', 'page', 'host'],
   api: ['base', 'platform', 'protocol', 'client', 'sim', 'host', 'server'],
   cli: [
     ...NODE,

@@ -1,7 +1,7 @@
 import type { Login } from '../../client/transport.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { flag, type OptionSpec, option } from '../../host/settings/options.ts';
-import type { Settings } from '../../host/settings/settings.ts';
+import { commonOptions, resolveSettings, type Settings } from '../../host/settings/settings.ts';
 import { commands } from '../../protocol/commands/command-table.ts';
 import { flushFlagsOf, flushOptions } from '../../server/settings/flush-settings.ts';
 import type { MemberAddress } from '../../server/settings/member-addresses.ts';
@@ -23,6 +23,7 @@ import {
   type LocalClusterOptions,
   replacedText,
 } from '../local/local-cluster.ts';
+import { inheritedOptions, localGatewayOptions } from '../local/local-gateway.ts';
 import { httpPortOf } from '../local/local-page.ts';
 import {
   checkPorts,
@@ -46,7 +47,7 @@ export const clusterOptions: readonly OptionSpec[] = [
   option('data DIR', 'data directory; a later start continues with the same data', './dkvs-data'),
   option(
     'standalone-port PORT|off',
-    `port of the one address at which Redis programs see a single server (default: ${STANDALONE_OFFSET} above --port)`,
+    `port of the gateway, at which Redis programs see a single server (default: ${STANDALONE_OFFSET} above --port)`,
   ),
   followerOption,
   sentinelMastersOption,
@@ -96,7 +97,7 @@ const clusterCommand: CliCommand = {
     'dkvs cluster --replace n3',
   ],
   options: [...clusterOptions, ...loginOptions],
-  async run({ settings, positionals }, io) {
+  async run({ settings, positionals, allCommands }, io) {
     if (positionals.length > 0) throw takesNoArgument(positionals);
     // Only a login given by flags is used, because one in the environment may be for another cluster.
     const hasLogin = settings.isTyped('user') || settings.isTyped('password-file');
@@ -105,10 +106,13 @@ const clusterCommand: CliCommand = {
     await checkNotRunning(settings.text('data'));
     const size = sizeToStart(settings, (text) => io.stderr.write(`dkvs: ${text}\n`));
     const members = clusterMembers(settings, size);
+    const port = standalonePortOf(settings);
+    const known = [...(await allCommands()).flatMap(({ options }) => options), ...commonOptions];
+    const inherited = resolveSettings(inheritedOptions, known, new Map(), io.env);
     return await runCluster({
       members,
       sentinelPort: sentinelPortOf(settings, members),
-      standalonePort: standalonePortOf(settings),
+      gateway: port === 0 ? null : localGatewayOptions(port, inherited),
       directory: settings.text('data'),
       flags: [
         `--${followerOption.name}=${followerModeOf(settings)}`,
@@ -166,8 +170,7 @@ export async function runCluster(options: LocalClusterOptions): Promise<number> 
   await checkPorts(options.members, `${commandFor(options.io)} cluster`);
   const cluster = new LocalCluster(options);
   if (options.http) await cluster.openPage(options.http);
-  const { standalonePort = 0 } = options;
-  if (standalonePort !== 0) await cluster.openRelay(standalonePort, portsOfNodes(options));
+  if (options.gateway) await cluster.openGateway(options.gateway, portsOfNodes(options));
   return await cluster.run();
 }
 

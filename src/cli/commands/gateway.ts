@@ -15,9 +15,9 @@ const gatewayCommand: CliCommand = {
   summary: "Gives Redis programs one address, at which a node's failure is only a delay.",
   usage: '[--connect NODES] [--listen [HOST:]PORT|PATH] [--http [HOST:]PORT]',
   description: [
-    'Run this on each machine that has Redis programs. To them, it is a single Redis master. It sends their',
-    'commands to the leader, and retries them after a failure, so that each write runs once. It stores',
-    'nothing and needs no password: the nodes check the logins of the programs.',
+    'Run this on each machine that has Redis programs. To them, it is a single Redis master. It sends',
+    'their commands to the leader, and retries them after a failure, so that each write runs once. It',
+    'stores nothing and needs no password: the nodes check the logins of the programs.',
     'The --tls flags are for the connections to the nodes. Programs connect without TLS, unless you give',
     '--listen-cert. Changed certificate files are loaded without a restart.',
     'Prints `ready gateway ADDRESS` on standard output when programs can connect, even if the cluster is',

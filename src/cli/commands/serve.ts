@@ -1,7 +1,6 @@
 import { formatAddress } from '../../client/address.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
 import type { Settings } from '../../host/settings/settings.ts';
-import { CHECK, formatHealth } from '../../server/health-check.ts';
 import { adviseJoin, explained } from '../../server/joining/join-advice.ts';
 import { linesLost } from '../../server/log-lines.ts';
 import { LOG_LEVELS } from '../../server/log-output.ts';
@@ -86,6 +85,5 @@ function failureOf(error: unknown, serve: ServeSettings, settings: Settings): un
 function obeySupervisor(server: RunningServer, io: Io): void {
   io.onStdinLine((order) => {
     if (order === CUT_OFF || order === CONNECT) server.setCutOff(order === CUT_OFF);
-    else if (order === CHECK) io.stdout.write(`${formatHealth(server.health())}\n`);
   });
 }

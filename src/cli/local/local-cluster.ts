@@ -9,6 +9,8 @@ import { CliError, ExitCode } from '../../host/exit.ts';
 import { harmless, shellWord } from '../../host/quoting.ts';
 import { type LocalTls, localTls, NO_TLS } from '../../host/tls/local-certificates.ts';
 import { isAccessError } from '../../protocol/access-errors.ts';
+import { ListenError, type OpenGateway } from '../../server/gateway/open-gateway.ts';
+import { filtered } from '../../server/log-output.ts';
 import type { MemberAddress } from '../../server/settings/member-addresses.ts';
 import { localPeerSecret, NO_OTHER_SECRETS } from '../../server/settings/peer-secret.ts';
 import { secureClient } from '../connect.ts';
@@ -16,10 +18,10 @@ import { type Io, paint } from '../output/io.ts';
 import { LivePanel } from '../output/live-panel.ts';
 import { ownCommand } from '../own-command.ts';
 import { isMemberDirectory } from '../wal/directory.ts';
+import { type LocalGatewayOptions, openLocalGateway } from './local-gateway.ts';
 import { type HttpPort, type LocalPage, NO_HTTP, openLocalPage } from './local-page.ts';
 import { portProblem } from './local-ports.ts';
 import { LostNodes } from './lost-nodes.ts';
-import { Relay } from './relay.ts';
 import { announceRunning } from './running-cluster.ts';
 import { exitText, type NodeExit, Supervisor, type SupervisorOptions } from './supervisor.ts';
 
@@ -29,6 +31,8 @@ const LOOK_MS = 500;
 /** The greeting waits at most this long for the first leader. */
 const FIRST_LEADER_MS = 10_000;
 const FIRST_LEADER_LOOK_MS = 50;
+/** After Ctrl-C, the gateway gets this long to finish its commands before the nodes stop. */
+const GATEWAY_STOP_MS = 500;
 /** Restarts the nodes that are down. A key can't do that: a background job that reads its terminal
  *  stops. */
 const RESTART_SIGNAL = 'USR2';
@@ -41,8 +45,8 @@ export interface LocalClusterOptions {
   readonly flags?: readonly string[];
   /** The Sentinel port of the first node; 0 or absent: the nodes have none. */
   readonly sentinelPort?: number;
-  /** The port of the one address for Redis programs; 0 or absent if it is off. */
-  readonly standalonePort?: number;
+  /** The one address for Redis programs; null or absent if it is off. */
+  readonly gateway?: LocalGatewayOptions | null;
   readonly isTls?: boolean;
   /** The port of the live page; null or absent if the page is off. */
   readonly http?: HttpPort | null;
@@ -73,7 +77,7 @@ export class LocalCluster {
   /** The lost nodes that the user has been told about. */
   private readonly reported: Set<string> = new Set();
   private page: LocalPage | null = null;
-  private relay: Relay | null = null;
+  private oneAddress: (OpenGateway & { readonly port: number }) | null = null;
   /** Why nodes have ended, by name. */
   private readonly down: Map<string, string> = new Map();
   /** The nodes that have ended by themselves, and weren't started again. */
@@ -102,7 +106,6 @@ export class LocalCluster {
         '--announce=off',
         '--announce-sentinel=off',
         `--sentinel-port=${sentinelPort === 0 ? 'off' : sentinelPort + members.indexOf(member)}`,
-        ...(this.relay === null ? [] : ['--relayed']),
         ...(flags ?? []),
       ],
       ...nodes,
@@ -133,7 +136,8 @@ export class LocalCluster {
    * Opens the one address for Redis programs, or warns if its port is taken.
    * @param reserved the ports that the nodes are about to open
    */
-  async openRelay(port: number, reserved: readonly number[]): Promise<void> {
+  async openGateway(options: LocalGatewayOptions, reserved: readonly number[]): Promise<void> {
+    const { port } = options;
     const warn = (code: string) => {
       this.io.stderr.write(
         `dkvs: ${portProblem(port, code)}, so the cluster runs without its address for Redis programs\n` +
@@ -141,9 +145,14 @@ export class LocalCluster {
       );
       return null;
     };
-    this.relay = reserved.includes(port)
+    const log = filtered('error', ({ message }) => this.showError('gateway', message));
+    const { supervisor, tls } = this;
+    this.oneAddress = reserved.includes(port)
       ? warn('EADDRINUSE')
-      : await Relay.listen(port, this.supervisor).catch((error) => warn(error.code));
+      : await openLocalGateway(options, supervisor.members, tls.files, log).then(
+          (open) => ({ ...open, port }),
+          (error) => (error instanceof ListenError ? warn(error.code) : Promise.reject(error)),
+        );
   }
 
   /** Runs until Ctrl-C, or until all nodes have ended. @returns the exit code. */
@@ -168,9 +177,9 @@ export class LocalCluster {
       this.lost.close();
       this.client.close();
       this.page?.close();
-      this.relay?.stopListening();
+      await this.oneAddress?.stop(GATEWAY_STOP_MS);
       await this.supervisor.stopAll();
-      this.relay?.close();
+      this.oneAddress?.close();
       process.off(`SIG${RESTART_SIGNAL}`, this.restartNodes);
       release();
       withdraw();
@@ -184,7 +193,7 @@ export class LocalCluster {
 
   private get redisUrl(): string | null {
     const scheme = this.tls.authority === null ? 'redis' : 'rediss';
-    return this.relay && `${scheme}://${HOST}:${this.relay.port}`;
+    return this.oneAddress && `${scheme}://${HOST}:${this.oneAddress.port}`;
   }
 
   private get places(): readonly string[] {
@@ -236,9 +245,9 @@ export class LocalCluster {
     // nc can't follow a redirect, so the example command for it needs the leader's address.
     const leader = await this.firstLeader();
     if (this.isStopping) return;
-    const { relay } = this;
-    // The relay chooses a follower, so it must not start before the leader is settled.
-    relay?.start();
+    const { oneAddress } = this;
+    // The gateway keeps subscribers at a follower, so it must not start before the leader is settled.
+    oneAddress?.gateway.start();
     const { members, addresses } = this.supervisor;
     const { port } = members[0]!;
     const dkvs = commandFor(this.io);
@@ -246,13 +255,14 @@ export class LocalCluster {
     const file = authority === null ? null : shellWord(resolve(authority));
     const isDefault = port === 7001 && members.length === 3;
     const nodes = members.length === 1 ? 'one node' : `${members.length} nodes`;
-    const redisPort = relay === null ? `-c -p ${leader?.port ?? port}` : `-p ${relay.port}`;
+    const redisPort =
+      oneAddress === null ? `-c -p ${leader?.port ?? port}` : `-p ${oneAddress.port}`;
     const leaderPid =
       leader === null || this.lost.spare <= 0 ? null : this.supervisor.pid(leader.name);
     const lines = [
       `DKVS: ${nodes} at ${addresses.join(' ')}, data in ${this.directory}`,
       '',
-      ...(relay === null
+      ...(oneAddress === null
         ? []
         : [
             `  Give Redis programs this URL${this.lost.spare <= 0 ? '' : ', which works whichever node fails'}:`,
@@ -333,7 +343,10 @@ export class LocalCluster {
   /** Shows the errors that a node logs, such as a corrupt log. */
   private logged(name: string, line: string): void {
     const message = errorIn(line);
-    if (message === null) return;
+    if (message !== null) this.showError(name, message);
+  }
+
+  private showError(name: string, message: string): void {
     this.panel.say(paint(this.io, this.io.stdout, 'red', `${name}: ${harmless(message)}`));
   }
 

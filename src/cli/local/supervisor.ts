@@ -6,13 +6,11 @@ import { assert } from '../../base/assert.ts';
 import { formatAddress } from '../../client/address.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
 import { dkvsProgram } from '../../host/package-root.ts';
-import { CHECK, type Health, parseHealth } from '../../server/health-check.ts';
 import type { LocalCondition } from '../../server/http/site.ts';
 import { CONNECT, CUT_OFF } from '../../server/serve-contract.ts';
 import type { MemberAddress } from '../../server/settings/member-addresses.ts';
 import { guaranteed } from '../output/clean-up.ts';
 import { eachLine } from '../output/each-line.ts';
-import type { CheckedNode } from './node-choice.ts';
 
 export interface NodeExit {
   readonly code: number | null;
@@ -58,9 +56,6 @@ interface NodeProcess {
   /** Continues the process; null unless it is frozen. */
   thaw: (() => void) | null;
   isCutOff: boolean;
-  /** The node's latest answer to a health check; null before the first. */
-  health: Health | null;
-  owesHealth: boolean;
 }
 
 /** A node that isn't ready after this long is taken to hang. A busy machine may need far longer than
@@ -219,22 +214,6 @@ export class Supervisor {
     return node.isCutOff ? 'cut-off' : null;
   }
 
-  /**
-   * Asks the nodes for their health. They must run with `--relayed`.
-   * @returns the results of the previous check, without the nodes that have never answered
-   */
-  checkHealth(): readonly CheckedNode[] {
-    const results: CheckedNode[] = [];
-    for (const node of this.nodes.values()) {
-      const { child, health, owesHealth } = node;
-      if (health !== null) results.push(owesHealth ? { ...health, state: 'silent' } : health);
-      // A node that is starting discards its input.
-      if (!owesHealth || health === null) child.stdin.write(`${CHECK}\n`);
-      node.owesHealth = true;
-    }
-    return results;
-  }
-
   /** Closes the pipe to a node, as if this process had ended. For tests. */
   abandon(name: string): void {
     this.nodes.get(name)?.child.stdin.end();
@@ -276,10 +255,6 @@ export class Supervisor {
     const ready = new Promise<void>((resolve) => {
       eachLine(child.stdout, (line) => {
         if (line.startsWith(`ready ${name} `)) resolve();
-        const health = parseHealth(line);
-        if (health === null) return;
-        node.health = health;
-        node.owesHealth = false;
       });
     });
     const node: NodeProcess = {
@@ -289,8 +264,6 @@ export class Supervisor {
       wanted: false,
       thaw: null,
       isCutOff: false,
-      health: null,
-      owesHealth: false,
       exited: new Promise((resolve) => {
         const ended = (code: number | null, signal: string | null) => {
           if (!this.nodes.delete(name)) return;

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PendingFile } from '../pending-file.ts';
 import { createAuthority, type Issued, issueCertificate } from './issue.ts';
+import type { PemFiles } from './pem-files.ts';
 import type { ClientTls } from './settings.ts';
 import { LOCAL_AUTHORITY } from './traits.ts';
 
@@ -146,13 +147,20 @@ function issueAll(existing: Issued | null, { hosts, days }: LocalCertificates) {
 export interface LocalTls {
   /** The file with the certificate of the cluster's authority; null if the cluster doesn't use TLS. */
   readonly authority: string | null;
+  /** The files of the nodes; null if the cluster doesn't use TLS. */
+  readonly files: PemFiles | null;
   /** The TLS flags for `dkvs serve`. */
   readonly flags: readonly string[];
   readonly client: ClientTls | false;
 }
 
 /** Switches TLS off explicitly, because the environment may have TLS settings for another cluster. */
-export const NO_TLS: LocalTls = { authority: null, flags: ['--tls=off'], client: false };
+export const NO_TLS: LocalTls = {
+  authority: null,
+  files: null,
+  flags: ['--tls=off'],
+  client: false,
+};
 
 /** Sets up TLS for a local cluster. The certificates are renewed at every start. */
 export function localTls(directory: string): LocalTls {
@@ -160,6 +168,7 @@ export function localTls(directory: string): LocalTls {
   const { authority, node } = certificateFiles(directory);
   return {
     authority: authority.cert,
+    files: { ca: authority.cert, ...node },
     flags: [
       '--tls=required',
       `--tls-ca=${authority.cert}`,

@@ -1,10 +1,10 @@
-import type { Gateway } from '../../gateway/gateway.ts';
+import type { GatewayStats } from '../../gateway/gateway.ts';
 import { version } from '../../host/build-version.ts';
 import { residentSetBytes } from '../../host/resident-set.ts';
 import { familyText, type MetricFamily, type Samples, samplesOf } from '../http/prometheus.ts';
 import type { OpenGateway } from './open-gateway.ts';
 
-type Read = (stats: Gateway['stats'], open: OpenGateway) => number | Samples;
+type Read = (stats: GatewayStats, open: OpenGateway) => number | Samples;
 
 interface Metric extends MetricFamily {
   readonly read: Read;

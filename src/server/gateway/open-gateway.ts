@@ -3,10 +3,10 @@ import { defaultLimits } from '../../base/limits.ts';
 import { Prng } from '../../base/prng.ts';
 import { settlable } from '../../base/settlable.ts';
 import { Gateway } from '../../gateway/gateway.ts';
+import { NodeClock } from '../../host/clock.ts';
 import { SharedLookup } from '../../host/lookup.ts';
 import { installNodeNative } from '../../host/native.ts';
 import { NodeNetwork } from '../../host/network.ts';
-import { pauseAwareClock } from '../../host/pause-aware-clock.ts';
 import type { TlsFiles } from '../../host/settings/tls-options.ts';
 import type { TlsPolicy } from '../../host/tls/policy.ts';
 import { type SocketFile, UnixNetwork } from '../../host/unix-network.ts';
@@ -80,8 +80,7 @@ export async function openGateway(settings: GatewaySettings): Promise<OpenGatewa
     const gateway = new Gateway({
       nodes,
       network: new NodeNetwork(() => {}, new SharedLookup(), toNodes),
-      // A pause of this process must not look like silence of the nodes.
-      clock: pauseAwareClock,
+      clock: new NodeClock(),
       random: new Prng(randomInt(2 ** 48 - 1)),
       log,
       limits,

@@ -67,6 +67,11 @@ export const readsOption: OptionSpec = option(
   'log',
 );
 
+export const clientAuthOption: OptionSpec = flag(
+  'tls-client-auth',
+  'accept only clients with a certificate from an authority in --tls-ca',
+);
+
 export const maxClientsOption: OptionSpec = option(
   'max-clients N',
   'maximum number of connected clients; lower if the system allows fewer open files',
@@ -112,7 +117,7 @@ export const serveOptions: readonly OptionSpec[] = [
   adminPasswordOption,
   adminUserOption,
   ...tlsOptions,
-  flag('tls-client-auth', 'accept only clients with a certificate from an authority in --tls-ca'),
+  clientAuthOption,
   flag(
     'insecure',
     'allow a network without a secret, TLS or users: anyone who can connect can read and change everything',
@@ -123,10 +128,7 @@ export const serveOptions: readonly OptionSpec[] = [
     'supervised',
     'stop at the end of standard input, that is, when the parent process has ended',
   ),
-  flag(
-    'relayed',
-    'with --supervised: open a further port on loopback, for the one address of dkvs cluster',
-  ),
+  flag('relayed', 'has no effect; dkvs cluster 0.12 and 0.13 pass it'),
   option('heartbeat TIME', 'interval of heartbeats from the leader', '50ms'),
   option(
     'election-timeout TIME',
@@ -221,7 +223,6 @@ export function serveSettings(settings: Settings, log: Log, env: Environment): S
       'a single lost heartbeat would start an election: make it at least three times as long',
     );
   }
-  const isSupervised = settings.flag('supervised');
   return {
     self,
     members,
@@ -229,8 +230,6 @@ export function serveSettings(settings: Settings, log: Log, env: Environment): S
     dataDirectory,
     listen: { host: endpoint.host, port: endpoint.port },
     listenPeers: { host: endpoint.host, port: endpoint.peerPort },
-    listenStandalone:
-      isSupervised && settings.flag('relayed') ? { host: '127.0.0.1', port: 0 } : null,
     announced: announcedOf(settings, self),
     http,
     ...secrets,
@@ -256,7 +255,7 @@ export function serveSettings(settings: Settings, log: Log, env: Environment): S
     sentinelMasters: sentinelMastersOf(settings),
     sentinelPort: sentinelPortOf(settings, [endpoint]),
     reads: readLevelOf(settings),
-    isSupervised,
+    isSupervised: settings.flag('supervised'),
   };
 }
 

@@ -25,7 +25,7 @@ export class Clients {
   readonly largeRequests: LargeRequests;
   private readonly options: NodeOptions;
   private readonly node: NodeServices;
-  /** The client port, and then the Sentinel port and `listenStandalone`, if the node has them. */
+  /** The client port, and then the Sentinel port, if the node has one. */
   private readonly listeners: Listener[] = [];
   private readonly open = new Set<ClientConnection>();
   private readonly memberPlaces: MemberPlaces;
@@ -47,10 +47,6 @@ export class Clients {
     return this.listeners[0]!.address;
   }
 
-  get standalonePort(): number {
-    return this.options.listenStandalone ? this.listeners.at(-1)!.address.port : 0;
-  }
-
   /** The open connections, oldest first. */
   get connections(): ReadonlySet<ClientConnection> {
     return this.open;
@@ -69,11 +65,9 @@ export class Clients {
   }
 
   listen(address: Address, done: Listening): void {
-    const { listenStandalone = null } = this.options;
     const port = this.node.sentinel?.port ?? 0;
     const ports: Port[] = [[modeOfClientPort(this.options), address]];
     if (port !== 0) ports.push(['sentinel', { host: address.host, port }]);
-    if (listenStandalone !== null) ports.push(['standalone', listenStandalone]);
     this.listenAt(ports, done);
   }
 

@@ -51,8 +51,6 @@ class FakeReplica implements RunningServer {
     return this.waitsFor;
   }
 
-  health = () => ({ port: 0, state: 'unready' }) as const;
-
   readonly cuts: boolean[] = [];
 
   setCutOff(isCutOff: boolean): void {

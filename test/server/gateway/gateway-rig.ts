@@ -85,7 +85,7 @@ export class GatewayRig extends Rig {
   async get(path: string, method = 'GET'): Promise<string> {
     const headers = { connection: 'close' };
     const reply = await fetchWhole(`http://${this.address(HTTP)}${path}`, { headers, method });
-    return `${reply.status} ${await reply.text()}`;
+    return `${reply.status} ${reply.text}`;
   }
 
   /** Creates certificates in a folder, or renews them. */

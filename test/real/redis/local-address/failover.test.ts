@@ -111,7 +111,7 @@ describe('ordinary Redis programs at the address of dkvs cluster', { skip }, () 
 
   it('see no error at the first kill of the leader, and count exactly', async () => {
     const name = await leader();
-    assert.notEqual(await nodeBehind(url.host), name);
+    assert.equal(await nodeBehind(url.host), name);
     await act('kill', name);
     await allGoOn();
     await act('start', name);

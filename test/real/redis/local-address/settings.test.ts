@@ -17,9 +17,9 @@ describe('the address of dkvs cluster', { skip: missingTool('redis-cli') }, () =
   });
   afterEach(() => operator.close());
 
-  async function start(flags: string): Promise<Program> {
+  async function start(flags: string, variables = ''): Promise<Program> {
     const cluster = operator.type(
-      `export DKVS_ELECTION_TIMEOUT=${STEADY_MS}ms; dkvs cluster --port ${port} ${flags}`,
+      `export DKVS_ELECTION_TIMEOUT=${STEADY_MS}ms ${variables}; dkvs cluster --port ${port} ${flags}`,
     );
     await cluster.prints(/Ctrl-C/);
     return cluster;
@@ -39,6 +39,13 @@ describe('the address of dkvs cluster', { skip: missingTool('redis-cli') }, () =
     await start('--tls');
     assert.equal(await operator.run(`REDISCLI_AUTH=secret ${cli} get greeting`), 'hello\n');
     assert.match(await operator.run(`${cli} get greeting`), /^NOAUTH /);
+  });
+
+  it('needs a client certificate if the nodes inherit that setting', async () => {
+    const example = exampleOf(await start('--nodes 1 --tls', 'DKVS_TLS_CLIENT_AUTH=1'));
+    assert.doesNotMatch(await operator.run(example), /^OK/);
+    const identity = '--cert dkvs-data/tls/client.pem --key dkvs-data/tls/client-key.pem';
+    assert.equal(await operator.run(example.replace('--tls', `--tls ${identity}`)), 'OK\n');
   });
 
   it('can be set, and turned off', async () => {

@@ -76,7 +76,7 @@ it('frameworks at one address find their data after kill -9 of the leader', { sk
   await allDo(all, 'store first');
   await allDo(queues, 'push ann');
   const leader = await cluster.leader();
-  assert.notEqual(await nodeBehind(`127.0.0.1:${cluster.standalonePort}`), leader);
+  assert.equal(await nodeBehind(`127.0.0.1:${cluster.standalonePort}`), leader);
   await cluster.kill(leader);
   await cluster.leader(cluster.others(leader));
   await allDo(all, 'find first', 'store second', 'find second');
