@@ -109,6 +109,13 @@ describe('ordinary Redis programs at the address of dkvs cluster', { skip }, () 
     return until(agreed, () => 'a leader of all nodes');
   }
 
+  function assertExact(): void {
+    for (const [name, client] of clients) {
+      const wrong = linesOf(client).find((line, i) => line !== `${i + 1}`);
+      assert.equal(wrong, undefined, `${name} printed ${wrong}`);
+    }
+  }
+
   it('see no error at the first kill of the leader, and count exactly', async () => {
     const name = await leader();
     assert.equal(await nodeBehind(url.host), name);
@@ -116,10 +123,7 @@ describe('ordinary Redis programs at the address of dkvs cluster', { skip }, () 
     await allGoOn();
     await act('start', name);
     await allGoOn();
-    for (const [name, client] of clients) {
-      const wrong = linesOf(client).find((line, i) => line !== `${i + 1}`);
-      assert.equal(wrong, undefined, `${name} printed ${wrong}`);
-    }
+    assertExact();
   });
 
   for (const [situation, fault, repair] of [
@@ -142,13 +146,5 @@ describe('ordinary Redis programs at the address of dkvs cluster', { skip }, () 
     });
   }
 
-  it('have lost no acknowledged increment, and got no error of a cluster', () => {
-    for (const [name, client] of clients) {
-      assert.doesNotMatch(client.output, /MOVED|REDIRECT|CLUSTERDOWN|TRYAGAIN|NOTAPPLIED|UNKNOWN/);
-      // A job whose reply was lost runs later.
-      if (name === 'bullmq') continue;
-      const rises = numbersOf(client).every((number, i, all) => number > (all[i - 1] ?? 0));
-      assert.ok(rises, `the counter of ${name} went back`);
-    }
-  });
+  it('have counted exactly through all faults, without an error', assertExact);
 });
