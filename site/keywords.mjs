@@ -85,7 +85,7 @@ export const KEYWORDS = {
     'missing-commands': 'unknown command, not implemented, compatibility, modules',
   },
   'from-redis/one-address': {
-    'one-address': 'single endpoint, URL, host, proxy, avoid MOVED',
+    'one-address': 'single endpoint, URL, host, proxy, avoid MOVED, gateway, sidecar',
   },
   'from-redis/packages': {
     packages: 'Express, middleware, adapter, third-party libraries',

@@ -87,6 +87,7 @@ const clusterCommand: CliCommand = {
     'Starts the nodes on loopback, prints commands to try, and shows the state of each node. If a node',
     'ends, the others continue, and a printed command restarts it. Ctrl-C stops all and keeps the data.',
     'Redis programs use the printed URL, redis://127.0.0.1:7099, which works whichever node fails.',
+    'If that port is in use, the cluster warns and runs without it.',
     "If a node's data directory is lost, the majority serves without it. --replace, in another terminal,",
     'then gives the node a new copy of the data.',
     'If the cluster has users, --user names one who may see the state of the nodes, or replace one.',

@@ -16,7 +16,7 @@ interface Backend {
   connections: ProgramConnection[];
 }
 
-/** A load balancer with health checks, as in docs/from-redis/one-address.md. It copies no bytes: like a
+/** A load balancer with health checks, as in docs/from-redis/load-balancer.md. It copies no bytes: like a
  *  Service of Kubernetes, it only decides where a connection leads. */
 export class LoadBalancer {
   private readonly scheduler: Scheduler;

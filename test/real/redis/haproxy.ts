@@ -9,7 +9,7 @@ import { until } from '../../until.ts';
  * @param portsOf the client port and the HTTP port of the node 1, 2 or 3
  */
 export function haproxyConfig(port: number, portsOf: (node: number) => readonly number[]): string {
-  const config = page('docs/from-redis/one-address.md')
+  const config = page('docs/from-redis/load-balancer.md')
     .blocks.find(({ language }) => language === 'haproxy')!
     .lines.join('\n')
     .replace('127.0.0.1:6379', `127.0.0.1:${port}`)

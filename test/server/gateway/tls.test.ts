@@ -4,12 +4,29 @@ import { copyFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
 import { type ConnectionOptions, connect } from 'node:tls';
 import { slow } from '../../amount.ts';
-import { ask, GatewayRig, LISTEN, typeAt } from './gateway-rig.ts';
+import { page } from '../../structure/documents.ts';
+import { ask, GatewayRig, HTTP, LISTEN, typeAt } from './gateway-rig.ts';
 
 const dialSecurely = (rig: GatewayRig, options: ConnectionOptions) =>
   connect(rig.port(LISTEN), '127.0.0.1', options).on('error', () => {});
 
 describe('TLS of dkvs gateway', { skip: slow }, () => {
+  it("works with the manual's command", async (t) => {
+    const rig = await GatewayRig.create(t);
+    const { authority, nodeFlags } = rig.certificates('tls');
+    await rig.alone(...nodeFlags);
+    const { blocks } = page('docs/from-redis/one-address.md');
+    const words = blocks
+      .find(({ language }) => language === 'sh')!
+      .lines.join(' ')
+      .replace(/db(\d):7001/g, (_, number) => rig.address(Number(number)))
+      .replace('127.0.0.1:6379', rig.address(LISTEN))
+      .split(' ');
+    const flags = words.slice(2).map((word) => (word === 'ca.pem' ? authority.cert : word));
+    await rig.ready(rig.run([...flags, `--http=${rig.port(HTTP)}`]));
+    assert.equal(await typeAt(rig.dial(), 'INCR n'), ':1');
+  });
+
   it("shows its certificate to the nodes, while programs don't use TLS", async (t) => {
     const rig = await GatewayRig.create(t);
     const { authority, client, nodeFlags } = rig.certificates('tls');
