@@ -83,5 +83,6 @@ function namesIn(declarations) {
   for (const [, kind, name] of declarations.matchAll(own)) {
     (kind === 'interface' || kind === 'type' ? types : values).push(name);
   }
-  return { types, values };
+  // A function is declared once for each overload.
+  return { types, values: [...new Set(values)] };
 }
