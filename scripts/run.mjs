@@ -29,7 +29,6 @@ const tasks = {
   build: [[...MODULES, ...PACKAGE], () => {}],
   docs: [MODULES, docs],
   mutants: [MODULES, mutants],
-  mutation: [MODULES, mutation],
   packages: [[...MODULES, ...PRODUCT], packages],
   branch: [PACKAGE, branch],
 };
@@ -158,12 +157,6 @@ async function docs() {
 async function mutants() {
   const { runMutants } = await import('./mutants/main.mjs');
   process.exitCode = await runMutants(extra);
-}
-
-/** Measures how many mechanical changes of the source the quick tests notice. */
-async function mutation() {
-  const { runMutation } = await import('./mutation/main.mjs');
-  await runMutation(extra).catch((error) => fail(2, [error.message]));
 }
 
 /** Runs the quick starts of popular npm packages, and documents which of them work. */

@@ -46,7 +46,6 @@ export function allPages(): readonly Page[] {
     'src/service/forwarding/README.md',
     'test/README.md',
     'test/mutants/results.md',
-    'test/mutation/README.md',
   ]
     .sort()
     .map(page);
