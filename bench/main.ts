@@ -8,15 +8,9 @@ import type { OptionSpec } from '../src/host/settings/options.ts';
 import { resolveSettings, type Settings } from '../src/host/settings/settings.ts';
 import { archive } from './archive.ts';
 import { archiveSize } from './archive-size.ts';
-import { client } from './client/client.ts';
 import { complexity } from './complexity/complexity.ts';
-import { cost } from './cost.ts';
 import { failover } from './failover/failover.ts';
-import { catchUp } from './follower/catch-up.ts';
-import { join as joinBenchmark } from './follower/join.ts';
-import { slowFollower } from './follower/slow.ts';
 import { guard } from './guard.ts';
-import { hostile } from './hostile/hostile.ts';
 import { instructions } from './instructions/instructions.ts';
 import { jobs } from './jobs/jobs.ts';
 import { latency } from './latency.ts';
@@ -24,7 +18,6 @@ import { drift } from './memory/drift.ts';
 import { collections } from './memory/elements.ts';
 import { memory } from './memory/keys.ts';
 import { large } from './memory/large.ts';
-import { neighbours } from './neighbours/collections.ts';
 import { expiry } from './neighbours/expiry.ts';
 import { manyConnections } from './one-address/connections.ts';
 import { oneAddress } from './one-address/one-address.ts';
@@ -32,7 +25,6 @@ import { peers } from './peers/peers.ts';
 import { regions } from './regions/regions.ts';
 import { replication } from './replication/replication.ts';
 import { start } from './restart/empty.ts';
-import { plannedRestart } from './restart/rolling.ts';
 import { restart } from './restart/with-data.ts';
 import { type Benchmark, count, flag, text } from './runner/benchmark.ts';
 import { environmentLines, environmentOf } from './runner/environment.ts';
@@ -41,7 +33,6 @@ import { type Report, resultFile } from './runner/report.ts';
 import { Undo } from './runner/undo.ts';
 import { security } from './security.ts';
 import { size } from './size/size.ts';
-import { steady } from './steady.ts';
 import { throughput } from './throughput.ts';
 
 const ROOT = fileURLToPath(new URL('../../', import.meta.url));
@@ -54,18 +45,14 @@ export const benchmarks: readonly Benchmark[] = [
   regions,
   throughput,
   latency,
-  cost,
   complexity,
-  client,
   jobs,
   replication,
   ...[memory, collections, drift, large],
-  ...[neighbours, expiry, hostile],
-  steady,
+  expiry,
   failover,
   size,
-  ...[slowFollower, catchUp, joinBenchmark],
-  ...[restart, start, plannedRestart],
+  ...[restart, start],
   security,
   archive,
   archiveSize,

@@ -1,6 +1,4 @@
-import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { constants, setPriority } from 'node:os';
-import { median } from './statistics.ts';
+import { readFileSync } from 'node:fs';
 
 /** What a process has used since its start, all threads together (Linux). */
 export interface ProcessStats {
@@ -69,22 +67,6 @@ export async function costOf<T>(
   return { result, costs: pids.map((pid, i) => used(before[i]!, processStats(pid))) };
 }
 
-/**
- * From now on, the process only gets processor time that no other process wants, as if it had its
- * own machine (Linux). New threads inherit this.
- */
-export function giveWay(pid: number): void {
-  for (const thread of readdirSync(`/proc/${pid}/task`)) {
-    setPriority(Number(thread), constants.priority.PRIORITY_LOW);
-  }
-  try {
-    // With autogroups, the kernel weighs sessions instead of processes (sched(7)).
-    writeFileSync(`/proc/${pid}/autogroup`, `${constants.priority.PRIORITY_LOW}`);
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
-  }
-}
-
 /** Resident memory in bytes. @throws like `processStats`. */
 export const residentBytes = (pid: number): number => statusBytes(pid, 'VmRSS');
 
@@ -94,16 +76,4 @@ export const peakResidentBytes = (pid: number): number => statusBytes(pid, 'VmHW
 function statusBytes(pid: number, name: string): number {
   const text = readFileSync(`/proc/${pid}/status`, 'utf8');
   return Number(new RegExp(`${name}:\\s+(\\d+) kB`).exec(text)![1]) * 1024;
-}
-
-/** The median of each field. */
-export function medianStats(all: readonly ProcessStats[]): ProcessStats {
-  const of = (field: keyof ProcessStats) => median(all.map((figures) => figures[field]));
-  return {
-    userMs: of('userMs'),
-    systemMs: of('systemMs'),
-    reads: of('reads'),
-    writes: of('writes'),
-    writtenBytes: of('writtenBytes'),
-  };
 }

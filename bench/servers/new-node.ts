@@ -2,7 +2,6 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import process from 'node:process';
-import { listMembers } from '../../src/server/joining/member-list.ts';
 import type { BenchContext } from '../runner/benchmark.ts';
 import { here } from './checkout.ts';
 import type { BenchCluster } from './cluster.ts';
@@ -37,11 +36,6 @@ export class NewNode {
     this.context.onEnd(() => this.end());
     child.stderr.resume();
     await once(child.stdout, 'data');
-  }
-
-  async isVoter(): Promise<boolean> {
-    const members = await listMembers(this.cluster.client);
-    return members.some(({ name, role }) => name === this.name && role === 'voter');
   }
 
   async leave(): Promise<void> {

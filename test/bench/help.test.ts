@@ -54,8 +54,8 @@ describe('the benchmarks', () => {
   it('reject unknown names and options with exit code 2', { skip: slow }, () => {
     for (const [argv, said] of [
       [['nonsense'], /unknown benchmark nonsense/],
-      [['follower', 'nonsense'], /unknown benchmark follower nonsense/],
-      [['steady', '--rond', '3'], /unknown flag --rond/],
+      [['restart', 'nonsense'], /unknown benchmark restart nonsense/],
+      [['latency', '--rond', '3'], /unknown flag --rond/],
       [['throughput', '--only', 'nothing like it'], /no case contains nothing like it/],
     ] as const) {
       const { status, stdout, stderr } = bench(...argv, ...(argv.length > 1 ? ['--quick'] : []));

@@ -1,12 +1,8 @@
 import assert from 'node:assert/strict';
-import { spawn } from 'node:child_process';
-import { readFileSync } from 'node:fs';
-import { constants, getPriority } from 'node:os';
 import process from 'node:process';
 import { describe, it } from 'node:test';
 import {
   cpuMs,
-  giveWay,
   parseChildren,
   parseIo,
   parseStat,
@@ -46,27 +42,3 @@ describe('what a process has used', () => {
     assert.ok(residentBytes(process.pid) > 10e6);
   });
 });
-
-describe('a process with the lowest priority', () => {
-  const needsLinux = missingFile('/proc/self');
-
-  it('has it for its autogroup, too', { skip: needsLinux }, () => {
-    const child = spawn('sh', ['-c', 'read line'], { detached: true });
-    try {
-      giveWay(child.pid!);
-      assert.equal(getPriority(child.pid), constants.priority.PRIORITY_LOW);
-      assert.match(autogroupOf(child.pid!), /^$| nice 19$/);
-    } finally {
-      child.kill('SIGKILL');
-    }
-  });
-});
-
-/** Empty if the kernel has no autogroups. */
-function autogroupOf(pid: number): string {
-  try {
-    return readFileSync(`/proc/${pid}/autogroup`, 'latin1').trim();
-  } catch {
-    return '';
-  }
-}

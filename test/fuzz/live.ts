@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { type Attack, attacks, Crowd } from '../../bench/hostile/attacks.ts';
-import type { LoopDelay } from '../../bench/measure/loop-probe.ts';
 import { Prng } from '../../src/base/prng.ts';
 import {
   encodeChallenge,
@@ -15,6 +13,8 @@ import { DKVS } from '../real/program.ts';
 import { hostileBytes, stricter } from '../real/redis/hostile-bytes.ts';
 import { resetSocket } from '../reset-socket.ts';
 import { sleep, until } from '../until.ts';
+import { type Attack, attacks, Crowd } from './attacks.ts';
+import type { LoopDelay } from './loop-probe.ts';
 import { mutate } from './mutate.ts';
 import { coup, introduction } from './peer-sample.ts';
 
@@ -85,7 +85,7 @@ export const watched = {
     [
       process.execPath,
       '--import',
-      new URL('../../bench/measure/loop-probe.js', import.meta.url).href,
+      new URL('./loop-probe.js', import.meta.url).href,
       DKVS[1],
     ] as const,
 };

@@ -10,7 +10,7 @@ export interface Victim {
 /** What a malicious or broken client does to a node. */
 export interface Attack {
   readonly name: string;
-  /** Simultaneous connections in `npm run bench -- hostile`. */
+  /** The most simultaneous connections. */
   readonly connections: number;
   /** Opens one connection and misuses it until it closes. */
   readonly open: (crowd: Crowd) => void;
@@ -32,7 +32,7 @@ export class Crowd {
   private readonly attack: Attack;
   private isOver = false;
 
-  constructor(attack: Attack, victim: Victim, random: Prng, connections = attack.connections) {
+  constructor(attack: Attack, victim: Victim, random: Prng, connections: number) {
     this.attack = attack;
     this.victim = victim;
     this.random = random;
