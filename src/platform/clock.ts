@@ -6,8 +6,9 @@ export interface Clock {
   /** Milliseconds, with fractions, since an arbitrary moment. It never goes back, and continues
    *  while the process is suspended. */
   now(): number;
-  /** Milliseconds since 1970 by the clock of the host. It may be wrong and may jump, so it is only for
-   *  display. */
+  /** Milliseconds since 1970 by the clock of the host. It drives the log's time, and with it expiry
+   *  (replica/time/log-time.ts), and decides which files an archive prunes. It may be wrong and may jump,
+   *  so timeouts use `now`. */
   wallMs(): number;
   /** Calls back once, when `now()` has reached `atMs`. */
   timer(atMs: number, callback: () => void): Timer;
