@@ -4,10 +4,14 @@ import { nodeId } from '../../src/base/ids.ts';
 import { Prng } from '../../src/base/prng.ts';
 import { prepareForRuns } from '../../src/cli/sim/fast-runs.ts';
 import { allCheckers } from '../../src/sim/checkers/checkers.ts';
+import { Operator } from '../../src/sim/clients/operator.ts';
 import { strikeOf } from '../../src/sim/coverage.ts';
 import { FAULTS } from '../../src/sim/faults/kinds.ts';
 import { areAtRest } from '../../src/sim/members/at-rest.ts';
+import { grow, replaceLost } from '../../src/sim/members/change-scenarios.ts';
 import type { Plan } from '../../src/sim/plan.ts';
+import { SimClock } from '../../src/sim/platform/clock.ts';
+import { SimProcess } from '../../src/sim/platform/process.ts';
 import { Recoverable } from '../../src/sim/recoverable.ts';
 import type { SimServer } from '../../src/sim/server.ts';
 import { World } from '../../src/sim/world.ts';
@@ -147,6 +151,37 @@ test('the members are not at rest while a learner is about to start', { skip: sl
   assert.equal(areAtRest(world, new Recoverable(world)), true);
   world.servers[3]!.startAgain();
   assert.equal(areAtRest(world, new Recoverable(world)), false);
+});
+
+test('a lost learner stays lost, even if the leader offers its id to the successor', {
+  skip: slow,
+}, () => {
+  const world = serving({ ...quietPlan(), changesMembers: true });
+  world.operators!.finish();
+  const { addresses, fleet, network, observer, roster, scheduler, servers } = world;
+  function* scenario(operator: Operator) {
+    operator.finish();
+    yield* grow(fleet, operator);
+    assert.ok(!fleet.hasHeard(servers[3]!) && fleet.mayDestroy(servers[3]!));
+    servers[3]!.destroy();
+    yield* replaceLost(fleet, operator, true);
+  }
+  const process = new SimProcess(scheduler);
+  new Operator({
+    name: 'test.',
+    network: network.attach('test', process),
+    clock: new SimClock(scheduler, process),
+    random: new Prng(1),
+    nodes: addresses,
+    observer,
+    scenarios: [scenario],
+    pauseMaxMs: 0,
+    invoke: () => assert.fail('not a change of the members'),
+  }).start();
+  until(world, () => roster.membership.voters.length === 4);
+  assert.equal(servers[3]!.run, 0, 'the lost machine has started');
+  assert.deepEqual(roster.membership.voters, [1, 2, 3, 5]);
+  assert.ok(world.coverage.counts.has('id of a lost machine offered again'));
 });
 
 test('a candidate among five needs a quorum of new votes after each failed election (S1)', {

@@ -16,11 +16,8 @@ export function areAtRest(world: World, recoverable: Recoverable): boolean {
   const isCommitted = log.configurations.since <= commitIndex && roster.has(leader.id);
   if (!isCommitted || outgoing.length > 0 || !voters.includes(leader.id)) return false;
   const works = (server: SimServer) => server.isUp && !damageLimit.isDamaged(server);
-  // A new leader that hasn't heard of a lost learner gives its id to the successor. The simulator then
-  // starts the same machine, which is promoted although it still counts as lost.
-  const isBack = (server: SimServer) => server.isUp && server.damage.lost;
   const willWork = (server: SimServer) =>
-    isBack(server) || ((server.isUp || server.isAboutToStart) && !damageLimit.isDamaged(server));
+    (server.isUp || server.isAboutToStart) && !damageLimit.isDamaged(server);
   const replacements = log.configurations.configuration?.replacements;
   const hasPlace = (id: NodeId) =>
     voters.length < VOTERS_MAX || voters.includes(replacements?.get(id) ?? NOBODY);

@@ -35,7 +35,7 @@ const SCENARIOS: readonly FleetScenario[] = [
 ];
 
 /** A new machine joins. */
-function* grow(fleet: Fleet, operator: Operator): ClientScenario {
+export function* grow(fleet: Fleet, operator: Operator): ClientScenario {
   if (fleet.members.length >= VOTERS_MAX) return;
   const name = fleet.newName();
   if (yield* add(fleet, operator, name, name)) fleet.count('member added');
@@ -53,7 +53,7 @@ function* replace(fleet: Fleet, operator: Operator): ClientScenario {
  * A machine is lost, or its directory already was. A new one takes its place, under the old name and
  * address or under new ones.
  */
-function* replaceLost(fleet: Fleet, operator: Operator, keepsName: boolean): ClientScenario {
+export function* replaceLost(fleet: Fleet, operator: Operator, keepsName: boolean): ClientScenario {
   const lost = fleet.members.filter(({ abandoned }) => abandoned);
   const old = pick(operator.random, lost.length > 0 ? lost : fleet.members);
   if (!fleet.occupy(old)) return;
@@ -69,7 +69,7 @@ function* rebuild(
 ): ClientScenario {
   if (!old.abandoned) {
     // If a member has never contacted the cluster, its replacement gets the same id. The simulator has
-    // one machine per id, so it avoids that case, unless the leader changes meanwhile (at-rest.ts).
+    // one machine per id, so it avoids that case, unless the leader changes meanwhile (see `add`).
     if (!isVoter(fleet, old) && !fleet.hasHeard(old)) return;
     if (!fleet.mayDestroy(old)) return;
     old.destroy();
@@ -158,6 +158,15 @@ function* add(
   if (reply.kind !== 'array') return false;
   const [id, configuration] = reply.items;
   if (id?.kind !== 'integer' || configuration?.kind !== 'bulk') throw new Error('not a new member');
+  const server = fleet.servers[idOf(id.value) - 1]!;
+  if (server.damage.lost) {
+    // A leader that hasn't heard from a lost learner takes the request for a retry. That id's machine and
+    // disk are gone, so the successor needs a new id.
+    fleet.count('id of a lost machine offered again');
+    if (!fleet.mayRemove(server)) return false;
+    const removed = yield* operator.changeMembers('REMOVE', name);
+    return removed.kind === 'array' && (yield* add(fleet, operator, name, host, ...place));
+  }
   fleet.join(idOf(id.value), configuration.bytes);
   return true;
 }
