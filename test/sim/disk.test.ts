@@ -182,3 +182,15 @@ test('the longest unsynced write is known for each kind of file', () => {
   log.syncSync();
   assert.equal(ofLog(), 0);
 });
+
+for (const Disk of [SimDisk, MemoryDisk]) {
+  test(`${Disk.name} lets a buffer change only after its write has ended`, () => {
+    const file = new Disk(later).create('a');
+    const block = new Uint8Array(1000);
+    file.write(0, [block], () => block.fill(1));
+    run();
+    file.write(0, [Uint8Array.of(7), block], () => {});
+    block[999] = 2;
+    assert.throws(run, /a buffer changed while it was being written to a/);
+  });
+}

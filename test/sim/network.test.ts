@@ -195,3 +195,14 @@ describe('the simulated network', () => {
     assert.equal(two.acceptor.text, 'wake up');
   });
 });
+
+it('the simulated network reports a buffer that changes while it is being sent', () => {
+  for (const length of [1, 300_000]) {
+    const two = new Two();
+    const bytes = new Uint8Array(length);
+    two.dialer.stream!.write(Uint8Array.of(7));
+    two.dialer.stream!.write(bytes);
+    bytes[0] = 1;
+    assert.throws(() => two.run(1000), /a buffer changed while it was being written to a socket/);
+  }
+});

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { concatBytes } from '../../src/base/bytes.ts';
+import { bytesEqual, concatBytes } from '../../src/base/bytes.ts';
 import type { DiskError } from '../../src/platform/disk.ts';
 import { snapshotName } from '../../src/storage/snapshot/snapshot-file.ts';
 import { slow } from '../amount.ts';
@@ -311,4 +311,19 @@ test('closing waits for the disk while snapshots are written and received', () =
   const again = open({ disk, later }, limits);
   assert.deepEqual(snapshotFiles(disk.list()), [], 'a start clears up');
   assert.equal(again.storage.snapshots.newest, null);
+});
+
+test('a snapshot that grows while the disk writes its earlier blocks has the right content', () => {
+  const { run } = create({ ...limits, snapshotChunkBytesMax: 64 * 1024 });
+  run.persistNow({ entries: entries(1, 1, 1, 10) });
+  const writer = run.storage.snapshots.begin(metaAt(1));
+  const parts = [1, 2, 3, 4].map((byte) => new Uint8Array(300_000).fill(byte));
+  for (const [at, part] of parts.entries()) {
+    writer.write(part);
+    if (at % 2 === 1) run.later.run();
+  }
+  assert.ok(writer.writtenBytes > 0);
+  writer.finish(() => {});
+  run.later.run();
+  assert.ok(bytesEqual(contents(run, run.storage.snapshots.newest!), concatBytes(parts)));
 });

@@ -1,8 +1,9 @@
 import { assert } from '../../base/assert.ts';
-import { concatBytes, EMPTY_BYTES } from '../../base/bytes.ts';
+import { EMPTY_BYTES } from '../../base/bytes.ts';
 import { type DiskDone, DiskError, type DiskFile } from '../../platform/disk.ts';
 import type { SimDisk } from './disk.ts';
 import { type Inode, overwritten, type PendingWrite } from './inode.ts';
+import { LentBytes } from './lent-bytes.ts';
 
 /** An open file of a simulated disk. */
 export class SimFile implements DiskFile {
@@ -70,13 +71,15 @@ export class SimFile implements DiskFile {
   }
 
   write(offset: number, chunks: readonly Uint8Array[], done: DiskDone): void {
-    const bytes = concatBytes(chunks);
+    const lent = new LentBytes(chunks);
+    const bytes = lent.copy;
     this.checkOpen();
     const fault = this.disk.begin('write', this.name);
     if (fault === 'cut') return;
     // The write takes effect at once, because it may reach the disk before the call ends.
     const full = fault === null ? this.tryPut(offset, bytes) : null;
     this.disk.soon(() => {
+      lent.assertUnchanged(this.name);
       if (fault !== null) this.putPart(offset, bytes);
       done(fault ?? full);
     });

@@ -1,7 +1,8 @@
 import { assert } from '../../base/assert.ts';
-import { concatBytes, EMPTY_BYTES } from '../../base/bytes.ts';
+import { EMPTY_BYTES } from '../../base/bytes.ts';
 import { native } from '../../base/native.ts';
 import { type Disk, type DiskDone, DiskError, type DiskFile } from '../../platform/disk.ts';
+import { LentBytes } from './lent-bytes.ts';
 
 const PAGE_BYTES = 16 * 1024;
 
@@ -120,9 +121,12 @@ class MemoryFile implements DiskFile {
   }
 
   write(offset: number, chunks: readonly Uint8Array[], done: DiskDone): void {
-    const bytes = concatBytes(chunks);
-    this.writeSync(offset, bytes);
-    this.disk.soon(() => done(null));
+    const lent = new LentBytes(chunks);
+    this.writeSync(offset, lent.copy);
+    this.disk.soon(() => {
+      lent.assertUnchanged(this.name);
+      done(null);
+    });
   }
 
   sync(done: DiskDone): void {

@@ -1,6 +1,7 @@
 import { concatBytes } from '../../base/bytes.ts';
 import type { Prng } from '../../base/prng.ts';
 import { Queue } from '../../base/queue.ts';
+import { LentBytes } from './lent-bytes.ts';
 import type { Flow } from './link.ts';
 import type { Scheduled, Scheduler } from './scheduler.ts';
 
@@ -116,6 +117,10 @@ export class Pipe {
   private readBytes = 0;
   private acknowledgedBytes = 0;
 
+  /** The writes that the receiver hasn't read completely. The first one begins at byte `lentFrom`. */
+  private readonly lent = new Queue<LentBytes>();
+  private lentFrom = 0;
+
   constructor(scheduler: Scheduler, random: Prng, options: PipeOptions, ends: PipeEnds) {
     this.scheduler = scheduler;
     this.random = random;
@@ -145,7 +150,9 @@ export class Pipe {
 
   write(bytes: Uint8Array): void {
     if (bytes.length === 0 || this.ending !== 'no') return;
-    this.buffered.push(bytes);
+    const lent = new LentBytes([bytes]);
+    this.lent.push(lent);
+    this.buffered.push(lent.copy);
     this.bufferedTotal += bytes.length;
     if (this.bufferedTotal >= HIGH_WATER_MARK_BYTES) this.needsDrain = true;
     if (this.isOpen) this.pump();
@@ -182,7 +189,19 @@ export class Pipe {
     if (typeof first === 'string') return first;
     const bytes = this.arrived.length === 0 ? first : this.joined(first);
     this.acknowledge(bytes.length);
+    this.checkEndedWrites();
     return bytes;
+  }
+
+  /** A sender isn't told when a write ends, so the check waits as long as it can: until all of it is read. */
+  private checkEndedWrites(): void {
+    for (;;) {
+      const first = this.lent.peek();
+      if (first === undefined || this.lentFrom + first.copy.length > this.readBytes) return;
+      this.lent.shift();
+      this.lentFrom += first.copy.length;
+      first.assertUnchanged('a socket');
+    }
   }
 
   /** Adds the bytes that arrived next, up to `chunkBytesMax`. */
