@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -13,4 +13,12 @@ test('the file of a dead cluster blocks no start, even if another process has it
   await assert.rejects(checkNotRunning(directory).finally(end), /already running/);
   writeFileSync(file, left);
   await checkNotRunning(directory);
+});
+
+test('a cluster that stops removes its file', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'dkvs-running-'));
+  const end = await announceRunning(directory, [], async () => {});
+  const before = readdirSync(directory);
+  end();
+  assert.deepEqual([before, readdirSync(directory)], [['running.json'], []]);
 });

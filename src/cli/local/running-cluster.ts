@@ -17,6 +17,9 @@ import { identifySelf, isRunning, type ProcessIdentity } from '../../host/lock/p
 const FILE = 'running.json';
 const HOST = '127.0.0.1';
 
+/** The tokens of this process's clusters. Without /proc, `isRunning` doesn't recognize its own process. */
+const ownTokens = new Set<string>();
+
 export interface RunningCluster {
   readonly owner: ProcessIdentity;
   /** The real path of the data directory, which tells it from a copy. */
@@ -39,7 +42,8 @@ type Replace = (name: string, login: Login | null) => Promise<void>;
 export function findRunning(directory: string): RunningCluster | null {
   try {
     const found: RunningCluster = JSON.parse(readFileSync(join(directory, FILE), 'utf8'));
-    return isRunning(found.owner) && found.path === realpathSync(directory) ? found : null;
+    const isAlive = ownTokens.has(found.token) || isRunning(found.owner);
+    return isAlive && found.path === realpathSync(directory) ? found : null;
   } catch {
     return null;
   }
@@ -85,6 +89,7 @@ export async function announceRunning(
   });
   await once(server.listen(0, HOST), 'listening');
   const { port } = server.address() as AddressInfo;
+  ownTokens.add(token);
   const file = join(directory, FILE);
   try {
     const path = realpathSync(directory);
@@ -96,6 +101,7 @@ export async function announceRunning(
   return () => {
     server.close().closeAllConnections();
     if (findRunning(directory)?.token === token) rmSync(file, { force: true });
+    ownTokens.delete(token);
   };
 }
 
