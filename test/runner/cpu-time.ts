@@ -2,6 +2,8 @@ import { readFileSync } from 'node:fs';
 import { afterEach, beforeEach } from 'node:test';
 
 const MS_PER_TICK = 10;
+/** `.ci/quick` hides /proc from the tests, and mounts it elsewhere for this measurement. */
+const STAT = `${process.env['DKVS_TEST_PROC'] ?? '/proc'}/self/stat`;
 
 /** The CPU time of this process. On Linux, it includes the child processes that have ended. */
 export function cpuMs(): number {
@@ -11,7 +13,7 @@ export function cpuMs(): number {
 
 function childrenMs(): number {
   try {
-    const fields = readFileSync('/proc/self/stat', 'latin1').split(') ')[1]!.split(' ');
+    const fields = readFileSync(STAT, 'latin1').split(') ')[1]!.split(' ');
     return (Number(fields[13]) + Number(fields[14])) * MS_PER_TICK;
   } catch {
     return 0;
