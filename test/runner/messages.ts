@@ -3,7 +3,11 @@ import { readSync, writeSync } from 'node:fs';
 /** What a process that runs test files tells the runner, as lines of JSON. */
 export type Message =
   /** A test has begun. */
-  { readonly kind: 'running'; readonly name: string } | TestResult | FileResult;
+  | { readonly kind: 'running'; readonly name: string }
+  /** A long test has reached its next step. */
+  | { readonly kind: 'progress' }
+  | TestResult
+  | FileResult;
 
 export interface TestResult {
   readonly kind: 'test';
@@ -49,6 +53,9 @@ export function send(message: Message): void {
     process.exit(1);
   }
 }
+
+/** Restarts the runner's time limit for the current test. */
+export const reportProgress = (): void => send({ kind: 'progress' });
 
 /** Waits for the path of the next test file. @returns null if there is none */
 export function receiveFile(): string | null {

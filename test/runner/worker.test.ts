@@ -52,6 +52,16 @@ describe('a process for several test files', () => {
     assert.deepEqual((await run(start(), 'blocking', code)).tests, { 'suite > one': 'passed' });
   });
 
+  it("doesn't count a test's progress as a result", { skip: slow }, async () => {
+    const worker = start();
+    const code = `
+      import { reportProgress } from ${JSON.stringify(new URL('./messages.js', import.meta.url))};
+      it('one', () => reportProgress());`;
+    const { tests, problem } = await run(worker, 'progress', code);
+    worker.finish();
+    assert.deepEqual([tests, problem], [{ one: 'passed' }, null]);
+  });
+
   it('waits for a debugger, which can stop in a test', { skip: slow }, async (t) => {
     let printed = '';
     const write = (text: string) => {

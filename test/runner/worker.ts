@@ -128,7 +128,7 @@ export class Worker {
     this.heard();
     if (message.kind === 'running') running.test = message.name;
     else if (message.kind === 'test') running.onResult(message);
-    else {
+    else if (message.kind === 'file') {
       running.result = message;
       // After a problem, the process exits. Until then it may print more.
       if (message.problem === null) this.fileHasEnded(null);

@@ -5,6 +5,7 @@ import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { LAST_RELEASE } from '../../releases.ts';
+import { reportProgress } from '../../runner/messages.ts';
 import { ROOT } from '../../structure/sources.ts';
 import { missingTool } from '../../tools.ts';
 import { missingHosts, UNSHARE } from '../cut-off/namespaces.ts';
@@ -28,14 +29,13 @@ const skip =
 
 test('Redis programs continue through faults and maintenance of the cluster in the production guide', {
   skip,
-}, async (t) => {
+}, async () => {
   const main = fileURLToPath(new URL('./main.js', import.meta.url));
   const program = new Program(['unshare', ...UNSHARE, process.execPath, main]);
   mkdirSync(join(ROOT, 'build/ci'), { recursive: true });
-  // A subtest for each step shows the runner that a slow run still makes progress.
   for await (const line of createInterface(program.process.stdout!)) {
     writeFileSync(join(ROOT, 'build/ci/production-steps.txt'), program.stdout);
-    if (line.startsWith('at ')) await t.test(`reaches ${line.split(': ')[1]}`, () => {});
+    if (line.startsWith('at ')) reportProgress();
   }
   assert.equal(await program.ended(), 0, program.output);
 });
