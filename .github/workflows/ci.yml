@@ -38,7 +38,8 @@ jobs:
     # .ci/run installs its tools from Debian, as root.
     container:
       image: node:${{ matrix.node }}-bookworm
-      options: --init
+      # Tests create namespaces, mount file systems and listen on ::1.
+      options: --init --privileged --sysctl net.ipv6.conf.all.disable_ipv6=0
     timeout-minutes: 120
     env:
       # The comparisons with Redis 8 fail instead of being skipped.

@@ -24,6 +24,7 @@ Runs the tests. FILES are parts of paths below test/, such as raft or raft/elect
   --release      like --all, with as many seeds as a release needs
   --stage NAME   like --all, but only one stage of .ci/run:
                  ${Object.keys(STAGES).join(', ')}
+  --strict       fails a skipped test, unless test/runner/skips.ts has its reason
   --name TEXT    runs only tests whose names contain this text
   --inspect      waits for a debugger on 127.0.0.1:9229, and runs one file at a time
   --stalls       holds up real nodes now and then, as a busy machine does
@@ -57,6 +58,7 @@ export async function runTests(
       all: { type: 'boolean', default: false },
       release: { type: 'boolean', default: false },
       stage: { type: 'string' },
+      strict: { type: 'boolean', default: false },
       name: { type: 'string' },
       inspect: { type: 'boolean', default: false },
       stalls: { type: 'boolean', default: false },
@@ -70,6 +72,10 @@ export async function runTests(
   }
   if (values.stage !== undefined && !Object.hasOwn(STAGES, values.stage)) {
     process.stderr.write(`--stage must be one of: ${Object.keys(STAGES).join(', ')}\n`);
+    return 2;
+  }
+  if (values.strict && values.name !== undefined) {
+    process.stderr.write("--strict can't be combined with --name, which skips all other tests\n");
     return 2;
   }
   const stage = values.stage === undefined ? null : STAGES[values.stage]!;
@@ -92,9 +98,9 @@ export async function runTests(
     values.name === undefined
       ? []
       : [`--test-name-pattern=${values.name.replaceAll(/[\\^$.*+?()[\]{}|/]/g, '\\$&')}`];
-  const { times: showsTimes, name = null } = values;
+  const { times: showsTimes, strict: isStrict, name = null } = values;
   const report = new Report(
-    { fileCount: files.length, showsTimes, size, name, isPlain },
+    { fileCount: files.length, showsTimes, size, name, isPlain, isStrict },
     process.stdout,
   );
   const env = {

@@ -9,16 +9,22 @@ const OPTIONS: ReportOptions = {
   size: 'quick',
   name: null,
   isPlain: false,
+  isStrict: false,
 };
 
-function reportOf(options: Partial<ReportOptions>, outcome: TestResult['outcome']) {
+function reportOf(
+  options: Partial<ReportOptions>,
+  outcome: TestResult['outcome'],
+  reason = '',
+  file = 'sim/seeds.test.js',
+) {
   let text = '';
   const output = { write: (more: string) => (text += more) };
   const report = new Report({ ...OPTIONS, ...options }, output);
   const failure = outcome === 'failed' ? { error: 'wrong', evidence: [] } : null;
   const path = ["isn't zero"];
-  report.add('sim/seeds.test.js', {
-    ...{ kind: 'test', path, outcome, reason: '', place: '', ms: 1, cpuMs: 1, failure },
+  report.add(file, {
+    ...{ kind: 'test', path, outcome, reason, place: '', ms: 1, cpuMs: 1, failure },
   });
   const hasPassed = report.finish(false);
   return { text, hasPassed };
@@ -43,4 +49,17 @@ it('a name that no test has is a failure', () => {
   assert.equal(hasPassed, false);
   assert.match(text, /No test ran with this text in its name: no such/);
   assert.equal(reportOf({ name: 'zero' }, 'passed').hasPassed, true);
+});
+
+it('a strict run fails if a test is skipped, unless its reason is allowed in its stage', () => {
+  const strict = (reason: string, file?: string) =>
+    reportOf({ isStrict: true }, 'skipped', reason, file);
+  const guide = 'real/production/guide.test.js';
+  const { text, hasPassed } = strict('unshare is not installed', guide);
+  assert.equal(hasPassed, false);
+  assert.match(text, /was skipped\n.*unshare is not installed\n.*✖ Failed/s);
+  assert.equal(strict('').hasPassed, false);
+  assert.equal(strict('only with --release', guide).hasPassed, true);
+  assert.equal(strict('needs root').hasPassed, true);
+  assert.equal(strict('needs root', guide).hasPassed, false);
 });

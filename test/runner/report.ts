@@ -2,6 +2,8 @@ import type { Size } from '../amount.ts';
 import { type Costs, costsText } from './costs.ts';
 import type { TestResult } from './messages.ts';
 import { seconds } from './seconds.ts';
+import { maySkip } from './skips.ts';
+import { stageOf } from './stages.ts';
 import type { FileEnd } from './worker.ts';
 
 const PROGRESS_MS = 500;
@@ -24,6 +26,8 @@ export interface ReportOptions {
   readonly size: Size;
   /** Whether slow tests and files are left out. Skipped suites and files hide how many those are. */
   readonly isPlain: boolean;
+  /** Whether a skipped test fails the run, unless skips.ts has its reason. */
+  readonly isStrict: boolean;
   /** The text that selects tests by their names; null: all tests run. */
   readonly name: string | null;
 }
@@ -61,6 +65,11 @@ export class Report {
     if (result.outcome === 'skipped') {
       const reason = result.reason === '' ? result.path.join(' > ') : result.reason;
       this.skipped.set(reason, (this.skipped.get(reason) ?? 0) + 1);
+      if (this.options.isStrict && !maySkip(result.reason, stageOf(file).isInGate)) {
+        const remedy = 'Provide what it needs, or allow the reason in test/runner/skips.ts.';
+        const explanation = [place, result.reason || 'It gives no reason.', remedy].join('\n');
+        this.fail(`${path.join(' > ')} was skipped`, explanation, this.repeat(file));
+      }
     }
     if (result.failure === null) return;
     const { error, evidence } = result.failure;

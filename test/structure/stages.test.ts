@@ -128,7 +128,7 @@ describe('.ci/run', { skip: missingTool('bash', 'cat', 'dirname', 'mkdir', 'tail
     assert.equal(status, 1);
     assert.match(stdout, /✖ seeds .*✔ instructions .*: \.ci\/run --release seeds\n$/s);
     assert.deepEqual(run(['--release', 'seeds']).stdout.match(/^npm .*/gm), [
-      'npm test -- --release --stage seeds --times',
+      'npm test -- --release --stage seeds --strict --times',
     ]);
   });
 

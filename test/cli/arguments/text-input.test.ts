@@ -168,7 +168,7 @@ describe('a peer secret', () => {
   };
 
   it('that is not readable is reported without a hint to overwrite it', {
-    skip: process.getuid?.() === 0,
+    skip: process.getuid?.() === 0 && 'root reads any file; the stage `quick` runs it',
   }, () => {
     writeFileSync(file, text);
     chmodSync(file, 0);
