@@ -3,7 +3,7 @@ import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import type { Link } from '../cluster/link.ts';
 import { errorReply } from '../cluster/replies.ts';
 import type { Connection } from '../connections/connection.ts';
-import { attachCommand, exchange, openLink, setUp, usableLink } from '../connections/links.ts';
+import { attachCommand, exchange, nap, openLink, setUp, usableLink } from '../connections/links.ts';
 import { Subscriptions } from '../connections/subscriptions.ts';
 import { SMALL_BYTES } from '../constants.ts';
 import { type Outcome, retry } from '../rounds/retry.ts';
@@ -52,7 +52,12 @@ export function* subscribe(connection: Connection, commands: readonly Command[])
     );
     const { subscriptions } = connection;
     subscriptions.ask(commands);
-    while (!subscriptions.isAnswered && !link.isClosed && !connection.isGone) yield;
+    while (!subscriptions.isAnswered && !link.isClosed && !connection.isGone) {
+      if (!connection.hasInputEnded) yield;
+      // The writers may be waiting for this client (rounds/departures.ts).
+      else if (link.node.answers) yield* nap(connection);
+      else link.close();
+    }
     if (!link.isPinned || (subscriptions.isAnswered && subscriptions.isEmpty))
       unsubscribe(connection);
     return link.isPinned;
