@@ -85,6 +85,7 @@ export function planOf(settings: ClusterSettings): Plan {
     // Reads skip the log, but a majority confirms them.
     reads: { readers: 0, nodeLevel: 'index', staleChance: 0 },
     follower: 'redirect',
+    gateway: null,
     builds: NEWEST_BUILD,
     changesMembers: false,
     faults: [],

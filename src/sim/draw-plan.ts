@@ -51,6 +51,7 @@ export function drawPlan(settings: RunSettings, theme: Theme = themeOf(settings.
     sizes = SIZES,
     opening = [],
     anythingGoes = false,
+    hasGateway = false,
     changesMembers = stream('members').chance(MEMBERS_CHANCE),
     forgetsSessions = stream('short sessions').chance(SHORT_SESSIONS_CHANCE),
     series: wantedSeries = drawSeries(stream('series')),
@@ -90,13 +91,19 @@ export function drawPlan(settings: RunSettings, theme: Theme = themeOf(settings.
     wrongClocks: changesMembers ? 0 : stream('wrong clocks').below(nodes - majorityOf(nodes) + 1),
     workload: drawWorkload(stream('workload'), settings.operationsPerSecond),
     reads: drawReads(stream('reads')),
-    follower: stream('follower').chance(PROXY_CHANCE) ? 'proxy' : 'redirect',
+    follower: drawFollower(stream('follower'), hasGateway),
+    gateway: hasGateway ? { delayMaxMs: null } : null,
     changesMembers: changesMembers && builds.from >= LEVEL_WITH.memberChanges,
     faults: faults.filter(({ number }) => onlyFaults?.includes(number) ?? true),
     anythingGoes,
     healAtMs,
   };
   return { ...plan, ...series?.environment(plan) };
+}
+
+function drawFollower(random: Prng, hasGateway: boolean): Plan['follower'] {
+  if (hasGateway) return pick(random, ['redirect', 'proxy', 'standalone', 'sentinel'] as const);
+  return random.chance(PROXY_CHANCE) ? 'proxy' : 'redirect';
 }
 
 function drawSeries(random: Prng): ScenarioSeries | null {

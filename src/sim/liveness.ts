@@ -26,6 +26,7 @@ const QUIET_MS = 2000;
  * cluster can't do yet, and waits for each reply.
  */
 const OPERATOR_MS = 15_000;
+const GATEWAY_MS = 15_000;
 const REST_STEP_MS = 20;
 /** An upper bound for the time of one operation on a good disk. */
 const DISK_MS = 100;
@@ -84,6 +85,7 @@ export class Liveness extends Observer {
         () => this.leader() !== null,
       );
       yield* this.checkCommits();
+      yield* this.checkGatewayServes();
     } else {
       yield* this.checkRecovery(electMs);
     }
@@ -99,9 +101,33 @@ export class Liveness extends Observer {
     yield* this.awaitDisks();
     yield* this.checkOperator();
     yield* this.checkMembers();
+    yield* this.checkGatewayRests();
     yield* this.checkConvergence();
     yield* this.checkRepair();
     yield* this.checkStability();
+  }
+
+  /** L21: the gateway finds the leader again. */
+  private *checkGatewayServes(): Course {
+    const { gateway } = this.world.workload;
+    if (gateway === null) return;
+    const { served } = gateway;
+    yield* this.within(
+      'L21',
+      GATEWAY_MS,
+      'the gateway serves no program',
+      () => gateway.served > served,
+    );
+  }
+
+  /** L21: after its programs have left, the gateway settles their commands, and keeps nothing of them. */
+  private *checkGatewayRests(): Course {
+    const { gateway } = this.world.workload;
+    if (gateway === null) return;
+    yield* this.within('L21', GATEWAY_MS, 'the gateway does not come to rest', () => {
+      const { bufferedBytes, connections, waitingCommands } = gateway.stats;
+      return bufferedBytes === 0 && connections === 0 && waitingCommands === 0;
+    });
   }
 
   /** L14: a change of the members that has begun is completed or refused. */

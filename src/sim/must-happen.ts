@@ -17,6 +17,21 @@ const MEMBER_EVENTS = [
   'removed machine started again',
 ] as const;
 
+/** The events that are counted in runs with a gateway (programs/). */
+const GATEWAY_EVENTS = [
+  'client answered after an outage',
+  'client left during an outage',
+  'command forwarded',
+  'write repeated',
+  'read before a write repeated',
+  'EXEC repeated',
+  'pop repeated',
+  'outcome of a write learned',
+  'number cancelled',
+  'number refused after a gap',
+  'late copy refused',
+] as const;
+
 /** The situations that must occur in a round of seeds (themes.ts), or it proves too little. */
 export const MUST_HAPPEN: readonly string[] = [
   'kill',
@@ -151,5 +166,6 @@ export const MUST_HAPPEN: readonly string[] = [
   'feature level raised',
   'feature level raised again',
   ...MEMBER_EVENTS,
+  ...GATEWAY_EVENTS.map((event) => `gateway: ${event}`),
   ...Object.keys(FAULTS).map(strikeOf),
 ];

@@ -7,6 +7,7 @@ import type { SnapshotInfo } from '../base/snapshot.ts';
 import type { Outcome } from '../client/outcome.ts';
 import type { Change } from '../kv/changes/history.ts';
 import type { StateView } from '../kv/state-view.ts';
+import type { LogLine } from '../platform/log.ts';
 import type { ReceivedMessage } from '../protocol/peer/member-report.ts';
 import type { ReadLevel } from '../protocol/read-level.ts';
 import type { RespValue } from '../protocol/resp/reply-reader.ts';
@@ -326,6 +327,11 @@ export abstract class Observer {
   stepped(_node: SimNode): void {}
 
   invoked(_operation: SimOperation): void {}
+
+  /** The operation that was just invoked goes through the gateway. */
+  sentToGateway(_operation: SimOperation): void {}
+
+  gatewayLogged(_line: LogLine): void {}
 
   returned(_operation: SimOperation, _outcome: Outcome): void {}
 

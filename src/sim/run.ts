@@ -6,11 +6,15 @@ import { randomStream } from './random-stream.ts';
 import { Disasters } from './recovery/disasters.ts';
 import { RecoveryDrill } from './recovery/drill.ts';
 import { failureOf, type RunFailure } from './run-failure.ts';
+import { ROUND_SEEDS } from './themes.ts';
 import { TraceLog } from './trace-log.ts';
 import { World } from './world.ts';
 
-/** It has no factor in common with `ROUND_SEEDS`, so every theme gets its turn. */
 const DRILL_EVERY = 3;
+
+/** The choice shifts with each round, so every theme gets its turn. */
+export const endsWithDrill = (seed: number): boolean =>
+  ((seed % ROUND_SEEDS) + Math.floor(seed / ROUND_SEEDS)) % DRILL_EVERY === 0;
 
 export interface RunResult {
   readonly settings: RunSettings;
@@ -45,7 +49,7 @@ export async function runSeed(
   const onlyClients = settings.checkers === 'LIN';
   const checkers = onlyClients ? clientCheckers() : allCheckers();
   const disasters = new Disasters(randomStream(plan.seed, 'disasters'));
-  const hasDrill = !onlyClients && plan.seed % DRILL_EVERY === 0;
+  const hasDrill = !onlyClients && endsWithDrill(plan.seed);
   const world = new World(plan, [log, ...checkers, ...(hasDrill ? [disasters] : [])]);
   let failure: RunFailure | null = null;
   try {

@@ -6,7 +6,7 @@ import {
   TO_NEXT_RELEASE,
 } from './builds.ts';
 import { FAULT_KINDS, type FaultKind } from './faults/kinds.ts';
-import { PROGRAM_SERIES, type ScenarioSeries, SERIES } from './faults/series.ts';
+import { GATEWAY_SERIES, PROGRAM_SERIES, type ScenarioSeries, SERIES } from './faults/series.ts';
 
 // Seeds take turns through a list of themes. So any `ROUND_SEEDS` consecutive seeds have every fault and
 // scenario at the newest level, every size of cluster, and the upgrade from every release.
@@ -24,6 +24,7 @@ export interface Theme {
   readonly changesMembers?: boolean;
   readonly forgetsSessions?: boolean;
   readonly anythingGoes?: boolean;
+  readonly hasGateway?: boolean;
 }
 
 /** A round begins with this many seeds for `THEMES`. */
@@ -69,6 +70,13 @@ const THEMES: readonly Theme[] = [
   ...Object.values(SERIES).flatMap(themesOf),
 ];
 
+/** Programs use the gateway: while one node at a time fails, in an upgrade, and under random faults. */
+const GATEWAY_THEMES: readonly Theme[] = [
+  ...themesOf(GATEWAY_SERIES),
+  { ...themesOf(GATEWAY_SERIES)[0], builds: FROM_PREVIOUS_RELEASE },
+  { sizes: TOLERANT_SIZES, series: null },
+].map((theme) => ({ ...theme, hasGateway: true, forgetsSessions: false }));
+
 /** These end a round. A theme that is added here changes no other run of the first round. */
 const LAST_THEMES: readonly Theme[] = [
   ...PROGRAM_SERIES.flatMap(themesOf),
@@ -77,6 +85,7 @@ const LAST_THEMES: readonly Theme[] = [
     { builds },
     { builds: FROM_PREVIOUS_RELEASE },
   ]),
+  ...GATEWAY_THEMES,
 ];
 
 export const ROUND_SEEDS: number = MIXED_SEEDS + LAST_THEMES.length;

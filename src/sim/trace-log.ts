@@ -1,6 +1,7 @@
 import type { Entry } from '../base/entry.ts';
 import type { SnapshotInfo } from '../base/snapshot.ts';
 import type { Outcome } from '../client/outcome.ts';
+import type { LogLine } from '../platform/log.ts';
 import type { RespValue } from '../protocol/resp/reply-reader.ts';
 import type { Message } from '../raft/messages.ts';
 import type { TraceEvent } from '../raft/trace.ts';
@@ -94,6 +95,10 @@ export class TraceLog extends Observer {
     const { client, id } = operation;
     this.add(8, client, id, outcome.kind.length);
     this.line(null, { client, id, outcome }, sayReturned);
+  }
+
+  override gatewayLogged({ message }: LogLine): void {
+    this.line(null, `the gateway logs: ${message}`, String);
   }
 
   override membersAsked({ args }: SimMemberChange): void {

@@ -27,6 +27,7 @@ import { pick } from './pick.ts';
 import type { Plan } from './plan.ts';
 import { SimNetwork } from './platform/network.ts';
 import { Scheduler } from './platform/scheduler.ts';
+import { GatewayCoverage } from './programs/gateway-coverage.ts';
 import { type ServerWorld, SimServer } from './server.ts';
 
 const CLIENT_PORT = 7001;
@@ -85,16 +86,30 @@ export class World implements SimWorldView, ServerWorld, FaultWorld {
     this.damageLimit = new DamageLimit(this.servers, this.roster, plan.anythingGoes);
     this.liveness = new Liveness(this);
     this.faults = new FaultInjector(this, this.coverage, plan.faults);
-    const own = [this.coverage, this.liveness, this.faults, new Supervisor(this)];
+    const own: Observer[] = [this.coverage, this.liveness, this.faults, new Supervisor(this)];
+    if (plan.gateway !== null)
+      own.push(new GatewayCoverage(this.coverage, () => this.workload.gateway!));
     this.fleet = new Fleet(this);
     this.observer = observers([this.fleet, ...checkers, ...own]);
     this.operators = plan.changesMembers ? new FleetOperators(this, this.fleet) : null;
     const nodes = this.addresses;
     const leaderHost = () => this.leader?.member.host ?? null;
-    const { follower, reads, turns } = plan;
+    const { follower, gateway, reads, turns } = plan;
     const { scheduler, network, observer, seed, servers } = this;
     this.workload = new Workload(
-      { seed, scheduler, network, observer, nodes, servers, follower, reads, leaderHost, turns },
+      {
+        seed,
+        scheduler,
+        network,
+        observer,
+        nodes,
+        servers,
+        follower,
+        gateway,
+        reads,
+        leaderHost,
+        turns,
+      },
       plan.workload,
     );
   }

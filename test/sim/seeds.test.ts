@@ -8,7 +8,7 @@ import { RunThread } from '../../src/cli/sim/pool.ts';
 import { commandOf, Report } from '../../src/cli/sim/report.ts';
 import { TO_NEXT_RELEASE } from '../../src/sim/builds.ts';
 import { defaultSettings } from '../../src/sim/plan.ts';
-import { runSeed } from '../../src/sim/run.ts';
+import { endsWithDrill, runSeed } from '../../src/sim/run.ts';
 import { ROUND_SEEDS, themeOf } from '../../src/sim/themes.ts';
 import { amount, slow } from '../amount.ts';
 import { ROOT } from '../structure/sources.ts';
@@ -66,9 +66,8 @@ test('so many simulated clusters cover everything that they should', {
 test('a cluster that is upgraded to the next release is recovered with that build', {
   skip: slow,
 }, async () => {
-  // Every third seed ends with a recovery.
-  let seed = 3;
-  while (themeOf(seed).builds !== TO_NEXT_RELEASE) seed += 3;
+  let seed = 1;
+  while (themeOf(seed).builds !== TO_NEXT_RELEASE || !endsWithDrill(seed)) seed++;
   const { coverage, failure } = await runSeed({
     ...defaultSettings,
     seed,

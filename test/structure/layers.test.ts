@@ -23,7 +23,7 @@ const arrows: Record<string, readonly string[]> = {
   client: ['base', 'protocol', 'platform'],
   gateway: ['base', 'platform', 'kv', 'protocol', 'client'],
   backup: ['base', 'platform', 'raft', 'storage', 'kv', 'protocol', 'replica', 'client'],
-  sim: [...NODE, 'client', 'backup'],
+  sim: [...NODE, 'client', 'gateway', 'backup'],
   // In the browser. The HTTP server delivers it.
   page: ['protocol'],
   playground: [...NODE, 'client', 'sim'],

@@ -3,6 +3,7 @@ import { AbandonedChecker } from './clients/abandoned.ts';
 import { ChangesChecker } from './clients/changes.ts';
 import { ClaimChecker } from './clients/claims.ts';
 import { FreshnessChecker } from './clients/freshness.ts';
+import { GatewayChecker } from './clients/gateway.ts';
 import { LinearizabilityChecker } from './clients/linearizability.ts';
 import { ListingChecker } from './clients/listings.ts';
 import { LockChecker } from './clients/locks.ts';
@@ -68,11 +69,12 @@ export function allCheckers(typed: TypedCommands | null = null): readonly Observ
     new ServedEntryChecker(runHistory), // D4
     // The checkers of state machines and of what clients see.
     machines, // S7, S9, S21, S22
+    new GatewayChecker(runHistory), // R22
     new ReplyChecker(runHistory), // R5
     new WaitBackupChecker(runHistory, machines), // R5
     new FreshnessChecker(runHistory), // R1
     new ReadIndexChecker(runHistory), // R2, R3
-    new ClaimChecker(runHistory), // R4, R9, R10, R12, R21, L20
+    new ClaimChecker(runHistory), // R4, R9, R10, R12, R21, R22, L20, L21
     new ChangesChecker(runHistory), // R6
     new LockChecker(runHistory), // R7
     new TtlChecker(runHistory), // R8

@@ -7,6 +7,7 @@ import { SimClock } from '../platform/clock.ts';
 import type { SimNetwork } from '../platform/network.ts';
 import { SimProcess, type Turns } from '../platform/process.ts';
 import type { Scheduler } from '../platform/scheduler.ts';
+import type { GatewayPlan } from '../programs/gateway-host.ts';
 import type { SimServer } from '../server.ts';
 import { SimClientTransport } from './client-transport.ts';
 import type { ReadPlan } from './read-plan.ts';
@@ -21,6 +22,7 @@ export interface ClientWorld {
   readonly nodes: readonly Address[];
   readonly servers: readonly SimServer[];
   readonly follower: FollowerMode;
+  readonly gateway: GatewayPlan | null;
   readonly reads: ReadPlan | null;
   /** The host of the node that leads the latest term. */
   leaderHost(): string | null;

@@ -5,7 +5,8 @@ import { isOneServer } from '../../service/options.ts';
 import type { SimOperation } from '../observer.ts';
 import { SimClock } from '../platform/clock.ts';
 import { SimProcess } from '../platform/process.ts';
-import { BEHAVIOURS } from '../programs/behaviours.ts';
+import { BEHAVIOURS, GATEWAY_BEHAVIOURS } from '../programs/behaviours.ts';
+import { GATEWAY, GatewayHost } from '../programs/gateway-host.ts';
 import { LoadBalancer } from '../programs/load-balancer.ts';
 import { Program } from '../programs/program.ts';
 import { randomStream } from '../random-stream.ts';
@@ -49,6 +50,7 @@ const APPLICATION_PAUSE_MS = 200;
  * and because bursts make batches of several entries.
  */
 export class Workload {
+  readonly gateway: GatewayHost | null;
   private readonly world: ClientWorld;
   private readonly plan: WorkloadPlan;
   private readonly random: Prng;
@@ -66,7 +68,9 @@ export class Workload {
     this.random = world.scheduler.random.fork();
     this.keys = new Keyspace(world.scheduler, this.random, plan);
     this.totalWeight = OPERATION_KINDS.reduce((sum, kind) => sum + plan.weights[kind], 0);
-    this.operators = isOneServer(world.follower) ? this.makePrograms() : this.makeClusterClients();
+    this.gateway = world.gateway && new GatewayHost(world, world.gateway);
+    const hasPrograms = this.gateway !== null || isOneServer(world.follower);
+    this.operators = hasPrograms ? this.makePrograms() : this.makeClusterClients();
   }
 
   private makeClusterClients(): (Listener | Operator | Reader)[] {
@@ -83,7 +87,8 @@ export class Workload {
   }
 
   get hosts(): readonly string[] {
-    return this.clients.map(({ host }) => host);
+    const hosts = this.clients.map(({ host }) => host);
+    return this.gateway === null ? hosts : [...hosts, GATEWAY.host];
   }
 
   /** How many operations have been sent. */
@@ -225,9 +230,13 @@ export class Workload {
   }
 
   private makePrograms(): Program[] {
-    const { follower, scheduler, network, nodes, observer, seed, servers, turns } = this.world;
-    const balancer = follower === 'standalone' ? new LoadBalancer(scheduler, servers) : null;
-    return [...BEHAVIOURS, ...BEHAVIOURS].map((behaviour, at) => {
+    const { follower, scheduler, nodes, observer, seed, servers, turns } = this.world;
+    const { gateway } = this;
+    const network = gateway?.loopback ?? this.world.network;
+    const behaviours = gateway === null ? BEHAVIOURS : GATEWAY_BEHAVIOURS;
+    const isBalanced = gateway === null && follower === 'standalone';
+    const balancer = isBalanced ? new LoadBalancer(scheduler, servers) : null;
+    return [...behaviours, ...behaviours].map((behaviour, at) => {
       const number = PROGRAMS + at;
       const process = new SimProcess(scheduler, null, turns);
       return new Program(
@@ -239,6 +248,7 @@ export class Workload {
           nodes,
           observer,
           balancer,
+          gateway,
           invoke: (args, deadlineMs) => this.invoke(number, args, deadlineMs),
         },
         behaviour,

@@ -4,6 +4,7 @@ import { DISK_FAULTS } from './disk-faults.ts';
 import { DISK_SCENARIOS, LOST_END_SCENARIOS } from './disk-scenarios.ts';
 import { ELECTION_SCENARIOS } from './election-scenarios.ts';
 import type { Fault } from './fault.ts';
+import { GATEWAY_SCENARIOS } from './gateway-scenarios.ts';
 import { HEALTH_SCENARIOS } from './health-scenarios.ts';
 import { HIDDEN_SCENARIOS } from './hidden-scenarios.ts';
 import { LINK_FAULTS, LINK_SCENARIOS } from './link-scenarios.ts';
@@ -46,6 +47,7 @@ const SCENARIOS = {
   ...HIDDEN_SCENARIOS,
   ...CLOCK_SCENARIOS,
   ...SLOW_SCENARIOS,
+  ...GATEWAY_SCENARIOS,
   ...HEALTH_SCENARIOS,
   ...OUTAGE_SCENARIOS,
 };
@@ -70,6 +72,7 @@ export const READ_SCENARIO_KINDS = kindsOf(READ_SCENARIOS);
 export const SPACE_SCENARIO_KINDS = kindsOf(SPACE_SCENARIOS);
 export const SLOW_SCENARIO_KINDS = kindsOf(SLOW_SCENARIOS);
 export const OUTAGE_SCENARIO_KINDS = kindsOf(OUTAGE_SCENARIOS);
+export const GATEWAY_SCENARIO_KINDS = kindsOf(GATEWAY_SCENARIOS);
 
 function kindsOf<Kind extends FaultKind>(table: Readonly<Record<Kind, Fault>>): readonly Kind[] {
   return Object.keys(table) as Kind[];

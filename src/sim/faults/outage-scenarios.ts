@@ -16,7 +16,7 @@ function target({ leader, servers }: FaultWorld, random: Prng): SimServer {
 }
 
 /** Ends the fault after a random time, which is more often long than short. */
-function endLater(world: FaultWorld, random: Prng, end: () => void): void {
+export function endLater(world: FaultWorld, random: Prng, end: () => void): void {
   const share = Math.max(random.float(), random.float());
   world.later(OUTAGE_MIN_MS + share * (OUTAGE_MAX_MS - OUTAGE_MIN_MS), end);
 }

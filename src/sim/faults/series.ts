@@ -10,6 +10,7 @@ import {
   CLOCK_SCENARIO_KINDS,
   DISK_SCENARIO_KINDS,
   ELECTION_SCENARIO_KINDS,
+  GATEWAY_SCENARIO_KINDS,
   LOADING_SCENARIO_KINDS,
   OUTAGE_SCENARIO_KINDS,
   READ_SCENARIO_KINDS,
@@ -42,6 +43,7 @@ export interface ScenarioSeries {
 }
 
 const KIB = 1024;
+const GATEWAY_DELAY_MAX_MS = 3000;
 
 export const SERIES: Readonly<Record<string, ScenarioSeries>> = {
   elections: {
@@ -189,6 +191,18 @@ function outagesWith(follower: Plan['follower'], runs: number): ScenarioSeries {
     }),
   };
 }
+
+/** The series in which the programs use the gateway. */
+export const GATEWAY_SERIES: ScenarioSeries = {
+  runs: 3,
+  everyMs: OUTAGE_MAX_MS + 1500,
+  kinds: [...GATEWAY_SCENARIO_KINDS, 'long-freeze', 'long-cut-off'],
+  environment: (plan) => ({
+    ...outagesWith(plan.follower, 1).environment(plan),
+    // An upgrade may restart a second node during a fault.
+    gateway: { delayMaxMs: plan.builds.from === plan.builds.to ? GATEWAY_DELAY_MAX_MS : null },
+  }),
+};
 
 /**
  * Makes the cluster fast, so that a scenario ends while clients still wait for replies. Messages have one

@@ -1,9 +1,13 @@
+import { outcomeText } from '../clients/observed-outcome.ts';
 import { pick } from '../pick.ts';
-import type { Program, Steps } from './program.ts';
+import type { Call, Program, Steps } from './program.ts';
 
 /** The longest pipeline exceeds what a node takes from a new connection at first. */
 const PIPELINE_LENGTHS = [1, 1, 1, 1, 3, 12] as const;
 const PAUSE_MAX_MS = 1500;
+const BEAT_MS = 400;
+const BEAT_SPREAD_MS = 3;
+const MIXED_LENGTH_MAX = 10;
 const BLOCK_SECONDS = 2;
 /** How long a worker is busy with a job. */
 const JOB_MS = 20;
@@ -20,8 +24,17 @@ export const BEHAVIOURS: readonly ((program: Program) => Steps)[] = [
   overwrite,
 ];
 
-const pause = (program: Program): Steps =>
-  program.sleep(PAUSE_MAX_MS * program.world.random.float());
+/** What the programs of a run with a gateway do. */
+export const GATEWAY_BEHAVIOURS: typeof BEHAVIOURS = [overwrite, watch, work, mix, produce, mix];
+
+/** The programs of a gateway wake on a common beat, so that one fault meets the commands of several. */
+function pause(program: Program): Steps {
+  const { clock, gateway, random } = program.world;
+  const ms = PAUSE_MAX_MS * random.float();
+  if (gateway === null) return program.sleep(ms);
+  const beatMs = Math.ceil((clock.now() + ms) / BEAT_MS) * BEAT_MS;
+  return program.sleep(beatMs - clock.now() + BEAT_SPREAD_MS * random.float());
+}
 
 /** Writes the same keys again and again, and resends the writes that have got no reply. */
 function* overwrite(program: Program): Steps {
@@ -38,16 +51,55 @@ function* overwrite(program: Program): Steps {
   }
 }
 
+/** Pipelines reads, writes and transactions on one key. Each read must see the write just before it. */
+function* mix(program: Program): Steps {
+  const { clock, number, observer, random } = program.world;
+  const key = `mixed.${number}`;
+  for (;;) {
+    yield* pause(program);
+    const length = 1 + random.below(MIXED_LENGTH_MAX);
+    const calls = Array.from({ length }, (): Call[] => {
+      if (random.chance(0.4)) return [{ args: ['GET', key] }];
+      const args = ['SET', key, program.uniqueName()];
+      // The node refuses this before the log, which leaves a gap in the gateway's session.
+      if (random.chance(0.05)) return [{ args: [...args, 'NONSENSE'], logged: null }];
+      return random.chance(0.2) ? transaction(args) : [{ args }];
+    }).flat();
+    const outcomes = yield* program.send(yield* program.connected(), calls);
+    let written: string | null = null;
+    for (const [at, { args, logged = args }] of calls.entries()) {
+      if (logged === null || outcomes[at]!.kind !== 'reply') continue;
+      if (args[0] !== 'GET') written = `$${logged.at(-1)}`;
+      else if (written !== null) {
+        const read = outcomeText(outcomes[at]!);
+        observer.claimed({
+          invariant: 'R22',
+          sinceMs: clock.now(),
+          holds: read === written,
+          text: () => `in one pipeline, c${number} wrote ${written} and then read ${read}`,
+          covers: null,
+        });
+      }
+    }
+  }
+}
+
+const transaction = (write: readonly string[], guard: readonly string[] = []): Call[] => [
+  { args: ['MULTI'], logged: null },
+  { args: write, logged: null },
+  { args: ['EXEC'], logged: ['TRANSACTION', ...guard, `${write.length}`, ...write] },
+];
+
 /** Runs WATCH, GET, MULTI and EXEC in a loop. After an error, it begins again without UNWATCH. */
 function* watch(program: Program): Steps {
-  const { clock, number, observer } = program.world;
+  const { clock, gateway, number, observer } = program.world;
   const key = `balance.${number}`;
   for (;;) {
     const connection = yield* program.connected();
     let refusedSinceMs: number | null = null;
     for (; !connection.isClosed; yield* pause(program)) {
       const [watched] = yield* program.send(connection, [{ args: ['WATCH', key], logged: null }]);
-      if (watched!.kind === 'unavailable') {
+      if (watched!.kind === 'unavailable' && gateway === null) {
         refusedSinceMs ??= clock.now();
         const forMs = Math.round(clock.now() - refusedSinceMs);
         observer.claimed({
@@ -63,11 +115,7 @@ function* watch(program: Program): Steps {
       const [read] = yield* program.send(connection, [{ args: ['GET', key] }]);
       if (read!.kind !== 'reply') continue;
       const write = ['SET', key, program.uniqueName()];
-      yield* program.send(connection, [
-        { args: ['MULTI'], logged: null },
-        { args: write, logged: null },
-        { args: ['EXEC'], logged: ['TRANSACTION', 'IFREV', key, '?', '3', ...write] },
-      ]);
+      yield* program.send(connection, transaction(write, ['IFREV', key, '?']));
     }
   }
 }

@@ -18,12 +18,17 @@ export class ProgramConnection implements StreamHandlers {
   isClosed = false;
   /** Whether the node has ended the connection on purpose. */
   wasSentAway = false;
+  /** Whether the other side has ended or reset the connection. */
+  wasLost = false;
   private readonly clock: Clock;
+  private readonly resets: boolean;
   private readonly stream: Stream;
   private readonly reader = new RespReader();
   private pending: Pipeline | null = null;
 
-  constructor(network: Network, clock: Clock, node: Address) {
+  /** @param resets whether it does end with a reset, like that of a killed program */
+  constructor(network: Network, clock: Clock, node: Address, resets = false) {
+    this.resets = resets;
     this.clock = clock;
     this.stream = network.connect(node, this);
   }
@@ -40,7 +45,8 @@ export class ProgramConnection implements StreamHandlers {
   close(): void {
     if (this.isClosed) return;
     this.isClosed = true;
-    this.stream.end();
+    if (this.resets) this.stream.destroy();
+    else this.stream.end();
     this.finish();
   }
 
@@ -65,10 +71,11 @@ export class ProgramConnection implements StreamHandlers {
 
   onEnd(): void {
     this.wasSentAway = !this.isClosed;
-    this.close();
+    this.onClose();
   }
 
   onClose(): void {
+    this.wasLost ||= !this.isClosed;
     this.close();
   }
 

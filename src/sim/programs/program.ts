@@ -7,11 +7,15 @@ import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { observedOutcome } from '../clients/observed-outcome.ts';
 import type { Observer, SimOperation } from '../observer.ts';
 import { pick } from '../pick.ts';
+import { gatewayClaims } from './gateway-claims.ts';
+import { GATEWAY, type GatewayHost } from './gateway-host.ts';
 import type { LoadBalancer } from './load-balancer.ts';
 import { ProgramConnection } from './program-connection.ts';
 
 /** How long libraries wait for a reply. The last stands for those without a timeout. */
 const TIMEOUTS_MS = [1500, 1500, 3000, 30_000] as const;
+/** The gateway's delays are shorter. With the first timeout, programs leave even without a fault. */
+const GATEWAY_TIMEOUTS_MS = [2, 100, 100, 400, 400, 1500, 30_000, 30_000, 30_000, 30_000] as const;
 const RECONNECT_MS = 50;
 const SENTINEL_TIMEOUT_MS = 300;
 const WHO_LEADS = ['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mymaster'];
@@ -32,8 +36,9 @@ export interface ProgramWorld {
   readonly random: Prng;
   readonly observer: Observer;
   readonly nodes: readonly Address[];
-  /** Null if the program asks the nodes as Sentinels. */
+  /** With neither a balancer nor a gateway, the program asks the nodes as Sentinels. */
   readonly balancer: LoadBalancer | null;
+  readonly gateway: GatewayHost | null;
   /** Tells the checkers about a command that is about to be sent. */
   invoke(args: readonly string[], deadlineMs: number): SimOperation;
 }
@@ -79,30 +84,58 @@ export class Program {
 
   /** The program's connection, or a new one if that has ended. */
   *connected(): Steps<ProgramConnection> {
-    const { balancer, random } = this.world;
     while (this.connection?.isClosed !== false) {
+      if (this.connection?.wasLost === true) this.checkGateway(this.connection, [], 0);
       yield* this.sleep(RECONNECT_MS);
-      this.connection =
-        balancer === null
-          ? yield* this.connectToMaster()
-          : balancer.connect(random.u32(), (node) => this.open(node));
+      this.connection = yield* this.connect();
     }
     return this.connection;
   }
 
   /** Sends a pipeline. @param blockMs how long its commands may block */
   *send(on: ProgramConnection, calls: readonly Call[], blockMs = 0): Steps<readonly Outcome[]> {
-    const { invoke, observer } = this.world;
-    const timeoutMs = this.timeoutMs + blockMs;
-    const operations = calls.map(({ args, logged = args }) => logged && invoke(logged, timeoutMs));
+    const { clock, gateway, observer, random } = this.world;
+    const sentAtMs = clock.now();
+    const waitMs = gateway === null ? this.timeoutMs : pick(random, GATEWAY_TIMEOUTS_MS);
+    const timeoutMs = waitMs + blockMs;
+    const operations = calls.map(
+      ({ args, logged = args }) => logged && this.invoke(logged, timeoutMs),
+    );
     const replies = yield* exchange(on, calls, timeoutMs);
+    this.checkGateway(
+      on,
+      calls.map((_, at) => outcomeOf(replies[at])),
+      clock.now() - sentAtMs - blockMs,
+    );
     return operations.map((operation, at) => {
       const outcome = outcomeOf(replies[at]);
       if (operation === null) return outcome;
       observer.returned(operation, outcome);
+      if (outcome.kind === 'reply' && gateway !== null) gateway.served++;
       if (outcome.kind === 'unknown') observer.abandoned(operation);
       return outcome;
     });
+  }
+
+  private invoke(args: readonly string[], deadlineMs: number): SimOperation {
+    const { gateway, invoke, observer } = this.world;
+    const operation = invoke(args, deadlineMs);
+    if (gateway !== null) observer.sentToGateway(operation);
+    return operation;
+  }
+
+  private checkGateway(on: ProgramConnection, outcomes: readonly Outcome[], delayMs: number): void {
+    const { clock, gateway, number: client, observer } = this.world;
+    if (gateway === null) return;
+    const seen = { client, outcomes, wasClosed: on.wasLost, endedAtMs: clock.now(), delayMs };
+    for (const claim of gatewayClaims(gateway.plan, seen)) observer.claimed(claim);
+  }
+
+  private *connect(): Steps<ProgramConnection | null> {
+    const { balancer, clock, gateway, network, random } = this.world;
+    if (gateway !== null) return new ProgramConnection(network, clock, GATEWAY, random.chance(0.3));
+    if (balancer === null) return yield* this.connectToMaster();
+    return balancer.connect(random.u32(), (node) => this.open(node));
   }
 
   private *connectToMaster(): Steps<ProgramConnection | null> {

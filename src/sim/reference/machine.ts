@@ -17,7 +17,7 @@ import {
 import { execute } from './commands.ts';
 import { ReferenceHistory } from './history.ts';
 import { LoadedScripts } from './scripts.ts';
-import { Sessions } from './sessions.ts';
+import { CANCELLED, isOrdered, Sessions } from './sessions.ts';
 import {
   bareKey,
   databaseOf,
@@ -40,6 +40,7 @@ const FIRST_LEVEL_WITH = {
   indexedScans: 10,
   permissionRevisions: 11,
   stableSerials: 11,
+  orderedSessions: 13,
 };
 
 /** The reply to a command whose user's permissions have changed. Only the error's code is compared. */
@@ -217,9 +218,11 @@ export class ReferenceMachine implements Store {
   /** Executes `ONCE session sequence ACK sequence [command …]`. Without a command, it cancels that
    *  sequence number. */
   private once(words: readonly string[], index: number): ReplyText {
+    if (isOrdered(words[1]!) && this.featureLevel < FIRST_LEVEL_WITH.orderedSessions)
+      return '-NOSESSION';
     const command = words.slice(5);
     return this.sessions.once(words, this.clockMs, index, () => {
-      if (command.length === 0) return '-CANCELLED';
+      if (command.length === 0) return CANCELLED;
       this.hasRunOnce = true;
       return this.execute(command);
     });

@@ -7,10 +7,17 @@ interface Session {
   readonly replies: Map<number, ReplyText>;
 }
 
+/** The reply to a number that was asked about before it ran. */
+export const CANCELLED = '-CANCELLED';
+
+/** Whether byte 9 of the id has its two highest bits set. */
+export const isOrdered = (id: string): boolean => id[18]! >= 'c';
+
 /**
  * A model of client sessions (`ONCE`), written from their documentation. A recent id creates its session
  * on first use. An idle session is forgotten once its id is too old to create it again, or earlier if
- * there are too many sessions.
+ * there are too many sessions. An ordered session runs a number only if the one before it has run or
+ * is acknowledged.
  */
 export class Sessions {
   limits: SessionLimits = defaultLimits.sessions;
@@ -51,6 +58,9 @@ export class Sessions {
     session.acknowledged = Math.max(session.acknowledged, Number(acknowledged));
     const sequence = Number(sequenceText);
     if (sequence <= session.acknowledged) return '-ACKNOWLEDGED';
+    const previous = session.replies.get(sequence - 1) ?? CANCELLED;
+    const isNext = sequence - 1 === session.acknowledged || previous !== CANCELLED;
+    if (isOrdered(id) && !isNext) return '-TRYAGAIN';
     const reply = session.replies.get(sequence) ?? run();
     session.replies.set(sequence, reply);
     return reply;
@@ -64,8 +74,8 @@ export class Sessions {
       return Number.parseInt(pairs.reverse().join(''), 16);
     };
     const { freshEntries, freshSeconds } = this.limits;
-    // The highest bit of the index marks the session of a follower.
-    const entries = index - (number(4, 6) % 2 ** 47);
+    // The two highest bits of the index mark the kind of session.
+    const entries = index - (number(4, 6) % 2 ** 46);
     const seconds = Math.floor(clockMs / 1000) - number(0, 4);
     return entries > 0 && seconds >= 0 && (entries <= freshEntries || seconds <= freshSeconds);
   }

@@ -10,7 +10,9 @@ import { Checker } from '../checker.ts';
  * - R10, order of a connection: a read sees the writes before it, and none after it.
  * - R12, watched keys: EXEC runs nothing if one has changed since its first WATCH.
  * - R21, delivered jobs: a node doesn't close a connection just after its blocking pop took an element.
+ * - R22, through the gateway: no connection closes, and a read sees exactly the writes before it.
  * - L20, refused transactions: a node that keeps refusing WATCH closes the connection.
+ * - L21, only a delay: while one node fails, the gateway refuses nothing, and answers soon.
  */
 export class ClaimChecker extends Checker {
   override claimed({ holds, invariant, sinceMs, text }: SimClaim): void {
