@@ -5,7 +5,7 @@ import { defaultLimits, type Limits } from '../../src/base/limits.ts';
 import type { StateMachine } from '../../src/kv/state-machine.ts';
 import type { LogLine } from '../../src/platform/log.ts';
 import type { Memory } from '../../src/platform/memory.ts';
-import type { Stream } from '../../src/platform/network.ts';
+import type { Address, Stream } from '../../src/platform/network.ts';
 import type { HostStats } from '../../src/platform/process-stats.ts';
 import type { Announced } from '../../src/protocol/announced.ts';
 import { NONCE_BYTES } from '../../src/protocol/peer/peer-proof.ts';
@@ -297,7 +297,7 @@ export class SimClient {
   private readonly stream: Stream;
   private readonly reader = new RespReader();
 
-  constructor(world: World, host: string, to: Node, port: number) {
+  constructor(world: World, host: string, to: { readonly place: Address }, port: number) {
     this.world = world;
     const network = world.network.attach(host, new SimProcess(world.scheduler));
     this.stream = network.connect(

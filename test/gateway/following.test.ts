@@ -1,0 +1,177 @@
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
+import { slow } from '../amount.ts';
+import { add } from '../replica/world.ts';
+import { GatewayWorld } from './gateway-world.ts';
+
+const logOf = ({ logs }: GatewayWorld): string => logs.map(({ message }) => message).join('\n');
+
+describe('the gateway follows', { skip: slow }, () => {
+  test('the leader of the highest term, while a frozen one has not stepped down', () => {
+    const world = new GatewayWorld();
+    const program = world.program('INCR n');
+    const old = world.leader!;
+    old.process!.pause();
+    program.pipeline('INCR n');
+    world.until(() => world.leader !== old);
+    assert.equal(program.take(1, 150), ':2');
+    const { moves } = world.gateway.stats;
+    world.cutFromPeers(old);
+    old.process!.resume();
+    world.run(1000);
+    assert.equal(world.gateway.stats.moves, moves);
+  });
+
+  test("a leader that only it can't reach through a follower, and returns afterwards", () => {
+    const world = new GatewayWorld();
+    const program = world.program('INCR n');
+    const { leader } = world;
+    world.cutFromGateway(leader!);
+    assert.equal(program.call('WATCH n', 'MULTI', 'INCR n', 'EXEC'), '+OK +OK +QUEUED [:2]');
+    assert.ok(world.gateway.stats.isForwarded);
+    program.pipeline('INCR n', 'GET n', 'INCR n');
+    world.kill(world.doubt('INCR', 'applied'));
+    assert.equal(program.take(3), ':3 $3 :4');
+    world.repair();
+    program.pipeline('INCR n');
+    assert.equal(world.untilSent('INCR'), leader);
+  });
+
+  test('the members that it has learned from one address', () => {
+    const world = new GatewayWorld({
+      prepare: (early) => Object.assign(early, { seeds: [early.members[0]] }),
+    });
+    const program = world.program('INCR n');
+    world.kill(world.node('n1'));
+    assert.equal(program.call('INCR n'), ':2');
+  });
+
+  test('the members that it has learned from a node without a leader', () => {
+    const world = new GatewayWorld({
+      prepare: (early) => {
+        early.seeds = [early.members[0]!];
+        early.cutFromGateway(early.nodes[0]!);
+      },
+    });
+    world.cutFromPeers(world.nodes[0]!);
+    world.run(2000);
+    world.resetLinks(world.nodes[0]!);
+    world.until(() => world.gateway.whyNotReady === null, 1000);
+    assert.equal(world.program().call('INCR n'), ':1');
+  });
+
+  test('a cluster whose members are all replaced', () => {
+    const world = new GatewayWorld();
+    const program = world.program();
+    for (const at of [1, 2, 3]) {
+      add(world, world.client(world.elect()), `m${at}`, 'REPLACE', `n${at}`);
+      world.until(() => world.node(`n${at}`).failure?.code === 'removed', 15_000);
+      assert.equal(program.call('INCR n'), `:${at}`);
+    }
+    world.kill(world.elect());
+    assert.equal(program.call('INCR n'), ':4');
+  });
+
+  test('a member to its new address', () => {
+    const world = new GatewayWorld();
+    const program = world.program('INCR n');
+    const moved = world.followers[0]!;
+    const { name } = moved.member;
+    world.kill(moved);
+    moved.place = { ...moved.member, host: 'elsewhere' };
+    world.start(moved);
+    assert.match(world.direct(`MEMBER MOVE ${name} elsewhere:7001@17001`), /^\[/);
+    world.run(1000);
+    world.direct(`TRANSFER ${name}`);
+    world.run(500);
+    program.pipeline('INCR n');
+    assert.equal(world.untilSent('INCR'), moved);
+    assert.equal(program.take(), ':2');
+  });
+
+  test("nodes that it couldn't reach when it started", () => {
+    const world = new GatewayWorld({
+      prepare: (early) => {
+        for (const node of early.nodes) early.cutFromGateway(node);
+      },
+    });
+    const program = world.program();
+    assert.equal(program.call('INCR n'), '(waiting)');
+    assert.notEqual(world.gateway.whyNotReady, null);
+    world.network.healAll();
+    assert.equal(program.take(1, 2000), ':1');
+  });
+
+  test('no cluster with a different id, and says what to do', () => {
+    const world = new GatewayWorld();
+    const program = world.program('INCR n');
+    for (const node of world.nodes) {
+      world.kill(node);
+      world.restore(node, new Map());
+    }
+    world.startAll();
+    world.run(12_000);
+    assert.match(program.call('INCR n'), /^-LOADING /);
+    assert.equal(world.direct('GET n'), '(nil)');
+    for (const text of [logOf(world), `${world.gateway.whyNotReady}`])
+      assert.match(text, /different cluster.*restart/is);
+  });
+});
+
+describe('with other builds, the gateway', { skip: slow }, () => {
+  test('names the upgrade while the nodes lack its command, and serves after it', () => {
+    const tap = (text: string) => text.replaceAll('GATEWAY', 'UNKNOWN');
+    const world = new GatewayWorld({ prepare: (early) => Object.assign(early, { tap }) });
+    const program = world.program();
+    program.pipeline('INCR n');
+    for (const text of [program.take(1, 12_000), logOf(world), `${world.gateway.whyNotReady}`])
+      assert.match(text, /upgrade/i);
+    world.tap = (text) => text;
+    world.repair();
+    assert.equal(program.call('INCR n'), ':1');
+  });
+
+  test('runs a write once if the cluster reaches feature level 13 while it is in doubt', () => {
+    const world = new GatewayWorld({
+      prepare: ({ nodes }) => Object.assign(nodes[0]!, { featureLevel: 12 }),
+    });
+    const program = world.program('SET n 0');
+    program.pipeline('INCR n', 'GET n', 'INCR n', 'INCR n');
+    world.doubt('INCR', 'applied');
+    assert.equal(world.direct('GET n'), '$1', 'below that level, commands go one at a time');
+    for (const node of world.nodes) world.cutFromGateway(node);
+    const old = world.nodes[0]!;
+    world.kill(old);
+    old.featureLevel = FEATURE_LEVEL;
+    world.start(old);
+    world.upgraded();
+    for (const node of world.nodes) world.resetLinks(node);
+    assert.equal(program.take(4), ':1 $1 :2 :3');
+  });
+
+  /** Nodes that have the command `known` under a name that the gateway lacks. */
+  function withNewCommand(known: string): GatewayWorld {
+    const world = new GatewayWorld();
+    world.tap = (text) => text.replace(/\$5\r\nNEWER/gi, () => `$${known.length}\r\n${known}`);
+    return world;
+  }
+
+  test("never runs a command twice that it doesn't know", () => {
+    const world = withNewCommand('INCR');
+    const program = world.program('NEWER n');
+    program.pipeline('NEWER n');
+    world.kill(world.doubt('n', 'applied'));
+    program.take();
+    assert.equal(world.direct('GET n'), '$2');
+  });
+
+  test("lets a command block that it doesn't know", () => {
+    const world = withNewCommand('BLPOP');
+    const program = world.program();
+    program.pipeline('NEWER jobs 0');
+    assert.equal(program.take(1, 12_000), '(waiting)');
+    world.direct('RPUSH jobs a');
+    assert.equal(program.take(), '[$jobs $a]');
+  });
+});

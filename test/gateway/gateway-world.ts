@@ -1,0 +1,189 @@
+import assert from 'node:assert/strict';
+import { byteString, bytesOf, concatBytes } from '../../src/base/bytes.ts';
+import type { Limits } from '../../src/base/limits.ts';
+import { Gateway } from '../../src/gateway/gateway.ts';
+import type { LogLine } from '../../src/platform/log.ts';
+import type { Address, Network, Stream, StreamHandlers } from '../../src/platform/network.ts';
+import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
+import { SimClock } from '../../src/sim/platform/clock.ts';
+import { SimProcess } from '../../src/sim/platform/process.ts';
+import { GATEWAY } from '../../src/sim/programs/gateway-host.ts';
+import { LendingNetwork } from '../replica/lending-network.ts';
+import { type Node, SimClient, show, smallLimits, World } from '../replica/world.ts';
+
+export interface Setup {
+  readonly seed?: number;
+  readonly limits?: Partial<Limits>;
+  /** Called before anything starts. */
+  readonly prepare?: (world: GatewayWorld) => void;
+}
+
+/** What becomes of a request without a reply: it has run, it never arrives, or it arrives late. */
+export type Fate = 'applied' | 'lost' | 'late';
+export const FATES: readonly Fate[] = ['applied', 'lost', 'late'];
+export const LATE_MS = 6000;
+
+/** Three nodes in memory, and a gateway to them. */
+export class GatewayWorld extends World {
+  readonly gateway: Gateway;
+  readonly gatewayProcess = new SimProcess(this.scheduler);
+  readonly logs: LogLine[] = [];
+  /** The addresses that the gateway starts with. */
+  seeds: readonly Address[] = this.members;
+  /** Sees everything that the gateway sends to a node, and may change it. */
+  tap: (text: string, to: Node) => string = (text) => text;
+  private programs = 0;
+
+  constructor({ seed = 1, limits, prepare }: Setup = {}) {
+    super(seed, 3, { ...smallLimits, ...limits });
+    prepare?.(this);
+    this.startAll();
+    this.elect();
+    this.upgraded();
+    const network = new LendingNetwork(this.network.attach(GATEWAY.host, this.gatewayProcess));
+    this.gateway = new Gateway({
+      nodes: this.seeds.map(({ host, port }) => ({ host, port })),
+      network: { connect: (address, handlers) => this.tapped(network, address, handlers) },
+      clock: new SimClock(this.scheduler, this.gatewayProcess),
+      random: this.scheduler.random.fork(),
+      log: (line) => this.logs.push(line),
+      limits: this.limits,
+    });
+    network.listen(GATEWAY, this.gateway.accept, () => this.gateway.start());
+    this.run(300);
+  }
+
+  private tapped(network: Network, address: Address, handlers: StreamHandlers): Stream {
+    const stream = network.connect(address, handlers);
+    const write = stream.write.bind(stream);
+    const node = () => this.nodes.find(({ place }) => place.host === address.host)!;
+    stream.write = (bytes) => write(bytesOf(this.tap(byteString(bytes), node())));
+    return stream;
+  }
+
+  /** Connects a program to the gateway, and runs these commands, which must succeed. */
+  program(...lines: readonly string[]): Program {
+    const program = new Program(this, `program${++this.programs}`);
+    for (const line of lines) assert.doesNotMatch(program.call(line), /^(-|\(closed)/, line);
+    return program;
+  }
+
+  /** Runs a command at the leader, without the gateway. */
+  direct(line: string): string {
+    const client = this.client(this.elect());
+    const reply = client.ask(...line.split(' '));
+    client.end();
+    return reply;
+  }
+
+  /** Runs until the gateway sends this word, and calls `act` just before. @returns the receiver */
+  untilSent(word: string, act: (to: Node) => void = () => {}): Node {
+    const { tap } = this;
+    let receiver: Node | null = null;
+    this.tap = (text, to) => {
+      if (receiver === null && text.includes(`\n${word}\r`)) {
+        receiver = to;
+        act(to);
+      }
+      return tap(text, to);
+    };
+    assert.ok(
+      this.reaches(() => receiver !== null, 15_000),
+      `the gateway never sends ${word}`,
+    );
+    this.tap = tap;
+    return receiver!;
+  }
+
+  /** Leaves the gateway's next request with this word without a reply. @returns its receiver */
+  doubt(word: string, fate: Fate): Node {
+    const { network, scheduler } = this;
+    const node = this.untilSent(word, ({ place: { host } }) => {
+      if (fate === 'applied') network.cutOneWay(host, GATEWAY.host);
+      else if (fate === 'lost') network.cutOneWay(GATEWAY.host, host);
+      else network.clogOneWay(GATEWAY.host, host, scheduler.nowMs + LATE_MS);
+    });
+    this.run(20);
+    return node;
+  }
+
+  /** Drops the gateway's next request with this word. @returns what lets it arrive after all */
+  holdBack(word: string): () => void {
+    const { tap } = this;
+    let held = '';
+    this.tap = (text, to) => {
+      if (!text.includes(`\n${word}\r`)) return tap(text, to);
+      held = text;
+      return '';
+    };
+    const late = this.client(this.untilSent(word));
+    this.tap = tap;
+    return () => late.raw(bytesOf(held));
+  }
+
+  /** Resets the connections between the gateway and a node, and allows new ones. */
+  resetLinks({ place: { host } }: Node): void {
+    this.network.breakOff(GATEWAY.host, host, () => true);
+    this.network.heal(GATEWAY.host, host);
+  }
+
+  cutFromGateway({ place }: Node): void {
+    this.network.cut(GATEWAY.host, place.host);
+  }
+
+  cutFromPeers(node: Node): void {
+    for (const other of this.nodes)
+      if (other !== node) this.network.cut(node.place.host, other.place.host);
+  }
+
+  /** Ends all faults, and runs until the gateway uses a leader that all nodes follow. */
+  repair(): void {
+    this.network.healAll();
+    for (const node of this.nodes) {
+      if (node.process === null) this.start(node);
+      else node.process.resume();
+    }
+    const isWhole = () =>
+      this.nodes.every(
+        ({ replica }) => replica!.view.lastApplied === this.leader?.replica?.view.lastIndex,
+      ) &&
+      this.gateway.whyNotReady === null &&
+      !this.gateway.stats.isForwarded;
+    this.run(500);
+    this.until(isWhole, 30_000);
+  }
+}
+
+/** A client of the gateway. Its commands are lines with single spaces between the words. */
+export class Program extends SimClient {
+  private readonly cluster: World;
+  private taken = 0;
+
+  constructor(world: World, host: string) {
+    super(world, host, { place: GATEWAY }, GATEWAY.port);
+    this.cluster = world;
+  }
+
+  /** The replies that `take` hasn't returned yet. */
+  get unread(): readonly string[] {
+    return this.replies.slice(this.taken).map(show);
+  }
+
+  pipeline(...lines: readonly string[]): void {
+    this.raw(concatBytes(lines.map((line) => encodeRequest(line.split(' ')))));
+  }
+
+  /** Runs until the next replies have arrived, and returns them in one line. */
+  take(count = 1, withinMs = 5000): string {
+    this.cluster.reaches(() => this.replies.length >= this.taken + count || this.closed, withinMs);
+    const replies = this.unread.slice(0, count);
+    this.taken += replies.length;
+    if (replies.length < count) replies.push(this.closed ? '(closed)' : '(waiting)');
+    return replies.join(' ');
+  }
+
+  call(...lines: readonly string[]): string {
+    this.pipeline(...lines);
+    return this.take(lines.length);
+  }
+}

@@ -1,0 +1,278 @@
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { defaultLimits } from '../../src/base/limits.ts';
+import { slow } from '../amount.ts';
+import { FATES, GatewayWorld, LATE_MS } from './gateway-world.ts';
+
+const sessionsWith = (changes: Partial<typeof defaultLimits.sessions>) => ({
+  limits: { sessions: { ...defaultLimits.sessions, ...changes } },
+});
+const FORGETFUL = sessionsWith({ freshSeconds: 1, freshEntries: 2, idleMs: 1000 });
+
+function outliveSessions(world: GatewayWorld): void {
+  for (let i = 0; i < 4; i++) {
+    world.run(1000);
+    world.direct('SET other 1');
+  }
+}
+
+describe('a write in doubt', () => {
+  for (const fate of FATES) {
+    test(`runs once and in its place if its first copy is ${fate}`, () => {
+      const world = new GatewayWorld();
+      const program = world.program('SET n 0');
+      program.pipeline('GET n', 'INCR n', 'GET n', 'INCR n', 'GET n');
+      world.doubt('INCR', fate);
+      assert.equal(world.direct('GET n') !== '$0', fate === 'applied');
+      assert.equal(program.take(5), '$0 :1 $1 :2 $2');
+      world.run(LATE_MS);
+      assert.equal(program.call('GET n'), '$2');
+    });
+  }
+
+  test('runs once if it was typed', () => {
+    const world = new GatewayWorld();
+    const program = world.program('SET n 0');
+    program.type('INCR n');
+    world.kill(world.doubt('INCR', 'applied'));
+    assert.equal(program.take(), ':1');
+  });
+
+  for (const [fate, reply, value] of [
+    ['applied', /^:1$/, '$1'],
+    ['lost', /^-NOPERM /, '$0'],
+  ] as const) {
+    test(`gets a true reply if it was ${fate} and its retry is refused`, () => {
+      const world = new GatewayWorld();
+      world.direct('ACL SETUSER ann on >secret ~* +@all');
+      const program = world.program('AUTH ann secret', 'SET n 0');
+      program.pipeline('INCR n');
+      const leader = world.doubt('INCR', fate);
+      assert.equal(world.direct('ACL SETUSER ann -incr'), '+OK');
+      world.resetLinks(leader);
+      assert.match(program.take(), reply);
+      assert.equal(program.call('GET n', 'SET n 5'), `${value} +OK`);
+    });
+  }
+
+  test("runs once if its script returns an error that looks like the cluster's", () => {
+    const world = new GatewayWorld();
+    const program = world.program('SET n 0');
+    const codes = ['TRYAGAIN', 'NOSESSION', 'UNKNOWN', 'CANCELLED', 'REPLYTOOLONG', 'LOADING'];
+    for (const code of codes) {
+      program.send('EVAL', `redis.call('INCR', 'n') return {err = '${code} mine'}`, '0');
+      world.resetLinks(world.doubt('EVAL', 'applied'));
+      assert.equal(program.take(), `-${code} mine`);
+    }
+    assert.equal(program.call('GET n'), `$${codes.length}`);
+  });
+
+  test('is reported as applied if its reply was too long to keep, and the connection stays', () => {
+    const world = new GatewayWorld(sessionsWith({ replyBytesMax: 200 }));
+    const program = world.program(`RPUSH jobs ${'x'.repeat(300)} short`);
+    program.pipeline('LPOP jobs');
+    world.kill(world.doubt('LPOP', 'applied'));
+    assert.match(program.take(), /^-.* was applied/);
+    assert.equal(program.call('LPOP jobs'), '$short');
+  });
+
+  test("doesn't run again if the cluster has forgotten its session", () => {
+    const world = new GatewayWorld(FORGETFUL);
+    const program = world.program('SET n 0');
+    program.pipeline('INCR n');
+    world.doubt('INCR', 'applied');
+    for (const node of world.nodes) world.cutFromGateway(node);
+    outliveSessions(world);
+    world.repair();
+    assert.match(program.take(), /^-UNKNOWN /);
+    assert.equal(program.call('INCR n'), ':2');
+  });
+});
+
+describe('sessions', { skip: slow }, () => {
+  test('are replaced unnoticed if the cluster has forgotten them while they were idle', () => {
+    const world = new GatewayWorld(FORGETFUL);
+    const program = world.program('SET n 0');
+    outliveSessions(world);
+    assert.equal(program.call('INCR n', 'INCR n'), ':1 :2');
+    outliveSessions(world);
+    assert.equal(program.call('MULTI', 'INCR n', 'EXEC'), '+OK +QUEUED [:3]');
+  });
+
+  test("don't keep a long reply while they are idle", () => {
+    const world = new GatewayWorld({ limits: { historyBytesMax: 1024 } });
+    world.program(`SET long ${'x'.repeat(10_000)}`, 'GETDEL long');
+    world.run(20);
+    assert.ok(world.leader!.machine.snapshotBytes < 5000);
+  });
+
+  test('are shared by the successive connections of one user', () => {
+    const world = new GatewayWorld();
+    world.direct('ACL SETUSER ann on >secret ~* +@all');
+    for (let i = 0; i < 10; i++) {
+      world.program('INCR n').end();
+      world.program('AUTH ann secret', 'INCR n').end();
+    }
+    assert.equal(world.gateway.stats.sessions, 2);
+    assert.equal(world.direct('GET n'), '$20');
+  });
+
+  test('keep a pipeline in order while an overloaded leader refuses parts of it', () => {
+    const world = new GatewayWorld({
+      limits: { pendingRequestsMax: 4, uncommittedBytesMax: 41 * 1024 },
+    });
+    const programs = [0, 1, 2].map(() => world.program('PING'));
+    const numbers = Array.from({ length: 40 }, (_, at) => at + 1);
+    for (const [at, program] of programs.entries())
+      program.pipeline(...numbers.map((n) => `RPUSH list${at} ${'x'.repeat(n % 3 ? 1 : 9000)}`));
+    for (const program of programs)
+      assert.equal(program.take(numbers.length), numbers.map((n) => `:${n}`).join(' '));
+  });
+});
+
+describe('a client that has left', { skip: slow }, () => {
+  for (const leave of ['end', 'abandon'] as const) {
+    for (const fate of FATES) {
+      test(`with ${leave}() overwrites no later write if its own is ${fate}`, () => {
+        const world = new GatewayWorld();
+        const [first, second] = [world.program('SET k 0'), world.program('SET k 0')];
+        first.pipeline('SET k old', 'MULTI', 'SET k older', 'EXEC', 'SET k oldest');
+        const leader = world.doubt('old', fate);
+        first[leave]();
+        world.run(5);
+        second.pipeline('SET k new');
+        if (fate !== 'late') world.kill(leader);
+        assert.equal(second.take(), '+OK');
+        world.run(LATE_MS);
+        assert.equal(second.call('GET k'), '$new');
+        assert.equal(world.gateway.stats.connections, 1);
+      });
+    }
+  }
+
+  for (const [what, before] of [
+    ['several rounds', ['INCR n', 'SELECT 0', 'INCR n', 'SELECT 0']],
+    ['a blocking pop', ['BLPOP jobs 0']],
+  ] as const) {
+    test(`in a short stall overwrites no later write with one that waited behind ${what}`, () => {
+      const world = new GatewayWorld();
+      const [first, second] = [world.program('SET k 0'), world.program('SET k 0')];
+      const { process } = world.leader!;
+      first.pipeline(...before, 'SET k old');
+      if (what === 'a blocking pop') world.run(50);
+      process!.pause();
+      world.run(100);
+      first.end();
+      world.run(10);
+      second.pipeline('SET k new');
+      world.run(10);
+      process!.resume();
+      assert.equal(second.take(), '+OK');
+      world.run(500);
+      assert.equal(second.call('GET k'), '$new');
+    });
+  }
+
+  test("doesn't delay the others for longer than its write takes", () => {
+    const world = new GatewayWorld();
+    const other = world.program('SET n 0');
+    for (let i = 0; i < 3; i++) {
+      const program = world.program('SET n 0');
+      program.pipeline('INCR n');
+      program.abandon();
+      world.run(1);
+      other.pipeline('SET n 0');
+      assert.equal(other.take(1, 20), '+OK');
+    }
+  });
+
+  for (const line of ['WAIT 5 0', 'XREAD BLOCK 0 STREAMS s $']) {
+    test(`doesn't hold up the others while it waits in ${line}`, () => {
+      const world = new GatewayWorld();
+      const [program, other] = [world.program('SET n 0'), world.program('SET n 0')];
+      program.pipeline(line, 'PING');
+      world.run(20);
+      program.end();
+      world.run(5);
+      other.pipeline('INCR n');
+      assert.equal(other.take(1, 200), ':1');
+    });
+  }
+
+  test('has no write run after an earlier one of its pipeline was cancelled', () => {
+    const world = new GatewayWorld();
+    const program = world.program('SET n 0');
+    const numbers = Array.from({ length: 50 }, (_, at) => at);
+    program.pipeline(...numbers.map((n) => `RPUSH list ${n}`));
+    const arrive = world.holdBack('RPUSH');
+    program.end();
+    for (let i = 0; i < 2; i++) world.untilSent('OUTCOME');
+    arrive();
+    world.until(() => program.closed);
+    assert.match(world.direct('LINDEX list 0'), /^(\$0|\(nil\))$/);
+  });
+
+  test('has its write cancelled, not repeated', () => {
+    const world = new GatewayWorld();
+    const program = world.program('SET n 0');
+    program.pipeline('INCR n', 'INCR n');
+    world.doubt('INCR', 'late');
+    program.abandon();
+    world.run(LATE_MS + 100);
+    assert.equal(world.program().call('INCR n'), ':1');
+  });
+
+  test('gets all its replies if it has only closed its sending side', () => {
+    const program = new GatewayWorld().program();
+    program.pipeline('INCR n', 'MULTI', 'INCR n', 'EXEC', 'GET n');
+    program.end();
+    assert.equal(program.take(6), ':1 +OK +QUEUED [:2] $2 (closed)');
+  });
+});
+
+describe('without a majority', { skip: slow }, () => {
+  test('unsent commands get LOADING and never run, and the connection stays', () => {
+    const world = new GatewayWorld();
+    const program = world.program('SET n 0');
+    for (const node of [world.leader!, world.followers[0]!]) world.kill(node);
+    world.run(10);
+    program.pipeline('INCR n', 'GET n');
+    assert.match(program.take(2, 2500), /^-LOADING .* -LOADING /);
+    assert.notEqual(world.gateway.whyNotReady, null);
+    world.repair();
+    assert.equal(program.call('INCR n'), ':1');
+  });
+
+  test('commands get LOADING even if no node answers', () => {
+    const world = new GatewayWorld();
+    for (const node of world.nodes) world.cutFromGateway(node);
+    const program = world.program();
+    program.pipeline('INCR n');
+    assert.match(program.take(1, 12_000), /^-LOADING /);
+    world.repair();
+    assert.equal(program.call('INCR n'), ':1');
+  });
+
+  for (const fate of ['applied', 'lost'] as const) {
+    test(`a write in doubt that was ${fate} waits for its result`, () => {
+      const world = new GatewayWorld();
+      const program = world.program('SET n 0');
+      program.pipeline('INCR n');
+      for (const node of [world.doubt('INCR', fate), world.followers[0]!]) world.kill(node);
+      assert.equal(program.take(1, 30_000), '(waiting)');
+      assert.equal(world.gateway.stats.waitingCommands, 1);
+      world.repair();
+      assert.equal(program.take(), ':1');
+    });
+  }
+
+  test("the write in doubt of a client that has left doesn't delay the others' LOADING", () => {
+    const world = new GatewayWorld();
+    const [gone, other] = [world.program('SET n 0'), world.program('SET n 0')];
+    gone.pipeline('INCR n');
+    for (const node of [world.doubt('INCR', 'lost'), world.followers[0]!]) world.kill(node);
+    gone.abandon();
+    world.run(10);
+    assert.match(other.call('INCR n'), /^-LOADING /);
+  });
+});
