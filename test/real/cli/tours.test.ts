@@ -42,7 +42,6 @@ function stepsFor(user: LocalUser): readonly Step[] {
   }
   return [
     [/^npm start/gm, () => user.start()],
-    [/run `npm start` again/g, () => user.stop().then(() => user.start())],
     [
       /^\$ npx (dkvs .*)\n"?(\w*)/gm,
       async (line, shown) => assert.ok((await user.run(line)).includes(shown)),
@@ -52,6 +51,16 @@ function stepsFor(user: LocalUser): readonly Step[] {
       async () => {
         fail('n1');
         await user.run(await user.printed(/kill -9 \d+/));
+        await user.shows('down', [down]);
+        await leader();
+      },
+    ],
+    [
+      /Kill any node/g,
+      async () => {
+        fail(await leader());
+        const info = await user.run(`dkvs info server --connect 127.0.0.1:${portOf(down)}`);
+        await user.run(`kill -9 ${/process_id:(\d+)/.exec(info)![1]}`);
         await user.shows('down', [down]);
         await leader();
       },
@@ -95,7 +104,7 @@ function stepsFor(user: LocalUser): readonly Step[] {
 
 for (const [path, count] of [
   ['README.md', 7],
-  ['docs/start/getting-started.md', 14],
+  ['docs/start/getting-started.md', 13],
 ] as const) {
   test(`the address for Redis programs takes writes after each step of ${path}`, async (t) => {
     const user = await LocalUser.create(t);
