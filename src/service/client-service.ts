@@ -107,9 +107,8 @@ export class ClientService implements Service {
   // The replica calls these methods in each turn, which is one pass of its event loop.
 
   beginTurn(): void {
-    const { limits, outages, stats, turns } = this.node;
+    const { limits, stats, turns } = this.node;
     stats.rate.sample(turns.readClock());
-    outages.notice(turns.now());
     turns.begin(limits.commandsPerTurnMax);
   }
 
@@ -185,7 +184,7 @@ export class ClientService implements Service {
 
   heard(message: ReceivedMessage, nowMs: number): void {
     const { traces } = this.context;
-    this.node.outages.heard(message.from);
+    this.node.outages.heard(message.from, nowMs);
     this.node.fences.heard(message.from, nowMs);
     if (traces.isActive) traces.heard(nowMs, message, this.log.raft.status.commitIndex);
   }

@@ -338,6 +338,9 @@ export abstract class Observer {
   /** A program has given up the connection on which this operation has no reply. */
   abandoned(_operation: SimOperation): void {}
 
+  /** A node's machine is paused, so the node will learn late of every connection that closes. */
+  machinePaused(): void {}
+
   staleRead(_report: SimStaleRead): void {}
 
   claimed(_claim: SimClaim): void {}

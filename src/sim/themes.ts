@@ -6,7 +6,13 @@ import {
   TO_NEXT_RELEASE,
 } from './builds.ts';
 import { FAULT_KINDS, type FaultKind } from './faults/kinds.ts';
-import { GATEWAY_SERIES, PROGRAM_SERIES, type ScenarioSeries, SERIES } from './faults/series.ts';
+import {
+  GATEWAY_SERIES,
+  PAUSED_MACHINES,
+  PROGRAM_SERIES,
+  type ScenarioSeries,
+  SERIES,
+} from './faults/series.ts';
 
 // Seeds take turns through a list of themes. So any `ROUND_SEEDS` consecutive seeds have every fault and
 // scenario at the newest level, every size of cluster, and the upgrade from every release.
@@ -86,6 +92,7 @@ const LAST_THEMES: readonly Theme[] = [
     { builds: FROM_PREVIOUS_RELEASE },
   ]),
   ...GATEWAY_THEMES,
+  ...themesOf(PAUSED_MACHINES),
 ];
 
 export const ROUND_SEEDS: number = MIXED_SEEDS + LAST_THEMES.length;

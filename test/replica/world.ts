@@ -70,6 +70,7 @@ export class Node {
   readonly trace: TraceEvent[] = [];
   replica: Replica | null = null;
   process: SimProcess | null = null;
+  clock: SimClock | null = null;
   failure: Failure | null = null;
   stopped = false;
 
@@ -167,6 +168,7 @@ export class World {
     node.failure = null;
     node.stopped = false;
     const clock = new NodeClock(scheduler, process, node);
+    node.clock = clock;
     const replica = openSimulatedNode(node.place, clock, scheduler.random, {
       name: node.member.name,
       members: node.joined === null ? this.given : decodeConfiguration(node.joined)!.members,

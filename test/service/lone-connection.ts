@@ -26,7 +26,7 @@ export class LoneConnection {
       firstAdministrator: { isAwaited: false },
       stats: { commands: new CommandStats() },
       now: () => 0,
-      outages: { notice() {}, read() {}, covers: () => false, waitMsAfterUpload: () => 0 },
+      outages: { read() {}, covers: () => false, missesReview: () => false },
       clients: { limits: { spoke() {}, charge() {} } },
       turns: { budget: this, readClock: () => 0, resumeLater: () => this.waits++, flushLater() {} },
     } as unknown as NodeServices;

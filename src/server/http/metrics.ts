@@ -241,6 +241,16 @@ export const metrics: readonly Metric[] = [
     field('rejected_connections'),
   ),
   counter(
+    'dkvs_outage_reviews_total',
+    'Searches for abandoned commands, after a pause or a time without a leader.',
+    field('outage_reviews'),
+  ),
+  counter(
+    'dkvs_fences_total',
+    'Forwarding connections of followers that this node has fenced.',
+    field('fences'),
+  ),
+  counter(
     'dkvs_received_bytes_total',
     'Bytes received from clients.',
     field('total_net_input_bytes'),

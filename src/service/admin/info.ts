@@ -7,8 +7,9 @@ import type { Client, ConnectionHandler, Services } from '../clients/client.ts';
 import { redisModeOf } from '../sentinel/server-mode.ts';
 import { asAnnounced, asToldTo } from './client-addresses.ts';
 
+type Counters = 'fences' | 'outages' | 'stats';
 /** The parts of the node whose stats INFO shows. */
-type Counted = 'connections' | 'runId' | 'sentinel' | 'stats' | 'subscriptions' | 'waiting';
+type Counted = Counters | 'connections' | 'runId' | 'sentinel' | 'subscriptions' | 'waiting';
 /** The "name:value" lines of one section. Unknown values are left out. */
 type Fields = readonly (readonly [string, string | number])[];
 
@@ -169,7 +170,8 @@ function persistenceFields({ view }: Services): Fields {
 }
 
 /** The counters since the start of the node, by their names in INFO. */
-function counters({ machine, stats, view }: Services<'stats'>): ReadonlyMap<string, number> {
+function counters(services: Services<Counters>): ReadonlyMap<string, number> {
+  const { fences, machine, outages, stats, view } = services;
   return new Map([
     ['total_connections_received', stats.accepted],
     ['total_commands_processed', stats.rate.total()],
@@ -179,10 +181,12 @@ function counters({ machine, stats, view }: Services<'stats'>): ReadonlyMap<stri
     ['expired_keys', view.stats.expiry.expiredKeys],
     ['keyspace_hits', machine.lookups.hits],
     ['keyspace_misses', machine.lookups.misses],
+    ['outage_reviews', outages.reviews],
+    ['fences', fences.count],
   ]);
 }
 
-export const resetStatistics: ConnectionHandler<'stats'> = (_client, services) => {
+export const resetStatistics: ConnectionHandler<Counters> = (_client, services) => {
   services.stats.atReset = counters(services);
   services.stats.commands.reset();
   return OK;

@@ -12,6 +12,7 @@ import { EXPELLED } from '../../protocol/gateway.ts';
 import { oversizedError } from '../../protocol/resp/oversized-error.ts';
 import { hidesOnce } from '../gateway/gateway-link.ts';
 import { isDismissed } from '../unserved/dismissal.ts';
+import { LateInput } from '../unserved/late-input.ts';
 import { hasTooMuchInput, mustPauseBlocked } from './blocked-input.ts';
 import { isLibraryLogin } from './capabilities.ts';
 import type { SocketControl } from './client.ts';
@@ -55,6 +56,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   private readonly node: NodeServices;
   private readonly stream: Stream;
   private readonly input: ClientInput;
+  private readonly late: LateInput;
   /** Only `enter` changes it. */
   private state: State = 'open';
   private awaited: Deferred | null = null;
@@ -63,8 +65,6 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   private awaitsFlush = false;
   /** When the incomplete command began to arrive, if `LargeRequests` has been asked about it. */
   private uploadSinceMs: number | null = null;
-  /** Whether the connection has ended just after a command that began to arrive in an outage. */
-  private hasEndedInOutage = false;
   /** Whether the client's latest blocking pop has taken an element. */
   private hasJob = false;
   /** Whether the client's gateway must be told not to replace the connection. */
@@ -78,6 +78,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     // The connection may outlast an upgrade, so its parser accepts the largest requests that any feature
     // level allows.
     this.input = new ClientInput(stream, node.fullLimits, connection.requester.window);
+    this.late = new LateInput(node.outages, connection.requester);
   }
 
   // The events of the network.
@@ -90,8 +91,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     const { activity, capabilities, dispatcher } = connection;
     const { commands } = activity;
     const nowMs = node.turns.readClock();
-    node.outages.notice(nowMs);
-    node.outages.read(connection.requester, chunk.length);
+    this.late.read(chunk.length);
     node.stats.inputBytes += chunk.length;
     activity.received(chunk.length, nowMs);
     if (activity.lastCommand === null) capabilities.codes ||= isLibraryLogin(chunk);
@@ -105,22 +105,22 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   /** The client will send no more. It still gets its replies before the connection ends. */
   onEnd(): void {
     this.input.end();
-    this.node.outages.notice(this.node.turns.readClock());
-    this.node.outages.read(this.connection.requester, 0);
+    this.node.turns.readClock();
+    this.late.read(0);
     if (this.awaited?.endInput === undefined) this.endWait();
     else this.awaited.endInput();
     this.process();
   }
 
   onDrain(): void {
-    this.node.outages.notice(this.node.turns.readClock());
+    this.node.turns.readClock();
     this.resume();
   }
 
   onClose(): void {
     if (this.isClosed) return;
     this.enter('closed');
-    this.node.outages.read(this.connection.requester, 0);
+    this.late.read(0);
     this.node.clients.closed(this.connection);
   }
 
@@ -136,7 +136,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
 
   /** See `Sender.sentAtMs`. */
   get sentAtMs(): number {
-    return this.hasEndedInOutage ? Number.NEGATIVE_INFINITY : this.connection.activity.activeMs;
+    return this.late.isOld ? Number.NEGATIVE_INFINITY : this.connection.activity.activeMs;
   }
 
   /** Continues with the input that has waited. */
@@ -149,7 +149,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   private process(): void {
     this.awaitsTurn = false;
     const { input, node } = this;
-    const { dispatcher, transaction } = this.connection;
+    const { activity, dispatcher, transaction } = this.connection;
     const { budget } = node.turns;
     while (this.state === 'open' && !this.isFull && !this.isBlocked) {
       if (!budget.spend(1)) {
@@ -172,8 +172,9 @@ export class ClientSocket implements StreamHandlers, SocketControl {
         if (args.length > ARGUMENTS_PER_COMMAND) {
           budget.spend(Math.floor(args.length / ARGUMENTS_PER_COMMAND));
         }
-        if (uploadSinceMs === null || !this.awaitsEnd(args, uploadSinceMs))
-          dispatcher.dispatch(args, item.inline);
+        if (!item.inline && this.late.arrived(args, uploadSinceMs, activity.activeMs))
+          dispatcher.delay(args, this.late.beginReview(node.now()));
+        else dispatcher.dispatch(args, item.inline);
       } else if ('protocolError' in item) this.leave(item.protocolError);
       else {
         transaction.arrived(item.name);
@@ -294,18 +295,6 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   private endUpload(): void {
     this.uploadSinceMs = null;
     this.node.clients.largeRequests.release(this.connection);
-  }
-
-  /** Delays a command whose connection may be about to end. @returns false if it needn't wait */
-  private awaitsEnd(args: readonly Uint8Array[], sinceMs: number): boolean {
-    const waitMs = this.node.outages.waitMsAfterUpload(this.connection.requester, sinceMs, args);
-    if (waitMs === 0) return false;
-    const untilMs = this.node.now() + waitMs;
-    this.connection.dispatcher.delay(args, (nowMs) => {
-      this.hasEndedInOutage = this.input.hasEnded;
-      return nowMs < untilMs;
-    });
-    return true;
   }
 
   private pause(): void {

@@ -226,6 +226,7 @@ export interface NodeParts {
   /** Asks the other members, for replies about the whole cluster. */
   readonly otherNodes: OtherNodes;
   readonly fences: Fences;
+  readonly outages: { readonly reviews: number };
   readonly logins: Logins;
   readonly traces: Traces;
   readonly slowLog: SlowLog;

@@ -53,6 +53,7 @@ export class NodeServices implements NodeParts {
   readonly isolation: Isolation;
   readonly otherNodes: OtherNodes;
   readonly fences: Fences;
+  readonly outages: Outages;
   readonly logins: Logins;
   readonly traces: Traces;
   readonly slowLog: SlowLog;
@@ -75,7 +76,6 @@ export class NodeServices implements NodeParts {
   /** The value of `--follower`. A connection goes by `Client.follower`. */
   readonly follower: FollowerMode;
   readonly clients: Clients;
-  readonly outages: Outages;
   readonly turns: ClientTurns;
   readonly clock: Clock;
   readonly firstAdministrator: FirstAdministrator;

@@ -92,7 +92,7 @@ export class Deadlines {
 
   /** The time limits count from this time at the earliest. */
   private get restartedAtMs(): number {
-    return Math.max(this.stalledAtMs, this.view.progressAtMs, this.outages.heldAtMs);
+    return Math.max(this.stalledAtMs, this.view.progressAtMs, this.outages.grace().heldAtMs);
   }
 
   /** When a wait for an outcome ends that began at this time. */
@@ -115,7 +115,10 @@ export class Deadlines {
     const movedAtMs = Math.max(this.resultAtMs, link?.partAtMs ?? this.resultAtMs);
     const sinceMs = oldest.isDoubtful ? oldest.arrivedMs : Math.max(oldest.arrivedMs, movedAtMs);
     // A node that was paused hasn't heard the others yet, so it can't know that no election will succeed.
-    const hopelessAtMs = Math.max(hopefulUntilMs, this.outages.resumedAtMs + electionWaitMs);
+    const hopelessAtMs = Math.max(
+      hopefulUntilMs,
+      this.outages.grace().resumedAtMs + electionWaitMs,
+    );
     return Math.min(Math.max(sinceMs, this.restartedAtMs) + waitMs, hopelessAtMs);
   }
 
@@ -125,7 +128,7 @@ export class Deadlines {
     if (this.doubtedAtMs === NEVER) return NEVER;
     const { leader, hopefulUntilMs, progressAtMs } = this.view;
     const waitUntilMs = leader === null ? hopefulUntilMs : this.doubtedAtMs + DEPOSED_MS;
-    const sinceMs = Math.max(link.oldestArrivalMs, progressAtMs, this.outages.heldAtMs);
+    const sinceMs = Math.max(link.oldestArrivalMs, progressAtMs, this.outages.grace().heldAtMs);
     return Math.max(this.doubtedAtMs, Math.min(waitUntilMs, sinceMs + UNREACHABLE_MS));
   }
 }

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../base/ids.ts';
 import type { ServiceContext } from '../service-context.ts';
-import { OUTAGE_MS } from '../unserved/outages.ts';
+import { OUTAGE_MS } from '../unserved/outage-detector.ts';
 import { libraryNameOf } from './member-connection.ts';
 
 /** Of a longer time between two checks, only this much counts, because this node wasn't listening. */
@@ -11,14 +11,17 @@ interface ForwardingConnection {
   readonly activity: { readonly activeMs: number };
   readonly identity: { readonly isMember: boolean };
   readonly profile: { readonly libraryName: string };
+  readonly socket: { readonly isClosed: boolean };
   /** Refuses all further commands, and tells the member. */
   fence(): void;
 }
 
 interface Watched {
+  readonly name: string;
   readonly connection: ForwardingConnection;
   /** When the member's last message of Raft arrived. */
   heardAtMs: number;
+  /** For how long this node has listened since the member's last message or command. */
   silentMs: number;
 }
 
@@ -31,6 +34,8 @@ interface Watched {
  * connects again. Only members that have sent CLIENT CAPA fence know how to do that.
  */
 export class Fences {
+  /** The number of connections that this node has fenced. */
+  count = 0;
   private readonly context: ServiceContext;
   private readonly watched = new Map<NodeId, Watched>();
   private checkedAtMs = 0;
@@ -44,8 +49,9 @@ export class Fences {
     const { identity, profile } = connection;
     const member = view.members.find(({ name }) => libraryNameOf(name) === profile.libraryName);
     if (member === undefined || (options.peerAuth !== null && !identity.isMember)) return;
-    this.watched.get(member.id)?.connection.fence();
-    this.watched.set(member.id, { connection, heardAtMs: 0, silentMs: 0 });
+    const older = this.watched.get(member.id);
+    if (older !== undefined) this.fence(older, 'has opened a newer one');
+    this.watched.set(member.id, { name: member.name, connection, heardAtMs: 0, silentMs: 0 });
   }
 
   heard(from: NodeId, nowMs: number): void {
@@ -60,13 +66,28 @@ export class Fences {
     const silentMaxMs = Math.max(OUTAGE_MS, 2 * this.context.options.raftTiming.heartbeatMs);
     for (const [id, watched] of this.watched) {
       const { connection, heardAtMs, silentMs } = watched;
-      const quietMs = nowMs - Math.max(heardAtMs, connection.activity.activeMs);
+      const activeMs = Math.max(heardAtMs, connection.activity.activeMs);
+      const earlierMs = activeMs < this.checkedAtMs ? silentMs : 0;
       const listenedMs = Math.min(nowMs - this.checkedAtMs, GAP_MAX_MS);
-      watched.silentMs = Math.min(quietMs, silentMs + listenedMs);
+      watched.silentMs = Math.min(nowMs - activeMs, earlierMs + listenedMs);
       if (watched.silentMs < silentMaxMs) continue;
       this.watched.delete(id);
-      connection.fence();
+      this.fence(watched, `was silent for ${silentMaxMs} ms`);
     }
     this.checkedAtMs = nowMs;
+  }
+
+  private fence({ connection, name }: Watched, reason: string): void {
+    // Even a closed connection may have commands that wait for space in the log.
+    connection.fence();
+    if (connection.socket.isClosed) return;
+    this.count++;
+    this.context.options.log({
+      level: 'info',
+      event: 'fenced',
+      message: `Refuses further commands from a connection of ${name}, because ${name} ${reason}`,
+      fields: { peer: name },
+      change: { about: `fenced ${name}`, state: 'fenced' },
+    });
   }
 }

@@ -50,8 +50,8 @@ const LEADS_ELSEWHERE: ReadonlySet<string> = new Set(['REDIRECT', 'MOVED', 'CLUS
  * clients, in the order in which they arrived.
  *
  * Each write is sent in a session of this node, so it can be retried when the leader fails, and
- * takes effect once. Some writes have no session: the cluster is too old or has no room, or this
- * node is far behind. Such a write is retried only if it certainly had no effect.
+ * takes effect once. Some writes have no session: the cluster is too old or has no room.
+ * Such a write is retried only if it certainly had no effect.
  *
  * The commands of a client must take effect in their order. So after the first refusal, nothing
  * more is sent until everything in flight is answered, and a command fails instead of being retried
@@ -136,7 +136,6 @@ export class Forwarder {
   /** Forwards the waiting requests, as far as the limits allow, and fails those that have timed out. */
   run(): void {
     const nowMs = this.options.clock.now();
-    this.outages.notice(nowMs);
     this.deadlines.update(nowMs, this.link);
     this.checkConnection(nowMs);
     if (this.deadlines.takeConnect(nowMs)) this.keepConnected(nowMs);
@@ -175,9 +174,9 @@ export class Forwarder {
     return this.keepsConnected ? this.errors.text : null;
   }
 
-  /** Whether this follower would forward writes without a session, because it has not caught up since its
-   *  start. It couldn't retry them. */
-  get lacksSession(): boolean {
+  /** Whether this follower forwards all commands, and has not caught up since its start. It may not know
+   *  a client's user or database yet. */
+  get isStarting(): boolean {
     return this.keepsConnected && this.view.role !== 'leader' && this.view.stateAgeMs === null;
   }
 
@@ -230,7 +229,7 @@ export class Forwarder {
     if (!this.held.isEmpty || this.deadlines.isPaused) return false;
     this.link ??= new LeaderConnection({ options: this.options, view: this.view }, leader, this);
     if (!this.link.isOpen || this.link.isOutdated || !this.fits(this.link, request)) return false;
-    if (this.needsSlot(request) && !this.sessions.place(request)) return false;
+    if (this.needsSlot(request) && !this.sessions.place(request, this.link)) return false;
     request.copyWas('forwarded');
     this.link.send(request);
     return true;
@@ -265,6 +264,14 @@ export class Forwarder {
     if (!request.isAnswered) this.settle(request, reply, code);
     else if (!request.isRead) this.held.refuse(request.connection, code !== '');
     if (code === '' || isDroppedReply(reply)) this.deadlines.gotResult(nowMs);
+    if (!this.held.isEmpty && this.link!.unanswered === 0) this.requeueHeld();
+  }
+
+  /** Called by the connection with the reply to `askForSession`. */
+  gotSession(user: string, reply: Reply): void {
+    if (LEADS_ELSEWHERE.has(clusterErrorCode(reply)))
+      this.deadlines.pause(this.options.clock.now());
+    else this.sessions.received(user, reply);
     if (!this.held.isEmpty && this.link!.unanswered === 0) this.requeueHeld();
   }
 

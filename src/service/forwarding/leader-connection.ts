@@ -8,6 +8,9 @@ import type { Member } from '../../raft/configuration.ts';
 import type { Request } from '../requests/request.ts';
 import type { Forwarder } from './forwarder.ts';
 import { MemberConnection, type MemberContext } from './member-connection.ts';
+import { SessionQuery } from './session-query.ts';
+
+type Command = Request | SessionQuery;
 
 /**
  * The connection of a follower to the client port of the leader. It carries the commands of all
@@ -18,7 +21,7 @@ import { MemberConnection, type MemberContext } from './member-connection.ts';
  * reply end the connection. `pairs` and `results` keep what RESP would lose of a reply. `fence` lets the
  * leader refuse commands that arrive after an outage (forwarding/fences.ts).
  */
-export class LeaderConnection extends MemberConnection<Request> {
+export class LeaderConnection extends MemberConnection<Command> {
   /** The size of the unanswered commands. */
   unansweredBytes = 0;
   /** When the last bytes of a reply arrived. */
@@ -28,6 +31,7 @@ export class LeaderConnection extends MemberConnection<Request> {
   /** Whether the leader refuses all further commands of this connection. */
   private isFenced = false;
   private hasOpened = false;
+  private awaitsSession = false;
   /** Holds the encoded commands until the socket has taken them. */
   private readonly batches = new Arena();
   private readonly forwarder: Forwarder;
@@ -69,6 +73,12 @@ export class LeaderConnection extends MemberConnection<Request> {
     this.unansweredBytes += request.forwardedBytes!.length;
   }
 
+  /** Asks for a session of this user, unless an earlier query is unanswered. */
+  askForSession(user: string): void {
+    if (!this.awaitsSession) this.enqueue(new SessionQuery(user, this.clock.now()));
+    this.awaitsSession = true;
+  }
+
   protected override opened(): void {
     this.hasOpened = true;
     this.forwarder.errors.opened(this.member);
@@ -79,12 +89,12 @@ export class LeaderConnection extends MemberConnection<Request> {
   protected override pushed(reply: Reply): boolean {
     if (reply.kind !== 'error' || reply.isResult || reply.text !== FENCE_NOTICE) return false;
     this.isFenced = true;
-    this.forwarder.outages.beginReview();
+    this.forwarder.outages.wasFenced();
     this.forwarder.progress();
     return true;
   }
 
-  protected override encode(requests: readonly Request[]): Uint8Array {
+  protected override encode(requests: readonly Command[]): Uint8Array {
     let bytesMax = 0;
     for (const { forwardedBytes, sessionSlot } of requests)
       bytesMax += forwardedBytes!.length + (sessionSlot === null ? 0 : ONCE_BYTES_MAX);
@@ -96,23 +106,29 @@ export class LeaderConnection extends MemberConnection<Request> {
     return out.view();
   }
 
-  protected override sizeOf({ forwardedBytes }: Request): number {
+  protected override sizeOf({ forwardedBytes }: Command): number {
     return forwardedBytes!.length;
   }
 
-  protected override replied(request: Request, reply: Reply): void {
+  protected override replied(request: Command, reply: Reply): void {
+    if (request instanceof SessionQuery) {
+      this.awaitsSession = false;
+      this.forwarder.gotSession(request.user, reply);
+      return;
+    }
     this.unansweredBytes -= request.forwardedBytes!.length;
     this.forwarder.replied(request, reply, this.repliedAtMs);
   }
 
   protected override ended(
-    requests: readonly Request[],
+    commands: readonly Command[],
     reason: string,
     errorCode: ConnectionErrorCode | null,
   ): void {
     if (!this.hasOpened) this.forwarder.errors.failed(this.member, reason);
     const isOwnDecision = errorCode === null;
     const lost = `the connection to ${this.member.name} was lost`;
+    const requests = commands.filter((one): one is Request => !(one instanceof SessionQuery));
     this.forwarder.lost(requests, isOwnDecision ? reason : lost);
   }
 }

@@ -1,4 +1,4 @@
-import type { ByteWriter } from '../../base/bytes.ts';
+import { type ByteWriter, bytesOf } from '../../base/bytes.ts';
 import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
 import { type FeatureLevel, LEVEL_WITH } from '../../base/feature-level.ts';
 import type { Reply } from '../../base/reply.ts';
@@ -10,7 +10,7 @@ import {
   userOf,
 } from '../../kv/commands/command.ts';
 import { followerWritesMax } from '../../kv/sessions/follower-sessions.ts';
-import { asFollowerId, newSessionId } from '../../kv/sessions/session-id.ts';
+import { asFollowerId, newSessionId, parseSessionId } from '../../kv/sessions/session-id.ts';
 import { writeOnce } from '../../protocol/resp/once-writer.ts';
 import { NEW_ID_MS } from '../../protocol/session.ts';
 import type { Request } from '../requests/request.ts';
@@ -110,6 +110,9 @@ export class ForwardingSessions {
   /** Whether the current sessions have followers' ids (kv/sessions/follower-sessions.ts). */
   private hasFollowerIds = false;
   private crowdedUntilMs = 0;
+  /** A user to whom the leader has just refused a session, such as a deleted one. The user's next write
+   *  goes without, and so gets its own error. */
+  private refusedUser: string | null = null;
   private readonly onLate: OnLate;
 
   constructor(context: ServiceContext, onLate: OnLate) {
@@ -119,11 +122,20 @@ export class ForwardingSessions {
 
   /**
    * Gives a write a slot in the session of its user, if there can be one.
-   * @returns false if the write has to wait until earlier ones are answered
+   * @returns false if the write has to wait for a session, or until earlier writes are answered
    */
-  place(request: Request): boolean {
-    const session = this.sessionOfUser(userOf(request.record, ENTRY_HEADER_BYTES)?.name ?? '');
-    if (session === null) return true;
+  place(request: Request, leader: { askForSession(user: string): void }): boolean {
+    const nowMs = this.context.options.clock.now();
+    if (nowMs < this.crowdedUntilMs) return true;
+    const user = userOf(request.record, ENTRY_HEADER_BYTES)?.name ?? '';
+    const session = this.sessionOfUser(user, nowMs);
+    if (session === null) {
+      const isRefused = user === this.refusedUser;
+      this.refusedUser = null;
+      if (!isRefused) leader.askForSession(user);
+      return isRefused;
+    }
+    session.usedAtMs = nowMs;
     if (session.unacknowledged >= followerWritesMax(this.context.options.limits.sessions))
       return false;
     const slot = new SessionSlot(session, this.pending, this.onLate);
@@ -132,38 +144,37 @@ export class ForwardingSessions {
     return true;
   }
 
-  /**
-   * @returns null if other sessions have used up the cluster's session memory, or if this node is too far
-   *   behind to open a session: the cluster would refuse its id as too old
-   */
-  private sessionOfUser(user: string): OwnSession | null {
-    const { options, view } = this.context;
-    const nowMs = options.clock.now();
-    if (nowMs < this.crowdedUntilMs) return null;
+  /** @returns null if the user has no session, and this node is too far behind to make a valid id */
+  private sessionOfUser(user: string, nowMs: number): OwnSession | null {
+    const { machine, options, view } = this.context;
     const hasFollowerIds = view.clusterLevel >= LEVEL_WITH.followerSessionIds;
     if (hasFollowerIds !== this.hasFollowerIds) this.sessions.clear();
     this.hasFollowerIds = hasFollowerIds;
-    let session = this.sessions.get(user);
-    if (session?.isUsable(nowMs) !== true) {
-      const { stateAgeMs } = view;
-      if (stateAgeMs === null || stateAgeMs > NEW_ID_MS) return null;
-      session = new OwnSession(this.newId(), nowMs);
-      this.sessions.set(user, session);
-    }
-    session.usedAtMs = nowMs;
+    const session = this.sessions.get(user);
+    if (session?.isUsable(nowMs) === true) return session;
+    const { stateAgeMs } = view;
+    if (stateAgeMs === null || stateAgeMs > NEW_ID_MS) return null;
+    const random = [options.random.u32(), options.random.u32()] as const;
+    return this.open(user, newSessionId(machine.clockMs, machine.lastApplied, random), nowMs);
+  }
+
+  /** Takes the leader's reply to a `SessionQuery`. */
+  received(user: string, reply: Reply): void {
+    const nowMs = this.context.options.clock.now();
+    const id = reply.kind === 'bulk' ? parseSessionId(bytesOf(reply.bytes)) : null;
+    if (id === null) this.refusedUser = user;
+    else if (this.sessions.get(user)?.isUsable(nowMs) !== true) this.open(user, id, nowMs);
+  }
+
+  private open(user: string, id: Uint8Array, nowMs: number): OwnSession {
+    const session = new OwnSession(this.hasFollowerIds ? asFollowerId(id) : id, nowMs);
+    this.sessions.set(user, session);
     return session;
   }
 
   /** The unanswered write of which this log record is a copy; null if there is none. */
   requestOf(record: Uint8Array): Request | null {
     return this.pending.find(record);
-  }
-
-  private newId(): Uint8Array {
-    const { machine, options } = this.context;
-    const random = [options.random.u32(), options.random.u32()] as const;
-    const id = newSessionId(machine.clockMs, machine.lastApplied, random);
-    return this.hasFollowerIds ? asFollowerId(id) : id;
   }
 
   /** Drops the slot's session, which the cluster doesn't know. */

@@ -228,7 +228,7 @@ export class Router {
   private get waitingDeadlineMs(): number {
     const oldest = this.waiting.peek();
     if (oldest === undefined) return Number.POSITIVE_INFINITY;
-    const heldAtMs = this.view.role === 'leader' ? this.outages.heldAtMs : oldest.arrivedMs;
+    const heldAtMs = this.view.role === 'leader' ? this.outages.grace().heldAtMs : oldest.arrivedMs;
     const sinceMs = Math.max(oldest.arrivedMs, this.view.progressAtMs, heldAtMs);
     return Math.min(sinceMs + this.timing.electionWaitMs, this.view.hopefulUntilMs);
   }

@@ -14,7 +14,7 @@ export interface ServingNode {
   readonly view: NodeView;
   readonly isolation: { readonly isCutOff: boolean };
   readonly router: {
-    readonly forwarder: { readonly whyUnusable: string | null; readonly lacksSession: boolean };
+    readonly forwarder: { readonly whyUnusable: string | null; readonly isStarting: boolean };
   };
   now(): number;
 }
@@ -36,8 +36,8 @@ const CAUSES = {
   'leads with a full disk': ({ view }) => view.role === 'leader' && fullDisk(view),
   'no majority': ({ view }) => view.role === 'leader' && lacksMajority(view),
   "can't forward": ({ router }) => router.forwarder.whyUnusable ?? false,
-  'no session': ({ router, view }) =>
-    router.forwarder.lacksSession && `${view.self.name} has started and is catching up`,
+  starting: ({ router, view }) =>
+    router.forwarder.isStarting && `${view.self.name} has started and is catching up`,
   'no vote yet': ({ view: { self, voters } }) =>
     !voters.some(({ id }) => id === self.id) && `${self.name} has no vote until it has the data`,
   suspect: ({ view }) =>
@@ -58,7 +58,7 @@ export type Duty = 'writes' | 'votes' | 'pings' | 'connections';
 
 const DUTIES: Record<Duty, readonly (keyof typeof CAUSES)[]> = {
   /** `/health/ready`: a client of this node can write now. */
-  writes: [...NO_COMMITS, "can't forward", 'no session'],
+  writes: [...NO_COMMITS, "can't forward", 'starting'],
   /** `/health/voter` and `dkvs status`: a rolling update may stop the next node. A new or restarted
    *  member may serve clients long before it could stand in for another voter. */
   votes: [...NO_COMMITS, 'no vote yet', 'suspect', 'disk full', 'catching up'],

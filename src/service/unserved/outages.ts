@@ -1,22 +1,27 @@
 import type { NodeId } from '../../base/ids.ts';
-import type { Timer } from '../../platform/clock.ts';
+import type { Clock, Timer } from '../../platform/clock.ts';
 import { clusterDown, tryAgain } from '../../protocol/errors.ts';
 import type { Request, Sender } from '../requests/request.ts';
 import type { ServiceContext } from '../service-context.ts';
+import { OUTAGE_MS, type OutageCause, OutageDetector } from './outage-detector.ts';
+import { Review, STEP_MS } from './review.ts';
 
-/** A delay that is longer than this is an outage. A load balancer may move clients after a second. */
-export const OUTAGE_MS = 900;
 /** How often an idle node notes that it runs. */
 const PULSE_MS = 50;
-/** A review counts steps, not time, so that a slow node reads its sockets as often as a fast one. */
-const STEP_MS = 10;
-const STEPS_MAX = 50;
-/** It ends early after this many steps in which no connection has ended, and little input has arrived. */
-const QUIET_STEPS = 5;
-const QUIET_BYTES_MAX = 16 * 1024;
+const LONG_AGO = Number.NEGATIVE_INFINITY;
+
+/** How long after an outage TCP may retransmit the bytes that were lost in it. Each wait is about as long
+ *  as all earlier ones, up to two minutes. The rest allows for the first wait, and for coarse timers. */
+const retransmissionMs = (outageMs: number): number => 1.25 * Math.min(outageMs, 120_000) + 1000;
 
 const abandoned = tryAgain('the connection was closed while this node could not serve it');
 const fenced = clusterDown('the member that has forwarded this was silent for too long');
+
+const CAUSE_TEXTS: Record<OutageCause, string> = {
+  paused: 'This node was paused',
+  unserved: 'No leader has served this node',
+  fenced: 'The leader has not heard this node',
+};
 
 /** What `Outages` needs of the rest of the node. */
 export interface OutageWatch {
@@ -29,64 +34,65 @@ export interface OutageWatch {
   pulse(nowMs: number): void;
 }
 
+/** How outages have moved the deadlines of waiting requests. */
+interface Grace {
+  /** The deadlines count from this time at the earliest. */
+  heldAtMs: number;
+  /** When the last pause of the process ended. */
+  resumedAtMs: number;
+}
+
 /**
  * Keeps an abandoned command from undoing a later write (R20 in SPEC.md).
  *
- * During an *outage* of this node, a client may close its connection, and write newer values at another
- * node. Its old commands are still here, and the end of the connection arrives only after them. So an
- * outage is followed by a *review*, in which the node reads each connection as far as it goes, and starts
- * none of its commands. From then on, one rule decides: **a connection that has ended, and has sent
- * nothing since the review, starts no command.** Its writes in doubt are only asked about
- * (forwarding/late-writes.ts).
+ * During an *outage* of this node (outage-detector.ts), a client may close its connection, and write newer
+ * values at another node. Its old commands are still here, and the end of the connection arrives only after
+ * them. So an outage is followed by a *review* (review.ts), in which the node reads each connection as far
+ * as it goes, and starts none of its commands. From then on, one rule decides: **a connection that has
+ * ended, and has sent nothing since the review, starts no command.** Its writes in doubt are only asked
+ * about (forwarding/late-writes.ts). Input that misses the review gets one of its own (late-input.ts).
  *
- * | outage | noticed by |
- * | --- | --- |
- * | the process was paused | `notice` |
- * | no leader has served this node, and now there is a way to one | `notice`, `connected` |
- * | no leader has served this node, and a silence has ended | `hasContact` |
- * | the leader has fenced this node (forwarding/fences.ts) | forwarding/leader-connection.ts |
- *
- * A quick failover is no outage, because programs such as `nc -N` close their side before they read their
- * replies.
+ * Any event can be the first after a pause, so each decision here begins by looking at the clock.
  */
 export class Outages {
-  /** The deadlines of waiting requests count from this time at the earliest. */
-  heldAtMs = Number.NEGATIVE_INFINITY;
-  /** When the last pause of the process ended. */
-  resumedAtMs = Number.NEGATIVE_INFINITY;
+  /** The number of reviews since the node first served. */
+  reviews = 0;
   private readonly context: ServiceContext;
-  /** Null while the node has no clients: before `start`, and after `close`. */
+  private readonly clock: Clock;
+  /** Both are null while the node has no clients: before `start`, and after `close`. */
   private watch: OutageWatch | null = null;
+  private detector: OutageDetector | null = null;
   private timer: Timer | null = null;
-  private ranAtMs = 0;
-  /** When a request last got its result, or the node had a leader and no request. */
-  private servedAtMs = 0;
-  /** The term of the known leader; 0 while there is none. */
-  private leaderTerm = 0;
-  /** When this node last heard its leader, or as the leader a follower. */
-  private contactAtMs = 0;
+  private hasServed = false;
+  private readonly granted: Grace = { heldAtMs: LONG_AGO, resumedAtMs: LONG_AGO };
+  private review: Review | null = null;
+  /** The newest connection at the last step of the review; null before the first. */
+  private lastSeenId: number | null = null;
   /** The connections after this one were opened after the outage. */
   private lastOldId = 0;
-  private review: Review | null = null;
-  private reviewedAtMs = Number.NEGATIVE_INFINITY;
+  private reviewedAtMs = LONG_AGO;
+  /** Until when input from the time of an outage may still arrive. */
+  private lateUntilMs = LONG_AGO;
 
   constructor(context: ServiceContext) {
     this.context = context;
+    this.clock = context.options.clock;
   }
 
   start(watch: OutageWatch): void {
+    const nowMs = this.clock.now();
     this.watch = watch;
-    this.ranAtMs = this.context.options.clock.now();
-    this.servedAtMs = this.ranAtMs;
-    this.pulseLater();
+    this.detector = new OutageDetector(this.context.view, nowMs, this.ended.bind(this));
+    this.pulseLater(nowMs);
   }
 
   close(): void {
     this.watch = null;
+    this.detector = null;
     this.timer?.cancel();
   }
 
-  // The rule.
+  // The decisions.
 
   /** Must be asked before each copy of a request is appended or forwarded. A request that must never
    *  start is answered here. */
@@ -104,131 +110,135 @@ export class Outages {
   /** Whether all input of this client may have waited through an outage. Then the node has to notice the
    *  end of its connection. */
   covers(sender: Sender): boolean {
-    if (this.review === null && sender.sentAtMs > this.reviewedAtMs) return false;
-    return sender.id <= this.lastOldId && sender.mayMove;
+    return this.isOld(sender, sender.sentAtMs);
   }
 
   /**
-   * A long command may take longer to arrive than a review lasts. It then gets a review of its own.
-   * @param beganAtMs when the command began to arrive
-   * @returns how long to wait for the end of its connection; 0 if the command is short or new
+   * Whether a command may be from the time of an outage, and has arrived too late for the review.
+   * @param sinceMs the earliest time at which the client can have sent it
    */
-  waitMsAfterUpload(sender: Sender, beganAtMs: number, args: readonly Uint8Array[]): number {
-    const isOld = beganAtMs <= this.reviewedAtMs && sender.id <= this.lastOldId;
-    if (!isOld || !sender.mayMove) return 0;
-    const bytes = args.reduce((sum, { length }) => sum + length, 0);
-    return bytes > QUIET_BYTES_MAX ? QUIET_STEPS * STEP_MS : 0;
+  missesReview(sender: Sender, sinceMs: number, delay: 'upload' | 'retransmission'): boolean {
+    if (!this.isOld(sender, sinceMs) || this.review?.endsSoon === false) return false;
+    return delay === 'upload' || this.clock.now() < this.lateUntilMs;
   }
 
-  // The events that show an outage.
-
-  /** Must be called at each event that can start a command. */
-  notice(nowMs: number): void {
-    const wasPaused = nowMs - this.ranAtMs > OUTAGE_MS;
-    this.ranAtMs = nowMs;
-    // This runs for each command, so a node that is being served doesn't look at its leader.
-    if (nowMs - this.servedAtMs < PULSE_MS / 2) return;
-    const { view } = this.context;
-    const leaderTerm = view.leader === null ? 0 : view.term;
-    const hasFoundLeader = leaderTerm !== this.leaderTerm && leaderTerm !== 0;
-    this.leaderTerm = leaderTerm;
-    if (wasPaused && this.watch !== null) {
-      this.resumedAtMs = nowMs;
-      this.heldAtMs = nowMs;
-    }
-    if (wasPaused || (hasFoundLeader && this.wasUnserved)) this.beginReview();
+  grace(): Readonly<Grace> {
+    this.detector?.runs(this.clock.now());
+    return this.granted;
   }
 
-  /** Called during long work. That is no pause, and the messages that it leaves unread are no silence. */
+  /** Whether the client may have abandoned, in the last outage, input that arrived at this time. */
+  private isOld(sender: Sender, timeMs: number): boolean {
+    if (!sender.mayMove) return false;
+    this.detector?.runs(this.clock.now());
+    return (this.review !== null || timeMs <= this.reviewedAtMs) && sender.id <= this.lastOldId;
+  }
+
+  // The events.
+
+  /** Called regularly during long work. */
   worked(nowMs: number): void {
-    this.notice(nowMs);
-    this.contactAtMs = nowMs;
+    this.detector?.works(nowMs);
   }
 
   /** A connection for forwarded commands has opened. */
   connected(): void {
-    this.notice(this.context.options.clock.now());
-    if (this.wasUnserved) this.beginReview();
+    this.detector?.connected(this.clock.now());
+  }
+
+  /** The leader has fenced this node (forwarding/fences.ts). Nothing else shows the pause of a virtual
+   *  machine whose clock stood still. */
+  wasFenced(): void {
+    this.detector?.runs(this.clock.now());
+    this.ended('fenced', OUTAGE_MS);
   }
 
   /** A message of Raft has arrived. */
-  heard(from: NodeId): void {
+  heard(from: NodeId, nowMs: number): void {
     const { view } = this.context;
-    if (view.role === 'leader' || view.leaderId === from) this.hasContact();
+    if (view.role === 'leader' || view.leaderId === from) this.detector?.hasContact(nowMs);
   }
 
   /** A request has got its result through the log. */
   served(): void {
-    this.hasContact();
-    this.servedAtMs = this.ranAtMs;
-  }
-
-  /** A long election timeout can outlast an outage. Unlike slow disks and links, that one is silent. */
-  private hasContact(): void {
-    if (this.ranAtMs - this.contactAtMs > OUTAGE_MS && this.wasUnserved) this.beginReview();
-    this.contactAtMs = this.ranAtMs;
-  }
-
-  private get wasUnserved(): boolean {
-    return this.ranAtMs - Math.max(this.servedAtMs, this.context.view.progressAtMs) > OUTAGE_MS;
-  }
-
-  // The review.
-
-  beginReview(): void {
-    // The clients of a single node have nowhere else to write.
-    if (this.watch === null || this.context.view.members.length === 1) return;
-    // Deadlines begin again only once between two results, so that repeated outages make no request hang.
-    const extendsDeadlines = this.review === null && this.servedAtMs > this.reviewedAtMs;
-    this.review = { steps: 0, quietSteps: 0, bytes: 0, lastId: null };
-    this.lastOldId = Number.POSITIVE_INFINITY;
-    if (extendsDeadlines) this.heldAtMs = this.context.options.clock.now();
-    this.watch.readAhead();
-    this.pulseLater();
+    this.detector?.served();
+    this.hasServed = true;
   }
 
   /** A connection has delivered this many bytes, or its end. */
   read(sender: Sender, bytes: number): void {
-    const { review } = this;
-    if (review === null || !this.covers(sender)) return;
-    review.bytes += bytes;
-    if (review.bytes < QUIET_BYTES_MAX && !sender.hasEnded) return;
-    review.bytes = 0;
-    review.quietSteps = 0;
+    if (this.review === null || !this.covers(sender)) return;
+    if (sender.hasEnded) this.review.extend();
+    else this.review.read(bytes);
   }
 
-  private step(review: Review, lastId: number): void {
+  // The review.
+
+  private ended(cause: OutageCause, lastedMs: number): void {
+    const { detector, granted, watch } = this;
+    if (detector === null || watch === null) return;
+    const nowMs = this.clock.now();
+    if (cause === 'paused') {
+      granted.resumedAtMs = nowMs;
+      granted.heldAtMs = nowMs;
+    }
+    // The clients of a single node have nowhere else to write.
+    if (this.context.view.members.length === 1) return;
+    if (this.review === null) {
+      // Deadlines begin again only once between two results, so that repeated outages make no request hang.
+      if (detector.wasServedAfter(this.reviewedAtMs)) granted.heldAtMs = nowMs;
+      // The wait for the first leader is a normal part of a start.
+      if (this.hasServed) this.report(cause, lastedMs);
+    }
+    this.review = new Review();
+    this.lastSeenId = null;
+    this.lastOldId = Number.POSITIVE_INFINITY;
+    this.lateUntilMs = Math.max(this.lateUntilMs, nowMs + retransmissionMs(lastedMs));
+    watch.readAhead();
+    this.pulseLater(nowMs);
+  }
+
+  private report(cause: OutageCause, lastedMs: number): void {
+    const durationMs = Math.round(lastedMs);
+    this.reviews++;
+    this.context.options.log({
+      level: 'info',
+      event: 'outage',
+      message: `${CAUSE_TEXTS[cause]} for ${durationMs} ms. Commands of clients that have left meanwhile are discarded`,
+      fields: { cause, durationMs },
+      change: { about: `outage ${cause}`, state: 'ended' },
+    });
+  }
+
+  private step(review: Review, lastId: number, nowMs: number): void {
     // Old connections may still wait in the kernel, until a step passes in which none is accepted.
-    if (lastId === review.lastId) this.lastOldId = Math.min(this.lastOldId, lastId);
-    else if (this.lastOldId > lastId) review.quietSteps = 0;
-    review.lastId = lastId;
-    if (this.heldAtMs > this.reviewedAtMs) this.heldAtMs = this.ranAtMs;
-    if (++review.quietSteps < QUIET_STEPS && ++review.steps < STEPS_MAX) return;
+    const isAccepting = lastId !== this.lastSeenId && lastId < this.lastOldId;
+    this.lastSeenId = lastId;
+    if (isAccepting) review.extend();
+    review.step();
+    if (!isAccepting || review.isOver) this.lastOldId = Math.min(this.lastOldId, lastId);
+    if (this.granted.heldAtMs > this.reviewedAtMs) this.granted.heldAtMs = nowMs;
+    if (!review.isOver) return;
     this.review = null;
-    this.reviewedAtMs = this.ranAtMs;
+    this.reviewedAtMs = nowMs;
     this.context.turns.soon();
   }
 
-  private pulseLater(): void {
-    const atMs = this.ranAtMs + (this.review === null ? PULSE_MS : STEP_MS);
+  private pulseLater(nowMs: number): void {
+    const atMs = nowMs + (this.review === null ? PULSE_MS : STEP_MS);
     this.timer?.cancel();
-    this.timer = this.context.options.clock.timer(atMs, () => this.pulse(this.watch!));
+    this.timer = this.clock.timer(atMs, () => this.pulse(this.detector!, this.watch!));
   }
 
-  private pulse(watch: OutageWatch): void {
-    this.notice(this.context.options.clock.now());
-    if (this.review !== null) this.step(this.review, watch.lastId());
-    if (this.context.view.leader !== null && !watch.hasRequests()) this.servedAtMs = this.ranAtMs;
-    watch.pulse(this.ranAtMs);
-    this.pulseLater();
+  private pulse(detector: OutageDetector, watch: OutageWatch): void {
+    const nowMs = this.clock.now();
+    detector.runs(nowMs);
+    if (this.review !== null) this.step(this.review, watch.lastId(), nowMs);
+    if (this.context.view.leader !== null && !watch.hasRequests()) {
+      detector.idles();
+      this.hasServed = true;
+    }
+    watch.pulse(nowMs);
+    this.pulseLater(nowMs);
   }
-}
-
-interface Review {
-  steps: number;
-  quietSteps: number;
-  /** The input since the quiet steps began. */
-  bytes: number;
-  /** The newest connection at the last step; null before the first. */
-  lastId: number | null;
 }

@@ -10,7 +10,7 @@ import { HIDDEN_SCENARIOS } from './hidden-scenarios.ts';
 import { LINK_FAULTS, LINK_SCENARIOS } from './link-scenarios.ts';
 import { LONG_RUNNING_SCENARIOS } from './long-running-scenarios.ts';
 import { NETWORK_FAULTS } from './network-faults.ts';
-import { OUTAGE_SCENARIOS } from './outage-scenarios.ts';
+import { MACHINE_SCENARIOS, OUTAGE_SCENARIOS } from './outage-scenarios.ts';
 import { PROCESS_FAULTS, UPGRADE_FAULTS } from './process-faults.ts';
 import { READ_SCENARIOS } from './read-scenarios.ts';
 import { SLOW_FAULTS, SLOW_SCENARIOS } from './slow-scenarios.ts';
@@ -50,6 +50,7 @@ const SCENARIOS = {
   ...GATEWAY_SCENARIOS,
   ...HEALTH_SCENARIOS,
   ...OUTAGE_SCENARIOS,
+  ...MACHINE_SCENARIOS,
 };
 
 export type ScenarioKind = keyof typeof SCENARIOS;

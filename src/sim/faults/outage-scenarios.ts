@@ -73,3 +73,15 @@ export const OUTAGE_SCENARIOS = {
     });
   },
 } satisfies Record<string, Fault>;
+
+export const MACHINE_SCENARIOS = {
+  // The senders retransmit their bytes long after the node has continued.
+  'paused-machine': (world, random) => {
+    const { host, isUp } = target(world, random);
+    if (!isUp) return;
+    world.coverage.count('paused machine');
+    world.observer.machinePaused();
+    world.network.pauseMachine(host);
+    endLater(world, random, () => world.network.resumeMachine(host));
+  },
+} satisfies Record<string, Fault>;

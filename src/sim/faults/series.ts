@@ -177,6 +177,13 @@ export const PROGRAM_SERIES: readonly ScenarioSeries[] = [
   outagesWith('sentinel', 2),
 ];
 
+export const PAUSED_MACHINES: ScenarioSeries = {
+  ...outagesWith('standalone', 1),
+  // The retransmissions can take as long as the pause.
+  everyMs: 2 * OUTAGE_MAX_MS,
+  kinds: ['paused-machine'],
+};
+
 function outagesWith(follower: Plan['follower'], runs: number): ScenarioSeries {
   const { clientPipelineMax, pendingRequestsMax } = defaultLimits;
   return {

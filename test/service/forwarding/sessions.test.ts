@@ -76,15 +76,37 @@ describe("a follower's session", () => {
     assert.deepEqual(marks, [false, true]);
   });
 
-  test('is not opened by a node whose state is too old for a valid id', () => {
+  for (const ageMs of [null, NEW_ID_MS + 1]) {
+    test(`comes from the leader if the age of the node's state is ${ageMs}`, () => {
+      const harness = behind(ageMs);
+      harness.replies(`$32\r\n${'1'.repeat(32)}`);
+      harness.expectSent('ONCE S1 1 ACK 0 INCR a', 'ONCE S1 2 ACK 0 INCR b');
+    });
+  }
+
+  test('is asked for again on the next connection', () => {
+    const harness = behind(null);
+    harness.reconnect();
+    harness.expectSent('ONCE OPEN');
+  });
+
+  test('is left out of one write if the leader refuses it', () => {
+    const harness = behind(null);
+    harness.replies('-NOAUTH why');
+    harness.expectSent('INCR a', 'ONCE OPEN');
+  });
+
+  /** A node with a state of this age, at which two writes wait for a session. */
+  function behind(ageMs: number | null): RequestHarness {
     const harness = new RequestHarness();
     harness.forward('GET a');
-    for (const ageMs of [null, NEW_ID_MS + 1, NEW_ID_MS]) {
-      harness.view.stateAgeMs = ageMs;
-      harness.submit('INCR a');
-    }
-    harness.expectSent('INCR a', 'INCR a', 'ONCE S1 1 ACK 0 INCR a');
-  });
+    harness.replies(':0');
+    harness.view.stateAgeMs = ageMs;
+    harness.submit('INCR a');
+    harness.submit('INCR b');
+    harness.expectSent('ONCE OPEN');
+    return harness;
+  }
 
   test('rests for a second if other sessions have used up the memory', () => {
     const harness = inSession();

@@ -23,7 +23,7 @@ const leader = {
 function why(duty: Duty, view: object) {
   const node = {
     view,
-    router: { forwarder: { whyUnusable: null, lacksSession: false } },
+    router: { forwarder: { whyUnusable: null, isStarting: false } },
   } as ServingNode;
   return whyCantServe(node, duty)?.text.concat('.') ?? null;
 }

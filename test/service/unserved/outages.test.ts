@@ -220,6 +220,128 @@ describe('an outage', { skip: slow }, () => {
   });
 });
 
+describe('after the pause of a whole machine', { skip: slow }, () => {
+  /** Sends the commands in a pause. TCP retransmits them after 1.4, 3, 6.2 and 12.6 s. */
+  function sendInPause(role: string, pauseMs: number, lines: string[], givesUp: boolean) {
+    const { world, leader, followers } = inMode();
+    const node = role === 'leader' ? leader : followers[0];
+    const client = clientAfter(world, node, 'SET warm up');
+    const endMs = world.scheduler.nowMs + pauseMs;
+    world.network.pauseMachine(node.member.host);
+    pipeline(client, ...lines);
+    world.run(1200);
+    if (givesUp) client.end();
+    clientAfter(world, followers[1], 'SET order paid');
+    world.run(endMs - world.scheduler.nowMs);
+    world.network.resumeMachine(node.member.host);
+    world.run(pauseMs + 2000);
+    return { world, client };
+  }
+
+  for (const role of ['follower', 'leader']) {
+    it(`a retransmitted command undoes no write at a ${role}`, () => {
+      for (const pauseMs of [1500, 2940, 2951, 2960, 2975, 2990, 4000, 6300]) {
+        const { world, client } = sendInPause(role, pauseMs, ['PING', 'SET order pending'], true);
+        assert.equal(stored(world, 'GET', 'order'), '$paid', `${pauseMs} ms`);
+        assert.equal(codes(client).at(-1), '-LOADING');
+      }
+    });
+
+    it(`a client that has waited at a ${role} gets its replies`, () => {
+      const { client } = sendInPause(role, 4000, ['INCR n', 'INCR n'], false);
+      assert.deepEqual(shown(client), [':1', ':2']);
+    });
+  }
+
+  it('only the first command of an old connection waits', () => {
+    const { world, followers } = inMode();
+    const old = clientAfter(world, followers[0], 'SET warm up');
+    freeze(world, followers[0]);
+    world.run(4000);
+    followers[0].process!.resume();
+    world.run(1000);
+    const waits = [old, old, world.client(followers[0])].map((client) => {
+      const { nowMs } = world.scheduler;
+      client.ask('INCR', 'n');
+      return world.scheduler.nowMs - nowMs >= 50;
+    });
+    assert.deepEqual(waits, [true, false, false]);
+  });
+});
+
+describe('a review', { skip: slow }, () => {
+  for (const [name, lateMs] of Object.entries({ 'the node': 0, 'one connection': 1000 })) {
+    it(`of ${name} lasts while an abandoned pipeline keeps arriving`, () => {
+      const { world, followers } = inMode();
+      const client = clientAfter(world, followers[0], 'SET warm up');
+      freeze(world, followers[0]);
+      world.run(2000);
+      followers[0].process!.resume();
+      world.run(lateMs);
+      for (let part = 0; part < 15; part++) {
+        pipeline(client, ...times(20, () => `SET order ${'x'.repeat(1000)}`));
+        world.run(20);
+      }
+      client.end();
+      world.run(1000);
+      assert.equal(stored(world, 'EXISTS', 'order'), ':0');
+    });
+  }
+
+  it('follows a time in which a follower heard its leader, but could not connect to it', () => {
+    const { world, leader, followers } = inMode();
+    const client = clientAfter(world, followers[0], 'SET warm up');
+    const operator = clientAfter(world, leader, 'PING');
+    const links = linksAt(world, leader);
+    world.network.refuse(leader.member.host, world.scheduler.nowMs + 1500);
+    for (const link of links) operator.ask('CLIENT', 'KILL', 'ID', link.slice('id='.length));
+    world.run(10);
+    for (let at = 0; at < 12; at++) {
+      client.send('SET', 'order', 'pending');
+      world.run(100);
+    }
+    client.end();
+    operator.ask('SET', 'order', 'paid');
+    world.run(3000);
+    assert.equal(stored(world, 'GET', 'order'), '$paid');
+  });
+
+  it('follows a fence, even if the clock of the follower has stood still in its pause', () => {
+    const { world, followers } = inMode();
+    const [node] = followers;
+    const client = clientAfter(world, node, 'SET warm up');
+    freeze(world, node);
+    node.clock!.setRate(0.001);
+    client.send('SET', 'order', 'pending');
+    world.run(2000);
+    client.end();
+    stored(world, 'SET', 'order', 'paid');
+    node.clock!.setRate(1);
+    heal(world);
+    assert.equal(stored(world, 'GET', 'order'), '$paid');
+  });
+
+  it('and a fence are counted and logged', () => {
+    const { world, leader, followers } = inMode();
+    const reported = (node: Node) => [
+      ...world
+        .client(node)
+        .ask('INFO', 'stats')
+        .match(/(outage_reviews|fences):\d+/g)!,
+      ...node.logs.flatMap(({ event }) => (/^(outage|fenced)$/.test(event) ? [event] : [])),
+    ];
+    world.run(500);
+    freeze(world, followers[0]);
+    world.run(2000);
+    heal(world);
+    assert.deepEqual([leader, ...followers].map(reported), [
+      ['outage_reviews:0', 'fences:1', 'fenced'],
+      ['outage_reviews:1', 'fences:0', 'outage'],
+      ['outage_reviews:0', 'fences:0'],
+    ]);
+  });
+});
+
 describe('a client that has closed its side loses no write', { skip: slow }, () => {
   const events: Record<string, (world: World, leader: Node, own: Node) => unknown> = {
     'when the leader is killed': (world, leader) => world.kill(leader),
@@ -333,20 +455,61 @@ describe('the leader', { skip: slow }, () => {
   });
 });
 
-it('a restarted follower is ready only once its writes survive a failover', { skip: slow }, () => {
-  const { world, leader, followers } = inMode();
-  const [node] = followers;
-  world.kill(node);
-  const writer = world.client(leader);
-  for (let at = 0; at < 100; at++) writer.ask('SET', 'a', 'x'.repeat(5000));
-  node.diskDelayMs = 20;
-  world.start(node);
-  world.until(() => node.replica!.service.whyCantServe('writes') === null);
-  const client = world.client(node);
-  const { lastIndex } = leader.replica!.view;
-  client.send('INCR', 'n');
-  world.until(() => leader.replica!.view.lastIndex > lastIndex);
-  world.kill(leader);
-  world.run(3000);
-  assert.deepEqual(shown(client), [':1']);
+describe('a restarted follower that is catching up', { skip: slow }, () => {
+  function restarted() {
+    const { world, leader, followers } = inMode();
+    const [node] = followers;
+    const writer = world.client(leader);
+    world.run(500);
+    world.kill(node);
+    for (let at = 0; at < 100; at++) writer.ask('SET', 'a', 'x'.repeat(5000));
+    node.diskDelayMs = 200;
+    world.start(node);
+    world.until(() => node.replica!.view.leader !== null);
+    return { world, leader, node };
+  }
+
+  it('is not ready', () => {
+    const { world, node } = restarted();
+    node.diskDelayMs = 20;
+    world.until(() => node.replica!.service.whyCantServe('writes') === null);
+    assert.notEqual(node.replica!.view.stateAgeMs, null);
+  });
+
+  function assertHidesFailover(
+    world: World,
+    leader: Node,
+    node: Node,
+    client: ReturnType<World['client']>,
+  ): void {
+    const { lastIndex } = leader.replica!.view;
+    pipeline(client, 'INCR n', 'INCR n');
+    world.until(() => leader.replica!.view.lastIndex > lastIndex);
+    assert.equal(node.replica!.view.stateAgeMs, null);
+    world.kill(leader);
+    node.diskDelayMs = 0;
+    world.run(3000);
+    assert.deepEqual(shown(client), [':1', ':2']);
+  }
+
+  it('hides a failover', () => {
+    const { world, leader, node } = restarted();
+    assertHidesFailover(world, leader, node, clientAfter(world, node));
+  });
+
+  it('hides a failover from a user with few permissions', () => {
+    const { world, leader, followers } = inMode();
+    const admin = world.client(leader);
+    for (const line of [
+      'ACL SETUSER admin on >a-long-password ~* &* +@all',
+      'ACL SETUSER app on >another-password ~n +incr',
+      'AUTH admin a-long-password',
+      'ACL SETUSER default off',
+    ])
+      assert.equal(admin.ask(...line.split(' ')), '+OK');
+    world.run(1000);
+    const client = clientAfter(world, followers[0], 'AUTH app another-password');
+    Object.defineProperty(followers[0].replica!.view, 'stateAgeMs', { value: null });
+    assertHidesFailover(world, leader, followers[0], client);
+  });
 });

@@ -8,6 +8,9 @@ import { CommandChecker } from './command-checker.ts';
  * R20: a write that its client has abandoned doesn't take effect once a later write of that client is
  * acknowledged. Linearizability alone lets it take effect at any later time.
  *
+ * One exception of docs/internals/outages.md occurs here: a command that was sent before a machine was
+ * paused may have arrived, while the close of its connection is lost until a retransmission.
+ *
  * Evidence: the log's entries, and what clients were told. An abandoned write must have unique words.
  */
 export class AbandonedChecker extends CommandChecker {
@@ -15,8 +18,20 @@ export class AbandonedChecker extends CommandChecker {
   private readonly open = new Map<number, InternedCommand[]>();
   /** The other abandoned writes, each with the write that has superseded it. */
   private readonly superseded = new Map<InternedCommand, SimOperation>();
+  private lastId = -1;
+  /** The last operation before the latest pause of a machine. */
+  private lastExemptId = -1;
 
-  override abandoned({ args, client }: SimOperation): void {
+  override invoked({ id }: SimOperation): void {
+    this.lastId = id;
+  }
+
+  override machinePaused(): void {
+    this.lastExemptId = this.lastId;
+  }
+
+  override abandoned({ args, client, id }: SimOperation): void {
+    if (id <= this.lastExemptId) return;
     const command = this.runHistory.interner.internOperation(args);
     if (!command.isRead) this.open.set(client, [...(this.open.get(client) ?? []), command]);
   }
