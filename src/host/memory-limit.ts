@@ -4,6 +4,7 @@ import { posix } from 'node:path';
 
 /** The memory that a process shares with others: that of a cgroup, or of the machine. */
 export interface MemoryPool {
+  readonly source: 'cgroup' | 'machine';
   readonly limitBytes: number;
   /** What its processes have left of it, if the page cache is given up; Infinity: unknown. */
   availableBytes(): number;
@@ -29,6 +30,7 @@ const VERSIONS = [
 export function memoryPool(root = ''): MemoryPool {
   const read = (path: string) => textOf(root + path);
   let smallest: MemoryPool = {
+    source: 'machine',
     limitBytes: totalmem(),
     availableBytes: () =>
       1024 * (figureIn(read('/proc/meminfo'), 'MemAvailable:') ?? Number.POSITIVE_INFINITY),
@@ -47,10 +49,55 @@ export function memoryPool(root = ''): MemoryPool {
         const text = stat();
         return held.reduce((left, name) => left - (figureIn(text, name) ?? 0), limitBytes);
       };
-      smallest = { limitBytes, availableBytes };
+      smallest = { source: 'cgroup', limitBytes, availableBytes };
     }
   }
   return smallest;
+}
+
+/**
+ * How much swap the processes of this pool may use beyond its limit.
+ * @param figure `SwapFree:` leaves out the swap that is in use
+ */
+export function swapBytesOf(
+  { limitBytes }: MemoryPool,
+  figure: 'SwapTotal:' | 'SwapFree:',
+  root = '',
+): number {
+  let bytes = 1024 * (figureIn(textOf(`${root}/proc/meminfo`), figure) ?? 0);
+  if (bytes === 0) return 0;
+  const groups = textOf(`${root}/proc/self/cgroup`);
+  for (const { line, mount } of VERSIONS) {
+    for (const group of withAncestors(line.exec(groups)?.[1] ?? '/')) {
+      const read = (name: string) => textOf(root + posix.join(mount, group, name));
+      // Version 1 limits the sum of memory and swap.
+      const sumBytes = Math.min(
+        limitIn(read('memory.memsw.limit_in_bytes')),
+        figureIn(read('memory.stat'), 'hierarchical_memsw_limit') ?? Number.POSITIVE_INFINITY,
+      );
+      bytes = Math.min(bytes, limitIn(read('memory.swap.max')), sumBytes - limitBytes);
+    }
+  }
+  return Math.max(0, bytes);
+}
+
+/** Infinity for `max`, and for a missing file. */
+const limitIn = (text: string): number => (/^\d/.test(text) ? Number(text) : Number.POSITIVE_INFINITY);
+
+export interface NodeLimit {
+  readonly source: MemoryPool['source'] | 'setting';
+  readonly limitBytes: number;
+}
+
+/**
+ * The smaller of the setting and the pool. A higher setting counts if it is `off`, or swap can back it.
+ * @param givenBytes `--memory-limit`: null for `auto`, Infinity for `off`
+ */
+export function nodeLimit(givenBytes: number | null, pool: MemoryPool, root = ''): NodeLimit {
+  if (givenBytes === null) return pool;
+  const excessBytes = Number.isFinite(givenBytes) ? givenBytes - pool.limitBytes : 0;
+  const fits = excessBytes <= 0 || excessBytes <= swapBytesOf(pool, 'SwapTotal:', root);
+  return fits ? { source: 'setting', limitBytes: givenBytes } : pool;
 }
 
 function withAncestors(group: string): readonly string[] {

@@ -137,7 +137,7 @@ export interface MemoryStatus {
   readonly dataLimitBytes: number;
   /** About how much memory the data takes. */
   readonly dataUsedBytes: number;
-  /** Whether `dataLimitBytes` is lowered, because the process has come close to its limit. */
+  /** Whether `dataLimitBytes` is lowered by over an eighth, because the process is close to its limit. */
   readonly fragmented: boolean;
   /** By how much the data may grow before this node's memory is full. */
   readonly growthBytes: number;

@@ -259,7 +259,7 @@ async function openReplica(
     network,
     clock: network.connectionWork.clock,
     host: new NodeHost(),
-    memory: new NodeMemory(settings.memoryLimitBytes ?? null),
+    memory: new NodeMemory(settings.memoryLimitBytes ?? null, settings.log),
     random: new Prng(readU32(seed, 0) + (readU32(seed, 4) & 0x1fffff) * 2 ** 32),
     freshDirectoryId: randomBytes(CLUSTER_ID_BYTES),
     freshClusterId: randomBytes(CLUSTER_ID_BYTES),

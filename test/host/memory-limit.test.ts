@@ -3,7 +3,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir, totalmem } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, it } from 'node:test';
-import { memoryPool } from '../../src/host/memory-limit.ts';
+import { NodeMemory } from '../../src/host/memory.ts';
+import { memoryPool, nodeLimit, swapBytesOf } from '../../src/host/memory-limit.ts';
 import { resolveSettings } from '../../src/host/settings/settings.ts';
 import {
   memoryLimitOf,
@@ -13,21 +14,75 @@ import {
 
 const MIB = 2 ** 20;
 
-/** @param files those below /sys/fs/cgroup @returns the limit and what is available, in MiB */
-function poolWith(groups: string, files: Record<string, string | number>): readonly number[] {
+type Files = Record<string, string | number>;
+
+/** Looks at a machine with this much swap. @param files those below /sys/fs/cgroup */
+function onMachine<Result>(groups: string, files: Files, swapMib: number, look: (root: string) => Result): Result {
   const root = mkdtempSync(join(tmpdir(), 'dkvs-cgroup-'));
   const write = (path: string, text: string) => {
     mkdirSync(dirname(join(root, path)), { recursive: true });
     writeFileSync(join(root, path), `${text}\n`);
   };
   write('proc/self/cgroup', groups);
-  write('proc/meminfo', 'MemFree: 1 kB\nMemAvailable:    7168 kB');
+  const swap = `SwapTotal: ${swapMib * 1024} kB\nSwapFree: ${swapMib * 1024} kB`;
+  write('proc/meminfo', `MemFree: 1 kB\nMemAvailable:    7168 kB\n${swap}`);
   for (const [path, text] of Object.entries(files)) write(`sys/fs/cgroup/${path}`, String(text));
-  const pool = memoryPool(root);
-  const stats = [pool.limitBytes / MIB, pool.availableBytes() / MIB];
+  const result = look(root);
   rmSync(root, { recursive: true });
-  return stats;
+  return result;
 }
+
+/** @returns the limit and what is available, in MiB */
+const poolWith = (groups: string, files: Files) =>
+  onMachine(groups, files, 0, (root) => {
+    const pool = memoryPool(root);
+    return [pool.limitBytes / MIB, pool.availableBytes() / MIB];
+  });
+
+describe('the swap of a process', () => {
+  const v1 = { 'memory/a/b/memory.limit_in_bytes': 100 * MIB };
+  const cases: Record<string, [Files, number]> = {
+    "is the machine's without a limit": [{ 'a/b/memory.swap.max': 'max' }, 500],
+    'is none if an ancestor forbids it': [{ 'a/memory.swap.max': 0 }, 0],
+    'is limited by its cgroup': [{ 'a/b/memory.swap.max': 20 * MIB }, 20],
+    'is the rest of the sum in version 1': [{ ...v1, 'memory/a/b/memory.memsw.limit_in_bytes': 130 * MIB }, 30],
+    'is limited by a hidden ancestor in version 1': [{ ...v1, 'memory/a/b/memory.stat': `hierarchical_memsw_limit ${100 * MIB}` }, 0],
+  };
+  for (const [name, [files, mib]] of Object.entries(cases)) {
+    it(name, () => {
+      const look = (root: string) => swapBytesOf(memoryPool(root), 'SwapFree:', root);
+      assert.equal(onMachine('4:memory:/a/b\n0::/a/b', files, 500, look), mib * MIB);
+    });
+  }
+});
+
+describe('the memory limit of a node', () => {
+  const limitWith = (givenMib: number, swapMib: number, files: Files = {}) =>
+    onMachine('0::/', { 'memory.max': 256 * MIB, ...files }, swapMib, (root) => {
+      const { limitBytes, source } = nodeLimit(givenMib * MIB, memoryPool(root), root);
+      return `${source} ${limitBytes / MIB}`;
+    });
+
+  it('is the smaller of the setting and the cgroup', () => {
+    assert.equal(limitWith(200, 0), 'setting 200');
+    assert.equal(limitWith(2560, 0), 'cgroup 256');
+  });
+
+  it('is higher only if it is off, or swap can back it', () => {
+    assert.equal(limitWith(Number.POSITIVE_INFINITY, 0), 'setting Infinity');
+    assert.equal(limitWith(2560, 2304), 'setting 2560');
+    assert.equal(limitWith(2560, 2303), 'cgroup 256');
+    assert.equal(limitWith(2560, 4096, { 'memory.swap.max': 0 }), 'cgroup 256');
+  });
+
+  it('is no more than this machine has, and the log says so once', () => {
+    const lines: string[] = [];
+    const memory = new NodeMemory(2 ** 50, ({ level, message }) => lines.push(`${level} ${message}`));
+    memory.availableBytes();
+    assert.equal(memory.limitBytes(), memoryPool().limitBytes);
+    assert.match(lines.join('\n'), /^warn .* its (machine|cgroup), although --memory-limit .*$/);
+  });
+});
 
 describe('the memory limit of a process', () => {
   it('is the lowest of its cgroup and the ancestors, whose page cache counts as free', () => {

@@ -39,7 +39,7 @@ function certificatesOf({ folder }: Rig) {
 
 /** By the settings that each row covers. */
 const CHECKS: Readonly<Record<string, Check>> = {
-  'memory-limit': replies('--memory-limit=3gb', { 'INFO memory': /^memory_limit:3221225472\b/m }),
+  'memory-limit': replies('--memory-limit=900mb', { 'INFO memory': /^memory_limit:943718400\b/m }),
   'max-clients': replies('--max-clients=17', { 'INFO clients': /^maxclients:17\b/m }),
   reads: replies('--reads=stale', { 'CONFIG GET reads': /stale/ }),
   'prefer-leader': replies('--prefer-leader', { STATUS: /"prefersLeader":true/ }),

@@ -1,7 +1,7 @@
 import { totalmem } from 'node:os';
 import { RecoveryError } from '../../backup/error.ts';
 import { NodeMemory } from '../../host/memory.ts';
-import { figureIn, type MemoryPool, memoryPool, textOf } from '../../host/memory-limit.ts';
+import { type MemoryPool, memoryPool, swapBytesOf } from '../../host/memory-limit.ts';
 import { ResidentWatch } from '../../replica/space/resident-watch.ts';
 
 /** The free memory that a replay leaves in its container. A node there needs more, for its load and as
@@ -33,11 +33,11 @@ class ContainerMemory extends NodeMemory {
 
 /**
  * Returns `Monitor.checkMemory` for a container. It collects garbage as a node does, and fails before the
- * container is full. On a machine with swap it does nothing, because a replay may then exceed the limit.
+ * container is full. If the container can swap, it does nothing, because a replay may then exceed the limit.
  */
 export function memoryCheck(
   container: MemoryPool = memoryPool(),
-  hasSwap: boolean = (figureIn(textOf('/proc/meminfo'), 'SwapFree:') ?? 0) > 0,
+  hasSwap: boolean = swapBytesOf(container, 'SwapFree:') > 0,
 ): () => void {
   const { limitBytes } = container;
   if (limitBytes >= totalmem() || hasSwap || process.env['DKVS_MEMORY_LIMIT'] === 'off')

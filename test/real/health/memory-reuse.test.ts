@@ -67,7 +67,8 @@ for (const runtime of RUNTIMES) {
       ]);
       await node.sendAll(4, pushes, () => ['LPOP', 'jobs', `${BATCH}`]);
       await node.send(1, (i) => ['SET', `k${i}`, 'v'.repeat(4_000_000)]);
-      await node.assertUses(runtime === JEMALLOC ? 0.8 : 0.05);
+      // With glibc, as few as two values fit, so only the limit can be checked.
+      if (runtime === JEMALLOC) await node.assertUses(0.8);
     });
 
     it('fills again after FLUSHALL, with few collections', async (t) => {

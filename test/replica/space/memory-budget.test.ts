@@ -103,6 +103,12 @@ describe('the budget of the data', () => {
     assert.ok(process.resident > 1050 && process.resident < 1065);
   });
 
+  it('is not reported as fragmented if a restart would gain little', () => {
+    const process = new Process();
+    assert.ok(process.fill(1, 1.22) < 840);
+    assert.deepEqual(process.problems, ['memory-full']);
+  });
+
   it('is not lost to a peak that had nothing to do with the data', () => {
     const process = new Process();
     process.change(0, 0, 1120);
