@@ -11,6 +11,7 @@ import { archiveSize } from './archive-size.ts';
 import { complexity } from './complexity/complexity.ts';
 import { failover } from './failover/failover.ts';
 import { guard } from './guard.ts';
+import { idle } from './idle.ts';
 import { instructions } from './instructions/instructions.ts';
 import { jobs } from './jobs/jobs.ts';
 import { latency } from './latency.ts';
@@ -45,6 +46,7 @@ export const benchmarks: readonly Benchmark[] = [
   regions,
   throughput,
   latency,
+  idle,
   complexity,
   jobs,
   replication,

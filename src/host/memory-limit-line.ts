@@ -10,7 +10,10 @@ const SOURCES: Record<NodeLimit['source'], string> = {
 const mebibytes = (bytes: number): string => `${Math.round(bytes / 2 ** 20)} MiB`;
 
 /** Names the limit that counts. It warns if that isn't the given one. */
-export function memoryLimitLine({ limitBytes, source }: NodeLimit, givenBytes: number | null): LogLine {
+export function memoryLimitLine(
+  { limitBytes, source }: NodeLimit,
+  givenBytes: number | null,
+): LogLine {
   const isLowered = givenBytes !== null && source !== 'setting';
   const remark = isLowered ? `, although --memory-limit is ${mebibytes(givenBytes)}` : '';
   return {

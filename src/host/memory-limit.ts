@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readSync } from 'node:fs';
 import { totalmem } from 'node:os';
 import { posix } from 'node:path';
 
@@ -82,7 +82,8 @@ export function swapBytesOf(
 }
 
 /** Infinity for `max`, and for a missing file. */
-const limitIn = (text: string): number => (/^\d/.test(text) ? Number(text) : Number.POSITIVE_INFINITY);
+const limitIn = (text: string): number =>
+  /^\d/.test(text) ? Number(text) : Number.POSITIVE_INFINITY;
 
 export interface NodeLimit {
   readonly source: MemoryPool['source'] | 'setting';
@@ -111,11 +112,20 @@ export function figureIn(text: string, name: string): number | null {
   return found === null ? null : Number(found[1]);
 }
 
-/** The text of a file of the kernel; empty if this system doesn't have it. */
+/** The figures that are read come within this many bytes, even after a long list of groups. */
+const scratch = Buffer.allocUnsafeSlow(64 * 1024);
+
+/** The text of a file of the kernel; empty if this system doesn't have it. Even an idle node reads these
+ *  often, so this avoids the exceptions, buffers and further system calls of `readFileSync`. */
 export function textOf(path: string): string {
+  let descriptor: number | null = null;
   try {
-    return readFileSync(path, 'latin1');
+    if (!existsSync(path)) return '';
+    descriptor = openSync(path, 'r');
+    return scratch.toString('latin1', 0, readSync(descriptor, scratch, 0, scratch.length, null));
   } catch {
     return '';
+  } finally {
+    if (descriptor !== null) closeSync(descriptor);
   }
 }

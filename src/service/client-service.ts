@@ -107,8 +107,9 @@ export class ClientService implements Service {
   // The replica calls these methods in each turn, which is one pass of its event loop.
 
   beginTurn(): void {
-    const { limits, stats, turns } = this.node;
+    const { limits, outages, stats, turns } = this.node;
     stats.rate.sample(turns.readClock());
+    outages.pulse(turns.now());
     turns.begin(limits.commandsPerTurnMax);
   }
 

@@ -17,7 +17,12 @@ const MIB = 2 ** 20;
 type Files = Record<string, string | number>;
 
 /** Looks at a machine with this much swap. @param files those below /sys/fs/cgroup */
-function onMachine<Result>(groups: string, files: Files, swapMib: number, look: (root: string) => Result): Result {
+function onMachine<Result>(
+  groups: string,
+  files: Files,
+  swapMib: number,
+  look: (root: string) => Result,
+): Result {
   const root = mkdtempSync(join(tmpdir(), 'dkvs-cgroup-'));
   const write = (path: string, text: string) => {
     mkdirSync(dirname(join(root, path)), { recursive: true });
@@ -45,8 +50,14 @@ describe('the swap of a process', () => {
     "is the machine's without a limit": [{ 'a/b/memory.swap.max': 'max' }, 500],
     'is none if an ancestor forbids it': [{ 'a/memory.swap.max': 0 }, 0],
     'is limited by its cgroup': [{ 'a/b/memory.swap.max': 20 * MIB }, 20],
-    'is the rest of the sum in version 1': [{ ...v1, 'memory/a/b/memory.memsw.limit_in_bytes': 130 * MIB }, 30],
-    'is limited by a hidden ancestor in version 1': [{ ...v1, 'memory/a/b/memory.stat': `hierarchical_memsw_limit ${100 * MIB}` }, 0],
+    'is the rest of the sum in version 1': [
+      { ...v1, 'memory/a/b/memory.memsw.limit_in_bytes': 130 * MIB },
+      30,
+    ],
+    'is limited by a hidden ancestor in version 1': [
+      { ...v1, 'memory/a/b/memory.stat': `hierarchical_memsw_limit ${100 * MIB}` },
+      0,
+    ],
   };
   for (const [name, [files, mib]] of Object.entries(cases)) {
     it(name, () => {
@@ -77,7 +88,9 @@ describe('the memory limit of a node', () => {
 
   it('is no more than this machine has, and the log says so once', () => {
     const lines: string[] = [];
-    const memory = new NodeMemory(2 ** 50, ({ level, message }) => lines.push(`${level} ${message}`));
+    const memory = new NodeMemory(2 ** 50, ({ level, message }) =>
+      lines.push(`${level} ${message}`),
+    );
     memory.availableBytes();
     assert.equal(memory.limitBytes(), memoryPool().limitBytes);
     assert.match(lines.join('\n'), /^warn .* its (machine|cgroup), although --memory-limit .*$/);

@@ -42,7 +42,7 @@ export class OutageDetector {
 
   runs(nowMs: number): void {
     const pausedMs = nowMs - this.ranAtMs;
-    this.ranAtMs = nowMs;
+    if (pausedMs > 0) this.ranAtMs = nowMs;
     if (pausedMs > OUTAGE_MS) this.onEnd('paused', pausedMs);
     this.checkLeader();
   }

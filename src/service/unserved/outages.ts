@@ -6,8 +6,10 @@ import type { ServiceContext } from '../service-context.ts';
 import { OUTAGE_MS, type OutageCause, OutageDetector } from './outage-detector.ts';
 import { Review, STEP_MS } from './review.ts';
 
-/** How often an idle node notes that it runs. */
+/** How often a node notes that it runs. Heartbeats wake it that often anyway, unless they are set to be
+ *  rare. So the timer usually only bridges a time without them, which must not pass for a pause. */
 const PULSE_MS = 50;
+const FALLBACK_PULSE_MS = 500;
 const LONG_AGO = Number.NEGATIVE_INFINITY;
 
 /** How long after an outage TCP may retransmit the bytes that were lost in it. Each wait is about as long
@@ -63,6 +65,7 @@ export class Outages {
   private watch: OutageWatch | null = null;
   private detector: OutageDetector | null = null;
   private timer: Timer | null = null;
+  private pulsedAtMs = LONG_AGO;
   private hasServed = false;
   private readonly granted: Grace = { heldAtMs: LONG_AGO, resumedAtMs: LONG_AGO };
   private review: Review | null = null;
@@ -83,7 +86,7 @@ export class Outages {
     const nowMs = this.clock.now();
     this.watch = watch;
     this.detector = new OutageDetector(this.context.view, nowMs, this.ended.bind(this));
-    this.pulseLater(nowMs);
+    this.wakeLater(nowMs);
   }
 
   close(): void {
@@ -136,6 +139,19 @@ export class Outages {
 
   // The events.
 
+  /** Does the regular work if it is due. Called for events that wake the node anyway. */
+  pulse(nowMs: number): void {
+    const { detector, watch } = this;
+    if (nowMs - this.pulsedAtMs < PULSE_MS / 2 || detector === null || watch === null) return;
+    this.pulsedAtMs = nowMs;
+    detector.runs(nowMs);
+    if (this.context.view.leader !== null && !watch.hasRequests()) {
+      detector.idles();
+      this.hasServed = true;
+    }
+    watch.pulse(nowMs);
+  }
+
   /** Called regularly during long work. */
   worked(nowMs: number): void {
     this.detector?.works(nowMs);
@@ -157,6 +173,7 @@ export class Outages {
   heard(from: NodeId, nowMs: number): void {
     const { view } = this.context;
     if (view.role === 'leader' || view.leaderId === from) this.detector?.hasContact(nowMs);
+    if (view.role !== 'leader') this.pulse(nowMs);
   }
 
   /** A request has got its result through the log. */
@@ -195,7 +212,7 @@ export class Outages {
     this.lastOldId = Number.POSITIVE_INFINITY;
     this.lateUntilMs = Math.max(this.lateUntilMs, nowMs + retransmissionMs(lastedMs));
     watch.readAhead();
-    this.pulseLater(nowMs);
+    this.wakeLater(nowMs);
   }
 
   private report(cause: OutageCause, lastedMs: number): void {
@@ -224,21 +241,17 @@ export class Outages {
     this.context.turns.soon();
   }
 
-  private pulseLater(nowMs: number): void {
-    const atMs = nowMs + (this.review === null ? PULSE_MS : STEP_MS);
+  private wakeLater(nowMs: number): void {
+    const { heartbeatMs } = this.context.options.raftTiming;
+    const pulseMs = heartbeatMs > PULSE_MS ? PULSE_MS : FALLBACK_PULSE_MS;
     this.timer?.cancel();
-    this.timer = this.clock.timer(atMs, () => this.pulse(this.detector!, this.watch!));
+    this.timer = this.clock.timer(nowMs + (this.review === null ? pulseMs : STEP_MS), this.wake);
   }
 
-  private pulse(detector: OutageDetector, watch: OutageWatch): void {
+  private readonly wake = (): void => {
     const nowMs = this.clock.now();
-    detector.runs(nowMs);
-    if (this.review !== null) this.step(this.review, watch.lastId(), nowMs);
-    if (this.context.view.leader !== null && !watch.hasRequests()) {
-      detector.idles();
-      this.hasServed = true;
-    }
-    watch.pulse(nowMs);
-    this.pulseLater(nowMs);
-  }
+    this.pulse(nowMs);
+    if (this.review !== null) this.step(this.review, this.watch!.lastId(), nowMs);
+    this.wakeLater(nowMs);
+  };
 }

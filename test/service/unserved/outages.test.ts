@@ -513,3 +513,11 @@ describe('a restarted follower that is catching up', { skip: slow }, () => {
     assertHidesFailover(world, leader, followers[0], client);
   });
 });
+
+it('an idle follower sets fewer timers than it gets heartbeats', { skip: slow }, (t) => {
+  const { world, followers } = inMode();
+  world.run(3000);
+  const timers = t.mock.method(followers[0].clock!, 'timer').mock;
+  world.run(10_000);
+  assert.ok(timers.callCount() < 200, `${timers.callCount()} timers`);
+});
