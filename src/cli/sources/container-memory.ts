@@ -33,7 +33,7 @@ class ContainerMemory extends NodeMemory {
 
 /**
  * Returns `Monitor.checkMemory` for a container. It collects garbage as a node does, and fails before the
- * container is full. If the container can swap, it does nothing, because a replay may then exceed the limit.
+ * container is full. If the container can swap, it does nothing, because a replay may exceed the limit.
  */
 export function memoryCheck(
   container: MemoryPool = memoryPool(),

@@ -47,12 +47,13 @@ interface Grace {
 /**
  * Keeps an abandoned command from undoing a later write (R20 in SPEC.md).
  *
- * During an *outage* of this node (outage-detector.ts), a client may close its connection, and write newer
- * values at another node. Its old commands are still here, and the end of the connection arrives only after
- * them. So an outage is followed by a *review* (review.ts), in which the node reads each connection as far
- * as it goes, and starts none of its commands. From then on, one rule decides: **a connection that has
- * ended, and has sent nothing since the review, starts no command.** Its writes in doubt are only asked
- * about (forwarding/late-writes.ts). Input that misses the review gets one of its own (late-input.ts).
+ * During an *outage* of this node (outage-detector.ts), a client may close its connection, and write
+ * newer values at another node. Its old commands are still here, and the connection's end arrives only
+ * after them. So an outage is followed by a *review* (review.ts), in which the node reads each
+ * connection as far as it goes, and starts none of its commands. From then on, one rule decides: **a
+ * connection that has ended, and has sent nothing since the review, starts no command.** Its writes in
+ * doubt are only asked about (forwarding/late-writes.ts). Input that misses the review gets one of its
+ * own (late-input.ts).
  *
  * Any event can be the first after a pause, so each decision here begins by looking at the clock.
  */
@@ -221,7 +222,7 @@ export class Outages {
     this.context.options.log({
       level: 'info',
       event: 'outage',
-      message: `${CAUSE_TEXTS[cause]} for ${durationMs} ms. Commands of clients that have left meanwhile are discarded`,
+      message: `${CAUSE_TEXTS[cause]} for ${durationMs} ms. Abandoned commands are discarded`,
       fields: { cause, durationMs },
       change: { about: `outage ${cause}`, state: 'ended' },
     });
