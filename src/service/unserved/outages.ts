@@ -203,7 +203,7 @@ export class Outages {
     // The clients of a single node have nowhere else to write.
     if (this.context.view.members.length === 1) return;
     if (this.review === null) {
-      // Deadlines begin again only once between two results, so that repeated outages make no request hang.
+      // Deadlines begin again only once between two results, so repeated outages make no request hang.
       if (detector.wasServedAfter(this.reviewedAtMs)) granted.heldAtMs = nowMs;
       // The wait for the first leader is a normal part of a start.
       if (this.hasServed) this.report(cause, lastedMs);
