@@ -25,6 +25,7 @@ export const STAGES: Readonly<Record<string, TestStage>> = {
   processes: stage(
     [
       'real/basic/',
+      'real/gateway/faults/writes-in-doubt',
       'real/replica/kills',
       'real/strace/strace',
       'real/upgrades/last-release',
@@ -69,7 +70,7 @@ export const STAGES: Readonly<Record<string, TestStage>> = {
       ],
     },
   ),
-  matrix: stage(['real/matrix/'], { runsAlone: true }),
+  matrix: stage(['real/matrix/', 'real/gateway/faults/'], { runsAlone: true }),
   production: stage(['real/production/'], { runsAlone: true }),
   kernel: stage(['real/kernel/']),
 };

@@ -25,6 +25,7 @@ export function makeHosts(): void {
   run('ip', 'link', 'add', 'switch', 'type', 'bridge');
   run('ip', 'address', 'add', `${CLIENTS_ADDRESS}/24`, 'dev', 'switch');
   run('ip', 'link', 'set', 'switch', 'up');
+  run('ip', 'netns', 'attach', CLIENTS, `${process.pid}`);
   for (const [name, address] of HOSTS) {
     run('ip', 'netns', 'add', name);
     run('ip', 'link', 'add', name, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', name);
@@ -35,7 +36,12 @@ export function makeHosts(): void {
   }
 }
 
-/** Packets from one host, or from the clients, to another host. */
+/** Pulls a host's cable from the switch, or plugs it in again. */
+export async function setCable(name: string, state: 'down' | 'up'): Promise<void> {
+  await promisify(execFile)('ip', ['link', 'set', name, state]);
+}
+
+/** Packets from one host to another. Either can be the clients' host. */
 export type Way = readonly [from: string, to: string];
 
 /** Packets are dropped silently, or rejected. */
@@ -58,7 +64,9 @@ export async function cut(ways: readonly Way[], fate: WriteOutcome): Promise<voi
 }
 
 export function healAll(): void {
-  for (const name of HOSTS.keys()) run('ip', 'netns', 'exec', name, 'nft', 'flush', 'ruleset');
+  // Deleting a table that doesn't exist would fail.
+  const heal = 'add table inet cut; delete table inet cut';
+  for (const name of [...HOSTS.keys(), CLIENTS]) run('ip', 'netns', 'exec', name, 'nft', heal);
 }
 
 function run(program: string, ...args: readonly string[]): void {

@@ -6,10 +6,10 @@ import type { Operator } from '../../operator.ts';
 import { STEADY_MS } from '../../timing.ts';
 
 /** Starts `dkvs cluster`. DKVS_ELECTION_TIMEOUT=300ms gives it the usual timing. */
-export async function startLocalCluster(operator: Operator) {
+export async function startLocalCluster(operator: Operator, electionTimeoutMs = STEADY_MS) {
   const port = Number(operator.address(0).split(':')[1]);
   const cluster = operator.type(
-    `export DKVS_ELECTION_TIMEOUT=\${DKVS_ELECTION_TIMEOUT:-${STEADY_MS}ms}
+    `export DKVS_ELECTION_TIMEOUT=\${DKVS_ELECTION_TIMEOUT:-${electionTimeoutMs}ms}
     dkvs cluster --port ${port} --http=${port + 5}`,
   );
   await cluster.prints(/Ctrl-C/);

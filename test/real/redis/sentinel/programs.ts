@@ -48,7 +48,7 @@ export function missingPackage(name: keyof typeof PROBES): string | false {
  */
 export function writeFilesOf(
   path: string,
-  cluster: Cluster,
+  cluster: Pick<Cluster, 'withPorts'>,
   adapt = (text: string) => text,
 ): string {
   const directory = mkdtempSync(join(tmpdir(), 'dkvs-page-files-'));

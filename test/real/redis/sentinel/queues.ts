@@ -47,7 +47,7 @@ export type QueueSetup = keyof typeof PAGES;
 
 /** @returns the directory in which the workers and producers run */
 export function writeQueueFiles(
-  cluster: Cluster,
+  cluster: Pick<Cluster, 'withPorts'>,
   setup: QueueSetup,
   adapt = (text: string) => text,
 ): string {

@@ -1,0 +1,27 @@
+import { test } from 'node:test';
+import { until } from '../../../until.ts';
+import { STEADY_MS } from '../../timing.ts';
+import { startLocalTrial } from './local-trial.ts';
+import { NAMES } from './trial.ts';
+
+test('ioredis and node-redis count exactly while each node is killed, the leader with writes in doubt', async (t) => {
+  const { trial, faults, infoOf } = await startLocalTrial(t, ['ioredis', 'node-redis'], STEADY_MS);
+  const { freeze, kill } = faults;
+  const followersOf = (leader: string) => NAMES.filter((name) => name !== leader);
+
+  /** The followers read the leader's last entries only after its death, so it can't have answered them. */
+  async function killBeforeCommit(leader: string): Promise<void> {
+    await Promise.all(followersOf(leader).map(freeze.begin));
+    const hasEntriesInDoubt = async () => {
+      const info = await infoOf(leader);
+      // Each library has three connections whose commands all write.
+      return info['raft_last_index']! - info['raft_commit_index']! >= 6;
+    };
+    await until(hasEntriesInDoubt, () => 'entries that are not committed');
+    await kill.begin(leader);
+    await Promise.all(followersOf(leader).map(freeze.repair));
+  }
+
+  for (const name of followersOf(await trial.leader())) await trial.suffer('kill', kill, name);
+  await trial.suffer('kill', { ...kill, begin: killBeforeCommit }, await trial.leader());
+});
