@@ -5,7 +5,7 @@ import { describe, it, type TestContext } from 'node:test';
 import { defaultRequestTiming } from '../../../src/service/options.ts';
 import { amount } from '../../amount.ts';
 import { ROOT } from '../../structure/sources.ts';
-import { DKVS } from '../program.ts';
+import { type Command, DKVS, Program } from '../program.ts';
 import { buildRelease, RELEASES } from '../upgrade-build.ts';
 import { FAILS_OWN_NODE, FAULTS, LOSES_REPLIES } from './faults.ts';
 import { type Cell, describeCell, type Suffer, withMode } from './matrix.ts';
@@ -32,14 +32,21 @@ const TIMEOUTS_MS: Readonly<Record<string, number>> = {
 /** These close their connections themselves when a new master is announced. */
 const DROP_CONNECTIONS = /^(node-redis|go-redis) sentinel$/;
 const ONLY_OF_DKVS = /CLUSTERDOWN|TRYAGAIN|NOTAPPLIED|UNKNOWN|MOVED|REDIRECT/;
+/** The gateway reports a change of leader after WATCH as a conflict. */
+const WATCH_CONFLICT = /^watch: .*(EXEC returned n|watched (keys|variable)|transaction failed)/i;
+/** After a split vote, an election here can take longer than go-redis or redis-rb waits. */
+const OWN_TIMEOUT = /i\/o timeout|Redis::TimeoutError/;
 
 function faultsOf(cell: Cell): readonly string[] {
   const { client, mode, promised } = cell.row;
   const errors = Object.keys(cell.errors).join('\n');
-  const isSingle = (mode === 'standalone' || mode === 'sentinel') && client !== 'dkvs';
-  const patienceMs = TIMEOUTS_MS[client] ?? defaultRequestTiming.lateWaitMs;
+  const isSingle = mode !== 'redirect' && mode !== 'proxy' && client !== 'dkvs';
+  // Behind the gateway, only a client's own timeout excuses anything.
+  const hasOwnNode = mode !== 'gateway';
+  const patienceMs =
+    TIMEOUTS_MS[client] ?? (hasOwnNode ? defaultRequestTiming.lateWaitMs : Infinity);
   const hasCause =
-    LOSES_REPLIES.has(cell.fault) ||
+    (hasOwnNode && LOSES_REPLIES.has(cell.fault)) ||
     DROP_CONNECTIONS.test(`${client} ${mode}`) ||
     cell.quickestWrongMs >= patienceMs;
   const checks = {
@@ -48,10 +55,16 @@ function faultsOf(cell: Cell): readonly string[] {
     [`the manual says: ${promised[cell.fault]}`]: isWorse(cell.outcome, promised[cell.fault]!),
     // As with Redis, a job can be lost if a node fails while it hands the job to a worker.
     'it has lost a write':
-      cell.lost > 0 && !(QUEUES.test(client) && FAILS_OWN_NODE.has(cell.fault)),
+      cell.lost > 0 && !(hasOwnNode && QUEUES.test(client) && FAILS_OWN_NODE.has(cell.fault)),
     'an abandoned write has undone a later one': cell.reverted > 0,
     'it has doubled a write': cell.doubled > 0 && SEND_ONCE.test(`${client} ${mode}`),
     'a single Redis has no such error': isSingle && ONLY_OF_DKVS.test(errors),
+    'the gateway has let an error through, although a majority worked':
+      !hasOwnNode &&
+      promised[cell.fault] === 'continues' &&
+      Object.keys(cell.errors).some(
+        (error) => !WATCH_CONFLICT.test(error) && !OWN_TIMEOUT.test(error),
+      ),
     'a loading node has answered': client !== 'dkvs' && /is loading/.test(errors),
   };
   return Object.keys(checks).filter((fault) => checks[fault]);
@@ -67,6 +80,8 @@ function record(build: string, cells: readonly Cell[]): void {
 }
 
 const MODES = new Set(rows.map(({ mode }) => mode));
+const titleOf = (mode: string) =>
+  mode === 'gateway' ? 'through the gateway' : `with --follower ${mode}`;
 const rowsOf = (mode: string) => rows.filter((row) => row.mode === mode);
 
 /** The cells of this build, by mode and fault. */
@@ -74,7 +89,7 @@ const latest = new Map<string, readonly Cell[]>();
 
 describe('real clients fare as the manual says', { skip: missingClients(), concurrency: 2 }, () => {
   for (const mode of MODES) {
-    it(`with --follower ${mode}`, (t) =>
+    it(titleOf(mode), (t) =>
       withMode(rowsOf(mode), DKVS, async (suffer) => {
         for (const fault of Object.keys(FAULTS)) {
           await t.test(fault, async () => {
@@ -87,7 +102,8 @@ describe('real clients fare as the manual says', { skip: missingClients(), concu
             assert.equal(failures.join('\n'), '');
           });
         }
-      }));
+      }),
+    );
   }
 });
 
@@ -121,6 +137,12 @@ async function compareRates(t: TestContext, cells: readonly Cell[], now: Suffer,
   assert.equal(worse.join('\n'), '');
 }
 
+async function hasGateway(dkvs: Command): Promise<boolean> {
+  const help = new Program([...dkvs, '--help']);
+  await help.closed;
+  return /^ +gateway /m.test(help.stdout);
+}
+
 const skip = against === null ? 'only with --release' : missingClients();
 describe(`real clients fare no worse than with ${against}`, { skip }, () => {
   const release = () => buildRelease(against as (typeof RELEASES)[number]);
@@ -129,8 +151,10 @@ describe(`real clients fare no worse than with ${against}`, { skip }, () => {
 
   describe('in a first trial', { concurrency: 2 }, () => {
     for (const mode of MODES) {
-      it(`with --follower ${mode}`, async (t) =>
-        withMode(rowsOf(mode), await release(), async (suffer) => {
+      it(titleOf(mode), async (t) => {
+        const dkvs = await release();
+        if (mode === 'gateway' && !(await hasGateway(dkvs))) return t.diagnostic('no gateway');
+        await withMode(rowsOf(mode), dkvs, async (suffer) => {
           for (const fault of Object.keys(FAULTS)) {
             await t.test(fault, async () => {
               const earlier = await suffer(fault);
@@ -140,12 +164,13 @@ describe(`real clients fare no worse than with ${against}`, { skip }, () => {
               if (worse.length > 0) differing.set(`${mode} ${fault}`, worse);
             });
           }
-        }));
+        });
+      });
     }
   });
 
   for (const mode of MODES) {
-    it(`in repeated trials with --follower ${mode}, where the first one differs`, async (t) => {
+    it(`in repeated trials ${titleOf(mode)}, where the first one differs`, async (t) => {
       for (const fault of Object.keys(FAULTS)) {
         const cells = differing.get(`${mode} ${fault}`);
         if (cells === undefined) continue;

@@ -1,7 +1,6 @@
 import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { FollowerMode } from '../../../src/service/options.ts';
 import { page } from '../../structure/documents.ts';
 import { ROOT } from '../../structure/sources.ts';
 import { mayMiss, missingTool } from '../../tools.ts';
@@ -10,7 +9,7 @@ import { buildGoRedis } from '../redis/failover/drivers.ts';
 import { missingPackage, PYTHON, RUBY } from '../redis/sentinel/programs.ts';
 import { missingQueues, QUEUES, type QueueName } from '../redis/sentinel/queues.ts';
 import { FAULTS } from './faults.ts';
-import type { Site } from './site.ts';
+import type { Mode, Site } from './site.ts';
 import { Counter, Queue, type User } from './users.ts';
 
 /** How a client fares in a fault, from best to worst. */
@@ -21,7 +20,7 @@ export const isWorse = (outcome: Outcome, than: Outcome): boolean =>
   OUTCOMES.indexOf(outcome) > OUTCOMES.indexOf(than);
 
 export interface Row {
-  readonly mode: FollowerMode;
+  readonly mode: Mode;
   readonly client: string;
   /** What the manual promises for each fault. */
   readonly promised: Readonly<Record<string, Outcome>>;
@@ -39,7 +38,8 @@ export function documentedRows(): readonly Row[] {
   const columnOf = (fault: string) => header!.findIndex((cell) => cell.split(', ').includes(fault));
   return lines.flatMap((cells) => {
     const outcomes = Object.keys(FAULTS).map((fault) => [fault, cells[columnOf(fault)]]);
-    const row = { mode: cells[0] as FollowerMode, promised: Object.fromEntries(outcomes) };
+    const mode = cells[0]!.includes('gateway') ? 'gateway' : (cells[0] as Mode);
+    const row = { mode, promised: Object.fromEntries(outcomes) };
     return cells[1]!.split(', ').map((client) => ({ ...row, client }));
   });
 }
@@ -57,7 +57,8 @@ const PROGRAMS: Readonly<Record<string, Command>> = {
   'go-redis': [goProgram!],
 };
 
-const KINDS: Readonly<Record<FollowerMode, string>> = {
+const KINDS: Readonly<Record<Mode, string>> = {
+  gateway: 'plain',
   redirect: 'cluster',
   proxy: 'cluster',
   standalone: 'plain',

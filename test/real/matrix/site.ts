@@ -6,6 +6,7 @@ import type { FollowerMode } from '../../../src/service/options.ts';
 import { fetchWhole } from '../../fetch-whole.ts';
 import { until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
+import { startGateway } from '../gateway/gateway-program.ts';
 import { type Command, Program } from '../program.ts';
 import { haproxyConfig, nodeBehind } from '../redis/haproxy.ts';
 import { writeQueueFiles } from '../redis/sentinel/queues.ts';
@@ -16,6 +17,9 @@ const HTTP_OFFSET = 10;
 const BALANCER_OFFSET = 5;
 const SLOW_LOAD = new URL('slow-load.js', import.meta.url).href;
 
+/** The nodes' `--follower`, or `dkvs gateway` in front of nodes with the default mode. */
+export type Mode = FollowerMode | 'gateway';
+
 /** Three nodes in one mode, as the manual sets them up: with `standalone`, behind HAProxy. */
 export class Site {
   /** Where the job queues run. */
@@ -23,13 +27,15 @@ export class Site {
   /** The ports that clients are given. */
   readonly ports: readonly number[];
   private balancer: Program | null = null;
+  private gateway: Program | null = null;
 
-  static async start(mode: FollowerMode, [node, ...script]: Command): Promise<Site> {
+  static async start(mode: Mode, dkvs: Command): Promise<Site> {
+    const [node, ...script] = dkvs;
     const slow = new Set<string>();
     const cluster: Cluster = await Cluster.create({
       electionTimeoutMs: () => ELECTION_TIMEOUT_MS,
       flags: (name) => [
-        `--follower=${mode}`,
+        ...(mode === 'gateway' ? [] : [`--follower=${mode}`]),
         `--http=127.0.0.1:${cluster.member(name).port + HTTP_OFFSET}`,
       ],
       program: (name) => [node, ...(slow.delete(name) ? ['--import', SLOW_LOAD] : []), ...script],
@@ -45,6 +51,8 @@ export class Site {
       await cluster.caughtUp();
       await cluster.client.commandTo(cluster.address('n1'), ['BACKUP', 'BEGIN']);
       if (mode === 'standalone') await site.balance(cluster.names);
+      if (mode === 'gateway')
+        site.gateway = await startGateway(cluster.addresses, site.ports[0]!, [], dkvs);
     } catch (error) {
       await site.close();
       throw error;
@@ -56,14 +64,15 @@ export class Site {
   /** The nodes whose next start takes long. */
   readonly loadsSlowly: Set<string>;
 
-  private constructor(mode: FollowerMode, cluster: Cluster, loadsSlowly: Set<string>) {
+  private constructor(mode: Mode, cluster: Cluster, loadsSlowly: Set<string>) {
     const ports = cluster.members.map(({ port }) => port);
     const port = ports[0]! + BALANCER_OFFSET;
+    const hasOneAddress = mode === 'standalone' || mode === 'gateway';
     this.cluster = cluster;
     this.loadsSlowly = loadsSlowly;
-    this.ports = mode === 'standalone' ? [port] : ports;
-    this.directory = writeQueueFiles(cluster, mode === 'standalone' ? mode : 'sentinel', (text) => {
-      if (mode === 'standalone') return text.replaceAll(`${cluster.standalonePort}`, `${port}`);
+    this.ports = hasOneAddress ? [port] : ports;
+    this.directory = writeQueueFiles(cluster, hasOneAddress ? 'standalone' : 'sentinel', (text) => {
+      if (hasOneAddress) return text.replaceAll(`${cluster.standalonePort}`, `${port}`);
       return mode === 'sentinel' ? text : withClusterClient(text);
     });
   }
@@ -112,6 +121,7 @@ export class Site {
 
   async close(): Promise<void> {
     await this.balancer?.end('SIGKILL');
+    await this.gateway?.end('SIGKILL');
     await this.cluster.close();
     rmSync(this.directory, { recursive: true, force: true });
   }
