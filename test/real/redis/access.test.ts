@@ -2,8 +2,9 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
-import { type SimClient, World } from '../../replica/world.ts';
+import type { SimClient } from '../../replica/world.ts';
 import { missingTool } from '../../tools.ts';
+import { ENTRANCES, type Entrance } from './entrances.ts';
 import { type RedisConnection, ReferenceServer } from './reference-server.ts';
 
 const skip = missingTool('redis-server');
@@ -78,18 +79,14 @@ ACL DELUSER ann nobody
 ACL SETUSER default nopass
 `;
 
-describe('redis-server and DKVS agree about users', { skip }, () => {
+function compareReplies(entrance: Entrance): void {
   let server: ReferenceServer;
   let redis: RedisConnection;
   let dkvs: SimClient;
   before(async () => {
     server = await ReferenceServer.start();
     redis = await server.connect();
-    const world = new World(1, 1);
-    world.startAll();
-    const leader = world.elect();
-    world.upgraded();
-    dkvs = world.client(leader);
+    dkvs = entrance.simulate(1).connect();
   });
   after(() => {
     redis.close();
@@ -107,7 +104,12 @@ describe('redis-server and DKVS agree about users', { skip }, () => {
       else assert.equal(comparable(dkvs.heard), comparable(theirs), line);
     }
   });
-});
+}
+
+for (const entrance of ENTRANCES) {
+  const name = `redis-server and DKVS agree about users ${entrance.title}`;
+  describe(name, { skip }, () => compareReplies(entrance));
+}
 
 /** Redis 8 has other texts for missing permissions than the server that is installed. */
 const comparable = (reply: string): string => (reply.startsWith('-NOPERM') ? '-NOPERM' : reply);

@@ -11,6 +11,7 @@ import {
   nodeRedisCluster,
   type PortMap,
 } from './client-drivers.ts';
+import { ENTRANCES, type Entrance } from './entrances.ts';
 import { Tap } from './tap.ts';
 
 // Checks what docs/from-redis/clients.md says about the settings of client libraries.
@@ -106,7 +107,7 @@ describe('ioredis and node-redis', () => {
   let cluster: Cluster;
   const portOf = (name: string) => cluster.member(name).port;
   before(async () => {
-    cluster = await Cluster.start();
+    cluster = await Cluster.start({ oneAddress: true });
   });
   after(() => cluster.close());
 
@@ -119,12 +120,13 @@ describe('ioredis and node-redis', () => {
     }
   });
 
-  it('run a transaction as a whole, or nothing of it', async () => {
+  it('run a transaction as a whole, or nothing of it, also through the gateway', async () => {
     const port = portOf(await cluster.leader());
     const drivers = [ioredis(port), await nodeRedis(port)];
     drivers.push(ioredisCluster([port]), await nodeRedisCluster([port]));
-    for (const driver of drivers) {
-      const [count, text] = ['count', 'text'].map((name) => `{${driver.name}}${name}`);
+    drivers.push(ioredis(cluster.standalonePort), await nodeRedis(cluster.standalonePort));
+    for (const [i, driver] of drivers.entries()) {
+      const [count, text] = ['count', 'text'].map((name) => `{${i}}${name}`);
       const replies = await driver.transaction(
         ['INCR', count!],
         ['SET', text!, 'x'],
@@ -257,16 +259,16 @@ describe('ioredis and node-redis', () => {
   }
 });
 
-describe('plain clients of followers, with --follower proxy', () => {
+function testPlainClients({ isGateway, options, portOf }: Entrance): void {
   let cluster: Cluster;
   before(async () => {
-    cluster = await Cluster.start({ flags: () => ['--follower=proxy'] });
+    cluster = await Cluster.start({ ...options, flags: () => ['--follower=proxy'] });
   });
   after(() => cluster.close());
 
-  it('survive the death of the leader; pending writes are reported as unknown', async (t) => {
+  it('survive the death of the leader; only a follower may report pending writes as unknown', async (t) => {
     const victim = await cluster.leader();
-    const [a, b] = cluster.others(victim).map((name) => cluster.member(name).port);
+    const [a, b] = cluster.others(victim).map((name) => portOf(cluster, name));
     const workloads = [new Workload(ioredis(a!), true), new Workload(await nodeRedis(b!), true)];
     const counters = [ioredis(b!), await nodeRedis(a!)].map((driver) => new Counter(driver));
     for (const each of [...workloads, ...counters]) each.start();
@@ -277,18 +279,24 @@ describe('plain clients of followers, with --follower proxy', () => {
     await cluster.start(victim);
     for (const { written, errors, driver } of workloads) {
       t.diagnostic(`${driver.name}: ${written.length} keys, ${errors}`);
+      if (isGateway) assert.deepEqual(errors, []);
       for (const error of errors) assert.match(error, /^(UNKNOWN|TRYAGAIN) /);
     }
     for (const workload of workloads) await verify(cluster, workload);
     for (const counter of counters) await counter.verify(cluster);
+    if (isGateway) for (const { unknown } of counters) assert.equal(unknown, 0);
   });
-});
+}
+
+for (const entrance of ENTRANCES)
+  describe(`plain clients ${entrance.title}, with --follower proxy`, () =>
+    testPlainClients(entrance));
 
 /** Increments counters without retrying, and remembers the outcomes. */
 class Counter {
   readonly driver: Driver;
+  unknown = 0;
   private acked = 0;
-  private unknown = 0;
   private stopping = false;
   private running: Promise<void> = Promise.resolve();
 

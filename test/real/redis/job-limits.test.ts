@@ -6,6 +6,7 @@ import { ROOT } from '../../structure/sources.ts';
 import { mayMiss } from '../../tools.ts';
 import { Cluster } from '../cluster.ts';
 import { DKVS, Program } from '../program.ts';
+import { ENTRANCES, type Entrance } from './entrances.ts';
 
 /** `npm run packages -- --install` puts BullMQ there. */
 const cwd = join(ROOT, 'build', 'packages');
@@ -29,16 +30,17 @@ const preamble = (port: number) => `
   });`;
 
 /** Runs a program that uses BullMQ with one node, which has the default limits and the smallest heap. */
-async function runWithNode(source: string): Promise<void> {
+async function runWithNode(entrance: Entrance, source: string): Promise<void> {
   const [node, script] = DKVS;
   const cluster = await Cluster.start({
+    ...entrance.options,
     size: 1,
     program: () => [node, '--max-old-space-size=256', script],
   });
   let program: Program | null = null;
   try {
     await cluster.levelRaised();
-    const whole = `${preamble(cluster.members[0]!.port)} ${source} process.exit(0);`;
+    const whole = `${preamble(entrance.portOf(cluster, 'n1'))} ${source} process.exit(0);`;
     program = new Program([node, '--input-type=module', '-e', whole], { cwd });
     assert.equal(await program.ended(), 0);
   } finally {
@@ -47,9 +49,11 @@ async function runWithNode(source: string): Promise<void> {
   }
 }
 
-describe('BullMQ at the limits', { skip }, () => {
+function testLimits(entrance: Entrance): void {
+  const run = (source: string) => runWithNode(entrance, source);
+
   it('adds a job of 4 MB, a bulk of 1,000 jobs of 4 kB, and a flow of 5,000 children', () =>
-    runWithNode(`
+    run(`
       const { id } = await queue.add('large', 'x'.repeat(4e6));
       assert.equal((await queue.getJob(id)).data.length, 4e6);
       await queue.addBulk(Array(1000).fill({ name: 'bulk', data: 'x'.repeat(4000) }));
@@ -58,7 +62,7 @@ describe('BullMQ at the limits', { skip }, () => {
       assert.equal(await queue.getWaitingCount(), 6001);`));
 
   it('trims 60,000 finished jobs at once', () =>
-    runWithNode(`
+    run(`
       const finish = \`for i = ARGV[1] + 1, ARGV[1] + 10000 do
         redis.call('HSET', 'bull:q:old' .. i, 'name', 'mail', 'data', '{}', 'finishedOn', i)
         redis.call('ZADD', 'bull:q:completed', i, 'old' .. i) end\`;
@@ -68,7 +72,7 @@ describe('BullMQ at the limits', { skip }, () => {
       assert.equal(await queue.getCompletedCount(), 1000);`));
 
   it('empties the queue that has filled maxmemory', () =>
-    runWithNode(`
+    run(`
       await redis.config('SET', 'maxmemory', '100kb');
       let jobs = 0;
       await assert.rejects(async () => {
@@ -76,4 +80,7 @@ describe('BullMQ at the limits', { skip }, () => {
       }, /OOM/);
       await work(jobs, { concurrency: 10, skipStalledCheck: true });
       assert.equal(await queue.getWaitingCount(), 0);`));
-});
+}
+
+for (const entrance of ENTRANCES)
+  describe(`BullMQ at the limits, ${entrance.title}`, { skip }, () => testLimits(entrance));

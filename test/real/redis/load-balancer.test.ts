@@ -1,12 +1,13 @@
 import assert from 'node:assert/strict';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { connect } from '../../../src/api/index.ts';
 import { fetchWhole } from '../../fetch-whole.ts';
 import { ROOT } from '../../structure/sources.ts';
 import { mayMiss, missingTool, pythonWithRedis } from '../../tools.ts';
 import { until } from '../../until.ts';
+import { startGateway } from '../gateway/gateway-program.ts';
 import { Operator } from '../operator.ts';
 import { Program } from '../program.ts';
 import { STEADY_MS } from '../timing.ts';
@@ -45,9 +46,7 @@ async function use(client: Program, value: string): Promise<string> {
   return await until(answer, () => `${value} from ${client.process.spawnargs.at(-2)}`);
 }
 
-test('plain clients work behind HAProxy, and go on after each node is killed as the leader', {
-  skip,
-}, async (t) => {
+async function killEachLeader(t: TestContext, front: 'HAProxy' | 'the gateway'): Promise<void> {
   const operator = await Operator.create();
   const clients: Program[] = [];
   const numbers = [1, 2, 3];
@@ -76,9 +75,17 @@ test('plain clients work behind HAProxy, and go on after each node is killed as 
   };
   const nodes = await Promise.all(numbers.map(start));
   const port = (n: number) => Number(operator.address(n).split(':')[1]);
-  const config = haproxyConfig(port(0), (n) => [port(n), port(10 + n)]);
-  writeFileSync(join(operator.directory, 'haproxy.cfg'), config);
-  await operator.type('exec haproxy -n 200 -f haproxy.cfg').listens(port(0));
+  if (front === 'HAProxy') {
+    const config = haproxyConfig(port(0), (n) => [port(n), port(10 + n)]);
+    writeFileSync(join(operator.directory, 'haproxy.cfg'), config);
+    await operator.type('exec haproxy -n 200 -f haproxy.cfg').listens(port(0));
+  } else {
+    const gateway = await startGateway(
+      numbers.map((n) => operator.address(n)),
+      port(0),
+    );
+    t.after(() => gateway.end('SIGKILL'));
+  }
   const url = `redis://${operator.address(0)}`;
   assert.equal(await operator.run(`dkvs set greeting hello --connect ${url}`), 'OK\n');
   const reached = await Promise.all(numbers.map(() => nodeBehind(operator.address(0))));
@@ -93,10 +100,11 @@ test('plain clients work behind HAProxy, and go on after each node is killed as 
   for (const n of numbers) {
     await admin.call('TRANSFER', `n${n}`);
     await nodes[n - 1]!.end('SIGKILL');
-    // A client may report its lost connection, but must then recover by itself.
+    // Behind HAProxy, a client may report its lost connection, but must then recover by itself.
     const goesOn = async (client: Program) => {
       const answer = await use(client, `after-${n}`);
       assert.doesNotMatch(answer, /MOVED|REDIRECT|READONLY|Assertion/i);
+      if (front === 'the gateway') assert.equal(answer, `after-${n}`);
       return answer === `after-${n}`;
     };
     await Promise.all(
@@ -109,4 +117,9 @@ test('plain clients work behind HAProxy, and go on after each node is killed as 
     );
     if (n < numbers.length) await start(n);
   }
-});
+}
+
+for (const front of ['HAProxy', 'the gateway'] as const) {
+  const name = `plain clients work behind ${front}, and go on after each node is killed as the leader`;
+  test(name, { skip }, (t) => killEachLeader(t, front));
+}

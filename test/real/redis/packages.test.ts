@@ -7,7 +7,7 @@ import KeyvRedis, { type RedisClientConnectionType } from '@keyv/redis';
 import { createCache } from 'cache-manager';
 import { RedisStore } from 'connect-redis';
 import session from 'express-session';
-import { Cluster as IoredisCluster } from 'ioredis';
+import { Cluster as IoredisCluster, Redis } from 'ioredis';
 import { Keyv } from 'keyv';
 import { RateLimiterRedis } from 'rate-limiter-flexible';
 import { createClient } from 'redis';
@@ -16,6 +16,7 @@ import { fetchWhole } from '../../fetch-whole.ts';
 import { until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
 import { closableCluster } from './client-drivers.ts';
+import { ENTRANCES, type Entrance } from './entrances.ts';
 
 // Popular packages, each set up as its own documentation shows. docs/from-redis/packages.md says
 // which client to give them. `npm run packages` tries more of them.
@@ -23,40 +24,41 @@ import { closableCluster } from './client-drivers.ts';
 /** Uses a package once. Rejects if something is wrong. */
 type Use = () => Promise<void>;
 
-describe('popular packages', () => {
+function testPackages(entrance: Entrance): void {
   let cluster: Cluster;
   const uses = new Map<string, Use>();
   const closing: (() => unknown)[] = [];
   const clients: EventEmitter[] = [];
 
   before(async () => {
-    cluster = await Cluster.start({ flags: () => ['--follower=proxy'] });
+    cluster = await Cluster.start({ ...entrance.options, flags: () => ['--follower=proxy'] });
     const urls = cluster.members.map(({ port }) => `redis://127.0.0.1:${port}`);
     // A plain client knows one node, which must survive the kill.
-    const leader = await cluster.leader();
-    const follower = cluster.members.findIndex(({ name }) => name !== leader);
-    const plain = createClient({ url: urls[follower]! });
-    const whole = closableCluster({
-      rootNodes: urls.map((url) => ({ url })),
-      topologyRefreshOnReconnectionAttemptStrategy: 50,
-    });
-    const ioredis = new IoredisCluster(urls);
-    closing.push(
-      () => plain.destroy(),
-      () => whole.destroy(),
-      () => ioredis.disconnect(),
-    );
-    clients.push(plain, whole, ioredis);
+    const [follower] = cluster.others(await cluster.leader());
+    const url = `redis://127.0.0.1:${entrance.portOf(cluster, follower!)}`;
+    const whole = () =>
+      closableCluster({
+        rootNodes: urls.map((url) => ({ url })),
+        topologyRefreshOnReconnectionAttemptStrategy: 50,
+      });
+    const ofNodeRedis = {
+      createClient: createClient({ url }),
+      ...(entrance.isGateway ? {} : { createCluster: whole() }),
+    };
+    const ioredis = entrance.isGateway ? new Redis(url) : new IoredisCluster(urls);
+    closing.push(() => ioredis.disconnect());
+    clients.push(...Object.values(ofNodeRedis), ioredis);
     for (const client of clients) client.on('error', () => {});
-    await Promise.all([plain.connect(), whole.connect()]);
-    for (const [name, client] of Object.entries({ createClient: plain, createCluster: whole })) {
+    for (const [name, client] of Object.entries(ofNodeRedis)) {
+      closing.push(() => client.destroy());
+      await client.connect();
       uses.set(`connect-redis with ${name}`, await sessions(client));
       uses.set(`@keyv/redis with ${name}`, keyv(client as RedisClientConnectionType));
       uses.set(`cache-manager with ${name}`, cache(client as RedisClientConnectionType));
       uses.set(`rate-limiter-flexible with ${name}`, limiter(client, true));
     }
-    uses.set('rate-limiter-flexible with ioredis Cluster', limiter(ioredis, false));
-    uses.set('redis-leader with ioredis Cluster', election(ioredis));
+    uses.set('rate-limiter-flexible with ioredis', limiter(ioredis, false));
+    uses.set('redis-leader with ioredis', election(ioredis));
   });
   after(async () => {
     for (const close of closing) close();
@@ -137,7 +139,7 @@ describe('popular packages', () => {
     };
   }
 
-  function election(client: IoredisCluster): Use {
+  function election(client: Redis | IoredisCluster): Use {
     const candidate = new Leader(client, { ttl: 2000, wait: 100 });
     candidate.on('error', () => {});
     candidate.elect();
@@ -180,4 +182,7 @@ describe('popular packages', () => {
     await cluster.kill(await cluster.leader());
     await allWork();
   });
-});
+}
+
+for (const entrance of ENTRANCES)
+  describe(`popular packages ${entrance.title}`, () => testPackages(entrance));

@@ -2,7 +2,10 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { withCluster } from '../cluster.ts';
 import { DKVS, Program } from '../program.ts';
+import { ENTRANCES, type Entrance } from './entrances.ts';
 import { missingPackage, PYTHON } from './sentinel/programs.ts';
+
+const skip = missingPackage('python3-rq');
 
 const preamble = (port: number) => `
 from redis import Redis
@@ -30,16 +33,17 @@ def check_dependents(count, dependencies):
     assert set(states) == {'finished'}, states
 `;
 
-/** Runs a program that uses RQ at a forwarding follower. */
-function runAtFollower(source: string, ...flags: string[]): Promise<void> {
+/** Runs a program that uses RQ at a forwarding follower, or through the gateway. */
+function runProgram(entrance: Entrance, source: string, ...flags: string[]): Promise<void> {
   const options = {
+    ...entrance.options,
     size: 2,
     program: () => DKVS,
     flags: () => ['--follower', 'standalone', ...flags],
   };
   return withCluster(options, async (cluster) => {
     const leader = await cluster.leader();
-    const { port } = cluster.members.find(({ name }) => name !== leader)!;
+    const port = entrance.portOf(cluster, cluster.others(leader)[0]!);
     const program = new Program([PYTHON, '-c', preamble(port) + source]);
     try {
       assert.equal(await program.ended(), 0);
@@ -49,14 +53,15 @@ function runAtFollower(source: string, ...flags: string[]): Promise<void> {
   });
 }
 
-describe('RQ at the limits', { skip: missingPackage('python3-rq') }, () => {
-  it('runs two jobs that depend on the same 600 jobs', () =>
-    runAtFollower('check_dependents(2, 600)'));
+function testLimits(entrance: Entrance): void {
+  const run = (source: string, ...flags: string[]) => runProgram(entrance, source, ...flags);
 
-  it('runs a job with 1,100 dependencies', () => runAtFollower('check_dependents(1, 1100)'));
+  it('runs two jobs that depend on the same 600 jobs', () => run('check_dependents(2, 600)'));
+
+  it('runs a job with 1,100 dependencies', () => run('check_dependents(1, 1100)'));
 
   it('enqueues 6,000 jobs in one transaction', () =>
-    runAtFollower(`
+    run(`
 enqueue_many(6000, result_ttl=60, meta={'user': 1})
 assert queue.count == 6000`));
 
@@ -65,7 +70,10 @@ assert queue.count == 6000`));
 job = queue.enqueue('os.urandom', 5_000_000)
 work()
 assert job.get_status() == '${state}', job.get_status()`;
-    await runAtFollower(endsAs('started'));
-    await runAtFollower(endsAs('finished'), '--value-bytes-max', '16mb');
+    await run(endsAs('started'));
+    await run(endsAs('finished'), '--value-bytes-max', '16mb');
   });
-});
+}
+
+for (const entrance of ENTRANCES)
+  describe(`RQ at the limits, ${entrance.title}`, { skip }, () => testLimits(entrance));

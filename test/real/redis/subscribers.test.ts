@@ -46,7 +46,7 @@ async function ofNodeRedis(name: string, client: NodeRedisSubscriber): Promise<L
 describe('subscribers', () => {
   let cluster: Cluster;
   before(async () => {
-    cluster = await Cluster.start({});
+    cluster = await Cluster.start({ oneAddress: true });
     await cluster.leader();
   });
   after(() => cluster.close());
@@ -59,11 +59,12 @@ describe('subscribers', () => {
     client.disconnect();
   };
 
-  it('of ioredis, node-redis and dkvs get messages at any node, also after its restart', async () => {
+  it('of ioredis, node-redis and dkvs get messages at any node and through the gateway, also after a restart', async () => {
     const follower = cluster.others(await cluster.leader())[0]!;
     const { host, port } = cluster.member(follower);
     const nodes = cluster.members.map((member) => ({ host: member.host, port: member.port }));
     const url = `redis://${host}:${port}`;
+    const gateway = `redis://${host}:${cluster.standalonePort}`;
     const rootNodes = nodes.map((node) => ({ url: `redis://${node.host}:${node.port}` }));
     const listeners = [
       await ofIoredis('ioredis', new Redis(port, host)),
@@ -71,6 +72,9 @@ describe('subscribers', () => {
       await ofNodeRedis('node-redis', createClient({ url })),
       await ofNodeRedis('node-redis with RESP3', createClient({ url, RESP: 3 })),
       await ofNodeRedis('node-redis cluster', closableCluster({ rootNodes })),
+      await ofIoredis('ioredis at the gateway', new Redis(gateway)),
+      await ofNodeRedis('RESP2 at the gateway', createClient({ url: gateway, RESP: 2 })),
+      await ofNodeRedis('RESP3 at the gateway', createClient({ url: gateway, RESP: 3 })),
     ];
     const [program, ...first] = DKVS;
     const args = ['subscribe', CHANNEL, '--connect', `${host}:${port}`];

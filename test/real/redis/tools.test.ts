@@ -7,6 +7,7 @@ import { missingTool } from '../../tools.ts';
 import { until } from '../../until.ts';
 import { Cluster, USUAL_TIMING, withCluster } from '../cluster.ts';
 import { Program } from '../program.ts';
+import { ENTRANCES, type Entrance } from './entrances.ts';
 
 const run = promisify(execFile);
 const skip = missingTool('redis-cli') || missingTool('redis-benchmark');
@@ -14,12 +15,14 @@ const skip = missingTool('redis-cli') || missingTool('redis-benchmark');
 describe('the tools of Redis', { skip }, () => {
   let cluster: Cluster;
   before(async () => {
-    cluster = await Cluster.start();
+    cluster = await Cluster.start({ oneAddress: true });
   });
   after(() => cluster.close());
 
-  async function redisCli(name: string, ...args: string[]): Promise<string> {
-    const { port } = cluster.member(name);
+  const redisCli = (name: string, ...args: string[]) =>
+    redisCliAt(cluster.member(name).port, ...args);
+
+  async function redisCliAt(port: number, ...args: string[]): Promise<string> {
     const { stdout } = await run('redis-cli', ['-h', '127.0.0.1', '-p', String(port), ...args]);
     return stdout.trimEnd();
   }
@@ -36,37 +39,38 @@ describe('the tools of Redis', { skip }, () => {
     assert.match(await redisCli(leader, 'NONSENSE'), /^ERR unknown command/);
   });
 
-  it('redis-cli uses RESP3 with -3 and gets its hints from COMMAND DOCS', async () => {
-    const leader = await cluster.leader();
-    assert.equal(await redisCli(leader, '-3', 'CONFIG', 'GET', 'appendonly'), 'appendonly yes');
-    assert.match(await redisCli(leader, '-3', 'INFO', 'raft'), /^# Raft\r\nraft_name:/);
-    assert.equal(await redisCli(leader, 'WAIT', '2', '5000'), '2');
-    const { port } = cluster.member(leader);
-    const shell = run('redis-cli', ['-p', String(port)], {
-      env: { ...process.env, FAKETTY: '1', TERM: 'dumb' },
+  for (const { options, portOf, title } of ENTRANCES) {
+    it(`redis-cli uses RESP3 with -3 and gets its hints from COMMAND DOCS, ${title}`, async () => {
+      const port = portOf(cluster, await cluster.leader());
+      assert.equal(await redisCliAt(port, '-3', 'CONFIG', 'GET', 'appendonly'), 'appendonly yes');
+      assert.match(await redisCliAt(port, '-3', 'INFO', 'raft'), /^# Raft\r\nraft_name:/);
+      assert.equal(await redisCliAt(port, 'WAIT', '2', '5000'), '2');
+      const shell = run('redis-cli', ['-p', String(port)], {
+        env: { ...process.env, FAKETTY: '1', TERM: 'dumb' },
+      });
+      shell.child.stdin!.end('help set\nhelp client setinfo\nhelp @cluster\n');
+      // biome-ignore lint/suspicious/noControlCharactersInRegex: the colours of a terminal
+      const shown = (await shell).stdout.replace(/\u001b\[[0-9;]*m/g, '');
+      assert.match(shown, /SET key value \[NX\|XX\|IFEQ value\|/);
+      assert.match(shown, /CLIENT SETINFO LIB-NAME libname\|LIB-VER libver\r\n/);
+      assert.match(shown, /CLUSTER COUNTKEYSINSLOT slot\r\n/);
     });
-    shell.child.stdin!.end('help set\nhelp client setinfo\nhelp @cluster\n');
-    // biome-ignore lint/suspicious/noControlCharactersInRegex: the colours of a terminal
-    const shown = (await shell).stdout.replace(/\u001b\[[0-9;]*m/g, '');
-    assert.match(shown, /SET key value \[NX\|XX\|IFEQ value\|/);
-    assert.match(shown, /CLIENT SETINFO LIB-NAME libname\|LIB-VER libver\r\n/);
-    assert.match(shown, /CLUSTER COUNTKEYSINSLOT slot\r\n/);
-  });
 
-  it('redis-benchmark causes no errors and no election', () =>
-    withCluster(USUAL_TIMING, async (cluster) => {
-      const leader = await cluster.leader();
-      const before = await cluster.runningStatus(leader);
-      const args = ['-t', 'set,get,incr', '-c', '64', '-n', '5000', '-d', '256', '-r', '10000'];
-      const port = String(cluster.member(leader).port);
-      const { stdout, stderr } = await run('redis-benchmark', ['-p', port, '-q', ...args]);
-      assert.equal(stderr, '');
-      assert.deepEqual(stdout.match(/^(SET|GET|INCR): [\d.]+ requests per second/gm)?.length, 3);
-      const now = await cluster.runningStatus(leader);
-      assert.deepEqual([now.role, now.term], ['leader', before.term]);
-      assert.ok(now.commitIndex >= before.commitIndex + 15_000);
-      await cluster.caughtUp();
-    }));
+    it(`redis-benchmark causes no errors and no election, ${title}`, () =>
+      withCluster({ ...USUAL_TIMING, ...options }, async (cluster) => {
+        const leader = await cluster.leader();
+        const before = await cluster.runningStatus(leader);
+        const args = ['-t', 'set,get,incr', '-c', '64', '-n', '5000', '-d', '256', '-r', '10000'];
+        const port = String(portOf(cluster, leader));
+        const { stdout, stderr } = await run('redis-benchmark', ['-p', port, '-q', ...args]);
+        assert.equal(stderr, '');
+        assert.deepEqual(stdout.match(/^(SET|GET|INCR): [\d.]+ requests per second/gm)?.length, 3);
+        const now = await cluster.runningStatus(leader);
+        assert.deepEqual([now.role, now.term], ['leader', before.term]);
+        assert.ok(now.commitIndex >= before.commitIndex + 15_000);
+        await cluster.caughtUp();
+      }));
+  }
 });
 
 /** A program of Redis that runs, with pipes for input and output. */
@@ -90,13 +94,13 @@ class Piped extends Program {
   }
 }
 
-describe('the tools of Redis, through a leader, a follower that redirects and one that forwards', {
-  skip,
-}, () => {
+/** n1 leads, n2 redirects, and n3 forwards. */
+function testTools(entrance: Entrance): void {
   let cluster: Cluster;
-  const portOf = (name: string) => cluster.member(name).port;
+  const portOf = (name: string) => entrance.portOf(cluster, name);
   before(async () => {
     cluster = await Cluster.start({
+      ...entrance.options,
       flags: (name) => (name === 'n3' ? ['--follower=proxy'] : []),
     });
     await cluster.makeLeader('n1');
@@ -130,7 +134,7 @@ describe('the tools of Redis, through a leader, a follower that redirects and on
       assert.deepEqual([...cli.lines].sort(), ['scan-1', 'scan-2', 'scan-3']);
     }
     // Here redis-cli doesn't follow redirects, even with -c, but it prints the leader.
-    const redirected = new Piped('redis-cli', portOf('n2'), '-c', '--bigkeys');
+    const redirected = new Piped('redis-cli', cluster.member('n2').port, '-c', '--bigkeys');
     assert.equal(await redirected.finish(), 1);
     assert.match(redirected.output, new RegExp(`MOVED \\d+ ${cluster.address('n1')}`));
     await cluster.ask('n1', 'SET', 'scan-big', 'x'.repeat(5000));
@@ -150,7 +154,7 @@ describe('the tools of Redis, through a leader, a follower that redirects and on
     assert.match(cli.lines[3]!, /^\d+ +[\d.]+[KMG]? +\d+ +\d+ +\d+ \(\+\d+\) +\d+ *$/);
   });
 
-  it('redis-cli continues on a forwarding follower after the leader dies', async (t) => {
+  it('redis-cli continues after the leader dies', async (t) => {
     const cli = new Piped('redis-cli', portOf('n3'));
     const typed = async (count: number) => {
       for (let i = 0; i < count; i++) {
@@ -184,6 +188,7 @@ describe('the tools of Redis, through a leader, a follower that redirects and on
     // One increment may have been pending, with an unknown outcome.
     const unknown = cli.lines.filter((line) => /^UNKNOWN /.test(line));
     const counts = cli.lines.filter((line) => /^\d+$/.test(line)).map(Number);
+    if (entrance.isGateway) assert.deepEqual(unknown, []);
     assert.ok(unknown.length <= 1 && counts.length === 35 - unknown.length, cli.output);
     assert.ok(counts.at(-1)! >= counts.length && counts.at(-1)! <= 35, cli.output);
     // The first of these rounds may have ended before the kill, if its line is printed late.
@@ -193,4 +198,7 @@ describe('the tools of Redis, through a leader, a follower that redirects and on
     const { stdout } = await run('redis-cli', ['-p', String(portOf('n2')), '-c', 'GET', 'typed']);
     assert.equal(Number(stdout), counts.at(-1));
   });
-});
+}
+
+for (const entrance of ENTRANCES)
+  describe(`the tools of Redis ${entrance.title}`, { skip }, () => testTools(entrance));

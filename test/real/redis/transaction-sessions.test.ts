@@ -5,6 +5,7 @@ import { amount } from '../../amount.ts';
 import { missingTool } from '../../tools.ts';
 import { Cluster } from '../cluster.ts';
 import { differences } from './differences.ts';
+import { ENTRANCES, type Entrance } from './entrances.ts';
 import { CommandGenerator, type Words } from './generated-commands.ts';
 import { RawLink, RedisServer, replyEnd } from './redis-server.ts';
 
@@ -76,19 +77,19 @@ function agree(words: Words, here: Buffer, there: Buffer): boolean {
   return here.equals(there) || differences.some(({ explains }) => explains(words, here, there));
 }
 
-describe('the transactions of DKVS and Redis', () => {
+function compareSessions(entrance: Entrance): void {
   const skip = missingTool('redis-server');
 
   it(`have equal replies in ${SESSIONS} generated sessions`, { skip }, async () => {
     const redis = await RedisServer.start();
-    const cluster = await Cluster.start({ size: 1 });
+    const cluster = await Cluster.start({ ...entrance.options, size: 1 });
     await cluster.levelRaised();
     const links: RawLink[] = [];
     after(async () => {
       for (const link of links) link.close();
       await Promise.all([redis.stop(), cluster.close()]);
     });
-    const node = () => new RawLink(connect(cluster.member('n1').port, '127.0.0.1'));
+    const node = () => new RawLink(connect(entrance.portOf(cluster, 'n1'), '127.0.0.1'));
     const ours = [node(), node()];
     const theirs = [await redis.connect(), await redis.connect()];
     links.push(...ours, ...theirs);
@@ -128,4 +129,8 @@ describe('the transactions of DKVS and Redis', () => {
     }
     assert.deepEqual([...outcomes].sort(), ['*', '*-', '-ERR', '-EXECABORT']);
   });
-});
+}
+
+for (const entrance of ENTRANCES)
+  describe(`the transactions of Redis, and of DKVS ${entrance.title}`, () =>
+    compareSessions(entrance));

@@ -6,6 +6,7 @@ import { missingTool } from '../../tools.ts';
 import { sleep, until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
 import { closableCluster } from './client-drivers.ts';
+import { ENTRANCES } from './entrances.ts';
 import type { Words } from './generated-commands.ts';
 import { RawLink, RedisServer } from './redis-server.ts';
 
@@ -70,29 +71,31 @@ const isBlocked = async (link: RawLink): Promise<boolean> => {
 describe('clients that wait', () => {
   let cluster: Cluster;
   before(async () => {
-    cluster = await Cluster.start({ flags: () => ['--allow-flushall'] });
+    cluster = await Cluster.start({ oneAddress: true, flags: () => ['--allow-flushall'] });
     await cluster.levelRaised();
   });
   after(() => cluster.close());
 
-  it('get what redis-server gives them, byte for byte', {
-    skip: missingTool('redis-server'),
-  }, async () => {
-    const redis = await RedisServer.startNewest();
-    const { port } = cluster.member(await cluster.leader());
-    const openHere = async () => new RawLink(connect(port, '127.0.0.1'));
-    try {
-      for (const scene of scenes) {
-        const [ours, theirs] = [
-          await play(scene, openHere, isBlocked),
-          await play(scene, () => redis.connect(), isBlocked),
-        ];
-        assert.deepEqual(ours, theirs, scene.join(' · '));
+  for (const { title, portOf } of ENTRANCES) {
+    it(`get what redis-server gives them, byte for byte, ${title}`, {
+      skip: missingTool('redis-server'),
+    }, async () => {
+      const redis = await RedisServer.startNewest();
+      const port = portOf(cluster, await cluster.leader());
+      const openHere = async () => new RawLink(connect(port, '127.0.0.1'));
+      try {
+        for (const scene of scenes) {
+          const [ours, theirs] = [
+            await play(scene, openHere, isBlocked),
+            await play(scene, () => redis.connect(), isBlocked),
+          ];
+          assert.deepEqual(ours, theirs, scene.join(' · '));
+        }
+      } finally {
+        await redis.stop();
       }
-    } finally {
-      await redis.stop();
-    }
-  });
+    });
+  }
 
   it('go on when their leader is killed, and get each element once', async () => {
     const ports = cluster.members.map(({ port }) => port);
