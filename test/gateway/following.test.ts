@@ -38,6 +38,16 @@ describe('the gateway follows', { skip: slow }, () => {
     assert.equal(world.untilSent('INCR'), leader);
   });
 
+  test('a leader that no longer hears it through a follower, although waits still end there', () => {
+    const world = new GatewayWorld();
+    const program = world.program('INCR n');
+    for (const seconds of [1, 2, 3]) world.program().pipeline(`BLPOP jobs ${seconds}`);
+    world.run(50);
+    program.pipeline('INCR n');
+    world.doubt('INCR', 'lost');
+    assert.equal(program.take(1, 2000), ':2');
+  });
+
   test('the members that it has learned from one address', () => {
     const world = new GatewayWorld({
       prepare: (early) => Object.assign(early, { seeds: [early.members[0]] }),

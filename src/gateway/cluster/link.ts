@@ -136,7 +136,8 @@ export class Link implements StreamHandlers {
   onBytes(chunk: Uint8Array): void {
     if (this.isClosed) return;
     this.silentMs = 0;
-    this.node.heard();
+    // The end of a long wait doesn't show that the node still hears the gateway.
+    if (this.patienceMs < Number.POSITIVE_INFINITY) this.node.heard();
     const bytes = this.owner.isBackedUp ? chunk.slice() : shortLivedCopy(chunk, 0, chunk.length);
     if (this.onRelayedBytes === null) this.split(bytes);
     else this.onRelayedBytes(bytes);
