@@ -300,6 +300,7 @@ export class Workload {
    */
   renewClients(): void {
     for (const client of this.clients) client.isRetired = true;
+    this.gateway?.publishName();
   }
 
   /**
