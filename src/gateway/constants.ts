@@ -34,7 +34,7 @@ export const ROUND_COMMANDS_MIN = 32;
 export const SESSIONS_MAX = 512;
 /** An idle session may keep this many bytes of replies in the memory of the nodes. */
 export const IDLE_SESSION_BYTES = 2048;
-/** The most links that open concurrently. More would overflow a node's backlog of connections. */
+/** The most links that open concurrently. A node accepts them one by one, so more could time out. */
 export const OPENING_LINKS_MAX = 256;
 /** The most idle clients that get a new link in one check. */
 export const IDLE_MOVES_MAX = 128;

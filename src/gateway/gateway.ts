@@ -92,7 +92,7 @@ export class Gateway {
       ...counts,
       connections: open.length,
       relayedConnections: open.filter(({ activity }) => activity === 'relayed').length,
-      subscribers: open.filter(({ subscriptions }) => subscriptions !== null).length,
+      subscribers: open.filter(({ subscriptions }) => subscriptions?.isEmpty === false).length,
       sessions: sessions.size,
       bufferedBytes: memory.usedBytes,
       moves: cluster.moves,

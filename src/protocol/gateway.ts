@@ -1,3 +1,4 @@
+import { byteString, bytesOf } from '../base/bytes.ts';
 import type { Limits } from '../base/limits.ts';
 
 /*
@@ -84,4 +85,22 @@ export function parseState(text: string): ConnectionState | null {
       profile: match[5]!,
     }
   );
+}
+
+export interface SubscriptionChange {
+  readonly step: 1 | -1;
+  readonly kind: 'channel' | 'pattern' | 'shard';
+  readonly name: string;
+}
+
+/** A node reports each change of a relayed link's subscriptions between its replies, so that the gateway
+ *  can count them. The notice is a RESP bulk error, which no reply ever is. */
+export function formatNotice({ kind, name, step }: SubscriptionChange): Uint8Array {
+  const text = `${step} ${kind} ${name}`;
+  return bytesOf(`!${text.length}\r\n${text}\r\n`);
+}
+
+export function parseNotice(notice: Uint8Array): SubscriptionChange {
+  const [, step, kind, name] = /\n(-?1) (\w+) (.*)\r\n$/s.exec(byteString(notice)) ?? [];
+  return { step: Number(step), kind, name } as SubscriptionChange;
 }

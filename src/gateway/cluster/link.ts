@@ -33,7 +33,6 @@ export class Link implements StreamHandlers {
   private readonly stream: Stream;
   private readonly splitter = new ReplySplitter();
   private onReply: Receiver = ignore;
-  private onRelayedBytes: Receiver | null = null;
   private awaited = 0;
   /** The number of replies to drop before the awaited ones. */
   private unwanted = 0;
@@ -83,16 +82,6 @@ export class Link implements StreamHandlers {
     this.stream.write(bytes);
   }
 
-  /** Stops looking for replies: all further bytes go to the receiver. */
-  relayTo(receiver: Receiver): void {
-    const { input } = this.splitter;
-    this.isPinned = true;
-    this.onRelayedBytes = receiver;
-    receiver(input.slice(input.at, input.end));
-    input.at = input.end;
-    input.release();
-  }
-
   setPaused(isPaused: boolean): void {
     if (isPaused === this.isPaused || this.isClosed) return;
     this.isPaused = isPaused;
@@ -139,8 +128,7 @@ export class Link implements StreamHandlers {
     // The end of a long wait doesn't show that the node still hears the gateway.
     if (this.patienceMs < Number.POSITIVE_INFINITY) this.node.heard();
     const bytes = this.owner.isBackedUp ? chunk.slice() : shortLivedCopy(chunk, 0, chunk.length);
-    if (this.onRelayedBytes === null) this.split(bytes);
-    else this.onRelayedBytes(bytes);
+    this.split(bytes);
     this.owner.wake();
   }
 

@@ -42,15 +42,17 @@ function atFollower(
   });
 }
 
+/** Passes all that the link receives on to the client. */
+function listenTo(connection: Connection, link: Link): Subscriptions {
+  const { context, send } = connection;
+  connection.subscriptions ??= new Subscriptions(link, context.audiences, send);
+  return connection.subscriptions;
+}
+
 /** Runs commands on the link of the client's subscriptions. */
 export function* subscribe(connection: Connection, commands: readonly Command[]): Task {
   function* use(link: Link): Task<boolean> {
-    connection.subscriptions ??= new Subscriptions(
-      link,
-      connection.context.audiences,
-      connection.send,
-    );
-    const { subscriptions } = connection;
+    const subscriptions = listenTo(connection, link);
     subscriptions.ask(commands);
     while (!subscriptions.isAnswered && !link.isClosed && !connection.isGone) {
       if (!connection.hasInputEnded) yield;
@@ -101,7 +103,8 @@ function* copy(connection: Connection, link: Link): Task<boolean> {
   const parsed = input.unparse();
   if (parsed === null) return true;
   setup.update({ ...setup.state, isWatching: false, transaction: 'none' });
-  link.relayTo(connection.send);
+  link.isPinned = true;
+  listenTo(connection, link);
   for (const bytes of parsed) link.tell(bytes, 0);
   while (!link.isClosed && !connection.isGone) {
     while (link.takesRequests && link.unsentBytes < SMALL_BYTES && !input.isExhausted)

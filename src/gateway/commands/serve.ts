@@ -69,11 +69,14 @@ type Handler = (connection: Connection) => Task;
 function handlerOf({ input, link, setup, subscriptions }: Connection): Handler {
   const command = input.commands.peek()!;
   const { kind } = command;
+  const { newest } = input;
+  // As at a node, an HTTP request gets no reply at all.
+  if (newest!.kind === 'malformed' && newest!.bytes.length === 0)
+    return (connection) => endWith(connection, newest!.bytes);
   if (kind === 'quit' || kind === 'malformed' || kind === 'reset') return HANDLERS[kind];
   if (subscriptions !== null && setup.state.protocol === 2) return HANDLERS.subscription;
   if (setup.state.transaction !== 'none') return AFTER_MULTI[kind] ?? queue;
   // DKVS's own clients need its error codes even for the login before their CLIENT CAPA.
-  const { newest } = input;
   if (link === null && newest!.kind === 'relay' && newest!.name === 'client|capa') return relay;
   return HANDLERS[kind];
 }

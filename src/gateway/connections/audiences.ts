@@ -1,7 +1,5 @@
 import { ChannelPattern } from '../../protocol/channel-pattern.ts';
-
-/** The letter before `subscribe`: a channel, a pattern, or a shard channel. */
-export type SubscriptionKind = '' | 'p' | 's';
+import type { SubscriptionChange } from '../../protocol/gateway.ts';
 
 interface Audience {
   readonly pattern: ChannelPattern | null;
@@ -11,16 +9,16 @@ interface Audience {
 
 /** The subscriptions of this gateway's clients. PUBLISH adds them to the leader's count. */
 export class Audiences {
-  private readonly byKind: Record<SubscriptionKind, Map<string, Audience>> = {
-    '': new Map(),
-    p: new Map(),
-    s: new Map(),
+  private readonly byKind: Record<SubscriptionChange['kind'], Map<string, Audience>> = {
+    channel: new Map(),
+    pattern: new Map(),
+    shard: new Map(),
   };
 
-  change(kind: SubscriptionKind, name: string, node: string, step: 1 | -1): void {
+  change({ kind, name, step }: SubscriptionChange, node: string): void {
     const audiences = this.byKind[kind];
     const audience: Audience = audiences.get(name) ?? {
-      pattern: kind === 'p' ? new ChannelPattern(name) : null,
+      pattern: kind === 'pattern' ? new ChannelPattern(name) : null,
       counts: new Map(),
     };
     const count = (audience.counts.get(node) ?? 0) + step;
@@ -37,8 +35,8 @@ export class Audiences {
       for (const [node, count] of audience?.counts ?? [])
         if (!counted.includes(node)) receivers += count;
     };
-    add(this.byKind[isSharded ? 's' : ''].get(channel));
-    for (const audience of isSharded ? [] : this.byKind.p.values())
+    add(this.byKind[isSharded ? 'shard' : 'channel'].get(channel));
+    for (const audience of isSharded ? [] : this.byKind.pattern.values())
       if (audience.pattern!.matches(channel) === true) add(audience);
     return receivers;
   }

@@ -159,7 +159,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser {
     // Other clients must not wait until this one reads.
     if (pausesLink) context.departures.settle(this);
     this.setPaused(isOpen && (this.isBacklogFull || (!mayGrow && inBytes > SMALL_BYTES)));
-    if (subscriptions !== null && unsentBytes > limits.subscriberOutputBytesMax)
+    if (subscriptions?.isEmpty === false && unsentBytes > limits.subscriberOutputBytesMax)
       this.shed('it has not read its messages');
   }
 

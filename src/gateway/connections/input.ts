@@ -83,7 +83,7 @@ export class Input {
   /** The bytes after some commands may have to be relayed as they are. */
   private get mayParse(): boolean {
     const kind = this.newest?.kind;
-    if (kind === 'relay' || kind === 'unknown' || kind === 'malformed') return false;
+    if (kind === 'relay' || kind === 'malformed') return false;
     if (this.mayQueue && (kind === 'login' || kind === 'subscription' || kind === 'capa'))
       return false;
     return this.commandsBytes < this.cluster.limits.clientPipelineBytesMax;

@@ -1,18 +1,15 @@
-import { byteString } from '../../base/bytes.ts';
-import { STATE_PREFIX } from '../../protocol/gateway.ts';
+import { parseNotice, STATE_PREFIX, type SubscriptionChange } from '../../protocol/gateway.ts';
 import { Type } from '../../protocol/resp/reply-reader.ts';
 import { encodeRequest, encodeRequests } from '../../protocol/resp/request-writer.ts';
 import type { Link } from '../cluster/link.ts';
-import { decode, type RawReply, stringsIn, textOf } from '../cluster/replies.ts';
+import { type RawReply, textOf } from '../cluster/replies.ts';
 import type { Command } from '../commands/command.ts';
 import { OBJECT_BYTES } from '../constants.ts';
-import type { Audiences, SubscriptionKind } from './audiences.ts';
+import type { Audiences } from './audiences.ts';
 
 const CATCH_UP = encodeRequest(['GATEWAY', 'STATE', 'CURRENT']);
 const END_MARK = encodeRequest(['GATEWAY', 'STATE']);
 
-const CONFIRMATION = /^[*>]3\r\n\$\d+\r\n([ps]?)(un)?subscribe\r\n/;
-const CONFIRMATION_BYTES = '*3\r\n$12\r\npunsubscribe\r\n'.length;
 /** The gateway's three maps and their keys. */
 const SUBSCRIPTION_BYTES = 4 * OBJECT_BYTES;
 
@@ -25,7 +22,7 @@ export class Subscriptions {
   private readonly node: string;
   private readonly audiences: Audiences;
   private readonly send: (reply: RawReply) => void;
-  private readonly names = new Map<string, readonly [SubscriptionKind, string]>();
+  private readonly names = new Map<string, SubscriptionChange>();
   private namesBytes = 0;
   private missingMarks = 0;
 
@@ -63,32 +60,26 @@ export class Subscriptions {
   }
 
   private received(reply: RawReply): void {
-    if (reply[0] === Type.Simple && textOf(reply).startsWith(STATE_PREFIX)) {
-      this.missingMarks--;
-      return;
+    const isMark =
+      !this.isAnswered && reply[0] === Type.Simple && textOf(reply).startsWith(STATE_PREFIX);
+    if (isMark) this.missingMarks--;
+    else if (reply[0] === Type.BulkError) this.change(parseNotice(reply));
+    else {
+      this.link.isPinned = true;
+      this.send(reply);
     }
-    if (!this.isAnswered) this.noteConfirmation(reply);
-    this.link.isPinned = true;
-    this.send(reply);
   }
 
-  private noteConfirmation(reply: RawReply): void {
-    const match = CONFIRMATION.exec(byteString(reply.subarray(0, CONFIRMATION_BYTES)));
-    const name = match === null ? undefined : stringsIn(decode(reply))[1];
-    if (name !== undefined) this.change(match![1] as SubscriptionKind, name, match![2] ? -1 : 1);
-  }
-
-  private change(kind: SubscriptionKind, name: string, step: 1 | -1): void {
-    const key = `${kind} ${name}`;
-    if (this.names.has(key) === step > 0) return;
-    if (step > 0) this.names.set(key, [kind, name]);
-    else this.names.delete(key);
+  private change(change: SubscriptionChange): void {
+    const { kind, name, step } = change;
+    if (step > 0) this.names.set(`${kind} ${name}`, change);
+    else this.names.delete(`${kind} ${name}`);
     this.namesBytes += step * (SUBSCRIPTION_BYTES + 2 * name.length);
-    this.audiences.change(kind, name, this.node, step);
+    this.audiences.change(change, this.node);
   }
 
   /** Stops counting the subscriptions. */
   forget(): void {
-    for (const [kind, name] of this.names.values()) this.change(kind, name, -1);
+    for (const one of this.names.values()) this.change({ ...one, step: -1 });
   }
 }

@@ -7,7 +7,9 @@ import { READ } from '../../kv/access/user.ts';
 import type { Publication } from '../../kv/changes/publications.ts';
 import type { StateView } from '../../kv/state-view.ts';
 import { ChannelPattern } from '../../protocol/channel-pattern.ts';
+import { formatNotice, type SubscriptionChange } from '../../protocol/gateway.ts';
 import { type ProtocolVersion, RespWriter } from '../../protocol/resp/reply-writer.ts';
+import type { GatewayLink } from '../gateway/gateway-link.ts';
 import type { ServerMode } from '../sentinel/server-mode.ts';
 import { DeliveryStart } from './delivery-start.ts';
 import type { Subscribed, SubscriptionKind } from './subscribed.ts';
@@ -15,6 +17,7 @@ import type { Subscribed, SubscriptionKind } from './subscribed.ts';
 /** The part of a client connection that pub/sub uses. */
 export interface Subscriber {
   readonly subscribed: Subscribed;
+  readonly gateway: GatewayLink | null;
   readonly protocol: ProtocolVersion;
   /** A client of the Sentinel port gets only announcements. */
   readonly mode: ServerMode;
@@ -32,6 +35,10 @@ const BYTES_PER_UNIT = 256;
 const STEPS_PER_UNIT = 256;
 
 const KINDS = ['channel', 'pattern', 'shard'] as const;
+
+function tellGateway(subscriber: Subscriber, change: SubscriptionChange): void {
+  if (subscriber.gateway?.kind === 'relayed') subscriber.deliver(formatNotice(change));
+}
 
 /** The subscribers of one channel or pattern. */
 interface Audience {
@@ -70,6 +77,7 @@ export class Subscriptions {
     }
     audience.subscribers.add(subscriber);
     this.machine.publications.isHeard = true;
+    tellGateway(subscriber, { step: 1, kind, name });
   }
 
   unsubscribe(subscriber: Subscriber, kind: SubscriptionKind, name: string): void {
@@ -78,6 +86,7 @@ export class Subscriptions {
     subscribers?.delete(subscriber);
     if (subscribers?.size === 0) this.audiences[kind].delete(name);
     this.machine.publications.isHeard = KINDS.some((each) => this.count(each) > 0);
+    tellGateway(subscriber, { step: -1, kind, name });
   }
 
   /** Removes all subscriptions of a client. */
