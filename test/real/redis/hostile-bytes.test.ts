@@ -9,6 +9,7 @@ import { missingTool } from '../../tools.ts';
 import { PATIENCE_MS, untilWhile } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
 import { type PortBlock, reservePorts } from '../ports.ts';
+import { ENTRANCES, type Entrance } from './entrances.ts';
 import { hostileBytes, refusedAlone, stricter } from './hostile-bytes.ts';
 
 interface Heard {
@@ -47,12 +48,12 @@ function exchange(port: number, bytes: string): Promise<Heard> {
   });
 }
 
-describe('invalid input', () => {
+function testInvalidInput(entrance: Entrance): void {
   let cluster: Cluster;
   let dkvsPort: number;
   before(async () => {
-    cluster = await Cluster.start();
-    dkvsPort = cluster.member(await cluster.leader()).port;
+    cluster = await Cluster.start(entrance.options);
+    dkvsPort = entrance.portOf(cluster, await cluster.leader());
   });
   after(() => cluster.close());
 
@@ -96,4 +97,7 @@ describe('invalid input', () => {
       assert.deepEqual(await exchange(dkvsPort, bytes), { text, isClosed: false });
     });
   }
-});
+}
+
+for (const entrance of ENTRANCES)
+  describe(`invalid input ${entrance.title}`, () => testInvalidInput(entrance));
