@@ -4,9 +4,10 @@ import { bytesOf } from '../../../src/base/bytes.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { amount } from '../../amount.ts';
-import { type SimClient, World } from '../../replica/world.ts';
+import type { SimClient, World } from '../../replica/world.ts';
 import { missingTool } from '../../tools.ts';
 import { sleep } from '../../until.ts';
+import { ENTRANCES, type Entrance } from './entrances.ts';
 import { type RedisConnection, ReferenceServer } from './reference-server.ts';
 
 /** For a long run: DKVS_SESSIONS=3000 DKVS_SEED=7 node --test real/redis/subscriptions.test.js */
@@ -120,7 +121,7 @@ class Pair {
 
 const sorted = (text: string): string => [...text].sort().join('');
 
-describe('subscriptions', () => {
+function compareSessions(entrance: Entrance): void {
   const skip = missingTool('redis-server');
 
   it(`get the bytes of Redis, in ${SESSIONS} generated sessions of ${CLIENTS} clients`, {
@@ -132,10 +133,7 @@ describe('subscriptions', () => {
     await setup.ask(encodeRequest(['CLUSTER', 'ADDSLOTSRANGE', '0', '16383']));
     const get = encodeRequest(['GET', 'missing']);
     while ((await setup.ask(get)).startsWith('-CLUSTERDOWN')) await sleep(10);
-    const world = new World(SEED, 1);
-    world.startAll();
-    const leader = world.elect();
-    world.upgraded();
+    const { world, connect } = entrance.simulate(SEED);
     const random = new Prng(SEED);
     for (let session = 0; session < SESSIONS; session++) {
       const pairs: Pair[] = [];
@@ -155,7 +153,7 @@ describe('subscriptions', () => {
         if (words[0] === 'EXEC' || words[0] === 'DISCARD') pair.isQueueing = false;
       };
       for (let client = 0; client < CLIENTS; client++) {
-        pairs.push(new Pair(world.client(leader), await redis.connect()));
+        pairs.push(new Pair(connect(), await redis.connect()));
         if (random.below(2) === 0) {
           story.push(`${client}: HELLO 3`);
           await pairs[client]!.greet(world);
@@ -170,4 +168,7 @@ describe('subscriptions', () => {
     }
     setup.close();
   });
-});
+}
+
+for (const entrance of ENTRANCES)
+  describe(`subscriptions ${entrance.title}`, () => compareSessions(entrance));
