@@ -55,6 +55,21 @@ describe('a write in doubt', () => {
     });
   }
 
+  test('gets a new number if a leader has cancelled its first, as before a refusal on a full disk', () => {
+    const world = new GatewayWorld();
+    const program = world.program('SET n 0');
+    let question = '';
+    world.tap = (text) => {
+      question ||= /ONCE\s+\S+\s+(\w+)\s+\S+\s+(\d+)/.exec(text)?.slice(1).join(' ') ?? '';
+      return text;
+    };
+    program.pipeline('INCR n', 'INCR n');
+    const leader = world.doubt('INCR', 'lost');
+    assert.match(world.direct(`ONCE ${question}`), /^-CANCELLED /);
+    world.resetLinks(leader);
+    assert.equal(program.take(2), ':1 :2');
+  });
+
   test("runs once if its script returns an error that looks like the cluster's", () => {
     const world = new GatewayWorld();
     const program = world.program('SET n 0');

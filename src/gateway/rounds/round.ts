@@ -87,6 +87,7 @@ export class Round implements Work {
   /** The most steps in one attempt. An invalid command makes the session refuse all later ones. */
   private window = Number.POSITIVE_INFINITY;
   private isSessionLost = false;
+  private isNumberCancelled = false;
   private blockedAtMs = Number.POSITIVE_INFINITY;
   private stuckMs = STUCK_MS;
 
@@ -236,6 +237,7 @@ export class Round implements Work {
     if (at < end) connection.delayedAtMs = connection.context.clock.now();
     if (link.closedBy === 'silent') this.stuckMs *= 2;
     if (this.next > from) this.window = 2 * (this.next - from);
+    if (this.isNumberCancelled) this.renumber();
     if (this.isSessionLost) this.dropSession();
   }
 
@@ -285,7 +287,8 @@ export class Round implements Work {
     const isRetryable = (reply: RawReply) =>
       isTemporary(codeOf(reply)) || (isNumbered && SESSION_CODES.has(codeOf(reply)));
     this.isSessionLost = isNumbered && code === 'NOSESSION';
-    if (mayHaveRun || this.isSessionLost) return false;
+    this.isNumberCancelled = isNumbered && code === 'CANCELLED';
+    if (mayHaveRun || this.isSessionLost || this.isNumberCancelled) return false;
     if (replies.some(isRetryable)) {
       if (!mayRefuse || this.hasBlockedLong) return false;
       this.countRefusal();
@@ -307,6 +310,14 @@ export class Round implements Work {
     if (step.effect === 'unrepeatable') this.answerWith(LOST_OUTCOME);
     else if (['', 'UNKNOWN', 'REPLYTOOLONG', 'EXECABORT'].includes(code))
       step.isInDoubt = step.sequence !== 0;
+  }
+
+  /** A leader cancels a number before it refuses the command, as on a full disk. If that refusal was
+   *  lost, the step needs a new number. No later step can have run. */
+  private renumber(): void {
+    for (const step of this.steps) step.isInDoubt = false;
+    this.isNumberCancelled = false;
+    this.useSession(this.session);
   }
 
   /** The cluster doesn't know the session, so the steps that certainly didn't run need a new one. */
