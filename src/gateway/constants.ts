@@ -34,6 +34,8 @@ export const ROUND_COMMANDS_MIN = 32;
 export const SESSIONS_MAX = 512;
 /** An idle session may keep this many bytes of replies in the memory of the nodes. */
 export const IDLE_SESSION_BYTES = 2048;
+/** Up to this size, more replies wait a moment, because a next round would acknowledge them for free. */
+export const BUSY_SESSION_BYTES = 128 * 1024;
 /** The most links that open concurrently. A node accepts them one by one, so more could time out. */
 export const OPENING_LINKS_MAX = 256;
 /** The most idle clients that get a new link in one check. */

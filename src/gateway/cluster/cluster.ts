@@ -199,7 +199,7 @@ export class Cluster implements NodeWatcher {
       level: target === null || isForwarded ? 'warn' : 'info',
       event: 'gateway-leader',
       message: target === null ? `Refuses commands, because ${this.whyNotReady}` : use,
-      fields: { leader, node: name },
+      fields: { leader, via: name },
     });
   }
 }

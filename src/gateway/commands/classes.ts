@@ -16,6 +16,8 @@ export type CommandClass =
   | 'wait'
   /** It sets up the connection, or depends on that. The `ConnectionState` is fetched after it. */
   | 'setup'
+  /** As `setup`, but it may be part of a pipeline, because some clients send it before each command. */
+  | 'select'
   /** As `setup`, and the gateway keeps its user and password. */
   | 'login'
   | 'multi'
@@ -61,7 +63,7 @@ const CLASSES: Readonly<Record<Name, CommandClass>> = {
   ...all('local', 'sentinel|master', 'sentinel|masters', 'sentinel|myid', 'sentinel|replicas'),
   ...all('local', 'sentinel|sentinels', 'sentinel|slaves'),
   ...all('local', 'slowlog|get', 'slowlog|help', 'slowlog|len', 'slowlog|reset'),
-  ...all('setup', 'select', 'readonly', 'readwrite', 'reads', 'watch', 'unwatch', 'discard'),
+  ...all('setup', 'readonly', 'readwrite', 'reads', 'watch', 'unwatch', 'discard'),
   ...all('setup', 'client|no-evict', 'client|no-touch', 'client|setinfo', 'client|setname'),
   ...all('setup', 'client|tracking'),
   ...all('login', 'auth', 'hello'),
@@ -75,6 +77,7 @@ const CLASSES: Readonly<Record<Name, CommandClass>> = {
   ...all('relay', 'once', 'changes', 'client|capa', 'client|reply', 'as', 'forward', 'gateway'),
   ...all('relay', 'backup|begin', 'backup|end', 'backup|entries', 'backup|log', 'backup|open'),
   ...all('relay', 'backup|point', 'backup|read'),
+  select: 'select',
   multi: 'multi',
   exec: 'exec',
   wait: 'wait',

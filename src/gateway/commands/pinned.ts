@@ -65,6 +65,7 @@ export function* subscribe(connection: Connection, commands: readonly Command[])
     return link.isPinned;
   }
   if (connection.subscriptions !== null) return void (yield* use(connection.subscriptions.link));
+  connection.acknowledge();
   // Most subscribers send no other commands, and shouldn't take two of the nodes' connections.
   if (!connection.setup.isInTransaction) connection.link?.retire();
   yield* atFollower(connection, commands[0]!, use);

@@ -1,5 +1,14 @@
 import { byteString } from '../../base/bytes.ts';
-import { isError, isInteger, lineReply, OK, type RawReply, textOf } from '../cluster/replies.ts';
+import {
+  codeOf,
+  isError,
+  isInteger,
+  isTemporary,
+  lineReply,
+  OK,
+  type RawReply,
+  textOf,
+} from '../cluster/replies.ts';
 import type { Connection } from '../connections/connection.ts';
 import type { Input } from '../connections/input.ts';
 import { admit, move, nap, Rejected, setUp, usableLink } from '../connections/links.ts';
@@ -43,6 +52,7 @@ export function* serve(connection: Connection): Task {
     if (!(error instanceof Rejected)) throw error;
   } finally {
     connection.finish();
+    connection.acknowledge();
     connection.link?.retire();
     unsubscribe(connection);
     departures.settle(connection);
@@ -100,6 +110,7 @@ const HANDLERS: Readonly<Record<CommandClass, Handler>> = {
   multi: (connection) => (hasWholeTransaction(connection) ? pipeline : queue)(connection),
   exec: (connection) => changeState(connection, [connection.input.take()], 'write'),
   setup: setUpConnection,
+  select: (connection) => (mayPipelineSelect(connection) ? pipeline : setUpConnection)(connection),
   login: setUpConnection,
   blocking: single(block),
   wait: single((connection, command) => ask(connection, stepOf(command, 'local'), 'blocked')),
@@ -148,6 +159,9 @@ function answer(connection: Connection, command: Command, reply: RawReply): void
   connection.context.counts.commands++;
   const isCount = isPublish(command.name) && isInteger(reply);
   connection.send(isCount ? withOwnReceivers(connection, command, reply) : reply);
+  // Some clients ignore an error of SELECT, and would then write to the wrong database.
+  if (isError(reply) && MUST_SUCCEED.has(command.name) && isTemporary(codeOf(reply)))
+    connection.finish();
 }
 
 function withOwnReceivers(connection: Connection, command: Command, reply: RawReply): RawReply {
@@ -166,18 +180,22 @@ function takeSameClass(input: Input): readonly Command[] {
   return input.takeWhile(({ kind }) => kind === first.kind);
 }
 
-// Commands that leave the state of the link as it is.
+// Pipelines.
 
 const isPlain = (kind: CommandClass): kind is 'write' | 'read' | 'local' =>
   kind === 'write' || kind === 'read' || kind === 'local';
+
+/** An invalid command before a SELECT costs the link, and with it the watched keys. */
+const mayPipelineSelect = ({ setup, subscriptions }: Connection): boolean =>
+  !setup.state.isWatching && subscriptions === null;
 
 function pipeline(connection: Connection): Task {
   const { input } = connection;
   const steps: Step[] = [];
   while (input.commands.length > 0) {
     const { kind } = input.commands.peek()!;
-    if (isPlain(kind)) {
-      steps.push(stepOf(input.take(), kind));
+    if (isPlain(kind) || (kind === 'select' && mayPipelineSelect(connection))) {
+      steps.push(stepOf(input.take(), kind === 'select' ? 'local' : kind));
       continue;
     }
     if (kind !== 'multi' || !hasWholeTransaction(connection)) break;
@@ -202,7 +220,7 @@ function hasWholeTransaction({ input: { commands }, setup }: Connection): boolea
   return false;
 }
 
-// Commands that change it.
+// Commands that change the state of the link.
 
 function setUpConnection(connection: Connection): Task {
   return changeState(connection, takeSameClass(connection.input));
@@ -234,8 +252,6 @@ function* changeState(
   yield* round.run();
   if (round.state !== null) setup.update(round.state, commands);
   else missed(connection, commands);
-  // Some clients ignore an error of SELECT, and would then write to the wrong database.
-  if (round.wasRefused && commands.some(({ name }) => MUST_SUCCEED.has(name))) connection.finish();
   if (round.state === null && effect === 'write' && hasQueuedSetup) connection.finish();
   if (setup.login !== login) {
     // No other writer has waited for a client that left before its login (rounds/departures.ts).

@@ -2,6 +2,7 @@ import type { Stream, StreamHandlers } from '../../platform/network.ts';
 import type { Link, LinkOwner } from '../cluster/link.ts';
 import { SHORT_OUTAGE_MS, SMALL_BYTES, STOP_LINGER_MS } from '../constants.ts';
 import type { Context } from '../context.ts';
+import type { Session } from '../rounds/sessions.ts';
 import type { Task } from '../tasks.ts';
 import { Input } from './input.ts';
 import type { MemoryUser } from './memory.ts';
@@ -46,6 +47,8 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser {
   private isStopping = false;
   private isExpelled = false;
   private roundsAfterEnd = 0;
+  /** The last round, if its session stores many replies. */
+  private unacknowledged: { readonly session: Session; readonly sequence: number } | null = null;
   private isDue = false;
   private isPaused = false;
   /** For how long the client has left the same replies unread, or has had none. */
@@ -138,6 +141,20 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser {
     if (this.task === null && this.state === 'closed') this.onGone(this);
   };
 
+  acknowledgeSoon(session: Session): void {
+    this.unacknowledged = { session, sequence: session.lastSequence };
+  }
+
+  /** Frees the stored replies of the last round, unless its session has had a later one. */
+  acknowledge(): void {
+    const { link, unacknowledged } = this;
+    if (unacknowledged === null || !link?.takesRequests || link.owesReplies || link.isPinned)
+      return;
+    const { sequence, session } = unacknowledged;
+    this.unacknowledged = null;
+    if (session.lastSequence === sequence) link.tell(session.fence(), 1);
+  }
+
   // Replies, and the limits on buffers.
 
   readonly send = (bytes: Uint8Array): void => {
@@ -182,6 +199,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser {
 
   /** Called regularly. Ends a connection that is stuck, or that its client doesn't close. */
   check(elapsedMs: number): void {
+    this.acknowledge();
     if (this.isInRound) this.wake();
     if (this.state === 'closed' || (this.state === 'open' && !this.isPaused)) {
       this.quietMs = 0;

@@ -54,7 +54,7 @@ export class Setup {
       const bytes = concatBytes(commands.map((command) => command.bytes));
       this.queue.push(bytes);
       this.queuedCommands += commands.length;
-      this.hasQueuedSetup ||= commands.some(({ kind }) => kind === 'setup');
+      this.hasQueuedSetup ||= commands.some(({ kind }) => kind === 'setup' || kind === 'select');
       this.heldBytes += bytes.length + OBJECT_BYTES;
     }
   }

@@ -26,7 +26,7 @@ import {
 import type { Command } from '../commands/command.ts';
 import type { Connection } from '../connections/connection.ts';
 import { exchange, move, usableLink } from '../connections/links.ts';
-import { IDLE_SESSION_BYTES, SILENT_MS, STUCK_MS } from '../constants.ts';
+import { BUSY_SESSION_BYTES, IDLE_SESSION_BYTES, SILENT_MS, STUCK_MS } from '../constants.ts';
 import type { Task } from '../tasks.ts';
 import { type Outcome, type Patience, retry, type Work } from './retry.ts';
 import { Session } from './sessions.ts';
@@ -125,8 +125,8 @@ export class Round implements Work {
     const { connection, session } = this;
     if (session === null) return;
     if (this.storedBytes > 0) session.worked(this.beganMs);
-    if (this.storedBytes > IDLE_SESSION_BYTES && connection.link?.takesRequests)
-      connection.link.tell(session.fence(), 1);
+    if (this.storedBytes > IDLE_SESSION_BYTES) connection.acknowledgeSoon(session);
+    if (this.storedBytes > BUSY_SESSION_BYTES) connection.acknowledge();
     connection.context.sessions.giveBack(session);
   }
 
@@ -168,7 +168,8 @@ export class Round implements Work {
     else yield* this.send(link, mayRefuse);
     if (this.next === this.steps.length) return 'done';
     // A new link has the state from before the step.
-    if (this.kind === 'stateful' || link.node !== cluster.destination) link.close();
+    const isAhead = this.steps.slice(this.next).some((step) => this.changesState(step));
+    if (isAhead || link.node !== cluster.destination) link.close();
     if (this.next > next || this.hasBlockedLong) return 'progress';
     return mayRefuse && !this.isInDoubt && !connection.mustEnd ? this.refuse() : 'failed';
   }
@@ -213,23 +214,23 @@ export class Round implements Work {
       steps.length,
       from + (this.session?.isOrdered === false ? 1 : this.window),
     );
-    const stateReplies = kind === 'stateful' ? 1 : 0;
-    let count = stateReplies;
-    for (let i = from; i < end; i++) count += steps[i]!.before.length + 1;
+    let count = 0;
+    for (let i = from; i < end; i++) count += this.repliesTo(steps[i]!);
     let at = from;
     let replies: RawReply[] = [];
     const onReply = (reply: RawReply) => {
       const step = steps[at]!;
       connection.heldReplyBytes += reply.length;
-      if (replies.push(reply) <= step.before.length + stateReplies) return;
-      const state = stateReplies > 0 ? parseState(textOf(replies.pop()!)) : null;
-      if (at++ === this.next && this.judge(step, replies, mayRefuse)) this.state = state;
+      if (replies.push(reply) < this.repliesTo(step)) return;
+      const state = this.changesState(step) ? parseState(textOf(replies.pop()!)) : null;
+      if (at++ === this.next && this.judge(step, replies, mayRefuse)) this.noteState(state);
       else this.doubt(step, replies.at(-1)!);
       connection.heldReplyBytes = 0;
       replies = [];
     };
     if (kind === 'blocked') this.blockedAtMs = connection.context.clock.now();
     const isEndless = kind === 'blocked' || steps[from]!.effect === 'unrepeatable';
+    connection.acknowledge();
     link.ask(this.encode(end), count, onReply, isEndless ? Number.POSITIVE_INFINITY : this.stuckMs);
     for (this.interrupt(link); link.owesReplies; this.interrupt(link)) yield;
     connection.heldReplyBytes = 0;
@@ -241,22 +242,36 @@ export class Round implements Work {
     if (this.isSessionLost) this.dropSession();
   }
 
+  private changesState({ command }: Step): boolean {
+    return this.kind === 'stateful' || command.kind === 'select';
+  }
+
+  private repliesTo(step: Step): number {
+    return step.before.length + 1 + Number(this.changesState(step));
+  }
+
+  private noteState(state: ConnectionState | null): void {
+    this.state = state;
+    if (state !== null && this.kind === 'plain') this.connection.setup.update(state);
+  }
+
   private encode(end: number): Uint8Array {
     const steps = this.steps.slice(this.next, end);
-    let length = GET_STATE.length;
+    let length = 0;
     for (const { before, command } of steps) {
       for (const { bytes } of before) length += bytes.length;
       length += command.bytes.length + ONCE_BYTES_MAX;
     }
     const out = new ByteWriter(shortLived(length));
     let first = 0;
-    for (const { before, command, sequence } of steps) {
+    for (const step of steps) {
+      const { before, command, sequence } = step;
       for (const { bytes } of before) out.raw(bytes);
       first ||= sequence;
       if (sequence === 0) out.raw(command.bytes);
       else writeOnce(out, command.bytes, this.session!.prefix, sequence, first - 1);
+      if (this.changesState(step)) out.raw(GET_STATE);
     }
-    if (this.kind === 'stateful') out.raw(GET_STATE);
     return out.view();
   }
 

@@ -19,9 +19,10 @@ export class Session {
   readonly isOrdered: boolean;
   /** The session can be reused until this time; never, unless the cluster has accepted it. */
   untilMs = Number.NEGATIVE_INFINITY;
+  /** Only `nextSequence` changes it. */
+  lastSequence = 0;
   private readonly id: string;
   private readonly createdMs: number;
-  private lastSequence = 0;
 
   constructor(id: string, user: string, nowMs: number) {
     const bytes = parseSessionId(bytesOf(id));

@@ -27,7 +27,6 @@ export const forwardingCommands = defineConnectionCommands([
     ...forwarding,
     name: 'gateway',
     flags: ['admin', 'noscript', 'fast'],
-    inOrder: true,
     summary: 'Lets a gateway find the leader, and move its clients there.',
     syntax: 'GATEWAY request [arg ...]',
     remark: 'Only `dkvs gateway` needs it. Returns no data, so it needs no permission.',

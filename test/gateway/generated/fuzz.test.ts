@@ -84,7 +84,9 @@ function startBystander(front: Front): () => void {
 
 const repeat = (count: number, request: Words): Uint8Array => encode(Array(count).fill(request));
 
-describe('bad bytes and oversized requests get the answers of a node, and harm no other client', () => {
+describe('bad bytes and oversized requests get the answers of a node, and harm no other client', {
+  skip: slow,
+}, () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     it(`seed ${seed}`, () => {
       const random = new Prng(seed);

@@ -7,7 +7,7 @@ import { replicatedCommands } from '../../../src/kv/commands/definitions.ts';
 import type { EntryScope } from '../../../src/kv/entry-scope.ts';
 import type { ReplicatedState } from '../../../src/kv/replicated-state.ts';
 import { commands, resolveCommand } from '../../../src/protocol/commands/command-table.ts';
-import { amount } from '../../amount.ts';
+import { amount, slow } from '../../amount.ts';
 import { TYPES } from '../../kv/generated/data.ts';
 import { drawRequest, inScript, requestText } from '../../kv/generated/requests.ts';
 import { SMALL_SETUP } from '../../kv/generated/scenario.ts';
@@ -139,7 +139,9 @@ function compare(seed: number, protocol: 2 | 3, breaks: boolean): void {
   if (breaks) assert.ok(front.gateway!.stats.retries > 5);
 }
 
-describe('generated pipelines and transactions give the same replies and data as at a node', () => {
+describe('generated pipelines and transactions give the same replies and data as at a node', {
+  skip: slow,
+}, () => {
   for (let seed = 1; seed <= SEEDS; seed++) {
     const protocol = seed % 2 === 0 ? 2 : 3;
     it(`seed ${seed}, RESP${protocol}`, () => compare(seed, protocol, false));
@@ -154,3 +156,15 @@ it('every command has a class, and none that may write is simply repeated', () =
     if (!spec.isRead) assert.ok(kind !== 'read' && kind !== 'local', spec.name);
   }
 });
+
+for (const each of ['INCR n', 'SELECT 1, INCR n, SELECT 0, GET n', 'MULTI, INCR n, GET n, EXEC']) {
+  it(`a pipeline of ${each} doesn't wait for one commit after the other`, { skip: slow }, () => {
+    const [actualMs, expectedMs] = (['gateway', 'node'] as const).map((way) => {
+      const front = new Front(way);
+      const beganMs = front.scheduler.nowMs;
+      assert.match(front.pipe([encode(Array(200).fill(lines(each)).flat())]), /:200\r/);
+      return front.scheduler.nowMs - beganMs;
+    });
+    assert.ok(actualMs! < expectedMs! + 20, `${actualMs} ms against ${expectedMs}`);
+  });
+}
