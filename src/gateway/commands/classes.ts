@@ -40,6 +40,11 @@ export type CommandClass =
   /** It is invalid, or newer than the gateway. The node decides. */
   | 'unknown';
 
+export const NEVER_WRITING: ReadonlySet<CommandClass> = new Set<CommandClass>([
+  ...(['read', 'local', 'wait', 'setup', 'select', 'login'] as const),
+  ...(['subscription', 'clients', 'quit', 'reset'] as const),
+]);
+
 type Name = ConnectionCommandName;
 
 function all<const N extends Name>(kind: CommandClass, ...names: N[]): Record<N, CommandClass> {

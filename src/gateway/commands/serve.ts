@@ -41,6 +41,7 @@ export function* serve(connection: Connection): Task {
       const share = Math.max(ROUND_COMMANDS_MIN, ALL_ROUNDS_COMMANDS / (counts.rounds + 1));
       input.parse(Math.min(share, cluster.limits.clientPipelineMax));
       if (input.isExhausted && connection.hasInputEnded) break;
+      if (connection.hasInputEnded && !input.mayWrite) departures.settle(connection);
       if (input.isExhausted || connection.isOutputFull) {
         rounds = 0;
         if (connection.wantsLink) yield* followLeader(connection);
@@ -50,6 +51,7 @@ export function* serve(connection: Connection): Task {
     }
   } catch (error) {
     if (!(error instanceof Rejected)) throw error;
+    connection.logClose(error.message);
   } finally {
     connection.finish();
     connection.acknowledge();

@@ -237,6 +237,11 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser {
   }
 
   shed(reason: string, level: 'warn' | 'error' = 'warn'): void {
+    this.logClose(reason, level);
+    this.destroy();
+  }
+
+  logClose(reason: string, level: 'warn' | 'error' = 'warn'): void {
     this.context.cluster.log({
       level,
       event: 'client-disconnected',
@@ -244,7 +249,6 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser {
       fields: { client: this.id },
       change: { about: 'client-disconnected', state: reason },
     });
-    this.destroy();
   }
 
   destroy(): void {
@@ -267,7 +271,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser {
 
   private left(): void {
     const { activity, input, isAdmitted, link } = this;
-    const hasMore = !input.isExhausted && activity !== 'relayed';
+    const hasMore = input.mayWrite && activity !== 'relayed';
     const mayWrite = this.task !== null && (isAdmitted || link === null);
     if (mayWrite && (activity === 'writing' || hasMore)) this.context.departures.add(this);
     if (this.state !== 'open') this.input.clear();

@@ -2,6 +2,7 @@ import { shortLivedCopy } from '../../base/bytes.ts';
 import { Queue } from '../../base/queue.ts';
 import { RespParser } from '../../protocol/resp/request-parser.ts';
 import type { Cluster } from '../cluster/cluster.ts';
+import { NEVER_WRITING } from '../commands/classes.ts';
 import {
   type Command,
   commandOf,
@@ -44,6 +45,13 @@ export class Input {
   /** Whether no further command can come without more bytes. */
   get isExhausted(): boolean {
     return this.commands.length === 0 && this.needsChunk && this.chunks.length === 0;
+  }
+
+  /** Whether any of the remaining input may change data. */
+  get mayWrite(): boolean {
+    for (let at = 0; at < this.commands.length; at++)
+      if (!NEVER_WRITING.has(this.commands.at(at).kind)) return true;
+    return !this.needsChunk || this.chunks.length > 0;
   }
 
   /** The parsed command that has arrived last. */

@@ -50,10 +50,10 @@ export function* setUp(connection: Connection, link: Link, kind: LinkKind): Task
   const isRejected = !hasFailed && replies.slice(0, commands.length).some(isError);
   if (hasFailed || isRejected) link.close();
   else if (state.isLoggedIn || setup.login.length > 0) admit(connection);
-  if (isRejected) throw new Rejected();
+  if (isRejected) throw new Rejected('its password or its permission for its database has changed');
   if (connection.isAdmitted || !isError(first) || textOf(first) !== TOO_MANY_CLIENTS) return;
   connection.send(first);
-  throw new Rejected();
+  throw new Rejected('the node has too many clients');
 }
 
 /** Called when a node has accepted the client's login, or needs none. */

@@ -31,3 +31,15 @@ export function followerReplyBudget(
   const room = Math.min(limits.sessionBytesMax / 2 - ownBytes, limits.bytesMax / 2 - allBytes);
   return Math.min(limits.replyBytesMax, Math.max(room - REPLY_BYTES, SHORT_REPLY_BYTES));
 }
+
+/*
+ * A gateway applies no log, so a reply that isn't stored is lost in a failover. But its ordered session
+ * can refuse a write without harm. So it takes none while it holds `replyBytesMax`, and in return has room
+ * for the reply to a pop of the longest value.
+ */
+
+/** The longest reply that an ordered session stores next. */
+export function orderedReplyBudget(limits: SessionLimits, allBytes: number): number {
+  const room = Math.max(limits.bytesMax / 2 - allBytes - REPLY_BYTES, SHORT_REPLY_BYTES);
+  return Math.min(limits.sessionBytesMax + limits.replyBytesMax, room);
+}

@@ -16,7 +16,7 @@ import { defaultLimits, type SessionLimits } from '../../base/limits.ts';
 export const SESSION_ID_BYTES = 16;
 /** The bit of byte 9 that marks the session of a forwarding follower (follower-sessions.ts). */
 const FOLLOWER_BIT = 0x80;
-/** The bits of an *ordered* session, which gateways use. It stores replies as a follower's does, and
+/** The bits of an *ordered* session, which gateways use. It shares the reserve of followers, and
  *  applies a command only after the one before it. So no retry can reorder a pipeline. */
 const ORDERED_BITS = 0xc0;
 

@@ -15,7 +15,12 @@ import { rulesAt } from '../earlier/levels.ts';
 import { REREAD_BYTES, type Reread, type RereadFindings } from '../memory/reread.ts';
 import { mix, murmur3 } from '../murmur3.ts';
 import { NEWEST_RULES, type Rules } from '../rules.ts';
-import { followerReplyBudget, REPLY_BYTES, withReserve } from './follower-sessions.ts';
+import {
+  followerReplyBudget,
+  orderedReplyBudget,
+  REPLY_BYTES,
+  withReserve,
+} from './follower-sessions.ts';
 import { isFollowerId, isFresh, isOrderedId, SESSION_ID_BYTES } from './session-id.ts';
 
 /** Identifies one command of a client, so that it is applied only once. */
@@ -136,7 +141,7 @@ export class Sessions {
     const stored = session.replies.get(command.sequence);
     if (stored !== undefined) return replyIn(stored);
     if (isOrdered && !mayFollow(session, command.sequence - 1)) return outOfOrder;
-    const { sessionBytesMax } = this.limits;
+    const sessionBytesMax = isOrdered ? this.limits.replyBytesMax : this.limits.sessionBytesMax;
     const hasRoom =
       session.bytes < sessionBytesMax && this.makeRoom(session.id, clockMs, index, session);
     return hasRoom ? null : tooManyReplies;
@@ -150,9 +155,11 @@ export class Sessions {
     const losesMark = reply.kind === 'error' && !rulesAt(level).markedResults;
     const { bytes, limits } = this;
     const session = this.recent!;
-    const room = isFollowerId(session.id)
-      ? followerReplyBudget(limits, session.bytes, bytes)
-      : limits.replyBytesMax;
+    const room = isOrderedId(session.id)
+      ? orderedReplyBudget(limits, bytes)
+      : isFollowerId(session.id)
+        ? followerReplyBudget(limits, session.bytes, bytes)
+        : limits.replyBytesMax;
     this.put(session, sequence, losesMark ? error(reply.text) : reply, room);
   }
 
@@ -180,6 +187,7 @@ export class Sessions {
       }
       hash = murmur3(scratch.bytes, 0, bytes, 0);
       if (isList(reply)) kept = byteString(scratch.bytes, 0, bytes);
+      if (bytes > this.limits.replyBytesMax) this.scratch = new ByteWriter();
     }
     bytes += REPLY_BYTES;
     const share = mix(hash ^ session.idHash, sequence);
@@ -357,7 +365,7 @@ export class Sessions {
       sessions.digest = (sessions.digest + session.share) | 0;
       for (let left = reader.u32(); left > 0 && reader.ok; left--) {
         const sequence = reader.u64();
-        sessions.put(session, sequence, readReply(reader));
+        sessions.put(session, sequence, readReply(reader), bytes.length);
       }
     }
     return reader.ok ? sessions : null;

@@ -34,6 +34,7 @@ test('a client that subscribes during the replay gets none of its messages', () 
   const subscriber = {
     subscribed: new Subscribed(),
     protocol: 2,
+    gateway: null,
     mode: 'cluster',
     permissions: null,
     deliver,
