@@ -115,7 +115,7 @@ test('a connection is not closed for a login that arrives while the cluster rest
   assert.equal(ann.take(), ':2');
 });
 
-it('a client that leaves during slow logins holds up no writer', { skip: slow }, () => {
+test('a client that leaves during slow logins holds up no writer', { skip: slow }, () => {
   const world = new GatewayWorld();
   const [leaver, writer] = [world.program('PING'), world.program('PING')];
   leaver.pipeline(...Array(12).fill('AUTH nobody wrong'), 'PING');

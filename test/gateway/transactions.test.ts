@@ -47,7 +47,7 @@ describe('MULTI', { skip: slow }, () => {
   });
 
   test('keeps that database even if the reply to EXEC is lost', () => {
-    const sessions = { ...defaultLimits.sessions, replyBytesMax: 200 };
+    const sessions = { ...defaultLimits.sessions, replyBytesMax: 100, sessionBytesMax: 100 };
     const world = new GatewayWorld({ limits: { sessions } });
     const program = world.program('CONFIG SET databases 16', `SET long ${'x'.repeat(300)}`);
     program.pipeline('MULTI', 'GET long', 'SELECT 2', 'INCR n', 'EXEC', 'INCR n');

@@ -83,7 +83,7 @@ describe('a write in doubt', () => {
   });
 
   test('is reported as applied if its reply was too long to keep, and the connection stays', () => {
-    const world = new GatewayWorld(sessionsWith({ replyBytesMax: 200 }));
+    const world = new GatewayWorld(sessionsWith({ replyBytesMax: 100, sessionBytesMax: 100 }));
     const program = world.program(`RPUSH jobs ${'x'.repeat(300)} short`);
     program.pipeline('LPOP jobs');
     world.kill(world.doubt('LPOP', 'applied'));
@@ -290,4 +290,23 @@ describe('without a majority', { skip: slow }, () => {
     world.run(10);
     assert.match(other.call('INCR n'), /^-LOADING /);
   });
+});
+
+test('no reply can reset a closed connection before its last write is sent', { skip: slow }, () => {
+  const world = new GatewayWorld();
+  const program = world.program();
+  program.onChange = () => program.abandon();
+  program.pipeline('HELLO 3', 'CLIENT SETNAME script', 'PING', 'CLIENT SETNAME again', 'INCR n');
+  program.end();
+  world.run(100);
+  assert.equal(world.direct('GET n'), '$1');
+});
+
+test('a client soon learns why the leader keeps declining its write', { skip: slow }, () => {
+  const world = new GatewayWorld();
+  const program = world.program('INCR n');
+  // A gap in the session's numbers gives TRYAGAIN each time.
+  world.tap = (text) => text.replace('2\r\n$3\r\nACK', '9\r\n$3\r\nACK');
+  program.pipeline('INCR n');
+  assert.match(program.take(1, 2000), /^-LOADING the previous command/);
 });

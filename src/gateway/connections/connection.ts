@@ -1,3 +1,4 @@
+import { ByteWriter } from '../../base/bytes.ts';
 import type { Stream, StreamHandlers } from '../../platform/network.ts';
 import type { Link, LinkOwner } from '../cluster/link.ts';
 import { SHORT_OUTAGE_MS, SMALL_BYTES, STOP_LINGER_MS } from '../constants.ts';
@@ -49,6 +50,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser {
   private roundsAfterEnd = 0;
   /** The last round, if its session stores many replies. */
   private unacknowledged: { readonly session: Session; readonly sequence: number } | null = null;
+  private withheld: ByteWriter | null = null;
   private isDue = false;
   private isPaused = false;
   /** For how long the client has left the same replies unread, or has had none. */
@@ -159,8 +161,26 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser {
 
   readonly send = (bytes: Uint8Array): void => {
     this.trafficBytes += bytes.length;
-    if (this.state === 'open' && bytes.length > 0) this.stream.write(bytes);
+    if (this.state !== 'open' || bytes.length === 0) return;
+    if (this.hasInputEnded && this.mayWithhold(bytes)) {
+      this.withheld = (this.withheld ?? new ByteWriter()).raw(bytes);
+      return;
+    }
+    this.sendWithheld();
+    this.stream.write(bytes);
   };
+
+  /** A script may send a few commands and close without reading. A reply would then reset the connection
+   *  before the later rounds have run, whereas a node runs such commands together. */
+  private mayWithhold({ length }: Uint8Array): boolean {
+    const bytes = length + (this.withheld?.length ?? 0) + this.input.backlogBytes;
+    return bytes <= SMALL_BYTES && !this.wasJustDelayed && this.input.mayWrite;
+  }
+
+  private sendWithheld(): void {
+    if (this.withheld !== null && this.state === 'open') this.stream.write(this.withheld.view());
+    this.withheld = null;
+  }
 
   private limitBuffers(): void {
     const { context, input, link, subscriptions } = this;
@@ -200,6 +220,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser {
   /** Called regularly. Ends a connection that is stuck, or that its client doesn't close. */
   check(elapsedMs: number): void {
     this.acknowledge();
+    this.sendWithheld();
     if (this.isInRound) this.wake();
     if (this.state === 'closed' || (this.state === 'open' && !this.isPaused)) {
       this.quietMs = 0;
@@ -231,6 +252,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser {
    *  input would reset the connection, and cost the client its last replies. */
   finish(): void {
     if (this.state !== 'open') return;
+    this.sendWithheld();
     this.state = 'ending';
     this.stream.end();
     this.left();

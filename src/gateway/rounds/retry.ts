@@ -1,6 +1,12 @@
 import type { Connection } from '../connections/connection.ts';
 import { nap } from '../connections/links.ts';
-import { PATIENCE_MS, RETRY_PAUSE_MAX_MS, RETRY_PAUSE_MS, SHORT_OUTAGE_MS } from '../constants.ts';
+import {
+  HOPELESS_MS,
+  PATIENCE_MS,
+  RETRY_PAUSE_MAX_MS,
+  RETRY_PAUSE_MS,
+  SHORT_OUTAGE_MS,
+} from '../constants.ts';
 import type { Task } from '../tasks.ts';
 
 /** How long some work has been held up. */
@@ -19,6 +25,8 @@ export type Outcome =
   | 'prepared'
   /** No node was asked. Something will wake the connection. */
   | 'wait'
+  /** The node works, but has answered TRYAGAIN, as it does when its disk is full. */
+  | 'declined'
   | 'failed';
 
 export interface Work {
@@ -32,22 +40,26 @@ export function* retry(connection: Connection, work: Work): Task {
   /** When the work began or last made progress, and when it first failed after that. */
   let sinceMs = clock.now();
   let failedAtMs = Number.POSITIVE_INFINITY;
+  let declinedAtMs = Number.POSITIVE_INFINITY;
   let failures = 0;
   for (let nowMs = sinceMs; ; nowMs = clock.now()) {
     const isOutage = connection.delayedAtMs >= sinceMs && nowMs - sinceMs > SHORT_OUTAGE_MS;
     connection.isAbandoned ||= connection.hasInputEnded && isOutage;
-    const isLast = cluster.isRefusing || nowMs - failedAtMs > PATIENCE_MS;
+    const isLast =
+      cluster.isRefusing || nowMs - failedAtMs > PATIENCE_MS || nowMs - declinedAtMs > HOPELESS_MS;
     const patience = connection.isAbandoned ? 'abandoned' : isLast ? 'last-attempt' : 'patient';
     const { destination } = cluster;
     const mustWait = destination === null && patience === 'patient' && !connection.mustEnd;
     const outcome = mustWait ? 'wait' : yield* work.attempt(patience);
     if (outcome === 'done') return;
     if (outcome === 'prepared') continue;
+    declinedAtMs =
+      outcome === 'declined' ? Math.min(declinedAtMs, clock.now()) : Number.POSITIVE_INFINITY;
     if (outcome === 'progress') {
       sinceMs = clock.now();
       failedAtMs = Number.POSITIVE_INFINITY;
       failures = 0;
-    } else if (outcome === 'failed') {
+    } else if (outcome === 'failed' || outcome === 'declined') {
       counts.retries++;
       connection.delayedAtMs = clock.now();
       failedAtMs = Math.min(failedAtMs, clock.now());

@@ -86,8 +86,8 @@ export class Round implements Work {
   private refusal: readonly RawReply[] | null = null;
   /** The most steps in one attempt. An invalid command makes the session refuse all later ones. */
   private window = Number.POSITIVE_INFINITY;
-  private isSessionLost = false;
-  private isNumberCancelled = false;
+  /** The code of the error at which the last attempt has stopped. */
+  private lastCode = '';
   private blockedAtMs = Number.POSITIVE_INFINITY;
   private stuckMs = STUCK_MS;
 
@@ -164,6 +164,7 @@ export class Round implements Work {
     // A client without a login can't write, and must not hold up those that can.
     if (!connection.isAdmitted) connection.context.departures.settle(connection);
     if (connection.isGone) return yield* this.cancel(link);
+    this.lastCode = '';
     if (this.refusal !== null || isAbandoned) yield* this.inquire(link);
     else yield* this.send(link, mayRefuse);
     if (this.next === this.steps.length) return 'done';
@@ -171,7 +172,8 @@ export class Round implements Work {
     const isAhead = this.steps.slice(this.next).some((step) => this.changesState(step));
     if (isAhead || link.node !== cluster.destination) link.close();
     if (this.next > next || this.hasBlockedLong) return 'progress';
-    return mayRefuse && !this.isInDoubt && !connection.mustEnd ? this.refuse() : 'failed';
+    if (mayRefuse && !this.isInDoubt && !connection.mustEnd) return this.refuse();
+    return this.lastCode === 'TRYAGAIN' && link.takesRequests ? 'declined' : 'failed';
   }
 
   // Before the first write is sent.
@@ -238,8 +240,8 @@ export class Round implements Work {
     if (at < end) connection.delayedAtMs = connection.context.clock.now();
     if (link.closedBy === 'silent') this.stuckMs *= 2;
     if (this.next > from) this.window = 2 * (this.next - from);
-    if (this.isNumberCancelled) this.renumber();
-    if (this.isSessionLost) this.dropSession();
+    if (this.lastCode === 'CANCELLED' && this.session !== null) this.renumber();
+    if (this.lastCode === 'NOSESSION' && this.session !== null) this.dropSession();
   }
 
   private changesState({ command }: Step): boolean {
@@ -301,9 +303,8 @@ export class Round implements Work {
     const mayHaveRun = code === 'UNKNOWN' && (isNumbered || step.effect === 'unrepeatable');
     const isRetryable = (reply: RawReply) =>
       isTemporary(codeOf(reply)) || (isNumbered && SESSION_CODES.has(codeOf(reply)));
-    this.isSessionLost = isNumbered && code === 'NOSESSION';
-    this.isNumberCancelled = isNumbered && code === 'CANCELLED';
-    if (mayHaveRun || this.isSessionLost || this.isNumberCancelled) return false;
+    this.lastCode = code;
+    if (mayHaveRun || (isNumbered && (code === 'NOSESSION' || code === 'CANCELLED'))) return false;
     if (replies.some(isRetryable)) {
       if (!mayRefuse || this.hasBlockedLong) return false;
       this.countRefusal();
@@ -331,7 +332,6 @@ export class Round implements Work {
    *  lost, the step needs a new number. No later step can have run. */
   private renumber(): void {
     for (const step of this.steps) step.isInDoubt = false;
-    this.isNumberCancelled = false;
     this.useSession(this.session);
   }
 
@@ -339,7 +339,6 @@ export class Round implements Work {
   private dropSession(): void {
     const end = this.steps.findLastIndex(({ isInDoubt }) => isInDoubt) + 1;
     while (this.next < end) this.answerWith(LOST_OUTCOME);
-    this.isSessionLost = false;
     this.useSession(null);
   }
 
