@@ -4,7 +4,7 @@ import type { NodeId } from '../../base/ids.ts';
 import { entryBytesMaxAt } from '../../base/limits.ts';
 import type { Reply } from '../../base/reply.ts';
 import type { LogPoint } from '../../base/snapshot.ts';
-import { encodeCommand, sessionOf, userOf } from '../../kv/commands/command.ts';
+import { decodeCommand, encodeCommand, sessionOf, userOf } from '../../kv/commands/command.ts';
 import { type ErrorReply, notApplied, tooLong, unknownOutcome } from '../../protocol/errors.ts';
 import type { ReplicaView } from '../../replica/reports/replica-view.ts';
 import type { RequestTiming } from '../options.ts';
@@ -48,8 +48,9 @@ export class Proposals {
     const { log } = this.view;
     const nowMs = log?.now() ?? 0;
     const lacking = log?.growth.lackSpaceFor(request.record, nowMs) ?? [];
+    const original = request.record;
     if (lacking.length > 0 && !this.refuse(request, lacking)) return true;
-    if (log?.growth.sparesLogFrom(request.record, nowMs) === true) {
+    if (log?.growth.sparesLogFrom(request.record, nowMs) === true && !asksForOutcome(original)) {
       request.answer(deletesOnly());
       return true;
     }
@@ -205,4 +206,11 @@ export class Proposals {
     while (this.lateDeadlineMs <= nowMs)
       this.queue.late.shift()!.answer(stillUnknown(this.timing.lateWaitMs));
   }
+}
+
+/** Such a query may use the space for deletes, because a gateway starts no write, not even DEL, until it
+ *  has settled those of departed clients. */
+function asksForOutcome(record: Uint8Array): boolean {
+  const command = decodeCommand(record, ENTRY_HEADER_BYTES);
+  return typeof command !== 'string' && command.kind === 'outcome';
 }
