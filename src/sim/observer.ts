@@ -335,11 +335,11 @@ export abstract class Observer {
 
   returned(_operation: SimOperation, _outcome: Outcome): void {}
 
-  /** A program has given up the connection on which this operation has no reply. */
-  abandoned(_operation: SimOperation): void {}
+  /** A program has given up its connection to this host, on which the operation has no reply. */
+  abandoned(_operation: SimOperation, _host: string): void {}
 
   /** A node's machine is paused, so the node will learn late of every connection that closes. */
-  machinePaused(): void {}
+  machinePaused(_host: string): void {}
 
   staleRead(_report: SimStaleRead): void {}
 

@@ -80,7 +80,7 @@ export const MACHINE_SCENARIOS = {
     const { host, isUp } = target(world, random);
     if (!isUp) return;
     world.coverage.count('paused machine');
-    world.observer.machinePaused();
+    world.observer.machinePaused(host);
     world.network.pauseMachine(host);
     endLater(world, random, () => world.network.resumeMachine(host));
   },

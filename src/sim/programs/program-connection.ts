@@ -15,6 +15,7 @@ interface Pipeline {
 /** The connection of a Redis library. Unlike `RedisConnection`, it ends without a reset, so a node still
  *  reads all the commands before it learns of the end. */
 export class ProgramConnection implements StreamHandlers {
+  readonly host: string;
   isClosed = false;
   /** Whether the node has ended the connection on purpose. */
   wasSentAway = false;
@@ -28,6 +29,7 @@ export class ProgramConnection implements StreamHandlers {
 
   /** @param resets whether it does end with a reset, like that of a killed program */
   constructor(network: Network, clock: Clock, node: Address, resets = false) {
+    this.host = node.host;
     this.resets = resets;
     this.clock = clock;
     this.stream = network.connect(node, this);

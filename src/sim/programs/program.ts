@@ -112,7 +112,7 @@ export class Program {
       if (operation === null) return outcome;
       observer.returned(operation, outcome);
       if (outcome.kind === 'reply' && gateway !== null) gateway.served++;
-      if (outcome.kind === 'unknown') observer.abandoned(operation);
+      if (outcome.kind === 'unknown') observer.abandoned(operation, on.host);
       return outcome;
     });
   }

@@ -3,14 +3,14 @@ import { AbandonedChecker } from '../../../src/sim/checkers/clients/abandoned.ts
 import { CheckerHarness, catches, setEntry } from './harness.ts';
 
 /** Client 1 abandons a write, and then this command is answered. @returns what applies the write */
-function after(line: string, client: number, pause?: 'before' | 'after') {
+function after(line: string, client: number, pause?: 'before' | 'after', pausedHost = 'n1') {
   let checker: AbandonedChecker | null = null;
   const harness = new CheckerHarness(1, (history) => (checker = new AbandonedChecker(history)));
   harness.beginTerm([setEntry(1, 1, 'order', 'pending')]);
-  if (pause === 'before') checker!.machinePaused();
+  if (pause === 'before') checker!.machinePaused(pausedHost);
   const write = harness.invoke('SET order pending');
-  if (pause === 'after') checker!.machinePaused();
-  checker!.abandoned(write);
+  if (pause === 'after') checker!.machinePaused(pausedHost);
+  checker!.abandoned(write, 'n1');
   harness.answer(harness.invoke(line, client), '+OK');
   return () => harness.apply(1, 1);
 }
@@ -23,6 +23,9 @@ describe('R20: an abandoned write', () => {
     after('SET order paid', 1, 'after')();
     catches('R20', after('SET order paid', 1, 'before'));
   });
+
+  test('is not exempt after the pause of a different machine', () =>
+    catches('R20', after('SET order paid', 1, 'after', 'n2')));
 
   test("may follow a read, or another client's write", () => {
     after('GET order', 1)();

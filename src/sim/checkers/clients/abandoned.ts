@@ -8,8 +8,8 @@ import { CommandChecker } from './command-checker.ts';
  * R20: a write that its client has abandoned doesn't take effect once a later write of that client is
  * acknowledged. Linearizability alone lets it take effect at any later time.
  *
- * One exception of docs/internals/outages.md occurs here: a command that was sent before a machine was
- * paused may have arrived, while the close of its connection is lost until a retransmission.
+ * One exception of docs/internals/outages.md occurs here: a command that was sent before its node's
+ * machine was paused may have arrived, while the close of its connection is lost until a retransmission.
  *
  * Evidence: the log's entries, and what clients were told. An abandoned write must have unique words.
  */
@@ -19,19 +19,19 @@ export class AbandonedChecker extends CommandChecker {
   /** The other abandoned writes, each with the write that has superseded it. */
   private readonly superseded = new Map<InternedCommand, SimOperation>();
   private lastId = -1;
-  /** The last operation before the latest pause of a machine. */
-  private lastExemptId = -1;
+  /** By host, the last operation before the latest pause of that machine. */
+  private readonly lastExemptIds = new Map<string, number>();
 
   override invoked({ id }: SimOperation): void {
     this.lastId = id;
   }
 
-  override machinePaused(): void {
-    this.lastExemptId = this.lastId;
+  override machinePaused(host: string): void {
+    this.lastExemptIds.set(host, this.lastId);
   }
 
-  override abandoned({ args, client, id }: SimOperation): void {
-    if (id <= this.lastExemptId) return;
+  override abandoned({ args, client, id }: SimOperation, host: string): void {
+    if (id <= (this.lastExemptIds.get(host) ?? -1)) return;
     const command = this.runHistory.interner.internOperation(args);
     if (!command.isRead) this.open.set(client, [...(this.open.get(client) ?? []), command]);
   }
