@@ -16,8 +16,8 @@ import { type KeysAtOnce, readAtOnce, TransactionRun } from './transaction-run.t
  * - Calls of one client don't compete. They hold a mutex on their keys: an update from the start, and a
  *   transaction after its first conflict, when its keys are known.
  * - A retry reads all keys of the last run in one step. A function that only reads then needs no check.
- * - A new TTL, as in the renewal of a held key, raises a revision too. If that read finds the same
- *   values, only the commit is repeated, with the new revisions.
+ * - A new TTL, as in the renewal of a held key, raises a revision too. If that read finds only
+ *   renewals, just the commit is repeated, with the new revisions.
  * - Every second retry sends that read right after the commit, and doesn't pause. That makes it one
  *   round trip faster than a client that works through a long queue, which would otherwise always win.
  */
@@ -131,12 +131,12 @@ class Tries<T> {
     return null;
   }
 
-  /** Discards the open run, unless this read shows that its values are unchanged. */
+  /** Discards the open run, unless this read shows that its keys were only renewed. */
   private async refresh(reading: Promise<KeysAtOnce>): Promise<KeysAtOnce> {
     let isValid = false;
     try {
       const present = await reading;
-      isValid = this.open?.run.refresh(present) ?? false;
+      isValid = (await this.open?.run.refresh(present)) ?? false;
       return present;
     } finally {
       if (!isValid) this.discard(false);

@@ -1,5 +1,6 @@
 import { bytesEqual } from '../../base/bytes.ts';
 import { type Settlable, settlable } from '../../base/settlable.ts';
+import { utf8Encode } from '../../base/utf8.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { nameOf } from '../context/arguments.ts';
 import { type Caller, checkReplies } from '../context/caller.ts';
@@ -55,6 +56,8 @@ export class TransactionRun {
   /** The name of a used feature that needs an atomic commit, for the error on older clusters; null if
    *  none. */
   private needsAtomic: string | null = null;
+  /** The result of `keysWithTtl`. It is read once, so that later tries fit between two renewals. */
+  private expiring: ReadonlySet<string> | null = null;
   private isSealed = false;
 
   constructor(caller: Caller, method = 'db.transaction', prefetched: KeysAtOnce = new Map()) {
@@ -81,21 +84,39 @@ export class TransactionRun {
   }
 
   /**
-   * After a conflict, takes over the present revisions if all values are still those that the function
-   * has seen.
+   * After a conflict, takes over the present revisions if keys were only renewed: they have a TTL, and the
+   * values that the function has seen. Any other write is a conflict even if it leaves the same value,
+   * because programs write a key to protect reads that the transaction can't check, such as a listing.
    * @returns whether the commit is worth another try. It isn't if only a collection can have conflicted
    */
-  refresh(present: KeysAtOnce): boolean {
-    let hasNewRevision = false;
+  async refresh(present: KeysAtOnce): Promise<boolean> {
+    const renewed = new Map<string, Found>();
     for (const [name, { revision, value }] of this.found) {
       const now = present.get(name);
-      if (now === undefined || !isSameValue(now.value, value)) return false;
-      hasNewRevision ||= now.revision !== revision;
+      if (now?.revision === revision) continue;
+      if (!now?.value || value === null || !bytesEqual(now.value, value)) return false;
+      renewed.set(name, now);
     }
-    if (!hasNewRevision) return false;
-    for (const name of this.found.keys()) this.found.set(name, present.get(name)!);
+    if (renewed.size === 0 || this.commands.some((command) => rewrites(command, renewed)))
+      return false;
+    this.expiring ??= await this.keysWithTtl();
+    for (const name of renewed.keys()) if (!this.expiring.has(name)) return false;
+    for (const [name, now] of renewed) this.found.set(name, now);
     this.prefetched = present;
     return true;
+  }
+
+  /** The names of the keys in `found` that have a TTL; none if the cluster refuses to tell. */
+  private async keysWithTtl(): Promise<ReadonlySet<string>> {
+    const names = [...this.found.keys()];
+    const commands = Array.from(this.found.values(), ({ key }) => ['PTTL', key]);
+    try {
+      const ttls = (await this.caller.atOnce(this.method, commands)).map(plainReply);
+      return new Set(names.filter((_, i) => Number(ttls[i]) >= 0));
+    } catch (error) {
+      if (error instanceof ReplyError) return new Set();
+      throw withoutDoubt(error);
+    }
   }
 
   read(key: Argument): Promise<Found> {
@@ -269,8 +290,11 @@ export class TransactionRun {
   }
 }
 
-const isSameValue = (a: Uint8Array | null, b: Uint8Array | null): boolean =>
-  a === null || b === null ? a === b : bytesEqual(a, b);
+/** Whether a command sets one of these keys to the value that it has, as a way to cause conflicts. */
+function rewrites([name, key = '', value = '']: readonly Argument[], keys: KeysAtOnce): boolean {
+  const old = name === 'SET' ? keys.get(nameOf(key))?.value : null;
+  return !!old && bytesEqual(old, typeof value === 'string' ? utf8Encode(value) : value);
+}
 
 /** Reads keys in one step at the leader. A key that can't be read this way is left out. */
 export async function readAtOnce(

@@ -164,13 +164,14 @@ describe('updates of one key', () => {
       'new',
       async (value) => {
         value.n++;
-        if (++runs === 1) await other.set('new', '{"n":7}');
-        if (runs === 2) await other.delete('new');
+        if (++runs > 1) return value;
+        await other.set('new', 1);
+        await other.delete('new');
         return value;
       },
       { initial },
     );
     initial.n = 50;
-    assert.deepEqual([await updated, runs], [{ n: 1 }, 3]);
+    assert.deepEqual([await updated, runs], [{ n: 1 }, 2]);
   });
 });

@@ -87,3 +87,39 @@ describe('while only the revisions of its values change', { skip: slow }, () => 
     });
   }
 });
+
+describe('a write that leaves the same value is a conflict', { skip: slow }, () => {
+  for (const options of [{}, { ttl: '1h' }] as const) {
+    it(`if transactions rewrite a key with ${JSON.stringify(options)} to exclude each other`, async () => {
+      const { cluster, db } = await withHolders(0);
+      await db.set('guard', 1, options);
+      const book = (seat: string) =>
+        db.transaction(async (tx) => {
+          await tx.get('guard');
+          for await (const _ of db.map('seat:').entries()) return false;
+          await sleep(db, 100);
+          tx.set(seat, 1);
+          tx.set('guard', 1, options);
+          return true;
+        });
+      const calls = ['seat:a', 'seat:b'].map(book).map(watch);
+      await cluster.advance('1s');
+      assert.deepEqual(calls.map(({ value }) => value).sort(), [false, true]);
+    });
+  }
+
+  for (const idle of ['no', null]) {
+    it(`if a flag without a TTL returns to ${idle}`, async () => {
+      const { db } = await withHolders(0);
+      const reset = () => (idle === null ? db.delete('busy') : db.set('busy', idle));
+      await reset();
+      let runs = 0;
+      await db.transaction(async (tx) => {
+        await tx.get('busy');
+        if (++runs === 1) await Promise.all([db.set('busy', 'yes'), reset()]);
+        tx.increment('n');
+      });
+      assert.equal(runs, 2);
+    });
+  }
+});
