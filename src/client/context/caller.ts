@@ -72,7 +72,7 @@ export class Caller {
   /** The updates and transactions that wait for each other. */
   readonly writers: KeyedMutex;
   readonly unsent: UnsentCalls;
-  readonly latestValues: LatestValues = new LatestValues();
+  readonly latestValues: LatestValues;
   private readonly warnedOf = new Set<string>();
   /** The prefix of the ids that this client creates; empty until the first id is needed. */
   private idPrefix = '';
@@ -88,6 +88,7 @@ export class Caller {
     this.releases = new Releases(this);
     this.writers = new KeyedMutex(this, UPDATE_MS_MAX);
     this.unsent = new UnsentCalls(this);
+    this.latestValues = new LatestValues(client);
   }
 
   get nowMs(): number {

@@ -1,8 +1,9 @@
 import type { Answer } from '../calls/answer.ts';
+import type { Client } from '../client.ts';
 import type { Argument } from '../requests/argument.ts';
 import { textOf } from '../requests/keys.ts';
 import { methodOf } from '../requests/method-names.ts';
-import { storedValuesOf } from '../requests/stored-values.ts';
+import { type IsOwn, storedValuesOf } from '../requests/stored-values.ts';
 
 /** Ends a write. @param value what it has stored; null if nothing */
 export type EndWrite = (value: Argument | null) => void;
@@ -48,6 +49,11 @@ export class LatestValue {
 /** Tells the holders of a client what it writes to their keys, so that a replaced value never returns. */
 export class LatestValues {
   private readonly byKey = new Map<string, Set<LatestValue>>();
+  private readonly client: Client;
+
+  constructor(client: Client) {
+    this.client = client;
+  }
 
   add(key: string, latest: LatestValue): void {
     this.byKey.set(key, (this.byKey.get(key) ?? new Set<LatestValue>()).add(latest));
@@ -76,9 +82,21 @@ export class LatestValues {
       const end = this.begin(textOf(key));
       if (end === null) continue;
       answer.then(
-        ({ isInDoubt, reply }) => end(reply !== null || isInDoubt ? valueAfter(reply) : null),
+        ({ isInDoubt, reply }) => {
+          const value = reply !== null || isInDoubt ? valueAfter(reply) : null;
+          if (typeof value === 'function') this.readBack(key, value).then(end, () => end(null));
+          else end(value);
+        },
         () => end(null),
       );
     }
+  }
+
+  /** Reads what a write has stored. @returns null if the key is gone, or has a different writer's value */
+  private async readBack(key: Argument, isOwn: IsOwn): Promise<Argument | null> {
+    const { reply } = await this.client.ask(['GET', key], { reads: 'index' });
+    return reply?.kind === 'bulk' && isOwn(textOf(reply.bytes))
+      ? new Uint8Array(reply.bytes)
+      : null;
   }
 }

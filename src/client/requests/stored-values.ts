@@ -2,15 +2,18 @@ import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { Argument } from './argument.ts';
 import { lowerCase, partsOfTransaction, textOf } from './keys.ts';
 
+/** Decides whether the value that a key has after a command is that command's, and not another client's. */
+export type IsOwn = (found: string) => boolean;
+
 /** A string that a command may store. */
 export interface StoredValue {
   readonly key: Argument;
   /**
-   * The value that the command has stored; null if it has stored none.
-   * @param reply null if the outcome is unknown. Only a write of one key without a condition then counts,
-   *   because no other may take effect late and on its own
+   * The value that the command has stored; null if it has stored none; a function if only a read can tell.
+   * @param reply null if the outcome is unknown. Only a write of one key without a condition then needs no
+   *   read, because no other may take effect late and on its own
    */
-  valueAfter(reply: RespValue | null): Argument | null;
+  valueAfter(reply: RespValue | null): Argument | IsOwn | null;
 }
 
 type Finder = (args: readonly Argument[]) => readonly StoredValue[];
@@ -18,16 +21,44 @@ type Finder = (args: readonly Argument[]) => readonly StoredValue[];
 const isSuccess = (reply: RespValue | null): boolean =>
   reply?.kind === 'simple' || (reply?.kind === 'integer' && Number(reply.value) === 1);
 
+const oneOf =
+  (values: readonly (Argument | undefined)[]): IsOwn =>
+  (found) =>
+    values.some((value) => textOf(value) === found);
+
+/** A write with a condition. */
+const ifStored = (
+  key: Argument,
+  value: Argument | undefined,
+  isStored: typeof isSuccess = isSuccess,
+): StoredValue => ({
+  key,
+  valueAfter(reply) {
+    if (isStored(reply)) return value ?? null;
+    return reply === null ? oneOf([value]) : null;
+  },
+});
+
+/** A write whose value depends on the stored data. */
+const computed =
+  (keyAt: number, isStored: typeof isSuccess = (reply) => reply !== null): Finder =>
+  (args) => [
+    { key: args[keyAt] ?? '', valueAfter: (reply) => (isStored(reply) ? () => true : null) },
+  ];
+
+/** A script may only read its keys, so a value counts only if the script got it as an argument. */
+const script: Finder = (args) => {
+  const end = 3 + Number(textOf(args[2]));
+  if (end >= args.length) return [];
+  return args.slice(3, end).map((key) => ({ key, valueAfter: () => oneOf(args.slice(end)) }));
+};
+
 const always =
   (valueAt: number): Finder =>
   (args) => [{ key: args[1] ?? '', valueAfter: () => args[valueAt] ?? null }];
 
 const pairs = (words: readonly Argument[]): StoredValue[] =>
-  words.flatMap((key, at) =>
-    at % 2 === 0
-      ? { key, valueAfter: (reply) => (isSuccess(reply) ? (words[at + 1] ?? null) : null) }
-      : [],
-  );
+  words.flatMap((key, at) => (at % 2 === 0 ? ifStored(key, words[at + 1]) : []));
 
 const sum: Finder = ([, key = '']) => [
   {
@@ -39,9 +70,7 @@ const sum: Finder = ([, key = '']) => [
   },
 ];
 
-const set: Finder = (args) => [
-  { key: args[1] ?? '', valueAfter: (reply) => (isSet(args, reply) ? (args[2] ?? null) : null) },
-];
+const set: Finder = (args) => [ifStored(args[1] ?? '', args[2], (reply) => isSet(args, reply))];
 
 function isSet(args: readonly Argument[], reply: RespValue | null): boolean {
   const words = args.slice(3).map(lowerCase);
@@ -57,7 +86,11 @@ const transaction: Finder = (args) =>
     storedValuesOf(command).map(({ key, valueAfter }) => ({
       key,
       valueAfter(replies) {
-        const reply = replies?.kind === 'array' ? replies.items[place] : undefined;
+        if (replies === null) {
+          const value = valueAfter(null);
+          return value === null || typeof value === 'function' ? value : oneOf([value]);
+        }
+        const reply = replies.kind === 'array' ? replies.items[place] : undefined;
         return reply === undefined || reply.kind === 'error' ? null : valueAfter(reply);
       },
     })),
@@ -73,6 +106,11 @@ const FINDERS = new Map<string, Finder>([
   ['msetnx', (args) => pairs(args.slice(1))],
   ['msetex', (args) => pairs(args.slice(2, 2 + 2 * Number(textOf(args[1]))))],
   ...['incr', 'decr', 'incrby', 'decrby', 'incrbyfloat'].map((name) => [name, sum] as const),
+  ...['append', 'setrange', 'setbit'].map((name) => [name, computed(1)] as const),
+  ...['rename', 'renamenx', 'copy'].map((name) => [name, computed(2, isSuccess)] as const),
+  ['bitop', computed(2)],
+  ['eval', script],
+  ['evalsha', script],
   ['transaction', transaction],
 ]);
 

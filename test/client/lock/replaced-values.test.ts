@@ -40,6 +40,11 @@ const REPLACING: Record<string, Step> = {
   },
   SETEX: ({ db }) => db.call('setex', 'ä', 1, 2),
   MSET: ({ db }) => db.call('MSET', 'b', 'ä', 'ä', 2).then(() => db.expire('ä', 1)),
+  SETRANGE: ({ db }) => db.call('SETRANGE', 'ä', 0, 2),
+  RENAME: ({ db }) => db.set('b', 2, SHORT).then(() => db.call('RENAME', 'b', 'ä')),
+  'a script': ({ db }) => db.call('EVAL', "redis.call('SETEX', KEYS[1], 2, ARGV[1])", 1, 'ä', 2),
+  'a transaction without a reply': ({ cluster, db, map }) =>
+    assert.rejects(cluster.loseReply(() => db.transaction((tx) => tx.in(map).set('ä', 2)))),
   'a set without a reply': ({ cluster, map }) =>
     assert.rejects(cluster.loseReply(() => map.set('ä', 2))),
   'an update without a reply': ({ cluster, map }) =>
@@ -54,6 +59,11 @@ const REPLACING: Record<string, Step> = {
 const KEEPING: Record<string, Step> = {
   "another client's write": ({ other }) => other.set('ä', 2, SHORT),
   'a condition that fails': ({ map }) => map.set('ä', 2, { ifAbsent: true }),
+  "a script that reads another client's value": ({ db, other }) =>
+    other.set('ä', 2).then(() => db.call('EVAL', "return redis.call('GET', KEYS[1])", 2, 'ä', 'b')),
+  'a COPY that fails': ({ db, other }) => other.set('ä', 2).then(() => db.call('COPY', 'b', 'ä')),
+  'a condition that fails without a reply': ({ cluster, db }) =>
+    assert.rejects(cluster.loseReply(() => db.set('ä', 2, { ifAbsent: true }))),
   'SET NX GET': ({ db }) => db.call('SET', 'ä', 2, 'NX', 'GET'),
   'a refused write': ({ db }) => assert.rejects(db.call('SET', 'ä', 2, 'PX', 0)),
   'a transaction that is undone': ({ db }) =>
@@ -86,6 +96,13 @@ for (const options of [{}, { schema: async (n: number) => n }]) {
         assert.equal(await scene.map.get('ä'), 1);
       });
     }
+
+    it('with the result of APPEND', async () => {
+      const { cluster, db, map } = await holding(options);
+      await db.call('APPEND', 'ä', 2);
+      await cluster.advance('3s');
+      assert.equal(await map.get('ä'), 12);
+    });
 
     it('with the value of the last call, if neither hold nor set is awaited', async () => {
       const { cluster, map, other } = await holding(options);
