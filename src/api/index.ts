@@ -164,8 +164,13 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
 
 /** Any other field, such as `host` or `url`, may name a cluster, which the default must not replace. */
 const hasOnlyOptions = (given: unknown): given is DatabaseOptions =>
-  Object.prototype.toString.call(given) === '[object Object]' &&
-  Object.keys(given as object).every((name) => Object.hasOwn(OPTIONS, name));
+  otherFieldsOf(given)?.length === 0;
+
+/** The fields that aren't options; null if it isn't a plain object. */
+const otherFieldsOf = (given: unknown): string[] | null =>
+  Object.prototype.toString.call(given) === '[object Object]'
+    ? Object.keys(given as object).filter((name) => !Object.hasOwn(OPTIONS, name))
+    : null;
 
 /** Connects to the default nodes, as in `connect({ timeout: '2s' })`. */
 export function connect(options: DatabaseOptions): Database;
@@ -194,8 +199,10 @@ export function connect(
   const given = where ?? env['DKVS_CONNECT'] ?? LOCAL_NODES;
   if (typeof given !== 'string' && !Array.isArray(given)) {
     const example = "connect('db1:7001,db2:7001', { user, password })";
+    const other = otherFieldsOf(given)?.[0];
+    const remark = other === undefined ? '' : `. There is no option ${other}`;
     throw new UsageError(
-      `the nodes must be a list, not ${shown(given)}. Text works too, as in ${example}. For the default nodes, pass only options: ${Object.keys(OPTIONS).join(', ')}`,
+      `the nodes must be a list, not ${shown(given)}. Text works too, as in ${example}. For the default nodes, pass only options: ${Object.keys(OPTIONS).join(', ')}${remark}`,
     );
   }
   const target: ClusterTarget =

@@ -32,6 +32,15 @@ export function evenSize(size: number): LogLine {
   };
 }
 
+export function ignoredVariable(variable: string, advice: string): LogLine {
+  return {
+    level: 'warn',
+    event: 'ignored-variable',
+    message: `${variable} has no effect; ${advice}`,
+    fields: { variable },
+  };
+}
+
 export const JOINED: LogLine = {
   level: 'info',
   event: 'joined',

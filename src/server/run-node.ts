@@ -1,9 +1,18 @@
 import { AssertionError } from '../base/assert.ts';
-import type { Environment } from '../host/settings/environment.ts';
+import { LOGIN_ADVICE } from '../base/redis-logins.ts';
+import { type Environment, environmentName } from '../host/settings/environment.ts';
 import type { Settings } from '../host/settings/settings.ts';
 import type { Log, LogLine } from '../platform/log.ts';
 import { joining } from '../replica/reports/operator-log.ts';
-import { evenSize, JOINED, readyEarly, starting, stopped, stopping } from './log-lines.ts';
+import {
+  evenSize,
+  ignoredVariable,
+  JOINED,
+  readyEarly,
+  starting,
+  stopped,
+  stopping,
+} from './log-lines.ts';
 import type { RunningServer, ServeSettings, StartServer } from './serve-contract.ts';
 import { WITHOUT_TLS } from './settings/open-network.ts';
 import { serveSettings } from './settings/serve-settings.ts';
@@ -42,6 +51,8 @@ export function prepareNode(settings: Settings, print: Log, env: Environment): S
   const size = serve.members.length;
   if (size > 0 && size % 2 === 0) log(evenSize(size));
   if (serve.isExposed && serve.tls === null) log(WITHOUT_TLS);
+  for (const [name, advice] of LOGIN_ADVICE)
+    if (env[environmentName(name)]) log(ignoredVariable(environmentName(name), advice));
   return serve;
 }
 

@@ -589,6 +589,17 @@ describe('dkvs serve', () => {
     rmSync(directory, { recursive: true });
   });
 
+  it('warns that DKVS_REQUIREPASS has no effect, and starts', async () => {
+    const [io, replica] = [new FakeIo(), new FakeReplica()];
+    io.env['DKVS_REQUIREPASS'] = 'sesame';
+    const code = main(LINE, io, tableOf([serveCommand(replica.start)]));
+    await isReady(io);
+    replica.fail(new Error('over'));
+    await code;
+    assert.match(io.stderr.text, /"warn".*DKVS_REQUIREPASS has no effect.*acl setuser default/);
+    assert.doesNotMatch(io.stderr.text, /sesame/);
+  });
+
   it('creates the secret of a local cluster once, readable only by its owner', () => {
     const directory = mkdtempSync(join(tmpdir(), 'dkvs-secret-'));
     const file = localPeerSecret(join(directory, 'new'));

@@ -34,6 +34,7 @@ it('connect takes options alone, but no object that may name other nodes', async
   assert.deepEqual([db['caller'].timeoutMs, db['client'].database], [45_000, 3]);
   for (const other of [{ host: 'db1', timeout: 1 }, new URL('dkvs://db1')])
     assert.throws(() => connect(other as never), /as in connect\('db1:7001/);
+  assert.throws(() => connect({ db: 5 } as never), /no option db$/);
 });
 
 describe('plain values', () => {
