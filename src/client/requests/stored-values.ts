@@ -9,9 +9,9 @@ export type IsOwn = (found: string) => boolean;
 export interface StoredValue {
   readonly key: Argument;
   /**
-   * The value that the command has stored; null if it has stored none; a function if only a read can tell.
-   * @param reply null if the outcome is unknown. Only a write of one key without a condition then needs no
-   *   read, because no other may take effect late and on its own
+   * The value that the command has stored; null if none, and a function if only a read can tell.
+   * @param reply null if the outcome is unknown. Only a write of one key without a condition then
+   *   needs no read, because no other may take effect late and on its own
    */
   valueAfter(reply: RespValue | null): Argument | IsOwn | null;
 }

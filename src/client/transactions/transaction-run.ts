@@ -84,8 +84,8 @@ export class TransactionRun {
   }
 
   /**
-   * After a conflict, takes over the present revisions if keys were only renewed: they have a TTL, and the
-   * values that the function has seen. Any other write is a conflict even if it leaves the same value,
+   * After a conflict, takes over the present revisions if keys were only renewed: they have a TTL and
+   * the values that the function has seen. Any other write is a conflict even with the same value,
    * because programs write a key to protect reads that the transaction can't check, such as a listing.
    * @returns whether the commit is worth another try. It isn't if only a collection can have conflicted
    */
