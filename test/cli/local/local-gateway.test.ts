@@ -38,6 +38,8 @@ describe('the gateway of a local cluster', () => {
 
   it('ends a relayed connection if its node ends', { skip: slow }, async (t) => {
     const { client, node } = await connected(t);
+    // A write waits until the new cluster has sessions.
+    assert.equal(await ask(client, 'INCR n'), ':1');
     assert.match(await ask(client, 'ONCE OPEN'), /^[^-]/);
     await Promise.all([once(client, 'end'), node.stop()]);
   });

@@ -147,6 +147,7 @@ export const examples: Readonly<Record<string, string | readonly string[]>> = {
   'member|remove': 'MEMBER REMOVE nobody',
   transfer: 'TRANSFER nobody',
   forward: 'FORWARD nonce proof',
+  gateway: 'GATEWAY STATE',
   as: 'AS admin GET zoo:k',
   command: 'COMMAND',
   'command|count': 'COMMAND COUNT',
