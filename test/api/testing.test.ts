@@ -68,7 +68,7 @@ describe('a cluster for tests', () => {
     assert.equal(await db.get('n'), '1');
   });
 
-  it('tells the time by which keys expire', async () => {
+  it('tells the time by which keys expire', { skip: slow }, async () => {
     await using cluster = await testCluster();
     const [db, { now }] = [cluster.connect(), cluster];
     const startMs = now();

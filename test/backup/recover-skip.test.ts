@@ -11,6 +11,7 @@ import { installNodeNative } from '../../src/host/native.ts';
 import type { CommandSession } from '../../src/kv/commands/command.ts';
 import { newSessionId } from '../../src/kv/sessions/session-id.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
+import { slow } from '../amount.ts';
 import { FakeIo } from '../cli/fake-io.ts';
 import { nextEntry, words } from '../kv/entry-lines.ts';
 import { changeWithoutStoring } from '../kv/half-change.ts';
@@ -226,7 +227,7 @@ describe('dkvs recover with a snapshot that does not load', () => {
   });
 
   for (const change of ['add', 'remove', 'replace'] as const) {
-    it(`otherwise saves all other keys: ${change}`, async () => {
+    it(`otherwise saves all other keys: ${change}`, { skip: slow }, async () => {
       const directory = afterBug(change, 'compacted');
       assert.match((await run('wal', 'verify', directory)).out, /doesn't load.*"jobs"/);
       assert.match((await run('export', '--data', directory)).err, /try "dkvs recover"/);

@@ -42,7 +42,7 @@ describe('a write in doubt', () => {
     ['applied', /^:1$/, '$1'],
     ['lost', /^-NOPERM /, '$0'],
   ] as const) {
-    test(`gets a true reply if it was ${fate} and its retry is refused`, () => {
+    test(`gets a true reply if it was ${fate} and its retry is refused`, { skip: slow }, () => {
       const world = new GatewayWorld();
       world.direct('ACL SETUSER ann on >secret ~* +@all');
       const program = world.program('AUTH ann secret', 'SET n 0');
@@ -70,7 +70,9 @@ describe('a write in doubt', () => {
     assert.equal(program.take(2), ':1 :2');
   });
 
-  test("runs once if its script returns an error that looks like the cluster's", () => {
+  test("runs once if its script returns an error that looks like the cluster's", {
+    skip: slow,
+  }, () => {
     const world = new GatewayWorld();
     const program = world.program('SET n 0');
     const codes = ['TRYAGAIN', 'NOSESSION', 'UNKNOWN', 'CANCELLED', 'REPLYTOOLONG', 'LOADING'];
@@ -91,7 +93,7 @@ describe('a write in doubt', () => {
     assert.equal(program.call('LPOP jobs'), '$short');
   });
 
-  test("doesn't run again if the cluster has forgotten its session", () => {
+  test("doesn't run again if the cluster has forgotten its session", { skip: slow }, () => {
     const world = new GatewayWorld(FORGETFUL);
     const program = world.program('SET n 0');
     program.pipeline('INCR n');

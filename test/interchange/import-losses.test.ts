@@ -83,7 +83,7 @@ describe('a collection that is left out with --skip', () => {
     }),
   };
   for (const [name, input] of Object.entries(inputs)) {
-    it(`keeps its old value if it has ${name}`, async () => {
+    it(`keeps its old value if it has ${name}`, { skip: slow }, async () => {
       const kv = newKv();
       kv.run('SET k old');
       const skipped = await importInto(kv, input, '--skip');

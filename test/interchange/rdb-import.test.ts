@@ -11,7 +11,7 @@ import { dataCommands, fieldExpiryCommands, samples, streamCommands } from './rd
 
 describe('dkvs import of an RDB file', () => {
   for (const [server, base64] of Object.entries(samples)) {
-    it(`sets what ${server} had, and names the rest`, async () => {
+    it(`sets what ${server} had, and names the rest`, { skip: slow }, async () => {
       const [expected, kv] = [newKv(), newKv()];
       const hasFieldExpiry = server !== 'Redis 6.2';
       for (const words of [...dataCommands, ...streamCommands]) expected.runWords(words);

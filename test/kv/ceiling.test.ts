@@ -4,6 +4,7 @@ import { ceilingOf, timeOf, writeCeiling, writeTime } from '../../src/base/comma
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { installNodeNative } from '../../src/host/native.ts';
 import { aboveCeiling } from '../../src/kv/ceiling.ts';
+import { slow } from '../amount.ts';
 import { fc } from '../properties.ts';
 import { applyLines, nextEntry, words } from './entry-lines.ts';
 import { machineOfLevel, restoreMachine, takeAll } from './snapshots.ts';
@@ -44,7 +45,7 @@ describe('a command that would leave the data above the ceiling of its entry is 
     'TRANSACTION 3 SCRIPT LOAD return 3 COPY list to',
     'TRANSACTION 4 CONFIG SET maxmemory 1gb 3 ACL SETUSER ann 3 COPY list to',
   ]) {
-    test(line, () => {
+    test(line, { skip: slow }, () => {
       const machine = filled();
       const { dataBytes } = machine;
       const hash = machine.hash();

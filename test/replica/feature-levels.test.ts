@@ -4,6 +4,7 @@ import { bytesOf } from '../../src/base/bytes.ts';
 import { encodeCommand } from '../../src/kv/commands/command.ts';
 import { encodeOperation } from '../../src/kv/commands/transaction.ts';
 import type { RaftDriver } from '../../src/replica/raft-driver.ts';
+import { slow } from '../amount.ts';
 import { setCommand } from '../kv/commands.ts';
 import { PeerWorld } from './peer-world.ts';
 import { World } from './world.ts';
@@ -39,7 +40,9 @@ describe('peers of different feature levels', () => {
 describe('a cluster of different builds', () => {
   const levels = (world: World) => world.nodes.map(({ replica }) => replica!.view.clusterLevel);
 
-  it('rises after its last upgrade, and says until then which member it waits for', () => {
+  it('rises after its last upgrade, and says until then which member it waits for', {
+    skip: slow,
+  }, () => {
     const world = new World(71, 3);
     const [n1, n2, n3] = world.nodes;
     n1!.featureLevel = 2;

@@ -94,7 +94,9 @@ test('a node that has lost its whole log still knows its identity', () => {
   );
 });
 
-test('a majority with corrupt logs can not serve, and names the reason and the way out', () => {
+test('a majority with corrupt logs can not serve, and names the reason and the way out', {
+  skip: slow,
+}, () => {
   const world = started(3);
   const leader = world.leader!;
   const [one, two] = world.followers as [Node, Node];

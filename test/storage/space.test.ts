@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Prng } from '../../src/base/prng.ts';
 import { segmentName } from '../../src/storage/log/segment.ts';
+import { slow } from '../amount.ts';
 import { create, entries, logOf, open, readLog, smallLimits, vote, worldOf } from './world.ts';
 
 const usedBytes = (image: ReadonlyMap<string, Uint8Array>) =>
@@ -111,7 +112,9 @@ for (const { lost, length, kept } of [
   { lost: 'half a batch', length: 2560, kept: 1 },
   { lost: 'whole batches', length: 2048, kept: 1 },
 ]) {
-  test(`a segment that has lost ${lost} is repaired on a full disk, despite a power cut`, () => {
+  test(`a segment that has lost ${lost} is repaired on a full disk, despite a power cut`, {
+    skip: slow,
+  }, () => {
     const made = create();
     for (const one of entries(1, 3, 1, 1000)) made.run.persistNow({ entries: [one] });
     made.run.close();

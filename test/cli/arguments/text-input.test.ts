@@ -9,6 +9,7 @@ import { commonOptions, resolveSettings } from '../../../src/host/settings/setti
 import { textLines } from '../../../src/host/settings/text-input.ts';
 import type { LogLine } from '../../../src/platform/log.ts';
 import { readPeerSecret } from '../../../src/server/settings/peer-secret.ts';
+import { slow } from '../../amount.ts';
 import { FakeIo } from '../fake-io.ts';
 import { FakeServer, keyspace } from '../fake-server.ts';
 
@@ -50,7 +51,7 @@ for (const [how, save] of savings) {
       assert.deepEqual([settings.text('name'), settings.text('cluster')], ['größe', 'a,b']);
     });
 
-    it('has the same commands, and the same keys to import', async () => {
+    it('has the same commands, and the same keys to import', { skip: slow }, async () => {
       const server = await FakeServer.listen(keyspace());
       const sent = async (text: string, ...argv: string[]) => {
         const io = new FakeIo();

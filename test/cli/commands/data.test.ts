@@ -196,7 +196,9 @@ describe('every command of the table', () => {
     ['setrange k 0', '', 2],
   ];
   for (const [line, reply, expected] of cases) {
-    it(`exits with ${expected} for ${line} with the reply ${JSON.stringify(reply)}`, async () => {
+    it(`exits with ${expected} for ${line} with the reply ${JSON.stringify(reply)}`, {
+      skip: slow,
+    }, async () => {
       const server = await FakeServer.listen(() => reply);
       const { code } = await run(new FakeIo(), server, ...line.split(' '));
       await server.close();

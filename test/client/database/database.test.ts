@@ -510,7 +510,7 @@ describe('an error', () => {
   });
 });
 
-it("the manual's monitoring user sees the memory, but no value", async () => {
+it("the manual's monitoring user sees the memory, but no value", { skip: slow }, async () => {
   const [line] = /^ACL SETUSER exporter .*/m.exec(page('docs/operating/monitoring.md').text)!;
   await node.connect().command(line.split(' '));
   const exporter = node.connect({ user: 'exporter', password: 'PASSWORD' });

@@ -38,7 +38,9 @@ describe('a number beyond 2^53', () => {
     assert.equal(await db.get(`n${2 ** 60}`), `${2n ** 60n}`);
   });
 
-  it("isn't stored as null by update if it is beyond the largest number", async () => {
+  it("isn't stored as null by update if it is beyond the largest number", {
+    skip: slow,
+  }, async () => {
     const db = (await start()).cluster.connect();
     const map = db.map<{ n: number }>('');
     for (const large of ['1e400', '-1.5E+400']) {

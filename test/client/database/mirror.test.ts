@@ -50,7 +50,7 @@ describe('a mirror', () => {
     assert.deepEqual([sumOf(mirror), warnings.length], [3, 2]);
   });
 
-  it('has all of a transaction when it calls onChange', async () => {
+  it('has all of a transaction when it calls onChange', { skip: slow }, async () => {
     const { cluster } = await start();
     const db = cluster.connect();
     const sums: number[] = [];

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import type { Database, StandardSchema } from '../../../src/api/index.ts';
+import { slow } from '../../amount.ts';
 import { startWorld, type World } from '../test-world.ts';
 
 // biome-ignore lint/suspicious/noExplicitAny: each row has values of its own shape.
@@ -157,7 +158,7 @@ after(() => world.cluster.close());
 
 describe('an update with a schema', () => {
   for (const [name, [schema, stored, change, expected]] of Object.entries(ROWS)) {
-    it(name, async () => {
+    it(name, { skip: slow }, async () => {
       const map = db.map('', { schema });
       await map.set('k', stored);
       for (let i = 0; i < 2; i++) await map.update('k', change);

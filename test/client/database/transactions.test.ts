@@ -156,7 +156,7 @@ describe('updates of one key', () => {
     for (const { error } of updates) assert.ok(error instanceof UnavailableError);
   });
 
-  it('start from a fresh copy of the initial value', async () => {
+  it('start from a fresh copy of the initial value', { skip: slow }, async () => {
     const { db, other } = await accounts();
     let runs = 0;
     const initial = { n: 0 };

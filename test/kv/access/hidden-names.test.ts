@@ -127,7 +127,7 @@ describe('SCAN for a user with hidden keys', () => {
     assert.deepEqual(kv.plain('SCAN 910 MATCH user:* SORTED'), ['0', found]);
   });
 
-  it("never changes its order when the user's rules change", () => {
+  it("never changes its order when the user's rules change", { skip: slow }, () => {
     const kv = machineFor('~app:*', keys);
     const [sorted] = kv.plain('SCAN 0 COUNT 1 SORTED') as Page;
     kv.run('ACL SETUSER ann ~*:public');

@@ -32,7 +32,9 @@ test('a sorter returns the first entries in the order of their bytes', { skip: s
   }
 });
 
-test('a sorted tree is well-formed, can be changed, and sends heartbeats while it is built', () => {
+test('a sorted tree is well-formed, can be changed, and sends heartbeats while it is built', {
+  skip: slow,
+}, () => {
   const random = new Prng(4);
   const context = new TreeContext();
   let heartbeats = 0;

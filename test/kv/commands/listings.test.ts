@@ -81,7 +81,7 @@ for (const [kind, page] of Object.entries(PAGES)) {
     const without = (key: string) => KEYS.filter((other) => other !== key);
 
     for (const [name, words] of Object.entries(REPLACEMENTS)) {
-      it(`returns a key once after ${name}, but misses it at level 10`, () => {
+      it(`returns a key once after ${name}, but misses it at level 10`, { skip: slow }, () => {
         const [before, now] = [withKeys(10), withKeys()].map((kv) =>
           list(kv, page, () => assert.notEqual(kv.runWords(words).kind, 'error')),
         );
@@ -149,7 +149,9 @@ describe('a scan of elements', () => {
       return found.filter((word) => word.startsWith('member'));
     };
 
-    it(`${name} returns each once while the collection is rebuilt in other orders`, () => {
+    it(`${name} returns each once while the collection is rebuilt in other orders`, {
+      skip: slow,
+    }, () => {
       let members = all;
       const reorder = () => {
         members = [...members.slice(77), ...members.slice(0, 77).reverse()];

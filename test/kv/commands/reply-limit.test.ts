@@ -26,7 +26,7 @@ describe('the limit on replies', () => {
   const TEXT = "('a'):rep(4e5)";
   const NUMBERS = '(function() local t = {} for i = 1, 19000 do t[i] = 1e17 end return t end)()';
   for (const value of [TEXT, `{ok = ${TEXT}}`, `{err = ${TEXT}}`, `{{ok = ${TEXT}}}`, NUMBERS]) {
-    it(`at level 8, undoes only the script that would exceed it: ${value}`, () => {
+    it(`at level 8, undoes only the script that would exceed it: ${value}`, { skip: slow }, () => {
       const kv = newKv(8);
       const words = transaction(script(value), script(value), script(value), ['INCR', 'm']);
       const replies = plain(kv.runWords(words)) as unknown[];

@@ -25,7 +25,7 @@ describe('a set', () => {
     assert.deepEqual(kv.plain('SDIFF s sorted none'), []);
   });
 
-  it('has each integer once, also if it becomes large during one command', () => {
+  it('has each integer once, also if it becomes large during one command', { skip: slow }, () => {
     const kv = newKv();
     const numbers = Array.from({ length: 2000 }, (_, i) => `${(i * 7919) % 2000}`);
     assert.equal(plain(kv.runWords(['SADD', 's', ...numbers, ...numbers])), 2000);

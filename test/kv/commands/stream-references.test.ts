@@ -38,7 +38,7 @@ describe('groups without pending entries are not searched for each ID', () => {
   );
   for (const level of [7, FEATURE_LEVEL]) {
     for (const [option, line] of cases) {
-      it(`by ${line.slice(0, 24)}, at level ${level}`, () => {
+      it(`by ${line.slice(0, 24)}, at level ${level}`, { skip: slow }, () => {
         const kv = filled(level);
         assert.ok(heartbeatsOf(kv, line) < 20);
         const isKept = option === 'ACKED' && !line.startsWith('XACKDEL');

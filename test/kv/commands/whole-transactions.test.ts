@@ -66,7 +66,7 @@ describe('a transaction that reaches a limit leaves no trace', () => {
     ['of LCS', 'LCS long long'],
   ];
   for (const [limit, ...lines] of CASES) {
-    it(`${limit}: ${wordsOf(lines[0]!).join(' ').slice(0, 60)}`, () => {
+    it(`${limit}: ${wordsOf(lines[0]!).join(' ').slice(0, 60)}`, { skip: slow }, () => {
       const kv = newKv({ replyBytesMax: 20_000, entryWorkMax: 5000 });
       const { machine } = kv;
       for (const line of SETUP) assert.notEqual(kv.runWords(wordsOf(line)).kind, 'error');

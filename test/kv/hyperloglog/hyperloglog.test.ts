@@ -48,7 +48,9 @@ test('a union of 50,000 elements is counted within 2 %, and keeps its time to li
   assert.equal(kv.plain('TTL a'), 100);
 });
 
-test("other strings and corrupt values give Redis's errors, and change nothing", () => {
+test("other strings and corrupt values give Redis's errors, and change nothing", {
+  skip: slow,
+}, () => {
   const kv = started();
   const other = 'WRONGTYPE Key is not a valid HyperLogLog string value.';
   const cases = [

@@ -198,7 +198,7 @@ test('random additions and removals keep the tree well-formed', { skip: slow }, 
   assert.deepEqual([...tree.from('')], [...model].sort());
 });
 
-test('keys that are added in order fill the leaves', () => {
+test('keys that are added in order fill the leaves', { skip: slow }, () => {
   const tree = new KeyTree();
   for (const i of ascending) tree.add(numbered(i));
   const leaves = tree.check();

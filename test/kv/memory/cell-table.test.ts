@@ -5,6 +5,7 @@ import { Prng } from '../../../src/base/prng.ts';
 import { CellTable } from '../../../src/kv/memory/cell-table.ts';
 import { Cells } from '../../../src/kv/memory/cells.ts';
 import { type Address, NOWHERE } from '../../../src/kv/memory/slab.ts';
+import { slow } from '../../amount.ts';
 
 /** @param hashOf replaces the table's hash, to make keys collide. */
 function worldOf(hashOf: (table: CellTable, key: Uint8Array) => number) {
@@ -35,7 +36,7 @@ const hashes: Record<string, (table: CellTable, key: Uint8Array) => number> = {
 };
 
 for (const [name, hashOf] of Object.entries(hashes)) {
-  test(`a table finds what a Map finds: ${name}`, () => {
+  test(`a table finds what a Map finds: ${name}`, { skip: slow }, () => {
     const random = new Prng(3);
     const { table, find, add, remove } = worldOf(hashOf);
     const model = new Map<string, Address>();

@@ -8,6 +8,7 @@ import { EMPTY_LARGE, type LargeCollection } from '../../../src/kv/collections/s
 import { TreeContext } from '../../../src/kv/collections/tree-context.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
 import { MemoryWalk } from '../../../src/replica/checks/memory-walk.ts';
+import { slow } from '../../amount.ts';
 import { applyLines, nextEntry, words } from '../entry-lines.ts';
 import { machineOfLevel, restoreMachine, takeAll } from '../snapshots.ts';
 
@@ -49,7 +50,9 @@ function listOf(lengths: readonly number[], isPrepended = false): List {
   return list;
 }
 
-test('the estimate for a list is close to what its blocks take, with short and with long elements', () => {
+test('the estimate for a list is close to what its blocks take, with short and with long elements', {
+  skip: slow,
+}, () => {
   for (const lengths of [[10], [300], [700], [1030], [1100], [1300], [1500], [3000], [10, 2040]]) {
     const appended = listOf(lengths);
     const loaded = new List(new TreeContext(), EMPTY_LARGE);
@@ -73,7 +76,9 @@ test("the estimate for a list doesn't rise when a short element is removed", () 
   }
 });
 
-test('a node that is short of memory closes gaps that the usual compaction leaves', () => {
+test('a node that is short of memory closes gaps that the usual compaction leaves', {
+  skip: slow,
+}, () => {
   const machine = machineOfLevel(FEATURE_LEVEL);
   for (let at = 0; at < 1000; at++) applyLines(machine, `SETRANGE k${at} 10000 x`);
   applyLines(machine, `DEL ${words(200, (at) => `k${5 * at}`)}`);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { slow } from '../../amount.ts';
 import { applyLines, words } from '../entry-lines.ts';
 import { machineOfLevel, restoreMachine, takeAll } from '../snapshots.ts';
 
@@ -15,7 +16,9 @@ const cases = [
 ] as const;
 
 for (const [when, before, after, areShort] of cases) {
-  test(`pages are ${areShort ? 'short' : 'long'} ${when}, also with a restart in between`, () => {
+  test(`pages are ${areShort ? 'short' : 'long'} ${when}, also with a restart in between`, {
+    skip: slow,
+  }, () => {
     const first = machineOfLevel(FEATURE_LEVEL);
     applyLines(first, before);
     for (const machine of [first, restoreMachine(takeAll(first.beginSnapshot()))]) {

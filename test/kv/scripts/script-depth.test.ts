@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { slow } from '../../amount.ts';
 import { machineOfLevel } from '../snapshots.ts';
 import { plain, TestMachine } from '../test-machine.ts';
 
@@ -12,7 +13,7 @@ const evaluateAt = (level: number, source: string): unknown =>
 
 describe('chains of operators within each other', () => {
   for (const link of ['+1', '.x', '()', ':x()']) {
-    it(`of ${link} end with an error before the JavaScript stack overflows`, () => {
+    it(`of ${link} end with an error before the JavaScript stack overflows`, { skip: slow }, () => {
       const recursion = `local function f() return ${chains('f()', link, 20, 20)} end f()`;
       assert.match(String(evaluateAt(12, recursion)), /^ERR stack overflow/);
       assert.match(

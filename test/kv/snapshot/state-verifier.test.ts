@@ -80,7 +80,9 @@ test('the verifier refuses exactly the streams that do not load', { skip: slow }
 });
 
 for (const change of ['add', 'remove', 'replace'] as const) {
-  test(`it names the key whose elements a command has changed without storing them: ${change}`, () => {
+  test(`it names the key whose elements a command has changed without storing them: ${change}`, {
+    skip: slow,
+  }, () => {
     const machine = withEveryType();
     changeWithoutStoring(machine, 'list130', change);
     const stream = streamOf(takeAll(machine.beginSnapshot()));

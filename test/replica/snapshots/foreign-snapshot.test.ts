@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { inspect } from '../../../src/storage/recovery/inspect.ts';
+import { slow } from '../../amount.ts';
 import { type Node, smallLimits, World } from '../world.ts';
 
 const limits = { ...smallLimits, snapshotLogBytesMin: 128 * 1024, snapshotLogFactor: 0 };
@@ -21,7 +22,7 @@ for (const [log, writes] of [
   ['ends before it', 1],
   ['has an entry with its index and term', 30],
 ] as const) {
-  test(`a snapshot of another cluster is refused if the log ${log}`, () => {
+  test(`a snapshot of another cluster is refused if the log ${log}`, { skip: slow }, () => {
     const theirs = [...stopped(1, 25).node.disk.image()];
     const [name, bytes] = theirs.findLast(([file]) => file.startsWith('snapshot-0'))!;
     const { world, node } = stopped(2, writes);

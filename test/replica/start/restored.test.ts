@@ -50,7 +50,7 @@ const refusals = ({ logs }: Node): string =>
 
 describe('a cluster that was restored', () => {
   for (const size of [1, 3, 5]) {
-    test(`of ${size} has all data, and continues its revisions and serials`, () => {
+    test(`of ${size} has all data, and continues its revisions and serials`, { skip: slow }, () => {
       const names = Array.from({ length: size }, (_, i) => `n${i + 1}`);
       const world = worldOf(size, names, size);
       world.startAll();

@@ -288,7 +288,7 @@ describe('The permissions of a user', () => {
     assert.equal(listener.replies.length, 3, 'PSUBSCRIBE and two events of a:1');
   });
 
-  test('include the replies of their sessions', () => {
+  test('include the replies of their sessions', { skip: slow }, () => {
     const { world, leader } = worldWith(21, ANN, 'bob on >pw ~b:* +@all');
     const [ann, bob] = [loggedIn(world, leader, 'ann'), loggedIn(world, leader, 'bob')];
     told(ann, 'SET a:1 secret');

@@ -77,7 +77,9 @@ describe('CLUSTER SLOTS, SHARDS and NODES', () => {
     assert.ok(answer.startsWith(`[[:0 :16383 [$${next} :7001 `), answer);
   });
 
-  test('name a majority at any time, so that clients know a node of the next one', () => {
+  test('name a majority at any time, so that clients know a node of the next one', {
+    skip: slow,
+  }, () => {
     const { world, leader } = started(3, 5);
     const client = world.client(leader);
     const counts = new Set<number>();

@@ -85,7 +85,7 @@ describe('INFO', () => {
   const lookupsOf = (client: SimClient) =>
     `${fieldOf(client, 'keyspace_hits')} ${fieldOf(client, 'keyspace_misses')}`;
 
-  it('counts the keys that reads find and miss, at the node that answers', () => {
+  it('counts the keys that reads find and miss, at the node that answers', { skip: slow }, () => {
     const { world, client } = start();
     askAll(client, 'SET a 1', 'HSET h f 1', 'INCR a', 'GET a', 'MGET a b c', 'HGET h other');
     assert.equal(lookupsOf(client), '3 2');

@@ -35,7 +35,7 @@ describe('what clients see of a member that has no vote yet', () => {
     );
   });
 
-  it('changes when it gets its vote', () => {
+  it('changes when it gets its vote', { skip: slow }, () => {
     const { client, configuration, world } = withLearner();
     world.join(configuration);
     const slots = () => client.ask('CLUSTER', 'SLOTS');

@@ -125,7 +125,9 @@ describe('a follower that forwards', () => {
   });
 
   for (const becomes of ['leader', 'follower', 'late follower'] as const) {
-    test(`returns a reply that the session can't keep after a failover, as the next ${becomes}`, () => {
+    test(`returns a reply that the session can't keep after a failover, as the next ${becomes}`, {
+      skip: slow,
+    }, () => {
       const sessions = { ...defaultLimits.sessions, replyBytesMax: 1000 };
       const seen = new Set<string>();
       for (let seed = 1; !seen.has(becomes); seed++) {

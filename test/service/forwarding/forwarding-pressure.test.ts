@@ -152,7 +152,7 @@ describe('a new cluster that accepts SET accepts every command', () => {
     ],
   ] as const;
   for (const moment of ['before', 'at'] as const) {
-    test(`${moment} its first election`, () => {
+    test(`${moment} its first election`, { skip: slow }, () => {
       const world = new World(1, 3);
       world.follower = 'sentinel';
       world.startAll();

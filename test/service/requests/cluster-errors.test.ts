@@ -63,7 +63,7 @@ describe("a script's error that reads like a cluster error", () => {
     assertRunsOnce(world.client(world.followers[0]!));
   });
 
-  test('passes through a follower that only forwards commands without keys', () => {
+  test('passes through a follower that only forwards commands without keys', { skip: slow }, () => {
     const world = start('redirect');
     const client = world.client(world.followers[0]!);
     for (const text of CLUSTER_ERRORS) {
@@ -114,7 +114,9 @@ describe("a script's error that reads like a cluster error", () => {
   });
 
   for (const level of [7, 8]) {
-    test(`${level === 8 ? 'keeps' : 'loses'} its mark in a session at level ${level}, also in a snapshot`, () => {
+    test(`${level === 8 ? 'keeps' : 'loses'} its mark in a session at level ${level}, also in a snapshot`, {
+      skip: slow,
+    }, () => {
       const world = start('redirect', level, { ...smallLimits, snapshotLogBytesMin: 4096 });
       const once = (...words: string[]) => {
         const client = world.client(world.elect());

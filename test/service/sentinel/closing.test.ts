@@ -24,7 +24,9 @@ describe('with --follower sentinel, a connection', () => {
     { lines: ['CLUSTER SLOTS', 'PING'], replies: [] },
   ];
   for (const role of ['leader', 'follower'] as const) {
-    test(`to a ${role} without a majority ends in time, after the earlier replies`, () => {
+    test(`to a ${role} without a majority ends in time, after the earlier replies`, {
+      skip: slow,
+    }, () => {
       const { world, leader, followers } = started(2);
       const node = role === 'leader' ? leader : followers[0];
       const idle = clientAfter(world, node);

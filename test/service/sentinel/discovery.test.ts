@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { byteString } from '../../../src/base/bytes.ts';
 import type { RespValue } from '../../../src/protocol/resp/reply-reader.ts';
+import { slow } from '../../amount.ts';
 import type { Node, SimClient } from '../../replica/world.ts';
 import { clientAfter, cutOff, shown, started } from './cluster.ts';
 
@@ -68,7 +69,7 @@ describe('a node as a Sentinel', () => {
     assert.ok(brief(servers(client, 'REPLICAS', 'any')).includes(down));
   });
 
-  test('sends clients to the next node while it is cut off', () => {
+  test('sends clients to the next node while it is cut off', { skip: slow }, () => {
     for (const role of ['leader', 'follower']) {
       const { world, leader, followers } = started(3);
       const node = role === 'leader' ? leader : followers[0];
@@ -80,7 +81,7 @@ describe('a node as a Sentinel', () => {
     }
   });
 
-  test('announces a new leader once for each name that its clients use', () => {
+  test('announces a new leader once for each name that its clients use', { skip: slow }, () => {
     const { world, leader, followers } = started(4);
     const asking = ['SENTINEL MASTER jobs', 'SENTINEL MASTER jobs', 'SENTINEL MASTER mymaster'];
     const plain = clientAfter(world, followers[0], ...asking, 'SUBSCRIBE +switch-master');
@@ -112,7 +113,7 @@ describe('a node as a Sentinel', () => {
     assert.ok(world.reaches(() => subscriber.replies.length > 0, 1100));
   });
 
-  test('announces only the last of two leaders in quick succession', () => {
+  test('announces only the last of two leaders in quick succession', { skip: slow }, () => {
     const { world, leader, followers } = started(10);
     const subscriber = clientAfter(world, leader, 'SUBSCRIBE +switch-master');
     for (const { member } of followers) world.client(world.elect()).ask('TRANSFER', member.name);

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { slow } from '../../amount.ts';
 import type { World } from '../../replica/world.ts';
 import { clientAfter, cutOff, started } from './cluster.ts';
 
@@ -22,7 +23,7 @@ const USERS = [
 ];
 
 describe('PUBSUB with --follower sentinel', () => {
-  test('describes the whole cluster at every node', () => {
+  test('describes the whole cluster at every node', { skip: slow }, () => {
     const { world } = started(1);
     subscribeEverywhere(world);
     for (const node of world.nodes) {

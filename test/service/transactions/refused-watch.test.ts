@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { Limits } from '../../../src/base/limits.ts';
+import { slow } from '../../amount.ts';
 import { type Node, type SimClient, smallLimits, World } from '../../replica/world.ts';
 
 const ABORTED = '-EXECABORT Transaction discarded because of previous errors.';
@@ -132,7 +133,7 @@ const UNSERVED = /pending|a leader|a follower/;
 
 describe('after a WATCH that was refused', () => {
   for (const [how, tell] of Object.entries(stories)) {
-    test(`${how}, EXEC runs nothing, unless UNWATCH or DISCARD came first`, () => {
+    test(`${how}, EXEC runs nothing, unless UNWATCH or DISCARD came first`, { skip: slow }, () => {
       const { client, refuse } = tell();
       const transaction = 'MULTI; SET done 1; EXEC';
       for (const [before, expected] of [

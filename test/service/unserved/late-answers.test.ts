@@ -154,7 +154,9 @@ it('a node that is cut off for 3 s closes the idle connections that it has from 
 
 describe('a forwarded PUBLISH', () => {
   for (const mode of ['redirect', 'proxy', 'standalone', 'sentinel'] as const) {
-    it(`counts the subscribers of the leader and of its own node with --follower ${mode}`, () => {
+    it(`counts the subscribers of the leader and of its own node with --follower ${mode}`, {
+      skip: slow,
+    }, () => {
       const { world, leader, followers } = inMode(mode);
       for (const node of world.nodes) clientAfter(world, node, 'SUBSCRIBE news');
       clientAfter(world, followers[0], 'PSUBSCRIBE n* other*');

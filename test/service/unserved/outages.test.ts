@@ -78,7 +78,9 @@ for (const mode of ['standalone', 'sentinel', 'proxy'] as const) {
   }
 }
 
-it('a follower that freezes between reading a command and sending it undoes no write', () => {
+it('a follower that freezes between reading a command and sending it undoes no write', {
+  skip: slow,
+}, () => {
   const { world, followers } = inMode();
   const [gone, patient] = [1, 2].map(() => clientAfter(world, followers[0], 'SET warm up'));
   gone!.send('SET', 'order', 'pending');

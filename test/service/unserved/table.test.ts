@@ -41,7 +41,7 @@ describe('a node without a leader', () => {
     ['sentinel', ['CLIENT CAPA results'], /^-CLUSTERDOWN /],
   ];
   for (const [mode, greeting, expected] of cases) {
-    it(`with --follower ${mode} gives ${expected} after [${greeting}]`, () => {
+    it(`with --follower ${mode} gives ${expected} after [${greeting}]`, { skip: slow }, () => {
       const { world, followers } = inMode(mode);
       const client = clientAfter(world, followers[0], ...greeting, 'GET a');
       const typist = world.client(followers[0]);
@@ -63,7 +63,7 @@ describe('a command whose entry the next leader has replaced', () => {
     sentinel: null,
   };
   for (const [mode, code] of Object.entries(cases)) {
-    it(`gets ${code ?? 'no reply'} with --follower ${mode}`, () => {
+    it(`gets ${code ?? 'no reply'} with --follower ${mode}`, { skip: slow }, () => {
       const { world, leader, followers } = inMode(mode as FollowerMode);
       const client = clientAfter(world, leader);
       cutOff(world, leader);
@@ -110,7 +110,7 @@ describe('a client that reconnects for each MOVED', () => {
     ['three are cut apart', 3, 3, cutApart],
     ['two of five are cut off', 5, 2, isolate],
   ] as const) {
-    it(`gets the reason if ${name}`, () => {
+    it(`gets the reason if ${name}`, { skip: slow }, () => {
       const world = new World(1, size);
       world.startAll();
       world.elect();

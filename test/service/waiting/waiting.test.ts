@@ -188,7 +188,7 @@ describe('a blocking command', () => {
 });
 
 describe('clients that wait for one key', () => {
-  test('are served in the order in which they came', () => {
+  test('are served in the order in which they came', { skip: slow }, () => {
     const { world, leader } = started(10);
     const other = world.client(leader);
     const clients = Array.from({ length: 20 }, () => waiting(world, leader, 'BLPOP', 'k', '0'));
@@ -506,7 +506,9 @@ describe('clients that wait for entries of a stream', () => {
   });
 
   for (const follower of ['redirect', 'proxy'] as const) {
-    test(`a consumer with CLAIM gets an entry once it has been idle long enough (${follower})`, () => {
+    test(`a consumer with CLAIM gets an entry once it has been idle long enough (${follower})`, {
+      skip: slow,
+    }, () => {
       const { world, leader } = started(34, follower);
       const node = follower === 'proxy' ? world.nodes.find((each) => each !== leader)! : leader;
       const other = world.client(leader);
