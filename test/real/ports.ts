@@ -35,10 +35,24 @@ export async function reservePorts(): Promise<PortBlock> {
     const lockPort = RANGE_FIRST + ((start + i) % BLOCKS) * BLOCK_PORTS;
     const lock = await listen(lockPort);
     if (lock === null) continue;
+    if (await hasNodes(lockPort + 1)) {
+      lock.close();
+      continue;
+    }
     locks.add(lock);
     return { first: lockPort + 1, release: () => release(lock) };
   }
   throw new Error('every block of ports is taken');
+}
+
+/** The nodes of a killed `dkvs cluster` keep their peer ports for a moment after their test. */
+async function hasNodes(first: number): Promise<boolean> {
+  for (const port of [first, first + 1, first + 2]) {
+    const server = await listen(port + 10_000);
+    if (server === null) return true;
+    server.close();
+  }
+  return false;
 }
 
 function listen(port: number): Promise<Server | null> {
