@@ -68,6 +68,8 @@ export async function program(root) {
       footer: { js: '})' },
       supported: { 'dynamic-import': false },
       plugins,
+      // A node's code stays as written, because V8 decides by its size what to inline.
+      minifySyntax: plugins.length === 0,
     });
   const files = (
     await Promise.all([programAs('dkvs', []), programAs('dkvs-eager', [ALL_AT_START])])
@@ -111,6 +113,7 @@ async function bundle(root, options) {
     target: 'node20.19',
     // Names stay, for stack traces. Lines are short, because Node.js prints the one that has thrown.
     minifyWhitespace: true,
+    minifySyntax: true,
     lineLimit: 400,
     sourcemap: 'linked',
     sourcesContent: false,
