@@ -21,7 +21,6 @@ interface Started {
 /** Starts a node with TLS behind a translated address. */
 async function start(t: TestContext, ...flags: readonly string[]): Promise<Started> {
   const directory = mkdtempSync(join(tmpdir(), 'dkvs-http-'));
-  t.after(() => rmSync(directory, { recursive: true }));
   writeCertificates(directory, { hosts: [PUBLIC_HOST], days: 30 });
   const files = certificateFiles(directory);
   const port = await freePorts(2);
@@ -43,6 +42,7 @@ async function start(t: TestContext, ...flags: readonly string[]): Promise<Start
   const node = new ServedNode(line);
   await node.ready();
   t.after(() => node.stop());
+  t.after(() => rmSync(directory, { recursive: true }));
   const ca = readFileSync(files.authority.cert);
   const get = (path: string, identity: object = {}): Promise<readonly [number, string]> => {
     const agent = new Agent({ ca, checkServerIdentity: () => undefined, ...identity });
