@@ -29,6 +29,8 @@ const tasks = {
   build: [[...MODULES, ...PACKAGE], () => {}],
   docs: [MODULES, docs],
   mutants: [MODULES, mutants],
+  search: [MODULES, search],
+  package: [PACKAGE, packageFiles],
   packages: [[...MODULES, ...PRODUCT], packages],
   branch: [PACKAGE, branch],
 };
@@ -157,6 +159,18 @@ async function docs() {
 async function mutants() {
   const { runMutants } = await import('./mutants/main.mjs');
   process.exitCode = await runMutants(extra);
+}
+
+/** Searches for bugs with new seeds. */
+async function search() {
+  const { runSearch } = await import('./search/main.mjs');
+  process.exitCode = await runSearch(extra);
+}
+
+/** Writes the files of a release: the npm package and the Debian package. */
+async function packageFiles() {
+  const { runPackage } = await import('./package/main.mjs');
+  process.exitCode = await runPackage(extra);
 }
 
 /** Runs the quick starts of popular npm packages, and documents which of them work. */
