@@ -1,0 +1,77 @@
+// `npm run package` writes the files of a release: the npm package, and a Debian package with the same content.
+
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join, relative } from 'node:path';
+import process from 'node:process';
+import { checkout } from '../checkout.mjs';
+import { debianPackage } from './debian.mjs';
+
+/**
+ * @param {string[]} args
+ * @returns {number} the exit code
+ */
+export function runPackage(args) {
+  if (args.length > 0) {
+    console.error('dkvs: npm run package takes no arguments. It writes to build/package.');
+    return 2;
+  }
+  const folder = join(checkout, 'build', 'package');
+  // A pattern such as dkvs_*.deb must not also match an earlier version.
+  rmSync(folder, { recursive: true, force: true });
+  const { tarball, deb } = writePackages(checkout, folder);
+  for (const file of [tarball, deb]) console.log(relative(checkout, file));
+  return 0;
+}
+
+/**
+ * @param {string} root a built checkout
+ * @param {string} folder where the packages belong
+ * @returns {{ tarball: string, deb: string }} their paths
+ */
+export function writePackages(root, folder) {
+  mkdirSync(folder, { recursive: true });
+  const { filename, files } = pack(root, folder);
+  const { name, bytes } = debianPackage(
+    new Map(files.map(({ path }) => [path, readFileSync(join(root, path))])),
+    releaseTime(root),
+  );
+  writeFileSync(join(folder, name), bytes);
+  return { tarball: join(folder, filename), deb: join(folder, name) };
+}
+
+/**
+ * @param {string} root
+ * @param {string} folder
+ * @returns {{ filename: string, files: { path: string }[] }}
+ */
+function pack(root, folder) {
+  const isWindows = process.platform === 'win32';
+  const output = execFileSync(
+    isWindows ? 'npm.cmd' : 'npm',
+    ['pack', '--json', '--ignore-scripts'],
+    {
+      cwd: root,
+      // Not an argument, which the shell of Windows would split at spaces.
+      env: { ...process.env, npm_config_pack_destination: folder },
+      encoding: 'utf8',
+      shell: isWindows,
+    },
+  );
+  // npm 12 prints an object with the package's name as its key, and earlier versions print an array.
+  return Object.values(JSON.parse(output))[0];
+}
+
+/**
+ * The time of the last commit, so that a commit always gives the same package. Without git, the present.
+ * @param {string} root
+ * @returns {Date}
+ */
+function releaseTime(root) {
+  try {
+    const options = { cwd: root, encoding: 'utf8', stdio: 'pipe' };
+    return new Date(execFileSync('git', ['log', '-1', '--format=%cI'], options).trim());
+  } catch {
+    return new Date();
+  }
+}
