@@ -25,8 +25,6 @@ const PLAYGROUND_BUTTON =
   '<p><a class="button" href="../../playground/" target="_self">Open the playground</a></p>';
 const GUIDE =
   '<p>The <a href="../src/raft/">guide to the core</a> leads from each rule to its code.</p>';
-/** The pages of a release that have moved, with their new addresses. Other sites may link to them. */
-const MOVED = { 'docs/from-redis/sentinel.html': 'other-modes.html#sentinel-clients' };
 
 const read = (path) => readFileSync(join(checkout, path), 'utf8');
 
@@ -52,7 +50,6 @@ export async function buildSite(base) {
     return new Map([
       ...filesIn(join(scratch, '.vitepress', 'dist'), ''),
       ...filesIn(join(checkout, 'build', 'playground'), 'playground/').map(withManual),
-      ...Object.entries(MOVED).map(([path, address]) => [path, redirectTo(address)]),
     ]);
   } finally {
     process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
@@ -74,10 +71,6 @@ function withManual([path, content]) {
   const html = String(content).replace('code.html#manual', '../docs/start/playground.html');
   return [path, html.replace(/<p id="manual">.*?<\/p>/s, GUIDE)];
 }
-
-const redirectTo = (address) =>
-  `<!doctype html><meta http-equiv="refresh" content="0; url=${address}"><link rel="icon" href="data:,">
-<title>Moved</title><a href="${address}">This page has moved.</a>\n`;
 
 function filesIn(folder, prefix) {
   return readdirSync(folder, { recursive: true })

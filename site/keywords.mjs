@@ -90,11 +90,9 @@ export const KEYWORDS = {
   'from-redis/packages': {
     packages: 'Express, middleware, adapter, third-party libraries',
   },
-  'operating/archive': {
+  'operating/backup': {
     'continuous-backup-and-point-in-time-recovery': 'PITR, incremental, WAL shipping, RPO',
     'retention-how-long-backups-are-kept': 'prune, clean up old backups, archive size',
-  },
-  'operating/backup': {
     backup: 'save to a file, snapshot, BGSAVE, verify, restore',
     'export-and-import': 'download, extract, clone or copy keys to another cluster',
   },

@@ -5,6 +5,7 @@ import theme from 'vitepress/theme-without-fonts';
 import { h } from 'vue';
 import picture from '../docs/live-page.png';
 import logs from './live-page-logs.png';
+import { newPlaceOf } from './moved.mjs';
 import './site.css';
 
 const LIVE_PAGE = '/docs/operating/live-page.html';
@@ -35,4 +36,18 @@ const Layout = {
   },
 };
 
-export const siteTheme = { extends: theme, Layout };
+/** Sends a visitor who has followed an old link to the page or heading that took its place. */
+function followMove() {
+  const manual = withBase('/docs/');
+  const page = location.pathname.slice(manual.length).replace(/\.html$/, '');
+  const place = location.pathname.startsWith(manual) ? newPlaceOf(page + location.hash) : null;
+  if (place !== null) location.replace(manual + place.replace(/#|$/, '.html$&'));
+}
+
+function enhanceApp() {
+  if (import.meta.env.SSR) return;
+  followMove();
+  addEventListener('hashchange', followMove);
+}
+
+export const siteTheme = { extends: theme, Layout, enhanceApp };

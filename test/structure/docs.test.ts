@@ -9,7 +9,7 @@ import { ExitCode } from '../../src/host/exit.ts';
 import { errorCode, NOT_APPLIED_CODES, unknownOutcome } from '../../src/protocol/errors.ts';
 import { slow } from '../amount.ts';
 import { FakeIo } from '../cli/fake-io.ts';
-import { allPages, page } from './documents.ts';
+import { allPages, anchorsOf, hasMoved, page } from './documents.ts';
 import { OWN_TESTS, testOf } from './examples.ts';
 import { ROOT, sourcesBelow } from './sources.ts';
 
@@ -25,15 +25,7 @@ function firstColumn(text: string, heading: string): string[] {
   return [...section.matchAll(/^\| (.+?) \|/gm)].map(([, cell]) => cell!).slice(1);
 }
 
-/** The heading as GitHub makes an anchor of it. */
-const anchorOf = (heading: string): string =>
-  heading
-    .toLowerCase()
-    .replaceAll(/[^\w\- ]/g, '')
-    .replaceAll(' ', '-');
-
-const anchorsIn = (path: string): string[] =>
-  [...page(path).text.matchAll(/^#+ (.*)$/gm)].map(([, title]) => anchorOf(title!));
+const anchorsIn = (path: string): readonly string[] => anchorsOf(page(path).text);
 
 async function helpOf(command: string): Promise<string> {
   const io = new FakeIo();
@@ -44,7 +36,8 @@ async function helpOf(command: string): Promise<string> {
 describe('the documentation', () => {
   it('links to files and headings that exist, and that the package contains', {
     skip: slow,
-  }, () => {
+  }, async () => {
+    const { newPlaceOf } = await import(join(ROOT, 'site/moved.mjs'));
     const packed = (path: string) =>
       manifest.files.some((entry: string) => path === entry || path.startsWith(`${entry}/`));
     for (const { path, text } of allPages()) {
@@ -58,6 +51,8 @@ describe('the documentation', () => {
           `${path} links to ${target}, which is not in the package`,
         );
         if (anchor === undefined) continue;
+        if (newPlaceOf(`${target.slice('docs/'.length, -'.md'.length)}#${anchor}`) !== null)
+          continue;
         assert.ok(anchorsIn(target).includes(anchor), `${path} links to ${link}`);
       }
     }
@@ -137,7 +132,9 @@ describe('the documentation', () => {
 
   it('lists every page of the manual in its index', () => {
     const { text } = page('docs/README.md');
-    for (const { path } of allPages().filter((one) => /^docs\/.*\//.test(one.path))) {
+    for (const { path } of allPages().filter(
+      (one) => /^docs\/.*\//.test(one.path) && !hasMoved(one),
+    )) {
       assert.ok(text.includes(`](${path.slice('docs/'.length)})`), path);
     }
   });
@@ -183,7 +180,7 @@ describe('the documentation', () => {
       [...text.matchAll(/\bevent: '([a-z-]+)'/g)].map(([, event]) => event!),
     );
     assert.ok(logged.length > 10);
-    const text = page('docs/operating/monitoring.md').text + page('docs/operating/archive.md').text;
+    const text = page('docs/operating/monitoring.md').text + page('docs/operating/backup.md').text;
     for (const event of logged) assert.ok(text.includes(`\`${event}\``), event);
   });
 

@@ -32,6 +32,22 @@ const pagesBelow = (directory: string): readonly string[] =>
     .filter(isPage)
     .map((file) => `${directory}/${file}`);
 
+/** Whether the file only says where its content is now (site/moved.mjs). */
+export const hasMoved = ({ text }: Page): boolean => text.startsWith('This page has moved to ');
+
+/** The heading as GitHub makes an anchor of it. */
+export const anchorOf = (heading: string): string =>
+  heading
+    .toLowerCase()
+    .replaceAll(/[^\w\- ]/g, '')
+    .replaceAll(' ', '-');
+
+/** The anchors of a page's headings. A comment in an example is no heading. */
+export const anchorsOf = (text: string): readonly string[] =>
+  [...text.replaceAll(/^```[\s\S]*?^```$/gm, '').matchAll(/^#+ (.*)$/gm)].map(([, title]) =>
+    anchorOf(title!),
+  );
+
 /** The front of the repository, the manual, and the examples that the manual has no room for. */
 export function allPages(): readonly Page[] {
   return [

@@ -30,7 +30,7 @@ export const OWN_TESTS: Readonly<Record<string, string>> = {
   'docs/from-redis/one-address.md': 'test/server/gateway/tls.test.ts',
   'docs/from-redis/other-modes.md': 'test/real/redis/job-queue-page.test.ts',
   'docs/from-redis/packages.md': 'test/structure/package-table.test.ts',
-  'docs/operating/archive.md': 'test/real/backup/archive.test.ts',
+  'docs/operating/backup.md': 'test/real/backup/archive.test.ts',
   'docs/operating/beyond-one-cluster.md': 'test/real/redis/sharding.test.ts',
   'docs/operating/cluster.md': 'test/real/manual/operating.test.ts',
   'docs/operating/failures.md': 'test/cli/failures-page.test.ts',

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after, afterEach, before, describe, it } from 'node:test';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { fetchWhole } from '../../fetch-whole.ts';
-import { page as pageOfManual } from '../../structure/documents.ts';
+import { hasMoved, page as pageOfManual } from '../../structure/documents.ts';
 import { ROOT } from '../../structure/sources.ts';
 import { missingTool, pathOfTool } from '../../tools.ts';
 import { PATIENCE_MS } from '../../until.ts';
@@ -133,9 +133,17 @@ describe('the site in a browser', { skip: missingTool('chromium') }, () => {
     assert.equal((await fetchWhole(`${home}nothing`)).status, 404);
   });
 
-  it('leads from the old address of a page to its new one', async () => {
-    await page.goto(`${home}docs/from-redis/sentinel.html`, { waitUntil: 'commit' });
-    await page.locator('h2#sentinel-clients').waitFor();
+  it('leads from the old address of a page or heading to its new one', async () => {
+    const moves = {
+      'from-redis/sentinel.html': 'from-redis/other-modes.html#sentinel-clients',
+      'operating/archive.html#archiver-errors': 'operating/backup.html#archiver-errors',
+      'operating/versions.html#upgrade-to-09': 'operating/older-versions.html#upgrade-to-09',
+    };
+    for (const [old, now] of Object.entries(moves)) {
+      await page.goto(`${home}docs/${old}`, { waitUntil: 'commit' });
+      await page.locator(`h2#${now.split('#')[1]}`).waitFor();
+      assert.equal(page.url(), `${home}docs/${now}`);
+    }
   });
 
   it('has no dead link or anchor', () => {
@@ -160,6 +168,7 @@ describe('the site in a browser', { skip: missingTool('chromium') }, () => {
       .evaluateAll((all) => all.map((one) => (one as HTMLAnchorElement).href));
     const files = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' });
     for (const file of files.filter((one) => /\/.*\.md$/.test(one))) {
+      if (hasMoved(pageOfManual(`docs/${file}`))) continue;
       assert.ok(sidebar.includes(`${home}docs/${file.replace(/md$/, 'html')}`), file);
     }
     for (const path of ['SPEC.html', 'CHANGELOG.html', 'src/raft/', 'examples/shop/']) {

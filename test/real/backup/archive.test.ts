@@ -106,10 +106,15 @@ for (const { release, version } of ARCHIVING_RELEASES) {
 test("the manual's copy outlives the archive's folder and its cluster", async (t) => {
   const operator = await Operator.create();
   t.after(() => operator.close());
-  const page = new GuidePage('docs/operating/archive.md');
-  const [copy, prune] = page.stepsOf('Copy it to another site', 2).map(({ script }) => {
+  const page = new GuidePage('docs/operating/backup.md');
+  const steps = [
+    ...page.stepsOf('Copy the archive to another site', 2),
+    ...page.stepsOf('Compress a backup', 1),
+  ];
+  const [copy, prune, compress] = steps.map(({ script }) => {
     const local = script.replaceAll('/mnt/', '').replaceAll('dkvs ', '"$PROGRAM" "$MAIN" ');
-    return () => operator.type(`set -e\n${local}`).ended();
+    return (address = '') =>
+      operator.type(`set -e\nexport DKVS_CONNECT=${address}\n${local}`).ended();
   });
   assert.deepEqual(page.left, []);
   const pathOf = (name: string) => join(operator.directory, name);
@@ -128,6 +133,7 @@ test("the manual's copy outlives the archive's folder and its cluster", async (t
     mkdirSync(pathOf('archive'));
     assert.notEqual(await copy!(), 0);
   }
+  assert.equal(await compress!(operator.address(0)), 0);
   assert.equal(await prune!(), 0);
   const exports = readdirSync(pathOf('offsite')).map((id) =>
     operator.run(`dkvs export --from offsite/${id}`),

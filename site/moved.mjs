@@ -1,0 +1,46 @@
+// Where the pages and headings of released manuals are now. Other sites, and the messages of older
+// versions, link to them. The site redirects by this table (theme.mjs).
+//
+// If you rename, move or drop a heading, add a line. If a whole page moves, also leave one sentence in its
+// file for readers on GitHub: "This page has moved to …". test/structure/old-links.test.ts checks both.
+
+/** By the old place, as a page below docs/ with an optional anchor: the new place. */
+export const MOVED = {
+  'from-redis/sentinel': 'from-redis/other-modes#sentinel-clients',
+  'operating/archive': 'operating/backup#continuous-backup-and-point-in-time-recovery',
+  'operating/archive#alerts': 'operating/backup#alerts-for-the-archive',
+  'operating/archive#archiver-errors': 'operating/backup#archiver-errors',
+  'operating/archive#copy-it-to-another-site': 'operating/backup#copy-the-archive-to-another-site',
+  'operating/archive#retention-how-long-backups-are-kept':
+    'operating/backup#retention-how-long-backups-are-kept',
+  'operating/archive#verify-the-archive': 'operating/backup#verify-the-archive',
+  'operating/backup#leave-out-an-entry': 'operating/undo#rules-of---skip',
+  'operating/backup#read-the-data-of-stopped-nodes':
+    'operating/undo#read-the-data-of-stopped-nodes',
+  'operating/backup#sources': 'operating/undo#sources',
+  'operating/versions#upgrade-to-06': 'operating/older-versions#upgrade-to-06',
+  'operating/versions#upgrade-to-07': 'operating/older-versions#upgrade-to-07',
+  'operating/versions#upgrade-to-08': 'operating/older-versions#upgrade-to-08',
+  'operating/versions#upgrade-to-09': 'operating/older-versions#upgrade-to-09',
+  'operating/versions#upgrade-to-010': 'operating/older-versions#upgrade-to-010',
+  'operating/versions#upgrade-to-011': 'operating/older-versions#upgrade-to-011',
+  'reference/import-and-restore': 'operating/backup#export-and-import',
+  'reference/import-and-restore#ids-and-revisions': 'operating/backup#what-a-restore-does',
+  'reference/import-and-restore#import-errors': 'operating/backup#import-errors',
+  'reference/import-and-restore#incomplete-sources':
+    'operating/undo#read-the-data-of-stopped-nodes',
+  'reference/import-and-restore#rdb-files': 'from-redis/migrating#import-an-rdb-file',
+  'reference/import-and-restore#skipped-entries': 'operating/undo#rules-of---skip',
+};
+
+/** The files of the pages that have moved as a whole. */
+export const MOVED_PAGES = Object.keys(MOVED)
+  .filter((place) => !place.includes('#'))
+  .map((page) => `docs/${page}.md`);
+
+/**
+ * A heading without a line of its own follows its page.
+ * @param {string} place such as `operating/archive#alerts`
+ * @returns {string | null} null if it hasn't moved
+ */
+export const newPlaceOf = (place) => MOVED[place] ?? MOVED[place.split('#')[0]] ?? null;
