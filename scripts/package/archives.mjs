@@ -2,8 +2,8 @@
 // neither Debian nor root, and so that the builder's umask and user don't reach the installed files.
 
 /**
- * A file, or a symbolic link. Its path is relative to the archive's root.
- * @typedef {{ path: string, content: Buffer, isProgram?: boolean } | { path: string, target: string }} Entry
+ * A file, a symbolic link, or an empty folder, whose path ends with a slash. The path is relative to the archive's root.
+ * @typedef {{ path: string, content: Buffer, isProgram?: boolean } | { path: string, target: string } | { path: string }} Entry
  */
 
 const BLOCK = 512;
@@ -23,7 +23,8 @@ export function tar(entries, time) {
     for (const { index } of name.matchAll(/\//g))
       byName.set(name.slice(0, index + 1), { type: 'folder', mode: 0o755 });
     if ('target' in entry) byName.set(name, { type: 'link', mode: 0o777, ...entry });
-    else byName.set(name, { type: 'file', mode: entry.isProgram ? 0o755 : 0o644, ...entry });
+    if ('content' in entry)
+      byName.set(name, { type: 'file', mode: entry.isProgram ? 0o755 : 0o644, ...entry });
   }
   const records = [...byName.keys()].sort().flatMap((name) => record(name, byName.get(name), time));
   return Buffer.concat([...records, Buffer.alloc(2 * BLOCK)]);

@@ -28,6 +28,8 @@ export function debianPackage(files, time) {
   const data = [
     ...programEntries(files),
     ...systemdEntries(files, units),
+    // Several users need files in it, whatever root's umask is.
+    { path: 'etc/dkvs/' },
     { path: 'usr/share/doc/dkvs/copyright', content: files.get('LICENSE') },
     { path: 'usr/share/doc/dkvs/changelog.gz', content: gzip(changelog(version, time)) },
     { path: 'usr/share/doc/dkvs/manual', target: '../../../lib/dkvs/docs' },
@@ -82,6 +84,10 @@ function systemdEntries(files, units) {
       content: files.get(`examples/${unit}`),
     })),
     { path: 'usr/lib/systemd/system-preset/80-dkvs.preset', content: lines(preset) },
+    {
+      path: 'usr/lib/systemd/system/systemd-time-wait-sync.service.d/dkvs.conf',
+      content: files.get('examples/time-wait.conf'),
+    },
     { path: 'usr/lib/sysusers.d/dkvs.conf', content: files.get('examples/dkvs.sysusers') },
   ];
 }
