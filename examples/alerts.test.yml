@@ -242,7 +242,7 @@ tests:
       - series: 'dkvs_archive_caught_up_timestamp_seconds{instance="a"}'
         values: 0+60x5 stale
       - series: 'dkvs_archive_caught_up_timestamp_seconds{instance="b"}'
-        values: 0+60x120
+        values: 0+60x65
       - series: 'dkvs_archive_gaps{instance="b"}'
         values: 1x90 2x30
       - series: 'dkvs_archive_corrupt_files{instance="b"}'
@@ -319,3 +319,81 @@ tests:
             exp_annotations:
               summary: The archive has no off-site copy.
               description: Enable dkvs-offsite.timer, and see "journalctl -u dkvs-offsite".
+
+  # Gateway a sees an election, and b is restarted. Gateway c loses the cluster, and d stops.
+  - interval: 15s
+    input_series:
+      - series: 'dkvs_gateway_ready{job="dkvs-gateway", instance="a:7101"}'
+        values: "1x2 0x1 1x8"
+      - series: 'up{job="dkvs-gateway", instance="b:7101"}'
+        values: "1x2 0x1 1x8"
+      - series: 'dkvs_gateway_ready{job="dkvs-gateway", instance="c:7101"}'
+        values: "1 0x12"
+      - series: 'up{job="dkvs-gateway", instance="d:7101"}'
+        values: "0x13"
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: DkvsGatewayNoLeader
+        exp_alerts:
+          - exp_labels: { job: dkvs-gateway, instance: "c:7101", severity: critical }
+            exp_annotations:
+              summary: The gateway at c:7101 reaches no leader.
+              description: Its /health/ready and its log say why. If the cluster is healthy, check the network and the certificates.
+      - eval_time: 1m
+        alertname: DkvsGatewayDown
+        exp_alerts:
+          - exp_labels: { job: dkvs-gateway, instance: "d:7101", severity: critical }
+            exp_annotations:
+              summary: The gateway at d:7101 does not answer.
+              description: Its programs may have no database. See "journalctl -u dkvs-gateway" on that machine.
+      - eval_time: 3m
+        alertname: DkvsNodeDown
+        exp_alerts: []
+
+  # The daily backup of one machine is due, and succeeds after retries. The timer of the second machine has
+  # stopped. The third has a recent backup, but later ones fail.
+  - interval: 5m
+    input_series:
+      - series: 'dkvs_backup_success_timestamp_seconds{instance="daily"}'
+        values: "-86400x5 1800x8"
+      - series: 'dkvs_backup_unfinished{instance="daily"}'
+        values: 1x5 0x8
+      - series: 'dkvs_backup_success_timestamp_seconds{instance="stopped"}'
+        values: "-90000x14"
+      - series: 'dkvs_backup_unfinished{instance="stopped"}'
+        values: 0x14
+      - series: 'dkvs_backup_success_timestamp_seconds{instance="failing"}'
+        values: "-21600x14"
+      - series: 'dkvs_backup_unfinished{instance="failing"}'
+        values: 1x14
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: DkvsBackupOld
+        exp_alerts: []
+      - eval_time: 65m
+        alertname: DkvsBackupOld
+        exp_alerts:
+          - exp_labels: { instance: stopped, severity: warning }
+            exp_annotations: &backup
+              summary: The last backup is over a day old, or backups have failed for an hour.
+              description: See "journalctl -u dkvs-backup", and check that dkvs-backup.timer is enabled.
+          - exp_labels: { instance: failing, severity: warning }
+            exp_annotations: *backup
+
+  # A healthy installation without gateways, whose backups write no metrics, has no alert at all.
+  - interval: 1m
+    input_series:
+      - series: 'up{job="dkvs", instance="n1:7100"}'
+        values: 1x65
+      - series: 'dkvs_has_leader{job="dkvs", node="n1"}'
+        values: 1x65
+      - series: 'up{job="dkvs-archive", instance="ops"}'
+        values: 1x65
+      - series: 'dkvs_archive_caught_up_timestamp_seconds{instance="ops"}'
+        values: 0+60x65
+      - series: 'dkvs_archive_copy_end_timestamp_seconds{instance="ops"}'
+        values: 0+60x120
+    promql_expr_test:
+      - expr: count_over_time(ALERTS[65m])
+        eval_time: 65m
+        exp_samples: []

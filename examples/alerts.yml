@@ -143,6 +143,31 @@ groups:
           summary: "{{ $labels.node }} has {{ $value | humanizePercentage }} of the clients that it accepts."
           description: Raise --max-clients, or look for clients that don't close their connections.
 
+      - alert: DkvsGatewayDown
+        expr: up{job="dkvs-gateway"} == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: The gateway at {{ $labels.instance }} does not answer.
+          description: Its programs may have no database. See "journalctl -u dkvs-gateway" on that machine.
+
+      - alert: DkvsGatewayNoLeader
+        expr: dkvs_gateway_ready == 0
+        for: 30s
+        labels: { severity: critical }
+        annotations:
+          summary: The gateway at {{ $labels.instance }} reaches no leader.
+          description: Its /health/ready and its log say why. If the cluster is healthy, check the network and the certificates.
+
+      # Needs "dkvs backup FILE" with --metrics-file, and the node exporter. It allows for daily backups.
+      - alert: DkvsBackupOld
+        expr: abs(time() - dkvs_backup_success_timestamp_seconds) > 25 * 3600 or dkvs_backup_unfinished == 1
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: The last backup is over a day old, or backups have failed for an hour.
+          description: See "journalctl -u dkvs-backup", and check that dkvs-backup.timer is enabled.
+
       # The rest need "dkvs backup --follow" with --metrics-file, and the node exporter.
       # Delete this rule if you keep no archive.
       - alert: DkvsArchiveMissing

@@ -19,7 +19,13 @@ scrape_configs:
     static_configs:
       - targets: ["n1.dkvs.internal:7100", "n2.dkvs.internal:7100", "n3.dkvs.internal:7100"]
 
-  # The node exporter on the machine of "dkvs backup --follow".
+  # Prometheus notices when this file appears or changes. It lists the gateways' --http addresses:
+  #   - targets: [app1.dkvs.internal:7101, app2.dkvs.internal:7101]
+  - job_name: dkvs-gateway
+    file_sd_configs:
+      - files: [dkvs-gateways.yml]
+
+  # The node exporter on the machine of "dkvs backup".
   - job_name: dkvs-archive
     static_configs:
       - targets: ["ops.dkvs.internal:9100"]

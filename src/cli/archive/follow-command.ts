@@ -33,15 +33,13 @@ export const followOptions: readonly OptionSpec[] = [
     'keep TIME',
     'with --follow: how far back the archive reaches, such as 7d (default: no limit)',
   ),
-  option('metrics-file FILE', "with --follow: write the archive's metrics here, for Prometheus"),
+  option('metrics-file FILE', 'write the metrics of the backup or archive here, for Prometheus'),
 ];
 
 /** Refuses flags that belong to the other kind of backup. @throws CliError */
 export function checkFollowFlags(settings: Settings): void {
   const follows = settings.flag('follow');
-  const others = follows
-    ? ['data', 'force', 'from', 'until', 'skip', 'no-compare']
-    : ['keep', 'metrics-file'];
+  const others = follows ? ['data', 'force', 'from', 'until', 'skip', 'no-compare'] : ['keep'];
   const wrong = others.find((name) => settings.isTyped(name));
   if (wrong !== undefined)
     throw usageError(`--${wrong} ${follows ? "doesn't go with" : 'needs'} --follow`);

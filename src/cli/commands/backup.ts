@@ -5,6 +5,7 @@ import { installNodeNative } from '../../host/native.ts';
 import { flag, type OptionSpec } from '../../host/settings/options.ts';
 import { checkFollowFlags, follow, followOptions } from '../archive/follow-command.ts';
 import { onlyArgument } from '../arguments/positionals.ts';
+import { beginBackupMetrics } from '../backup/backup-metrics.ts';
 import { isStandardOutput, openTarget } from '../backup/open-target.ts';
 import type { CliCommand } from '../command.ts';
 import { outliveOutput } from '../output/long-running-command.ts';
@@ -87,12 +88,14 @@ export const command: CliCommand = {
     if (isJson && isStandardOutput(file)) {
       throw usageError('--json and the backup would both go to standard output');
     }
+    const recordSuccess = beginBackupMetrics(settings, io);
     const startedMs = performance.now();
     const options = { force: settings.flag('force'), isBinary: true, inputs: settings.paths() };
     const target = await openTarget(file, options, io);
     try {
       const backup = await readState(target, settings, io);
       await target.publish();
+      recordSuccess();
       const { snapshot, blocks, state, node } = backup;
       const { index, term, id, bytes } = snapshot;
       const { revision, count: keys } = state;

@@ -23,10 +23,14 @@ describe('the examples for operators', () => {
     check('promtool', 'test', 'rules', 'alerts.test.yml');
   });
 
-  it('let Prometheus scrape a node', { skip: missingTool('prometheus') }, async () => {
+  it('let Prometheus scrape a node, and a gateway that is added later', {
+    skip: missingTool('prometheus'),
+  }, async () => {
     const operator = await Operator.create();
     const { directory } = operator;
-    const [client, http, monitor] = [0, 1, 2].map((i) => operator.address(i));
+    const [client, http, monitor, gateway, gatewayHttp] = [0, 1, 2, 3, 4].map((i) =>
+      operator.address(i),
+    );
     const nodes = `--name n1 --cluster n1=${client} --data n1`;
     await operator.serve(`dkvs serve ${nodes} --http ${http}`);
     const config = readFileSync(join(EXAMPLES, 'prometheus.yml'), 'utf8')
@@ -54,6 +58,14 @@ describe('the examples for operators', () => {
       assert.deepEqual([job, node], ['dkvs', 'n1']);
       const { groups } = await ask('rules?type=alert');
       assert.ok(groups[0].rules.length > 5);
+
+      await operator.serve(
+        `dkvs gateway --connect ${client} --listen ${gateway} --http ${gatewayHttp}`,
+      );
+      writeFileSync(join(directory, 'dkvs-gateways.yml'), `- targets: [${gatewayHttp}]\n`);
+      const ready = async () => (await ask('query?query=dkvs_gateway_ready==1'))?.result[0] ?? null;
+      const { metric } = await untilWhile(exited, ready, () => 'the gateway');
+      assert.equal(metric.job, 'dkvs-gateway');
     } finally {
       prometheus.kill('SIGKILL');
       await exited;
