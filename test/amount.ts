@@ -1,5 +1,5 @@
-/** `npm test`, with `--all`, and with `--release`. */
-export type Size = 'quick' | 'all' | 'release';
+/** `npm test`, and the whole check: with `--all`, and in `.ci/run`. */
+export type Size = 'quick' | 'all';
 
 /** The runner sets these variables. */
 export const SIZE_SETTING = 'DKVS_TEST_SIZE';
@@ -23,10 +23,8 @@ const SLOW_REASON = 'slow';
  */
 export const slow: string | false = process.env[SKIPS_SLOW_SETTING] === '1' && SLOW_REASON;
 
-/**
- * How much a test does in each size of run: seeds, kills, milliseconds, …
- * @param setting the environment variable that sets it for a longer run, such as DKVS_SIM_SEEDS=20000
- */
-export function amount(setting: string, quick: number, all = quick, release = all): number {
-  return Number(process.env[setting] ?? { quick, all, release }[size]);
-}
+/** How much a test does in each size of run: seeds, kills, milliseconds, … */
+export const amount = (quick: number, all: number): number => (runsAll ? all : quick);
+
+/** A number that an environment variable can change, such as for a figure in the manual. */
+export const setting = (name: string, usual: number): number => Number(process.env[name] ?? usual);

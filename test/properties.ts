@@ -1,9 +1,9 @@
 // fast-check, with the same cases in each run, so that a test fails because of a change.
-// DKVS_PROPERTY_SEED=N tries others.
+// `--seed` tries others.
 
 import fc from 'fast-check';
-import { amount } from './amount.ts';
+import { firstSeed } from './seeds.ts';
 
-fc.configureGlobal({ seed: amount('DKVS_PROPERTY_SEED', 1) });
+fc.configureGlobal({ seed: firstSeed });
 
 export { fc };

@@ -5,6 +5,7 @@ import { Client, type ClientOptions } from '../../src/client/client.ts';
 import { UnavailableError } from '../../src/client/errors.ts';
 import { amount, slow } from '../amount.ts';
 import { smallLimits, World } from '../replica/world.ts';
+import { seeds } from '../seeds.ts';
 import { FakeCluster, leads, reset, type Script, silence } from './fake-cluster.ts';
 import { type Called, WorldClient } from './world-client.ts';
 
@@ -140,7 +141,7 @@ describe('commands of one client on one key', () => {
     test(`stay in order through faults, ${exactlyOnce ? 'with' : 'without'} a session`, {
       skip: slow,
     }, () => {
-      for (let seed = 1; seed <= amount('DKVS_ORDER_SEEDS', 6, 60); seed++) {
+      for (const seed of seeds(amount(6, 60))) {
         const { world, client } = start(seed, { ...LIBRARY, exactlyOnce });
         const { random } = world.scheduler;
         const calls: { key: string; isRead: boolean; called: Called }[] = [];
@@ -301,7 +302,7 @@ describe('in a new cluster', () => {
   test('the first write waits for a session, and survives the loss of the leader', {
     skip: slow,
   }, () => {
-    for (let seed = 1; seed <= 5; seed++) {
+    for (const seed of seeds(5)) {
       const world = new World(seed, 3);
       world.startAll();
       const client = new WorldClient(world, LIBRARY);

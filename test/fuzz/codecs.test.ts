@@ -1,17 +1,16 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { amount, slow } from '../amount.ts';
+import { firstSeed } from '../seeds.ts';
 import { describeCrash, fuzz, fuzzOne } from './codecs.ts';
 import type { Target } from './targets.ts';
 
 /** `npm test -- --all` tries more. */
-const INPUTS = amount('DKVS_FUZZ_INPUTS', 2000, 40_000);
+const INPUTS = amount(2000, 40_000);
 
 describe('the codecs, with mutated input,', () => {
   it('never crash, and give the same result for any split into chunks', { skip: slow }, () => {
-    // Scheduled runs find more over time with a new seed each day.
-    const seed = amount('DKVS_FUZZ_SEED', 1, 1, Math.floor(Date.now() / 86_400_000));
-    assert.deepEqual(fuzz(seed, INPUTS).crashes.map(describeCrash), []);
+    assert.deepEqual(fuzz(firstSeed, INPUTS).crashes.map(describeCrash), []);
   });
 
   it('are reported with a reproducible input if they fail', () => {

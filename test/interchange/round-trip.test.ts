@@ -4,21 +4,22 @@ import { byteString, bytesOf } from '../../src/base/bytes.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
 import { Prng } from '../../src/base/prng.ts';
 import { installNodeNative } from '../../src/host/native.ts';
-import { replicatedCommand, replicatedCommands } from '../../src/kv/commands/definitions.ts';
-import { amount, slow } from '../amount.ts';
+import { replicatedCommand } from '../../src/kv/commands/definitions.ts';
+import { slow } from '../amount.ts';
 import { newKv } from '../cli/test-machine-server.ts';
 import { START_MS } from '../kv/generated/data.ts';
 import { maximalScenario } from '../kv/generated/maxima.ts';
 import {
   drawScenario,
+  EXTREME_SEEDS,
   extremeScenario,
   type Scenario,
-  SEEDS_PER_ROUND,
   SMALL_LIMITS,
-  seedsUpTo,
+  seedsOfRounds,
   subjectsOf,
 } from '../kv/generated/scenario.ts';
 import type { TestMachine } from '../kv/test-machine.ts';
+import { seeds } from '../seeds.ts';
 import { checkRoundTrip } from './round-trip.ts';
 
 installNodeNative();
@@ -95,7 +96,7 @@ describe('export and import keep the states of the generator', { skip: slow }, (
       kv.clockMs = START_MS;
       const roundTrip = () =>
         checkRoundTrip(kv).catch((error: Error) => {
-          throw new Error(`DKVS_GENERATED_SEED=${seed}: ${error.message}`, { cause: error });
+          throw new Error(`--seed ${seed}: ${error.message}`, { cause: error });
         });
       for (const { afterMs = 0, database = 0, request } of steps) {
         kv.clockMs += afterMs;
@@ -109,9 +110,9 @@ describe('export and import keep the states of the generator', { skip: slow }, (
     }
   }
 
-  it('after extreme operands', () => check(seedsUpTo(replicatedCommands.length), extremeScenario));
+  it('after extreme operands', () => check(EXTREME_SEEDS, extremeScenario));
   // One test for each seed, because all together take longer than a test may.
-  for (const seed of seedsUpTo(amount('DKVS_MAXIMAL_SEEDS', 1, 1, SEEDS_PER_ROUND))) {
+  for (const seed of seeds(1, 0)) {
     it(`after the largest operands of seed ${seed}`, () =>
       check([seed], () => maximalScenario(13 * seed + 1)));
   }
@@ -122,6 +123,5 @@ describe('export and import keep the states of the generator', { skip: slow }, (
     const end = steps.findLastIndex(({ request }) => request.length > 60_000);
     return check([0], () => ({ limits, steps: steps.slice(0, end + 1) }));
   });
-  it('after random requests', () =>
-    check(seedsUpTo(amount('DKVS_GENERATED_ROUNDS', 1, 1, 8) * SEEDS_PER_ROUND), drawScenario));
+  it('after random requests', () => check(seedsOfRounds(1), drawScenario));
 });

@@ -17,11 +17,11 @@ import { resolveCommand } from '../../src/protocol/commands/command-table.ts';
 import { amount, slow } from '../amount.ts';
 import { CollectionCommands } from '../real/redis/collection-commands.ts';
 import { CommandGenerator, type Words } from '../real/redis/generated-commands.ts';
+import { otherSeeds, seeds } from '../seeds.ts';
 import { bytes } from './commands.ts';
 import { contentOf, OTHER_HASH_KEY, raiseLevel, restoreState } from './snapshots.ts';
 
-const SEEDS = amount('DKVS_REPLICA_SEEDS', 6, 30);
-const FIRST = amount('DKVS_REPLICA_FIRST', 1);
+const SEEDS = seeds(amount(6, 30));
 const COMMANDS = 1500;
 const START_MS = 1_700_000_000_000;
 /** Sessions, replies and changes are forgotten all the time. */
@@ -188,7 +188,7 @@ function factsOf(machine: StateMachine): unknown {
 
 const coverage = { applied: 0, restarts: 0, errors: 0 };
 
-for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
+for (const seed of SEEDS) {
   test(`a node that restarts gives the same replies as one that never does, seed ${seed}`, {
     skip: slow,
   }, () => {
@@ -214,8 +214,8 @@ for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
   });
 }
 
-test('many commands had an effect between many restarts', { skip: slow }, (t) => {
+test('many commands had an effect between many restarts', { skip: slow || otherSeeds }, (t) => {
   t.diagnostic(JSON.stringify(coverage));
-  assert.ok(coverage.restarts > 10 * SEEDS && coverage.applied > 1000 * SEEDS);
+  assert.ok(coverage.restarts > 10 * SEEDS.length && coverage.applied > 1000 * SEEDS.length);
   assert.ok(coverage.errors < coverage.applied / 2);
 });

@@ -3,18 +3,19 @@ import { describe, it } from 'node:test';
 import { SCENE_NAMES } from '../../src/playground/scenes/scenes.ts';
 import { Session } from '../../src/playground/session.ts';
 import { amount, slow } from '../amount.ts';
+import { seeds } from '../seeds.ts';
 import { BARE_LINES, EXAMPLES, problemsOf, visit } from './visitor.ts';
 
 const SCENE_COUNT = SCENE_NAMES.length;
-const VISITS = amount('DKVS_PLAYGROUND_VISITS', SCENE_COUNT, 4 * SCENE_COUNT);
+const SEEDS = seeds(amount(1, 4) * SCENE_COUNT, 0);
 
 function wait(session: Session, ms: number): void {
   session.receive({ kind: 'go', atMs: session.playback.view.atMs + ms });
 }
 
 describe('with all rules on, there is no verdict and no exception', () => {
-  it(`in ${VISITS} random visits`, { skip: slow }, () => {
-    for (let seed = 0; seed < VISITS; seed++) {
+  it(`in random visits`, { skip: slow }, () => {
+    for (const seed of SEEDS) {
       assert.deepEqual(problemsOf(visit(seed)), [], `seed ${seed}`);
     }
   });

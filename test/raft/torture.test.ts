@@ -3,12 +3,11 @@ import { test } from 'node:test';
 import { CoreReport, coreMode } from '../../src/cli/sim/cores.ts';
 import { CORE_MUST_HAPPEN } from '../../src/sim/core/core-coverage.ts';
 import { runCores } from '../../src/sim/core/run.ts';
-import { amount, slow } from '../amount.ts';
+import { amount, runsAll, slow } from '../amount.ts';
+import { otherSeeds, seeds } from '../seeds.ts';
 import { CI_SEEDS } from '../sim/ci-seeds.ts';
 
-// `npm test -- --all` takes more seeds. To run other ones, set RAFT_FIRST_SEED, or use `dkvs sim --core`.
-const seeds = amount('RAFT_SEEDS', 40, CI_SEEDS.cores);
-const firstSeed = amount('RAFT_FIRST_SEED', 1);
+const SEEDS = seeds(amount(40, CI_SEEDS.cores));
 
 /** Much must come together for these: some times among so many seeds are enough. */
 const NEEDS_MUCH = new Set<string>([
@@ -22,7 +21,7 @@ test('random faults never break safety, and the cluster converges after they sto
   skip: slow,
 }, (t) => {
   const report = new CoreReport();
-  for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
+  for (const seed of SEEDS) {
     const result = runCores({ seed });
     report.add(result);
     const { failure } = result;
@@ -30,7 +29,7 @@ test('random faults never break safety, and the cluster converges after they sto
     assert.fail(`${coreMode.commandOf(result.settings)}: ${failure.stack}`);
   }
   for (const line of report.summary) t.diagnostic(line);
-  if (seeds < 200) return;
+  if (otherSeeds || !runsAll) return;
   const rare = CORE_MUST_HAPPEN.filter(
     (what) => report.times(what) <= (NEEDS_MUCH.has(what) ? 0 : 10),
   );

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { acceptDataLoss } from '../../src/storage/recovery/accept-data-loss.ts';
 import { isRefusal } from '../../src/storage/recovery/refusal.ts';
-import { amount, slow } from '../amount.ts';
+import { slow } from '../amount.ts';
+import { otherSeeds, seeds } from '../seeds.ts';
 import { CountingClient } from './counting-client.ts';
 import { type Node, smallLimits, World } from './world.ts';
 
 const SEGMENT = 'wal-0000000001';
-/** DKVS_BLACKOUT_SEEDS=1000 for a night. */
-const BLACKOUT_SEEDS = amount('DKVS_BLACKOUT_SEEDS', 4);
+const BLACKOUT_SEEDS = seeds(4);
 
 /** A cluster that has committed `count` writes, and has marked its logs since. */
 function started(size: number, count = 20): World {
@@ -189,7 +189,7 @@ test('repeated power loss of all nodes leaves half-written tails, but no corrupt
   skip: slow,
 }, () => {
   let torn = 0;
-  for (let seed = 1; seed <= BLACKOUT_SEEDS; seed++) {
+  for (const seed of BLACKOUT_SEEDS) {
     const world = new World(seed, 3);
     world.startAll();
     const writers: CountingClient[] = [];
@@ -214,5 +214,6 @@ test('repeated power loss of all nodes leaves half-written tails, but no corrupt
     const tails = world.nodes.flatMap((node) => logged(node, 'recovered'));
     torn += tails.filter((line) => Number(line.fields['tornBytes']) > 0).length;
   }
-  assert.ok(torn > 2 * BLACKOUT_SEEDS, `${torn} torn tails`);
+  if (otherSeeds) return;
+  assert.ok(torn > 2 * BLACKOUT_SEEDS.length, `${torn} torn tails`);
 });

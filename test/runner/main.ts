@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
 import { CHECKS_TIMES_SETTING, SIZE_SETTING, SKIPS_SLOW_SETTING } from '../amount.ts';
 import { PATIENT } from '../real/program.ts';
+import { parseSeeds, SEEDS_SETTING } from '../seeds.ts';
 import { Calibration } from './calibration.ts';
 import { COSTS_FILE, type MeasuredRun, saveTimes } from './costs.ts';
 import { FileQueue } from './file-queue.ts';
@@ -21,11 +22,11 @@ const HELP = `npm test [-- [FILES] [OPTIONS]]
 Runs the tests. FILES are parts of paths below test/, such as raft or raft/election.
 
   --all          runs every test, and some for longer: test/README.md
-  --release      like --all, with as many seeds as a release needs
   --stage NAME   like --all, but only one stage of .ci/run:
                  ${Object.keys(STAGES).join(', ')}
   --strict       fails a skipped test, unless test/runner/skips.ts has its reason
   --name TEXT    runs only tests whose names contain this text
+  --seed N[-M]   like --all, but random tests take this seed or range instead of their own
   --inspect      waits for a debugger on 127.0.0.1:9229, and runs one file at a time
   --stalls       holds up real nodes now and then, as a busy machine does
   --times        prints the costliest files and tests; build/test-costs.json has all
@@ -56,10 +57,10 @@ export async function runTests(
     allowPositionals: true,
     options: {
       all: { type: 'boolean', default: false },
-      release: { type: 'boolean', default: false },
       stage: { type: 'string' },
       strict: { type: 'boolean', default: false },
       name: { type: 'string' },
+      seed: { type: 'string' },
       inspect: { type: 'boolean', default: false },
       stalls: { type: 'boolean', default: false },
       times: { type: 'boolean', default: false },
@@ -79,7 +80,12 @@ export async function runTests(
     return 2;
   }
   const stage = values.stage === undefined ? null : STAGES[values.stage]!;
-  const size = values.release ? 'release' : values.all || stage !== null ? 'all' : 'quick';
+  const { seed = null } = values;
+  if (seed !== null && parseSeeds(seed) === null) {
+    process.stderr.write('--seed must be a number or a range, such as 7 or 100-199\n');
+    return 2;
+  }
+  const size = values.all || stage !== null || seed !== null ? 'all' : 'quick';
   const runsAll = size !== 'quick';
   const isPlain = !runsAll && positionals.length === 0;
   const every = testFilesIn(FOLDER).filter((file) => stage === null || isRunBy(stage, file));
@@ -100,11 +106,12 @@ export async function runTests(
       : [`--test-name-pattern=${values.name.replaceAll(/[\\^$.*+?()[\]{}|/]/g, '\\$&')}`];
   const { times: showsTimes, strict: isStrict, name = null } = values;
   const report = new Report(
-    { fileCount: files.length, showsTimes, size, name, isPlain, isStrict },
+    { fileCount: files.length, showsTimes, size, seed, name, isPlain, isStrict },
     process.stdout,
   );
   const env = {
     [SIZE_SETTING]: size,
+    [SEEDS_SETTING]: seed ?? '',
     [SKIPS_SLOW_SETTING]: isPlain ? '1' : '0',
     [CHECKS_TIMES_SETTING]: isPlain || stage?.isInGate ? '0' : '1',
     ...(values.stalls ? { NODE_OPTIONS: `--import=${STALLS}` } : {}),
@@ -112,7 +119,7 @@ export async function runTests(
   const debugOutput = values.inspect ? process.stderr : undefined;
   const isAlone = (file: string) => values.inspect || (stage ?? stageOf(file)).runsAlone;
   const code = await runFiles(files, isAlone, { flags, env, debugOutput }, report);
-  const isWhole = code <= 1 && positionals.length === 0 && name === null;
+  const isWhole = code <= 1 && positionals.length === 0 && name === null && seed === null;
   if (values.stage !== undefined && isWhole) saveTimes(values.stage, report.costs);
   return code;
 }

@@ -7,6 +7,7 @@ const OPTIONS: ReportOptions = {
   fileCount: 1,
   showsTimes: false,
   size: 'quick',
+  seed: null,
   name: null,
   isPlain: false,
   isStrict: false,
@@ -33,8 +34,9 @@ function reportOf(
 it('the command that repeats a failed test finds it, also if it exists only in a longer run', () => {
   const repeat = "sim/seeds --name 'isn'\\''t zero'\n";
   assert.ok(reportOf({}, 'failed').text.includes(`npm test -- ${repeat}`));
-  for (const size of ['all', 'release'] as const)
-    assert.ok(reportOf({ size }, 'failed').text.includes(`npm test -- --${size} ${repeat}`));
+  assert.ok(reportOf({ size: 'all' }, 'failed').text.includes(`npm test -- --all ${repeat}`));
+  const { text } = reportOf({ size: 'all', seed: '7-9' }, 'failed');
+  assert.ok(text.includes(`npm test -- --seed 7-9 ${repeat}`));
 });
 
 it('plain `npm test` claims only the quick tests, and says how to run the rest', () => {
@@ -59,7 +61,7 @@ it('a strict run fails if a test is skipped, unless its reason is allowed in its
   assert.equal(hasPassed, false);
   assert.match(text, /was skipped\n.*unshare is not installed\n.*✖ Failed/s);
   assert.equal(strict('').hasPassed, false);
-  assert.equal(strict('only with --release', guide).hasPassed, true);
+  assert.equal(strict('bun is not installed', guide).hasPassed, true);
   assert.equal(strict('needs root').hasPassed, true);
   assert.equal(strict('needs root', guide).hasPassed, false);
 });

@@ -22,8 +22,10 @@ export interface ReportOptions {
   readonly fileCount: number;
   /** Prints the costliest files and tests. */
   readonly showsTimes: boolean;
-  /** Some tests exist only with `--all` or `--release`. */
+  /** Some tests exist only with `--all`. */
   readonly size: Size;
+  /** The value of `--seed`; null: the tests take their own seeds. */
+  readonly seed: string | null;
   /** Whether slow tests and files are left out. Skipped suites and files hide how many those are. */
   readonly isPlain: boolean;
   /** Whether a skipped test fails the run, unless skips.ts has its reason. */
@@ -129,8 +131,9 @@ export class Report {
   /** The command that runs only this file or test. */
   private repeat(file: string, name: string | null = null): string {
     const path = file.replace(/\.test\.js$/, '');
-    const { size } = this.options;
-    const command = `npm test -- ${size === 'quick' ? '' : `--${size} `}${path}`;
+    const { size, seed } = this.options;
+    const option = seed !== null ? `--seed ${seed} ` : size === 'all' ? '--all ' : '';
+    const command = `npm test -- ${option}${path}`;
     return name === null ? command : `${command} --name '${name.replaceAll("'", "'\\''")}'`;
   }
 

@@ -1,9 +1,8 @@
 // The reasons for which `.ci/run` may skip a test (`--strict`). Any other skipped test fails its stage.
 
 const IN_EVERY_STAGE: readonly RegExp[] = [
-  // A different stage or size runs the test.
+  // A different stage runs the test.
   /the stage `(quick|timing)` runs/,
-  /^only with --release$/,
   // `.ci/tools` can't provide these.
   /^DKVS_HISTORIES names no folder/,
   /^bun is not installed$/,

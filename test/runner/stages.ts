@@ -1,7 +1,7 @@
 // The stages of `.ci/run` that run tests. `npm test -- --stage NAME` runs one of them.
 
 export interface TestStage {
-  /** Whether every change must pass it. The others run with `.ci/run --full` or `--release`. */
+  /** Whether every change must pass it. The others run with `.ci/run --release`. */
   readonly isInGate: boolean;
   /** Whether its files run one at a time, because a busy neighbour could break their promises. */
   readonly runsAlone: boolean;

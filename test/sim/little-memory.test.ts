@@ -8,6 +8,7 @@ import { restart } from '../../src/sim/faults/scenario-steps.ts';
 import type { Plan } from '../../src/sim/plan.ts';
 import { World } from '../../src/sim/world.ts';
 import { amount, slow } from '../amount.ts';
+import { seeds } from '../seeds.ts';
 import { quietPlan } from './quiet-plan.ts';
 
 prepareForRuns();
@@ -37,7 +38,7 @@ function planWithUploads(seed: number): Plan {
   };
 }
 
-for (let seed = 1; seed <= amount('DKVS_MEMORY_SEEDS', 1, 2, 8); seed++) {
+for (const seed of seeds(amount(1, 2))) {
   test(`requests that wait for memory are served, with seed ${seed}`, { skip: slow }, (t) => {
     const reads = t.mock.method(LargeRequests.prototype, 'mayRead').mock;
     const slices = t.mock.method(SnapshotPace.prototype, 'walked').mock;

@@ -10,18 +10,17 @@ import { TO_NEXT_RELEASE } from '../../src/sim/builds.ts';
 import { defaultSettings } from '../../src/sim/plan.ts';
 import { endsWithDrill, runSeed } from '../../src/sim/run.ts';
 import { ROUND_SEEDS, themeOf } from '../../src/sim/themes.ts';
-import { amount, slow } from '../amount.ts';
+import { amount, runsAll, slow } from '../amount.ts';
+import { otherSeeds, seeds } from '../seeds.ts';
 import { ROOT } from '../structure/sources.ts';
 import { CI_SEEDS } from './ci-seeds.ts';
 
 prepareForRuns();
 
 /** The same seeds in each run, so that a failure is caused by a change. */
-const SEEDS = amount('DKVS_SIM_SEEDS', 1, CI_SEEDS.clusters, 6 * ROUND_SEEDS);
-const isRound = SEEDS >= ROUND_SEEDS;
-/** A few seeds are also short, because most bugs show within the first seconds. */
-const SECONDS = amount('DKVS_SIM_SECONDS', isRound ? defaultSettings.seconds : 6);
-const FIRST = amount('DKVS_SIM_FIRST', 1);
+const SEEDS = seeds(amount(1, CI_SEEDS.clusters));
+/** The quick test is also short, because most bugs show within the first seconds. */
+const SECONDS = amount(6, defaultSettings.seconds);
 /** More seeds than this run on several threads, which stay until the end. */
 const HERE_MAX = 10;
 const THREADS = 2;
@@ -33,13 +32,13 @@ const all = new Report();
 const threads: RunThread[] = [];
 after(() => Promise.all(threads.map((thread) => thread.end())));
 
-describe('simulated clusters', { concurrency: SEEDS > HERE_MAX ? THREADS : 1 }, () => {
-  for (let first = FIRST; first < FIRST + SEEDS; first += TOGETHER) {
-    const end = Math.min(first + TOGETHER, FIRST + SEEDS);
-    test(`${first} to ${end - 1} keep every invariant`, async () => {
-      const thread = SEEDS > HERE_MAX ? (threads.pop() ?? new RunThread()) : null;
+describe('simulated clusters', { concurrency: SEEDS.length > HERE_MAX ? THREADS : 1 }, () => {
+  for (let at = 0; at < SEEDS.length; at += TOGETHER) {
+    const together = SEEDS.slice(at, at + TOGETHER);
+    test(`${together[0]} to ${together.at(-1)} keep every invariant`, async () => {
+      const thread = SEEDS.length > HERE_MAX ? (threads.pop() ?? new RunThread()) : null;
       const failed: string[] = [];
-      for (let seed = first; seed < end; seed++) {
+      for (const seed of together) {
         const run = { ...defaultSettings, seed, seconds: SECONDS };
         const result = thread === null ? await runSeed(run) : await thread.run(run);
         all.add(result);
@@ -54,7 +53,7 @@ describe('simulated clusters', { concurrency: SEEDS > HERE_MAX ? THREADS : 1 }, 
 });
 
 test('so many simulated clusters cover everything that they should', {
-  skip: !isRound && `fewer than ${ROUND_SEEDS} seeds`,
+  skip: otherSeeds || (!runsAll && `fewer than ${ROUND_SEEDS} seeds`),
 }, () => {
   assert.deepEqual(
     all.missing,

@@ -10,7 +10,8 @@ import {
   snapshotIndexOf,
   snapshotName,
 } from '../../src/storage/snapshot/snapshot-file.ts';
-import { amount, slow } from '../amount.ts';
+import { slow } from '../amount.ts';
+import { seeds } from '../seeds.ts';
 import { type Explored, type ExploreOptions, explore } from './crash-images/explore.ts';
 import { Life } from './crash-images/life.ts';
 import { type Image, Killed, RecordingDisk } from './crash-images/recording-disk.ts';
@@ -19,13 +20,10 @@ import { directory, entry } from './world.ts';
 
 /**
  * Checks every state that a power cut could leave while snapshots are written, renamed and removed,
- * while the log is compacted, and while a received snapshot replaces it (§7). DKVS_CRASH_STATES,
- * DKVS_CRASH_SEEDS and DKVS_CRASH_FIRST as in crash-images.test.ts.
+ * while the log is compacted, and while a received snapshot replaces it (§7).
  */
 
-const statesMax = amount('DKVS_CRASH_STATES', 60);
-const seeds = amount('DKVS_CRASH_SEEDS', 2);
-const firstSeed = amount('DKVS_CRASH_FIRST', 4);
+const statesMax = 60;
 const ACTIONS = 12;
 const BLOCK_BYTES = 120;
 const configuration = bytesOf('three of them');
@@ -169,7 +167,7 @@ class Work {
 }
 
 function fromSeeds(body: (random: Prng) => void): void {
-  for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
+  for (const seed of seeds(2, 4)) {
     try {
       body(new Prng(seed));
     } catch (error) {

@@ -5,7 +5,8 @@ import { index, NOBODY, nodeId, term } from '../../src/base/ids.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
 import type { HardState } from '../../src/base/persist.ts';
 import { Prng } from '../../src/base/prng.ts';
-import { amount, slow } from '../amount.ts';
+import { slow } from '../amount.ts';
+import { seeds } from '../seeds.ts';
 import { type Explored, type ExploreOptions, explore } from './crash-images/explore.ts';
 import { Life } from './crash-images/life.ts';
 import { type Image, Killed, RecordingDisk } from './crash-images/recording-disk.ts';
@@ -13,12 +14,10 @@ import { entry, directory as small } from './world.ts';
 
 /**
  * Checks every state that a power cut could leave on the disk. They are derived from the recorded
- * writes and syncs of the storage. DKVS_CRASH_STATES=5000 checks many more at each moment.
+ * writes and syncs of the storage.
  */
 
-const statesMax = amount('DKVS_CRASH_STATES', 200);
-const seeds = amount('DKVS_CRASH_SEEDS', 2);
-const firstSeed = amount('DKVS_CRASH_FIRST', 1);
+const statesMax = 200;
 const SECTOR_BYTES = 512;
 /** The number of operations in one run. */
 const ACTIONS = 12;
@@ -113,7 +112,7 @@ function exploreLife(
 
 /** A run of each kind with each seed. */
 function fromSeeds(body: (random: Prng) => void): void {
-  for (let seed = firstSeed; seed < firstSeed + seeds; seed++) {
+  for (const seed of seeds(2)) {
     try {
       body(new Prng(seed));
     } catch (error) {

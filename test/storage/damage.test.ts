@@ -67,7 +67,7 @@ let killed: Image;
 let closed: Image;
 
 /** Plain `npm test` tries every seventh byte, and those on both sides of each sector's end. */
-const STEP = amount('DKVS_DAMAGE_STEP', 7, 1);
+const STEP = amount(7, 1);
 const isTried = (at: number) => at % STEP === 0 || (at + 1) % 512 <= 1;
 
 function zerosWithin(length: number): Uint8Array {

@@ -109,7 +109,7 @@ describe('.ci/run', { skip: missingTool('bash', 'cat', 'dirname', 'mkdir', 'tail
   const testStagesIn = (output: string) => output.match(/(?<=--stage )\w+/g) ?? [];
   const all = Object.keys(STAGES);
 
-  it('runs the stages of the gate, more with --full, and all with --release', {
+  it('runs the stages of the gate, and all with --release', {
     skip: slow,
   }, () => {
     const { stdout, status } = run([]);
@@ -119,16 +119,16 @@ describe('.ci/run', { skip: missingTool('bash', 'cat', 'dirname', 'mkdir', 'tail
       testStagesIn(stdout),
       all.filter((name) => STAGES[name]!.isInGate),
     );
-    assert.deepEqual([...testStagesIn(run(['--full']).stdout), 'kernel'], all);
+    assert.deepEqual(testStagesIn(run(['--full']).stdout), all);
     assert.deepEqual(testStagesIn(run(['--release']).stdout), all);
   });
 
   it('goes on after a failed stage, and prints the command that repeats only that stage', () => {
     const { stdout, status } = run(['--release'], 'seeds');
     assert.equal(status, 1);
-    assert.match(stdout, /✖ seeds .*✔ instructions .*: \.ci\/run --release seeds\n$/s);
+    assert.match(stdout, /✖ seeds .*✔ instructions .*: \.ci\/run seeds\n$/s);
     assert.deepEqual(run(['--release', 'seeds']).stdout.match(/^npm .*/gm), [
-      'npm test -- --release --stage seeds --strict --times',
+      'npm test -- --stage seeds --strict --times',
     ]);
   });
 

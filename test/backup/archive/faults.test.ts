@@ -1,11 +1,12 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { examine } from '../../../src/backup/archive/examine.ts';
-import { amount, slow } from '../../amount.ts';
+import { slow } from '../../amount.ts';
 import { add } from '../../replica/world.ts';
+import { seeds } from '../../seeds.ts';
 import { FollowedWorld, folderOf, HOST } from './followed-world.ts';
 
-const SEEDS = amount('DKVS_ARCHIVE_SEEDS', 4, 4, 60);
+const SEEDS = seeds(4);
 
 /** Cuts the power of the archive's host before one of its next disk operations. */
 async function crashAt(
@@ -68,7 +69,7 @@ function faultsOf(world: FollowedWorld, keepMs: number): (() => Promise<void>)[]
 }
 
 describe('an archive under faults', { skip: slow }, () => {
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of SEEDS) {
     it(`restores the states that the cluster had, seed ${seed}`, async () => {
       const world = new FollowedWorld(seed);
       const keepMs = seed % 2 === 0 ? 4000 : Number.POSITIVE_INFINITY;

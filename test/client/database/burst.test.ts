@@ -4,7 +4,7 @@ import { amount, slow } from '../../amount.ts';
 import { timed } from '../../stopwatch.ts';
 import { OneNode } from './one-node.ts';
 
-const CALLS = amount('DKVS_BURST_CALLS', 20_000, 50_000);
+const CALLS = amount(20_000, 50_000);
 
 const node = new OneNode();
 

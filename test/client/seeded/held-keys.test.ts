@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Database, HeldKey } from '../../../src/api/index.ts';
 import { amount, slow } from '../../amount.ts';
+import { otherSeeds, seeds } from '../../seeds.ts';
 import { worlds } from '../test-world.ts';
 import { injectFaults } from './faults.ts';
 import { ending, type Workload, WorkloadContext } from './workload-context.ts';
 
-const SEEDS = amount('DKVS_LIBRARY_SEEDS', 2, 15);
-const FIRST_SEED = amount('DKVS_LIBRARY_FIRST_SEED', 1);
+const SEEDS = seeds(amount(2, 15));
 
 const TTL_MS = 3000;
 /** How long after a fault every key must be right again: a client replaces a silent connection, and may
@@ -171,7 +171,7 @@ async function play(context: WorkloadContext): Promise<void> {
 
 describe('held keys under random faults', () => {
   const seen = new Set<string>();
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
+  for (const seed of SEEDS) {
     it(`follow their holders with seed ${seed}`, { skip: slow }, async () => {
       const context = new WorkloadContext((await start({ seed })).cluster, seed);
       context.check(await context.drive(play(context), 300_000), 'a call never ends');
@@ -180,8 +180,8 @@ describe('held keys under random faults', () => {
     });
   }
 
-  it('get into the situations that the checks are for', { skip: slow }, () => {
+  it('get into the situations that the checks are for', { skip: slow || otherSeeds }, () => {
     const missed = SITUATIONS.filter((situation) => !seen.has(situation));
-    if (SEEDS > 1) assert.deepEqual(missed, []);
+    assert.deepEqual(missed, []);
   });
 });

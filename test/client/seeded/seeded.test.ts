@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { amount, slow } from '../../amount.ts';
+import { otherSeeds, seeds } from '../../seeds.ts';
 import { worlds } from '../test-world.ts';
 import { bank, order, updates } from './data-workloads.ts';
 import { injectFaults } from './faults.ts';
@@ -10,12 +11,10 @@ import { WorkloadContext } from './workload-context.ts';
 
 /*
  * Three clients of the library run all workloads at once on a simulated cluster, while nodes are killed,
- * frozen and cut off. Each workload checks the promises of one feature. A seed decides everything, so
- * DKVS_LIBRARY_FIRST_SEED=17 DKVS_LIBRARY_SEEDS=1 repeats a failure.
+ * frozen and cut off. Each workload checks the promises of one feature. A seed decides everything.
  */
 
-const SEEDS = amount('DKVS_LIBRARY_SEEDS', 2, 15);
-const FIRST_SEED = amount('DKVS_LIBRARY_FIRST_SEED', 1);
+const SEEDS = seeds(amount(2, 15));
 const FAULTS = 5;
 const WORKLOADS = [bank, updates, order, locks, elections, subscriptions, jobs, jobBudgets];
 
@@ -54,7 +53,7 @@ async function play(context: WorkloadContext): Promise<void> {
 
 describe('the library under random faults', () => {
   const seen = new Set<string>();
-  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
+  for (const seed of SEEDS) {
     it(`keeps its promises with seed ${seed}`, { skip: slow }, async () => {
       const context = new WorkloadContext((await start({ seed })).cluster, seed);
       context.check(await context.drive(play(context), 300_000), 'a call never ends');
@@ -63,9 +62,8 @@ describe('the library under random faults', () => {
     });
   }
 
-  it('gets into the situations that the checks are for', { skip: slow }, () => {
+  it('gets into the situations that the checks are for', { skip: slow || otherSeeds }, () => {
     const missed = SITUATIONS.filter((situation) => !seen.has(situation));
-    // A single seed is run to repeat a failure.
-    if (SEEDS > 1) assert.deepEqual(missed, []);
+    assert.deepEqual(missed, []);
   });
 });

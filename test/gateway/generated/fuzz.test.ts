@@ -5,9 +5,10 @@ import { Prng } from '../../../src/base/prng.ts';
 import { amount, slow } from '../../amount.ts';
 import { pick } from '../../kv/generated/syntax.ts';
 import { show } from '../../replica/world.ts';
+import { seeds } from '../../seeds.ts';
 import { encode, Front, type Words } from './front.ts';
 
-const SEEDS = amount('DKVS_GATEWAY_SEEDS', 1, 24);
+const SEEDS = seeds(amount(1, 24));
 const KIB = 1024;
 
 const TIGHT = {
@@ -87,7 +88,7 @@ const repeat = (count: number, request: Words): Uint8Array => encode(Array(count
 describe('bad bytes and oversized requests get the answers of a node, and harm no other client', {
   skip: slow,
 }, () => {
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of SEEDS) {
     it(`seed ${seed}`, () => {
       const random = new Prng(seed);
       const [front, node] = [new Front('gateway'), new Front('node')];

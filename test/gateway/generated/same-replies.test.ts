@@ -13,9 +13,10 @@ import { drawRequest, inScript, requestText } from '../../kv/generated/requests.
 import { SMALL_SETUP } from '../../kv/generated/scenario.ts';
 import { pick } from '../../kv/generated/syntax.ts';
 import { type SimClient, show } from '../../replica/world.ts';
+import { seeds } from '../../seeds.ts';
 import { encode, Front, type Words } from './front.ts';
 
-const SEEDS = amount('DKVS_GATEWAY_SEEDS', 1, 12);
+const SEEDS = seeds(amount(1, 12));
 const PIPELINES = 30;
 
 const lines = (text: string): readonly Words[] => text.split(/,\s*/).map((line) => line.split(' '));
@@ -142,7 +143,7 @@ function compare(seed: number, protocol: 2 | 3, breaks: boolean): void {
 describe('generated pipelines and transactions give the same replies and data as at a node', {
   skip: slow,
 }, () => {
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of SEEDS) {
     const protocol = seed % 2 === 0 ? 2 : 3;
     it(`seed ${seed}, RESP${protocol}`, () => compare(seed, protocol, false));
     it(`seed ${seed}, RESP${protocol}, while links break`, () => compare(seed, protocol, true));

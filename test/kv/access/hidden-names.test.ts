@@ -4,6 +4,7 @@ import { bytesOf, hex } from '../../../src/base/bytes.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { Glob } from '../../../src/kv/commands/glob.ts';
 import { amount, slow } from '../../amount.ts';
+import { seeds } from '../../seeds.ts';
 import { machineOfLevel } from '../snapshots.ts';
 import { plain, TestMachine } from '../test-machine.ts';
 
@@ -83,7 +84,7 @@ class Twins {
 describe('the names of hidden keys change neither replies nor work', { skip: slow }, () => {
   for (const [number, rules] of [...RANGE_RULES, ...MIXED_RULES].entries()) {
     it(`for a user with ${rules}`, () => {
-      for (let seed = 0; seed < amount('DKVS_HIDDEN_NAME_SEEDS', 1, 2, 10); seed++) {
+      for (const seed of seeds(amount(1, 2), 0)) {
         const twins = new Twins(rules, 100 * seed + number);
         for (let round = 0; round < 10; round++) {
           const pattern = round === 0 ? '*' : twins.pattern();

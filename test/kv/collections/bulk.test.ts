@@ -4,12 +4,13 @@ import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { Records } from '../../../src/kv/collections/streams/records.ts';
 import { amount, slow } from '../../amount.ts';
+import { seeds } from '../../seeds.ts';
 import { machineOfLevel, restoreMachine, takeAll } from '../snapshots.ts';
 import { plain, TestMachine } from '../test-machine.ts';
 
 // Commands change many elements in one pass. Feature level 8 changes them one by one, so it is the model.
 
-const SEEDS = amount('DKVS_BULK_SEEDS', 2, 4);
+const SEEDS = seeds(amount(2, 4));
 const UNDONE = "redis.call(unpack(ARGV)) error('undone')";
 
 const times = <T>(count: number, make: (i: number) => T): T[] =>
@@ -59,7 +60,7 @@ function compare(
   round: (all: Comparison, random: Prng, number: number) => void,
 ): void {
   test(title, { skip: slow }, () => {
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (const seed of SEEDS) {
       const [all, random] = [new Comparison(), new Prng(seed)];
       for (let number = 0; number < 6; number++) round(all, random, number);
     }

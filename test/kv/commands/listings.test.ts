@@ -4,6 +4,7 @@ import { Prng } from '../../../src/base/prng.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { pick } from '../../../src/sim/pick.ts';
 import { amount, slow } from '../../amount.ts';
+import { seeds } from '../../seeds.ts';
 import { contextOf } from '../context-of.ts';
 import { inTransaction } from '../generated/requests.ts';
 import { machineOfLevel, restoreMachine, takeAll } from '../snapshots.ts';
@@ -222,8 +223,7 @@ function feedOf(kv: TestMachine, database: number, revision: number): readonly s
 }
 
 describe('random transactions and scripts, nested and undone', { skip: slow }, () => {
-  const seeds = amount('DKVS_LISTING_SEEDS', 3, 8, 40);
-  for (let seed = 1; seed <= seeds; seed++) {
+  for (const seed of seeds(amount(3, 8))) {
     it(`keep the serials of lasting keys, and change nothing else (seed ${seed})`, () => {
       const random = new Prng(seed);
       const [kv, earlier] = [11, 10].map((level) => new TestMachine({}, machineOfLevel(level))) as [

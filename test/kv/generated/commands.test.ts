@@ -10,7 +10,13 @@ import { machineOfLevel } from '../snapshots.ts';
 import { TestMachine } from '../test-machine.ts';
 import { START_MS } from './data.ts';
 import { drawRequest } from './requests.ts';
-import { extremeScenario, runSeeds, SEEDS_PER_ROUND, SMALL_SETUP, seedsUpTo } from './scenario.ts';
+import {
+  EXTREME_SEEDS,
+  extremeScenario,
+  runSeeds,
+  SMALL_SETUP,
+  seedsOfRounds,
+} from './scenario.ts';
 import { checksForSuite } from './suite.ts';
 
 installNodeNative();
@@ -19,11 +25,11 @@ describe('the rules for all commands hold', () => {
   const run = checksForSuite();
 
   it('for each extreme value of each operand', { skip: slow }, () => {
-    runSeeds(seedsUpTo(replicatedCommands.length), run, extremeScenario);
+    runSeeds(EXTREME_SEEDS, run, extremeScenario);
   });
 
   it('for random requests on keys of all shapes', { skip: slow }, () => {
-    runSeeds(seedsUpTo(amount('DKVS_GENERATED_ROUNDS', 2, 8) * SEEDS_PER_ROUND), run);
+    runSeeds(seedsOfRounds(amount(2, 8)), run);
   });
 });
 

@@ -7,16 +7,17 @@ import { RereadFindings } from '../../../src/kv/memory/reread.ts';
 import type { StateSnapshot } from '../../../src/kv/snapshot/state-snapshot.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { amount, slow } from '../../amount.ts';
+import { otherSeeds, seeds } from '../../seeds.ts';
 import { contextOf } from '../context-of.ts';
 import { restoreMachine, takeAll } from '../snapshots.ts';
 import { loadBuild, THIS_BUILD } from './build.ts';
 import { drawEdits, EDITED_KEYS } from './edits.ts';
 import { LogWriter } from './log-writer.ts';
 import { assertSameReply } from './replies.ts';
-import { runSeeds, type Scenario, seedsUpTo } from './scenario.ts';
+import { runSeeds, type Scenario } from './scenario.ts';
 
 const build = await loadBuild(THIS_BUILD);
-const SEEDS = 4 * amount('DKVS_GENERATED_ROUNDS', 1, 10, 50);
+const SEEDS = seeds(amount(4, 40), 0);
 /** At this level, an undo restores copies of whole values, so it shares no code with today's. */
 const COPYING_LEVEL = 8;
 
@@ -88,6 +89,7 @@ function check(scenario: Scenario): void {
 test('edits in place have the results of copies, across entries, undos and snapshots', {
   skip: slow,
 }, () => {
-  runSeeds(seedsUpTo(SEEDS), check, drawEdits);
+  runSeeds(SEEDS, check, drawEdits);
+  if (otherSeeds) return;
   for (const [what, count] of Object.entries(seen)) assert.ok(count > 0, `no ${what}`);
 });

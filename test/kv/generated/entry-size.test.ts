@@ -5,12 +5,13 @@ import { Prng } from '../../../src/base/prng.ts';
 import { replicatedCommands } from '../../../src/kv/commands/definitions.ts';
 import { amount, slow } from '../../amount.ts';
 import { smallLimits, World } from '../../replica/world.ts';
+import { firstSeed } from '../../seeds.ts';
 import { loadBuild, THIS_BUILD } from './build.ts';
 import { LogWriter } from './log-writer.ts';
 import { drawRequest, requestText } from './requests.ts';
 import { pick } from './syntax.ts';
 
-const DRAWS_PER_COMMAND = 15 * amount('DKVS_GENERATED_ROUNDS', 3, 12);
+const DRAWS_PER_COMMAND = amount(45, 180);
 
 /** Makes the operands that equal one of them as long as a value. Zeros keep a number valid. */
 function stretched(request: readonly string[], random: Prng): string[] {
@@ -30,7 +31,7 @@ it('a node refuses generated commands that are longer than an entry, and goes on
   world.elect();
   world.upgraded();
   const log = new LogWriter(await loadBuild(THIS_BUILD), smallLimits, FEATURE_LEVEL);
-  const random = new Prng(1);
+  const random = new Prng(firstSeed);
   let sent = 0;
   for (const spec of replicatedCommands) {
     for (let i = 0; i < DRAWS_PER_COMMAND; i++) {

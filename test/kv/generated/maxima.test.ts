@@ -1,8 +1,8 @@
 import { describe, it } from 'node:test';
 import { installNodeNative } from '../../../src/host/native.ts';
-import { amount, slow } from '../../amount.ts';
+import { slow } from '../../amount.ts';
 import { LARGEST_ENTRIES, maximalScenario } from './maxima.ts';
-import { runSeeds, SEEDS_PER_ROUND, seedsUpTo } from './scenario.ts';
+import { runSeeds, SEEDS_PER_ROUND, seedsOfRounds } from './scenario.ts';
 import { checksForSuite } from './suite.ts';
 
 installNodeNative();
@@ -12,14 +12,14 @@ describe('the rules for all commands hold', { skip: slow }, () => {
 
   it('for the largest transactions and scripts', () => {
     runSeeds(
-      seedsUpTo(LARGEST_ENTRIES.length),
+      seedsOfRounds(LARGEST_ENTRIES.length),
       run,
       (seed) => LARGEST_ENTRIES[seed % LARGEST_ENTRIES.length]!,
     );
   });
 
   // One test for each round, because all together take longer than a test may.
-  const seeds = seedsUpTo(amount('DKVS_GENERATED_ROUNDS', 1, 1, 6) * SEEDS_PER_ROUND);
+  const seeds = seedsOfRounds(1);
   for (let first = 0; first < seeds.length; first += SEEDS_PER_ROUND) {
     it(`for the largest operands beside short ones, from seed ${seeds[first]}`, () => {
       runSeeds(seeds.slice(first, first + SEEDS_PER_ROUND), run, maximalScenario);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { before, describe, it } from 'node:test';
 import { defaultLimits, limitsAt } from '../../../src/base/limits.ts';
 import { nodeNative } from '../../../src/host/native.ts';
-import { amount, slow } from '../../amount.ts';
+import { slow } from '../../amount.ts';
 import { cases } from '../../lua/cases.ts';
 import { ScriptGenerator } from '../../lua/generated-scripts.ts';
 import { ScriptMutator } from '../../lua/mutated-scripts.ts';
@@ -19,8 +19,7 @@ import {
   extremeScenario,
   runSeeds,
   type Scenario,
-  SEEDS_PER_ROUND,
-  seedsUpTo,
+  seedsOfRounds,
   stopsOldLevels,
 } from './scenario.ts';
 
@@ -32,7 +31,6 @@ const RELEASE = LAST_RELEASE.commit;
 const levelsFrom = (lowest: number) =>
   new Set(RELEASE_TABLE.map(({ level }) => level).filter((level) => level >= lowest));
 const skip = slow || (checkout === undefined && missingRelease(RELEASE));
-const rounds = amount('DKVS_GENERATED_ROUNDS', 1, 1, 8);
 
 async function loadRelease(): Promise<Build> {
   if (checkout !== undefined) return loadBuild(join(checkout, 'build/src'));
@@ -112,11 +110,7 @@ describe('this build and the released one agree', { skip }, () => {
   for (const level of levelsFrom(6)) {
     for (const [what, draw] of Object.entries(DRAWS)) {
       it(`on ${what} at feature level ${level}`, () => {
-        runSeeds(
-          seedsUpTo(rounds * SEEDS_PER_ROUND),
-          (scenario) => compare(scenario, builds, level),
-          draw,
-        );
+        runSeeds(seedsOfRounds(1), (scenario) => compare(scenario, builds, level), draw);
       });
     }
   }

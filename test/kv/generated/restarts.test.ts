@@ -7,28 +7,22 @@ import { type Limits, limitsAt } from '../../../src/base/limits.ts';
 import type { Reply } from '../../../src/base/reply.ts';
 import { installNodeNative } from '../../../src/host/native.ts';
 import { StateMachine } from '../../../src/kv/state-machine.ts';
-import { amount, slow } from '../../amount.ts';
+import { slow } from '../../amount.ts';
 import { cases } from '../../lua/cases.ts';
 import { RELEASE_TABLE } from '../../releases.ts';
+import { otherSeeds } from '../../seeds.ts';
 import { restoreMachine, takeAll } from '../snapshots.ts';
 import { type Build, loadBuild, THIS_BUILD } from './build.ts';
 import { LogWriter } from './log-writer.ts';
 import { assertSameReply } from './replies.ts';
-import {
-  runSeeds,
-  SEEDS_PER_ROUND,
-  SMALL_LIMITS,
-  type Step,
-  seedsUpTo,
-  stopsOldLevels,
-} from './scenario.ts';
+import { runSeeds, SMALL_LIMITS, type Step, seedsOfRounds, stopsOldLevels } from './scenario.ts';
 
 // A cache or a counter that isn't in snapshots must never decide a result, or a restarted node diverges.
 
 installNodeNative();
 
 const LEVELS = [...new Set([...RELEASE_TABLE.map(({ level }) => level), FEATURE_LEVEL])];
-const SEEDS = seedsUpTo(amount('DKVS_GENERATED_ROUNDS', 1, 1, 4) * SEEDS_PER_ROUND);
+const SEEDS = seedsOfRounds(1);
 let build: Build;
 
 /** Applies each entry to a machine that never restarts, and to one that has just been restored. */
@@ -116,6 +110,7 @@ describe('a machine that is restored before every entry agrees with one that nev
         twins.step(step);
       }
     });
+    if (otherSeeds) return;
     assert.ok(refusals > SEEDS.length, `only ${refusals} writes found the memory full`);
   });
 

@@ -5,6 +5,7 @@ import {
   type ReplicatedCommand,
   replicatedCommands,
 } from '../../../src/kv/commands/definitions.ts';
+import { seeds } from '../../seeds.ts';
 import { FAT_BYTES, requestsFor, type Shape, TYPE_OF_GROUP, TYPES } from './data.ts';
 import { LOAD_SCRIPT } from './operands.ts';
 import {
@@ -205,7 +206,7 @@ export function scenarioText({ limits, steps }: Scenario): string {
  * @throws with the fewest steps that show the same kind of fault
  */
 export function runSeeds(
-  seeds: Iterable<number>,
+  chosen: Iterable<number>,
   run: (scenario: Scenario) => void,
   draw: (seed: number) => Scenario = drawScenario,
 ): void {
@@ -218,7 +219,7 @@ export function runSeeds(
     }
   };
   const kindOf = (fault: Error | null) => fault?.message.replace(/\n.*/s, '').replace(/\d+/g, '');
-  for (const seed of seeds) {
+  for (const seed of chosen) {
     const scenario = draw(seed);
     const kind = kindOf(faultOf(scenario));
     if (kind === undefined) continue;
@@ -227,12 +228,13 @@ export function runSeeds(
     // The place matters if the product has thrown.
     const reason = fault instanceof AssertionError ? fault.message : fault?.stack;
     const text = `seed ${seed}: ${reason ?? kind}\n\n${scenarioText(short)}`;
-    throw new Error(`${text}\n\nTo run only this seed: DKVS_GENERATED_SEED=${seed}`);
+    throw new Error(`${text}\n\nTo run only this seed: --seed ${seed}`);
   }
 }
 
-/** The first `count` seeds, or the one that DKVS_GENERATED_SEED names. */
-export function seedsUpTo(count: number): number[] {
-  const only = process.env['DKVS_GENERATED_SEED'];
-  return only === undefined ? Array.from({ length: count }, (_, seed) => seed) : [Number(only)];
-}
+/** The seeds of some rounds, or those of `--seed`. */
+export const seedsOfRounds = (rounds: number): readonly number[] =>
+  seeds(rounds * SEEDS_PER_ROUND, 0);
+
+/** The seeds of `extremeScenario`, one for each command, or those of `--seed`. */
+export const EXTREME_SEEDS: readonly number[] = seeds(replicatedCommands.length, 0);

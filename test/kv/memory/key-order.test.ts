@@ -8,6 +8,7 @@ import { Cells } from '../../../src/kv/memory/cells.ts';
 import { Keyspace } from '../../../src/kv/memory/keyspace.ts';
 import { RadixSort, type Slices } from '../../../src/kv/memory/radix-sort.ts';
 import { amount, slow } from '../../amount.ts';
+import { seeds } from '../../seeds.ts';
 
 const HASH_KEY = { low: 3, high: 4 };
 
@@ -58,7 +59,7 @@ class Postponed {
 }
 
 test('changes made during the sort are part of the order', { skip: slow }, () => {
-  for (let seed = 1; seed <= amount('DKVS_ORDER_SEEDS', 12, 30); seed++) {
+  for (const seed of seeds(amount(12, 30))) {
     const model = new Postponed(seed);
     model.change(seed * 300);
     let slices = 0;
@@ -76,7 +77,7 @@ test('changes made during the sort are part of the order', { skip: slow }, () =>
 });
 
 test('reading a postponed order sorts it first', { skip: slow }, () => {
-  for (let seed = 1; seed <= 30; seed++) {
+  for (const seed of seeds(30)) {
     const model = new Postponed(seed);
     model.change(seed * 40);
     for (let slices = seed % 5; slices > 0; slices--) {

@@ -6,12 +6,11 @@ import { amount, slow } from '../../amount.ts';
 import { ScriptMutator } from '../../lua/mutated-scripts.ts';
 import { CommandGenerator } from '../../real/redis/generated-commands.ts';
 import { cpuLimitMs } from '../../runner/calibration.ts';
+import { firstSeed } from '../../seeds.ts';
 import { contentOf, machineOfLevel } from '../snapshots.ts';
 import { TestMachine } from '../test-machine.ts';
 
-/** For a long run: DKVS_SCRIPTS=100000 DKVS_SEED=7 node --test kv/scripts/script-fuzz.test.js */
-const COUNT = amount('DKVS_SCRIPTS', 150, 400);
-const SEED = amount('DKVS_SEED', 1);
+const COUNT = amount(150, 400);
 /** Far above what a script takes, because other processes may need the CPU. */
 const CPU_MS_MAX = 1000;
 const FAILED = /, on @user_script:\d+\.$/;
@@ -20,9 +19,9 @@ installNodeNative();
 
 /** Scripts of random parts that also call random commands, in loops and with errors. */
 class Scripts {
-  private readonly random = new Prng(SEED);
-  private readonly commands = new CommandGenerator(SEED);
-  private readonly mutator = new ScriptMutator(SEED);
+  private readonly random = new Prng(firstSeed);
+  private readonly commands = new CommandGenerator(firstSeed);
+  private readonly mutator = new ScriptMutator(firstSeed);
 
   next(): string[] {
     const { random } = this;
@@ -66,7 +65,7 @@ describe('any EVAL', () => {
       const started = process.cpuUsage();
       const reply = kv.runWords(words);
       const { user, system } = process.cpuUsage(started);
-      const name = `seed ${SEED}, script ${i}: ${JSON.stringify(words).slice(0, 2000)}`;
+      const name = `seed ${firstSeed}, script ${i}: ${JSON.stringify(words).slice(0, 2000)}`;
       assert.ok((user + system) / 1000 < limitMs, `${(user + system) / 1000} ms: ${name}`);
       // A script that returns an error has not failed, and its reply names no place.
       if (reply.kind !== 'error' || !FAILED.test(reply.text)) continue;

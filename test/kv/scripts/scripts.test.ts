@@ -229,7 +229,7 @@ describe('a script that fails', () => {
         assert.equal(kv.machine.hash(), twin.machine.hash());
         assert.deepEqual(contentOf(kv.machine), contentOf(twin.machine));
       }),
-      { numRuns: amount('DKVS_UNDONE', 150, 400), seed: 5 },
+      { numRuns: amount(150, 400), seed: 5 },
     );
   });
 

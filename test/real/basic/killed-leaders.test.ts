@@ -3,8 +3,7 @@ import { amount } from '../../amount.ts';
 import { until } from '../../until.ts';
 import { Cluster, USUAL_TIMING } from '../cluster.ts';
 
-/** For a long run: DKVS_KILLS=200 */
-const KILLS = amount('DKVS_KILLS', 1, 3);
+const KILLS = amount(1, 3);
 
 describe('three processes', () => {
   let cluster: Cluster;

@@ -1,13 +1,12 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { connect } from '../../../src/api/index.ts';
-import { amount } from '../../amount.ts';
 import { until } from '../../until.ts';
 import { withCluster } from '../cluster.ts';
 import { Program } from '../program.ts';
 
-const JOBS = amount('DKVS_QUEUE_JOBS', 1000);
-const KILLS = amount('DKVS_QUEUE_KILLS', 3);
+const JOBS = 1000;
+const KILLS = 3;
 const LIBRARY = new URL('../../../src/api/index.js', import.meta.url).href;
 
 /** Every seventh job fails twice after its write. Each worker has its own idea of the date. */

@@ -3,14 +3,14 @@ import { readFileSync } from 'node:fs';
 import type { TestContext } from 'node:test';
 import { UnknownOutcomeError } from '../../../src/client/errors.ts';
 import { figureIn } from '../../../src/host/memory-limit.ts';
-import { amount } from '../../amount.ts';
+import { setting } from '../../amount.ts';
 import { Cluster } from '../cluster.ts';
 import { type Command, DKVS } from '../program.ts';
 import { statusOf } from './reports.ts';
 import { RUNTIMES, type Runtime } from './runtimes.ts';
 
 export const MIB = 2 ** 20;
-export const LIMIT_BYTES = amount('DKVS_MEMORY_MIB', 512) * MIB;
+export const LIMIT_BYTES = setting('DKVS_MEMORY_MIB', 512) * MIB;
 const NAME = 'n1';
 
 export type Words = readonly string[];

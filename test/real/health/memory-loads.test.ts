@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Prng } from '../../../src/base/prng.ts';
 import { pick } from '../../../src/sim/pick.ts';
-import { amount } from '../../amount.ts';
+import { seeds } from '../../seeds.ts';
 import { budgetOf, LIMIT_BYTES, LimitedNode, MIB, type Words } from './limited-node.ts';
 import { JEMALLOC, RUNTIMES, type Runtime } from './runtimes.ts';
 
@@ -94,22 +94,20 @@ describe('a node stays within its memory limit', { skip }, () => {
     await node.restart();
   });
 
-  const seeds = amount('DKVS_MEMORY_SEEDS', 1, 2, 8);
-  for (let seed = 1; seed <= seeds; seed++) {
-    for (const runtime of RUNTIMES) {
-      it(`with the data, loads, snapshots and restarts of seed ${seed}, on "${runtime.name}"`, {
-        skip: runtime.skip,
-      }, async (t) => {
-        const node = await LimitedNode.start(t, runtime);
-        const random = new Prng(seed);
-        await node.sendAll(1, 1, () => SET_LARGE);
-        for (let round = 0; round < 3; round++) {
-          const shareMin = round === 0 ? 0.8 : fragmentedShareMin(runtime);
-          await runRound(node, random, `r${round}`, shareMin);
-        }
-        node.report('at the end');
-      });
-    }
+  for (const seed of seeds(3)) {
+    const runtime = RUNTIMES[seed % RUNTIMES.length]!;
+    it(`with the data, loads, snapshots and restarts of seed ${seed}, on "${runtime.name}"`, {
+      skip: runtime.skip,
+    }, async (t) => {
+      const node = await LimitedNode.start(t, runtime);
+      const random = new Prng(seed);
+      await node.sendAll(1, 1, () => SET_LARGE);
+      for (let round = 0; round < 3; round++) {
+        const shareMin = round === 0 ? 0.8 : fragmentedShareMin(runtime);
+        await runRound(node, random, `r${round}`, shareMin);
+      }
+      node.report('at the end');
+    });
   }
 });
 

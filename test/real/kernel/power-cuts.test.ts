@@ -3,7 +3,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
 import { Prng } from '../../../src/base/prng.ts';
-import { amount } from '../../amount.ts';
+import { setting } from '../../amount.ts';
 import { DKVS, Program } from '../program.ts';
 import type { DriveEvent } from './drive.ts';
 import { FILE_SYSTEMS, Guest, missingGuest } from './guest.ts';
@@ -12,7 +12,7 @@ import { lossesIn } from './losses.ts';
 // The drive records a node's life. Then it goes back to power cuts in that record, the latest first. The
 // guest's kernel recovers the file system each time, and a node starts on its files.
 
-const CUTS_PER_PHASE = amount('DKVS_KERNEL_CUTS', 8);
+const CUTS_PER_PHASE = setting('DKVS_KERNEL_CUTS', 8);
 
 const PHASES: Readonly<Record<string, readonly string[]>> = {
   'the first start': ['serve', 'count 3', 'count -1 &'],

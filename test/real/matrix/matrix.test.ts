@@ -3,7 +3,6 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
 import { defaultRequestTiming } from '../../../src/service/options.ts';
-import { amount } from '../../amount.ts';
 import { ROOT } from '../../structure/sources.ts';
 import { type Command, DKVS, Program } from '../program.ts';
 import { buildRelease, RELEASES } from '../upgrade-build.ts';
@@ -13,11 +12,10 @@ import { TRIALS, verdictOf } from './rates.ts';
 import { documentedRows, isWorse, missingClients, missingGoRedis } from './rows.ts';
 
 // Real clients with their default settings, in each mode and through each fault. The table of
-// docs/from-redis/clients.md says how each has to fare. The release run also compares with the last
-// release, and DKVS_MATRIX_AGAINST=COMMIT with any other commit.
+// docs/from-redis/clients.md says how each has to fare. They are also compared with the last
+// release, or with any other commit: DKVS_MATRIX_AGAINST=COMMIT.
 
-const isRelease = amount('DKVS_MATRIX_COMPARES', 0, 0, 1) === 1;
-const against = process.env['DKVS_MATRIX_AGAINST'] ?? (isRelease ? RELEASES.at(-1)! : null);
+const against = process.env['DKVS_MATRIX_AGAINST'] ?? RELEASES.at(-1)!;
 const rows = documentedRows().filter(({ client }) => client !== 'go-redis' || !missingGoRedis());
 
 const QUEUES = /^(BullMQ|Celery|RQ|Sidekiq)$/;
@@ -143,7 +141,7 @@ async function hasGateway(dkvs: Command): Promise<boolean> {
   return /^ +gateway /m.test(help.stdout);
 }
 
-const skip = against === null ? 'only with --release' : missingClients();
+const skip = missingClients();
 describe(`real clients fare no worse than with ${against}`, { skip }, () => {
   const release = () => buildRelease(against as (typeof RELEASES)[number]);
   /** By mode and fault: the cells that were worse in the first trial. */
@@ -158,7 +156,7 @@ describe(`real clients fare no worse than with ${against}`, { skip }, () => {
           for (const fault of Object.keys(FAULTS)) {
             await t.test(fault, async () => {
               const earlier = await suffer(fault);
-              record(against!, earlier);
+              record(against, earlier);
               const cells = latest.get(`${mode} ${fault}`)!;
               const worse = cells.filter((cell, at) => isWorse(cell.outcome, earlier[at]!.outcome));
               if (worse.length > 0) differing.set(`${mode} ${fault}`, worse);

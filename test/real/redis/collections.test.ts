@@ -3,7 +3,7 @@ import { after, describe, it } from 'node:test';
 import { byteString } from '../../../src/base/bytes.ts';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import type { RespValue } from '../../../src/protocol/resp/reply-reader.ts';
-import { amount } from '../../amount.ts';
+import { firstSeed } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';
 import { CollectionCommands } from './collection-commands.ts';
 import { InProcess } from './differences.ts';
@@ -11,9 +11,7 @@ import type { Words } from './generated-commands.ts';
 import { missingCurrentRedis, valueIn } from './redis-replies.ts';
 import { RedisServer } from './redis-server.ts';
 
-/** For a long run: DKVS_REPLIES=1000000 DKVS_SEED=7 node --test real/redis/collections.test.js */
-const COUNT = amount('DKVS_REPLIES', 10_000);
-const SEED = amount('DKVS_SEED', 1);
+const COUNT = 10_000;
 const BATCH = 200;
 
 /** Redis 7.0 has no order for sets that contain more than integers. The exact one of 7.2 is in
@@ -55,7 +53,7 @@ describe('the replies of DKVS and Redis', () => {
     it(`are equal for ${COUNT} generated commands on a ${type}`, { skip }, async () => {
       const redis = await RedisServer.startNewest();
       after(() => redis.stop());
-      const commands = new CollectionCommands(type, SEED);
+      const commands = new CollectionCommands(type, firstSeed);
       const node = new InProcess(FEATURE_LEVEL);
       for (let compared = 0; compared < COUNT; compared += BATCH) {
         const batch: Words[] = Array.from({ length: BATCH }, () => commands.next());

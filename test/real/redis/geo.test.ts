@@ -4,17 +4,15 @@ import { byteString } from '../../../src/base/bytes.ts';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import type { RespValue } from '../../../src/protocol/resp/reply-reader.ts';
-import { amount } from '../../amount.ts';
 import { pick } from '../../kv/generated/syntax.ts';
+import { firstSeed } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';
 import { InProcess } from './differences.ts';
 import type { Words } from './generated-commands.ts';
 import { valueIn } from './redis-replies.ts';
 import { RedisServer } from './redis-server.ts';
 
-/** For a long run: DKVS_REPLIES=300000 DKVS_SEED=7 node --test real/redis/geo.test.js */
-const COUNT = amount('DKVS_REPLIES', 4000);
-const SEED = amount('DKVS_SEED', 1);
+const COUNT = 4000;
 /** Each region gets this many commands. */
 const BATCH = 100;
 const METERS_PER_DEGREE = 111_000;
@@ -123,7 +121,7 @@ it(`places give the replies of Redis, for ${COUNT} generated commands`, {
   const redis = await RedisServer.startNewest();
   after(() => redis.stop());
   const node = new InProcess(FEATURE_LEVEL);
-  const random = new Prng(SEED);
+  const random = new Prng(firstSeed);
   let lists = 0;
   for (let compared = 0; compared < COUNT; compared += BATCH) {
     const region = new Region(random);

@@ -2,16 +2,14 @@ import assert from 'node:assert/strict';
 import { after, it } from 'node:test';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import { Prng } from '../../../src/base/prng.ts';
-import { amount } from '../../amount.ts';
 import { pick } from '../../kv/generated/syntax.ts';
+import { firstSeed } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';
 import { InProcess } from './differences.ts';
 import type { Words } from './generated-commands.ts';
 import { RedisServer } from './redis-server.ts';
 
-/** For a long run: DKVS_REPLIES=100000 DKVS_SEED=7 node --test real/redis/hyperloglog.test.js */
-const COUNT = amount('DKVS_REPLIES', 1500);
-const SEED = amount('DKVS_SEED', 1);
+const COUNT = 1500;
 const KEYS = ['a', 'b', 'c', 'd'];
 
 function anyCommand(random: Prng): Words {
@@ -38,7 +36,7 @@ it(`HyperLogLogs have the counts and the bytes of Redis, for ${COUNT} generated 
   const redis = await RedisServer.startNewest();
   after(() => redis.stop());
   const node = new InProcess(FEATURE_LEVEL);
-  const random = new Prng(SEED);
+  const random = new Prng(firstSeed);
   const forms = new Set<string | undefined>();
   for (let i = 0; i < COUNT; i++) {
     const command = anyCommand(random);

@@ -1,16 +1,14 @@
 import assert from 'node:assert/strict';
 import { after, describe, it } from 'node:test';
 import { Prng } from '../../../src/base/prng.ts';
-import { amount } from '../../amount.ts';
 import { type SimClient, show, smallLimits, World } from '../../replica/world.ts';
+import { firstSeed } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';
 import { sleep, until } from '../../until.ts';
 import type { Words } from './generated-commands.ts';
 import { type RawLink, RedisServer } from './redis-server.ts';
 
-/** For a long run: DKVS_COMMANDS=100000 DKVS_SEED=7 node --test real/redis/key-events.test.js */
-const COMMANDS = amount('DKVS_COMMANDS', 1000);
-const SEED = amount('DKVS_SEED', 1);
+const COMMANDS = 1000;
 
 const KEYS = ['a', 'b', 'c'];
 const SETTINGS = ['KEA', 'KEAn', 'KEA', 'KEAn', 'E$', 'Kg', 'Kxn', 'KA', 'A', ''];
@@ -160,14 +158,14 @@ describe('key events', () => {
     const theirSubscriber = await redis.connect();
     await theirSubscriber.ask([['PSUBSCRIBE', '__key*__:*']]);
     const theirs = new Theirs(theirSubscriber, await redis.connect());
-    const world = new World(SEED, 3, { ...smallLimits, allowFlushall: true });
+    const world = new World(firstSeed, 3, { ...smallLimits, allowFlushall: true });
     world.follower = 'proxy';
     world.startAll();
     world.elect();
     world.upgraded();
     const ours = new Ours(world);
     const client = world.client(world.followers[0]!);
-    const random = new Prng(SEED);
+    const random = new Prng(firstSeed);
     const story: string[] = [];
     const seen = new Set<string>();
     for (let i = 0; i < COMMANDS; i++) {
@@ -191,13 +189,13 @@ describe('key events', () => {
     const theirSubscriber = await redis.connect();
     await theirSubscriber.ask([['PSUBSCRIBE', '__key*__:*']]);
     const theirs = new Theirs(theirSubscriber, await redis.connect());
-    const world = new World(SEED, 1);
+    const world = new World(firstSeed, 1);
     world.startAll();
     world.elect();
     world.upgraded();
     const ours = new Ours(world);
     const client = world.client(world.leader!);
-    const random = new Prng(SEED);
+    const random = new Prng(firstSeed);
     const story: string[] = [];
     const both = async (words: Words, waitMs: number) => {
       story.push(words.join(' '));

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import { xxh3Hex } from '../../../src/kv/commands/strings/xxh3.ts';
-import { amount } from '../../amount.ts';
 import { bytes } from '../../protocol/chunks.ts';
+import { firstSeed } from '../../seeds.ts';
 import { InProcess, isError } from './differences.ts';
 import { CommandGenerator, type Words } from './generated-commands.ts';
 import { missingCurrentRedis } from './redis-replies.ts';
@@ -11,8 +11,7 @@ import { RedisServer } from './redis-server.ts';
 
 /* The commands and options that Redis has got since 7.0. */
 
-const COUNT = amount('DKVS_REPLIES', 10_000);
-const SEED = amount('DKVS_SEED', 1);
+const COUNT = 10_000;
 /** 2100, in seconds of Unix time. */
 const FAR_AWAY = 4_102_444_800;
 
@@ -94,7 +93,7 @@ describe('the replies of DKVS and a current Redis', { skip: missingCurrentRedis(
     it(`are equal for ${COUNT} newer commands on ${subject}`, async (t) => {
       const redis = await RedisServer.startNewest();
       t.after(() => redis.stop());
-      const [generator, node] = [new CommandGenerator(SEED), new InProcess(FEATURE_LEVEL)];
+      const [generator, node] = [new CommandGenerator(firstSeed), new InProcess(FEATURE_LEVEL)];
       const requests = Array.from({ length: COUNT }, () => generator.pick(makers)(generator));
       const replies = await redis.ask(requests);
       assert.ok(replies.filter(isError).length < COUNT / 2);

@@ -4,7 +4,7 @@ import { after, describe, it } from 'node:test';
 import { parseDecimal } from '../../../src/base/decimal.ts';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import { commands } from '../../../src/protocol/commands/command-table.ts';
-import { amount } from '../../amount.ts';
+import { firstSeed } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';
 import { Cluster } from '../cluster.ts';
 import {
@@ -19,9 +19,7 @@ import {
 import { CommandGenerator, type Words } from './generated-commands.ts';
 import { RawLink, RedisServer } from './redis-server.ts';
 
-/** For a long run: DKVS_REPLIES=1000000 DKVS_SEED=7 node --test real/redis/replies.test.js */
-const COUNT = amount('DKVS_REPLIES', 25_000);
-const SEED = amount('DKVS_SEED', 1);
+const COUNT = 25_000;
 const LIVE_COUNT = 3000;
 const BATCH = 500;
 
@@ -165,7 +163,7 @@ describe('the replies of DKVS and Redis', () => {
   it(`are equal for ${COUNT} generated commands`, { skip }, async (t) => {
     const redis = await RedisServer.start();
     after(() => redis.stop());
-    const script = new Script(SEED);
+    const script = new Script(firstSeed);
     const explained = new Map<string, number>();
     const asked = new Set<string>();
     let compared = 0;
@@ -184,7 +182,7 @@ describe('the replies of DKVS and Redis', () => {
         );
         assert.ok(
           difference !== undefined,
-          `seed ${SEED}, command ${compared + i}: ${shown(words)}\n here  ${us}\n redis ${them}`,
+          `seed ${firstSeed}, command ${compared + i}: ${shown(words)}\n here  ${us}\n redis ${them}`,
         );
         explained.set(difference.why, (explained.get(difference.why) ?? 0) + 1);
       });
@@ -208,7 +206,7 @@ describe('the replies of DKVS and Redis', () => {
     await cluster.start('n1');
     await cluster.levelRaised();
     const link = new RawLink(connect(cluster.member('n1').port, '127.0.0.1'));
-    const generator = new CommandGenerator(SEED);
+    const generator = new CommandGenerator(firstSeed);
     const node = new InProcess(FEATURE_LEVEL);
     for (let asked = 0; asked < LIVE_COUNT; asked += BATCH) {
       const batch = Array.from({ length: BATCH }, () => generator.next()).filter(

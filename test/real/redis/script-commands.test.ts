@@ -3,15 +3,13 @@ import { after, before, describe, it } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes.ts';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import { sha1Hex } from '../../../src/base/sha1.ts';
-import { amount } from '../../amount.ts';
+import { firstSeed } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';
 import { differences, InProcess, isError, noteApart, REFUSED_HERE } from './differences.ts';
 import { CommandGenerator, type Words } from './generated-commands.ts';
 import { RedisServer, replyEnd } from './redis-server.ts';
 
-/** For a long run: DKVS_SCRIPTS=300000 DKVS_SEED=7 node --test real/redis/script-commands.test.js */
-const COUNT = amount('DKVS_SCRIPTS', 2500);
-const SEED = amount('DKVS_SEED', 1);
+const COUNT = 2500;
 
 /** Commands that scripts treat in a special way. */
 const SPECIAL: readonly Words[] = [
@@ -159,7 +157,8 @@ describe('scripts get the same replies from DKVS and Redis', () => {
   it(
     `to the commands of ${COUNT} generated scripts, at level 3 and at the limit on memory`,
     { skip },
-    () => compareGenerated(redis, new InProcess(3), new ScriptRequests(SEED, /bit|^lcs$/i), 0.05),
+    () =>
+      compareGenerated(redis, new InProcess(3), new ScriptRequests(firstSeed, /bit|^lcs$/i), 0.05),
   );
   it(`to the commands of ${COUNT} generated scripts, at the current level`, { skip }, async (t) => {
     const own = await RedisServer.start({ databases: '16' });
@@ -167,7 +166,7 @@ describe('scripts get the same replies from DKVS and Redis', () => {
     await compareGenerated(
       own,
       new InProcess(FEATURE_LEVEL),
-      new ScriptRequests(SEED, /^scan$/i),
+      new ScriptRequests(firstSeed, /^scan$/i),
       0,
     );
   });
@@ -207,7 +206,7 @@ describe('scripts get the same replies from DKVS and Redis', () => {
         noteApart(Date.now() - startedMs);
         const [us, them] = [ours, theirs].map((reply) => reply.toString('latin1', 0, 500));
         const texts = `\n here  ${JSON.stringify(us)}\n redis ${JSON.stringify(them)}`;
-        const where = `seed ${SEED}, script ${i}: ${shown(words)}${texts}`;
+        const where = `seed ${firstSeed}, script ${i}: ${shown(words)}${texts}`;
         assert.ok(isSame(request, ours, theirs), where);
         compared++;
         // Both may hold different values from here on.

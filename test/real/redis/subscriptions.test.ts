@@ -3,16 +3,14 @@ import { after, describe, it } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
-import { amount } from '../../amount.ts';
 import type { SimClient, World } from '../../replica/world.ts';
+import { firstSeed } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';
 import { sleep } from '../../until.ts';
 import { ENTRANCES, type Entrance } from './entrances.ts';
 import { type RedisConnection, ReferenceServer } from './reference-server.ts';
 
-/** For a long run: DKVS_SESSIONS=3000 DKVS_SEED=7 node --test real/redis/subscriptions.test.js */
-const SESSIONS = amount('DKVS_SESSIONS', 60);
-const SEED = amount('DKVS_SEED', 1);
+const SESSIONS = 60;
 const COMMANDS = 40;
 const CLIENTS = 3;
 const PATIENCE_MS = 60_000;
@@ -133,8 +131,8 @@ function compareSessions(entrance: Entrance): void {
     await setup.ask(encodeRequest(['CLUSTER', 'ADDSLOTSRANGE', '0', '16383']));
     const get = encodeRequest(['GET', 'missing']);
     while ((await setup.ask(get)).startsWith('-CLUSTERDOWN')) await sleep(10);
-    const { world, connect } = entrance.simulate(SEED);
-    const random = new Prng(SEED);
+    const { world, connect } = entrance.simulate(firstSeed);
+    const random = new Prng(firstSeed);
     for (let session = 0; session < SESSIONS; session++) {
       const pairs: Pair[] = [];
       const story: string[] = [];

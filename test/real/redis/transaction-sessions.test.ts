@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { after, describe, it } from 'node:test';
-import { amount } from '../../amount.ts';
+import { firstSeed } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';
 import { Cluster } from '../cluster.ts';
 import { differences } from './differences.ts';
@@ -9,9 +9,7 @@ import { ENTRANCES, type Entrance } from './entrances.ts';
 import { CommandGenerator, type Words } from './generated-commands.ts';
 import { RawLink, RedisServer, replyEnd } from './redis-server.ts';
 
-/** For a long run: DKVS_SESSIONS=20000 DKVS_SEED=7 node --test real/redis/transactions.test.js */
-const SESSIONS = amount('DKVS_SESSIONS', 400);
-const SEED = amount('DKVS_SEED', 1);
+const SESSIONS = 400;
 
 /** Their replies may differ (replies.test.ts). */
 const NOT_COMPARABLE =
@@ -93,7 +91,7 @@ function compareSessions(entrance: Entrance): void {
     const ours = [node(), node()];
     const theirs = [await redis.connect(), await redis.connect()];
     links.push(...ours, ...theirs);
-    const sessions = new SessionGenerator(SEED);
+    const sessions = new SessionGenerator(firstSeed);
     const outcomes = new Set<string>();
     for (let session = 0; session < SESSIONS; session++) {
       const steps = sessions.next();
@@ -122,7 +120,7 @@ function compareSessions(entrance: Entrance): void {
           assert.equal(
             one.toString('latin1'),
             other.toString('latin1'),
-            `seed ${SEED}, session ${session}: ${JSON.stringify(words)} in ${JSON.stringify(steps)}`,
+            `seed ${firstSeed}, session ${session}: ${JSON.stringify(words)} in ${JSON.stringify(steps)}`,
           );
         });
       }

@@ -3,17 +3,15 @@ import { after, describe, it } from 'node:test';
 import { Cluster as IoredisCluster } from 'ioredis';
 import { createClient, WatchError } from 'redis';
 import { Prng } from '../../../src/base/prng.ts';
-import { amount } from '../../amount.ts';
 import { World } from '../../replica/world.ts';
+import { firstSeed } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';
 import { until } from '../../until.ts';
 import { type Cluster, withCluster } from '../cluster.ts';
 import type { Words } from './generated-commands.ts';
 import { RedisServer } from './redis-server.ts';
 
-/** For a long run: DKVS_SESSIONS=10000 DKVS_SEED=7 node --test real/redis/transactions.test.js */
-const SESSIONS = amount('DKVS_SESSIONS', 150);
-const SEED = amount('DKVS_SEED', 1);
+const SESSIONS = 150;
 const COMMANDS = 30;
 
 /** Each is in a hash slot of its own, so that a removal concerns one key. */
@@ -63,12 +61,12 @@ describe('transactions', () => {
     const redis = await RedisServer.startNewest();
     after(() => redis.stop());
     const theirs = [await redis.connect(), await redis.connect()];
-    const world = new World(SEED, 1);
+    const world = new World(firstSeed, 1);
     world.startAll();
     const leader = world.elect();
     world.run(500);
     const ours = [world.client(leader), world.client(leader)];
-    const random = new Prng(SEED);
+    const random = new Prng(firstSeed);
     for (let session = 0; session < SESSIONS; session++) {
       const story: string[] = [];
       const both = async (client: number, words: Words) => {

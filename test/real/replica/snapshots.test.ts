@@ -1,12 +1,10 @@
 import { readdirSync, watch } from 'node:fs';
 import { describe, it } from 'node:test';
 import { UnavailableError, UnknownOutcomeError } from '../../../src/client/errors.ts';
-import { amount } from '../../amount.ts';
 import { sleep, until } from '../../until.ts';
 import { type Cluster, withCluster } from '../cluster.ts';
 
-/** For a long run: DKVS_SNAPSHOT_KILLS=100 */
-const KILLS = amount('DKVS_SNAPSHOT_KILLS', 2);
+const KILLS = 2;
 const VALUE = 'x'.repeat(128 * 1024);
 const KEYS = 100;
 /** After this many bytes, a node has taken two snapshots and truncated its log (small-log.ts). */
@@ -102,7 +100,7 @@ describe('nodes with snapshots', () => {
     await withCluster({}, async (cluster) => {
       const load = cluster.startWriters(2, 'sent');
       const victim = cluster.others(await cluster.leader())[0]!;
-      for (let i = 0; i < Math.max(1, KILLS - 1); i++) {
+      for (let i = 0; i < KILLS - 1; i++) {
         await cluster.kill(victim);
         const bulk = new Bulk(cluster);
         await bulk.grow(CUT_BYTES);

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { connect } from '../../../src/api/index.ts';
-import { amount } from '../../amount.ts';
 import { sleep } from '../../until.ts';
 import { type Cluster, USUAL_TIMING, withCluster } from '../cluster.ts';
 import {
@@ -14,8 +13,7 @@ import {
   updates,
 } from './tasks.ts';
 
-/** Ten minutes: DKVS_SERVICE_SECONDS=600. */
-const SECONDS = amount('DKVS_SERVICE_SECONDS', 20);
+const SECONDS = 20;
 const INSTANCES = 3;
 /** Of each task, between two steps. It leaves processor time to the nodes. */
 const PAUSE_MS = 5;

@@ -4,9 +4,10 @@ import { defaultTiming } from '../../../src/raft/timing.ts';
 import { SAVE_END_AFTER_MS } from '../../../src/replica/disk-maintenance.ts';
 import { statusJson } from '../../../src/replica/reports/status-json.ts';
 import { amount, slow } from '../../amount.ts';
+import { seeds } from '../../seeds.ts';
 import { type Node, World } from '../world.ts';
 
-const SEEDS = amount('DKVS_ELECTION_SEEDS', 3, 20);
+const SEEDS = seeds(amount(3, 20));
 const START_MS = 60_000;
 
 /** Whether a node leads, and has committed an entry of its term. */
@@ -65,7 +66,7 @@ describe('L15: a new cluster starts, keeps its leader, and replaces it within te
   ];
   for (const [syncMs, oneWayMs] of cases) {
     test(`syncs of ${syncMs.join(', ')} ms, and messages of ${oneWayMs} ms`, { skip: slow }, () => {
-      for (let seed = 1; seed <= SEEDS; seed++) {
+      for (const seed of SEEDS) {
         const world = started(seed, syncMs, oneWayMs);
         const term = termOf(world);
         const slowestMs = Math.max(...syncMs);
@@ -98,7 +99,7 @@ test('L15: once the disks are fast again, so is the next failover', { skip: slow
 test('L15: distant followers that notice the leader’s end together don’t split the vote', {
   skip: slow,
 }, () => {
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of SEEDS) {
     const world = started(seed, all(3, 0), 60);
     world.run(1000);
     const term = termOf(world)!;

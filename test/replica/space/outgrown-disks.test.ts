@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { amount, slow } from '../../amount.ts';
 import { inTransaction } from '../../kv/generated/requests.ts';
+import { seeds } from '../../seeds.ts';
 import { type SimClient, show, smallLimits, World } from '../world.ts';
 
 // Everything is 128 times smaller than on a real node: disks of 100 MB, and a list of 25 MB.
@@ -59,7 +60,7 @@ describe('a short command that adds more than the disks can store', () => {
 describe('a cluster that has too much data for its disks lets DEL through, and recovers', () => {
   // Before level 8 there is no ceiling.
   const LEVEL = 7;
-  for (let seed = 1; seed <= amount('DKVS_DISK_SEEDS', 4, 24); seed++) {
+  for (const seed of seeds(amount(4, 24))) {
     const copies = 1 + (seed % 4);
     test(`seed ${seed}: ${copies} copies`, { skip: slow }, () => {
       const { world, client } = withList(seed, LEVEL);

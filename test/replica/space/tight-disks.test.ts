@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Prng } from '../../../src/base/prng.ts';
 import { amount, slow } from '../../amount.ts';
+import { seeds } from '../../seeds.ts';
 import { show, smallLimits, World } from '../world.ts';
 
 // The log waits for a snapshot to free space, and a snapshot needs space and the log. Whatever happens
@@ -10,7 +11,7 @@ import { show, smallLimits, World } from '../world.ts';
 const KIB = 1024;
 const VALUE = 'x'.repeat(8 * KIB);
 const ROUNDS = 3;
-const SEEDS = amount('DKVS_DISK_SEEDS', 0, 10);
+const SEEDS = seeds(amount(0, 10));
 /** Seeds in which a node once got stuck. */
 const PINNED: readonly (readonly [seed: number, what: string])[] = [
   [3, 'after a received snapshot, the log begins with an empty segment'],
@@ -111,7 +112,7 @@ class TightCluster {
 }
 
 describe('nodes on tight disks never get stuck', () => {
-  const others = Array.from({ length: SEEDS }, (_, i) => [i + 1, 'any fault'] as const);
+  const others = SEEDS.map((seed) => [seed, 'any fault'] as const);
   for (const [seed, what] of [...PINNED, ...others]) {
     test(`seed ${seed}: ${what}`, { skip: slow }, () => {
       const cluster = new TightCluster(seed);

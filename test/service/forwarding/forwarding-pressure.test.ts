@@ -4,6 +4,7 @@ import { defaultLimits, type Limits } from '../../../src/base/limits.ts';
 import type { FollowerMode } from '../../../src/service/options.ts';
 import { amount, slow } from '../../amount.ts';
 import { type SimClient, show, smallLimits, World } from '../../replica/world.ts';
+import { seeds } from '../../seeds.ts';
 
 const VALUE_BYTES = 5000;
 const valueFor = (name: string) => name.padEnd(VALUE_BYTES, '.');
@@ -55,7 +56,7 @@ for (const [budget, limits] of Object.entries(BUDGETS)) {
     skip: slow,
   }, () => {
     function* worlds(): Generator<[World, SimClient[]]> {
-      for (const seed of numbers(amount('DKVS_FORWARDING_SEEDS', 2, 4))) {
+      for (const seed of seeds(amount(2, 4), 0)) {
         const world = start(seed + 1, seed % 2 === 0 ? 'sentinel' : 'proxy', limits);
         // This follower gets the leader's replies before it has applied their entries.
         world.followers[1]!.diskDelayMs = 30;

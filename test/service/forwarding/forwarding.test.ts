@@ -3,9 +3,10 @@ import { describe, test } from 'node:test';
 import { defaultLimits, type Limits } from '../../../src/base/limits.ts';
 import type { Prng } from '../../../src/base/prng.ts';
 import type { FollowerMode } from '../../../src/service/options.ts';
-import { amount, slow } from '../../amount.ts';
+import { amount, runsAll, slow } from '../../amount.ts';
 import { CountingClient } from '../../replica/counting-client.ts';
 import { type Node, type SimClient, show, smallLimits, World } from '../../replica/world.ts';
+import { otherSeeds, seeds } from '../../seeds.ts';
 
 function startWorld(
   seed: number,
@@ -341,8 +342,7 @@ describe('a leader that freezes with commands of a follower', () => {
 /** What was inflicted and what it led to, over all seeds. */
 const coverage = { kills: 0, pauses: 0, cuts: 0, elections: 0, acked: 0, unknown: 0, refused: 0 };
 
-const SEEDS = amount('DKVS_FORWARDING_SEEDS', 3, 8);
-const FIRST = amount('DKVS_FORWARDING_FIRST', 1);
+const SEEDS = seeds(amount(3, 8));
 const ATTACK_MS = 4000;
 
 function attack(world: World, random: Prng): void {
@@ -431,13 +431,13 @@ function check(world: World, clients: readonly CountingClient[]): void {
 }
 
 describe('clients of forwarding followers, with faults', () => {
-  for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
+  for (const seed of SEEDS) {
     const follower = seed % 2 === 0 ? 'redirect' : 'proxy';
     test(`seed ${seed}, ${follower}`, { skip: slow }, () => torture(seed, follower));
   }
 
   test('the faults had an effect', {
-    skip: SEEDS < 8 ? 'only for the whole set of seeds' : false,
+    skip: otherSeeds || (!runsAll && 'only for the whole set of seeds'),
   }, (t) => {
     t.diagnostic(JSON.stringify(coverage));
     for (const [name, count] of Object.entries(coverage)) {

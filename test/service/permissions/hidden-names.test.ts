@@ -8,11 +8,12 @@ import {
   commands,
   resolveCommand,
 } from '../../../src/protocol/commands/command-table.ts';
-import { amount, slow } from '../../amount.ts';
+import { slow } from '../../amount.ts';
 import { requestsFor, TYPE_OF_GROUP, TYPES } from '../../kv/generated/data.ts';
 import { isKey } from '../../kv/generated/operands.ts';
 import { usualRequest } from '../../kv/generated/requests.ts';
 import { drawWords, parseSyntax, pick } from '../../kv/generated/syntax.ts';
+import { seeds } from '../../seeds.ts';
 import { examples } from './examples.ts';
 import { Twin } from './twins.ts';
 
@@ -102,7 +103,7 @@ describe('the names of hidden keys change the reply and the work of no command',
   skip: slow,
 }, () => {
   for (const [number, rules] of RULES.entries()) {
-    for (let seed = 0; seed < amount('DKVS_HIDDEN_NAME_SEEDS', 1, 1, 5); seed++) {
+    for (const seed of seeds(1, 0)) {
       it(`for a user with ${rules}, seed ${seed}`, () => {
         const twins = new Twins(rules, 100 * seed + number);
         const [one, other] = twins.observe('default', ['KEYS', '*']);

@@ -3,8 +3,9 @@ import { describe, it } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import type { FollowerMode } from '../../../src/service/options.ts';
-import { amount, slow } from '../../amount.ts';
+import { slow } from '../../amount.ts';
 import { type Node, type SimClient, smallLimits, type World } from '../../replica/world.ts';
+import { seeds } from '../../seeds.ts';
 import { clientAfter, codes, cutOff, pipeline, shown, started } from '../sentinel/cluster.ts';
 
 const inMode = (mode: FollowerMode, seed = 1) =>
@@ -201,7 +202,7 @@ describe('a forwarded PUBLISH', () => {
 describe('in random stalls and partitions, exactly the acknowledged writes are applied', {
   skip: slow,
 }, () => {
-  for (let seed = 1; seed <= amount('DKVS_LATE_SEEDS', 6, 6, 60); seed++) {
+  for (const seed of seeds(6)) {
     it(`with seed ${seed}`, () => {
       const random = new Prng(seed);
       const pick = <T>(list: readonly T[]) => list[random.below(list.length)]!;

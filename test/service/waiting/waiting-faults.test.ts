@@ -5,10 +5,10 @@ import type { RespValue } from '../../../src/protocol/resp/reply-reader.ts';
 import type { FollowerMode } from '../../../src/service/options.ts';
 import { amount, slow } from '../../amount.ts';
 import { type Node, type SimClient, show, World } from '../../replica/world.ts';
+import { otherSeeds, seeds } from '../../seeds.ts';
 
 const QUEUES = ['q0', 'q1'];
-const SEEDS = amount('DKVS_WAITING_SEEDS', 4, 30);
-const FIRST = amount('DKVS_WAITING_FIRST', 1);
+const SEEDS = seeds(amount(4, 30));
 const ATTACK_MS = 5000;
 /** A client gives up a node that is silent for so long. */
 const PATIENCE_MS = 2500;
@@ -198,14 +198,14 @@ function torture(seed: number, follower: FollowerMode): void {
 }
 
 describe('clients that wait for elements, with faults', () => {
-  for (let seed = FIRST; seed < FIRST + SEEDS; seed++) {
+  for (const seed of SEEDS) {
     test(`seed ${seed}`, { skip: slow }, () =>
       torture(seed, seed % 2 === 0 ? 'proxy' : 'redirect'),
     );
   }
 
-  test('the faults had an effect', { skip: slow }, (t) => {
+  test('the faults had an effect', { skip: slow || otherSeeds }, (t) => {
     t.diagnostic(JSON.stringify(coverage));
-    assert.ok(coverage.elections > SEEDS && coverage.lostReplies > 0);
+    assert.ok(coverage.elections > SEEDS.length && coverage.lostReplies > 0);
   });
 });

@@ -11,10 +11,9 @@ import { explore, open, openingOf } from '../../../src/sim/explore/search.ts';
 import { StateSpace } from '../../../src/sim/explore/state-space.ts';
 import { replayInputs } from '../../../src/sim/explore/trace.ts';
 import { NONE, Visited } from '../../../src/sim/explore/visited.ts';
-import { amount, slow } from '../../amount.ts';
+import { slow } from '../../amount.ts';
+import { firstSeed } from '../../seeds.ts';
 import { page } from '../../structure/documents.ts';
-
-const isDeep = amount('DKVS_EXPLORE_DEEP', 0, 0, 1) === 1;
 
 /**
  * What a profile is for, as parts of lines of a transcript that must occur after its opening. Bounds
@@ -53,10 +52,11 @@ const MUST_HAPPEN: Record<string, readonly string[]> = {
   'five-reads': ['2->1 ReadIndex term=1', 'ReadRound term=1 round=2'],
 };
 
+// `npm run search` explores the deep bounds.
 describe('every order of events', { skip: slow }, () => {
   const reached = new Map<string, ReadonlySet<Pair>>();
 
-  for (const [name, { usual: bounds, deep }] of Object.entries(PROFILES)) {
+  for (const [name, { usual: bounds }] of Object.entries(PROFILES)) {
     it(`keeps the invariants in the profile ${name}`, () => {
       const { happened, isComplete, pairs, trace } = explore(bounds);
       reached.set(name, pairs);
@@ -75,13 +75,6 @@ describe('every order of events', { skip: slow }, () => {
         (step) => ![1, 2, 3, 4, 5].some((id) => occurs(lineOf(step, id))),
       );
       assert.deepEqual([...missing, ...unused], []);
-    });
-
-    it(`keeps them in the deep bounds of ${name}`, {
-      skip: !isDeep && 'only with --release',
-    }, () => {
-      const { trace } = explore(deep);
-      assert.ok(trace === null, trace?.text);
     });
   }
 
@@ -114,12 +107,12 @@ describe('the search', () => {
 
   // This fails if an ignored field matters on these walks, or a checkpoint misses something.
   it('reaches the same states as fresh cores do, on random walks', { skip: slow }, () => {
-    const random = new Prng(1);
+    const random = new Prng(firstSeed);
     const fingerprints = new Fingerprints();
     for (const [name, { deep }] of Object.entries(PROFILES)) {
       const space = open(deep);
       assert.ok(space instanceof StateSpace);
-      for (let walk = 0; walk < (isDeep ? 100 : 10); walk++) {
+      for (let walk = 0; walk < 10; walk++) {
         let state = space.first();
         const moves: number[] = [];
         for (let tries = 0; tries < 200; tries++) {

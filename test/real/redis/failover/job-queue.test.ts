@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { amount } from '../../../amount.ts';
+import { amount, setting } from '../../../amount.ts';
 import { mayMiss } from '../../../tools.ts';
 import { until } from '../../../until.ts';
 import { Cluster, USUAL_TIMING } from '../../cluster.ts';
@@ -13,9 +13,9 @@ import { DKVS } from '../../program.ts';
 
 // BullMQ, with the settings of docs/from-redis/other-modes.md, while the leader is killed repeatedly.
 
-const JOBS = amount('DKVS_JOBS', 200, 1000);
-const KILLS = amount('DKVS_JOB_KILLS', 1, 3);
-const LOCK_MS = amount('DKVS_JOB_LOCK_MS', 5000);
+const JOBS = setting('DKVS_JOBS', amount(200, 1000));
+const KILLS = setting('DKVS_JOB_KILLS', amount(1, 3));
+const LOCK_MS = 5000;
 const BATCH = 50;
 /** No event may be trimmed. */
 const streams = { events: { maxLen: 100 * JOBS } };
