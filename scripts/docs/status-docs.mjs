@@ -20,12 +20,10 @@ export function statusDocs(text = FILES.map(source).join('\n')) {
       const shown = isObject ? `[object](#${name.toLowerCase()})` : valueType(type, item);
       return [
         code(name),
-        shown + (type.endsWith('[]') ? ' list' : '') + (type.endsWith('| null') ? ' or null' : ''),
-        item === 'Sentence' ? 'not its wording' : 'yes',
-        prose(comment),
+        shown + (type.endsWith('[]') ? ' list' : '') + (type.endsWith('| null') ? ' or null' : ''),        prose(comment),
       ];
     });
-    return [heading, table(['field', 'type', 'stable', 'meaning'], rows), ...objects];
+    return [heading, table(['field', 'type', 'meaning'], rows), ...objects];
   };
   const sorted = allFieldsOf('Status').sort((a, b) => a.name.localeCompare(b.name, 'en'));
   return paragraphs(sections('', sorted));
@@ -34,6 +32,6 @@ export function statusDocs(text = FILES.map(source).join('\n')) {
 /** The type in JSON's words, or the possible strings. */
 function valueType(type, item) {
   const values = type.match(/(?<=')\w+(?=')/g);
-  if (values !== null) return values.map(code).join(', ');
+  if (values !== null) return values.map(code).join(', ');  if (item === 'Sentence') return 'message';
   return ['number', 'boolean'].includes(item) ? item : 'string';
 }

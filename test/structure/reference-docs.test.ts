@@ -76,8 +76,8 @@ test('the released fields of STATUS keep their names and types', () => {
     new RegExp(`^\\| \`${name}\` \\| (.*?) \\|`, 'm').exec(top!)?.[1];
   for (const [type, names] of Object.entries(RELEASED_FIELDS)) {
     for (const name of names.split(/\s+/)) {
-      // A choice among texts is a string.
-      const documented = typeOf(name)?.replace(/^`.*/, 'string');
+      // A choice among texts is a string, and so is a message.
+      const documented = typeOf(name)?.replace(/^`.*|^message/, 'string');
       assert.equal(documented?.match(/string|number|boolean|object|list/g)?.at(-1), type, name);
     }
   }
