@@ -5,19 +5,32 @@
 export const KEYWORDS = {
   'start/concepts': {
     'nodes-and-the-leader': 'master, slave, primary, secondary, roles',
-    'the-log-and-the-majority': 'synchronous replication, consensus, quorum, WAL, commit',
-    failover: 'automatic promotion, election, term, duration',
-    'keys-and-revisions': 'data model, supported types, version number',
+    'the-log-and-the-majority': 'Raft, synchronous replication, consensus, quorum, WAL, commit',
+    failover: 'what is Raft, automatic promotion, election, term, duration',
+    'keys-and-revisions': 'data model, supported types, streams',
+  },
+  'start/questions': {
+    'how-many-keys-can-it-hold': 'capacity, maximum number of keys, how big can the database get',
+    'is-it-ready-for-production':
+      'cost, price, commercial, who uses it, mature, managed or hosted cloud service',
+    'how-is-it-tested-has-it-passed-jepsen':
+      'correct, trust, verified, proof, TLA+, chaos, fuzzing',
+    'what-happens-when-a-node-or-the-leader-crashes': 'how long does a failover take, downtime',
+    'which-ports-does-it-use-and-how-do-i-change-them': 'EADDRINUSE, address already in use',
+    'can-i-turn-off-fsync': 'in-memory only, disable persistence',
+    'how-do-i-set-a-password': 'default password',
   },
   'start/getting-started': {
+    'getting-started': 'system requirements, platform, ARM, Raspberry Pi, Bun, Deno',
     'start-a-cluster': 'local development, laptop, launch, try',
     'type-commands': 'REPL, interactive console, terminal',
-    install: 'download, npm package not found, dependency',
+    install: 'download, npm package not found, dependency, uninstall',
   },
   'start/playground': {
     playground: 'visualize, animation, learn Raft, demo',
   },
   'start/when-to-use': {
+    'when-to-use-dkvs': 'good fit, suitable, purpose, feature flags, pros and cons, limitations',
     'choose-postgresql-if': 'SQL, query, filter, search by value or field, index',
   },
   'building/change-feed': {
@@ -73,6 +86,7 @@ export const KEYWORDS = {
     'limit-the-size-of-the-data': 'maxmemory policy, cap, memory full, writes rejected',
   },
   'from-redis/clients': {
+    'tested-clients': 'supported or compatible libraries, ioredis, Jedis, Valkey',
     'redis-clients': 'drivers, ioredis, node-redis, redis-py, go-redis',
     'writes-that-are-sent-twice': 'double, repeated, counted twice',
   },
@@ -94,7 +108,7 @@ export const KEYWORDS = {
     'continuous-backup-and-point-in-time-recovery': 'PITR, incremental, WAL shipping, RPO',
     'retention-how-long-backups-are-kept': 'prune, clean up old backups, archive size',
     backup: 'save to a file, snapshot, BGSAVE, verify, restore',
-    'export-and-import': 'download, extract, clone or copy keys to another cluster',
+    'export-and-import': 'download, extract, clone or copy keys to another cluster, staging',
   },
   'operating/beyond-one-cluster': {
     'beyond-one-cluster': 'outgrow a machine, dataset too big to fit, split, scale out',
@@ -164,10 +178,11 @@ export const KEYWORDS = {
   },
   'operating/undo': {
     'undo-a-mistake': 'roll back bad writes, human error',
-    'bring-back-deleted-keys': 'recover or restore one key, previous value, audit',
+    'bring-back-deleted-keys': 'recover or restore one key, previous or overwritten value, audit',
     'points-in-time': 'time travel, yesterday, an hour ago',
   },
   'operating/versions': {
+    'feature-levels': 'check, show or print the version',
     compatibility: 'breaking changes, downgrade, older release, stable API',
     'while-older-members-remain': 'mixed or different versions',
   },
@@ -175,7 +190,7 @@ export const KEYWORDS = {
     'closed-connections': 'broken pipe, socket hang up, idle timeout',
   },
   'reference/limits': {
-    'maximum-key-and-value-size': 'too long, too large, length, files, blobs',
+    'maximum-key-and-value-size': 'too long, too large, length, store files, images, blobs',
   },
   'reference/performance': {
     'measure-your-own-machine': 'load test, stress test',

@@ -5,7 +5,8 @@
 // file for readers on GitHub: "This page has moved to …". test/structure/old-links.test.ts checks both.
 
 /** By the old place, as a page below docs/ with an optional anchor: the new place. */
-export const MOVED = {  'from-redis/frameworks#tested-versions': 'from-redis/clients#tested-clients',
+export const MOVED = {
+  'from-redis/frameworks#tested-versions': 'from-redis/clients#tested-clients',
   'from-redis/sentinel': 'from-redis/other-modes#sentinel-clients',
   'operating/archive': 'operating/backup#continuous-backup-and-point-in-time-recovery',
   'operating/archive#alerts': 'operating/backup#alerts-for-the-archive',

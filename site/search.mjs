@@ -18,7 +18,7 @@ export const miniSearch = {
     // Only a function's own source reaches the browser, so this one contains the two that it calls.
     tokenize: new Function('text', `return [...(${synonymsOf})(text), ...(${wordsOf})(text)];`),
     // By VitePress's default, one common word in a heading beats a text that has the whole question.
-    boost: { title: 2.5, text: 2, titles: 0.6, keywords: 2 },
+    boost: { title: 2.5, text: 2, titles: 0.6, keywords: 3 },
     boostDocument: weightOf,
     boostTerm: importanceOf,
     fuzzy: typosIn,
@@ -34,7 +34,8 @@ function synonymsOf(question) {
   const synonyms = {
     'addresses and ports':
       'remote\\w*|bind|firewall|expose|(another|other) (machine|host|computer)s?',
-    alternatives: 'vs|versus|competitors?|comparison|compared?(?= (to|with))|zookeeper|consul',
+    alternatives:
+      'vs|versus|competitors?|comparison|compared?(?= (to|with))|zookeeper|consul|memcached|keydb|dragonfly|tikv|foundationdb',
     backup: 'back(ing)? up',
     certificates: 'certs?',
     'change feed': 'notif\\w+|cdc|(watch|listen).* changes?',
@@ -44,6 +45,7 @@ function synonymsOf(question) {
     clocks: 'ntp|skew|drift',
     'closed connections': 'disconnect\\w*|econnreset|connection (reset|lost|drop\\w*)',
     'compare and set guards': 'optimistic',
+    'cluster clients': 'redis cluster|cluster mode',
     collections: 'data (types?|structures?)|leaderboards?',
     'command line': 'cli|shell',
     concepts: 'how does (it|dkvs|replication|raft) work|overview',
@@ -58,11 +60,12 @@ function synonymsOf(question) {
     'export and import': 'dump|bulk|csv|seed data',
     failover: 'high(ly)? availab\\w+|ha',
     failures: 'troubleshoot\\w*|broken|not working|(won.?t|doesn.?t|fails to) start',
-    'getting started': 'quick ?start|tutorial|hello world',
+    'getting started': 'node(\\.?js)? version|quick ?start|tutorial|hello world',
     healthy: 'is (up|running|alive)|health ?checks?',
     incr: 'counters?|increment\\w*',
     'keys that expire': 'expiry|expiration|(a|with|set) ttl|time to live',
     kubernetes: 'k8s|helm',
+    'kill the leader': '(kill|crash|simulat|test|try)\\w* .*(node|failover|failure)s?',
     language: 'golang|spring|dotnet|kotlin|scala|elixir|flask|fastapi|lettuce',
     'late commits': 'slow|sluggish',
     leader: 'primary',
@@ -101,8 +104,11 @@ function synonymsOf(question) {
     scripts: 'stored procedures?|lua',
     security: 'secure|harden\\w*|at rest',
     'serverless functions': 'lambda|vercel|cloud functions?',
-    settings: 'configur\\w+|env|environment variables?',
+    settings: 'configur\\w+|config file|env|environment variables?',
+    'run it in the background':
+      'detach\\w*|nohup|github actions|gitlab|(ci|test) (job|pipeline|script)s?|in ci',
     'several regions': 'data ?cent(er|re)s?|geo.?replication|wan',
+    'single node': 'without (a )?(cluster|replication)|just one|standalone server',
     sharding: 'scal(e|ing|ability)|horizontal\\w*',
     sizing: 'hardware|requirements|capacity',
     stop: 'shut ?down|maintenance',
@@ -148,13 +154,13 @@ function stemOf(word) {
     .replace(/(?<=..([gmnpt]))\1(ing|ed)$|(?<=[aeiouy].*[^e])(ing|ed)$|(?<=...)e$/, '');
 }
 
-/** These stems say little about a question's topic. */
+/** These stems say little about a question's topic, so a rarer word of the question should decide. */
 function importanceOf(word) {
-  return /^(data|dkv|get|mak|need|run|support|tak|work|enabl|allow|happen|possibl|way|best|see|keep|mean|sur|too|becom|wher)$/.test(
-    word,
-  )
-    ? 0.3
-    : 1;
+  const everywhere = 'data dkv nod cluster key valu';
+  const verbs = 'get mak need run support tak work enabl allow happen see keep mean becom';
+  const others =
+    'possibl way best sur too wher different one much many good before after without only not all other new';
+  return `${everywhere} ${verbs} ${others}`.split(' ').includes(word) ? 0.3 : 1;
 }
 
 /** One typo, and none in short words, or `lock` would find `clock` and `block`. */
@@ -173,7 +179,9 @@ function weightOf(address, word) {
   if (address.includes('/reference/library')) return 0.15;
   if (word.startsWith('=') && address.includes('/reference/command')) return 1;
   if (
-    /\/reference\/(commands|command-line|metrics|permissions|status)\.|#upgrade-to-/.test(address)
+    /\/reference\/(commands|command-line|metrics|permissions|status)\.|#upgrade-to-|older-versions/.test(
+      address,
+    )
   )
     return 0.5;
   if (/\/docs\/(start|building|from-redis|operating|reference)\//.test(address)) return 1;

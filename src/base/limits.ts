@@ -32,20 +32,19 @@ export interface CommandLimits {
 /** The limits on the sessions of clients (kv/sessions/). They are part of the state machine: a node with
  *  other limits would reach another state. */
 export interface SessionLimits {
-  /** A session id can open its session for this long after it was made, by the log's clock. */
+  /** How long a new session id can open its session, by the log's clock. */
   readonly freshSeconds: number;
-  /** A session id can also open its session within this many log entries, because the log's clock lags in
-   *  an idle cluster. */
+  /** The id also stays valid for this many log entries, because the log's clock lags in an idle cluster. */
   readonly freshEntries: number;
-  /** A session expires when it was not used for this time, by the log's clock. */
+  /** The idle time after which a session expires, by the log's clock. */
   readonly idleMs: number;
   /** The most sessions of all clients together. */
   readonly sessionsMax: number;
   /** The total size of the replies that one session stores. Each counts its length and a fixed
    *  overhead. */
   readonly sessionBytesMax: number;
-  /** The total size of the replies that all sessions store. Forwarding followers have as much again for
-   *  short replies. */
+  /** The total size of the replies that all sessions store. Short replies to forwarding followers have a
+   *  separate limit of the same size. */
   readonly bytesMax: number;
   /** The longest reply that a session stores. */
   readonly replyBytesMax: number;
@@ -67,41 +66,36 @@ export type EarlierLimits = Pick<
 export interface Limits extends CommandLimits {
   /** The lower limits that a build below feature level 8 has with the same flags. */
   readonly earlier: EarlierLimits;
-  /** The total size of the entries in one AppendEntries message. A longer entry is sent alone. */
+  /** The entries in one AppendEntries message. A longer entry is sent alone. */
   readonly appendEntriesBytesMax: number;
-  /** The total size of the entries in one AppendEntries message if they are read from disk. It is low,
-   *  because decoding them delays other requests. It rises while the log grows faster. */
+  /** The entries in one AppendEntries message if they come from disk, because decoding them delays other
+   *  requests. It rises with the rate of writes. */
   readonly readBackBytesMax: number;
-  /** The rate at which a follower that is far behind gets entries or a snapshot, unless commits wait
-   *  for it. It rises when the log grows faster (raft/replication/catch-up.ts). It doesn't apply to the
-   *  snapshot for a member without a vote, such as a new one. */
+  /** The rate at which a lagging voter catches up, unless commits wait for it. It rises with the rate of
+   *  writes (raft/replication/catch-up.ts). A learner's snapshot has no limit. */
   readonly catchUpBytesPerSecond: number;
-  /** The most unanswered AppendEntries messages to one follower. Each turn sends one, so it must exceed
-   *  the turns in a round trip. */
+  /** AppendEntries messages in flight to one follower. It must exceed the turns per round trip, because
+   *  each turn sends one. */
   readonly inflightMessagesMax: number;
-  /** The size of the entries or snapshot chunks in the unanswered messages to one follower. */
+  /** Entries or snapshot chunks in flight to one follower. */
   readonly inflightBytesMax: number;
-  /** The total size of a leader's uncommitted entries. Above this, clients have to wait, and then get
-   *  TRYAGAIN. */
+  /** A leader's uncommitted entries. Above this, clients wait, and then get TRYAGAIN. */
   readonly uncommittedBytesMax: number;
-  /** The total size of the applied and durable entries that stay in memory for followers that lag
-   *  slightly. */
+  /** Applied entries that stay in memory for followers that lag slightly. */
   readonly logWindowBytesMax: number;
 
   /** The size of one file of the log. */
   readonly segmentBytes: number;
   /** The most data that one fsync makes durable. */
   readonly batchBytesMax: number;
-  /** How much more than the requested entries is read from the log, because its index is sparse and
-   *  batches have headers and padding. */
+  /** Read-ahead in the log, which covers its sparse index and the padding of batches. */
   readonly readAheadBytes: number;
-  /** The log must grow by at least this much before its size triggers a snapshot. */
+  /** The least growth of the log that triggers a snapshot. */
   readonly snapshotLogBytesMin: number;
-  /** The log must also grow by this many times the size of the last snapshot before its size triggers a
-   *  new one. This limits both the work for snapshots and the length of the log. */
+  /** The same, as a multiple of the last snapshot's size. The log must reach both. */
   readonly snapshotLogFactor: number;
-  /** The commands since the last snapshot must cost at least this much work (kv/work.ts) before their
-   *  cost triggers a new one, which spares a restart that work. */
+  /** The least work (kv/work.ts) since the last snapshot that triggers a new one, to keep restarts
+   *  short. */
   readonly snapshotWorkMin: number;
   /** The most work of one command or transaction (kv/work.ts): about ten million elements, or up to a
    *  minute. */
@@ -115,66 +109,62 @@ export interface Limits extends CommandLimits {
   /** How much of a snapshot is written in one turn. A busy node writes more, to keep pace with its
    *  log. */
   readonly snapshotSliceBytes: number;
-  /** The part of a snapshot that is read and sent to a follower at once. */
+  /** One chunk of a snapshot that is sent to a follower. */
   readonly snapshotChunkBytesMax: number;
-  /** The time between two checks whether all nodes have the same state (replica/checks/). */
+  /** The interval at which the nodes compare their data (replica/checks/). */
   readonly stateCheckMs: number;
-  /** The time between two passes that verify the files of a running node. */
+  /** The interval at which a running node verifies its files. */
   readonly diskCheckMs: number;
 
   /** The most client commands in one turn. The others wait for the next turn. */
   readonly commandsPerTurnMax: number;
-  /** The total size of the committed entries that one turn applies. */
+  /** Entries that one turn applies. */
   readonly applyBytesPerTurnMax: number;
 
-  /** The most requests, of all clients together, that wait for a leader or for their entry to be
-   *  applied. Further commands wait in their connections. */
+  /** Pending requests of all clients, which wait for a leader or for their entry to be applied. Further
+   *  commands wait in their connections. */
   readonly pendingRequestsMax: number;
   /** The total length of the pending requests. */
   readonly pendingBytesMax: number;
   /** The most connected clients. */
   readonly clientsMax: number;
-  /** The most rejected connections that stay open until the client closes them. Further ones are closed
-   *  without an error message. */
+  /** Rejected connections that stay open to receive an error. Further ones are closed silently. */
   readonly clientRefusalsMax: number;
-  /** File descriptors that clients can't use, because files, peers and rejected connections need
-   *  them. */
+  /** File descriptors reserved for files, peers and rejected connections. */
   readonly descriptorsReserved: number;
-  /** The total size of the incomplete requests and unread replies of all clients. Above this, the client
-   *  with the most is disconnected. */
+  /** Incomplete requests and unread replies of all clients. Above this, the client with the most is
+   *  disconnected. */
   readonly clientsBytesMax: number;
-  /** The total size of the incomplete requests and unread replies of all clients that haven't sent a
-   *  complete command yet. */
+  /** The same for all clients that haven't completed a command yet. */
   readonly clientStrangersBytesMax: number;
-  /** The time limit for the first command of a client that has to log in, or has sent a part of it. */
+  /** The time to log in, or to complete a first command that was begun. */
   readonly clientStrangerMs: number;
-  /** The time limit for the first command while another client waits for a free connection. */
+  /** The same while another client waits for a free connection. */
   readonly clientStrangerGraceMs: number;
-  /** The time that a client has to close its side of a connection that the node has ended. */
+  /** The time for a client to close its side after the node has ended the connection. */
   readonly clientLingerMs: number;
   /** The most arguments in one request or transaction. */
   readonly argumentsMax: number;
-  /** The unread replies to a forwarding follower. It computes further long ones itself, or asks again. */
+  /** Unread replies to a forwarding follower. Above this, the follower computes long replies itself, or
+   *  asks again. */
   readonly clientOutputBytesMax: number;
-  /** A subscriber with more than this many bytes of unread messages and replies is disconnected. */
+  /** Unread messages and replies of a subscriber. Above this, it is disconnected. */
   readonly subscriberOutputBytesMax: number;
-  /** The node runs no commands of a client that has this many bytes of unread replies. It buffers them,
-   *  up to a quarter of the total size for all clients. */
+  /** Unread replies of one client. Above this, the node only buffers its commands, up to a quarter of the
+   *  limit for all clients. */
   readonly clientPauseOutputBytes: number;
-  /** A client of which the node can buffer no more commands is disconnected if it reads no reply for
-   *  this time. */
+  /** The time after which a client is disconnected if its command buffer is full and it reads no reply. */
   readonly clientStuckMs: number;
-  /** The node stops reading from a client with this many unanswered commands, so that one client can't
-   *  fill the log and delay the others. */
+  /** Unanswered commands of one client. Above this, the node stops reading from it, so that it can't delay
+   *  other clients. */
   readonly clientPipelineMax: number;
-  /** The node also stops reading if the unanswered commands of a client have this total length. */
+  /** The total length of those commands. */
   readonly clientPipelineBytesMax: number;
-  /** The most connections to the peer port that aren't authenticated yet, or were rejected. */
+  /** Unauthenticated or rejected connections to the peer port. */
   readonly peerStrangersMax: number;
   /** The longest message between peers. */
   readonly peerFrameBytesMax: number;
-  /** The most unsent bytes that are buffered for one peer. Above this, messages to that peer are
-   *  dropped. */
+  /** Unsent messages to one peer. Above this, messages are dropped. */
   readonly peerOutputBytesMax: number;
 }
 

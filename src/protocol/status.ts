@@ -114,7 +114,7 @@ export interface HealthStatus extends SetupStatus {
   readonly recentFsyncMs: number;
   /** Why the node can't store the snapshot that it needs to catch up; otherwise null. */
   readonly snapshotError: Sentence | null;
-  /** How many of its own snapshots in a row the node has given up. */
+  /** How many snapshots in a row the node has failed to write. */
   readonly failedSnapshots: number;
   /** Null, unless the node leads and its commits are seconds late. */
   readonly lateCommits: LateCommits | null;
@@ -131,7 +131,7 @@ export interface HealthStatus extends SetupStatus {
 export interface MemoryStatus {
   /** The memory that the node may use (see `--memory-limit`). */
   readonly limitBytes: number;
-  /** About what the node holds, without the memory of its load and the pages that it can reuse. */
+  /** Roughly the memory that the node needs, not counting temporary buffers and reusable pages. */
   readonly usedBytes: number;
   /** The memory that the data may take. */
   readonly dataLimitBytes: number;
@@ -141,7 +141,7 @@ export interface MemoryStatus {
   readonly fragmented: boolean;
   /** By how much the data may grow before this node's memory is full. */
   readonly growthBytes: number;
-  /** What is left in the node's container or machine, with the pages that it can reuse; null: unknown. */
+  /** What is left in the node's container or machine, with the pages that it can reuse; null if unknown. */
   readonly availableBytes: number | null;
 }
 

@@ -32,7 +32,7 @@ const pagesBelow = (directory: string): readonly string[] =>
     .filter(isPage)
     .map((file) => `${directory}/${file}`);
 
-/** Whether the file only says where its content is now (site/moved.mjs). */
+/** Whether the file only says where its content is now. */
 export const hasMoved = ({ text }: Page): boolean => text.startsWith('This page has moved to ');
 
 /** The heading as GitHub makes an anchor of it. */

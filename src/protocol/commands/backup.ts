@@ -70,9 +70,9 @@ export const backupCommands = defineConnectionCommands([
     summary: "Returns the log index of this connection's last command.",
     syntax: 'BACKUP POINT',
     remark:
-      'Only commands that went through the log count, so no reads of level `index` or `stale`. ' +
-      'A snapshot that covers this index has every write that was acknowledged before that ' +
-      'command. Returns 0 if there was none.',
+      "`index` and `stale` reads have no entry, and don't count. A snapshot that covers this " +
+      'index has every write that was acknowledged before that command. Returns 0 if there was no ' +
+      'such command.',
   },
   {
     ...backup,

@@ -61,8 +61,8 @@ export const memberCommands = defineConnectionCommands([
     summary: 'Removes a member.',
     syntax: 'MEMBER REMOVE name',
     remark:
-      'Send it to the leader. It is refused if too few members would be left that answer. ' +
-      'Returns the same array as [MEMBER ADD](#member-add), but its id is that of a remaining member.',
+      'Send it to the leader. It is refused if too few responding members would remain. Returns ' +
+      'the same array as [MEMBER ADD](#member-add), with the id of a remaining member.',
   },
   {
     ...member,

@@ -22,11 +22,11 @@ export const onceCommands = defineConnectionCommands([
     syntax:
       'ONCE <OPEN | WAIT command [arg ...] | session sequence [ACK sequence] [command [arg ...]]>',
     remark:
-      '`OPEN` returns the id of a new session. Number its commands from 1 in `sequence`, and ' +
-      'keep the number for a retry. `ACK` lets the cluster forget the replies up to a number. ' +
-      'Returns the reply of the command, also for a retry. Without a command, it returns the ' +
-      'reply to that sequence, or cancels it: `CANCELLED`. `WAIT` waits as a blocking pop does, ' +
-      'but takes nothing: it returns 1 if the pop may find something, and 0 at its timeout. ' +
-      'See [exactly-once writes](../building/transactions.md#exactly-once).',
+      '`OPEN` returns the id of a new session. Number its commands from 1 in `sequence`, and keep ' +
+      'the number for a retry. `ACK` lets the cluster forget the replies up to a number. Returns ' +
+      "the command's reply, even for a retry. Without a command, it returns the stored reply for " +
+      "`sequence`; if that command hasn't run, it cancels it and returns `CANCELLED`. `WAIT` " +
+      'waits like a blocking pop, but takes nothing: it returns 1 if the pop may find something, ' +
+      'and 0 at its timeout. See [exactly-once writes](../building/transactions.md#exactly-once).',
   },
 ]);

@@ -10,10 +10,9 @@ export const readCommands = defineConnectionCommands([
     syntax: 'READS [<LOG | INDEX | STALE> [command [arg ...]]]',
     complexity: 'O(1) and that of the command',
     remark:
-      'With only a [level](../building/read-consistency.md), it sets that of the connection. ' +
-      'Returns `OK` then. With a command, which must only read keys, it returns the reply. ' +
-      'With `STALE`, that reply comes in an ' +
-      "array with the age of the node's state: how many ms old it may be, or null if that is " +
-      'unknown. Without arguments, it returns the level of the connection and that age.',
+      'Returns `OK` for a [read level](../building/read-consistency.md) alone, which it sets for ' +
+      "the connection. With a read-only command, it returns that command's reply. `STALE` returns " +
+      "an array of the reply and the data's age: how many ms out of date it may be, or null if " +
+      "unknown. Without arguments, it returns the connection's read level and that age.",
   },
 ]);

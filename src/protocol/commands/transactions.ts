@@ -43,9 +43,10 @@ export const transactionCommands = defineConnectionCommands([
     summary: 'Makes the next EXEC return null if one of these keys changes before it.',
     syntax: 'WATCH key [key ...]',
     remark:
-      'After a WATCH that was refused, EXEC returns EXECABORT. If only the cluster was unavailable, a ' +
-      'successful WATCH ends that, and keys that it leaves out count as changed. A missing key also counts as changed when ' +
-      'another key of its hash slot is removed. An APPEND of an empty value is not a change.',
+      'After a refused WATCH, EXEC returns EXECABORT. If the refusal was due to an outage, you ' +
+      'can repeat the WATCH; keys that you then omit count as changed. A missing key counts as ' +
+      'changed when any key in its hash slot is deleted. An APPEND of an empty value is not a ' +
+      'change.',
     complexity: 'O(1) for every key.',
   },
   {

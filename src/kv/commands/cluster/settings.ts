@@ -55,11 +55,12 @@ export const configSet = defineCommand({
   keys: NO_KEYS,
   remark:
     'Sets `maxmemory`, `notify-keyspace-events`, `script-steps-max`, `databases`, ' +
-    '`slowlog-log-slower-than` and `slowlog-max-len`, for the whole cluster. Settings of how Redis stores ' +
-    'data and does its work, such as `hash-max-listpack-entries` and `hz`, are accepted without effect. ' +
-    '`appendonly`, `save` and `maxmemory-policy` can only have the value that DKVS always has. The size of the data counts ' +
-    'the lengths of keys and values and 64 bytes per key. Above `maxmemory`, as in 2gb, commands that ' +
-    'would add data return an OOM error; all others work, workers can take jobs, and nothing is evicted.',
+    "`slowlog-log-slower-than` and `slowlog-max-len`, for the whole cluster. Redis's tuning " +
+    'settings, such as `hash-max-listpack-entries` and `hz`, are accepted without effect. ' +
+    '`appendonly`, `save` and `maxmemory-policy` accept only their current values.\n\n' +
+    '`maxmemory`, as in 2gb, counts the lengths of keys and values, plus 64 bytes per key. Above ' +
+    'it, commands that would add data return an OOM error, but workers can take jobs. Nothing is ' +
+    'evicted.',
   featureLevel: 2,
   opcode: 90,
   encoding: fields({ dataBytesMax: 'u64' }),

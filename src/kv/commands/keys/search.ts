@@ -75,16 +75,16 @@ export const scan = defineCommand({
   group: 'generic',
   complexity: 'O(1) for every call, O(N) for a whole iteration, N the number of keys.',
   remark:
-    'Visits the newest key first. A key that exists during the whole scan is returned exactly once, ' +
-    'even if a transaction or script deletes it and creates it again. A new key never is, so every ' +
-    'scan ends; one that has expired or was flushed is new when it is written again. Cursors survive a ' +
-    'change of leader and a restart.\n\n' +
-    'COUNT is a minimum: a call returns up to 1000 keys, as long as they and their values are shorter ' +
-    'than 1 MiB. One call visits at most 4096 keys, whatever its COUNT.\n\n' +
-    'With a pattern such as `user:*`, it visits only keys with that prefix, if there are at most 1000. ' +
-    'SORTED, which Redis lacks, does so for any number of keys. It returns up to COUNT keys in byte ' +
-    'order, and its cursor is not a number. Neither applies where a key rule of the user such as ' +
-    '`~*:public` decides: there SCAN visits all keys, newest first, even with SORTED.',
+    'Visits the newest key first. A key that exists during the whole scan is returned exactly ' +
+    'once, even if a transaction or script deletes it and creates it again. Keys created later ' +
+    'are never returned, even if they had expired or were flushed, so every scan ends. Cursors ' +
+    'survive a change of leader and a restart.\n\n' +
+    'COUNT is a minimum: a call returns up to 1000 keys, as long as they and their values are ' +
+    'shorter than 1 MiB. One call visits at most 4096 keys, whatever its COUNT.\n\n' +
+    'With a pattern such as `user:*`, it visits only keys with that prefix, if there are at most ' +
+    '1000. SORTED, which Redis lacks, does so for any number of keys. It returns up to COUNT keys ' +
+    'in byte order, and its cursor is not a number. Under an ACL rule such as `~*:public`, SCAN ' +
+    'always visits all keys, newest first.',
   featureLevel: 1,
   returnsValues: true,
   opcode: 38,

@@ -171,9 +171,9 @@ export const xadd = defineCommand({
   exits: [unlessFound(null, "With NOMKSTREAM, exits with 3 if the key doesn't exist.")],
   complexity: 'O(log N), and O(1) for each entry that is removed.',
   remark:
-    'The time in a new ID is that of the log, so IDs rise whatever the clocks of the nodes show. ' +
-    'With ~, exactly as many entries are removed as without it, but at most 10000 at once or LIMIT. ' +
-    'With ~ and ACKED, that is how many entries are looked at.',
+    "A new ID has the cluster's time, so IDs rise even if the nodes' clocks differ. With ~, " +
+    'trimming is still exact, but one call removes at most LIMIT entries (default: 10000). With ~ ' +
+    'and ACKED, LIMIT counts the entries examined.',
   opcode: 235,
   encoding: fields({
     mayCreate: 'flag',
@@ -351,8 +351,8 @@ export const xtrim = defineCommand({
   needsMemory: false,
   complexity: 'O(log N), and O(1) for each entry that is removed.',
   remark:
-    'With ~, exactly as many entries are removed as without it, but at most 10000 at once or LIMIT. ' +
-    'With ~ and ACKED, that is how many entries are looked at.',
+    'With ~, trimming is still exact, but one call removes at most LIMIT entries (default: ' +
+    '10000). With ~ and ACKED, LIMIT counts the entries examined.',
   opcode: 239,
   encoding: fields({ ...trimmingFields, key: 'rest' }),
   events: { set: 'xtrim', del: 'del' },

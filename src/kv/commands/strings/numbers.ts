@@ -96,9 +96,9 @@ export const incrbyfloat = defineCommand({
   flags: ['write', 'fast'],
   group: 'string',
   remark:
-    'Exact: 1000.1 plus 0.2 is 1000.3. Redis adds 80-bit floats and returns ' +
-    '1000.29999999999999999. As in Redis, results are rounded to 17 decimal places. ' +
-    'Hexadecimal floats and numbers of 1e4932 or more are errors.',
+    'The sum is exact: 1000.1 plus 0.2 is 1000.3, where Redis returns 1000.29999999999999999. As ' +
+    'in Redis, results are rounded to 17 decimal places. Hexadecimal floats and numbers of 1e4932 ' +
+    'or more are errors.',
   featureLevel: 1,
   opcode: 22,
   encoding: fields({ valueBytesMax: 'u32', key: 'bytes', increment: 'rest' }),
