@@ -76,6 +76,8 @@ export interface OwnCommandOptions extends CommandOptions {
   /** Marks the periodic read of a client that waits for a lock. It goes to the leader, which is the first
    *  to know of a release. */
   readonly isPoll?: boolean;
+  /** Marks a command of a wait for a lock that has no time limit, so that no missing reply ends it. */
+  readonly isPersistent?: boolean;
   /** Called with the command's call when it has begun, and with null when it has ended. */
   readonly onPending?: (call: PendingCall | null) => void;
 }

@@ -27,6 +27,9 @@ const WRITES: Record<string, (db: Database) => Promise<unknown>> = {
   'an update': (db) => db.map<number>('').update('n', (n) => n + 1, { initial: 0 }),
   'a write after reads in the log': (db) => db.entry('n').then(() => db.set('n', 1)),
   'a write after a pause': (db) => sleep(db, 200).then(() => db.set('n', 1)),
+  'a write under a lock': (db) => db.withLock('M', () => db.increment('n')),
+  'a transaction that requires a lock': (db) =>
+    db.withLock('M', (lock) => db.transaction((tx) => [tx.require(lock), tx.increment('n')])),
   'a transaction with a conflict': (db) =>
     db.transaction(async (tx) => {
       await Promise.all([tx.get('held'), tx.in(db.hash('h')).get('f')]);

@@ -9,7 +9,7 @@ import {
   UsageError,
   withKey,
 } from '../errors.ts';
-import type { CommandOptions } from '../options.ts';
+import type { CommandOptions, OwnCommandOptions } from '../options.ts';
 import type { Argument } from '../requests/argument.ts';
 import type { CancelSignal } from '../transport.ts';
 import { briefly, Holding } from './holding.ts';
@@ -168,14 +168,15 @@ class Acquisition {
     return this.tooSlow;
   }
 
-  private commandOptions(): CommandOptions {
+  private commandOptions(): OwnCommandOptions {
     if (!this.isWaiting) return { reads: 'log' };
     const { signal, waitMs } = this.wanted;
     const { timeoutMs } = this.caller;
     const leftMs = waitMs === 0 ? timeoutMs : Math.max(COMMAND_MS_MIN, this.untilMs - this.nowMs);
+    const isPersistent = waitMs === Number.POSITIVE_INFINITY;
     // Reads go through the log, because a stale read of the fencing token might not show this attempt
     // yet.
-    return { signal, deadlineMs: Math.min(timeoutMs, leftMs), reads: 'log' };
+    return { signal, deadlineMs: Math.min(timeoutMs, leftMs), reads: 'log', isPersistent };
   }
 
   private get nowMs(): number {

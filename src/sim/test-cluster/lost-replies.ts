@@ -105,7 +105,8 @@ export class LostReplies {
 
   private lossOf({ args, options }: Command): Loss | undefined {
     const store = this.context.getStore();
-    if (store === BACKGROUND || isMaintenance(args)) return undefined;
+    // A wait without a limit would never end. So in `withLock`, the function's write loses its reply.
+    if (store === BACKGROUND || options.isPersistent || isMaintenance(args)) return undefined;
     if (store instanceof Loss && this.losses.has(store)) {
       store.narrowTo('the function');
       return store;
