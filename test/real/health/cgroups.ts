@@ -10,7 +10,7 @@ export interface MemoryCages {
   close(): void;
 }
 
-/** Real cgroups below that of this process, which the kernel enforces; null if none can be made. */
+/** Real cgroups below that of this process, which the kernel enforces and which can't swap; null if none can be made. */
 export function realCgroups(names: readonly string[], limitBytes: number): MemoryCages | null {
   const made: string[] = [];
   const close = () => {
@@ -27,6 +27,11 @@ export function realCgroups(names: readonly string[], limitBytes: number): Memor
       cages.set(name, folder);
       const file = first === undefined ? 'memory.max' : 'memory.limit_in_bytes';
       writeFileSync(join(folder, file), String(limitBytes), { flag: 'r+' });
+      // Version 1 limits the sum of memory and swap.
+      const swapFile = first === undefined ? 'memory.swap.max' : 'memory.memsw.limit_in_bytes';
+      writeFileSync(join(folder, swapFile), `${first === undefined ? 0 : limitBytes}`, {
+        flag: 'r+',
+      });
     }
     const script = 'echo $$ > "$0/cgroup.procs" && exec "$@"';
     return { around: (name, command) => ['sh', '-c', script, cages.get(name)!, ...command], close };
@@ -34,6 +39,15 @@ export function realCgroups(names: readonly string[], limitBytes: number): Memor
     close();
     return null;
   }
+}
+
+/** Makes commands see a machine with 8 GiB of free swap, in a mount namespace. */
+export function imitatedSwap(directory: string): (command: Command) => Command {
+  const file = join(directory, 'meminfo');
+  const real = readFileSync('/proc/meminfo', 'latin1');
+  writeFileSync(file, real.replace(/^(Swap(?:Total|Free):).*/gm, `$1 ${8 * 2 ** 20} kB`));
+  const script = 'mount --bind "$0" /proc/meminfo && exec "$@"';
+  return (command) => ['unshare', '--mount', 'sh', '-c', script, file, ...command];
 }
 
 /** Only the files of a cgroup, in a mount namespace. Nothing enforces the limit. */
