@@ -88,7 +88,7 @@ export class Caller {
     this.releases = new Releases(this);
     this.writers = new KeyedMutex(this, UPDATE_MS_MAX);
     this.unsent = new UnsentCalls(this);
-    this.latestValues = new LatestValues(client);
+    this.latestValues = new LatestValues(client, this.timers);
   }
 
   get nowMs(): number {
@@ -111,7 +111,9 @@ export class Caller {
       return Promise.reject(Object.assign(new UnavailableError(CLOSED), errorSourceOf(args, null)));
     }
     const isFree = check === undefined && this.unsent.isEmpty;
-    const answer = isFree ? this.send(args, options) : this.askInOrder(args, options, check);
+    const answer = isFree
+      ? this.latestValues.send(args, options)
+      : this.askInOrder(args, options, check);
     this.activity.begin('command');
     answer.then(this.answered, this.answered);
     return answer;
@@ -121,12 +123,6 @@ export class Caller {
   async askDirectly(args: readonly Argument[], options?: OwnCommandOptions): Promise<RespValue> {
     const answer = await this.activity.during('command', () => this.client.ask(args, options));
     return answer.take().value;
-  }
-
-  private send(args: readonly Argument[], options: CommandOptions | undefined): Promise<Answer> {
-    const answer = this.client.ask(args, options);
-    this.latestValues.follow(args, answer);
-    return answer;
   }
 
   private async askInOrder(
@@ -140,14 +136,14 @@ export class Caller {
     const keys = (check === undefined ? args.slice(1) : keysOf(name, args)).map(nameOf);
     const { nowMs, unsent } = this;
     if (check === undefined && !keys.some((key) => unsent.has(key)))
-      return await this.send(args, options);
+      return await this.latestValues.send(args, options);
     const copy = { ...options };
     const sending = unsent.exclusively(keys, check, async () => {
       for (const sent of unsent.changesOf(keys)) await sent;
       const leftMs = unsent.timeLeftMs(nowMs, copy.deadlineMs);
       if (leftMs !== undefined) copy.deadlineMs = leftMs;
       // The next command on these keys may go once this one is sent, without waiting for its reply.
-      return { answer: this.send(args, copy) };
+      return { answer: this.latestValues.send(args, copy) };
     });
     // A pending schema may itself wait for a release.
     if (!unsent.awaitsProgram) this.releases.follow(sending, false);

@@ -1,16 +1,32 @@
+import { bytesEqual } from '../../base/bytes.ts';
 import type { Answer } from '../calls/answer.ts';
-import type { Client } from '../client.ts';
+import type { Client, CommandOptions } from '../client.ts';
 import type { Argument } from '../requests/argument.ts';
 import { textOf } from '../requests/keys.ts';
 import { methodOf } from '../requests/method-names.ts';
-import { type IsOwn, storedValuesOf } from '../requests/stored-values.ts';
+import {
+  afterError,
+  HiddenValue,
+  type StoredValue,
+  storedValuesOf,
+} from '../requests/stored-values.ts';
+import type { Timers } from './timers.ts';
+
+/** Stands for a value that was gone before its client could read it. */
+export const UNREAD: unique symbol = Symbol('unread');
+type Value = Argument | typeof UNREAD;
 
 /** Ends a write. @param value what it has stored; null if nothing */
-export type EndWrite = (value: Argument | null) => void;
+export type EndWrite = (value: Value | null) => void;
+
+/** The result of a read of a key. */
+type Found = Uint8Array | 'no value' | 'no answer';
+
+const READ_PAUSE_MS = 100;
 
 /** The value with which a lost held key returns: the last one that its client has written. */
 export class LatestValue {
-  private latest: Argument;
+  private latest: Value;
   private writes = 0;
   /** The number of the write that has stored `latest`. Writes may end out of order. */
   private latestWrite = 0;
@@ -20,7 +36,7 @@ export class LatestValue {
     this.latest = value;
   }
 
-  get value(): Argument {
+  get value(): Value {
     return this.latest;
   }
 
@@ -50,9 +66,11 @@ export class LatestValue {
 export class LatestValues {
   private readonly byKey = new Map<string, Set<LatestValue>>();
   private readonly client: Client;
+  private readonly timers: Timers;
 
-  constructor(client: Client) {
+  constructor(client: Client, timers: Timers) {
     this.client = client;
+    this.timers = timers;
   }
 
   add(key: string, latest: LatestValue): void {
@@ -74,29 +92,53 @@ export class LatestValues {
     };
   }
 
-  /** Notes a command that has just been sent. */
-  follow(args: readonly Argument[], answer: Promise<Answer>): void {
+  /** Sends a command, and notes what it stores. A key whose value it computes is read before and after it. */
+  send(args: readonly Argument[], options: CommandOptions | undefined): Promise<Answer> {
+    const { byKey, client } = this;
     // The value of a further holder ends with its release, so the earlier holder keeps its own.
-    if (this.byKey.size === 0 || methodOf(args) === 'map.hold') return;
-    for (const { key, valueAfter } of storedValuesOf(args)) {
-      const end = this.begin(textOf(key));
-      if (end === null) continue;
-      answer.then(
-        ({ isInDoubt, reply }) => {
-          const value = reply !== null || isInDoubt ? valueAfter(reply) : null;
-          if (typeof value === 'function') this.readBack(key, value).then(end, () => end(null));
-          else end(value);
-        },
-        () => end(null),
-      );
+    if (byKey.size === 0 || methodOf(args) === 'map.hold') return client.ask(args, options);
+    const held = storedValuesOf(args).filter(({ key }) => byKey.has(textOf(key)));
+    const readAll = () => held.map(({ isComputed, key }) => (isComputed ? this.read(key) : null));
+    const before = readAll();
+    const answer = client.ask(args, options);
+    const after = readAll();
+    for (const [at, stored] of held.entries()) {
+      const end = this.begin(textOf(stored.key))!;
+      this.valueOf(stored, answer, before[at]!, after[at]!).then(end, () => end(null));
     }
+    return answer;
   }
 
-  /** Reads what a write has stored. @returns null if the key is gone, or has a different writer's value */
-  private async readBack(key: Argument, isOwn: IsOwn): Promise<Argument | null> {
-    const { reply } = await this.client.ask(['GET', key], { reads: 'index' });
-    return reply?.kind === 'bulk' && isOwn(textOf(reply.bytes))
-      ? new Uint8Array(reply.bytes)
-      : null;
+  /** What a command has stored; null if nothing. */
+  private async valueOf(
+    { isComputed, key, valueAfter }: StoredValue,
+    answering: Promise<Answer>,
+    before: Promise<Found> | null,
+    after: Promise<Found> | null,
+  ): Promise<Value | null> {
+    const { isInDoubt, refusal, reply } = await answering;
+    if (reply === null && refusal === null && !isInDoubt) return null;
+    const value = refusal === null ? valueAfter(reply) : afterError(isComputed);
+    if (!(value instanceof HiddenValue)) return value;
+    let found = await (after ?? this.read(key));
+    const isLate = found === 'no answer';
+    while (found === 'no answer' && this.byKey.has(textOf(key)) && !this.client.isClosed) {
+      await this.timers.pause(READ_PAUSE_MS);
+      found = await this.read(key);
+    }
+    if (typeof found === 'string') {
+      // The key of a script that was acknowledged may have had a new value until it expired.
+      return value.isCertain || (isLate && reply !== null) ? UNREAD : null;
+    }
+    const old = await before;
+    const hasChanged = !(old instanceof Uint8Array && bytesEqual(old, found));
+    return value.isOwn(textOf(found), hasChanged) ? found : null;
+  }
+
+  /** Never rejects. */
+  private async read(key: Argument): Promise<Found> {
+    const answer = await this.client.ask(['GET', key], { reads: 'index' }).catch(() => null);
+    if (answer?.reply?.kind === 'bulk') return new Uint8Array(answer.reply.bytes);
+    return answer?.reply === null && answer.refusal === null ? 'no answer' : 'no value';
   }
 }

@@ -1,5 +1,6 @@
 import { nameOf } from '../context/arguments.ts';
 import type { Caller } from '../context/caller.ts';
+import { UNREAD } from '../context/latest-values.ts';
 import { UnknownOutcomeError } from '../errors.ts';
 import { textOf } from '../requests/keys.ts';
 import type { Condition, RevisionKey } from './revision-key.ts';
@@ -68,7 +69,9 @@ export class Holders {
   /** The value that `end` has deleted, for an update that stores a result with this TTL; else null. */
   textBeforeEnd(key: string, ttlMs: number): string | null {
     const holder = this.caller.activity.ending.aborted ? this.find(key) : null;
-    return holder !== null && ttlMs > holder.key.ttlMs ? textOf(holder.key.latest.value) : null;
+    if (holder === null || ttlMs <= holder.key.ttlMs) return null;
+    const { value } = holder.key.latest;
+    return value === UNREAD ? null : textOf(value);
   }
 
   /** Writes a key that has a holder, as `RevisionKey.replace` does. @returns whether it was written */

@@ -1,7 +1,7 @@
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { type Caller, commandError } from '../context/caller.ts';
-import { LatestValue } from '../context/latest-values.ts';
-import { UnknownOutcomeError } from '../errors.ts';
+import { LatestValue, UNREAD } from '../context/latest-values.ts';
+import { LockLostError, UnknownOutcomeError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 import { textOf } from '../requests/keys.ts';
 import { sentBy } from '../requests/method-names.ts';
@@ -11,6 +11,9 @@ import { ChangeQueue, type Result, type Send, type Write } from './change-queue.
 import { Keeper } from './keeper.ts';
 import { writeLease } from './lease-write.ts';
 import type { RenewalBatches, Renewed } from './renewal-batches.ts';
+
+const CANT_RETURN =
+  "can't return until you set it: a command has replaced its value, which was gone before it could be read";
 
 /** A held key as its holder has last written it. */
 export interface Written {
@@ -106,6 +109,7 @@ export class RevisionKey {
       if (this.revision !== null && this.revision !== before) return true;
       const { deadlineMs } = this.queue;
       const { value } = this.latest;
+      if (value === UNREAD) throw new LockLostError(`${this.key} ${CANT_RETURN}`);
       const found = await writeLease((mark) => {
         const command = this.setting(value, ['NX', ...mark]);
         return this.batches.send({ lease: this, kind: 'return', command, deadlineMs });

@@ -2,18 +2,30 @@ import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { Argument } from './argument.ts';
 import { lowerCase, partsOfTransaction, textOf } from './keys.ts';
 
-/** Decides whether the value that a key has after a command is that command's, and not another client's. */
-export type IsOwn = (found: string) => boolean;
+/** A value that neither the arguments nor the reply of a command show, so that the key must be read. */
+export class HiddenValue {
+  /** Whether the command has certainly replaced the old value. */
+  readonly isCertain: boolean;
+  /** Decides whether the value after the command is that command's, and not another client's. */
+  readonly isOwn: (found: string, hasChanged: boolean) => boolean;
+
+  constructor(isCertain: boolean, isOwn: HiddenValue['isOwn'] = () => true) {
+    this.isCertain = isCertain;
+    this.isOwn = isOwn;
+  }
+}
 
 /** A string that a command may store. */
 export interface StoredValue {
   readonly key: Argument;
+  /** Whether even a successful command hides the value. */
+  readonly isComputed: boolean;
   /**
-   * The value that the command has stored; null if none, and a function if only a read can tell.
+   * The value that the command has stored; null if none.
    * @param reply null if the outcome is unknown. Only a write of one key without a condition then
    *   needs no read, because no other may take effect late and on its own
    */
-  valueAfter(reply: RespValue | null): Argument | IsOwn | null;
+  valueAfter(reply: RespValue | null): Argument | HiddenValue | null;
 }
 
 type Finder = (args: readonly Argument[]) => readonly StoredValue[];
@@ -21,10 +33,8 @@ type Finder = (args: readonly Argument[]) => readonly StoredValue[];
 const isSuccess = (reply: RespValue | null): boolean =>
   reply?.kind === 'simple' || (reply?.kind === 'integer' && Number(reply.value) === 1);
 
-const oneOf =
-  (values: readonly (Argument | undefined)[]): IsOwn =>
-  (found) =>
-    values.some((value) => textOf(value) === found);
+const ifFound = (value: Argument | undefined): HiddenValue =>
+  new HiddenValue(false, (found) => found === textOf(value));
 
 /** A write with a condition. */
 const ifStored = (
@@ -33,29 +43,43 @@ const ifStored = (
   isStored: typeof isSuccess = isSuccess,
 ): StoredValue => ({
   key,
+  isComputed: false,
   valueAfter(reply) {
     if (isStored(reply)) return value ?? null;
-    return reply === null ? oneOf([value]) : null;
+    return reply === null ? ifFound(value) : null;
   },
 });
 
+const IF_CHANGED = new HiddenValue(false, (_, hasChanged) => hasChanged);
+
 /** A write whose value depends on the stored data. */
 const computed =
-  (keyAt: number, isStored: typeof isSuccess = (reply) => reply !== null): Finder =>
+  (keyAt: number, isStored: typeof isSuccess = () => true): Finder =>
   (args) => [
-    { key: args[keyAt] ?? '', valueAfter: (reply) => (isStored(reply) ? () => true : null) },
+    {
+      key: args[keyAt] ?? '',
+      isComputed: true,
+      valueAfter(reply) {
+        if (reply === null) return IF_CHANGED;
+        return isStored(reply) ? new HiddenValue(true) : null;
+      },
+    },
   ];
 
-/** A script may only read its keys, so a value counts only if the script got it as an argument. */
+const bitfield: Finder = (args) =>
+  args.slice(2).some((word) => /^(set|incrby)$/.test(lowerCase(word))) ? computed(1)(args) : [];
+
+/** A script may only read its keys. So a value counts only if it is new, or an argument of the script. */
 const script: Finder = (args) => {
   const end = 3 + Number(textOf(args[2]));
-  if (end >= args.length) return [];
-  return args.slice(3, end).map((key) => ({ key, valueAfter: () => oneOf(args.slice(end)) }));
+  const isGiven = (found: string) => args.slice(end).some((value) => textOf(value) === found);
+  const value = new HiddenValue(false, (found, hasChanged) => hasChanged || isGiven(found));
+  return args.slice(3, end).map((key) => ({ key, isComputed: true, valueAfter: () => value }));
 };
 
 const always =
   (valueAt: number): Finder =>
-  (args) => [{ key: args[1] ?? '', valueAfter: () => args[valueAt] ?? null }];
+  (args) => [{ key: args[1] ?? '', isComputed: false, valueAfter: () => args[valueAt] ?? null }];
 
 const pairs = (words: readonly Argument[]): StoredValue[] =>
   words.flatMap((key, at) => (at % 2 === 0 ? ifStored(key, words[at + 1]) : []));
@@ -63,9 +87,11 @@ const pairs = (words: readonly Argument[]): StoredValue[] =>
 const sum: Finder = ([, key = '']) => [
   {
     key,
+    isComputed: false,
     valueAfter(reply) {
-      if (reply?.kind === 'integer') return String(reply.value);
-      return reply?.kind === 'bulk' ? textOf(reply.bytes) : null;
+      if (reply === null) return IF_CHANGED;
+      if (reply.kind === 'integer') return String(reply.value);
+      return reply.kind === 'bulk' ? textOf(reply.bytes) : null;
     },
   },
 ];
@@ -81,17 +107,23 @@ function isSet(args: readonly Argument[], reply: RespValue | null): boolean {
   return condition === 'xx' && reply?.kind === 'bulk';
 }
 
+/** The value after a command that has failed. A script that returns an error keeps its writes. */
+export const afterError = (isComputed: boolean): HiddenValue | null =>
+  isComputed ? IF_CHANGED : null;
+
 const transaction: Finder = (args) =>
   partsOfTransaction(args).commands.flatMap((command, place) =>
-    storedValuesOf(command).map(({ key, valueAfter }) => ({
+    storedValuesOf(command).map(({ key, isComputed, valueAfter }) => ({
       key,
+      isComputed,
       valueAfter(replies) {
         if (replies === null) {
           const value = valueAfter(null);
-          return value === null || typeof value === 'function' ? value : oneOf([value]);
+          return value === null || value instanceof HiddenValue ? value : ifFound(value);
         }
         const reply = replies.kind === 'array' ? replies.items[place] : undefined;
-        return reply === undefined || reply.kind === 'error' ? null : valueAfter(reply);
+        if (reply === undefined) return null;
+        return reply.kind === 'error' ? afterError(isComputed) : valueAfter(reply);
       },
     })),
   );
@@ -109,6 +141,7 @@ const FINDERS = new Map<string, Finder>([
   ...['append', 'setrange', 'setbit'].map((name) => [name, computed(1)] as const),
   ...['rename', 'renamenx', 'copy'].map((name) => [name, computed(2, isSuccess)] as const),
   ['bitop', computed(2)],
+  ['bitfield', bitfield],
   ['eval', script],
   ['evalsha', script],
   ['transaction', transaction],

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { Client } from '../../../src/client/client.ts';
 import { slow } from '../../amount.ts';
 import { worlds } from '../test-world.ts';
 
@@ -13,6 +14,10 @@ async function holding(options: object = {}) {
   const map = db.map<number>('', { ...SHORT, ...options });
   return { cluster, db, map, me: await map.hold('ä', 1, HOLD), other };
 }
+
+const INCREMENT = "redis.call('INCR', KEYS[1])";
+/** Lets the value outlast the timeout of a call. */
+const KEEP = "redis.call('EXPIRE', KEYS[1], 3)";
 
 type Step = (scene: Awaited<ReturnType<typeof holding>>) => Promise<unknown>;
 
@@ -43,6 +48,17 @@ const REPLACING: Record<string, Step> = {
   SETRANGE: ({ db }) => db.call('SETRANGE', 'ä', 0, 2),
   RENAME: ({ db }) => db.set('b', 2, SHORT).then(() => db.call('RENAME', 'b', 'ä')),
   'a script': ({ db }) => db.call('EVAL', "redis.call('SETEX', KEYS[1], 2, ARGV[1])", 1, 'ä', 2),
+  'a script that computes the value': ({ db }) => db.call('EVAL', INCREMENT, 1, 'ä'),
+  'a script that returns an error after its write': ({ db }) =>
+    assert.rejects(db.call('EVAL', `${INCREMENT} return redis.error_reply('late')`, 1, 'ä')),
+  'a script, and a deletion that is not awaited': ({ db }) =>
+    Promise.all([db.call('EVAL', INCREMENT, 1, 'ä'), db.delete('ä')]),
+  'a script in a transaction': ({ db }) => db.call('TRANSACTION', 4, 'EVAL', INCREMENT, 1, 'ä'),
+  BITFIELD: ({ db }) => db.call('BITFIELD', 'ä', 'INCRBY', 'u8', 0, 1),
+  'a script without a reply': ({ cluster, db }) =>
+    assert.rejects(cluster.loseReply(() => db.call('EVAL', `${INCREMENT} ${KEEP}`, 1, 'ä'))),
+  'an increment without a reply': ({ cluster, db }) =>
+    db.expire('ä', '3s').then(() => assert.rejects(cluster.loseReply(() => db.increment('ä')))),
   'a transaction without a reply': ({ cluster, db, map }) =>
     assert.rejects(cluster.loseReply(() => db.transaction((tx) => tx.in(map).set('ä', 2)))),
   'a set without a reply': ({ cluster, map }) =>
@@ -61,6 +77,9 @@ const KEEPING: Record<string, Step> = {
   'a condition that fails': ({ map }) => map.set('ä', 2, { ifAbsent: true }),
   "a script that reads another client's value": ({ db, other }) =>
     other.set('ä', 2).then(() => db.call('EVAL', "return redis.call('GET', KEYS[1])", 2, 'ä', 'b')),
+  "a BITFIELD that reads another client's value": ({ db, other }) =>
+    other.set('ä', 2).then(() => db.call('BITFIELD', 'ä', 'GET', 'u8', 0)),
+  'a script that deletes it': ({ db }) => db.call('EVAL', "redis.call('DEL', KEYS[1])", 1, 'ä'),
   'a COPY that fails': ({ db, other }) => other.set('ä', 2).then(() => db.call('COPY', 'b', 'ä')),
   'a condition that fails without a reply': ({ cluster, db }) =>
     assert.rejects(cluster.loseReply(() => db.set('ä', 2, { ifAbsent: true }))),
@@ -103,6 +122,45 @@ for (const options of [{}, { schema: async (n: number) => n }]) {
       await cluster.advance('3s');
       assert.equal(await map.get('ä'), 12);
     });
+
+    it('only after a set, if the result of APPEND has expired unread', async () => {
+      const { cluster, db, map, other } = await holding(options);
+      const problems: string[] = [];
+      const me = await map.hold('b', 1, { ...HOLD, onProblem: (e) => problems.push(e.message) });
+      const source = ['TRANSACTION', 3, 'APPEND', 'b', 2, 2, 'DEL', 'b'] as const;
+      await db.call(...source);
+      await cluster.advance('3s');
+      assert.equal(await other.get('b'), null);
+      assert.match(problems.at(-1)!, /^b can't return until you set it/);
+      await me.set(3);
+      await cluster.advance('1s');
+      assert.deepEqual([await other.get('b'), me.isHeld], ['3', true]);
+    });
+
+    for (const [name, seconds, value] of [
+      ['with the value that a read finds after an outage', 6, '2'],
+      ['with no old value if the key expires before a read gets through', 1, null],
+    ] as const) {
+      it(name, async (t) => {
+        const { cluster, db, other } = await holding(options);
+        // Only the reads after the script are lost.
+        const { ask } = Client.prototype;
+        let lost = 0;
+        const losing = t.mock.method(
+          Client.prototype,
+          'ask',
+          function (this: Client, ...call: Parameters<typeof ask>) {
+            const isLost = call[0][0] === 'GET' && lost++ > 0;
+            return isLost ? ask.call(this, call[0], call[1], '127.0.0.1:1') : ask.apply(this, call);
+          },
+        );
+        await db.call('EVAL', `${INCREMENT} redis.call('EXPIRE', KEYS[1], ${seconds})`, 1, 'ä');
+        await cluster.advance('3s');
+        losing.mock.restore();
+        await cluster.advance('6s');
+        assert.deepEqual([await other.get('ä'), lost > 2], [value, true]);
+      });
+    }
 
     it('with the value of the last call, if neither hold nor set is awaited', async () => {
       const { cluster, map, other } = await holding(options);
