@@ -54,8 +54,10 @@ export class LatestValue {
     });
     this.pending.add(ended);
     return (value) => {
-      if (value !== null && write > this.latestWrite)
-        [this.latest, this.latestWrite] = [value, write];
+      if (value !== null && write > this.latestWrite) {
+        this.latest = value;
+        this.latestWrite = write;
+      }
       this.pending.delete(ended);
       resolve();
     };
