@@ -1,5 +1,5 @@
 # Three nodes on Kubernetes, with TLS and an administrator. docs/operating/kubernetes.md has the steps.
-# kubernetes-archive.yml adds the backups.
+# kubernetes-app.yml adds a program with a gateway, and kubernetes-archive.yml the backups.
 apiVersion: v1
 kind: Service
 metadata:
@@ -16,7 +16,8 @@ spec:
     - { name: members, port: 17001 }
     - { name: http, port: 7100 }
 ---
-# One address for clients, in any namespace. It leads only to pods that are ready.
+# One address for clients without a gateway, in any namespace. It leads only to pods that are ready, but closes
+# no connection to a dead machine, so its clients need a timeout.
 apiVersion: v1
 kind: Service
 metadata:

@@ -5,11 +5,13 @@ import { request } from 'node:https';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
+import { fetchWhole } from '../../fetch-whole.ts';
 import { page } from '../../structure/documents.ts';
 import { missingTool } from '../../tools.ts';
 import { untilWhile } from '../../until.ts';
 import { Operator } from '../operator.ts';
-import type { Program } from '../program.ts';
+import { Program } from '../program.ts';
+import { STEADY_MS } from '../timing.ts';
 
 const MANIFEST = fileURLToPath(new URL('../../../../examples/kubernetes.yml', import.meta.url));
 
@@ -36,12 +38,57 @@ function probe(port: number, path: string): Promise<number> {
   });
 }
 
+/** Starts both containers of kubernetes-app.yml, in their order. @returns the program, once it counts */
+async function startApp(operator: Operator): Promise<Program> {
+  const manifest = page('examples/kubernetes-app.yml').text;
+  const [listen, http] = [operator.address(20), operator.address(21)];
+  const flags = argumentsOf(manifest, true)
+    .join(' ')
+    .replace(/dkvs-(\d)\.dkvs\.default\.svc:7001/g, (_, pod) => operator.address(Number(pod)))
+    .replace('/secrets/', 'secrets/')
+    .replace('127.0.0.1:6379', listen)
+    .replace('0.0.0.0:7101', http);
+  // The image sets both variables.
+  await operator.serve(`export DKVS_DATA=data DKVS_HTTP=7100; dkvs gateway ${flags}`);
+  for (const [, path] of manifest.matchAll(/httpGet: \{ path: (\S+), port: 7101 /g)) {
+    const options = { headers: { connection: 'close' } };
+    assert.ok((await fetchWhole(`http://${http}${path}`, options)).ok);
+  }
+  const [writeUrl] = /^\(umask .*app-url\)$/m.exec(page('docs/operating/kubernetes.md').text)!;
+  await operator.run(writeUrl.replace('127.0.0.1:6379', listen));
+  const url = readFileSync(join(operator.directory, 'secrets/app-url'), 'utf8');
+  const [, script] = /command: \[sh, -c, '(.*)'\]/.exec(manifest)!;
+  const program = operator.type(`export REDIS_URL='${url}'; ${script}`);
+  await program.prints(/^1\n/);
+  return program;
+}
+
 describe('the example for Kubernetes', () => {
   it('never lets an update stop a pod that the majority needs', () => {
     const manifest = readFileSync(MANIFEST, 'utf8');
     assert.match(manifest, /^ {2}updateStrategy: \{ type: OnDelete \}$/m);
     assert.match(manifest, /readinessProbe:\s+httpGet: \{ path: \/health\/voter,/);
   });
+
+  for (const [shell, ...flags] of [['sh'], ['zsh', '--no-rcs', '--interactive']] as const) {
+    it(`has an update loop that ${shell} runs one pod at a time`, {
+      skip: missingTool(shell),
+    }, async () => {
+      const { lines } = page('docs/operating/kubernetes.md').blocks.find(({ lines }) =>
+        lines.some((line) => line.includes('until kubectl')),
+      )!;
+      const program = new Program([shell, ...flags, '-s'], { detached: true });
+      const kubectl = `kubectl() { printf '<%s>' "$@"; echo; }`;
+      program.process.stdin!.end([kubectl, ...lines, ''].join('\n'));
+      await program.ended();
+      const pods = [2, 1, 0].map((pod) => `<pod/dkvs-${pod}>`);
+      const wait = `<wait><--for=condition=Ready>${pods.join('')}`;
+      assert.deepEqual(
+        program.stdout.match(/<(wait|delete)>.*/g),
+        pods.flatMap((pod) => [wait, `<delete>${pod}`]),
+      );
+    });
+  }
 
   it('has a writable /tmp, and a certificate for the usual names of its Services', async (t) => {
     assert.match(
@@ -63,8 +110,8 @@ describe('the example for Kubernetes', () => {
     }
   });
 
-  it('starts three nodes together, serves the tools and the archiver, and replaces a node whose volume is lost', {
-    skip: missingTool('openssl'),
+  it('starts three nodes together, serves the tools, the archiver and a program with its sidecar, and replaces a node whose volume is lost', {
+    skip: missingTool('openssl', 'redis-cli'),
   }, async () => {
     const operator = await Operator.create();
     const manifest = readFileSync(MANIFEST, 'utf8');
@@ -80,7 +127,7 @@ describe('the example for Kubernetes', () => {
           .replace('/data/', `data-${pod}/`)
           .replace('/secrets/', 'secrets/'),
       );
-      return operator.type(`dkvs serve ${flags.join(' ')}`);
+      return operator.type(`dkvs serve ${flags.join(' ')} --election-timeout ${STEADY_MS}`);
     };
     const [, readiness] = /readinessProbe:\s+httpGet: \{ path: (\S+),/.exec(manifest)!;
     const isReady = (job: Program, pod: number) =>
@@ -125,8 +172,15 @@ describe('the example for Kubernetes', () => {
         .type(`export DKVS_DATA=data ${variablesOf('archive')}; ${follow}`)
         .prints(/is up to date/);
 
+      const program = await startApp(operator);
+      await inTools('dkvs transfer dkvs-1');
+      assert.match(await inTools('dkvs status'), /dkvs-1 .*leader/);
       jobs[1]!.process.kill('SIGKILL');
       await jobs[1]!.ended();
+      const count = program.stdout.split('\n').length + 2;
+      await program.prints(new RegExp(`^${count}\n`, 'm'));
+      const counted = Array.from({ length: count }, (_, index) => String(index + 1));
+      assert.deepEqual(program.output.split('\n').slice(0, count), counted);
       rmSync(`${operator.directory}/data-1`, { recursive: true });
       const again = start(1, false);
       await again.prints(/^ready dkvs-1 /m);

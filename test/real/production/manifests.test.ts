@@ -47,7 +47,7 @@ test('Kubernetes accepts the example manifests, and refuses a misspelled field',
   };
 
   const names = readdirSync(join(ROOT, 'examples')).filter((name) => name.startsWith('kubernetes'));
-  assert.ok(names.length >= 3);
+  assert.ok(names.length >= 4);
   for (const name of names) {
     const { text } = page(`examples/${name}`);
     const { code, output } = await validate(text);
