@@ -7,6 +7,7 @@ export const KEYWORDS = {
     'nodes-and-the-leader': 'master, slave, primary, secondary, roles',
     'the-log-and-the-majority': 'Raft, synchronous replication, consensus, quorum, WAL, commit',
     failover: 'what is Raft, automatic promotion, election, term, duration',
+    'partitions-and-split-brain': 'both servers think they are the leader, netsplit',
     'keys-and-revisions': 'data model, supported types, streams',
   },
   'start/questions': {
@@ -18,6 +19,8 @@ export const KEYWORDS = {
     'what-happens-when-a-node-or-the-leader-crashes': 'how long does a failover take, downtime',
     'which-ports-does-it-use-and-how-do-i-change-them': 'EADDRINUSE, address already in use',
     'can-i-turn-off-fsync': 'in-memory only, disable persistence',
+    'which-node-is-the-leader-and-is-the-cluster-healthy': 'tell or find the master',
+    'how-do-i-stop-restart-or-reset-the-cluster': 'shut down cleanly',    'how-many-nodes-do-i-need': 'are two enough',
     'how-do-i-set-a-password': 'default password',
   },
   'start/getting-started': {
@@ -162,7 +165,7 @@ export const KEYWORDS = {
       'all machines destroyed, majority gone, last survivor, restore from backup',
   },
   'operating/security': {
-    'threat-model': 'attacker, internet, untrusted network',
+    'threat-model': 'attacker, internet, untrusted network, encrypted on disk, at rest',
     'users-and-authentication': 'ACL, account, role, grant, revoke, auth',
     'change-the-password-of-admin': 'forgot, lost, reset, locked out, root',
     tls: 'in transit, mutual, mTLS, generate certificates',

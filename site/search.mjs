@@ -66,7 +66,7 @@ function synonymsOf(question) {
     'keys that expire': 'expiry|expiration|(a|with|set) ttl|time to live',
     kubernetes: 'k8s|helm',
     'kill the leader': '(kill|crash|simulat|test|try)\\w* .*(node|failover|failure)s?',
-    language: 'golang|spring|dotnet|kotlin|scala|elixir|flask|fastapi|lettuce',
+    language: 'c(?=#|\\+\\+)|golang|spring|dotnet|kotlin|scala|elixir|flask|fastapi|lettuce',
     'late commits': 'slow|sluggish',
     leader: 'primary',
     licence: 'license|open source|is (it|dkvs) free',

@@ -68,6 +68,10 @@ export const QUESTIONS: Readonly<Record<string, RegExp>> = {
   'what node version do I need': /#getting-started/,
   'can I use it without a cluster': /#can-i-run-a-single/,
   'config file example': /settings/,
-  'does ioredis work': /#(tested|redis)-clients/,
+  'does ioredis work': /#(tested|redis)-clients/,  'how do I talk to it from C#': /#how-do-i-connect-from/,
+  'how can I tell which node is the master': /#which-node-is-the-leader/,
+  'how do I shut it down cleanly': /#how-do-i-stop/,
+  'two servers think they are leader': /#partitions-and-split-brain/,
+  'is data encrypted on disk': /#threat-model/,
   'in-memory only': /#can-i-turn-off-fsync/,
 };
