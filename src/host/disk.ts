@@ -12,6 +12,10 @@ import { blockBytesOf } from './block-size.ts';
 /** Whether this process may still change the directory. Asked before every change, so it is cheap. */
 type MayChange = () => boolean;
 
+/** Files that macOS, Windows and KDE put into a folder that a user looks at. They aren't listed, so a
+ *  folder that looks empty to the user counts as empty. */
+const OF_FILE_MANAGERS = /^(\.DS_Store|\._.*|\.directory|Thumbs\.db|desktop\.ini)$/i;
+
 /** A data directory in the file system. */
 export class NodeDisk implements Disk {
   private readonly directory: string;
@@ -47,7 +51,7 @@ export class NodeDisk implements Disk {
     return attempt('list', this.directory, () =>
       fs
         .readdirSync(this.directory, { withFileTypes: true })
-        .filter((entry) => entry.isFile())
+        .filter((entry) => entry.isFile() && !OF_FILE_MANAGERS.test(entry.name))
         .map((entry) => entry.name)
         .sort(),
     );

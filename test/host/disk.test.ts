@@ -36,6 +36,13 @@ test('lists only regular files', () => {
   assert.deepEqual(new NodeDisk(name).list(), []);
 });
 
+test("doesn't list the files of file managers, so that an emptied folder counts as empty", () => {
+  const name = newDirectory();
+  for (const file of ['.DS_Store', '._state.0', 'Thumbs.db', 'desktop.ini', '.directory', '.env'])
+    fs.writeFileSync(path.join(name, file), '');
+  assert.deepEqual(new NodeDisk(name).list(), ['.env']);
+});
+
 test('counts free space in fragments, not in the best size for a transfer', {
   skip: missingTool('stat'),
 }, (context) => {
