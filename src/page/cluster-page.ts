@@ -39,6 +39,7 @@ function show(cluster: LiveCluster): void {
   showEvents(events.compare(cluster, nowMs));
   for (const id of ['try', 'traffic']) byId(id).hidden = !cluster.canAct;
   byId('outdated').hidden = cluster.canAct || location.hash === '';
+  byId('watching').hidden = cluster.needsToken !== true || location.hash !== '';
   if (cluster.canAct) showHint(tour.follow(cluster), act);
   if (!isFirst) return;
   showStats(cluster);

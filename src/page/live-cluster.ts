@@ -6,6 +6,8 @@ export interface LiveCluster {
   readonly nodes: readonly LiveNode[];
   /** Whether the page may act on the nodes: only for a local cluster, and with the token of its link. */
   readonly canAct: boolean;
+  /** Present if the page could act, but the visitor's link has no valid token. */
+  readonly needsToken?: true;
 }
 
 /** Whether a node runs, or why not. `frozen`, `cut-off` and `stopped` are results of the page's own

@@ -17,6 +17,8 @@ const OUTCOMES: ReadonlyMap<number, CommandReply['outcome']> = new Map([
   [ExitCode.Unknown, 'unknown'],
 ]);
 
+const OF_TRANSACTIONS = /^(multi|exec|discard|watch|unwatch)$/i;
+
 /** Runs a line that was typed in the live page. */
 export async function runTypedLine(client: Client, line: string): Promise<CommandReply> {
   const words = wordsOf(line);
@@ -31,6 +33,12 @@ export async function runTypedLine(client: Client, line: string): Promise<Comman
       throw usageError(
         `${name} is not a command of the cluster`,
         'for more, run `dkvs` in a terminal',
+      );
+    }
+    if (OF_TRANSACTIONS.test(name)) {
+      throw usageError(
+        `${name.toUpperCase()} needs a connection of its own, which this page doesn't keep`,
+        'run `dkvs` in a terminal, or send one TRANSACTION here: `help transaction` shows how',
       );
     }
     const reply = await client.command([name, ...words.slice(1)]);

@@ -103,7 +103,8 @@ export class LiveFeed {
   }
 
   private sendTo(page: LivePage, canAct: boolean): void {
-    const rest = { canAct } satisfies Omit<LiveCluster, 'nodes'>;
+    const needsToken = !canAct && this.site.local !== null;
+    const rest: Omit<LiveCluster, 'nodes'> = needsToken ? { canAct, needsToken } : { canAct };
     page.send(`{"nodes":${this.sent},${JSON.stringify(rest).slice(1)}`);
   }
 

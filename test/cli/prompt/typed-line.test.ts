@@ -31,7 +31,9 @@ describe('a command line in the live page', () => {
     ['GET "open', 'unbalanced quotes'],
     ['STE a b', /^ERR unknown command 'STE'\n {2}did you mean `set`/],
     ['.connect elsewhere', /not a command of the cluster/],
-    ['MULTI', /needs a connection of its own/],
+    ['MULTI', /needs a connection of its own.*\n.*`dkvs` in a terminal.*`help transaction`/],
+    ['watch k', /^WATCH needs a connection of its own.*\n.*`dkvs` in a terminal/],
+    ['help transaction', /^TRANSACTION /],
   ];
   it('reports the outcome, and quotes a value alike in a command and a reply', async () => {
     const set = await runTypedLine(client, `SET 'a b' "c d"`);

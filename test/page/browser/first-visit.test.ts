@@ -119,6 +119,16 @@ describe('a first visit to the live page of real nodes', { skip: missingTool('ch
     await shows('#summary', 'All 3 nodes work.');
   });
 
+  it('says to open the printed link if it has no token', async () => {
+    assert.ok(await page.locator('#watching').isHidden());
+    await page.goto(site.origin);
+    await shows('#watching', 'open the whole link');
+    await checkAccessibility(page);
+    await page.goto(`${site.origin}/#${site.token}`);
+    await page.locator('#try').waitFor();
+    assert.ok(await page.locator('#watching').isHidden());
+  });
+
   it('says that its link is outdated, and takes the new one without a reload', async () => {
     const { origin, token: old } = site;
     await site.stopCluster();

@@ -39,6 +39,7 @@ describe('an open page', () => {
     assert.deepEqual([node!.name, node!.role, node!.term], ['n1', 'leader', 3]);
     assert.deepEqual(node!.log, { first: 1, appended: 10, onDisk: 10, committed: 9, applied: 9 });
     assert.equal(page.states[0]!.canAct, false);
+    assert.equal(page.states[0]!.needsToken, undefined, 'a single node has no token');
     await pass(200);
     assert.equal(page.states.length, 1, 'nothing has changed');
     term = 4;
