@@ -1,6 +1,6 @@
 #!/usr/bin/env node
-// Runs the npm scripts. Each works in a fresh checkout, because it first installs the development tools and
-// builds the parts that it needs. npm runs `prepare` after an install in a checkout, before packing, during an
+// Runs the npm scripts. Each works in a fresh checkout, because it first installs the tools and builds
+// the parts that it needs. npm runs `prepare` after an install in a checkout, before packing, during an
 // install from a git URL, and before the first `npx dkvs` in a checkout.
 
 import { spawn } from 'node:child_process';
@@ -9,11 +9,13 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { buildParts, MODULES, PACKAGE, PRODUCT } from './build/parts.mjs';
 import { checkout } from './checkout.mjs';
+import { BUNDLER, bundlerPackages, installBundler } from './install/bundler.mjs';
 import { needsInstall } from './install/freshness.mjs';
 
 const [task = '', ...extra] = process.argv.slice(2);
 // JavaScript files instead of node_modules/.bin, which has shell scripts on Windows.
 const compiler = join(checkout, 'node_modules', 'typescript', 'bin', 'tsc');
+const bundler = join(checkout, 'node_modules', BUNDLER);
 const linter = join(checkout, 'node_modules', '@biomejs', 'biome', 'bin', 'biome');
 
 /** The parts that each task needs, and what it then does. */
@@ -35,6 +37,11 @@ const tasks = {
   branch: [PACKAGE, branch],
 };
 
+/** The tasks that need no development tool but the bundler. */
+const BUNDLER_SUFFICES = ['start', 'demo', 'playground'];
+/** The tasks that run real nodes. */
+const RUN_NODES = ['start', 'demo', 'test', 'bench', 'mutants', 'packages'];
+
 /** `npm start` serves the live page, unless it is told otherwise. */
 function livePage() {
   return extra.some((word) => word.startsWith('--http')) ? [] : ['--http'];
@@ -49,10 +56,34 @@ function checkArguments() {
     fail(2, ['options follow two dashes: npm start -- --nodes 5']);
 }
 
+/** Says before the installation what the first node would say after it. */
+function checkPlatform() {
+  if (process.platform !== 'win32' || !RUN_NODES.includes(task)) return;
+  fail(1, [
+    "a node can't run on Windows, where Node.js can't sync a directory",
+    'use WSL (wsl --install), and install Node.js and clone DKVS there. `npm run playground` works without it',
+  ]);
+}
+
 /** Installs the packages of a folder's lockfile, unless they are there. */
 async function install(folder, tools) {
   if (!needsInstall(folder)) return;
   say(`installing ${tools} (npm ci)`);
+  await npmCi(folder, folder);
+}
+
+const installTools = () => install(checkout, 'the development tools');
+
+/** Installs only the bundler, unless that would remove the other tools. */
+async function installForBuild() {
+  if (!needsInstall(checkout, bundlerPackages(checkout))) return;
+  if (existsSync(compiler)) return await installTools();
+  say(`installing ${BUNDLER} (npm ci)`);
+  await installBundler(checkout, (folder) => npmCi(folder, checkout));
+}
+
+/** @param {string} origin the folder from which the lockfile comes */
+async function npmCi(folder, origin) {
   const npm = process.platform === 'win32' ? 'npm.cmd' : 'npm';
   // Without scripts, because `prepare` would build more than the task needs. With NODE_ENV=production, npm
   // would omit the tools.
@@ -62,8 +93,9 @@ async function install(folder, tools) {
     '--no-audit',
     '--no-fund',
     '--loglevel=error',
-    // `npm pack --dry-run` passes its flag on in the environment.
+    // `npm pack --dry-run` and `npm install --global` pass their flags on in the environment.
     '--dry-run=false',
+    '--global=false',
   ];
   const code = await run(npm, ['ci', ...flags], {
     cwd: folder,
@@ -74,7 +106,7 @@ async function install(folder, tools) {
   if (code === 0) return;
   fail(code, [
     'npm ci failed (see above). The development tools come from the npm registry: check that it is',
-    `reachable. If the lockfile is the problem, run \`npm install\` in ${folder}.`,
+    `reachable. If the lockfile is the problem, run \`npm install\` in ${origin}.`,
   ]);
 }
 
@@ -91,13 +123,19 @@ async function build(parts) {
   await Promise.all([['--help'], ['serve', '--help']].map(compile));
 }
 
-/** Builds the files of the package. Only `npm pack` installs the tools: otherwise an install runs. */
+/** Builds the files of the package. */
 async function prepare() {
-  if (process.env['npm_command'] === 'pack') await install(checkout, 'the development tools');
-  if (!existsSync(compiler)) return withoutCompiler();
-  if (process.env['npm_command'] !== 'exec') return await build(PACKAGE);
-  // npx would hide the error, and leave its cache in a state in which every later `npx dkvs` fails.
-  await buildParts(checkout, PRODUCT).catch((error) => say(error.message));
+  const command = process.env['npm_command'];
+  if (command === 'exec' && existsSync(bundler)) {
+    // npx would hide the error, and leave its cache in a state in which every later `npx dkvs` fails.
+    return await buildParts(checkout, PRODUCT).catch((error) => say(error.message));
+  }
+  // After `npm start`, a project may install this folder, and the package's types need the compiler.
+  const hasOnlyBundler = existsSync(bundler) && !existsSync(compiler);
+  // Otherwise an install of this folder is running, which has chosen the tools.
+  if (command === 'pack' || hasOnlyBundler) await installTools();
+  if (existsSync(compiler)) await build(PACKAGE);
+  else withoutCompiler();
 }
 
 /** The compiler is missing after `npm ci --omit=dev`, and if npm installs globally from git. */
@@ -251,7 +289,8 @@ if (task === 'prepare') {
 } else if (Object.hasOwn(tasks, task)) {
   const [parts, perform] = tasks[task];
   checkArguments();
-  await install(checkout, 'the development tools');
+  checkPlatform();
+  await (BUNDLER_SUFFICES.includes(task) ? installForBuild() : installTools());
   await build(parts);
   await perform();
 } else {

@@ -10,10 +10,11 @@ const INSTALLED = 'node_modules/.package-lock.json';
  * Whether a package of the lockfile is missing from node_modules or has another version. Packages
  * for other platforms may be missing.
  * @param {string} root
+ * @param {ReturnType<typeof packagesIn>} [part] the only packages that matter
  */
-export function needsInstall(root) {
+export function needsInstall(root, part) {
   if (!existsSync(join(root, INSTALLED))) return true;
-  const wanted = packagesIn(join(root, 'package-lock.json'));
+  const wanted = part ?? packagesIn(join(root, 'package-lock.json'));
   const installed = packagesIn(join(root, INSTALLED));
   return Object.entries(wanted).some(([path, { version, integrity, optional }]) => {
     if (path === '') return false;
