@@ -21,6 +21,12 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
   ...['cli', 'shell', 'repl'].map((word) => [word, 'prompt'] as const),
 ]);
 
+/** What people type to control a local cluster, with its action of `dkvs cluster`. */
+const CLUSTER_ACTIONS: ReadonlyMap<string, string> = new Map([
+  ...['stop', 'kill', 'restart', 'replace'].map((word) => [word, word] as const),
+  ['down', 'stop'],
+]);
+
 const BACKUP_HINT = 'every write is already on disk; `dkvs backup FILE` saves a copy';
 
 /** Flags that redis-cli takes before its command, with the equivalent of DKVS. */
@@ -53,9 +59,16 @@ export const flagHint = (name: string, known: readonly string[]): string =>
  * Explains an unknown command: DKVS doesn't support it, or another one was probably meant. Returns
  * an empty text if there is nothing to explain.
  * @param known the commands to suggest
+ * @param next the word after the command
  */
-export function commandHint(typed: string, known: readonly string[]): string {
+export function commandHint(typed: string, known: readonly string[], next = ''): string {
   const name = typed.toLowerCase();
+  const node = /^(n\d|leader)$/.test(next) ? next : null;
+  const action = name === 'start' && node !== null ? 'restart' : CLUSTER_ACTIONS.get(name);
+  if (action !== undefined && known.includes('cluster')) {
+    const words = [action, node ?? (action === 'stop' ? [] : 'NAME')].flat().join(' ');
+    return `for a local cluster, run \`dkvs cluster ${words}\``;
+  }
   const reason = whyLeftOut(name) ?? OTHER_WAYS.get(name) ?? REDIS_CLI_FLAGS.get(typed);
   if (reason !== undefined) return reason;
   if (SUBSCRIBING.test(name)) return 'use `dkvs subscribe`, with --pattern for patterns';

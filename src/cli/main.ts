@@ -112,7 +112,7 @@ async function callOf(
       : commandHelp(await find(topic, table));
   }
   if (!(await isCommand(name, table))) await checkFlagsExist(texts.slice(0, at), table);
-  const command = await find(name ?? NAMELESS, table);
+  const command = await find(name ?? NAMELESS, table, topic);
   const specs = [...command.options, ...commonOptions];
   const rest = [...argv.slice(0, at), ...argv.slice(at + 1)];
   const { flags, positionals: words } = argumentsOf(command, rest, specs);
@@ -155,12 +155,13 @@ const NAMELESS = 'prompt';
 const isCommand = async (name: string | undefined, table: CommandTable): Promise<boolean> =>
   name !== undefined && (await table.find(name.toLowerCase())) !== undefined;
 
-async function find(name: string, table: CommandTable): Promise<CliCommand> {
+/** @param next the word after the name, for the hint */
+async function find(name: string, table: CommandTable, next?: string): Promise<CliCommand> {
   const command = await table.find(name.toLowerCase());
   if (command !== undefined) return command;
   const names = (await table.all()).map((candidate) => candidate.name);
   const { commandHint } = await import('./command-hint.ts');
-  const hint = commandHint(name, names) || '`dkvs --help` lists the commands';
+  const hint = commandHint(name, names, next) || '`dkvs --help` lists the commands';
   throw usageError(`unknown command ${JSON.stringify(name)}`, hint);
 }
 

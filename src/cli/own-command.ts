@@ -1,4 +1,4 @@
-import { realpathSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { delimiter, dirname, join, relative } from 'node:path';
 import { dkvsProgram } from '../host/package-root.ts';
 import type { Io } from './output/io.ts';
@@ -8,7 +8,7 @@ const LOCAL_BIN = join('node_modules', '.bin');
 
 /**
  * The command that runs this same `dkvs` from another terminal: `dkvs` if the shell finds it, `npx
- * dkvs` if the project has it installed, and otherwise `node` with the path of the program. It is
+ * dkvs` in a clone or a project that has it installed, and otherwise `node` with the path of the program. It is
  * `npx dkvs` only if that is certain to work, because npx would otherwise look for the package in
  * the registry.
  * @param directory the working directory of the other terminal.
@@ -27,8 +27,20 @@ export function ownCommand(
   if (isSelf(firstOf(ancestors(directory).map((folder) => join(folder, LOCAL_BIN))))) {
     return 'npx dkvs';
   }
+  if (isInClone(directory, self) && path.some((folder) => existsSync(join(folder, 'npx'))))
+    return 'npx dkvs';
   const shorter = relative(directory, program);
   return `node ${quoted(shorter.startsWith('..') ? program : shorter)}`;
+}
+
+/** Whether the project that npx finds from this directory is the package of the program itself. */
+function isInClone(directory: string, program: string | null): boolean {
+  const project = ancestors(directory).find((folder) =>
+    ['package.json', 'node_modules'].some((name) => existsSync(join(folder, name))),
+  );
+  return (
+    project !== undefined && program !== null && realPath(project) === dirname(dirname(program))
+  );
 }
 
 /** The first `dkvs` in these folders. */

@@ -141,7 +141,7 @@ describe('a usage error', () => {
     [['cluster', '--nodes', '4'], /a cluster of 4 tolerates no more.*\n {2}choose 1, 3, 5, 7/],
     [['cluster', '--nodes', 'three'], /--nodes must be a whole number from 1 to 7/],
     [['cluster', '--port', '60000'], /above 65535\n {2}choose a port up to 55533/],
-    [['cluster', 'now'], /takes no argument: now/],
+    [['cluster', 'now'], /has no action "now"/],
     [['cluster', '--value-bytes-max', '65mb'], /must be a size from 1 byte to 64mb/],
     [['-n', '1', 'get', 'k'], /with --database\n/],
     [['-a', 'secret', 'get', 'k'], /^(?!.*secret).*DKVS_PASSWORD/s],

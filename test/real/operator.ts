@@ -28,7 +28,8 @@ export class Operator {
   type(command: string): Program {
     const [program, main] = DKVS;
     const script = `dkvs() { exec "$PROGRAM" "$MAIN" "$@"; }\n${command}`;
-    const env = { ...process.env, PROGRAM: program, MAIN: main };
+    // With the INIT_CWD of `npm test`, a cluster would print commands that work only in the checkout.
+    const env = { ...process.env, PROGRAM: program, MAIN: main, INIT_CWD: this.directory };
     const job = new Program(['sh', '-c', script], { cwd: this.directory, env });
     this.jobs.push(job);
     return job;

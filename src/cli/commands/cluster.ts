@@ -1,8 +1,6 @@
-import type { Login } from '../../client/transport.ts';
-import { CliError, ExitCode, usageError } from '../../host/exit.ts';
+import { ExitCode } from '../../host/exit.ts';
 import { flag, type OptionSpec, option } from '../../host/settings/options.ts';
 import { commonOptions, resolveSettings, type Settings } from '../../host/settings/settings.ts';
-import { commands } from '../../protocol/commands/command-table.ts';
 import { flushFlagsOf, flushOptions } from '../../server/settings/flush-settings.ts';
 import type { MemberAddress } from '../../server/settings/member-addresses.ts';
 import { memoryLimitOption, sharedMemoryFlag } from '../../server/settings/memory-limit.ts';
@@ -17,12 +15,10 @@ import {
 } from '../../server/settings/serve-settings.ts';
 import { sizeFlagsOf, sizeOptions } from '../../server/settings/sizes.ts';
 import type { CliCommand } from '../command.ts';
-import {
-  commandFor,
-  LocalCluster,
-  type LocalClusterOptions,
-  replacedText,
-} from '../local/local-cluster.ts';
+import { DETACHED, runDetached, startInBackground } from '../local/background.ts';
+import { CLUSTER_ACTIONS, requestOf } from '../local/cluster-arguments.ts';
+import { commandFor, controlCommand, DEFAULT_DIRECTORY } from '../local/cluster-commands.ts';
+import { LocalCluster, type LocalClusterOptions } from '../local/local-cluster.ts';
 import { inheritedOptions, localGatewayOptions } from '../local/local-gateway.ts';
 import { httpPortOf } from '../local/local-page.ts';
 import {
@@ -32,9 +28,9 @@ import {
   standalonePortOf,
 } from '../local/local-ports.ts';
 import { askedSize, sizeToStart } from '../local/local-size.ts';
-import { askToReplace, checkNotRunning, findRunning } from '../local/running-cluster.ts';
+import { doneText } from '../local/node-control.ts';
+import { askRunning, checkNotRunning } from '../local/running-cluster.ts';
 import { loginOf, loginOptions } from '../login/options.ts';
-import type { Io } from '../output/io.ts';
 import { longRunning } from '../output/long-running-command.ts';
 
 export const clusterOptions: readonly OptionSpec[] = [
@@ -44,7 +40,11 @@ export const clusterOptions: readonly OptionSpec[] = [
     'client port of the first node; the others use the next ports; peer ports are 10000 higher',
     '7001',
   ),
-  option('data DIR', 'data directory; a later start continues with the same data', './dkvs-data'),
+  option(
+    'data DIR',
+    'data directory; a later start continues with the same data',
+    DEFAULT_DIRECTORY,
+  ),
   option(
     'standalone-port PORT|off',
     `port of the gateway, at which Redis programs see a single server (default: ${STANDALONE_OFFSET} above --port)`,
@@ -69,52 +69,62 @@ export const clusterOptions: readonly OptionSpec[] = [
     flagOnly: true,
   },
   {
-    ...option(
-      'replace NAME',
-      'tell the running cluster to replace this node, whose data directory is lost',
-    ),
+    ...flag('background', 'return when the cluster serves, and leave it running'),
     flagOnly: true,
   },
+  { ...option('replace NAME', 'the same as dkvs cluster replace NAME'), flagOnly: true },
 ];
 
 const clusterCommand: CliCommand = {
   name: 'cluster',
   group: 'cluster',
-  summary: 'Runs a local cluster in one terminal, with one process per node.',
+  summary: 'Runs a local cluster, and kills, restarts or replaces its nodes.',
   usage:
-    '[--nodes 1|3|5|7] [--port PORT] [--data DIR] [--standalone-port PORT|off] [--reads log|index|stale] [--tls] [--http]',
+    '[start | stop [NAME] | kill NAME | restart NAME | replace NAME] [--background] [--nodes 1|3|5|7] [--port PORT] [--data DIR] [--standalone-port PORT|off] [--reads log|index|stale] [--tls] [--http]',
   description: [
-    'Starts the nodes on loopback, prints commands to try, and shows the state of each node. If a node',
-    'ends, the others continue, and a printed command restarts it. Ctrl-C stops all and keeps the data.',
+    'Starts one process per node on loopback, and shows their states and warnings until Ctrl-C.',
+    'The data is kept. Log files are in DIR/logs, with at most 2 MiB per node.',
     'Redis programs use the printed URL, redis://127.0.0.1:7099, which works whichever node fails.',
     'If that port is in use, the cluster warns and runs without it.',
-    "If a node's data directory is lost, the majority serves without it. --replace, in another terminal,",
-    'then gives the node a new copy of the data.',
+    'The other actions control the cluster that runs with the same --data, and return when done.',
+    '"stop" ends the cluster or one node cleanly, and "kill" ends a node with SIGKILL. "restart" starts',
+    'a node, after stopping it if it runs. For these three, the NAME "leader" means the current leader.',
+    '"replace" gives a node whose data directory is lost a new copy of the data.',
     'If the cluster has users, --user names one who may see the state of the nodes, or replace one.',
   ],
   examples: [
     'dkvs cluster',
-    'dkvs cluster --nodes 5 --port 8001 --data /tmp/five',
-    'dkvs cluster --replace n3',
+    'dkvs cluster --background --nodes 5 --port 8001 --data /tmp/five',
+    'dkvs cluster kill leader',
+    'dkvs cluster restart n1',
+    'dkvs cluster stop',
   ],
   options: [...clusterOptions, ...loginOptions],
+  actions: CLUSTER_ACTIONS,
   async run({ settings, positionals, allCommands }, io) {
-    if (positionals.length > 0) throw takesNoArgument(positionals);
+    if (positionals[0] === DETACHED && process.connected) return await runDetached(io, runCluster);
+    const request = requestOf(positionals, settings);
+    const directory = settings.text('data');
     // Only a login given by flags is used, because one in the environment may be for another cluster.
     const hasLogin = settings.isTyped('user') || settings.isTyped('password-file');
     const login = async () => (hasLogin ? await loginOf(settings, io) : null);
-    if (settings.has('replace')) return await replace(settings, await login(), io);
-    await checkNotRunning(settings.text('data'));
+    if (request !== null) {
+      const name = await askRunning(directory, { ...request, login: await login() });
+      io.stdout.write(`${doneText(request.action, name)}\n`);
+      return ExitCode.Ok;
+    }
+    await checkNotRunning(directory, controlCommand(io, directory, 'stop'));
     const size = sizeToStart(settings, (text) => io.stderr.write(`dkvs: ${text}\n`));
     const members = clusterMembers(settings, size);
     const port = standalonePortOf(settings);
     const known = [...(await allCommands()).flatMap(({ options }) => options), ...commonOptions];
     const inherited = resolveSettings(inheritedOptions, known, new Map(), io.env);
-    return await runCluster({
+    const run = settings.flag('background') ? startInBackground : runCluster;
+    return await run({
       members,
       sentinelPort: sentinelPortOf(settings, members),
       gateway: port === 0 ? null : localGatewayOptions(port, inherited),
-      directory: settings.text('data'),
+      directory,
       flags: [
         `--${followerOption.name}=${followerModeOf(settings)}`,
         `--${sentinelMastersOption.name}=${sentinelMastersOf(settings).join()}`,
@@ -133,37 +143,8 @@ const clusterCommand: CliCommand = {
 
 export const command = longRunning(clusterCommand, 'stop-on-terminal');
 
-async function replace(settings: Settings, login: Login | null, io: Io): Promise<number> {
-  const [name, directory] = [settings.text('replace'), settings.text('data')];
-  const running = findRunning(directory);
-  if (running === null) {
-    throw new CliError(
-      ExitCode.Unavailable,
-      `no cluster is running in ${directory}`,
-      'start it without --replace, and then run this command in another terminal',
-    );
-  }
-  await askToReplace(running, name, login);
-  io.stdout.write(`${replacedText(name)}\n`);
-  return ExitCode.Ok;
-}
-
-/** Makes the error for `dkvs cluster` with an argument. The user may have meant the Redis command
- *  CLUSTER, so the error explains how to send that. */
-function takesNoArgument(positionals: readonly string[]): CliError {
-  const [first = ''] = positionals;
-  const isCommand = commands.some(({ name }) => name === `cluster|${first.toLowerCase()}`);
-  const asked = ['CLUSTER', first.toUpperCase(), ...positionals.slice(1)].join(' ');
-  const hint = isCommand
-    ? `to send it to a node: echo '${asked}' | dkvs`
-    : /^\d+$/.test(first)
-      ? `a port follows an equals sign: --http=${first}`
-      : '';
-  return usageError(`cluster takes no argument: ${first}`, hint);
-}
-
 /**
- * Runs a local cluster until Ctrl-C or SIGTERM.
+ * Runs a local cluster until Ctrl-C, SIGTERM or `dkvs cluster stop`.
  * @returns the exit code.
  * @throws CliError if a port is in use, a node doesn't start, or all nodes have ended.
  */

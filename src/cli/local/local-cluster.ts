@@ -1,36 +1,48 @@
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { settlable } from '../../base/settlable.ts';
+import { type Settlable, settlable } from '../../base/settlable.ts';
+import { listed } from '../../base/texts.ts';
 import { formatAddress } from '../../client/address.ts';
 import type { Client } from '../../client/client.ts';
-import { ask, type MemberStatus } from '../../client/members/member-reports.ts';
+import { ask, askAll, type MemberStatus } from '../../client/members/member-reports.ts';
 import type { Login } from '../../client/transport.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
-import { harmless, shellWord } from '../../host/quoting.ts';
 import { type LocalTls, localTls, NO_TLS } from '../../host/tls/local-certificates.ts';
 import { isAccessError } from '../../protocol/access-errors.ts';
 import { ListenError, type OpenGateway } from '../../server/gateway/open-gateway.ts';
-import { filtered } from '../../server/log-output.ts';
 import type { MemberAddress } from '../../server/settings/member-addresses.ts';
 import { localPeerSecret, NO_OTHER_SECRETS } from '../../server/settings/peer-secret.ts';
 import { secureClient } from '../connect.ts';
-import { type Io, paint } from '../output/io.ts';
+import { type Io, paint, type Style } from '../output/io.ts';
 import { LivePanel } from '../output/live-panel.ts';
-import { ownCommand } from '../own-command.ts';
 import { isMemberDirectory } from '../wal/directory.ts';
+import { controlCommand } from './cluster-commands.ts';
+import { ClusterLogs } from './cluster-logs.ts';
+import { greeting } from './greeting.ts';
 import { type LocalGatewayOptions, openLocalGateway } from './local-gateway.ts';
-import { type HttpPort, type LocalPage, NO_HTTP, openLocalPage } from './local-page.ts';
+import {
+  type HttpPort,
+  type LocalPage,
+  NO_HTTP,
+  openLocalPage,
+  whyNotReady,
+} from './local-page.ts';
 import { portProblem } from './local-ports.ts';
 import { LostNodes } from './lost-nodes.ts';
-import { announceRunning } from './running-cluster.ts';
+import { doneText, NodeControl } from './node-control.ts';
+import { type Announcement, announceRunning, type Control } from './running-cluster.ts';
 import { exitText, type NodeExit, Supervisor, type SupervisorOptions } from './supervisor.ts';
 
 const HOST = '127.0.0.1';
+/** The gateway's name in the logs. */
+const GATEWAY = 'gateway';
 /** How often each node is asked for its status, and how long it has to answer. */
 const LOOK_MS = 500;
 /** The greeting waits at most this long for the first leader. */
 const FIRST_LEADER_MS = 10_000;
 const FIRST_LEADER_LOOK_MS = 50;
+/** A start in the background fails if the running nodes don't serve after this long. */
+const SERVING_MS = 60_000;
 /** After Ctrl-C, the gateway gets this long to finish its commands before the nodes stop. */
 const GATEWAY_STOP_MS = 500;
 /** Restarts the nodes that are down. A key can't do that: a background job that reads its terminal
@@ -53,16 +65,9 @@ export interface LocalClusterOptions {
   /** The login with which the panel asks the nodes for their state. */
   readonly login?: Login | null;
   readonly nodes?: Pick<SupervisorOptions, 'program' | 'onPid'>;
+  /** Present if the cluster has no terminal (background.ts). */
+  readonly background?: { onServing(): void };
 }
-
-/** The command line that runs this same `dkvs` in another terminal, opened in the same directory. */
-export function commandFor({ env }: Io): string {
-  // npm runs scripts in the directory of the package, and keeps the user's directory in INIT_CWD.
-  return ownCommand(env, env['INIT_CWD'] ?? process.cwd());
-}
-
-export const replacedText = (name: string): string =>
-  `${name} was replaced, and has the data again.`;
 
 /** The life of `dkvs cluster`: starts the nodes, shows their state, and offers a remedy when one fails. */
 export class LocalCluster {
@@ -74,6 +79,11 @@ export class LocalCluster {
   private readonly tls: LocalTls;
   private readonly login: Login | null;
   private readonly lost: LostNodes;
+  private readonly nodes: NodeControl;
+  private readonly logs: ClusterLogs;
+  private readonly background: LocalClusterOptions['background'];
+  private readonly stopRequest: Settlable<void> = settlable();
+  private announcement: Announcement | null = null;
   /** The lost nodes that the user has been told about. */
   private readonly reported: Set<string> = new Set();
   private page: LocalPage | null = null;
@@ -90,7 +100,9 @@ export class LocalCluster {
     const { sentinelPort = 0 } = options;
     this.io = io;
     this.directory = directory;
+    this.background = options.background;
     this.panel = new LivePanel(io);
+    this.logs = new ClusterLogs(directory, (text, style) => this.showProblem(text, style));
     const secretFile = localPeerSecret(directory);
     const tls = isTls ? localTls(join(directory, 'tls')) : NO_TLS;
     this.tls = tls;
@@ -114,11 +126,12 @@ export class LocalCluster {
         nodes?.onPid?.(name, pid);
       },
       onExit: (name, exit) => this.nodeEnded(name, exit),
-      onLogLine: (name, line) => this.logged(name, line),
+      onLogLine: (name, line) => this.logs.add(name, line),
     });
     this.login = login;
     this.lost = new LostNodes(this.supervisor, tls.client);
     this.client = secureClient({ tls: tls.client, login }, { nodes: members.map(formatAddress) });
+    this.nodes = new NodeControl(this.supervisor, this.lost, this.client);
   }
 
   /** Starts serving the live page. @throws CliError if the port is in use */
@@ -145,7 +158,7 @@ export class LocalCluster {
       );
       return null;
     };
-    const log = filtered('error', ({ message }) => this.showError('gateway', message));
+    const log = this.logs.logOf(GATEWAY);
     const { supervisor, tls } = this;
     this.oneAddress = reserved.includes(port)
       ? warn('EADDRINUSE')
@@ -155,41 +168,87 @@ export class LocalCluster {
         );
   }
 
-  /** Runs until Ctrl-C, or until all nodes have ended. @returns the exit code. */
+  /** Runs until it is told to stop, or until all nodes have ended. @returns the exit code. */
   async run(): Promise<number> {
-    const { promise: stopped, resolve: askedToStop } = settlable();
+    const stopped = this.stopRequest.promise;
     const release = this.io.onStop(() => {
       // A second Ctrl-C kills the nodes without waiting for pending requests.
       if (this.isStopping) void this.supervisor.killAll();
-      this.isStopping = true;
-      askedToStop();
+      this.stop();
     });
-    let withdraw = () => {};
     try {
       const lost = this.lost.look();
       if (this.lost.spare < 0) throw this.lost.majorityError();
-      withdraw = await announceRunning(this.directory, this.places, this.replace);
+      this.announcement = await announceRunning(this.directory, this.places, this.control);
+      if (this.isOutOfReach) {
+        const message = `can't write running.json in ${this.directory}, which dkvs cluster stop needs`;
+        throw new CliError(ExitCode.Other, message, 'start the cluster without --background');
+      }
+      this.logs.open([...this.supervisor.names, ...(this.oneAddress === null ? [] : [GATEWAY])]);
       const started = this.supervisor.startAll(lost).then(() => this.greet());
       await Promise.race([started, stopped]);
       if (!this.isStopping) await this.watch(stopped);
     } finally {
-      this.isStopping = true;
-      this.lost.close();
+      this.stop();
       this.client.close();
       this.page?.close();
       await this.oneAddress?.stop(GATEWAY_STOP_MS);
       await this.supervisor.stopAll();
       this.oneAddress?.close();
+      this.logs.close();
       process.off(`SIG${RESTART_SIGNAL}`, this.restartNodes);
       release();
-      withdraw();
+      this.announcement?.withdraw();
     }
-    if (!this.hasFailed) {
-      this.panel.end(`Stopped. The data is kept in ${this.directory}.`);
-      return ExitCode.Ok;
-    }
-    throw new CliError(ExitCode.Other, 'all nodes have ended');
+    if (this.hasFailed) throw new CliError(ExitCode.Other, 'all nodes have ended');
+    this.panel.end(`Stopped. ${this.dataText}`);
+    return ExitCode.Ok;
   }
+
+  private stop(): void {
+    this.isStopping = true;
+    this.lost.close();
+    this.nodes.close();
+    this.stopRequest.resolve();
+  }
+
+  /** Whether the cluster has no terminal, and no command can find it. Then it must not keep running. */
+  private get isOutOfReach(): boolean {
+    return this.background !== undefined && this.announcement?.exists() === false;
+  }
+
+  /** Says what the data directory holds. */
+  private get dataText(): string {
+    const { directory, supervisor } = this;
+    const gone = supervisor.names.filter(
+      (name) => !isMemberDirectory(supervisor.dataDirectory(name)),
+    );
+    if (gone.length === 0) return `The data is kept in ${directory}.`;
+    if (gone.length === supervisor.names.length)
+      return `${directory} holds no data, so the next start begins an empty cluster.`;
+    return `${directory} holds the data of ${listed(supervisor.others(...gone))}, but not of ${listed(gone)}.`;
+  }
+
+  private commandTo(words: string): string {
+    return controlCommand(this.io, this.directory, words);
+  }
+
+  /** Carries out `dkvs cluster kill` and the like. */
+  private readonly control: Control = async ({ action, name, login }) => {
+    if (name === null) {
+      this.stop();
+      // The end of the connection is the reply.
+      return await new Promise<never>(() => {});
+    }
+    if (action === 'replace') return await this.replace(name, login).then(() => name);
+    if (!this.isStarted) {
+      const hint = 'wait until it serves; dkvs cluster --background returns only then';
+      throw new CliError(ExitCode.Unavailable, 'the cluster is still starting', hint);
+    }
+    const node = await this.nodes.act(action, name);
+    if (action === 'restart') this.panel.say(doneText(action, node));
+    return node;
+  };
 
   private get redisUrl(): string | null {
     const scheme = this.tls.authority === null ? 'redis' : 'rediss';
@@ -242,66 +301,43 @@ export class LocalCluster {
 
   private async greet(): Promise<void> {
     this.isStarted = true;
-    // nc can't follow a redirect, so the example command for it needs the leader's address.
     const leader = await this.firstLeader();
     if (this.isStopping) return;
-    const { oneAddress } = this;
+    const { oneAddress, redisUrl, supervisor, background } = this;
     // The gateway keeps subscribers at a follower, so it must not start before the leader is settled.
     oneAddress?.gateway.start();
-    const { members, addresses } = this.supervisor;
-    const { port } = members[0]!;
-    const dkvs = commandFor(this.io);
-    const { authority } = this.tls;
-    const file = authority === null ? null : shellWord(resolve(authority));
-    const isDefault = port === 7001 && members.length === 3;
-    const nodes = members.length === 1 ? 'one node' : `${members.length} nodes`;
-    const redisPort =
-      oneAddress === null ? `-c -p ${leader?.port ?? port}` : `-p ${oneAddress.port}`;
-    const leaderPid =
-      leader === null || this.lost.spare <= 0 ? null : this.supervisor.pid(leader.name);
-    const lines = [
-      `DKVS: ${nodes} at ${addresses.join(' ')}, data in ${this.directory}`,
-      '',
-      ...(oneAddress === null
-        ? []
-        : [
-            `  Give Redis programs this URL${this.lost.spare <= 0 ? '' : ', which works whichever node fails'}:`,
-            `    ${this.redisUrl}`,
-            '',
-          ]),
-      ...(this.page === null
-        ? []
-        : [
-            '  Watch it in a browser, and see what happens when nodes fail:',
-            `    ${this.page.url}`,
-            '',
-          ]),
-      '  Try it from another terminal:',
-      ...(isDefault ? [] : [`    export DKVS_CONNECT=${addresses.join(',')}`]),
-      ...(file === null ? [] : [`    export DKVS_TLS_CA=${file}`]),
-      `    ${dkvs} set greeting hello`,
-      `    ${dkvs} get greeting`,
-      `    ${dkvs} status`,
-      ...(file === null
-        ? [
-            `    redis-cli ${redisPort} set greeting hello`,
-            ...(leader === null
-              ? []
-              : [
-                  `    nc ${HOST} ${leader.port}        while ${leader.name} leads; then type: GET greeting`,
-                ]),
-          ]
-        : [`    redis-cli --tls --cacert ${file} ${redisPort} set greeting hello`]),
-      '',
-      ...(leaderPid === null ? [] : [`  To see a failover, kill the leader: kill -9 ${leaderPid}`]),
-      '  Ctrl-C stops the cluster.',
-      '',
-    ];
-    for (const line of lines) this.panel.say(line);
+    if (background !== undefined) await this.untilServing();
+    if (this.isStopping) return;
+    const started = {
+      members: supervisor.members,
+      directory: this.directory,
+      leader: leader && { ...leader, pid: supervisor.pid(leader.name) },
+      survivesFailure: this.lost.spare > 0,
+      gateway: oneAddress && { url: redisUrl!, port: oneAddress.port },
+      pageUrl: this.page?.url ?? null,
+      authority: this.tls.authority,
+      isInBackground: background !== undefined,
+    };
+    for (const line of greeting(started, this.io)) this.panel.say(line);
+    this.reportLosses();
+    background?.onServing();
+  }
+
+  /** Waits until there is a leader, and the gateway has found it. @throws CliError after a minute */
+  private async untilServing(): Promise<void> {
+    const endMs = performance.now() + SERVING_MS;
+    while (!this.isStopping) {
+      const reports = await askAll(this.client, this.supervisor.addresses, LOOK_MS);
+      const reason = whyNotReady(reports) ?? this.oneAddress?.gateway.whyNotReady ?? null;
+      if (reason === null) return;
+      if (this.hasFailed || performance.now() > endMs)
+        throw new CliError(ExitCode.Unavailable, `the cluster doesn't serve: ${reason}`);
+      await sleep(FIRST_LEADER_LOOK_MS);
+    }
   }
 
   private async watch(stopped: Promise<void>): Promise<void> {
-    while (!this.isStopping && !this.hasFailed) {
+    while (!this.isStopping && !this.hasFailed && !this.isOutOfReach) {
       this.reportLosses();
       const rows = await Promise.all(this.supervisor.members.map((member) => this.row(member)));
       if (this.isStopping) break;
@@ -340,26 +376,23 @@ export class LocalCluster {
     };
   }
 
-  /** Shows the errors that a node logs, such as a corrupt log. */
-  private logged(name: string, line: string): void {
-    const message = errorIn(line);
-    if (message !== null) this.showError(name, message);
-  }
-
-  private showError(name: string, message: string): void {
-    this.panel.say(paint(this.io, this.io.stdout, 'red', `${name}: ${harmless(message)}`));
+  private showProblem(text: string, style: Style): void {
+    // While the cluster stops, each node warns that it has lost the others.
+    if (this.isStopping && style !== 'red') return;
+    this.panel.say(paint(this.io, this.io.stdout, style, text));
   }
 
   private nodeEnded(name: string, exit: NodeExit): void {
     // An exit during startup isn't reported here, because `startAll` throws its reason.
     if (!this.isStarted || this.isStopping) return;
-    if (exit.wanted && this.lost.replacing === name) return;
-    const reason = exit.wanted ? 'killed in the live page' : exitText(exit);
+    const how = exit.signal === 'SIGKILL' ? 'killed' : 'stopped';
+    const reason = exit.wanted ? `${how} on request` : exitText(exit);
     this.down.set(name, reason);
+    if (exit.wanted && (this.lost.replacing === name || this.nodes.isRestarting(name))) return;
     if (!exit.wanted) this.failed.add(name);
     this.panel.say(paint(this.io, this.io.stdout, 'red', `${name} has ended: ${reason}`));
     if (this.lost.look().includes(name)) this.reported.delete(name);
-    else if (!this.hasFailed) this.offerRestart();
+    else if (!this.hasFailed) this.offerRestart(name);
   }
 
   /** Tells the user about data directories that have disappeared or come back. */
@@ -382,39 +415,36 @@ export class LocalCluster {
       return;
     }
     const button = this.page === null ? '' : 'press Replace in the live page, or ';
-    const data = shellWord(resolve(this.directory));
     if (lost.spare === 0) panel.say('  The cluster serves only while all other nodes work.');
     panel.say('  If you have moved the directory, move it back.');
     panel.say(`  To give ${name} a new copy of the data, ${button}run in another terminal:`);
-    panel.say(`    ${commandFor(io)} cluster --replace ${name} --data ${data}`);
+    panel.say(`    ${this.commandTo(`replace ${name}`)}`);
   }
 
   private reportReturn(name: string): void {
     // A node also stops counting as lost when all other directories are deleted.
     if (!isMemberDirectory(this.supervisor.dataDirectory(name))) return;
     this.panel.say(`${name} has a data directory again.`);
-    const pid = this.supervisor.pid(name);
-    if (pid === null) this.offerRestart();
-    else
-      this.panel.say(
-        `  If it has reported missing files, it needs a restart. First run: kill ${pid}`,
-      );
+    const restart = this.commandTo(`restart ${name}`);
+    if (!this.supervisor.isRunning(name)) this.offerRestart(name);
+    else this.panel.say(`  If it has reported missing files, restart it: ${restart}`);
   }
 
   /** @param login null for the login with which the cluster was started */
   private readonly replace = async (name: string, login: Login | null): Promise<void> => {
     await this.lost.replace(name, login ?? this.login);
     this.reported.delete(name);
-    this.panel.say(replacedText(name));
+    this.panel.say(doneText('replace', name));
   };
 
   /** Until the first offer, the signal ends this process as usual, which nodemon relies on. */
-  private offerRestart(): void {
+  private offerRestart(name: string): void {
     const signal = `SIG${RESTART_SIGNAL}` as const;
     if (!process.listeners(signal).includes(this.restartNodes))
       process.on(signal, this.restartNodes);
     const button = this.page === null ? '' : 'press Start in the live page, or ';
-    this.panel.say(`  To restart it, ${button}run: kill -${RESTART_SIGNAL} ${process.pid}`);
+    this.panel.say(`  To restart it, ${button}run: ${this.commandTo(`restart ${name}`)}`);
+    this.panel.say(`    or with a signal: kill -${RESTART_SIGNAL} ${process.pid}`);
   }
 
   private readonly restartNodes = (): void => {
@@ -425,16 +455,6 @@ export class LocalCluster {
     // `nodeEnded` reports a node that fails to start.
     this.supervisor.startAll(lost).catch(() => {});
   };
-}
-
-/** The message of a JSON log line with level error; null for any other line. */
-function errorIn(line: string): string | null {
-  try {
-    const { level, message } = JSON.parse(line);
-    return level === 'error' && typeof message === 'string' ? message : null;
-  } catch {
-    return null;
-  }
 }
 
 function progressText({ term, commitIndex, lastApplied }: MemberStatus): string {

@@ -1,7 +1,7 @@
 import { majorityOf } from '../../base/majority.ts';
 import { listed } from '../../base/texts.ts';
 import type { Login } from '../../client/transport.ts';
-import { CliError, ExitCode, usageError } from '../../host/exit.ts';
+import { CliError, ExitCode } from '../../host/exit.ts';
 import type { ClientTls } from '../../host/tls/settings.ts';
 import { isMemberDirectory } from '../wal/directory.ts';
 import { isLostDirectory } from './lost-directory.ts';
@@ -56,11 +56,7 @@ export class LostNodes {
   /** Replaces a lost node, and waits until it votes. @throws CliError */
   async replace(name: string, login: Login | null): Promise<void> {
     const { supervisor, tls } = this;
-    if (!supervisor.names.includes(name))
-      throw usageError(
-        `no node is named ${JSON.stringify(name)}`,
-        `the nodes are ${listed(supervisor.names)}`,
-      );
+    supervisor.checkName(name);
     if (this.replacing !== null)
       throw new CliError(
         ExitCode.Other,

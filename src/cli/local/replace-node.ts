@@ -59,7 +59,7 @@ function refusal(name: string, { message }: Error): CliError {
     ? new CliError(
         ExitCode.NotAllowed,
         `can't replace ${name}: ${message}`,
-        `run dkvs cluster --replace ${name} with --user and an administrator`,
+        `run dkvs cluster replace ${name} with --user and an administrator`,
       )
     : new CliError(
         ExitCode.Unavailable,

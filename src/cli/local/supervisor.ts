@@ -3,8 +3,9 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Readable, Writable } from 'node:stream';
 import { assert } from '../../base/assert.ts';
+import { listed } from '../../base/texts.ts';
 import { formatAddress } from '../../client/address.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
+import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { dkvsProgram } from '../../host/package-root.ts';
 import type { LocalCondition } from '../../server/http/site.ts';
 import { CONNECT, CUT_OFF } from '../../server/serve-contract.ts';
@@ -91,6 +92,13 @@ export class Supervisor {
     return member;
   }
 
+  /** @throws CliError unless a node has this name, which a user has typed */
+  checkName(name: string): void {
+    if (this.names.includes(name)) return;
+    const nodes = this.names.length === 1 ? 'the only node is' : 'the nodes are';
+    throw usageError(`no node is named ${JSON.stringify(name)}`, `${nodes} ${listed(this.names)}`);
+  }
+
   others(...names: readonly string[]): readonly string[] {
     return this.names.filter((name) => !names.includes(name));
   }
@@ -123,6 +131,9 @@ export class Supervisor {
 
   /** As `start`, but can change the node's arguments and environment. */
   async startWith(name: string, special: SpecialStart | null): Promise<void> {
+    // The node would refuse too, but only its message reaches the user, not its remedy.
+    if (process.platform === 'win32')
+      throw new CliError(ExitCode.Other, "a node can't run on Windows", 'run DKVS in WSL');
     const limitMs = this.options.startMs ?? START_MS;
     const node = this.spawn(name, special);
     let timer: NodeJS.Timeout | undefined;

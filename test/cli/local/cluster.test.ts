@@ -48,7 +48,17 @@ describe('the command that `dkvs cluster` prints for another terminal', () => {
     assert.equal(command('elsewhere', cache), `node ${program}`);
   });
 
-  it('is the path of the program in a checkout', () => {
+  it('is npx dkvs in a clone, as in the manual, but not in another project inside it', () => {
+    for (const folder of ['npm', 'package/examples/shop'])
+      mkdirSync(join(root, folder), { recursive: true });
+    for (const file of ['npm/npx', 'package/package.json', 'package/examples/shop/package.json'])
+      writeFileSync(join(root, file), '');
+    for (const folder of ['package', 'package/examples'])
+      assert.equal(command(folder, join(root, 'npm')), 'npx dkvs');
+    assert.equal(command('package/examples/shop', join(root, 'npm')), `node ${program}`);
+  });
+
+  it('is the path of the program in a clone, if there is no npx', () => {
     assert.equal(command('package'), 'node bin/dkvs.mjs');
   });
 

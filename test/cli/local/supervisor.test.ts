@@ -131,6 +131,14 @@ describe('a supervisor', () => {
     assert.deepEqual(running, [true, false, true]);
   });
 
+  it('names WSL on Windows', async (t) => {
+    const supervisor = await supervise(1);
+    const { platform } = process;
+    t.after(() => Object.defineProperty(process, 'platform', { value: platform }));
+    Object.defineProperty(process, 'platform', { value: 'win32' });
+    await assert.rejects(supervisor.start('n1'), { hint: /WSL/ });
+  });
+
   it('says if the program is missing', async () => {
     const supervisor = new Supervisor({
       members: await membersOf(1),
@@ -190,7 +198,7 @@ describe('dkvs cluster', () => {
     );
     io.signal('SIGINT');
     assert.equal(await code, 0);
-    assert.match(io.stdout.text, /Stopped. The data is kept in .*\n$/);
+    assert.match(io.stdout.text, /Stopped. .* holds no data.*\n$/, 'these nodes write none');
     assert.deepEqual(pids.map(processState), [null, null, null]);
     assert.equal(io.listeners, 0);
   });

@@ -19,7 +19,7 @@ test('a local cluster serves without a deleted node, and replaces it only when a
   assert.doesNotMatch(user.cluster.output, /kill the leader|To restart/);
   await user.run('dkvs append greeting !');
   assert.ok(!existsSync(user.path('n1')));
-  await user.run(await user.printed(/\S.* cluster --replace n1.*\n/));
+  await user.run(await user.printed(/\S.* cluster replace n1.*\n/));
   // In the end, no directory of the first start is left.
   for (const name of ['n2', 'n3', 'n1']) {
     user.delete(name);
