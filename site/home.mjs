@@ -2,6 +2,11 @@
 
 import { firstLinkOf } from './navigation.mjs';
 
+const NOTES = {
+  'npm start': 'builds, and runs three nodes on 127.0.0.1:7001-7003',
+  'npm test': 'takes two minutes, and needs only Node.js',
+};
+
 /**
  * @param {string} readme
  * @param {object[]} sidebar
@@ -26,10 +31,13 @@ export function homePage(readme, sidebar) {
   };
   // theme.mjs shows the README's first commands.
   const [, needs, block] = /^(.*)\n\n```sh\n([^`]*)\n```/m.exec(readme);
-  const commands = block.split('\n').map((line) => line.split(/ +# /));
+  const commands = block.split('\n').map((line) => [line, NOTES[line]]);
   const page = { layout: 'home', title: 'DKVS', titleTemplate: hero.text };
   const settings = { ...page, hero, features, needs, commands };
-  // The cards take the place of that table.
-  const text = readme.replace(/^# .*/, '## Try it').replace(/^\| part \|.*\n(\|.*\n)+/m, '');
+  // The cards take the place of that table, and the first screen has the first picture already.
+  const text = readme
+    .replace(/^# .*/, '## Try it')
+    .replace(/^!\[.*\n\n/m, '')
+    .replace(/^\| part \|.*\n(\|.*\n)+/m, '');
   return `---\n${JSON.stringify(settings)}\n---\n\n${text}`;
 }

@@ -51,7 +51,7 @@ describe('dkvs demo', () => {
     assert.match(text, /truncated 1024 bytes/);
     assert.match(text, /three logs: \d+ entries, byte for byte the same/);
     const withoutNumbers = (lines: string) => lines.trim().replaceAll(/\d+/g, '0');
-    const quoted = page('README.md').blocks.find(({ language }) => language === 'text')!;
+    const quoted = page('README.md').blocks.findLast(({ language }) => language === 'text')!;
     for (const line of quoted.lines)
       assert.ok(withoutNumbers(text).includes(withoutNumbers(line)), line);
     assert.equal(io.listeners, 0);

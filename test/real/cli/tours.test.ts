@@ -41,37 +41,46 @@ function stepsFor(user: LocalUser): readonly Step[] {
     assert.equal((await fetchWhole(`${origin}/nodes/${down}/${action}`, init)).status, 204);
   }
   return [
-    [/^npm start/gm, () => user.start()],
+    [/^npm start$/gm, () => user.start()],
+    [
+      /^npm start -- (--background)$/gm,
+      async (flag) => {
+        await user.run('dkvs cluster stop');
+        await user.run(`dkvs cluster ${flag}`);
+      },
+    ],
     [
       /^\$ npx (dkvs .*)\n"?(\w*)/gm,
       async (line, shown) => assert.ok((await user.run(line)).includes(shown)),
     ],
     [
-      /`kill -9`\scommand/g,
-      async () => {
-        fail('n1');
-        await user.run(await user.printed(/kill -9 \d+/));
+      /`npx (dkvs cluster kill (\w+))`/g,
+      async (line, name) => {
+        fail(name);
+        await user.run(line);
         await user.shows('down', [down]);
         await leader();
       },
     ],
     [
-      /Kill any node/g,
-      async () => {
+      /`npx (dkvs cluster restart leader)`/g,
+      async (line) => {
         fail(await leader());
-        const info = await user.run(`dkvs info server --connect 127.0.0.1:${portOf(down)}`);
-        await user.run(`kill -9 ${/process_id:(\d+)/.exec(info)![1]}`);
-        await user.shows('down', [down]);
+        await user.run(line);
         await leader();
-      },
-    ],
-    [
-      /`kill -USR2`\scommand/g,
-      async () => {
-        await user.run(await user.printed(/kill -USR2 \d+/));
         await recovered();
       },
     ],
+    [
+      /\*\*Kill\*\*/g,
+      async () => {
+        fail(await leader());
+        await press('kill');
+        await user.shows('down', [down]);
+        await leader();
+      },
+    ],
+    [/\*\*Start\*\*/g, () => press('start').then(recovered)],
     [
       /\*\*Cut off\*\*/g,
       async () => {
@@ -94,7 +103,7 @@ function stepsFor(user: LocalUser): readonly Step[] {
         await leader();
       },
     ],
-    [/`npx (dkvs cluster --replace \w+)`/g, (line) => user.run(line).then(recovered)],
+    [/`npx (dkvs cluster (?:replace|restart) n\d)`/g, (line) => user.run(line).then(recovered)],
     [
       /LEADER-PORT\n(.*)\n(.*)/g,
       async (line, shown) => assert.equal(await ask(portOf(await leader()), line), `${shown}\r\n`),
@@ -107,7 +116,10 @@ for (const [path, count] of [
   ['docs/start/getting-started.md', 13],
 ] as const) {
   test(`the address for Redis programs takes writes after each step of ${path}`, async (t) => {
-    const user = await LocalUser.create(t);
+    let user: LocalUser;
+    // A cluster in the background isn't a job of the user's terminal.
+    t.after(() => user.type('dkvs cluster stop').ended());
+    user = await LocalUser.create(t);
     const steps = stepsFor(user)
       .flatMap(([words, follow]) =>
         [...page(path).text.matchAll(words)].map((match) => ({ follow, match })),
