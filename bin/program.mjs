@@ -28,6 +28,7 @@ const WRITABLE_BY_OTHERS = 0o022;
 /** The commands that may compute for a long time. */
 const HEAVY = [
   'serve',
+  'join',
   'gateway',
   'cluster',
   'backup',

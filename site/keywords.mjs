@@ -126,7 +126,6 @@ export const KEYWORDS = {
     'replace-a-lost-member': 'rebuild or swap a failed node, disk died, hardware',
     'choose-the-leader':
       'force, promote, pin or switch the leader node, manual failover, step down',
-    upgrade: 'new release, patch, reboot one by one',
     signals: 'graceful stop, kill, reload',
     'addresses-and-ports': 'listen, interface, localhost, outside, open ports',
     'the-data-directory': 'files, layout, path, locked',
@@ -156,6 +155,7 @@ export const KEYWORDS = {
   },
   'operating/production': {
     production: 'checklist, best practices, go live',
+    'upgrade-without-downtime': 'new release, patch, reboot one by one',
     'monitor-it': 'alerts, alarms, on call',
     'schedule-backups': 'automatic, regular, daily, nightly backup',
     'test-a-backup': 'check, validate, usable, restore drill',

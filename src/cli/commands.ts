@@ -9,6 +9,7 @@ const files: ReadonlyMap<string, () => Promise<{ readonly command: CliCommand }>
   ['cluster', () => import('./commands/cluster.ts')],
   ['demo', () => import('./commands/demo.ts')],
   ['serve', () => import('./commands/serve.ts')],
+  ['join', () => import('./commands/join.ts')],
   ['gateway', () => import('./commands/gateway.ts')],
   ['certificates', () => import('./commands/certificates.ts')],
   ['status', () => import('./commands/status.ts')],

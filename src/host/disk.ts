@@ -8,6 +8,7 @@ import {
   isNotThere,
 } from '../platform/disk.ts';
 import { blockBytesOf } from './block-size.ts';
+import { createOwnedFile } from './directory-owner.ts';
 
 /** Whether this process may still change the directory. Asked before every change, so it is cheap. */
 type MayChange = () => boolean;
@@ -59,13 +60,13 @@ export class NodeDisk implements Disk {
 
   open(name: string): DiskFile {
     if (!this.lengths.has(name)) this.noteLength(name);
-    return this.openFile('open', name, this.flags);
+    return this.openFile('open', name, (file) => fs.openSync(file, this.flags));
   }
 
   create(name: string): DiskFile {
     this.check('create', name);
     this.lengths.delete(name);
-    return this.openFile('create', name, 'w+');
+    return this.openFile('create', name, createOwnedFile);
   }
 
   rename(from: string, to: string): void {
@@ -138,8 +139,8 @@ export class NodeDisk implements Disk {
     fs.closeSync(this.descriptor);
   }
 
-  private openFile(operation: string, name: string, flags: string): DiskFile {
-    const descriptor = attempt(operation, name, () => fs.openSync(this.path(name), flags, 0o600));
+  private openFile(operation: string, name: string, openPath: (file: string) => number): DiskFile {
+    const descriptor = attempt(operation, name, () => openPath(this.path(name)));
     const open = this.descriptors.get(name) ?? new Set();
     this.descriptors.set(name, open.add(descriptor));
     return new NodeFile(name, descriptor, this.mayChange, () => {

@@ -37,7 +37,12 @@ export interface NodeOwner<Server> {
 }
 
 /** Checks the settings, and logs those that are risky. @throws CliError */
-export function prepareNode(settings: Settings, print: Log, env: Environment): ServeSettings {
+export function prepareNode(
+  settings: Settings,
+  print: Log,
+  env: Environment,
+  collect: typeof serveSettings = serveSettings,
+): ServeSettings {
   let first: LogLine | null = null;
   const log: Log = (line) => {
     // The "starting" line is held back until the node logs something else, so that a rejected start
@@ -46,7 +51,7 @@ export function prepareNode(settings: Settings, print: Log, env: Environment): S
     first = null;
     print(line);
   };
-  const serve = serveSettings(settings, log, env);
+  const serve = collect(settings, log, env);
   first = starting(serve);
   const size = serve.members.length;
   if (size > 0 && size % 2 === 0) log(evenSize(size));

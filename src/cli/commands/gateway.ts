@@ -1,4 +1,5 @@
 import { ExitCode, usageError } from '../../host/exit.ts';
+import { StartNotice } from '../../host/systemd.ts';
 import { gatewayOptions } from '../../server/gateway/gateway-settings.ts';
 import { runGateway } from '../../server/gateway/run-gateway.ts';
 import { linesLost } from '../../server/log-lines.ts';
@@ -31,7 +32,7 @@ const gatewayCommand: CliCommand = {
   examples: [
     'dkvs gateway --connect db1:7001,db2:7001,db3:7001 --tls-ca ca.pem',
     'dkvs gateway --connect db1:7001,db2:7001,db3:7001 --listen /run/dkvs/gateway.sock --http 7101',
-    'dkvs gateway --config /etc/dkvs-gateway.json',
+    'dkvs gateway --config /etc/dkvs/gateway.json',
   ],
   options: [connectOption, ...gatewayOptions],
   async run({ settings, positionals }, io) {
@@ -41,10 +42,15 @@ const gatewayCommand: CliCommand = {
     const log = logger(io, 'gateway', settings.word('log-level', LOG_LEVELS));
     onLostLogLines((count, reason) => log(linesLost(count, reason)));
     const stops = new StopRequests(io, false);
+    const notice = new StartNotice(io.env, log);
     try {
-      const ready = (address: string) => io.stdout.write(`ready gateway ${address}\n`);
+      const ready = (address: string) => {
+        notice.send();
+        io.stdout.write(`ready gateway ${address}\n`);
+      };
       return (await runGateway(settings, log, stops, ready)) ? ExitCode.Ok : ExitCode.Other;
     } finally {
+      notice.cancel();
       stops.release();
     }
   },

@@ -1,6 +1,7 @@
 import { formatAddress } from '../../client/address.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
 import type { Settings } from '../../host/settings/settings.ts';
+import { ownService, StartNotice } from '../../host/systemd.ts';
 import { adviseJoin, explained } from '../../server/joining/join-advice.ts';
 import { linesLost } from '../../server/log-lines.ts';
 import { LOG_LEVELS } from '../../server/log-output.ts';
@@ -53,10 +54,13 @@ export function serveCommand(startServer: StartServer): CliCommand {
       onLostLogLines((count, reason) => serve.log(linesLost(count, reason)));
       // The signal handlers are installed before the node starts, so that no signal is lost.
       const stops = new StopRequests(io, settings.flag('supervised'));
+      // A supervised node has only inherited the environment of a service.
+      const notice = new StartNotice(serve.isSupervised ? {} : io.env, serve.log);
       try {
         const isClean = await runNode(serve, startServer, {
           stops,
           started(server) {
+            notice.send();
             if (serve.isSupervised) obeySupervisor(server, io);
             void adviseJoin(server, serve, settings);
           },
@@ -65,8 +69,9 @@ export function serveCommand(startServer: StartServer): CliCommand {
         });
         return isClean ? ExitCode.Ok : ExitCode.Other;
       } catch (error) {
-        throw failureOf(error, serve, settings);
+        throw failureOf(error, serve, settings, io);
       } finally {
+        notice.cancel();
         stops.release();
       }
     },
@@ -77,9 +82,9 @@ export const command = longRunning(serveCommand(startServer), 'continue');
 
 /** Turns errors caused by the environment into a CliError. Other errors are bugs, and keep their
  *  stack. */
-function failureOf(error: unknown, serve: ServeSettings, settings: Settings): unknown {
+function failureOf(error: unknown, serve: ServeSettings, settings: Settings, io: Io): unknown {
   if (!(error instanceof Error) || isBug(error) || error instanceof CliError) return error;
-  return new CliError(ExitCode.Other, explained(error, serve, settings));
+  return new CliError(ExitCode.Other, explained(error, serve, settings, ownService(io.env)));
 }
 
 function obeySupervisor(server: RunningServer, io: Io): void {

@@ -3,6 +3,7 @@ import fs from 'node:fs';
 import net from 'node:net';
 import { hostname } from 'node:os';
 import path from 'node:path';
+import { handOverSocket } from '../directory-owner.ts';
 import { bootId, isRunning, type ProcessIdentity, processNamespace } from './process-identity.ts';
 
 /** File systems that one kernel at a time can use: ext2 to ext4, XFS, Btrfs, F2FS, ZFS. */
@@ -76,7 +77,7 @@ export function createBeacon(directory: string, number: number): CreatedBeacon {
     // This file system has no sockets. Processes of the same namespace can still look at /proc.
     fs.symlinkSync(namespaceLabel(), file);
     own.add(name);
-  }
+  } else handOverSocket(file);
   return {
     name,
     remove() {

@@ -12,6 +12,9 @@ export function newDirectory(path: string): string {
   }
 }
 
+/** This path, or one beside it if it exists. */
+export const unusedPath = (path: string): string => (existsSync(path) ? newDirectory(path) : path);
+
 /**
  * Whether a start with this data directory begins a new cluster, or joins one. Looks at the same files as
  * the start: a new volume has directories such as `lost+found`. The start reports a directory that can't

@@ -1,8 +1,9 @@
+import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { shellWord } from '../../host/quoting.ts';
 import type { Settings } from '../../host/settings/settings.ts';
 import type { FailureCode } from '../../replica/failure.ts';
-import { newDirectory } from '../directory/new-directory.ts';
+import { newDirectory, unusedPath } from '../directory/new-directory.ts';
 import { StartError } from '../open-server.ts';
 import type { RunningServer, ServeSettings } from '../serve-contract.ts';
 import { othersThan } from '../settings/member-addresses.ts';
@@ -76,8 +77,13 @@ export function rejoinAfter(error: Error, serve: ServeSettings): Omit<NewNode, '
 }
 
 /** The text to print about a failure. It includes the command with which the node rejoins its cluster, if
- *  that can help. */
-export function explained(error: Error, serve: ServeSettings, settings: Settings): string {
+ *  that can help. @param service the systemd service that runs the node; null if there is none */
+export function explained(
+  error: Error,
+  serve: ServeSettings,
+  settings: Settings,
+  service: string | null,
+): string {
   const node = rejoinAfter(error, serve);
   if (node === null) return error.message;
   const { name } = node.self;
@@ -87,6 +93,56 @@ export function explained(error: Error, serve: ServeSettings, settings: Settings
     second: ['dkvs', 'export', `${name}.jsonl`, '--data', serve.dataDirectory],
   };
   const saving = error instanceof StartError ? savings[error.failure.code] : undefined;
+  if (service !== null) {
+    const line = rejoinAsService(
+      service,
+      { ...node, others: settings },
+      serve.dataDirectory,
+      saving,
+    );
+    return `${error.message}\nFor the service ${service}, run this as root:\n  ${line}`;
+  }
   const first = saving === undefined ? '' : `  ${saving.map(shellWord).join(' ')}\n`;
   return `${error.message}\n${first}  ${joinCommand({ ...node, others: settings })}`;
+}
+
+/**
+ * One line for a shell, which brings the node back without a change to its service. The service may write
+ * only to its own directory, which may be a mount point, so old files move to a folder inside it.
+ */
+function rejoinAsService(
+  service: string,
+  node: NewNode,
+  ownDirectory: string,
+  saving: readonly string[] | undefined,
+): string {
+  const dataDirectory = resolve(ownDirectory);
+  const old = unusedPath(`${dataDirectory}/old`);
+  const setAside = [
+    ['mkdir', old],
+    [
+      'find',
+      `${dataDirectory}/`,
+      '-maxdepth',
+      '1',
+      '-type',
+      'f',
+      '-exec',
+      'mv',
+      '-t',
+      old,
+      '{}',
+      '+',
+    ],
+  ];
+  const before = [
+    ['systemctl', 'stop', service],
+    ...(saving === undefined ? [] : [saving]),
+    ...(node.dataDirectory === ownDirectory ? [] : setAside),
+  ];
+  return [
+    ...before.map((words) => words.map(shellWord).join(' ')),
+    joinCommand({ ...node, dataDirectory }, 'join'),
+    `systemctl start ${shellWord(service)}`,
+  ].join(' && ');
 }

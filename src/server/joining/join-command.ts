@@ -19,10 +19,13 @@ export interface NewNode {
  *  `supervised` and `relayed`, which only applied to the process that is ending. */
 const SAID = ['name', 'address', 'join', 'replace', 'data', 'cluster', 'supervised', 'relayed'];
 
-/** The command that starts the node, for a POSIX shell. */
-export function joinCommand({ self, join, replaces, dataDirectory, others }: NewNode): string {
+/** The command that starts the node, or with `join` only makes it a member, for a POSIX shell. */
+export function joinCommand(
+  { self, join, replaces, dataDirectory, others }: NewNode,
+  command: 'serve' | 'join' = 'serve',
+): string {
   const words = [
-    ...['dkvs', 'serve', '--name', self.name, '--address', formatEndpoint(self)],
+    ...['dkvs', command, '--name', self.name, '--address', formatEndpoint(self)],
     ...['--join', join.join(',')],
     ...(replaces === null ? [] : ['--replace', replaces]),
     ...['--data', dataDirectory],

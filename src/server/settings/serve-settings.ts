@@ -30,6 +30,7 @@ import {
   type Endpoint,
   isLoopback,
   type MemberAddress,
+  othersThan,
   parseEndpoint,
   parseMember,
   parseMembers,
@@ -95,7 +96,7 @@ export const serveOptions: readonly OptionSpec[] = [
     'address HOST:PORT[@PEERPORT]',
     'with --join: the address at which the others can reach this node',
   ),
-  option('replace NAME', 'with --join: take the place of this member, which is lost'),
+  option('replace NAME', 'when joining: take the place of this member, which is lost'),
   option('data DIR', 'data directory of this node'),
   option(
     'listen HOST:PORT[@PEERPORT]',
@@ -193,7 +194,24 @@ export const readLevelOf = (settings: Settings): ReadLevel =>
  * @throws CliError for settings that are missing, invalid or contradictory.
  */
 export function serveSettings(settings: Settings, log: Log, env: Environment): ServeSettings {
-  const join = joinSettings(settings);
+  return nodeSettings(settings, joinSettings(settings), log, env);
+}
+
+/**
+ * The same for `dkvs join`, which also joins through the other members in `--cluster`.
+ * @throws CliError
+ */
+export function joinOnceSettings(settings: Settings, log: Log, env: Environment): ServeSettings {
+  const join = settings.has('join') ? joinSettings(settings) : null;
+  return nodeSettings(settings, join ?? joinThroughList(settings), log, env);
+}
+
+function nodeSettings(
+  settings: Settings,
+  join: JoinSettings | null,
+  log: Log,
+  env: Environment,
+): ServeSettings {
   const members = join === null ? parseMembers(settings.text('cluster')) : [];
   const self = join?.self ?? memberNamed(settings.text('name'), members);
   const endpoint = settings.has('listen') ? parseEndpoint(settings.text('listen')) : self;
@@ -304,6 +322,18 @@ function joinSettings(settings: Settings): JoinSettings | null {
   return joinOf(settings);
 }
 
+function joinThroughList(settings: Settings): JoinSettings {
+  const members = parseMembers(settings.text('cluster'));
+  const self = memberNamed(settings.text('name'), members);
+  const nodes = othersThan(self.name, members);
+  if (nodes.length === 0)
+    throw usageError(`--cluster names only ${self.name}`, 'add the running members to it');
+  return { nodes, self, replaces: replacedOf(settings) };
+}
+
+const replacedOf = (settings: Settings): string | null =>
+  settings.has('replace') ? settings.text('replace') : null;
+
 function joinOf(settings: Settings): JoinSettings {
   const nodes = listItems(settings.text('join'));
   for (const node of nodes) parseEndpoint(node);
@@ -311,7 +341,7 @@ function joinOf(settings: Settings): JoinSettings {
   return {
     nodes,
     self: parseMember(`${settings.text('name')}=${settings.text('address')}`),
-    replaces: settings.has('replace') ? settings.text('replace') : null,
+    replaces: replacedOf(settings),
   };
 }
 

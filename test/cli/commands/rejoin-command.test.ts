@@ -6,10 +6,13 @@ import { describe, it } from 'node:test';
 import { serveCommand } from '../../../src/cli/commands/serve.ts';
 import { tableOf } from '../../../src/cli/commands.ts';
 import { main } from '../../../src/cli/main.ts';
+import { Settings } from '../../../src/host/settings/settings.ts';
 import { emptied, type Failure, removed, secondCluster } from '../../../src/replica/failure.ts';
+import { explained } from '../../../src/server/joining/join-advice.ts';
 import { StartError } from '../../../src/server/open-server.ts';
 import type { ServeSettings } from '../../../src/server/serve-contract.ts';
 import { refusal } from '../../../src/storage/recovery/refusal.ts';
+import { slow } from '../../amount.ts';
 import { members } from '../../replica/peer-world.ts';
 import { FakeIo } from '../fake-io.ts';
 
@@ -72,6 +75,57 @@ describe('the command after a refused start', () => {
     assert.equal(await commandAfter(new Error('anything else'), ...LINE), null);
     const alone = ['--cluster', 'n2=127.0.0.1:7002', '--data', 'd'];
     assert.equal(await commandAfter(new StartError(corruption), ...alone), null);
+  });
+});
+
+describe('the command after a refused start of a systemd service', () => {
+  const SERVE = {
+    self: members(2)[1]!,
+    members: members(2),
+    join: null,
+    dataDirectory: '/no/dkvs',
+  };
+  const JOIN = 'dkvs join --name n2 --address host2:7001@PEER --join host1:7001';
+  const lineAfter = (failure: Failure) =>
+    explained(
+      new StartError(failure),
+      SERVE as unknown as ServeSettings,
+      new Settings(new Map()),
+      'db',
+    )
+      .split('\n')
+      .at(-1)!
+      .replace(/host2:\S+/, 'host2:7001@PEER');
+
+  it('joins while the service is stopped', () => {
+    assert.equal(
+      lineAfter(emptied('n2', 'n1')),
+      `  systemctl stop db && ${JOIN} --replace n2 --data /no/dkvs && systemctl start db`,
+    );
+  });
+
+  it('keeps corrupt files inside the only directory that the service may write to', () => {
+    assert.match(
+      lineAfter(corruption),
+      / && mkdir \/no\/dkvs\/old && find .* --data \/no\/dkvs && /,
+    );
+  });
+
+  it('saves the data of a second cluster before it is moved', () => {
+    assert.match(lineAfter(secondCluster('n2', 'n1')), /stop db && dkvs export [^&]+ && mkdir /);
+  });
+});
+
+describe('dkvs join', () => {
+  const refusal = async (...flags: readonly string[]) => {
+    const io = new FakeIo();
+    assert.equal(await main(['join', '--name', 'n2', '--data', 'd', ...flags], io), 2);
+    return io.stderr.text;
+  };
+
+  it('needs its own name and a running member in the list', { skip: slow }, async () => {
+    assert.match(await refusal('--cluster', 'n1=127.0.0.1:7001'), /no member is named "n2"/);
+    assert.match(await refusal('--cluster', 'n2=127.0.0.1:7002'), /--cluster names only n2/);
   });
 });
 

@@ -8,7 +8,7 @@ export const PRODUCTION = 'docs/operating/production.md';
 /** A line of a unit, as a script. */
 export function commandOf(unit: string, key: string): Step {
   const [, line] = new RegExp(`^${key}=(.*)$`, 'm').exec(readPage(`examples/${unit}`).text)!;
-  const script = line!.replace('/usr/local/bin/', '').replaceAll(/([$%])\1/g, '$1');
+  const script = line!.replaceAll(/([$%])\1/g, '$1');
   return { script, shown: null };
 }
 

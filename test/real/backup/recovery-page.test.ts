@@ -121,9 +121,9 @@ it('the page "Recover a cluster" leads through two disasters', {
   await site.run(onLoopback(production.stepsOf('Create the secrets', 1)[0]!));
   setUpMachines();
   await startNodes();
-  await site.run(production.stepsOf('Start the nodes', 1)[0]!);
   await site.run(production.stepsOf('Create users', 1)[0]!);
   await site.run(production.stepsOf('Schedule backups', 1)[0]!);
+  await run('cp backup-password /etc/dkvs/');
   await startArchiver();
   mkdirSync(site.file(OPERATOR, 'offsite'));
 

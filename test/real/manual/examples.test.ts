@@ -150,6 +150,7 @@ describe('the examples for operators', () => {
     const operator = await Operator.create();
     const files = [
       'dkvs.service',
+      'dkvs-gateway.service',
       'dkvs-archive.service',
       'dkvs-backup.service',
       'dkvs-backup.timer',
@@ -159,7 +160,7 @@ describe('the examples for operators', () => {
       const unit = readFileSync(join(EXAMPLES, name), 'utf8');
       const file = join(operator.directory, name);
       // systemd also checks that the program exists.
-      writeFileSync(file, unit.replace('/usr/local/bin/dkvs', DKVS[1]));
+      writeFileSync(file, unit.replace(/^ExecStart=dkvs/m, `ExecStart=${DKVS[1]}`));
       return file;
     });
     try {

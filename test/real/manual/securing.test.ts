@@ -115,7 +115,6 @@ it('the page "Production" leads to a secured cluster with a tested backup', { sk
     ...[1, 2, 3].map((number) => setUp(site, number)),
   );
   const admin = '--user admin --password-file /etc/dkvs/admin-password';
-  await follow('Start the nodes', 1);
   await follow('Create users', 1);
   await run('openssl rand -hex 24 > report-password');
   for (const [, user, rules] of security.text.matchAll(/^ACL SETUSER (app|report) on \S+ (.*)/gm))
@@ -142,6 +141,7 @@ it('the page "Production" leads to a secured cluster with a tested backup', { sk
   );
 
   await follow('Schedule backups', 1);
+  await run('cp backup-password /etc/dkvs/');
   mkdirSync(site.file(OPERATOR, 'data-backups'));
   const environment = `set -a; . ${commandOf('dkvs-backup.service', 'EnvironmentFile').script}\n`;
   for (const key of ['ExecStart', 'ExecStartPost']) {
