@@ -1,85 +1,96 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { appendFileSync, copyFileSync, cpSync, readFileSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { LAST_RELEASE } from '../../releases.ts';
+import { page } from '../../structure/documents.ts';
 import { ROOT } from '../../structure/sources.ts';
-import { buildRelease } from '../upgrade-build.ts';
 import { Guide } from './guide.ts';
-import { type Machine, Network } from './machine.ts';
+import { type Machine, Network } from './machines.ts';
 import { untilSlowly } from './until-slowly.ts';
 
 export const NODES = ['n1', 'n2', 'n3'];
 export const ADMIN = '--user admin --password-file /etc/dkvs/admin-password --timeout 60s';
-const INSTALLED = '/usr/local/lib/node_modules/dkvs';
+export const NPM_FOLDER = '/usr/local/lib/node_modules/dkvs';
+const UPGRADE = 'Upgrade without downtime';
 
-/** The procedures of the two guides. Only the steps that they give in prose are written out here. */
+const guideTo = (name: string) => new Guide(page(`docs/operating/${name}.md`).text);
+/** Upgrades happen long after the terminal of the set-up was closed. */
+const inNewTerminal = (script: string) => `unset DKVS_CONNECT DKVS_TLS_CA\n${script}`;
+
+/** The procedures of the manual. Only the steps that it gives in prose are written out here. */
 export class Deployment {
-  readonly guide = new Guide('docs/operating/production.md');
-  readonly recovery = new Guide('docs/operating/recovery.md');
+  readonly guide = guideTo('production');
+  readonly members = guideTo('cluster');
+  readonly recovery = guideTo('recovery');
   readonly network = new Network();
-  private readonly packageName = execFileSync(
-    'npm',
-    ['pack', '--silent', '--offline', '--pack-destination', this.network.directory],
-    { cwd: ROOT, encoding: 'utf8' },
-  ).trim();
+  private readonly packages: string;
+
+  /** @param packages the folder with the result of `npm run package` */
+  constructor(packages: string) {
+    this.packages = packages;
+  }
 
   get ops(): Machine {
     return this.network.get('ops');
   }
 
   get app(): Machine {
-    return this.network.get('app');
+    return this.network.get('app1');
   }
 
-  private get nodes(): readonly Machine[] {
+  get nodes(): readonly Machine[] {
     return NODES.map((name) => this.network.get(name));
   }
 
-  private async install(name: string): Promise<Machine> {
-    const machine = await this.network.add(name);
-    copyFileSync(join(this.network.directory, this.packageName), machine.file(this.packageName));
-    await this.guide.follow(machine, 'Install');
+  /** Copies one of the packages to the machine. @returns its name */
+  upload(machine: Machine, extension: '.deb' | '.tgz'): string {
+    const name = readdirSync(this.packages).find((file) => file.endsWith(extension))!;
+    machine.upload([join(this.packages, name)]);
+    return name;
+  }
+
+  async install(machine: Machine, way: 'apt' | 'npm' = 'apt'): Promise<Machine> {
+    this.upload(machine, way === 'apt' ? '.deb' : '.tgz');
+    await this.guide.follow(machine, 'Install', way === 'apt' ? 0 : 1);
     return machine;
   }
 
-  /** A new machine with the secrets and settings of a different node. */
-  private async installLike(source: string, name: string): Promise<Machine> {
-    const machine = await this.install(name);
-    this.network.get(source).copy(['/etc/dkvs', '/etc/dkvs.json'], machine, '/etc');
+  /** A new machine with the package, the secrets and the settings of a node, which isn't started. */
+  async configure(name: string, edit?: (script: string) => string): Promise<Machine> {
+    const machine = await this.install(await this.network.add(name));
+    this.ops.copy(['/etc/dkvs'], machine, '.');
+    await this.guide.follow(machine, 'Configure the nodes', 0, edit);
+    await machine.run('rm -r dkvs');
     return machine;
   }
 
-  /** The nodes get the program of the last release, so that there is something to upgrade. */
   async setUpCluster(): Promise<void> {
-    for (const name of [...NODES, 'ops']) await this.install(name);
-    await this.network.add('app');
-    const { app, guide, ops } = this;
+    const { guide } = this;
+    const ops = await this.install(await this.network.add('ops'));
     await guide.follow(ops, 'Create the secrets');
     await ops.run('rm /etc/dkvs/ca-key.pem');
-    const [, released] = await buildRelease(LAST_RELEASE.commit);
-    for (const node of this.nodes) {
-      for (const part of ['bin', 'build'])
-        cpSync(join(released!, '../..', part), node.file(part), { recursive: true });
-      await node.run(`rm -r ${INSTALLED}/bin ${INSTALLED}/build; mv bin build ${INSTALLED}`);
-      ops.copy(['/etc/dkvs'], node, '/etc');
+    for (const node of await Promise.all(NODES.map((name) => this.configure(name))))
       await guide.follow(node, 'Start the nodes');
-    }
-    await guide.follow(ops, 'Start the nodes', 1);
     await guide.follow(ops, 'Create users');
     assert.match(await ops.run('cat app-password'), /^[\da-f]{48}\n$/, 'a password for URLs');
-    ops.copy(['app-password', '/etc/dkvs/ca.pem', `${INSTALLED}/examples/haproxy.cfg`], app, '.');
-    await guide.follow(app, 'Start HAProxy');
-    await guide.follow(app, 'Connect with a rediss:// URL');
+    await this.network.add('app1');
+    await this.startGateway();
+  }
+
+  async startGateway(): Promise<void> {
+    const { app, guide, ops } = this;
+    ops.copy(['app-password', '/etc/dkvs/ca.pem'], app, '.');
+    await this.install(app);
+    await guide.follow(app, 'Start the gateway');
+    await guide.follow(app, 'Connect');
   }
 
   async setUpOps(): Promise<void> {
     const { guide, ops } = this;
-    await ops.run('rm -rf /var/lib/prometheus; install -d -o prometheus /var/lib/prometheus');
-    for (const heading of ['Monitor it', 'Schedule backups'])
-      for (const index of [0, 1]) await guide.follow(ops, heading, index);
+    for (const index of [0, 1, 2]) await guide.follow(ops, 'Monitor it', index);
+    for (const index of [0, 1]) await guide.follow(ops, 'Schedule backups', index);
     await guide.follow(ops, 'Archive every write');
-    await ops.run('install -d -o dkvs /mnt/offsite');
+    await ops.run('mkdir /mnt/offsite; mount -t tmpfs -o uid=dkvs offsite /mnt/offsite');
     await guide.follow(ops, 'Copy the archive off site');
     const { script } = guide.step('Test a backup', 0);
     const drill = ops.start(`${script.trim()} &\nread stop; kill $!; wait`);
@@ -89,36 +100,54 @@ export class Deployment {
     await drill.ended();
   }
 
-  async upgrade(): Promise<void> {
-    for (const machine of [this.ops, ...this.nodes]) {
-      const [unit, index] = machine === this.ops ? ['dkvs-archive', 0] : ['dkvs', 1];
-      appendFileSync(machine.file(`/etc/systemd/system/${unit}.service`), '# outdated\n');
-      await machine.run('systemctl daemon-reload');
-      const loaded = (suffix: string) =>
-        readFileSync(machine.file(`/run/units/${unit}.${suffix}`), 'utf8');
-      const pid = loaded('service.pid');
-      await this.guide.follow(machine, 'Upgrade without downtime', index);
-      assert.notEqual(loaded('service.pid'), pid, `${unit} was not restarted`);
-      assert.doesNotMatch(loaded('service'), /outdated/, `${unit} has its old unit`);
-      const bundle = 'build/bundles/dkvs.cjs';
-      execFileSync('cmp', [join(ROOT, bundle), machine.file(`${INSTALLED}/${bundle}`)]);
-    }
+  /** The part of an upgrade that follows the installation on this machine. */
+  async restartUpgraded(machine: Machine): Promise<void> {
+    const [unit, index] =
+      machine === this.ops
+        ? ['dkvs-archive', 0]
+        : machine === this.app
+          ? ['dkvs-gateway', 2]
+          : ['dkvs', 1];
+    const mainPid = () => machine.run(`systemctl show --value -p MainPID ${unit}`);
+    const pid = await mainPid();
+    const hasNpm = (await machine.run('command -v dkvs')).startsWith('/usr/local/');
+    await this.guide.follow(machine, UPGRADE, index, (script) =>
+      inNewTerminal(hasNpm ? script.replaceAll('/usr/share/dkvs', NPM_FOLDER) : script),
+    );
+    assert.notEqual(await mainPid(), pid, `${unit} was not restarted`);
+    assert.equal(await machine.run(`systemctl show --value -p NeedDaemonReload ${unit}`), 'no\n');
+    const bundle = 'build/bundles/dkvs-eager.cjs';
+    execFileSync('cmp', [
+      join(ROOT, bundle),
+      machine.file(`${hasNpm ? NPM_FOLDER : '/usr/lib/dkvs'}/${bundle}`),
+    ]);
+  }
+
+  async checkVersions(): Promise<void> {
+    const status = await this.guide.follow(this.ops, UPGRADE, 3, inNewTerminal);
+    for (const name of NODES) assert.match(status, new RegExp(`\\b${name}\\b`));
+    assert.match(status, /\b0\.\d+\.\d+/, 'a version');
   }
 
   async replace(name: string): Promise<void> {
-    const machine = await this.installLike(NODES.find((other) => other !== name)!, name);
-    const { script } = this.guide.step('Replace a machine', 0);
-    // The first attempt is interrupted while it waits.
-    await machine.run(script.replace(/^name=n\d/, `name=${name}`).replace(/^until .*/ms, ''));
-    await this.guide.follow(machine, 'Replace a machine');
-    // Later replacements and recoveries copy this file.
-    assert.doesNotMatch(await machine.run('cat /etc/dkvs.json'), /"(join|address|replace)"/);
-    await this.guide.follow(this.app, 'Replace a machine', 1, name);
+    const machine = await this.configure(name);
+    const settings = await machine.run('cat /etc/dkvs.json');
+    // The first attempt is interrupted as soon as the cluster has added the node.
+    const first = machine.start(`dkvs join --config /etc/dkvs.json --replace ${name} &
+      until [ -e /var/lib/dkvs/state.0 ]; do kill -0 $!; sleep 0.01; done; kill -TERM $!; wait $!`);
+    assert.ok([0, 1].includes(await first.ended()), first.output);
+    await this.members.follow(machine, 'Replace a lost member');
+    assert.equal(await machine.run('cat /etc/dkvs.json'), settings);
+    await this.untilHealthy();
   }
 
-  async addNode(): Promise<void> {
-    await this.guide.follow(await this.installLike('n1', 'n4'), 'Add a node');
-    for (let time = 0; time < 2; time++) await this.guide.follow(this.app, 'Add a node', 1);
+  async addNode(): Promise<Machine> {
+    const withN4 = (script: string) =>
+      script.replace(/^cluster=.*/m, '$&,n4=n4.dkvs.internal:7001');
+    const machine = await this.configure('n4', withN4);
+    await this.members.follow(machine, 'Add a member');
+    await this.untilHealthy([...NODES, 'n4']);
+    return machine;
   }
 
   /** Recovers from the loss of all nodes but one. */
@@ -129,10 +158,9 @@ export class Deployment {
     await ops.run('mkdir left; cp -a /var/lib/dkvs-old/*/archive left/');
     survivor.copy([(await survivor.run('echo /var/lib/dkvs-old/*/dkvs')).trim()], ops, 'left');
     await recovery.follow(ops, '3. Save the newest data');
-    for (const name of NODES.filter((one) => one !== survivor.name)) {
-      const machine = await this.installLike(survivor.name, name);
-      await machine.run(`sed -i '/"name"/s/${survivor.name}/${name}/' /etc/dkvs.json`);
-    }
+    await Promise.all(
+      NODES.filter((one) => one !== survivor.name).map((one) => this.configure(one)),
+    );
     for (const node of this.nodes) ops.copy(['rescued.backup'], node, '.');
     for (const index of [0, 1])
       for (const node of this.nodes) await recovery.follow(node, '5. Restore every member', index);
@@ -140,41 +168,33 @@ export class Deployment {
     await recovery.follow(ops, '7. Archive again');
     await this.untilArchived();
     await recovery.follow(ops, '7. Archive again', 1);
-    await recovery.follow(this.app, '8. Restart HAProxy');
+    await recovery.follow(this.app, '8. Restart the gateways');
   }
 
-  /** HAProxy's view of each node, in both of its backends. */
-  async servers() {
-    const stats = await this.app.run(
-      'echo "show stat -1 4 -1" | socat -t 60 - /run/haproxy-dkvs.sock',
+  async leader(): Promise<Machine> {
+    let leader: string | undefined;
+    await untilSlowly(
+      async () => {
+        const metrics = await this.ops.run(`for node in ${NODES.join(' ')}; do
+          curl -s -m 5 -u "monitor:$(cat monitor-password)" --cacert /etc/dkvs/ca.pem https://$node.dkvs.internal:7100/metrics || true
+        done`);
+        leader = /^dkvs_is_leader\{node="(\w+)"\} 1$/m.exec(metrics)?.[1];
+        return leader !== undefined;
+      },
+      () => 'a leader',
     );
-    const [head, ...rows] = stats
-      .trim()
-      .split('\n')
-      .map((line) => line.split(','));
-    return rows.map((row) => {
-      const field = (name: string) => row[head!.indexOf(name)]!;
-      return {
-        backend: field('# pxname'),
-        name: field('svname'),
-        isUp: field('status') === 'UP',
-        connections: Number(field('scur')),
-        failedChecks: Number(field('chkfail')),
-      };
-    });
+    return this.network.get(leader!);
   }
 
-  /** The node that has most of the programs' connections. */
-  async busiestNode(): Promise<Machine> {
-    const [first] = (await this.servers()).sort((a, b) => b.connections - a.connections);
-    assert.ok(first!.connections > 0);
-    return this.network.get(first!.name);
-  }
-
-  async untilBalanced(count = NODES.length): Promise<void> {
-    const areUp = async () =>
-      (await this.servers()).filter(({ isUp }) => isUp).length === 2 * count;
-    await untilSlowly(areUp, () => `HAProxy to reach ${count} nodes`);
+  /** Waits until the cluster can count on the vote of each of these nodes. */
+  async untilHealthy(names: readonly string[] = NODES): Promise<void> {
+    for (const name of names) {
+      const ask = `curl -fsS -m 5 --cacert /etc/dkvs/ca.pem https://${name}.dkvs.internal:7100/health/voter`;
+      await untilSlowly(
+        async () => (await this.ops.start(ask).ended()) === 0,
+        () => `the vote of ${name}`,
+      );
+    }
   }
 
   /** Waits until the archive has every write so far. */
@@ -189,16 +209,38 @@ export class Deployment {
     );
   }
 
-  /** Waits until Prometheus has scraped every node after this time. */
-  async untilScraped(sinceMs: number): Promise<void> {
-    const query = `query=timestamp(dkvs_has_leader) > ${sinceMs / 1000}`;
-    const ask = `curl -s --data-urlencode '${query}' 127.0.0.1:9090/api/v1/query || true`;
+  /** Waits until Prometheus's answer to a query has each of these texts. */
+  async untilPrometheusHas(query: string, texts: readonly string[]): Promise<void> {
+    const ask = `curl -s --data-urlencode 'query=${query}' 127.0.0.1:9090/api/v1/query || true`;
+    let answer = '';
     await untilSlowly(
       async () => {
-        const answer = await this.ops.run(ask);
-        return NODES.every((name) => answer.includes(`"node":"${name}"`));
+        answer = await this.ops.run(ask);
+        return texts.every((text) => answer.includes(text));
       },
-      () => 'Prometheus to scrape all nodes',
+      () => `${texts} in ${query}: ${answer}`,
     );
   }
+
+  /** Waits until Prometheus has scraped every node after this time. */
+  async untilScraped(sinceMs: number): Promise<void> {
+    const labels = NODES.map((name) => `"node":"${name}"`);
+    await this.untilPrometheusHas(`timestamp(dkvs_has_leader) > ${sinceMs / 1000}`, labels);
+  }
 }
+
+/** Runs a part of the test, as the main program of `startWithMachines`. Its argument names the packages. */
+export async function runPart(part: (site: Deployment) => Promise<void>): Promise<void> {
+  const site = new Deployment(process.argv[2]!);
+  try {
+    await part(site);
+  } catch (error) {
+    console.error(site.network.journals, '\n', error);
+    process.exitCode = 1;
+  }
+  process.stderr.write('', () => process.exit());
+}
+
+/** Each such line counts as progress of the test. */
+export const announce = (title: string): void =>
+  console.log(`at ${Math.round(process.uptime())} s: ${title}`);

@@ -1,41 +1,52 @@
 import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { LAST_RELEASE } from '../../releases.ts';
 import { reportProgress } from '../../runner/messages.ts';
 import { ROOT } from '../../structure/sources.ts';
-import { missingTool } from '../../tools.ts';
-import { missingHosts, UNSHARE } from '../cut-off/namespaces.ts';
-import { Program } from '../program.ts';
 import { missingQueues } from '../redis/sentinel/queues.ts';
 import { missingRelease } from '../upgrade-build.ts';
+import { missingMachines, startWithMachines } from './with-machines.ts';
 
-const skip =
-  missingHosts() ||
-  missingTool(
-    'haproxy',
-    'socat',
-    'redis-cli',
-    'prometheus',
-    'curl',
-    'openssl',
-    'systemd-sysusers',
-  ) ||
-  missingQueues() ||
-  missingRelease(LAST_RELEASE.commit);
+// Each test has machines of its own, so --name can run one alone.
 
-test('Redis programs continue through faults and maintenance of the cluster in the production guide', {
-  skip,
-}, async () => {
-  const main = fileURLToPath(new URL('./main.js', import.meta.url));
-  const program = new Program(['unshare', ...UNSHARE, process.execPath, main]);
+let packages: string | null = null;
+
+function buildPackages(): string {
+  execFileSync('npm', ['run', 'package'], { cwd: ROOT, stdio: 'pipe' });
+  return join(ROOT, 'build/package');
+}
+
+async function runPart(name: string): Promise<void> {
+  packages ??= buildPackages();
+  const program = startWithMachines(new URL(`./${name}-main.js`, import.meta.url), packages);
   mkdirSync(join(ROOT, 'build/ci'), { recursive: true });
   for await (const line of createInterface(program.process.stdout!)) {
-    writeFileSync(join(ROOT, 'build/ci/production-steps.txt'), program.stdout);
+    writeFileSync(join(ROOT, `build/ci/production-${name}.txt`), program.stdout);
     if (line.startsWith('at ')) reportProgress();
   }
   assert.equal(await program.ended(), 0, program.output);
-});
+}
+
+test(
+  'behind a gateway, programs continue through faults and maintenance of the cluster in the production guide',
+  {
+    skip: missingMachines() || missingQueues(),
+  },
+  () => runPart('gateway'),
+);
+
+test(
+  'an installation of the last release is upgraded, and keeps working behind HAProxy',
+  {
+    skip: missingMachines() || missingQueues() || missingRelease(LAST_RELEASE.commit),
+  },
+  () => runPart('upgrade'),
+);
+
+test('the systemd units handle mistakes and faults', { skip: missingMachines() }, () =>
+  runPart('units'),
+);

@@ -1,32 +1,48 @@
 import assert from 'node:assert/strict';
-import { page } from '../../structure/documents.ts';
 import { type Step, stepsByHeading } from '../guide-page.ts';
-import type { Machine } from './machine.ts';
+import type { Machine } from './machines.ts';
 
 /** Runs the commands of a page as they are written, and remembers which have not run. */
 export class Guide {
   readonly text: string;
-  readonly unused: Set<Step>;
+  /** Each as its heading and its number below that. */
+  readonly unused: Set<string>;
   private readonly sections: ReadonlyMap<string, readonly Step[]>;
+  private readonly umask: string;
 
-  constructor(path: string) {
-    this.text = page(path).text;
-    this.sections = new Map(stepsByHeading(this.text));
-    this.unused = new Set([...this.sections.values()].flat());
+  /** @param umask of root. With a strict one, a service can't read the files that a command creates. */
+  constructor(text: string, umask = '027') {
+    this.text = text;
+    this.umask = umask;
+    this.sections = new Map(stepsByHeading(text));
+    this.unused = new Set(
+      [...this.sections].flatMap(([heading, steps]) => steps.map((_, i) => `${heading} ${i}`)),
+    );
   }
 
   step(heading: string, index: number): Step {
     const step = this.sections.get(heading)?.[index];
     assert.ok(step, `block ${index} below "${heading}"`);
-    this.unused.delete(step);
+    this.unused.delete(`${heading} ${index}`);
     return step;
   }
 
-  /** @param name the node that the commands concern: the only thing that a reader changes */
-  async follow(machine: Machine, heading: string, index = 0, name = machine.name): Promise<void> {
+  /**
+   * The name of the machine replaces that of the example's node.
+   * @param edit another change that the page asks for
+   * @returns the standard output
+   */
+  async follow(
+    machine: Machine,
+    heading: string,
+    index = 0,
+    edit = (script: string) => script,
+  ): Promise<string> {
     const { script, shown } = this.step(heading, index);
-    const output = await machine.run(script.replace(/(?<=^name=|--name )n\d/m, name));
+    const named = script.replace(/(?<=^name=|--replace )n\d/m, machine.name);
+    const output = await machine.run(`umask ${this.umask}\n${edit(named)}`);
     if (shown !== null) assert.equal(output, shown);
+    return output;
   }
 
   /** The code in the table row of this client. */

@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
-import { cpSync, symlinkSync } from 'node:fs';
+import { cpSync, existsSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from '../../structure/sources.ts';
 import { lastLines, type Program, shellWord } from '../program.ts';
 import { CELERY_PYTHON, PYTHON, RUBY } from '../redis/sentinel/programs.ts';
-import type { Guide } from './guide.ts';
-import type { Machine } from './machine.ts';
+import type { Machine } from './machines.ts';
 import { untilSlowly } from './until-slowly.ts';
 
 // A writer sends the numbers 0, 1, 2 … one at a time, and prints "ok N" or "failed N" for each. It appends
@@ -29,10 +28,22 @@ const PROGRAMS = {
 } as const;
 export type LoadName = keyof typeof PROGRAMS;
 
+/** The code that connects each client, given only the URL. For Celery and RQ, the end of the URL. */
+export const PLAIN_SETTINGS: Readonly<Record<LoadName, string>> = {
+  ioredis: 'new Redis(url)',
+  'node-redis': 'createClient({ url })',
+  'redis-py': 'redis.from_url(url)',
+  BullMQ: '{ connection: { url } }',
+  Sidekiq: 'config.redis = { url: url }',
+  Celery: '',
+  RQ: '',
+};
+
 const WRITE_PAUSE_MS = 20;
 const JOB_PAUSE_MS = 200;
 
 export function installPrograms(machine: Machine): void {
+  if (existsSync(machine.file('node_modules'))) return;
   cpSync(join(ROOT, 'test/real/production/programs'), machine.home, { recursive: true });
   symlinkSync(join(ROOT, 'build/packages/node_modules'), machine.file('node_modules'));
 }
@@ -44,11 +55,13 @@ const numbersAfter = (word: string, { stdout }: Program): number[] =>
 export interface Tally {
   readonly acknowledged: number;
   readonly failed: number;
+  /** How often a Node.js writer has tried to reconnect. The others have no such event. */
+  readonly disconnects: number;
   readonly lost: number;
   readonly doubled: number;
 }
 
-/** One library's programs, with the settings of the guide. Nothing restarts them. */
+/** One library's programs, which connect with the code in `setting`. Nothing restarts them. */
 export class Load {
   readonly name: LoadName;
   private readonly machine: Machine;
@@ -56,16 +69,17 @@ export class Load {
   private readonly worker: Program | null;
   /** The first number that no tally has covered. */
   private next = 0;
+  private disconnects = 0;
   /** The numbers that earlier tallies have found. */
   private readonly kept: number[] = [];
 
-  constructor(name: LoadName, machine: Machine, guide: Guide) {
+  constructor(name: LoadName, machine: Machine, setting: string) {
     this.name = name;
     this.machine = machine;
     const { worker, writer } = PROGRAMS[name];
-    const variables = `export PYTHONUNBUFFERED=1 SETTING=${shellWord(guide.codeFor(name))}`;
+    const variables = `export PYTHONUNBUFFERED=1 SETTING=${shellWord(setting)}`;
     const start = (command: string) =>
-      machine.start(`${variables}; echo $$ >> ${name}.pids; exec ${command}`);
+      machine.startClient(`${variables}; echo $$ >> ${name}.pids; exec ${command}`);
     this.writer = start(`${writer} ${name} ${worker === null ? WRITE_PAUSE_MS : JOB_PAUSE_MS}`);
     this.worker = worker === null ? null : start(worker);
   }
@@ -74,18 +88,24 @@ export class Load {
     return this.worker === null ? [this.writer] : [this.writer, this.worker];
   }
 
+  get outputs(): string {
+    return this.programs.map(({ output }) => lastLines(this.name, output)).join('\n');
+  }
+
   /** Waits until several new writes or jobs have succeeded. */
   async continues(): Promise<void> {
     const { name, programs, worker, writer } = this;
     const last = numbersAfter('(?:ok|failed)', writer).at(-1) ?? 0;
-    const outputs = () => programs.map(({ output }) => lastLines(name, output)).join('\n');
     await untilSlowly(
       () => {
-        assert.ok(!programs.some(({ hasEnded }) => hasEnded), `${name} has exited:\n${outputs()}`);
+        assert.ok(
+          !programs.some(({ hasEnded }) => hasEnded),
+          `${name} has exited:\n${this.outputs}`,
+        );
         const served = worker === null ? numbersAfter('ok', writer) : numbersAfter('done', worker);
         return served.filter((n) => n > last).length >= 5;
       },
-      () => `${name} to continue:\n${outputs()}`,
+      () => `${name} to continue:\n${this.outputs}`,
     );
   }
 
@@ -115,9 +135,12 @@ export class Load {
       `earlier writes of ${this.name} are lost`,
     );
     this.kept.push(...applied);
+    const disconnects = (this.writer.stdout.match(/^closed$/gm)?.length ?? 0) - this.disconnects;
+    this.disconnects += disconnects;
     return {
       acknowledged: acknowledged.length,
       failed: covered(numbersAfter('failed', this.writer)).length,
+      disconnects,
       lost: lost().length,
       doubled: applied.length - new Set(applied).size,
     };
@@ -139,7 +162,7 @@ export class Load {
   }
 
   async stop(): Promise<void> {
-    await this.machine.run(`kill $(cat ${this.name}.pids)`);
+    await this.machine.run(`kill $(cat ${this.name}.pids); rm ${this.name}.pids`);
     for (const program of this.programs) await program.ended();
   }
 }

@@ -1,4 +1,4 @@
-// node client.mjs NAME PAUSE_MS: see ../load.ts. SETTING is the code in the guide's table of clients.
+// node client.mjs NAME PAUSE_MS: see ../load.ts. SETTING is the code that connects the client.
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Queue, Worker } from 'bullmq';
@@ -18,6 +18,8 @@ if (name === 'worker') {
   logged(new Worker('jobs', async ({ data }) => console.log(`done ${data.n}`), options));
 } else {
   const client = logged(name === 'BullMQ' ? new Queue('jobs', made) : made);
+  const connection = name === 'BullMQ' ? await client.client : client;
+  connection.on('reconnecting', () => console.log('closed'));
   if (name === 'node-redis') await client.connect();
   const write = {
     ioredis: (n) => client.rpush(name, n),

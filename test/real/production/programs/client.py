@@ -1,4 +1,4 @@
-# python client.py NAME PAUSE_MS: see ../load.ts. SETTING is the code in the guide's table of clients.
+# python client.py NAME PAUSE_MS: see ../load.ts. SETTING is the code that connects the client.
 import itertools, os, sys, time
 import redis
 

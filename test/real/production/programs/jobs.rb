@@ -1,4 +1,4 @@
-# ruby jobs.rb NAME PAUSE_MS: see ../load.ts. SETTING is the code in the guide's table of clients.
+# ruby jobs.rb NAME PAUSE_MS: see ../load.ts. SETTING is the code that connects the client.
 require 'sidekiq'
 
 $stdout.sync = true
