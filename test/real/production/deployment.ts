@@ -13,15 +13,15 @@ export const ADMIN = '--user admin --password-file /etc/dkvs/admin-password --ti
 export const NPM_FOLDER = '/usr/local/lib/node_modules/dkvs';
 const UPGRADE = 'Upgrade without downtime';
 
-const guideTo = (name: string) => new Guide(page(`docs/operating/${name}.md`).text);
+const guideTo = (path: string) => new Guide(page(path).text);
 /** Upgrades happen long after the terminal of the set-up was closed. */
 const inNewTerminal = (script: string) => `unset DKVS_CONNECT DKVS_TLS_CA\n${script}`;
 
 /** The procedures of the manual. Only the steps that it gives in prose are written out here. */
 export class Deployment {
-  readonly guide = guideTo('production');
-  readonly members = guideTo('cluster');
-  readonly recovery = guideTo('recovery');
+  readonly guide = guideTo('docs/operating/production.md');
+  readonly members = guideTo('docs/operating/cluster.md');
+  readonly recovery = guideTo('docs/operating/recovery.md');
   readonly network = new Network();
   private readonly packages: string;
 
