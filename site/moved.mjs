@@ -22,10 +22,12 @@ export const MOVED = {
   'operating/cluster#members-and-upgrades': 'operating/cluster',
   'operating/cluster#upgrade': 'operating/production#upgrade-without-downtime',
   'operating/production#add-a-node': 'operating/cluster#add-a-member',
-  'operating/production#connect-with-a-rediss-url': 'from-redis/load-balancer',
+  'operating/production#connect-with-a-rediss-url':
+    'from-redis/load-balancer#connect-with-a-rediss-url',
   'operating/production#replace-a-machine': 'operating/cluster#replace-a-lost-member',
-  'operating/production#restart-or-reload-haproxy': 'from-redis/load-balancer',
-  'operating/production#start-haproxy': 'from-redis/load-balancer',
+  'operating/production#restart-or-reload-haproxy':
+    'from-redis/load-balancer#restart-or-reload-haproxy',
+  'operating/production#start-haproxy': 'from-redis/load-balancer#start-haproxy',
   'operating/recovery#8-restart-haproxy': 'operating/recovery#8-restart-the-gateways',
   'operating/versions#upgrade-to-06': 'operating/older-versions#upgrade-to-06',
   'operating/versions#upgrade-to-07': 'operating/older-versions#upgrade-to-07',
