@@ -37,6 +37,9 @@ const COMPILER_HELPERS = new RegExp(
   ].join('|'),
 );
 
+/** Counts can only be compared if this is the same. */
+export const METHOD: string = [NODE_FLAGS, GLIBC_TUNABLES, COMPILER, COMPILER_HELPERS].join(' ');
+
 /** The instructions in an output file of cachegrind, without those of the compiler. */
 export function instructionsIn(output: string): number {
   let isCounted = true;

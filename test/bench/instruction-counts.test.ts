@@ -65,7 +65,7 @@ describe('the benchmark of instructions', () => {
     const script = readFileSync(join(ROOT, '.ci', 'run'), 'utf8');
     assert.match(
       script,
-      /last=.*LAST_RELEASE\.commit.*\n *npm run bench -- instructions --against "\$last"\n/,
+      /last=.*LAST_RELEASE\.commit.*\n *npm run bench -- instructions --against "\$last" --stored\n/,
     );
   });
 

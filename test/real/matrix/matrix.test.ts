@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
 import { defaultRequestTiming } from '../../../src/service/options.ts';
@@ -9,6 +10,7 @@ import { buildRelease, RELEASES } from '../upgrade-build.ts';
 import { FAILS_OWN_NODE, FAULTS, LOSES_REPLIES } from './faults.ts';
 import { type Cell, describeCell, type Suffer, withMode } from './matrix.ts';
 import { TRIALS, verdictOf } from './rates.ts';
+import { RELEASE_CELLS, ReleaseCells } from './release-cells.ts';
 import { documentedRows, isWorse, missingClients, missingGoRedis } from './rows.ts';
 
 // Real clients with their default settings, in each mode and through each fault. The table of
@@ -141,28 +143,46 @@ async function hasGateway(dkvs: Command): Promise<boolean> {
   return /^ +gateway /m.test(help.stdout);
 }
 
-const skip = missingClients();
-describe(`real clients fare no worse than with ${against}`, { skip }, () => {
+describe(`real clients fare no worse than with ${against}`, { skip: missingClients() }, () => {
   const release = () => buildRelease(against as (typeof RELEASES)[number]);
   /** By mode and fault: the cells that were worse in the first trial. */
   const differing = new Map<string, readonly Cell[]>();
 
+  // Those of a different commit must not replace the release's.
+  const file =
+    against === RELEASES.at(-1)
+      ? RELEASE_CELLS
+      : join(mkdtempSync(join(tmpdir(), 'dkvs-cells-')), 'cells.json');
+  const earlier = new ReleaseCells(file, against);
+
   describe('in a first trial', { concurrency: 2 }, () => {
     for (const mode of MODES) {
       it(titleOf(mode), async (t) => {
-        const dkvs = await release();
-        if (mode === 'gateway' && !(await hasGateway(dkvs))) return t.diagnostic('no gateway');
-        await withMode(rowsOf(mode), dkvs, async (suffer) => {
-          for (const fault of Object.keys(FAULTS)) {
-            await t.test(fault, async () => {
-              const earlier = await suffer(fault);
-              record(against, earlier);
-              const cells = latest.get(`${mode} ${fault}`)!;
-              const worse = cells.filter((cell, at) => isWorse(cell.outcome, earlier[at]!.outcome));
-              if (worse.length > 0) differing.set(`${mode} ${fault}`, worse);
-            });
-          }
-        });
+        const rows = rowsOf(mode);
+        const missing = Object.keys(FAULTS).filter((fault) => earlier.get(rows, fault) === null);
+        if (missing.length > 0) {
+          const dkvs = await release();
+          if (mode === 'gateway' && !(await hasGateway(dkvs))) return t.diagnostic('no gateway');
+          await withMode(rows, dkvs, async (suffer) => {
+            for (const fault of missing) {
+              await t.test(fault, async () => {
+                const cells = await suffer(fault);
+                record(against, cells);
+                earlier.add(
+                  rows,
+                  fault,
+                  cells.map(({ outcome }) => outcome),
+                );
+              });
+            }
+          });
+        }
+        for (const fault of Object.keys(FAULTS)) {
+          const outcomes = earlier.get(rows, fault)!;
+          const cells = latest.get(`${mode} ${fault}`)!;
+          const worse = cells.filter((cell, at) => isWorse(cell.outcome, outcomes[at]!));
+          if (worse.length > 0) differing.set(`${mode} ${fault}`, worse);
+        }
       });
     }
   });
