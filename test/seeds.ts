@@ -1,9 +1,12 @@
 // The seeds of random tests. A check always has the same ones, so that it fails because of a change.
 // `npm test -- --seed` replaces them, and `npm run search` tries new ones in that way. A file that
-// imports this one needs a row in scripts/search/subjects.mjs.
+// imports this one needs a row in scripts/search/subjects.mjs. Seeds can be large, so no size
+// may grow with them.
 
 /** The runner sets this variable to the value of `--seed`. */
 export const SEEDS_SETTING = 'DKVS_TEST_SEEDS';
+
+export const USUAL_SEEDS_ONLY = 'only for the usual seeds';
 
 const SEED_MAX = 2 ** 32 - 1;
 const COUNT_MAX = 1_000_000;
@@ -31,4 +34,4 @@ export const firstSeed: number = chosen?.[0] ?? 1;
  *
  *     it('the faults had an effect', { skip: slow || otherSeeds }, () => …)
  */
-export const otherSeeds: string | false = chosen !== null && 'only for the usual seeds';
+export const otherSeeds: string | false = chosen !== null && USUAL_SEEDS_ONLY;

@@ -4,7 +4,7 @@ on:
   push:
     branches: [main]
   pull_request:
-  # These two start the long run that a release needs.
+  # These two start a search instead of the checks.
   schedule:
     - cron: "17 3 * * 0"
   workflow_dispatch:
@@ -12,18 +12,16 @@ on:
 permissions:
   contents: read
 
-env:
-  SIZE: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '--release' || '--full' }}
-
 jobs:
   stages:
+    if: github.event_name == 'push' || github.event_name == 'pull_request'
     runs-on: ubuntu-latest
     outputs:
       names: ${{ steps.list.outputs.names }}
     steps:
       - uses: actions/checkout@v7
       - id: list
-        run: echo "names=$(.ci/run "$SIZE" --list | jq -Rnc '[inputs]')" >> "$GITHUB_OUTPUT"
+        run: echo "names=$(.ci/run --release --list | jq -Rnc '[inputs]')" >> "$GITHUB_OUTPUT"
 
   test:
     name: ${{ matrix.stage }}, Node.js ${{ matrix.node }}
@@ -55,7 +53,31 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/run "$SIZE" ${{ matrix.stage }}
+      - run: .ci/run ${{ matrix.stage }}
+
+  # It needs no state: its first seed comes from the date, so each week has new ones.
+  search:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-latest
+    container:
+      image: node:22-bookworm
+      options: --init
+    timeout-minutes: 340
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          # Generated commands are compared with the last release, and so are the planted bugs' files.
+          fetch-depth: 0
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - shell: bash
+        run: |
+          source .ci/tools
+          use_search_tools
+          npm run search -- --minutes 300
 
   macos:
     name: npm test on macOS

@@ -28,6 +28,7 @@ const MEMORY_MAX_MB = 1024;
  */
 export function huntSeeds(what, { onSeed, signal, memoryMaxMb = MEMORY_MAX_MB }) {
   return new Promise((resolve, reject) => {
+    signal.throwIfAborted();
     const resourceLimits = { maxYoungGenerationSizeMb: 64, maxOldGenerationSizeMb: memoryMaxMb };
     const worker = new Worker(WORKER, { workerData: what, resourceLimits });
     let timer;
@@ -68,6 +69,21 @@ export function huntSeeds(what, { onSeed, signal, memoryMaxMb = MEMORY_MAX_MB })
 /** Whether this TAP, which may be incomplete, reports a failed or cancelled test. */
 export const hasFailure = (said) => /^ *not ok \d+ /m.test(said);
 
+const unescaped = (name) => name.replaceAll(/\\([#\\])/g, '$1');
+
+/** The name of the first test that has failed in this TAP. */
+export const failedTestIn = (said) => unescaped(/^ *not ok \d+ (?:- )?(.*)/m.exec(said)[1]);
+
+/** Whether a test with this name has passed, and wasn't skipped. */
+export const hasPassed = (said, name) =>
+  [...said.matchAll(/^ *ok \d+ - (.*)/gm)].some(([, one]) => unescaped(one) === name);
+
+/** @returns {Catch} */
+export const caughtBySuite = (suite) => ({
+  seeds: 0,
+  caughtBy: `test/${suite.replace(/\.js$/, '.ts')}`,
+});
+
 /**
  * @param {string} suite a file of the compiled tests.
  * @param {string} said what `node --test` has printed, as TAP.
@@ -77,5 +93,5 @@ export function verdictOfSuite(suite, said) {
   const failed = hasFailure(said);
   if (!failed && !/^# tests [1-9]/m.test(said))
     throw new Error(`test/${suite} runs no test:\n${said.slice(-2000)}`);
-  return { seeds: 0, caughtBy: failed ? `test/${suite.replace(/\.js$/, '.ts')}` : null };
+  return failed ? caughtBySuite(suite) : { seeds: 0, caughtBy: null };
 }

@@ -1,9 +1,11 @@
 // Makes copies of the source with planted bugs, in a temporary folder that is removed when the
-// process ends, even by a signal.
+// process ends.
 
 import { spawn } from 'node:child_process';
+import { setMaxListeners } from 'node:events';
 import {
   cpSync,
+  existsSync,
   linkSync,
   mkdirSync,
   mkdtempSync,
@@ -16,53 +18,57 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { pathToFileURL } from 'node:url';
+import { flagsFor, testEnvironment } from '../../build/tests/runner/invocation.js';
 import { modules } from '../build/modules.mjs';
 import { buildParts, MODULES, PRODUCT } from '../build/parts.mjs';
 import { checkout } from '../checkout.mjs';
-import { hasFailure, verdictOfSuite } from './hunt.mjs';
+import { caughtBySuite, failedTestIn, hasFailure, hasPassed, verdictOfSuite } from './hunt.mjs';
 import { patched, readPatch } from './patch.mjs';
 
 const TREE = ['src', 'bench', 'test', 'bin', 'docs', 'scripts'];
 const FILES = /^(package.*|tsconfig.*)\.json$|\.md$/;
 const NO_ASSERTIONS = 'no-assertions';
+/** The parts of the checkout's build that the copy can reuse. */
+const BUILT = ['stamps', 'src', 'bench', 'tests', 'bundles', 'playground'];
 const SOUND_SUITE_MAX_MS = 900_000;
 /** A suite hangs, and so has failed, after this many times its time without the bug, plus slack. */
 const HANG_FACTOR = 5;
 const SLACK_MS = 90_000;
-const SIGNALS = { SIGINT: 130, SIGTERM: 143, SIGHUP: 129 };
+const hangsAfter = (soundMs) => Math.round(HANG_FACTOR * soundMs + SLACK_MS);
 
 export class Lab {
   root = mkdtempSync(join(tmpdir(), 'dkvs-mutants-'));
-  /** Aborted when the lab closes, so that hunts stop. */
-  abort = new AbortController();
-  /** How many seeds of `clusters` and of `cores` CI runs. Set by `prepare`. */
-  ciSeeds = null;
+  /** @type {AbortSignal} ends all hunts */
+  signal;
+  #prepared = null;
   #children = new Set();
   #soundSuites = new Map();
-  #onSignal = (signal) => {
-    this.close();
-    process.exit(SIGNALS[signal]);
+  #killAll = () => {
+    for (const child of this.#children) killGroup(child);
   };
-  #onExit = () => this.close();
+  #removeAll = () => {
+    this.#killAll();
+    rmSync(this.root, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 });
+  };
 
-  constructor() {
-    for (const signal of Object.keys(SIGNALS)) process.on(signal, this.#onSignal);
-    process.on('exit', this.#onExit);
+  /** @param {AbortSignal} signal */
+  constructor(signal) {
+    this.signal = signal;
+    setMaxListeners(0, signal);
+    signal.addEventListener('abort', this.#killAll);
+    process.on('exit', this.#removeAll);
   }
 
   /** Copies and builds the source, so that later edits change nothing. */
-  async prepare() {
+  async #prepare() {
     const { sound } = this;
-    mkdirSync(sound);
-    for (const part of TREE) cpSync(join(checkout, part), join(sound, part), { recursive: true });
-    for (const part of readdirSync(checkout).filter((part) => FILES.test(part))) {
-      cpSync(join(checkout, part), join(sound, part));
+    const built = BUILT.map((part) => join('build', part));
+    const parts = [...TREE, ...built, ...readdirSync(checkout).filter((part) => FILES.test(part))];
+    for (const part of parts.filter((one) => existsSync(join(checkout, one)))) {
+      cpSync(join(checkout, part), join(sound, part), { recursive: true });
     }
     symlinkSync(join(checkout, 'node_modules'), join(sound, 'node_modules'));
     await buildParts(sound, [...MODULES, ...PRODUCT]);
-    const seeds = pathToFileURL(join(sound, 'build', 'tests', 'sim', 'ci-seeds.js'));
-    this.ciSeeds = (await import(seeds.href)).CI_SEEDS;
   }
 
   get sound() {
@@ -75,6 +81,8 @@ export class Lab {
    * @returns {Promise<string>} the folder
    */
   async plant({ name, file }) {
+    this.#prepared ??= this.#prepare();
+    await this.#prepared;
     const copy = join(this.root, name);
     linkTree(this.sound, copy);
     await this.#patch(copy, file);
@@ -90,35 +98,44 @@ export class Lab {
     rmSync(copy, { recursive: true, force: true });
   }
 
-  /** @returns {Promise<import('./hunt.mjs').Catch>} */
+  /**
+   * Runs a test file on a copy. Only a failure has to be compared with the sound source, and usually the one
+   * test that has failed is enough for that.
+   * @returns {Promise<import('./hunt.mjs').Catch>} rejects if the file also fails without the bug
+   */
   async runSuite(copy, suite) {
+    const mostMs = hangsAfter(recordedMsOf(suite));
+    const output = await this.#spawn(copy, suite, mostMs);
+    const verdict = output === null ? null : verdictOfSuite(suite, output);
+    if (verdict?.caughtBy === null) return verdict;
+    if (verdict !== null && (await this.#passesAlone(suite, failedTestIn(output)))) return verdict;
     if (!this.#soundSuites.has(suite)) this.#soundSuites.set(suite, this.#timeSoundSuite(suite));
-    const soundMs = await this.#soundSuites.get(suite);
-    return await this.#suite(copy, suite, Math.round(HANG_FACTOR * soundMs + SLACK_MS));
+    const patientMs = hangsAfter(await this.#soundSuites.get(suite));
+    if (verdict !== null) return verdict;
+    // This machine may be slower than the one of the recorded times.
+    const again = patientMs > mostMs ? await this.#spawn(copy, suite, patientMs) : null;
+    return again === null ? caughtBySuite(suite) : verdictOfSuite(suite, again);
   }
 
   /** Ends all child processes and removes all files. */
-  close() {
-    this.abort.abort();
-    for (const child of this.#children) killGroup(child);
-    rmSync(this.root, { recursive: true, force: true, maxRetries: 10, retryDelay: 100 });
-    // Last: without a handler, a second signal would end the process before the files are gone.
-    for (const signal of Object.keys(SIGNALS)) process.off(signal, this.#onSignal);
-    process.off('exit', this.#onExit);
+  async close() {
+    await this.#prepared?.catch(() => {});
+    this.#removeAll();
+    process.off('exit', this.#removeAll);
+  }
+
+  /** A test that needs earlier ones doesn't, and neither does a subtest, which no name selects. */
+  async #passesAlone(suite, name) {
+    const output = await this.#spawn(this.sound, suite, SOUND_SUITE_MAX_MS, name);
+    return output !== null && !hasFailure(output) && hasPassed(output, name);
   }
 
   async #timeSoundSuite(suite) {
     const startedMs = performance.now();
-    const { caughtBy } = await this.#suite(this.sound, suite, SOUND_SUITE_MAX_MS);
-    if (caughtBy !== null) throw new Error(`test/${suite} also fails without the bug`);
+    const output = await this.#spawn(this.sound, suite, SOUND_SUITE_MAX_MS);
+    if (output === null || verdictOfSuite(suite, output).caughtBy !== null)
+      throw new Error(`test/${suite} also fails without the bug`);
     return performance.now() - startedMs;
-  }
-
-  async #suite(copy, suite, mostMs) {
-    const args = ['--test', '--test-reporter=tap', `--test-timeout=${mostMs}`, suite];
-    const cwd = join(copy, 'build', 'tests');
-    const { output } = await this.#spawn(args, cwd, mostMs + SLACK_MS);
-    return verdictOfSuite(suite, output);
   }
 
   async #patch(copy, file) {
@@ -130,41 +147,52 @@ export class Lab {
     }
   }
 
-  /** Runs tests at CI's size until one fails. They get a process group, so that their children end too. */
-  #spawn(args, cwd, mostMs) {
+  /**
+   * Runs tests as the gate does, until one fails. They get a process group, so that their children end too.
+   * @param {string | null} name of the only test to run
+   * @returns {Promise<string | null>} their TAP; null if they take longer than `mostMs`
+   */
+  #spawn(copy, suite, mostMs, name = null) {
     return new Promise((resolve, reject) => {
+      this.signal.throwIfAborted();
+      const args = ['--test', '--test-reporter=tap', ...flagsFor(name), suite];
       const child = spawn(process.execPath, args, {
-        env: { ...process.env, DKVS_TEST_SIZE: 'all', DKVS_SKIP_SLOW: '' },
-        cwd,
+        env: testEnvironment({ size: 'all', seed: null, isPlain: false, checksTimes: false }),
+        cwd: join(copy, 'build', 'tests'),
         detached: true,
         stdio: ['ignore', 'pipe', 'pipe'],
       });
       this.#children.add(child);
       let output = '';
+      let hangs = false;
       const add = (chunk) => {
         output += chunk;
-        if (hasFailure(output)) killGroup(child);
+        // The failed test's name must be complete.
+        if (hasFailure(output.slice(0, output.lastIndexOf('\n') + 1))) killGroup(child);
       };
-      child.stdout.on('data', add);
-      child.stderr.on('data', add);
+      child.stdout.setEncoding('utf8').on('data', add);
+      child.stderr.setEncoding('utf8').on('data', add);
       const timer = setTimeout(() => {
+        hangs = true;
         killGroup(child);
-        reject(new Error(`${args.at(-1)} takes longer than ${mostMs} ms`));
       }, mostMs);
-      const ended = () => {
+      const ended = (error) => {
         clearTimeout(timer);
         this.#children.delete(child);
+        if (error === undefined) resolve(hangs ? null : output);
+        else reject(error);
       };
-      child.on('error', (error) => {
-        ended();
-        reject(error);
-      });
-      child.on('close', (code) => {
-        ended();
-        resolve({ code, output });
-      });
+      child.on('error', ended);
+      child.on('close', () => ended(this.signal.reason));
     });
   }
+}
+
+/** The wall time of a test file in test/times.tsv, which leaves out the quickest. */
+function recordedMsOf(suite) {
+  const rows = readFileSync(join(checkout, 'test', 'times.tsv'), 'utf8').split('\n');
+  const row = rows.find((line) => line.endsWith(`\ttest/${suite.replace(/\.js$/, '.ts')}`));
+  return 1000 * Number(row?.split('\t')[2] ?? 1);
 }
 
 /** The file is a link to the sound one, which must not change. */

@@ -4,12 +4,11 @@ import { availableParallelism, tmpdir, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { parseArgs } from 'node:util';
-import { CHECKS_TIMES_SETTING, SIZE_SETTING, SKIPS_SLOW_SETTING } from '../amount.ts';
-import { PATIENT } from '../real/program.ts';
-import { parseSeeds, SEEDS_SETTING } from '../seeds.ts';
+import { parseSeeds } from '../seeds.ts';
 import { Calibration } from './calibration.ts';
 import { COSTS_FILE, type MeasuredRun, saveTimes } from './costs.ts';
 import { FileQueue } from './file-queue.ts';
+import { flagsFor, testEnvironment } from './invocation.ts';
 import { Report } from './report.ts';
 import { isRunBy, STAGES, stageOf } from './stages.ts';
 import { filesNamed, isForEverybody, type Need, needOf, testFilesIn } from './test-files.ts';
@@ -39,9 +38,6 @@ const CALIBRATE_EVERY_MS = 2000;
 const WORKERS_MAX = 6;
 /** The memory for a process that runs tests, with the nodes that it starts. */
 const WORKER_BYTES = 1024 ** 3;
-/** Variables that would color what programs print, or lead them to the user's cluster. */
-const NOT_INHERITED =
-  /^((FORCE|NO)_COLOR|DKVS_(CONNECT|CONFIG|DATA|USER|(ADMIN_)?PASSWORD.*|TLS.*))$/;
 
 /**
  * `npm test`, after the modules are compiled.
@@ -100,20 +96,15 @@ export async function runTests(
   }
   const need = needOf(files);
   if (need !== null) await build(need);
-  const flags =
-    values.name === undefined
-      ? []
-      : [`--test-name-pattern=${values.name.replaceAll(/[\\^$.*+?()[\]{}|/]/g, '\\$&')}`];
   const { times: showsTimes, strict: isStrict, name = null } = values;
   const report = new Report(
     { fileCount: files.length, showsTimes, size, seed, name, isPlain, isStrict },
     process.stdout,
   );
+  const checksTimes = !isPlain && !stage?.isInGate && seed === null;
+  const flags = flagsFor(name);
   const env = {
-    [SIZE_SETTING]: size,
-    [SEEDS_SETTING]: seed ?? '',
-    [SKIPS_SLOW_SETTING]: isPlain ? '1' : '0',
-    [CHECKS_TIMES_SETTING]: isPlain || stage?.isInGate ? '0' : '1',
+    ...testEnvironment({ size, seed, isPlain, checksTimes }),
     ...(values.stalls ? { NODE_OPTIONS: `--import=${STALLS}` } : {}),
   };
   const debugOutput = values.inspect ? process.stderr : undefined;
@@ -132,8 +123,7 @@ async function runFiles(
 ): Promise<number> {
   // Whatever the tests leave behind is removed with it.
   const temporary = mkdtempSync(join(tmpdir(), 'dkvs-test-'));
-  const inherited = Object.entries(process.env).filter(([name]) => !NOT_INHERITED.test(name));
-  const env = { ...Object.fromEntries(inherited), ...PATIENT, ...options.env, TMPDIR: temporary };
+  const env = { ...options.env, TMPDIR: temporary };
   const workers = new Set<Worker>();
   let interruptedBy: keyof typeof SIGNALS | null = null;
   const interrupt = (signal: NodeJS.Signals) => {

@@ -1,5 +1,5 @@
-import type { Size } from '../amount.ts';
 import { type Costs, costsText } from './costs.ts';
+import { type Invocation, repeatCommand } from './invocation.ts';
 import type { TestResult } from './messages.ts';
 import { seconds } from './seconds.ts';
 import { maySkip } from './skips.ts';
@@ -18,16 +18,10 @@ interface Output {
   write(text: string): unknown;
 }
 
-export interface ReportOptions {
+export interface ReportOptions extends Invocation {
   readonly fileCount: number;
   /** Prints the costliest files and tests. */
   readonly showsTimes: boolean;
-  /** Some tests exist only with `--all`. */
-  readonly size: Size;
-  /** The value of `--seed`; null: the tests take their own seeds. */
-  readonly seed: string | null;
-  /** Whether slow tests and files are left out. Skipped suites and files hide how many those are. */
-  readonly isPlain: boolean;
   /** Whether a skipped test fails the run, unless skips.ts has its reason. */
   readonly isStrict: boolean;
   /** The text that selects tests by their names; null: all tests run. */
@@ -130,11 +124,7 @@ export class Report {
 
   /** The command that runs only this file or test. */
   private repeat(file: string, name: string | null = null): string {
-    const path = file.replace(/\.test\.js$/, '');
-    const { size, seed } = this.options;
-    const option = seed !== null ? `--seed ${seed} ` : size === 'all' ? '--all ' : '';
-    const command = `npm test -- ${option}${path}`;
-    return name === null ? command : `${command} --name '${name.replaceAll("'", "'\\''")}'`;
+    return repeatCommand(this.options, file, name);
   }
 
   private say(text: string): void {

@@ -16,7 +16,9 @@ interface Catch {
 }
 
 const script = (name: string) => pathToFileURL(join(ROOT, 'scripts', name)).href;
-const { huntSeeds, verdictOfSuite } = await import(script('mutants/hunt.mjs'));
+const { failedTestIn, hasPassed, huntSeeds, verdictOfSuite } = await import(
+  script('mutants/hunt.mjs')
+);
 const { sampleOf } = await import(script('mutants/main.mjs'));
 const { patched } = await import(script('mutants/patch.mjs'));
 const { withRow } = await import(script('mutants/table.mjs'));
@@ -134,6 +136,13 @@ describe('a hunt', () => {
     assert.throws(() => verdictOfSuite('a/b.test.js', said(0, 0)), /runs no test/);
     assert.throws(() => verdictOfSuite('a/b.test.js', 'SyntaxError'), /runs no test/);
   });
+
+  it('names the failed test, which must then pass without the bug, and not be skipped', () => {
+    const name = failedTestIn('ok 1 - a\n    not ok 2 - b \\#1\nnot ok 3 - c\n');
+    assert.equal(name, 'b #1');
+    assert.equal(hasPassed('    ok 2 - b \\#1\n', name), true);
+    assert.equal(hasPassed('ok 1 - a\n    ok 2 - b \\#1 # SKIP\n', name), false);
+  });
 });
 
 it('a sample of planted bugs depends only on its draw', () => {
@@ -220,7 +229,7 @@ describe('npm run mutants, interrupted', () => {
       const temporary = mkdtempSync(join(folder, 'tmp-'));
       const run = `
         const { runMutants } = await import(${JSON.stringify(script('mutants/main.mjs'))});
-        await runMutants([]);`;
+        process.exitCode = await runMutants([]);`;
       const env = { ...process.env, TMPDIR: temporary };
       const child = spawn(process.execPath, ['--input-type=module', '-e', run], { env });
       const ended = new Promise((resolve) => child.on('exit', (code) => resolve(code)));

@@ -19,7 +19,7 @@ const { readMutants }: { readMutants(): Mutant[] } = await import(
 const { patched, readPatch } = await import(join(ROOT, 'scripts/mutants/patch.mjs'));
 const { typeErrors } = await import(join(ROOT, 'scripts/mutants/types.mjs'));
 
-// `npm run mutants` checks that they are caught, which takes long.
+// `npm run search` checks that they are caught, which takes long.
 describe('the planted bugs', () => {
   const mutants = readMutants();
 

@@ -61,7 +61,7 @@ class Postponed {
 test('changes made during the sort are part of the order', { skip: slow }, () => {
   for (const seed of seeds(amount(12, 30))) {
     const model = new Postponed(seed);
-    model.change(seed * 300);
+    model.change((seed % 30 || 30) * 300);
     let slices = 0;
     while (model.keyspace.arrange(20)) {
       model.change(1 + (seed % 4));
@@ -79,7 +79,7 @@ test('changes made during the sort are part of the order', { skip: slow }, () =>
 test('reading a postponed order sorts it first', { skip: slow }, () => {
   for (const seed of seeds(30)) {
     const model = new Postponed(seed);
-    model.change(seed * 40);
+    model.change((seed % 30 || 30) * 40);
     for (let slices = seed % 5; slices > 0; slices--) {
       model.keyspace.arrange(200);
       model.change(20);

@@ -70,7 +70,7 @@ describe('L15: a new cluster starts, keeps its leader, and replaces it within te
         const world = started(seed, syncMs, oneWayMs);
         const term = termOf(world);
         const slowestMs = Math.max(...syncMs);
-        world.run(1000 + (6 + seed / 7) * slowestMs);
+        world.run(1000 + (6 + (seed % 21) / 7) * slowestMs);
         assert.equal(termOf(world), term, `seed ${seed}: the first leader stays`);
         const tookMs = failoverMs(world, seed % 2 === 1);
         assert.ok(tookMs <= 10 * slowestMs + 3000, `seed ${seed}: ${tookMs} ms`);
