@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import Module, { type SourceMap } from 'node:module';
 
 /** A frame in a bundle. It may name any folder: cached code keeps the path at which it was compiled. */
@@ -35,6 +35,8 @@ export function mapUncaughtErrors(): void {
 /** Reads a source map. Returns null if that fails; the stack then keeps the lines of the bundle. */
 function readMap(file: URL): SourceMap | null {
   try {
+    // An upgrade has replaced the file, so its lines belong to a different version.
+    if (statSync(file).ctimeMs > performance.timeOrigin) return null;
     return new Module.SourceMap(JSON.parse(readFileSync(file, 'utf8')));
   } catch {
     return null;

@@ -181,6 +181,10 @@ describe('DKVS, installed in an empty project,', () => {
     const command = `import(${loader})
       .then(({ loadProgram }) => loadProgram().runProcess(null))`;
     fails(/\(src\/cli\/main\.ts:\d+/, '--eval', command);
+    // After an upgrade, the source map is that of a different version.
+    const map = JSON.stringify('node_modules/dkvs/build/bundles/dkvs.cjs.map');
+    const upgrade = `fs.writeFileSync(${map}, fs.readFileSync(${map}))`;
+    fails(/^(?![\s\S]*src\/cli)[\s\S]*dkvs\.cjs:\d+/, '--eval', `${upgrade}; ${command}`);
     // The process of an embedded node ends when its input closes, so it gets an open pipe.
     const embedded = `require('node:child_process')
       .fork('node_modules/dkvs/build/bundles/node-main.js',
