@@ -2,8 +2,12 @@
 // neither Debian nor root, and so that the builder's umask and user don't reach the installed files.
 
 /**
- * A file, a symbolic link, or an empty folder, whose path ends with a slash. The path is relative to the archive's root.
- * @typedef {{ path: string, content: Buffer, isProgram?: boolean } | { path: string, target: string } | { path: string }} Entry
+ * A file, a symbolic link, or an empty folder, whose path ends with a slash.
+ * @typedef {object} Entry
+ * @property {string} path relative to the archive's root
+ * @property {Buffer} [content] of a file
+ * @property {boolean} [isProgram] whether the file is executable
+ * @property {string} [target] of a link
  */
 
 const BLOCK = 512;

@@ -1,4 +1,4 @@
-// `npm run package` writes the files of a release: the npm package, and a Debian package with the same content.
+// `npm run package` writes the npm package, and a Debian package with the same content.
 
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
