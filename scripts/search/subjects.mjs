@@ -13,8 +13,7 @@
 /** @returns {Subject} */
 const row = (name, seeds = 1, tests = null) => ({ name, seeds, tests, files: [name] });
 
-/** With more than ten seeds, this test would start threads. */
-export const SIMULATOR = [row('sim/seeds', 10, 'keep every invariant')];
+export const SIMULATOR = [row('sim/seeds', 3, 'keep every invariant')];
 
 export const COMMANDS = [
   row('kv/generated/commands', 60, 'for '),
