@@ -2,9 +2,9 @@
 # They have no TLS and no login, so their ports are published only on the host's loopback.
 # For Redis programs, use compose-one-address.yml, which adds one address, a memory limit and backups.
 x-node: &node
-  build:
-    context: ..
-    dockerfile: examples/Containerfile
+  # n1 builds the image for all services, so that they have the same version.
+  image: localhost/dkvs-compose
+  pull_policy: never
   restart: unless-stopped
   environment:
     DKVS_CLUSTER: "n1=n1:7001,n2=n2:7001,n3=n3:7001"
@@ -14,9 +14,9 @@ x-node: &node
     DKVS_INSECURE: "true"
     # docs/operating/containers.md says which mode a Redis client needs.
     DKVS_FOLLOWER: "${DKVS_FOLLOWER:-redirect}"
-  # Healthy means that the node has a leader, the data and a vote.
+  # Healthy means that the node has a leader, the data and a vote. podman splits the words of a CMD.
   healthcheck:
-    test: ["CMD", "node", "-e", "fetch('http://127.0.0.1:7100/health/voter').then(({ ok }) => process.exit(ok ? 0 : 1), () => process.exit(1))"]
+    test: ["CMD-SHELL", "node -e \"http.get('http://127.0.0.1:7100/health/voter', (reply) => process.exit(reply.statusCode === 200 ? 0 : 1))\""]
     interval: 5s
     timeout: 3s
     start_period: 60s
@@ -24,6 +24,9 @@ x-node: &node
 services:
   n1:
     <<: *node
+    build:
+      context: ..
+      dockerfile: examples/Containerfile
     command: ["--name=n1", "--announce=127.0.0.1:7001"]
     ports: ["127.0.0.1:7001:7001"]
     volumes: ["n1:/data"]

@@ -9,10 +9,10 @@ describe('examples/compose.yml', () => {
     execFileSync('docker-compose', ['--file', COMPOSE_FILE, 'config', '--quiet']);
   });
 
-  it('is extended by a file whose one address survives a killed node, and whose archive has the writes', {
+  it('is extended by a file whose HAProxy starts before DNS and survives a killed node, and whose archive has the writes', {
     skip: missingTool('docker-compose', 'haproxy') || missingHosts(),
   }, async () => {
-    await runInNamespaces(new URL('./one-address.js', import.meta.url));
+    await runInNamespaces(new URL('./haproxy.js', import.meta.url));
   });
 
   it('serves clients at its published ports, and members inside', {

@@ -57,7 +57,7 @@ export const start = (name: string, follower?: string, ...flags: string[]): Prog
 
 export async function healthy(name: string, node: Program): Promise<void> {
   await node.prints(/^ready /m);
-  const [, ...check] = listOf('healthcheck', 'test');
+  const check = ['sh', '-c', listOf('healthcheck', 'test')[1]!];
   await until(
     async () => (await exec(name, check).ended()) === 0,
     () => `${name} to be healthy:\n${node.output}`,

@@ -44,7 +44,7 @@ async function useFromOutside(): Promise<void> {
   await dkvs('n3', 'explain get n');
   // In this container, the leader's announced address leads to n2 itself.
   assert.equal(await outputOf(exec('n2', [...DKVS, 'get', 'n'])), '2\n');
-  const [, container, command] = /compose.yml exec (\w+) dkvs (\w+)/.exec(page(GUIDE).text)!;
+  const [, container, command] = /compose exec (\w+) dkvs (\w+)/.exec(page(GUIDE).text)!;
   const inside = await outputOf(exec(container!, [...DKVS, command!]));
   assert.equal(inside.match(/^n\d .* (leader|follower) /gm)?.length, 3, inside);
 

@@ -6,9 +6,10 @@ import { ROOT } from '../../structure/sources.ts';
 import { untilWhile } from '../../until.ts';
 import { type Command, lastLines, Program } from '../program.ts';
 
-// A machine is Debian 13 with a real systemd, in namespaces of its own. Its disk is an overlay, in memory, on the
-// root that .ci/machine-root builds. It shares the kernel with the host, so a crash keeps the page cache. Its
-// cgroups have no controllers, so limits such as MemoryMax have no effect. It has no route out.
+// A machine is Debian 13 with a real systemd, in namespaces of its own. Its disk is an overlay, in
+// memory, on the root that .ci/machine-root builds. It shares the kernel with the host, so a crash
+// keeps the page cache. Its cgroups have no controllers, so limits such as MemoryMax have no effect.
+// It has no route out.
 
 /** Takes away the rights to change the host's clock, modules, kernel log and security settings. */
 const CONFINED = [
@@ -130,7 +131,7 @@ export class Machine {
       nsenter --target ${pid} --net sh -ec 'ip address add ${address}/24 dev eth0; ip link set eth0 up'`);
   }
 
-  /** The path at which the test reaches a file of this machine. An absolute symbolic link leads out of it. */
+  /** Where the test reaches a file of this machine. An absolute symbolic link leads to the host. */
   file(path: string): string {
     return path.startsWith('/') ? `/proc/${this.pid}/root${path}` : join(this.home, path);
   }
@@ -162,8 +163,8 @@ export class Machine {
   }
 
   /**
-   * Starts a script among the machine's processes, on its network and in its home, but with the programs and
-   * files of the test's host, where the client libraries are installed.
+   * Starts a script among the machine's processes, on its network and in its home, but with the
+   * programs and files of the test's host, where the client libraries are installed.
    */
   startClient(script: string): Program {
     const enter = ['nsenter', `--target=${this.pid}`, '--net', '--pid'] as const;

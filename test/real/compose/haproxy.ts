@@ -15,7 +15,7 @@ import { STEADY } from '../timing.ts';
 // compose.test.ts runs this in namespaces of its own. It starts the services as Compose has resolved
 // them. HAProxy and the archiver share the network of this process.
 
-const file = join(ROOT, 'examples/compose-one-address.yml');
+const file = join(ROOT, 'examples/compose-haproxy.yml');
 const { services } = JSON.parse(
   execFileSync('docker-compose', ['--file', file, 'config', '--format=json'], { encoding: 'utf8' }),
 );
@@ -53,8 +53,6 @@ function serveNames(): void {
     ];
     server.send(Buffer.from(reply), from.port, from.address);
   });
-  writeFileSync('resolv.conf', 'nameserver 10.0.0.254\n');
-  execFileSync('mount', ['--bind', 'resolv.conf', '/etc/resolv.conf']);
 }
 
 const start = (name: string, command: Command) =>
@@ -69,14 +67,17 @@ function startNode(name: string, address: string): Program {
 
 process.chdir(mkdtempSync(join(tmpdir(), 'dkvs-compose-')));
 makeHosts();
-serveNames();
-const nodes = new Map([...HOSTS].map(([name, address]) => [name, startNode(name, address)]));
-for (const node of nodes.values()) await node.prints(/^ready /m);
+writeFileSync('resolv.conf', 'nameserver 10.0.0.254\n');
+execFileSync('mount', ['--bind', 'resolv.conf', '/etc/resolv.conf']);
 const { ports, volumes } = services.dkvs;
 const proxy = start('dkvs', ['haproxy', '-f', volumes[0].source]);
 await proxy.listens(ports[0].target);
+serveNames();
+const nodes = new Map([...HOSTS].map(([name, address]) => [name, startNode(name, address)]));
+for (const node of nodes.values()) await node.prints(/^ready /m);
+for (const name of nodes.keys()) await proxy.prints(new RegExp(`ready/${name} .*is UP`));
 const words: string[] = services.archive.entrypoint.slice(1);
-const archiver = start('archive', [...DKVS, ...words.map((word) => word.replace('/data/', ''))]);
+const archiver = start('archive', [...DKVS, ...words.map((word) => word.replace(/^\/\w+\//, ''))]);
 await archiver.prints(/is up to date/);
 
 const redis = new Redis(ports[0].target, '127.0.0.1', { maxRetriesPerRequest: null }).on(
