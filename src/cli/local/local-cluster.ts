@@ -158,6 +158,7 @@ export class LocalCluster {
       );
       return null;
     };
+    this.logs.open([GATEWAY]);
     const log = this.logs.logOf(GATEWAY);
     const { supervisor, tls } = this;
     this.oneAddress = reserved.includes(port)
@@ -184,7 +185,7 @@ export class LocalCluster {
         const message = `can't write running.json in ${this.directory}, which dkvs cluster stop needs`;
         throw new CliError(ExitCode.Other, message, 'start the cluster without --background');
       }
-      this.logs.open([...this.supervisor.names, ...(this.oneAddress === null ? [] : [GATEWAY])]);
+      this.logs.open(this.supervisor.names);
       const started = this.supervisor.startAll(lost).then(() => this.greet());
       await Promise.race([started, stopped]);
       if (!this.isStopping) await this.watch(stopped);
