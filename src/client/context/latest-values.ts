@@ -94,7 +94,7 @@ export class LatestValues {
     };
   }
 
-  /** Sends a command, and notes what it stores. A key whose value it computes is read before and after it. */
+  /** Sends a command, and notes what it stores. A computed value is read before and after it. */
   send(args: readonly Argument[], options: CommandOptions | undefined): Promise<Answer> {
     const { byKey, client } = this;
     // The value of a further holder ends with its release, so the earlier holder keeps its own.
