@@ -6,7 +6,7 @@ metadata:
 spec:
   accessModes: [ReadWriteOnce]
   resources:
-    # The need grows with the rate of writes: see docs/operating/archive.md.
+    # The need grows with the rate of writes: see docs/operating/backup.md.
     requests: { storage: 50Gi }
 ---
 apiVersion: apps/v1

@@ -25,7 +25,7 @@ export const KEYWORDS = {
   },
   'start/getting-started': {
     'getting-started': 'system requirements, platform, ARM, Raspberry Pi, Bun, Deno',
-    'start-a-cluster': 'local development, laptop, launch, try',
+    'start-a-cluster': 'local development, laptop, launch, try',    'read-the-logs': 'see or view logs, output, warnings',
     'type-commands': 'REPL, interactive console, terminal',
     install: 'download, npm package not found, dependency, uninstall',
   },

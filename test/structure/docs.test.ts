@@ -36,8 +36,7 @@ async function helpOf(command: string): Promise<string> {
 describe('the documentation', () => {
   it('links to files and headings that exist, and that the package contains', {
     skip: slow,
-  }, async () => {
-    const { newPlaceOf } = await import(join(ROOT, 'site/moved.mjs'));
+  }, () => {
     const packed = (path: string) =>
       manifest.files.some((entry: string) => path === entry || path.startsWith(`${entry}/`));
     for (const { path, text } of allPages()) {
@@ -51,8 +50,6 @@ describe('the documentation', () => {
           `${path} links to ${target}, which is not in the package`,
         );
         if (anchor === undefined) continue;
-        if (newPlaceOf(`${target.slice('docs/'.length, -'.md'.length)}#${anchor}`) !== null)
-          continue;
         assert.ok(anchorsIn(target).includes(anchor), `${path} links to ${link}`);
       }
     }
