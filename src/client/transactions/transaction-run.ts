@@ -97,7 +97,7 @@ export class TransactionRun {
       if (!now?.value || value === null || !bytesEqual(now.value, value)) return false;
       renewed.set(name, now);
     }
-    if (renewed.size === 0 || this.commands.some((command) => rewrites(command, renewed)))
+    if (renewed.size === 0 || this.commands.some((command) => contests(command, renewed)))
       return false;
     this.expiring ??= await this.keysWithTtl();
     for (const name of renewed.keys()) if (!this.expiring.has(name)) return false;
@@ -290,10 +290,15 @@ export class TransactionRun {
   }
 }
 
-/** Whether a command sets one of these keys to the value that it has, as a way to cause conflicts. */
-function rewrites([name, key = '', value = '']: readonly Argument[], keys: KeysAtOnce): boolean {
-  const old = name === 'SET' ? keys.get(nameOf(key))?.value : null;
-  return !!old && bytesEqual(old, typeof value === 'string' ? utf8Encode(value) : value);
+/**
+ * Whether a command writes one of these keys without giving it a new value. Then the value isn't all that
+ * matters: the command ends or changes the key's lifetime, or is meant to cause conflicts.
+ */
+function contests([name, key = '', value = '']: readonly Argument[], keys: KeysAtOnce): boolean {
+  const old = keys.get(nameOf(key))?.value;
+  if (!old) return false;
+  if (name !== 'SET') return name === 'DEL' || name === 'PEXPIRE' || name === 'PERSIST';
+  return bytesEqual(old, typeof value === 'string' ? utf8Encode(value) : value);
 }
 
 /** Reads keys in one step at the leader. A key that can't be read this way is left out. */

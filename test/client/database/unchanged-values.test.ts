@@ -108,6 +108,26 @@ describe('a write that leaves the same value is a conflict', { skip: slow }, () 
     });
   }
 
+  const endings: Record<string, (tx: TransactionScope) => void> = {
+    deletes: (tx) => tx.delete('session'),
+    shortens: (tx) => tx.expire('session', 1),
+  };
+  for (const [name, end] of Object.entries(endings)) {
+    it(`if a transaction ${name} a key that another client has just refreshed`, async () => {
+      const { cluster, db } = await withHolders(0);
+      await db.set('session', 1, { ttl: '5s' });
+      let runs = 0;
+      await db.transaction(async (tx) => {
+        await tx.get('session');
+        if (++runs > 1) return;
+        await cluster.connect().set('session', 1, { ttl: '1h' });
+        end(tx);
+      });
+      await cluster.advance('10s');
+      assert.deepEqual([runs, await db.get('session')], [2, '1']);
+    });
+  }
+
   for (const idle of ['no', null]) {
     it(`if a flag without a TTL returns to ${idle}`, async () => {
       const { db } = await withHolders(0);
