@@ -5,14 +5,15 @@ import {
   cpSync,
   existsSync,
   mkdirSync,
+  readdirSync,
   readFileSync,
-  renameSync,
   rmSync,
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
 
 export const BUNDLER = 'esbuild';
+const INSTALLED_LIST = '.package-lock.json';
 
 /**
  * The entries of a lockfile that the bundler needs: its own, and those of its programs for all platforms.
@@ -48,7 +49,16 @@ export async function installBundler(root, npmCi) {
   // It may name the user's registry.
   if (existsSync(join(root, '.npmrc'))) cpSync(join(root, '.npmrc'), join(folder, '.npmrc'));
   await npmCi(folder);
-  rmSync(join(root, 'node_modules'), { recursive: true, force: true });
-  renameSync(join(folder, 'node_modules'), join(root, 'node_modules'));
+  replaceContents(join(root, 'node_modules'), join(folder, 'node_modules'));
   rmSync(folder, { recursive: true });
+}
+
+/** Copies, and keeps the folder itself, because in a container it may be a mount point. */
+function replaceContents(target, source) {
+  mkdirSync(target, { recursive: true });
+  for (const name of readdirSync(target).sort()) rmSync(join(target, name), { recursive: true });
+  // npm's list of installed packages comes last, so that an interrupted copy doesn't count.
+  const names = readdirSync(source).filter((name) => name !== INSTALLED_LIST);
+  for (const name of [...names, INSTALLED_LIST])
+    cpSync(join(source, name), join(target, name), { recursive: true, verbatimSymlinks: true });
 }

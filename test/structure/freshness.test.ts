@@ -3,13 +3,15 @@ import {
   existsSync,
   mkdirSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
+  statSync,
   utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { dirname, join, relative } from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { ROOT } from './sources.ts';
 
@@ -58,6 +60,21 @@ describe('what a start has to do first', () => {
       'node_modules/typescript': { version: '7.1.0', integrity: 'sha512-c' },
     });
     assert.ok(freshness.needsInstall(root), 'the lockfile names another version');
+  });
+
+  it('is to install the bundler into the existing node_modules, which may be a mount point', async () => {
+    const { installBundler } = await import(join(ROOT, 'scripts/install/bundler.mjs'));
+    const packages = { 'node_modules/esbuild': { version: '1.0.0' } };
+    write('package-lock.json', JSON.stringify({ packages }));
+    write('node_modules/old/index.js', '');
+    const inode = () => statSync(join(root, 'node_modules')).ino;
+    const before = inode();
+    await installBundler(root, async (folder: string) => {
+      for (const file of ['esbuild/index.js', '.package-lock.json'])
+        write(join(relative(root, folder), 'node_modules', file), '');
+    });
+    const names = readdirSync(join(root, 'node_modules')).sort();
+    assert.deepEqual([names, inode()], [['.package-lock.json', 'esbuild'], before]);
   });
 
   it('is to build the parts whose sources or tools have changed, and no others', async () => {
