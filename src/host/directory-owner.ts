@@ -1,8 +1,8 @@
 import fs from 'node:fs';
 import { dirname } from 'node:path';
 
-// An operator may run `dkvs` as root on the data directory or the archive of a service. The service couldn't
-// use files that belong to root, so root gives each file that it creates there to the directory's owner.
+// An operator may run `dkvs` as root on the data directory or the archive of a service. The service
+// couldn't use files of root, so root gives each file that it creates there to the directory's owner.
 
 const ROOT = 0;
 

@@ -7,9 +7,9 @@ import type { Environment } from './settings/environment.ts';
 const WAITING_MS = 5000;
 
 /**
- * Tells systemd that the start of a `Type=notify` service has succeeded. `systemctl start` returns then, and
- * fails if the process ends earlier. A start that is only waiting counts as a success, so that it blocks
- * neither the operator nor the boot.
+ * Tells systemd that the start of a `Type=notify` service has succeeded. `systemctl start` returns then,
+ * and fails if the process ends earlier. A start that is only waiting counts as a success, so that it
+ * blocks neither the operator nor the boot.
  */
 export class StartNotice {
   private readonly env: Environment;

@@ -32,7 +32,7 @@ async function runPart(name: string): Promise<void> {
 }
 
 test(
-  'behind a gateway, programs continue through faults and maintenance of the cluster in the production guide',
+  'behind a gateway, programs continue through faults and maintenance',
   {
     skip: missingMachines() || missingQueues(),
   },

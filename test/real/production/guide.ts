@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { type Step, stepsByHeading } from '../guide-page.ts';
+import { PATIENT } from '../program.ts';
 import type { Machine } from './machines.ts';
 
 /** Runs the commands of a page as they are written, and remembers which have not run. */
@@ -40,7 +41,8 @@ export class Guide {
   ): Promise<string> {
     const { script, shown } = this.step(heading, index);
     const named = script.replace(/(?<=^name=|--replace )n\d/m, machine.name);
-    const output = await machine.run(`umask ${this.umask}\n${edit(named)}`);
+    const setting = `umask ${this.umask}; export DKVS_TIMEOUT=${PATIENT.DKVS_TIMEOUT}`;
+    const output = await machine.run(`${setting}\n${edit(named)}`);
     if (shown !== null) assert.equal(output, shown);
     return output;
   }

@@ -55,7 +55,7 @@ const numbersAfter = (word: string, { stdout }: Program): number[] =>
 export interface Tally {
   readonly acknowledged: number;
   readonly failed: number;
-  /** How often a Node.js writer has tried to reconnect. The others have no such event. */
+  /** How often ioredis or node-redis has tried to reconnect; 0 for the others. */
   readonly disconnects: number;
   readonly lost: number;
   readonly doubled: number;

@@ -1,4 +1,3 @@
-import assert from 'node:assert/strict';
 import { announce } from './deployment.ts';
 import { installPrograms, Load, type LoadName, type Tally } from './load.ts';
 import type { Machine } from './machines.ts';
@@ -19,7 +18,7 @@ const ALLOWED = {
 export class Traffic {
   private loads: readonly Load[] = [];
 
-  /** Tries some clients, and leaves the others running. @param settingOf the code that connects a client */
+  /** Tries some clients, and leaves the others running. @param settingOf as `PLAIN_SETTINGS` */
   async start(machine: Machine, settingOf: (name: LoadName) => string): Promise<void> {
     installPrograms(machine);
     const start = (name: LoadName) => new Load(name, machine, settingOf(name));
@@ -51,10 +50,15 @@ export class Traffic {
       const tally = await load.tally(!mayLose(load.name));
       const line = `${load.name}: ${JSON.stringify(tally)}`;
       console.log(`  ${line}`);
-      const problem = `${title}: ${line}\n${load.outputs}`;
-      assert.ok(tally.lost === 0 || mayLose(load.name), problem);
-      assert.ok(tally.doubled === 0 || mayDouble, problem);
-      assert.ok(tally.failed + tally.disconnects === 0 || mayFail, problem);
+      const isAllowed =
+        (tally.lost === 0 || mayLose(load.name)) &&
+        (tally.doubled === 0 || mayDouble) &&
+        (tally.failed + tally.disconnects === 0 || mayFail);
+      if (!isAllowed) {
+        // The test fails, but only after its other steps, because a run takes minutes.
+        console.error(`NOT ALLOWED in ${title}: ${line}\n${load.outputs}`);
+        process.exitCode = 1;
+      }
       return tally;
     };
     return await Promise.all(this.loads.map(check));

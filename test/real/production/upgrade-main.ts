@@ -9,7 +9,7 @@ import type { Machine } from './machines.ts';
 import { Traffic } from './traffic.ts';
 import { untilSlowly } from './until-slowly.ts';
 
-// An installation of the last release is upgraded, keeps working behind HAProxy, and changes to the gateway.
+// The last release is upgraded, keeps working behind HAProxy, and changes to the gateway.
 
 const balancer = new Guide(page('docs/from-redis/load-balancer.md').text);
 const traffic = new Traffic();

@@ -18,8 +18,7 @@ if (name === 'worker') {
   logged(new Worker('jobs', async ({ data }) => console.log(`done ${data.n}`), options));
 } else {
   const client = logged(name === 'BullMQ' ? new Queue('jobs', made) : made);
-  const connection = name === 'BullMQ' ? await client.client : client;
-  connection.on('reconnecting', () => console.log('closed'));
+  client.on('reconnecting', () => console.log('closed'));
   if (name === 'node-redis') await client.connect();
   const write = {
     ioredis: (n) => client.rpush(name, n),
