@@ -22,7 +22,8 @@ export class Traffic {
   async start(machine: Machine, settingOf: (name: LoadName) => string): Promise<void> {
     installPrograms(machine);
     const start = (name: LoadName) => new Load(name, machine, settingOf(name));
-    for (const load of (['node-redis', 'Celery', 'RQ'] as const).map(start)) {
+    for (const name of ['node-redis', 'Celery', 'RQ'] as const) {
+      const load = start(name);
       await load.continues();
       await load.stop();
     }
