@@ -107,7 +107,7 @@ async function backupAtBoot(site: Deployment): Promise<void> {
   );
   await Promise.all(nodes.map((node) => node.losePower()));
   await ops.reboot();
-  await logs(/Failed with result/);
+  await logs(/No node reachable/);
   await Promise.all(nodes.map((node) => node.boot()));
   await site.untilHealthy();
   assert.notEqual(await property(ops, 'dkvs-backup', 'ActiveState'), 'failed');
@@ -115,6 +115,17 @@ async function backupAtBoot(site: Deployment): Promise<void> {
     async () => (await backups()) > before,
     () => 'a retry of the backup',
   );
+}
+
+/** An operator's own command after the backup fails, and the archiver's folder has another owner. */
+async function backupWithOwnChanges({ ops }: Deployment): Promise<void> {
+  const dropIns = '/run/systemd/system/dkvs-backup.service.d';
+  await ops.run(`mkdir ${dropIns}; printf '[Service]\\nExecStartPost=/bin/false\\n' > ${dropIns}/own.conf
+    chown nobody /var/lib/dkvs-archive; systemctl daemon-reload`);
+  assert.notEqual(await ops.start('systemctl start dkvs-backup').ended(), 0);
+  assert.equal(await property(ops, 'dkvs-backup', 'ActiveState'), 'failed');
+  assert.equal(await ops.run('stat -c %U /var/lib/dkvs-archive'), 'nobody\n');
+  await ops.run(`rm -r ${dropIns}; chown dkvs /var/lib/dkvs-archive; systemctl daemon-reload`);
 }
 
 async function secretsOfArchiver({ ops }: Deployment): Promise<void> {
@@ -161,5 +172,6 @@ export const UNIT_CHECKS: Readonly<Record<string, (site: Deployment) => Promise<
   'the advice after a lost disk works': (site) => followAdvice(site, 'rm ./*'),
   'the advice after corruption works': (site) => followAdvice(site, 'truncate -s 9 state.*'),
   'a backup that is due at boot is retried': backupAtBoot,
+  'a good backup is not repeated, and changes no owner': backupWithOwnChanges,
   'the service can use the files of a node that ran as root': serveAsRoot,
 };
