@@ -128,7 +128,7 @@ async function backupWithOwnChanges({ ops }: Deployment): Promise<void> {
   await ops.run(`rm -r ${dropIns}; chown dkvs /var/lib/dkvs-archive; systemctl daemon-reload`);
 }
 
-async function secretsOfArchiver({ ops }: Deployment): Promise<void> {
+export async function secretsOfArchiver({ ops }: Deployment): Promise<void> {
   const usable = await ops.run(
     "runuser -u dkvs -- sh -c 'cd /etc/dkvs; find . -writable -o -type f -readable | sort; find . -type f -readable | sort'",
   );

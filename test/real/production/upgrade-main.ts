@@ -7,6 +7,7 @@ import { setUpLastRelease } from './last-release.ts';
 import { PLAIN_SETTINGS } from './load.ts';
 import type { Machine } from './machines.ts';
 import { Traffic } from './traffic.ts';
+import { secretsOfArchiver } from './unit-checks.ts';
 import { untilSlowly } from './until-slowly.ts';
 
 // The last release is upgraded, keeps working behind HAProxy, and changes to the gateway.
@@ -37,6 +38,8 @@ async function upgrade(site: Deployment): Promise<void> {
     assert.equal(await machine.run('systemctl show --value -p Type dkvs'), 'notify\n');
   }
   await site.checkVersions();
+  await site.ops.run(/`(cd \/etc\/dkvs .*?)`/.exec(page('docs/operating/versions.md').text)![1]!);
+  await secretsOfArchiver(site);
   await checkServices(site);
 }
 
