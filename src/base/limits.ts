@@ -153,7 +153,7 @@ export interface Limits extends CommandLimits {
   /** Unread replies of one client. Above this, the node only buffers its commands, up to a quarter of the
    *  limit for all clients. */
   readonly clientPauseOutputBytes: number;
-  /** The time after which a client is disconnected if its command buffer is full and it reads no reply. */
+  /** The time until a client is disconnected if its command buffer is full and it reads no reply. */
   readonly clientStuckMs: number;
   /** Unanswered commands of one client. Above this, the node stops reading from it, so that it can't delay
    *  other clients. */
