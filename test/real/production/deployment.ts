@@ -171,6 +171,13 @@ export class Deployment {
     await recovery.follow(this.app, '8. Restart the gateways');
   }
 
+  /** A backup makes its node take a snapshot. Otherwise each start would replay the whole test. */
+  async shortenReplays(nodes = this.nodes): Promise<void> {
+    const backUp = ({ name }: Machine) =>
+      this.ops.run(`dkvs backup - --node ${name} ${ADMIN} > /dev/null`);
+    await Promise.all(nodes.map(backUp));
+  }
+
   async leader(): Promise<Machine> {
     let leader: string | undefined;
     await untilSlowly(

@@ -45,6 +45,7 @@ async function survive(site: Deployment): Promise<void> {
     (node) => node.plugIn(),
   );
   await traffic.step('a reboot of each node', 'only a delay', async () => {
+    await site.shortenReplays();
     for (const node of site.nodes) {
       await node.reboot();
       await site.untilHealthy();
@@ -54,6 +55,7 @@ async function survive(site: Deployment): Promise<void> {
 
 /** @returns the first replacement */
 async function replaceMachines(site: Deployment): Promise<Machine> {
+  await site.shortenReplays();
   const lost = await site.leader();
   await traffic.step('a machine loses power', 'only a delay', () => lost.losePower());
   await traffic.step('its replacement', 'only a delay', () => site.replace(lost.name));
@@ -73,6 +75,7 @@ async function upgrade(site: Deployment): Promise<void> {
     await site.restartUpgraded(await site.install(machine));
   };
   await traffic.step('a rolling upgrade of the nodes', 'only a delay', async () => {
+    await site.shortenReplays();
     for (const machine of [site.ops, ...site.nodes]) await upgradeOn(machine);
   });
   const tallies = await traffic.step('a restart of the gateway', 'planned', () =>

@@ -33,6 +33,7 @@ async function upgradeWithOldUnits(site: Deployment): Promise<void> {
 }
 
 async function upgrade(site: Deployment): Promise<void> {
+  await site.shortenReplays();
   for (const machine of [site.ops, ...site.nodes]) {
     await site.restartUpgraded(await site.install(machine, 'npm'));
     assert.equal(await machine.run('systemctl show --value -p Type dkvs'), 'notify\n');
@@ -56,7 +57,9 @@ async function takeNewConfiguration({ app, ops }: Deployment): Promise<void> {
 }
 
 async function killNode(site: Deployment): Promise<void> {
-  await (await leadingNode(site)).run(signal('KILL'));
+  const node = await leadingNode(site);
+  await site.shortenReplays([node]);
+  await node.run(signal('KILL'));
   await traffic.continues();
   await untilBalanced(site.app);
 }
@@ -94,6 +97,7 @@ async function reloadAndFreeze(site: Deployment): Promise<void> {
 
 async function maintain(site: Deployment): Promise<void> {
   const { app } = site;
+  await site.shortenReplays();
   const lost = await leadingNode(site);
   await traffic.step('a machine loses power', 'cuts connections', () => lost.losePower());
   await traffic.step('its replacement', 'planned', async () => {
