@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { LAST_RELEASE } from '../../releases.ts';
+import { PATIENT } from '../program.ts';
 import { buildRelease } from '../upgrade-build.ts';
 import { type Deployment, NODES, NPM_FOLDER } from './deployment.ts';
 import { Guide } from './guide.ts';
@@ -39,6 +40,7 @@ export async function setUpLastRelease({ network }: Deployment): Promise<void> {
   ops.copy(['app-password', '/etc/dkvs/ca.pem', `${NPM_FOLDER}/examples/haproxy.cfg`], app, '.');
   await guide.follow(app, 'Start HAProxy');
   await guide.follow(app, 'Connect with a rediss:// URL');
+  await ops.run(`systemctl set-environment DKVS_TIMEOUT=${PATIENT.DKVS_TIMEOUT}`);
   for (const heading of ['Monitor it', 'Schedule backups'])
     for (const index of [0, 1]) await guide.follow(ops, heading, index);
   await guide.follow(ops, 'Archive every write');
