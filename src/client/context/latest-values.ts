@@ -84,6 +84,12 @@ export class LatestValues {
     if (all?.delete(latest) && all.size === 0) this.byKey.delete(key);
   }
 
+  /** Whether a later `hold` has replaced this holder's value, and isn't released yet. */
+  isReplaced(key: string, latest: LatestValue): boolean {
+    const all = [...(this.byKey.get(key) ?? [])];
+    return all.includes(latest) && all.at(-1) !== latest;
+  }
+
   /** Notes a write for all holders of a key. @returns null if it has none */
   begin(key: string): EndWrite | null {
     const all = this.byKey.get(key);

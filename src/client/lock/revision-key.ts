@@ -107,6 +107,7 @@ export class RevisionKey {
       if (leaving.aborted || this.isDeleting) return false;
       // A change has just written it.
       if (this.revision !== null && this.revision !== before) return true;
+      if (this.caller.latestValues.isReplaced(this.key, this.latest)) return false;
       const { deadlineMs } = this.queue;
       const { value } = this.latest;
       if (value === UNREAD) throw new LockLostError(`${this.key} ${CANT_RETURN}`);

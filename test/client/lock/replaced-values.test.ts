@@ -116,6 +116,18 @@ for (const options of [{}, { schema: async (n: number) => n }]) {
       });
     }
 
+    it('with the value of a second holder, until that is released', async () => {
+      const { cluster, map, me, other } = await holding(options);
+      const second = await map.hold('ä', 2, HOLD);
+      await cluster.advance('1s');
+      await other.delete('ä');
+      await cluster.advance('2s');
+      assert.deepEqual([await map.get('ä'), me.isHeld, second.isHeld], [2, false, true]);
+      await second.release();
+      await cluster.advance('1s');
+      assert.deepEqual([await map.get('ä'), me.isHeld], [1, true]);
+    });
+
     it('with the result of APPEND', async () => {
       const { cluster, db, map } = await holding(options);
       await db.call('APPEND', 'ä', 2);
