@@ -10,9 +10,9 @@ const STYLES: ReadonlyMap<unknown, Style> = new Map([
   ['error', 'red'],
 ]);
 
-/** A warning that stays in the files: many machines would show it at every start, although a local
- *  cluster rarely has thousands of clients. */
-const HARMLESS_EVENT = 'max-clients';
+/** These warnings stay in the files, because a healthy start has them too: a local cluster rarely needs
+ *  thousands of clients, and its gateway starts before the nodes. */
+const HARMLESS_EVENTS: ReadonlySet<unknown> = new Set(['max-clients', 'gateway-node']);
 
 export type ShowProblem = (text: string, style: Style) => void;
 
@@ -37,7 +37,8 @@ export class ClusterLogs {
     this.files.get(name)?.write(`${line}\n`);
     const { level, event, message } = recordIn(line);
     const style = STYLES.get(level);
-    if (style !== undefined && event !== HARMLESS_EVENT && typeof message === 'string')
+    const isHarmless = level === 'warn' && HARMLESS_EVENTS.has(event);
+    if (style !== undefined && !isHarmless && typeof message === 'string')
       this.show(`${name}: ${harmless(message)}`, style);
   }
 

@@ -33,6 +33,7 @@ describe('the logs of a local cluster', () => {
       lineOf('info', 'elected'),
       lineOf('warn', 'slow \x1b[2J'),
       lineOf('warn', 'fewer clients', 'max-clients'),
+      lineOf('warn', 'not started yet', 'gateway-node'),
       lineOf('error', 'corrupt'),
       'null',
       'no JSON',
