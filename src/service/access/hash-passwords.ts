@@ -23,6 +23,8 @@ const noSuchPassword = 'The password you are trying to remove from the user does
 interface ArgumentRange {
   readonly from: number;
   readonly to: number;
+  /** In a TRANSACTION, the place of the command's number of words. */
+  readonly countAt?: number;
 }
 
 const MAY_SET_USERS: ReadonlySet<string> = new Set([
@@ -73,10 +75,12 @@ export function hashPasswords(
   if (secrets.length > PASSWORDS_MAX) return tooMany;
   const wrong = secrets.find((rule) => /^[#!]/.test(rule) && !/^.[0-9a-f]{64}$/.test(rule));
   if (wrong !== undefined) return ruleError(wrong, notAHash);
-  const words: Uint8Array[] = args.map((arg) => arg.slice()); // the input buffer will be reused
+  let words: Uint8Array[] = args.map((arg) => arg.slice()); // the input buffer will be reused
   const places = placesIn(words, 0, words.length);
+  /** How many words the hashes have added so far. */
+  let added = 0;
   const next = (at: number) => {
-    const place = places[at];
+    const place = places[at] && shifted(places[at], added);
     if (place === undefined) {
       done(words);
       return;
@@ -87,13 +91,26 @@ export function hashPasswords(
         done(hashed);
         return;
       }
-      for (const [i, rule] of hashed.entries()) words[place.from + i] = bytesOf(rule);
+      const { countAt, from, to } = place;
+      const more = hashed.length - Math.max(0, to - from);
+      if (more > 0) {
+        words = [...words.slice(0, to), ...Array<Uint8Array>(more), ...words.slice(to)];
+        if (countAt !== undefined) words[countAt] = bytesOf(String(to + more - countAt - 1));
+        added += more;
+      }
+      for (const [i, rule] of hashed.entries()) words[from + i] = bytesOf(rule);
       next(at + 1);
     });
   };
   next(0);
   return null;
 }
+
+const shifted = ({ countAt, from, to }: ArgumentRange, by: number): ArgumentRange => ({
+  from: from + by,
+  to: to + by,
+  ...(countAt === undefined ? {} : { countAt: countAt + by }),
+});
 
 function placesIn(args: readonly Uint8Array[], from: number, to: number): readonly ArgumentRange[] {
   const is = (at: number, word: string) => at < to && isWord(args[at]!, word);
@@ -108,7 +125,8 @@ function placesIn(args: readonly Uint8Array[], from: number, to: number): readon
     loopStep();
     const count = Number(byteString(args[at]!));
     if (!Number.isSafeInteger(count) || count < 1) break; // the parser refuses it
-    places.push(...placesIn(args, at + 1, Math.min(at + 1 + count, to)));
+    for (const place of placesIn(args, at + 1, Math.min(at + 1 + count, to)))
+      places.push(at + 1 + count <= to ? { countAt: at, ...place } : place);
     at += 1 + count;
   }
   return places;
@@ -116,7 +134,8 @@ function placesIn(args: readonly Uint8Array[], from: number, to: number): readon
 
 /**
  * Hashes the passwords in the rules of one user.
- * @param stored the user's hashes. New ones get the same salt, so equal passwords stay equal.
+ * @param stored the user's hashes. New ones get the same salt, so equal passwords stay equal. Concurrent
+ *   commands can still store a password with several salts, so its removal may become several rules.
  */
 function hashRules(
   passwords: Passwords,
@@ -126,8 +145,9 @@ function hashRules(
 ): void {
   const hashed: string[] = [];
   let salts = saltsOf(stored);
+  let taken = 0;
   const next = () => {
-    const rule = rules[hashed.length];
+    const rule = rules[taken++];
     if (rule === undefined) {
       done(hashed);
       return;
@@ -148,18 +168,16 @@ function hashRules(
       return;
     }
     const given = new Set([...stored, ...hashed.map((other) => other.slice(1))]);
+    const { length } = hashed;
     const look = (at: number) => {
       if (at >= salts.length) {
-        done(ruleError(rule, noSuchPassword));
+        if (hashed.length > length) next();
+        else done(ruleError(rule, noSuchPassword));
         return;
       }
       passwords.hash(secret, salts[at]!, (hash) => {
-        if (!given.has(hash)) {
-          look(at + 1);
-          return;
-        }
-        hashed.push(`!${hash}`);
-        next();
+        if (given.has(hash)) hashed.push(`!${hash}`);
+        look(at + 1);
       });
     };
     look(0);

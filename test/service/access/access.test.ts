@@ -94,6 +94,30 @@ describe('ACL SETUSER', () => {
     assert.doesNotMatch(wrong, /hunter2/);
   });
 
+  test('removes a password that concurrent commands have stored with two salts', {
+    skip: slow,
+  }, () => {
+    const { world, leader } = worldWith(5);
+    const admin = world.client(leader);
+    for (const name of ['ann', 'bob', 'cat', 'dan']) {
+      const clients = [1, 2].map(() => world.client(leader));
+      for (const client of clients) client.send('ACL', 'SETUSER', name, 'on', '>pw');
+      world.until(() => clients.every(({ replies }) => replies.length > 0));
+      assert.equal(told(admin, `ACL GETUSER ${name}`).match(/\$fake/g)!.length, 2);
+    }
+    assert.equal(told(admin, 'ACL SETUSER ann <pw >new'), '+OK');
+    const both = '5 ACL SETUSER bob <pw >new 5 ACL SETUSER cat >new <pw 2 INCR n';
+    assert.equal(told(admin, `TRANSACTION ${both}`), '[+OK +OK :1]');
+    for (const line of ['MULTI', 'ACL SETUSER dan <pw >new']) told(admin, line);
+    assert.equal(told(admin, 'EXEC'), '[+OK]');
+    for (const name of ['ann', 'bob', 'cat', 'dan']) {
+      const replies = ['pw', 'new'].map((word) =>
+        told(world.client(leader), `AUTH ${name} ${word}`),
+      );
+      assert.deepEqual(replies, [WRONG, '+OK'], name);
+    }
+  });
+
   test('can set passwords in a transaction and with ONCE', () => {
     const { world, leader } = worldWith(20);
     const admin = world.client(leader);
