@@ -137,7 +137,8 @@ function checkCluster(self: SelfIdentity, said: Introduction): Refusal | null {
     'OTHER_MEMBERS',
     `${said.fromName} and ${self.name} belong to different clusters: they were first started with ` +
       'different members, or only one was restored from a backup. Start both with the same --cluster; ' +
-      'after a restore, start every member on a directory that was made from that backup',
+      'after a restore, start every member on a directory that was made from that backup. To add ' +
+      'a new node to a running cluster, stop it, and run dkvs join with an empty directory',
   );
 }
 

@@ -289,13 +289,17 @@ export function httpAddressOf(settings: Settings): Address | null {
   );
 }
 
-function memberNamed(name: string, members: readonly MemberAddress[]): MemberAddress {
+function memberNamed(
+  name: string,
+  members: readonly MemberAddress[],
+  hint?: string,
+): MemberAddress {
   const self = members.find((member) => member.name === name);
   if (self !== undefined) return self;
   const names = members.map((member) => member.name);
   throw usageError(
     `no member is named ${JSON.stringify(name)} (members: ${names.join(', ')})`,
-    didYouMean(name, names),
+    hint ?? didYouMean(name, names),
   );
 }
 
@@ -324,7 +328,7 @@ function joinSettings(settings: Settings): JoinSettings | null {
 
 function joinThroughList(settings: Settings): JoinSettings {
   const members = parseMembers(settings.text('cluster'));
-  const self = memberNamed(settings.text('name'), members);
+  const self = memberNamed(settings.text('name'), members, 'add the new node to --cluster');
   const nodes = othersThan(self.name, members);
   if (nodes.length === 0)
     throw usageError(`--cluster names only ${self.name}`, 'add the running members to it');

@@ -86,6 +86,9 @@ const ERROR_REMEDIES: Partial<Record<string, string>> = {
   EDQUOT:
     'The disk quota is used up. Raise it or make room outside the data directory, then start again.',
   EMFILE: 'This process may not open more files. Raise the limit (ulimit -n), then start again.',
+  ENOENT:
+    'Check the path given with --data, and that its volume is mounted. A service may write only to the ' +
+    'directories that its unit allows.',
   EEXIST: 'There is a file of that name. Give --data the path of a directory.',
   ENOTDIR: 'A part of the path is a file. Give --data the path of a directory.',
 };
