@@ -14,8 +14,8 @@ export const command: CliCommand = {
   summary: 'Adds a node to a running cluster, before its service is started.',
   usage: '--config FILE [--replace NAME]',
   description: [
-    'Takes the settings of dkvs serve, and joins through the other members in --cluster, or through --join.',
-    'Ends when the node has the data and a vote. Then start the node with its usual settings.',
+    'Takes the settings of dkvs serve, and joins through the other members in --cluster, or through',
+    '--join. Ends when the node has the data and a vote. Then start the node with its usual settings.',
     'If the command is interrupted, run it again.',
   ],
   examples: ['dkvs join --config /etc/dkvs.json', 'dkvs join --config /etc/dkvs.json --replace n3'],
