@@ -20,7 +20,8 @@ export function statusDocs(text = FILES.map(source).join('\n')) {
       const shown = isObject ? `[object](#${name.toLowerCase()})` : valueType(type, item);
       return [
         code(name),
-        shown + (type.endsWith('[]') ? ' list' : '') + (type.endsWith('| null') ? ' or null' : ''),        prose(comment),
+        shown + (type.endsWith('[]') ? ' list' : '') + (type.endsWith('| null') ? ' or null' : ''),
+        prose(comment),
       ];
     });
     return [heading, table(['field', 'type', 'meaning'], rows), ...objects];
@@ -32,6 +33,7 @@ export function statusDocs(text = FILES.map(source).join('\n')) {
 /** The type in JSON's words, or the possible strings. */
 function valueType(type, item) {
   const values = type.match(/(?<=')\w+(?=')/g);
-  if (values !== null) return values.map(code).join(', ');  if (item === 'Sentence') return 'message';
+  if (values !== null) return values.map(code).join(', ');
+  if (item === 'Sentence') return 'message';
   return ['number', 'boolean'].includes(item) ? item : 'string';
 }
