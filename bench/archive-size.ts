@@ -5,6 +5,7 @@ import { connect } from '../src/api/client.ts';
 import { type ArchiveFolder, UnusableFile } from '../src/backup/archive/folder.ts';
 import { isArchive, withFolder } from '../src/cli/archive/open-folder.ts';
 import { startFollower } from './archive.ts';
+import { VALUE_BYTES } from './load/load.ts';
 import { residentBytes } from './measure/processes.ts';
 import { type BenchContext, type Benchmark, count } from './runner/benchmark.ts';
 import { type Report, table } from './runner/report.ts';
@@ -16,7 +17,11 @@ const numbered = () => `user:${randomInt(1_000_000)}`;
 const CASES: Readonly<Record<string, () => (string | Uint8Array)[]>> = {
   'GET user:NUMBER': () => ['GET', numbered()],
   'GET session:UUID': () => ['GET', `session:${randomUUID()}`],
-  'SET user:NUMBER, 256 random bytes': () => ['SET', numbered(), randomBytes(256)],
+  [`SET user:NUMBER, ${VALUE_BYTES} random bytes`]: () => [
+    'SET',
+    numbered(),
+    randomBytes(VALUE_BYTES),
+  ],
 };
 
 export const archiveSize: Benchmark = {

@@ -8,14 +8,14 @@ import { examine } from '../src/backup/archive/examine.ts';
 import { bytesText } from '../src/base/texts.ts';
 import { isArchive, withFolder } from '../src/cli/archive/open-folder.ts';
 import { packageRoot } from '../src/host/package-root.ts';
-import { fill, runClean } from './load/load.ts';
+import { fill, runClean, VALUE_BYTES } from './load/load.ts';
 import { costOf, cpuMs, residentBytes } from './measure/processes.ts';
 import { median } from './measure/statistics.ts';
 import { type BenchContext, type Benchmark, count } from './runner/benchmark.ts';
 import { perSecond, type Report, roundsOf, spread, table } from './runner/report.ts';
 import { BenchCluster } from './servers/cluster.ts';
 
-const LOAD = { connections: 64, keys: 100_000, valueBytes: 256 };
+const LOAD = { connections: 64, keys: 100_000, valueBytes: VALUE_BYTES };
 const PORTS_APART = 50;
 const RATIO_MIN = 0.9;
 /** Fewer rounds are too noisy for a verdict. */

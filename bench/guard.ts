@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import process from 'node:process';
 import { usageError } from '../src/host/exit.ts';
-import { fill, type LoadOrder, runClean } from './load/load.ts';
+import { fill, type LoadOrder, runClean, VALUE_BYTES } from './load/load.ts';
 import { warmUp } from './load/warm-up.ts';
 import { changeOf, type Interval, medianInterval } from './measure/confidence.ts';
 import { canCountInstructions, countInstructions } from './measure/instructions.ts';
@@ -138,7 +138,7 @@ async function startBoth(
       program: [nodeOf(context, side), dkvs],
       flags: ({ name }) => (hasPage && name === 'n1' ? [`--http=${http}`] : []),
     });
-    await cluster.run((port) => fill(context, port, KEYS, 256));
+    await cluster.run((port) => fill(context, port, KEYS, VALUE_BYTES));
     await cluster.run((port) => warmUp(context, { port, keys: KEYS }));
     if (hasPage) await visit(context, http);
     return cluster;

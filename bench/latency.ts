@@ -1,6 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { usageError } from '../src/host/exit.ts';
-import { fill, type LoadResult, runClean, runLoad, type Target, targetAt } from './load/load.ts';
+import {
+  fill,
+  type LoadResult,
+  runClean,
+  runLoad,
+  type Target,
+  targetAt,
+  VALUE_BYTES,
+} from './load/load.ts';
 import { warmUp } from './load/warm-up.ts';
 import { median } from './measure/statistics.ts';
 import { type BenchContext, type Benchmark, count, text } from './runner/benchmark.ts';
@@ -22,7 +30,7 @@ export const latency: Benchmark = {
   options: [
     count('rounds', 'N', 'measurements of each rate', 3),
     count('seconds', 'S', 'duration of a measurement', 4),
-    count('bytes', 'N', 'length of the values', 256),
+    count('bytes', 'N', 'length of the values', VALUE_BYTES),
     text('rates', 'N,N,…', 'commands per second; default: 10 to 110 % of the highest throughput'),
   ],
   quick: { rounds: '1', seconds: '1' },

@@ -123,7 +123,7 @@ async function runOne(benchmark: Benchmark, argv: readonly string[]): Promise<bo
     `${name.replace(' ', '-')}-${process.pid}`,
   );
   mkdirSync(directory, { recursive: true });
-  const environment = environmentOf(directory);
+  const environment = await environmentOf(directory);
   const report = await runWithCleanup(benchmark, settings, directory);
   const command = `npm run bench -- ${[...name.split(' '), ...withoutSave(argv)].map(quoted).join(' ')}`;
   const { lines, results, failures } = report;

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { localTls } from '../src/host/tls/local-certificates.ts';
-import { fill, type LoadResult, runClean } from './load/load.ts';
+import { fill, type LoadResult, runClean, VALUE_BYTES } from './load/load.ts';
 import type { LoadAccess } from './load/open-socket.ts';
 import { warmUp } from './load/warm-up.ts';
 import { costOf, cpuMs } from './measure/processes.ts';
@@ -9,7 +9,6 @@ import { ms, perSecond, type Report, roundsOf, spread, table } from './runner/re
 import { BenchCluster } from './servers/cluster.ts';
 
 const KEYS = 100_000;
-const VALUE_BYTES = 256;
 const PORTS_APART = 50;
 const USER = ['app', 'the password of app'] as const;
 const RULES = ['on', `>${USER[1]}`, '~key:*', '+@all', '-@admin', '-@dangerous'];

@@ -7,8 +7,9 @@ import { join, posix } from 'node:path';
 import { checkout } from './checkout.mjs';
 import { MOVED_PAGES } from './moved.mjs';
 
-/** Code, which stays as it is, or the target of a link. */
-const CODE_OR_LINK = /^ *(`{3,})[\s\S]*?^ *\1$|`[^`]*`|\]\((?![a-z]+:)([^)#\s]+)/gm;
+/** Code, which stays as it is, or the target of a link or of a picture's HTML. */
+const CODE_OR_LINK =
+  /^ *(`{3,})[\s\S]*?^ *\1$|`[^`]*`|(\]\(|^<(?:img|source) .*?\bsrc(?:set)?=")(?![a-z]+:)([^)"#\s]+)/gm;
 const IMAGE = /\.(png|svg)$/;
 /** By the end of a file's name. */
 const LANGUAGES = {
@@ -42,8 +43,9 @@ export function collectPages(generated) {
       files.set(path, readFileSync(join(checkout, path)));
       continue;
     }
-    const text = (generated.get(path) ?? markdownOf(path)).replace(CODE_OR_LINK, (all, _, link) =>
-      link === undefined ? all : `](${follow(link)}`,
+    const text = (generated.get(path) ?? markdownOf(path)).replace(
+      CODE_OR_LINK,
+      (all, _, start, link) => (link === undefined ? all : start + follow(link)),
     );
     files.set(placeOf(path), text);
   }

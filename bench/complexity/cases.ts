@@ -19,6 +19,9 @@ const VALUE = 'sixteen-byte-val';
 const ELEMENTS_PER_COMMAND = 500;
 /** With a lower COUNT, DKVS would still return 1,000 keys, and Redis fewer. */
 const SCAN = 'SCAN 0 COUNT 1000';
+const GEOSEARCH = 'GEOSEARCH a FROMLONLAT 1 0 BYRADIUS 15 km';
+/** Its text differs between calls. */
+const VARYING_SCRIPT = "EVAL return(redis.call('HSET','a','field:#','v')) 0";
 const PUSH_SCRIPT = "return(redis.call('RPUSH',KEYS[1],'a'))";
 
 const times = <T>(count: number, make: (i: number) => T): T[] =>
@@ -69,7 +72,7 @@ const hashes: Family = {
   cases: [
     ...['HGET a field:#', `HSET a field:# ${VALUE}`, 'HSET a new v; HDEL a new', 'HINCRBY a n 1'],
     ...['HLEN a', 'HRANDFIELD a 5', 'HSCAN a 0', 'HGETALL a', 'HEXPIRE a 1000 FIELDS 1 field:#'],
-    ...['COPY a c REPLACE', 'EXPIRE a 1000', "EVAL return(redis.call('HSET','a','field:#','v')) 0"],
+    ...['COPY a c REPLACE', 'EXPIRE a 1000', VARYING_SCRIPT],
   ],
 };
 
@@ -135,7 +138,7 @@ const place = (i: number): string => `${(i % 300) / 10} ${Math.floor(i / 300) / 
 const places: Family = {
   name: 'places',
   fill: (size) => adding('GEOADD a', size, place),
-  cases: ['GEODIST a place:# place:#', 'GEOSEARCH a FROMLONLAT 1 0 BYRADIUS 15 km'],
+  cases: ['GEODIST a place:# place:#', GEOSEARCH],
 };
 
 const transaction = (count: number, command: (i: number) => string): string[] => [
@@ -194,6 +197,9 @@ const bitmaps: Family = {
 };
 
 export const ratios: readonly Ratio[] = [
+  { family: keys, size: 10_000, commands: 'GET key:#' },
+  { family: streams, size: 10_000, commands: 'XLEN a' },
+  { family: places, size: 10_000, commands: GEOSEARCH },
   { family: keys, size: 10_000, commands: `SET key:# ${VALUE}` },
   { family: keys, size: 1000, commands: `HSET small:# field ${VALUE}` },
   { family: hashes, size: 10_000, commands: `HSET a field:# ${VALUE}` },
@@ -206,7 +212,9 @@ export const ratios: readonly Ratio[] = [
     commands: "EVAL return(redis.call('HSET',KEYS[1],ARGV[1],'v')) 1 a field:#",
     title: 'EVAL of one HSET',
   },
-  // A blocking pop holds back the rest of its pipeline, and workers don't pipeline it.
+  { family: hashes, size: 10_000, commands: VARYING_SCRIPT, title: 'the same with varying text' },
+  // A blocking pop holds back the rest of its pipeline. Workers don't pipeline it.
+  { family: lists, size: 10_000, commands: 'RPUSH a x; BRPOP a 1' },
   ...['RPUSH a x; BRPOP a 1', 'RPUSH a x; RPOP a'].map((commands) => ({
     family: lists,
     size: 10_000,
@@ -214,7 +222,7 @@ export const ratios: readonly Ratio[] = [
     title: `${commands}, 20 workers`,
     workers: 20,
   })),
-  { family: keys, size: 10_000, commands: SCAN },
+  ...[SCAN, 'SCAN 0 COUNT 10'].map((commands) => ({ family: keys, size: 10_000, commands })),
   ...[10, 1000].flatMap((size) => [
     { family: hashes, size, commands: 'HGETALL a' },
     { family: lists, size, commands: 'LRANGE a 0 -1' },
@@ -289,6 +297,10 @@ export const stalls: readonly Stall[] = [
   ...stallsOn(
     (size) => adding('RPUSH a', size, (i) => (i % 2 === 0 ? 'same' : `element:${i}`)),
     ...['LTRIM a ^ -1', 'LREM a 0 same', 'LPOP a ^'],
+  ),
+  ...stallsOn(
+    (size) => adding('HSET a', Math.ceil(size / 2), (i) => `field:${i} ${VALUE}`),
+    'HGETALL a',
   ),
   ...stallsOn((size) => adding('SADD a', size, (i) => `member:${i}`), 'SPOP a ^'),
   {

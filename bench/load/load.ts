@@ -78,17 +78,20 @@ export interface LoadResult extends Omit<LoadOutcome, 'latency' | 'lateness'> {
 /** The server refused commands or closed a connection, so the result would be meaningless. */
 export class LoadRefused extends CliError {
   constructor(reason: string) {
-    const hint = 'on a busy machine, elections can interrupt the load; see the load average above';
+    const hint = 'on a busy machine, elections can interrupt the load';
     super(ExitCode.Other, `the load was refused: ${reason}`, hint);
   }
 }
 
-/** One connection, SETs of 256 bytes to 100,000 random keys, one second. */
+/** The benchmarks that the manual cites share this length of values, so that their figures compare. */
+export const VALUE_BYTES = 100;
+
+/** One connection, SETs to 100,000 random keys, one second. */
 export const baseOrder: Omit<LoadOrder, 'port'> = {
   protocol: 'resp',
   connections: 1,
   pipeline: 1,
-  valueBytes: 256,
+  valueBytes: VALUE_BYTES,
   keys: 100_000,
   getPercent: 0,
   deadlineMs: null,

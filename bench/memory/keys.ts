@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fill, runClean, type Target, targetAt } from '../load/load.ts';
+import { fill, runClean, type Target, targetAt, VALUE_BYTES } from '../load/load.ts';
 import { residentBytes } from '../measure/processes.ts';
 import { median } from '../measure/statistics.ts';
 import { type BenchContext, type Benchmark, count, text } from '../runner/benchmark.ts';
@@ -10,7 +10,6 @@ import { BenchCluster } from '../servers/cluster.ts';
 import { missingRedisTools, redisUsedBytes, startRedis } from '../servers/redis.ts';
 import { measureDrift, USUAL_DRIFT } from './drift.ts';
 
-const VALUE_BYTES = 64;
 const CLIENTS = 64;
 /** After the start of a process, before its memory is measured. */
 const REST_MS = 3000;

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fill, type LoadResult, runClean } from '../load/load.ts';
+import { fill, type LoadResult, runClean, VALUE_BYTES } from '../load/load.ts';
 import { type BenchContext, type Benchmark, count } from '../runner/benchmark.ts';
 import { ms, type Report, table } from '../runner/report.ts';
 import { BenchCluster } from '../servers/cluster.ts';
@@ -7,7 +7,6 @@ import { BenchCluster } from '../servers/cluster.ts';
 const CLIENTS = 64;
 /** The keys that the load writes. They don't expire. */
 const KEYS = 100_000;
-const VALUE_BYTES = 16;
 /** The slowest speed at which keys are expected to be set before their expiry time. */
 const FILL_PER_SECOND = 12_000;
 const POLL_MS = 100;

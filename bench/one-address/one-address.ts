@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CliError, ExitCode, usageError } from '../../src/host/exit.ts';
-import { fill, type LoadOrder, runClean } from '../load/load.ts';
+import { fill, type LoadOrder, runClean, VALUE_BYTES } from '../load/load.ts';
 import { LEAD_IN_SECONDS, warmUp } from '../load/warm-up.ts';
 import { median } from '../measure/statistics.ts';
 import { type BenchContext, type Benchmark, count, text } from '../runner/benchmark.ts';
@@ -15,8 +15,6 @@ import { waitsAt } from './waits.ts';
 const AGAINST_PORTS = 20;
 /** The pause before each sample, in which the nodes finish the work of the previous one. */
 const PAUSE_MS = 10;
-/** As in the benchmark `peers`, like the number of keys. */
-const VALUE_BYTES = 100;
 
 const LOADS: Readonly<Record<string, Partial<LoadOrder>>> = {
   'SET, one client': {},
@@ -81,6 +79,7 @@ async function run(context: BenchContext): Promise<Report> {
   }
   const parts: Part[] = [];
   try {
+    await warmUpNodes(context, columns);
     if (only !== 'rates') parts.push(await measureWaits(context, columns));
     if (only !== 'waits') parts.push(await measureRates(context, columns));
   } finally {
@@ -112,6 +111,21 @@ async function refuseElections(terms: ReadonlyMap<LocalCluster, number>): Promis
   }
 }
 
+const dataOf = ({ settings }: BenchContext): Pick<LoadOrder, 'keys' | 'valueBytes'> => ({
+  keys: settings.count('keys', 1, 1e8),
+  valueBytes: VALUE_BYTES,
+});
+
+async function warmUpNodes(context: BenchContext, columns: readonly Column[]): Promise<void> {
+  const data = dataOf(context);
+  context.progress('warming up');
+  for (const { isRelayed, port } of columns) {
+    // Forwarded commands also warm up the leader.
+    if (isRelayed) await warmUp(context, { ...data, port });
+    else await fill(context, port, data.keys, data.valueBytes);
+  }
+}
+
 async function measureWaits(context: BenchContext, columns: readonly Column[]): Promise<Part> {
   const samples = context.settings.count('samples', 1, 100_000);
   context.progress('measuring the waits');
@@ -120,7 +134,7 @@ async function measureWaits(context: BenchContext, columns: readonly Column[]): 
   let calls = 0;
   const sample = async (title: string, column: number) => {
     await sleep(PAUSE_MS);
-    return await waits[column]![title]!(`value-${calls++}`);
+    return await waits[column]![title]!(`${calls++}`.padEnd(VALUE_BYTES, 'x'));
   };
   // The first calls open connections and sessions.
   await byTurns(titles, columns, 1, sample);
@@ -129,7 +143,7 @@ async function measureWaits(context: BenchContext, columns: readonly Column[]): 
     lines: [
       ...tableOf('ms', columns, rows, ms),
       '',
-      `${samples} samples on a new, idle cluster. The library is given the column's address.`,
+      `${samples} samples, each after a pause of ${PAUSE_MS} ms. The library is given the column's address.`,
     ],
     results: { waitsMs: rows },
   };
@@ -139,20 +153,14 @@ async function measureRates(context: BenchContext, columns: readonly Column[]): 
   const { progress, settings } = context;
   const rounds = settings.count('rounds', 1, 1000);
   const seconds = settings.count('seconds', 1, 600);
-  const data = { keys: settings.count('keys', 1, 1e8), valueBytes: VALUE_BYTES };
+  const data = dataOf(context);
   const rate = async (title: string, column: number, time: Partial<LoadOrder>) =>
     (await PROGRAMS[title]?.(columns[column]!.port, time.seconds!)) ??
     (await runClean(context, { ...data, ...LOADS[title], ...time, port: columns[column]!.port }))
       .perSecond;
   const titles = Object.keys({ ...LOADS, ...PROGRAMS });
-  progress('warming up');
-  for (const { isRelayed, port } of columns) {
-    // Forwarded commands also warm up the leader.
-    if (isRelayed) await warmUp(context, { ...data, port });
-    else await fill(context, port, data.keys, VALUE_BYTES);
-  }
-  await byTurns(titles, columns, 1, (title, column) => rate(title, column, { seconds: 1 }));
   progress('measuring the rates');
+  await byTurns(titles, columns, 1, (title, column) => rate(title, column, { seconds: 1 }));
   const time = { seconds, leadInSeconds: LEAD_IN_SECONDS };
   const rows = await byTurns(titles, columns, rounds, (title, column) => rate(title, column, time));
   const shares = Object.entries(rows).map(([title, [direct, relayed, , before]]) => {

@@ -7,22 +7,24 @@ import { openSocket } from '../load/open-socket.ts';
 import type { BenchContext } from '../runner/benchmark.ts';
 import { BenchCluster } from '../servers/cluster.ts';
 import { EtcdCluster } from '../servers/etcd.ts';
+import { startGateway } from '../servers/gateway.ts';
 import { missingRedisTools, redisKeyCount, startReplicatedRedis } from '../servers/redis.ts';
 
+const GATEWAY_PORT = 10;
 const ETCD_PORTS = 20;
 const REDIS_PORTS = 40;
 const REPLICAS = 2;
 /** With the primary, a majority of three. */
 const REPLICAS_AWAITED = 1;
 
-/** A way to read, which has a row of its own. */
-export interface ReadLevel {
+/** A way to connect or to read, which has rows of its own. */
+export interface Variant {
   /** Follows the name of the contender; empty for the default. */
   readonly suffix: string;
   readonly order: Partial<LoadOrder>;
 }
 
-const defaultReads: readonly ReadLevel[] = [{ suffix: '', order: {} }];
+const ONLY_DEFAULT: readonly Variant[] = [{ suffix: '', order: {} }];
 
 /** Three servers that keep the same data, each with its own copy on the same disk. */
 export interface Contender extends Target {
@@ -34,9 +36,11 @@ export interface Contender extends Target {
   readonly firstPort: number;
   /** The protocol of the load. */
   readonly order: Partial<LoadOrder>;
+  /** Where clients connect: to the leader, unless the order has a port. */
+  readonly entrances: readonly Variant[];
   /** What a write needs besides. */
   readonly writes: Partial<LoadOrder>;
-  readonly reads: readonly ReadLevel[];
+  readonly reads: readonly Variant[];
   /** Grows with each change of the leader; null if there are none. */
   readonly term: () => Promise<number | null>;
   readonly keyCount: () => Promise<number>;
@@ -59,6 +63,8 @@ export async function startDkvs(context: BenchContext): Promise<Contender> {
     directory: join(context.directory, 'dkvs'),
   });
   const { name } = await cluster.steady();
+  const gateway = { port: context.port + GATEWAY_PORT };
+  await startGateway(context, gateway.port, cluster.supervisor.addresses);
   let killed = '';
   return {
     title: 'DKVS',
@@ -67,6 +73,7 @@ export async function startDkvs(context: BenchContext): Promise<Contender> {
     pids: () => cluster.pids,
     firstPort: context.port,
     order: {},
+    entrances: [...ONLY_DEFAULT, { suffix: ', gateway', order: gateway }],
     writes: {},
     reads: await readLevels(cluster.portOf(name)),
     term: async () => (await cluster.steady()).term,
@@ -89,14 +96,14 @@ export async function startDkvs(context: BenchContext): Promise<Contender> {
 }
 
 /** Reads through the log, and those without a log entry if the node has them. */
-async function readLevels(port: number): Promise<readonly ReadLevel[]> {
+async function readLevels(port: number): Promise<readonly Variant[]> {
   const index = ['READS', 'index'];
   try {
     (await openSocket(port, null, index)).destroy();
   } catch {
-    return defaultReads;
+    return ONLY_DEFAULT;
   }
-  return [...defaultReads, { suffix: ', READS index', order: { firstCommand: index } }];
+  return [...ONLY_DEFAULT, { suffix: ', READS index', order: { firstCommand: index } }];
 }
 
 export async function startEtcd(context: BenchContext): Promise<Contender> {
@@ -110,8 +117,9 @@ export async function startEtcd(context: BenchContext): Promise<Contender> {
     pids: () => cluster.pids,
     firstPort: port,
     order: { protocol: 'etcd' },
+    entrances: ONLY_DEFAULT,
     writes: {},
-    reads: defaultReads,
+    reads: ONLY_DEFAULT,
     term: async () => (await cluster.steady()).term,
     keyCount: () => cluster.keyCount(),
     failover: {
@@ -143,8 +151,9 @@ export async function startRedisWithWait(context: BenchContext): Promise<Contend
     pids: () => redis.pids,
     firstPort: port,
     order: {},
+    entrances: ONLY_DEFAULT,
     writes: { replicas: REPLICAS_AWAITED },
-    reads: defaultReads,
+    reads: ONLY_DEFAULT,
     term: () => Promise.resolve(null),
     keyCount: () => redisKeyCount(port),
     failover: null,

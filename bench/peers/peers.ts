@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { runClean } from '../load/load.ts';
+import { runClean, VALUE_BYTES } from '../load/load.ts';
 import { residentBytes } from '../measure/processes.ts';
 import { type BenchContext, type Benchmark, count, text } from '../runner/benchmark.ts';
 import { growing } from '../runner/lists.ts';
@@ -28,7 +28,7 @@ export const peers: Benchmark = {
     count('seconds', 'S', 'duration of a measurement', 2),
     text('clients', 'N,N,…', 'numbers of clients, increasing', '1,64,256'),
     count('keys', 'N', 'number of keys', 100_000),
-    count('bytes', 'N', 'length of the values', 100),
+    count('bytes', 'N', 'length of the values', VALUE_BYTES),
     count('kills', 'N', 'number of lost leaders', 20),
     count('settle', 'S', 'pause before memory is measured', 20),
   ],

@@ -42,7 +42,8 @@ export function reportOf(settings: Settings, measured: Measured): Report {
     lines: [
       `three servers each, all on this machine; ${perSecond(keys)} keys, values of ${valueBytes} bytes`,
       `${roundsOf(rounds, seconds)}, by turns: median (min-max), ratio of each round`,
-      'A client has a connection to the leader and one command in flight. What a reply promises:',
+      'A client has one command in flight, and a connection to the leader or to `dkvs gateway`.',
+      'What a reply promises:',
       ...outcomes.map(({ contender: { title, promise } }) => `- ${title}: ${promise}`),
       ...missed.map((reason) => `- not measured: ${reason}`),
       '',

@@ -1,7 +1,7 @@
 import { type LoadOrder, type LoadResult, runClean } from '../load/load.ts';
 import { LEAD_IN_SECONDS, warmUp } from '../load/warm-up.ts';
 import type { BenchContext } from '../runner/benchmark.ts';
-import type { Contender } from './contenders.ts';
+import type { Contender, Variant } from './contenders.ts';
 
 export interface Run {
   readonly perSecond: number;
@@ -50,13 +50,19 @@ export function heatsOf(
       runs: [],
     })),
   });
-  const writes = contenders.map((contender) => {
-    return { title: contender.title, contender, order: contender.writes };
-  });
+  const atEachEntrance = (contender: Contender, { suffix, order }: Variant) =>
+    contender.entrances.map((entrance) => ({
+      title: contender.title + entrance.suffix + suffix,
+      contender,
+      order: { ...entrance.order, ...order },
+    }));
+  const writes = contenders.flatMap((contender) =>
+    atEachEntrance(contender, { suffix: '', order: contender.writes }),
+  );
   const reads = contenders.flatMap((contender) =>
-    contender.reads.map(({ suffix, order }) => {
-      return { title: contender.title + suffix, contender, order: { ...order, getPercent: 100 } };
-    }),
+    contender.reads.flatMap(({ suffix, order }) =>
+      atEachEntrance(contender, { suffix, order: { ...order, getPercent: 100 } }),
+    ),
   );
   return [
     ...clients.map((each) => heat('SET', each, writes)),
@@ -88,13 +94,13 @@ export async function warmUpAll(
   // Each kind of command has one row for each number of clients, and needs only one warm-up.
   const { connections } = rows[0]!.order;
   for (const { contender, order } of rows.filter((row) => row.order.connections === connections)) {
-    await contender.run((port) => warmUp(context, { ...order, port }));
+    await contender.run((port) => warmUp(context, { port, ...order }));
   }
   for (const row of rows) await measure(context, row, seconds);
 }
 
 async function measure(context: BenchContext, row: Row, seconds: number): Promise<Run> {
   return await row.contender.run(async (port) =>
-    runOf(await runClean(context, { ...row.order, port, seconds, leadInSeconds: LEAD_IN_SECONDS })),
+    runOf(await runClean(context, { port, ...row.order, seconds, leadInSeconds: LEAD_IN_SECONDS })),
   );
 }

@@ -2,6 +2,7 @@
 // starts it, and measure.ts warms it up and loads it.
 
 import { usageError } from '../../src/host/exit.ts';
+import { VALUE_BYTES } from '../load/load.ts';
 import { type BenchContext, type Benchmark, count, text } from '../runner/benchmark.ts';
 import { growing } from '../runner/lists.ts';
 import { perSecond, type Report } from '../runner/report.ts';
@@ -35,7 +36,7 @@ export const replication: Benchmark = {
     count('rounds', 'N', 'measurements of each server', 3),
     // The median of short rounds can leave out snapshots and full collections.
     count('seconds', 'S', 'duration of a measurement', 10),
-    count('bytes', 'N', 'length of the values', 256),
+    count('bytes', 'N', 'length of the values', VALUE_BYTES),
   ],
   quick: { rounds: '1', seconds: '1' },
   examples: [

@@ -1,7 +1,7 @@
 import { createConnection } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { UnavailableError, UnknownOutcomeError } from '../../src/client/errors.ts';
-import { runClean, targetAt } from '../load/load.ts';
+import { runClean, targetAt, VALUE_BYTES } from '../load/load.ts';
 import { processStats } from '../measure/processes.ts';
 import { type BenchContext, type Benchmark, count, text } from '../runner/benchmark.ts';
 import { growing } from '../runner/lists.ts';
@@ -19,12 +19,17 @@ export const restart: Benchmark = {
   summary: 'How long do a node, the whole cluster and Redis take to restart with much data?',
   options: [
     text('writes', 'N,N,…', 'SETs before the restart, increasing', '1000000'),
-    text('values', 'N,N,…', 'lengths of the values, each measured with a new cluster', '16,256'),
+    text(
+      'values',
+      'N,N,…',
+      'lengths of the values, each measured with a new cluster',
+      `${VALUE_BYTES}`,
+    ),
     count('keys', 'N', 'number of different keys; 0 for a new key with each SET', 0),
     count('rounds', 'N', 'restarts', 3),
   ],
-  quick: { writes: '50000', values: '64', rounds: '1' },
-  examples: ['--writes 10000,100000,1000000 --values 64', '--keys 1000'],
+  quick: { writes: '50000', rounds: '1' },
+  examples: ['--writes 10000,100000,1000000 --values 16,256', '--keys 1000'],
   async run(context) {
     const parts: Report[] = [];
     for (const valueBytes of growing(context.settings.text('values'), '--values')) {

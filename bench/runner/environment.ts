@@ -9,9 +9,10 @@ import {
   rmSync,
   writeSync,
 } from 'node:fs';
-import { cpus, loadavg, release, totalmem, type } from 'node:os';
+import { cpus, release, totalmem, type } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { percentile } from '../measure/statistics.ts';
 
 /** The machine and the versions, without which a result means little. */
@@ -30,16 +31,17 @@ export interface Environment {
   readonly watchesMemory: boolean;
   readonly fileSystem: string;
   /**
-   * Average number of running processes in the last minute. Well above 0, other programs used the
-   * machine.
+   * The share of all cores that other programs used just before the run. The load average would still
+   * count the build, or the previous benchmark.
    */
-  readonly loadAverage: number;
+  readonly busyPercent: number;
   /** A write of 4 KiB to allocated space in the data directory, with its fdatasync. */
   readonly syncP50Ms: number;
   readonly syncP99Ms: number;
 }
 
-export function environmentOf(directory: string): Environment {
+export async function environmentOf(directory: string): Promise<Environment> {
+  const busyPercent = await measureBusyPercent();
   const syncs = measureSyncs(directory);
   return {
     date: new Date().toISOString().slice(0, 16).replace('T', ' '),
@@ -51,7 +53,7 @@ export function environmentOf(directory: string): Environment {
     kernel: `${type()} ${release()}`,
     watchesMemory: watchesMemory(),
     fileSystem: fileSystemOf(directory),
-    loadAverage: loadavg()[0]!,
+    busyPercent,
     syncP50Ms: percentile(syncs, 50),
     syncP99Ms: percentile(syncs, 99),
   };
@@ -60,13 +62,23 @@ export function environmentOf(directory: string): Environment {
 export function environmentLines(environment: Environment): readonly string[] {
   const { date, commit, node, cores, processor, memoryGib, kernel, fileSystem } = environment;
   const damon = environment.watchesMemory ? ' with DAMON at work' : '';
-  const load = `load ${environment.loadAverage.toFixed(1)} before`;
+  const load = `${environment.busyPercent} % busy before`;
   const syncs = `${environment.syncP50Ms.toFixed(2)} ms, p99 ${environment.syncP99Ms.toFixed(2)} ms`;
   return [
     `${date} UTC, commit ${commit}, Node ${node}`,
     `${cores} cores (${processor}), ${memoryGib} GiB, ${kernel}${damon}; ${load}`,
     `${fileSystem}; a write of 4 KiB and its fdatasync: p50 ${syncs}`,
   ];
+}
+
+const BUSY_SAMPLE_MS = 1000;
+
+async function measureBusyPercent(): Promise<number> {
+  const idleMs = () => cpus().reduce((sum, { times }) => sum + times.idle, 0);
+  const [idleBeforeMs, begunAtMs] = [idleMs(), performance.now()];
+  await sleep(BUSY_SAMPLE_MS);
+  const idleShare = (idleMs() - idleBeforeMs) / (cpus().length * (performance.now() - begunAtMs));
+  return Math.max(0, Math.round(100 * (1 - idleShare)));
 }
 
 function watchesMemory(): boolean {

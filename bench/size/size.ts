@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { type Client, connect } from '../../src/api/client.ts';
 import { listMembers } from '../../src/server/joining/member-list.ts';
-import { runClean, runLoad } from '../load/load.ts';
+import { runClean, runLoad, VALUE_BYTES } from '../load/load.ts';
 import { Pipe } from '../load/pipe.ts';
 import { costOf, cpuMs, parseChildren, residentBytes } from '../measure/processes.ts';
 import { median } from '../measure/statistics.ts';
@@ -20,7 +20,7 @@ import { here } from '../servers/checkout.ts';
 import { ended, missingRedisTools, spawnRedis } from '../servers/redis.ts';
 import { ask, askUntil, Member } from './member.ts';
 
-const VALUE = 'v'.repeat(64);
+const VALUE = 'v'.repeat(VALUE_BYTES);
 const HUGE_PAGES = 'glibc.malloc.hugetlb=1';
 const IMPORTED_MAX = 300_000;
 const FAILOVER_MS_MAX = 1000;
@@ -52,7 +52,7 @@ export const size: Benchmark = {
     ]);
     return {
       lines: [
-        'three nodes on this machine; keys of 16 bytes in random order, values of 64; single runs',
+        `three nodes on this machine; keys of 16 bytes in random order, values of ${VALUE_BYTES}; single runs`,
         '',
         ...table(['keys', ...runs.map(({ keys }) => perSecond(keys))], rows),
       ],
@@ -122,7 +122,7 @@ class Run {
 
   private async fill(port: number): Promise<void> {
     const { context, keys } = this;
-    const order = { keyOrder: 'scattered', writes: keys, keys, valueBytes: VALUE.length } as const;
+    const order = { keyOrder: 'scattered', writes: keys, keys, valueBytes: VALUE_BYTES } as const;
     const shape = { pipeline: 1000, connections: 3, seconds: Number.POSITIVE_INFINITY };
     await runClean(context, { port, ...order, ...shape });
   }
@@ -191,7 +191,7 @@ class Run {
     const { context, keys } = this;
     const rounds = context.settings.count('rounds', 1, 100);
     const seconds = context.settings.count('seconds', 1, 600);
-    const load = { keys, valueBytes: VALUE.length, connections: 4, leadInSeconds: 0.5, seconds };
+    const load = { keys, valueBytes: VALUE_BYTES, connections: 4, leadInSeconds: 0.5, seconds };
     const sides = [
       { leader: usual, variant: '', p99sMs: [] as number[] },
       { leader: huge, variant: ', huge pages', p99sMs: [] as number[] },

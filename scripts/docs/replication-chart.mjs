@@ -1,6 +1,6 @@
 // The chart of docs/reference/replication-cost.md: one row for each step, with its latency in the
 // upper panel and its throughput in the lower one. A thin line with ends shows the range of the rounds.
-// The panels are stacked, so that a phone shows the text at nearly its full size.
+// The panels are stacked, so that the same layout fits a phone.
 
 import * as Plot from '@observablehq/plot';
 import { parseHTML } from 'linkedom';
@@ -22,7 +22,8 @@ const ROW_PX = 22;
 const TOP_PX = 36;
 const BOTTOM_PX = 30;
 const TITLES_PX = 170;
-const WIDTH_PX = 400;
+/** A latency above this multiple of the steps' median is off the scale. */
+const OFF_SCALE = 8;
 const NOTE_LINE_PX = 16;
 const HEADINGS = { SET: 'Writes (grey: not DKVS)', GET: 'Reads on three nodes' };
 
@@ -45,9 +46,10 @@ const colourOf = ({ command, isBaseline }) => {
 /**
  * @param {ChartStep[]} steps
  * @param {{ oneClient: string, manyClients: string, ranges: string, description: string }} words
+ * @param {number} width in px
  * @returns {string} an SVG file
  */
-export function chartOf(steps, { oneClient, manyClients, ranges, description }) {
+export function chartOf(steps, { oneClient, manyClients, ranges, description }, width) {
   const { document } = parseHTML('<html></html>');
   const rows = Object.entries(HEADINGS).flatMap(([command, heading]) => [
     heading,
@@ -56,20 +58,21 @@ export function chartOf(steps, { oneClient, manyClients, ranges, description }) 
   const panelPx = TOP_PX + rows.length * ROW_PX + BOTTOM_PX;
   const frame = {
     document,
-    width: WIDTH_PX,
+    width,
     height: panelPx,
     marginLeft: TITLES_PX,
     marginRight: 68,
     marginTop: TOP_PX,
     marginBottom: BOTTOM_PX,
     style: { fontSize: '13px' },
+    x: { ticks: (width - TITLES_PX) / 110, grid: true, label: null },
     y: { type: 'band', domain: rows, axis: null, padding: 0.35 },
   };
-  const upper = latencyPanel(steps, frame, `Latency with ${oneClient}, logarithmic scale`);
+  const upper = latencyPanel(steps, frame, `Latency with ${oneClient}`);
   const lower = throughputPanel(steps, frame, `Commands per second with ${manyClients}`);
   lower.setAttribute('y', panelPx);
-  const note = ranges.match(/\S.{0,52}(?= |$)/g);
-  const [width, height] = [WIDTH_PX, 2 * panelPx + (note.length + 1) * NOTE_LINE_PX];
+  const note = ranges.match(new RegExp(`\\S.{0,${Math.floor(width / 7.6)}}(?= |$)`, 'g'));
+  const height = 2 * panelPx + (note.length + 1) * NOTE_LINE_PX;
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}" role="img">`,
     `<title>${description}</title>`,
@@ -86,25 +89,24 @@ export function chartOf(steps, { oneClient, manyClients, ranges, description }) 
   ].join('\n');
 }
 
-/** Dots instead of bars, because a logarithmic axis has no zero. */
+/**
+ * The scale is linear, so that the bars show the ratio of the page's headline. A step that is far slower
+ * than most would flatten the others, so its bar ends in an arrow.
+ */
 function latencyPanel(steps, frame, heading) {
-  const latencies = steps.flatMap(({ p50MsRange }) => p50MsRange);
-  const domain = [Math.min(...latencies) / 1.6, Math.max(...latencies)];
-  const ticks = [0.01, 0.1, 1, 10, 100].filter((ms) => ms >= domain[0] && ms <= domain[1]);
+  const medianMs = steps.map(({ p50Ms }) => p50Ms).toSorted((a, b) => a - b)[steps.length >> 1];
+  const fitting = steps.filter(({ p50Ms }) => p50Ms <= OFF_SCALE * medianMs);
+  const others = steps.filter((step) => !fitting.includes(step));
+  const endMs = Math.max(...fitting.flatMap(({ p50MsRange }) => p50MsRange));
+  const beyond = { x: endMs, y: 'title', textAnchor: 'start', dx: 3 };
   return Plot.plot({
     ...frame,
-    x: { type: 'log', domain, ticks, tickFormat: (ms) => `${ms} ms`, grid: true, label: null },
+    x: { ...frame.x, domain: [0, endMs], tickFormat: (ms) => `${ms} ms` },
     marks: [
       ...labelsOf(steps, heading),
-      Plot.ruleY(steps, {
-        y: 'title',
-        x1: domain[0],
-        x2: 'p50Ms',
-        strokeOpacity: 0.35,
-        strokeDasharray: '1 3',
-      }),
-      Plot.dot(steps, { x: 'p50Ms', y: 'title', r: 4.5, fill: colourOf }),
-      ...rangeMarks(steps, 'p50MsRange', 'latency'),
+      Plot.barX(steps, { x: ({ p50Ms }) => Math.min(p50Ms, endMs), y: 'title', fill: colourOf }),
+      ...rangeMarks(fitting, 'p50MsRange', 'latency'),
+      Plot.text(others, { ...beyond, text: ({ latency }) => `→ ${latency}` }),
     ],
   });
 }
@@ -112,7 +114,7 @@ function latencyPanel(steps, frame, heading) {
 function throughputPanel(steps, frame, heading) {
   return Plot.plot({
     ...frame,
-    x: { ticks: 3, tickFormat: compact, grid: true, label: null },
+    x: { ...frame.x, tickFormat: compact },
     marks: [
       ...labelsOf(steps, heading),
       Plot.barX(steps, { x: 'perSecond', y: 'title', fill: colourOf }),
@@ -144,8 +146,7 @@ function labelsOf(steps, heading) {
 }
 
 /**
- * Leaves out Plot's style sheet, which is for HTML. Coordinates are rounded, because the last digits
- * of a logarithm can differ between versions of Node.js.
+ * Leaves out Plot's style sheet, which is for HTML. Coordinates are rounded, to keep the file short.
  */
 function markupOf(panel) {
   panel.querySelector('style').remove();

@@ -10,7 +10,8 @@ import { chartOf } from './replication-chart.mjs';
 const RUN = 'bench/results/replication.json';
 const OUTPUT = 'bench/results/replication.txt';
 const PAGE = 'docs/reference/replication-cost.md';
-const CHART = 'docs/reference/replication-cost.svg';
+const CHART = { path: 'docs/reference/replication-cost.svg', widthPx: 688 };
+const PHONE_CHART = { path: 'docs/reference/replication-cost-phone.svg', widthPx: 400 };
 /** The steps that aren't DKVS. */
 const BASELINES = ['answer', 'floor'];
 
@@ -25,7 +26,7 @@ const milliseconds = (value) => `${rounded(value, 2)} ms`;
 /**
  * @param {object} run what `--save` has written as JSON
  * @param {string} page
- * @returns {Map<string, string>} the current page and chart, by their paths
+ * @returns {Map<string, string>} the current page and charts, by their paths
  * @throws if the run and the page have different steps or loads
  */
 export function replicationFiles(run = JSON.parse(read(RUN)), page = read(PAGE)) {
@@ -37,17 +38,17 @@ export function replicationFiles(run = JSON.parse(read(RUN)), page = read(PAGE))
   ]);
   let text = withCells(page, cells);
   text = withSection(text, 'answer', answerOf(steps));
-  text = withSection(text, 'chart', `![${altTextOf(steps)}](${basename(CHART)})`);
+  text = withSection(text, 'chart', pictureOf(steps));
   text = withSection(text, 'conditions', conditionsOf(run));
-  const chart = chartOf(steps, {
+  const words = {
     oneClient: one.title,
     manyClients: many.title,
-    ranges: `Dots, bars and numbers are medians. Each line spans the lowest to the highest of ${run.results.rounds} rounds.`,
+    ranges: `Bars and numbers are medians. Each line spans the lowest to the highest of ${run.results.rounds} rounds. An arrow marks a bar that is cut off.`,
     description: altTextOf(steps),
-  });
+  };
   return new Map([
     [PAGE, text],
-    [CHART, chart],
+    ...[CHART, PHONE_CHART].map(({ path, widthPx }) => [path, chartOf(steps, words, widthPx)]),
   ]);
 }
 
@@ -91,6 +92,14 @@ function answerOf(steps) {
     `${throughput} % of one node's throughput.**`
   );
 }
+
+const pictureOf = (steps) =>
+  [
+    '<picture>',
+    `<source media="(max-width: 600px)" srcset="${basename(PHONE_CHART.path)}">`,
+    `<img src="${basename(CHART.path)}" alt='${altTextOf(steps)}'>`,
+    '</picture>',
+  ].join('\n');
 
 function altTextOf(steps) {
   const range = (command) => {

@@ -181,7 +181,7 @@ describe('a load on etcd', { skip: missingTool('etcd') }, () => {
     const { requests } = await runClean(context, { ...order, seconds: 0.3 });
     const after = await cluster.steady();
     assert.equal(await cluster.keyCount(), 2000);
-    assert.equal(await cluster.get('key:000000001999'), 'x'.repeat(256));
+    assert.equal(await cluster.get('key:000000001999'), 'x'.repeat(100));
     assert.equal(after.revision - before.revision, 2000 + requests);
   });
 });

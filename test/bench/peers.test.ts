@@ -11,6 +11,7 @@ const contender = (title: string, more: Partial<Contender> = {}): Contender => (
   pids: () => [],
   firstPort: 0,
   order: {},
+  entrances: [{ suffix: '', order: {} }],
   writes: {},
   reads: [{ suffix: '', order: {} }],
   term: () => Promise.resolve(null),
@@ -49,6 +50,22 @@ describe('the comparison with other systems', () => {
     assert.deepEqual(gets[3]!.order, { ...common, getPercent: 100 });
     assert.deepEqual(heats[1]!.rows[2]!.order, { ...common, replicas: 1 });
     assert.deepEqual(heats[1]!.rows[1]!.order, { ...common, protocol: 'etcd' });
+  });
+
+  it("measures writes and each read level at the gateway's port too", () => {
+    const entrances = [...dkvs.entrances, { suffix: ', gateway', order: { port: 9 } }];
+    const rows = heatsOf([{ ...dkvs, entrances }], [64], {}).flatMap((heat) => heat.rows);
+    assert.deepEqual(
+      rows.map(({ title, order }) => [title, order.port, order.getPercent]),
+      [
+        ['DKVS', undefined, undefined],
+        ['DKVS, gateway', 9, undefined],
+        ['DKVS', undefined, 100],
+        ['DKVS, gateway', 9, 100],
+        ['DKVS, READS index', undefined, 100],
+        ['DKVS, gateway, READS index', 9, 100],
+      ],
+    );
   });
 
   it('reports the ratio of each round, and what a contender lacks', () => {

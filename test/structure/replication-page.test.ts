@@ -30,7 +30,7 @@ const savedRun = (): SavedRun => JSON.parse(read('bench/results/replication.json
 describe('the page about the cost of replication', () => {
   it('and its chart show the saved run: `npm run docs` generates them', () => {
     const files = replicationFiles();
-    assert.equal(files.size, 2);
+    assert.equal(files.size, 3);
     for (const [path, text] of files) assert.ok(read(path) === text, `${path} is out of date`);
   });
 
@@ -60,18 +60,18 @@ describe('the page about the cost of replication', () => {
     run.results.loads[1]!.steps[1]!.perSecond = 7_654_321;
     const [page, chart] = replicationFiles(run).values();
     assert.match(page!, /^\| one node \| 780 ms \| 7,700,000 \| a crash/m);
-    assert.match(chart!, />780 ms<.*>7,700,000</s);
+    assert.match(chart!, />→ 780 ms<.*>7,700,000</s);
   });
 
   it('has a chart with the range of each latency and throughput', () => {
     const run = savedRun();
     const [one, many] = run.results.loads;
-    for (const step of one!.steps) step.p50MsByRound = [1, 1, 1];
+    for (const step of one!.steps) Object.assign(step, { p50Ms: 1, p50MsByRound: [1, 1, 1] });
     for (const step of many!.steps) step.perSecondByRound = [100, 100, 100];
     // On its panel's scale, each second range is twice as long as the first.
     [one!.steps[0]!.p50MsByRound, one!.steps[1]!.p50MsByRound] = [
-      [2, 10, 1],
-      [100, 1, 2],
+      [2, 3, 1],
+      [5, 1, 2],
     ];
     [many!.steps[0]!.perSecondByRound, many!.steps[1]!.perSecondByRound] = [
       [2e3, 6e3, 1e3],
@@ -92,11 +92,22 @@ describe('the page about the cost of replication', () => {
   });
 
   it('has a chart whose labels have at least 10 px in the 312 px of a small phone', () => {
-    const [, chart] = replicationFiles().values();
+    const [, , chart] = replicationFiles().values();
     const [width, font] = [/width="(\d+)"/, /font-size: ?(\d+)px/].map((one) =>
       Number(one.exec(chart!)![1]),
     );
     assert.ok((font! * 312) / width! >= 10, `${font} px in ${width} px`);
+  });
+
+  it("has a chart whose bars show the headline's ratio", () => {
+    const [page, chart] = replicationFiles().values();
+    const bars = chart!.split('\n').find((line) => line.includes('aria-label="bar"'))!;
+    const widths = [...bars.matchAll(/ width="([\d.]+)"/g)].map(([, px]) => Number(px));
+    const [one, three] = ['1', '3'].map(
+      (wanted) => widths[DEFAULT_STEPS.findIndex(({ name }) => name === wanted)]!,
+    );
+    const ratio = Number(/takes ([\d.]+) times as long/.exec(page!)![1]);
+    assert.ok(Math.abs(three! / one! - ratio) < 0.06 && three! - one! > 50, `${one}, ${three} px`);
   });
 
   it('keeps no old figures for a step that the run lacks', () => {

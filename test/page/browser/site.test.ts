@@ -273,6 +273,20 @@ describe('the site in a browser', { skip: missingTool('chromium') }, () => {
     }
   });
 
+  it("shows the chart of replication's cost at nearly its own size on each screen", async () => {
+    for (const screen of [PHONE, LAPTOP]) {
+      await page.setViewportSize(screen);
+      await open('docs/reference/replication-cost.html');
+      const [shown, own] = await page
+        .locator('main picture img')
+        .evaluate(async (image: HTMLImageElement) => {
+          await image.decode();
+          return [image.width, image.naturalWidth];
+        });
+      assert.ok(shown! > 0.75 * own! && own! > 0.5 * screen.width, `${shown} of ${own} px`);
+    }
+  });
+
   it('leads from the playground to its code, and on to the guide', async () => {
     await page.goto(`${home}playground/`);
     await page.getByRole('link', { name: 'real code' }).click();
