@@ -64,7 +64,7 @@ export const sentinelMastersOption: OptionSpec = option(
 
 export const readsOption: OptionSpec = option(
   `reads ${READ_LEVELS.join('|')}`,
-  'how to answer the reads of clients that ask for no level (docs/building/read-consistency.md)',
+  'how to answer the reads of clients that choose no read level (docs/building/read-consistency.md)',
   'log',
 );
 
