@@ -2,8 +2,11 @@
 // `--seed` tries others.
 
 import fc from 'fast-check';
-import { firstSeed } from './seeds.ts';
+import { firstSeed, seeds } from './seeds.ts';
 
 fc.configureGlobal({ seed: firstSeed });
 
 export { fc };
+
+/** The seed of a property that usually takes a different one than the others. */
+export const propertySeed = (usual: number): number => seeds(1, usual)[0]!;

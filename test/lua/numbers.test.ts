@@ -13,7 +13,7 @@ import { slow } from '../amount.ts';
 import { fc } from '../properties.ts';
 
 const finite = fc.double({ noNaN: true, noDefaultInfinity: true });
-const settings = { seed: 1, numRuns: 1000 };
+const settings = { numRuns: 1000 };
 
 /** JavaScript's functions may be wrong in the last bits. */
 function assertClose(actual: number, expected: number, what: string): void {

@@ -44,7 +44,7 @@ describe('a table', () => {
       for (const [at, item] of found) assert.equal(item, model.get(at));
       for (const [at, item] of model) assert.equal(table.get(at), item);
     });
-    fc.assert(property, { seed: 1, numRuns: 500 });
+    fc.assert(property, { numRuns: 500 });
   });
 
   it('lists its numbered items first, and then the others in the order of their arrival', () => {

@@ -41,6 +41,16 @@ it('the search has every test that takes seeds, and names tests that exist', { s
   for (const { name, tests } of SUBJECTS) assert.ok(seeded.get(name)!.includes(tests ?? ''), name);
 });
 
+it('no property of the search has a fixed seed, which --seed would not replace', {
+  skip: slow,
+}, () => {
+  const fixed = sourcesBelow('test')
+    .filter(({ path, text }) => !path.startsWith('test/real/') && /\/properties\.ts'/.test(text))
+    .filter(({ text }) => /\bseed: \d/.test(text))
+    .map(({ path }) => path);
+  assert.deepEqual(fixed, []);
+});
+
 it('a search without a state takes other seeds than the one of a week before', () => {
   const firstSeedOn = (day: number) => new State(newFolder(), Date.UTC(2027, 0, day)).firstSeed;
   const seedsMax = Math.max(...SUBJECTS.map(({ seeds }) => seeds));

@@ -5,7 +5,7 @@ import { revision } from '../../../src/base/ids.ts';
 import { type Changes, DEL, History, SET } from '../../../src/kv/changes/history.ts';
 import { RereadFindings } from '../../../src/kv/memory/reread.ts';
 import { slow } from '../../amount.ts';
-import { fc } from '../../properties.ts';
+import { fc, propertySeed } from '../../properties.ts';
 import { bytes } from '../commands.ts';
 import { machineOfLevel, restoreMachine, takeAll } from '../snapshots.ts';
 import { TestMachine } from '../test-machine.ts';
@@ -203,7 +203,7 @@ describe('a full history', () => {
         const copy = History.decode(history.encode().map((chunk) => chunk.slice()))!;
         assert.equal(read(copy, from, last, countMax), expected);
       }),
-      { numRuns: 200, seed: 5 },
+      { numRuns: 200, seed: propertySeed(5) },
     );
   });
 

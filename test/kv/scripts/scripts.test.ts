@@ -6,7 +6,7 @@ import { sha1Hex } from '../../../src/base/sha1.ts';
 import { ScriptCache } from '../../../src/kv/scripts/script-cache.ts';
 import type { StateSnapshot } from '../../../src/kv/snapshot/state-snapshot.ts';
 import { amount, slow } from '../../amount.ts';
-import { fc } from '../../properties.ts';
+import { fc, propertySeed } from '../../properties.ts';
 import { contentOf, machineOfLevel, restoreMachine, takeAll } from '../snapshots.ts';
 import { plain, TestMachine } from '../test-machine.ts';
 
@@ -195,7 +195,7 @@ describe('a script that fails', () => {
           assert.equal(machine.earliestExpiryMs, twin.machine.earliestExpiryMs);
         }
       }),
-      { numRuns: 300, seed: 3 },
+      { numRuns: 300, seed: propertySeed(3) },
     );
   });
 
@@ -229,7 +229,7 @@ describe('a script that fails', () => {
         assert.equal(kv.machine.hash(), twin.machine.hash());
         assert.deepEqual(contentOf(kv.machine), contentOf(twin.machine));
       }),
-      { numRuns: amount(150, 400), seed: 5 },
+      { numRuns: amount(150, 400), seed: propertySeed(5) },
     );
   });
 
@@ -251,7 +251,7 @@ describe('a script that fails', () => {
         if (!snapshot.ended) chunks.push(...takeAll(snapshot));
         assert.deepEqual(contentOf(restoreMachine(chunks)), expected);
       }),
-      { numRuns: 500, seed: 4 },
+      { numRuns: 500, seed: propertySeed(4) },
     );
   });
 });
