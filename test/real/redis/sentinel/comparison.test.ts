@@ -161,7 +161,16 @@ async function observe(system: System): Promise<Record<string, readonly string[]
         (port) => names[+port - firstPort] ?? `${MACHINES[+port - firstSentinelPort]}'`,
       );
   const described = async (what: string) => {
-    const servers = (await ask(sentinel, `SENTINEL ${what}`)).split('] [');
+    let servers: readonly string[] = [];
+    // Redis Sentinel drops the flag `disconnected` for a moment, whenever it tries to reconnect.
+    const isReconnecting = (text: string) => /s_down/.test(text) && !/disconnected/.test(text);
+    await until(
+      async () => {
+        servers = (await ask(sentinel, `SENTINEL ${what}`)).split('] [');
+        return !servers.some(isReconnecting);
+      },
+      () => `each dead server to be disconnected in ${servers.join('\n')}`,
+    );
     const sorted = (flags: string) => flags.split(',').sort().join();
     return servers.map((text) => general(text.match(FIELDS)!.join(' ')).replace(/\w+,\S+/, sorted));
   };
