@@ -22,6 +22,7 @@ import { LocalCluster, type LocalClusterOptions } from '../local/local-cluster.t
 import { inheritedOptions, localGatewayOptions } from '../local/local-gateway.ts';
 import { httpPortOf } from '../local/local-page.ts';
 import {
+  checkNoNodeIsLeft,
   checkPorts,
   localMembers,
   STANDALONE_OFFSET,
@@ -149,7 +150,10 @@ export const command = longRunning(clusterCommand, 'stop-on-terminal');
  * @throws CliError if a port is in use, a node doesn't start, or all nodes have ended.
  */
 export async function runCluster(options: LocalClusterOptions): Promise<number> {
-  await checkPorts(options.members, `${commandFor(options.io)} cluster`);
+  await checkPorts(options.members, `${commandFor(options.io)} cluster`).catch(async (error) => {
+    await checkNoNodeIsLeft(options.members, options.directory);
+    throw error;
+  });
   const cluster = new LocalCluster(options);
   if (options.http) await cluster.openPage(options.http);
   if (options.gateway) await cluster.openGateway(options.gateway, portsOfNodes(options));

@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Settlable, settlable } from '../../base/settlable.ts';
@@ -28,6 +29,7 @@ import {
   whyNotReady,
 } from './local-page.ts';
 import { portProblem } from './local-ports.ts';
+import { logFolder } from './log-file.ts';
 import { LostNodes } from './lost-nodes.ts';
 import { doneText, NodeControl } from './node-control.ts';
 import { type Announcement, announceRunning, type Control } from './running-cluster.ts';
@@ -106,6 +108,8 @@ export class LocalCluster {
     const secretFile = localPeerSecret(directory);
     const tls = isTls ? localTls(join(directory, 'tls')) : NO_TLS;
     this.tls = tls;
+    if (!isTls && existsSync(join(directory, 'tls')))
+      io.stderr.write(`dkvs: ${directory} has certificates, but TLS is off without --tls\n`);
     this.supervisor = new Supervisor({
       members,
       directory,
@@ -127,6 +131,7 @@ export class LocalCluster {
       },
       onExit: (name, exit) => this.nodeEnded(name, exit),
       onLogLine: (name, line) => this.logs.add(name, line),
+      hintAfterFailedStart: (name, lastLines) => this.remedyFor(name, lastLines),
     });
     this.login = login;
     this.lost = new LostNodes(this.supervisor, tls.client);
@@ -232,6 +237,17 @@ export class LocalCluster {
 
   private commandTo(words: string): string {
     return controlCommand(this.io, this.directory, words);
+  }
+
+  /** The node's own remedy is for someone who runs `dkvs serve`, so a replacement is translated. */
+  private remedyFor(name: string, lastLines: readonly string[]): string {
+    const needsReplacement = lastLines.some((line) => line.includes(`--replace ${name} `));
+    if (!needsReplacement || this.lost.spare <= 0)
+      return `its log is in ${logFolder(this.directory)}`;
+    return (
+      `To give ${name} a new copy of the data, move ${this.supervisor.dataDirectory(name)} to a different ` +
+      `place, and keep it. Then, while the cluster runs: ${this.commandTo(`replace ${name}`)}`
+    );
   }
 
   /** Carries out `dkvs cluster kill` and the like. */

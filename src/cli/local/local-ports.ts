@@ -1,5 +1,7 @@
 import { createServer } from 'node:net';
+import { join } from 'node:path';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
+import { lockHolder } from '../../host/lock.ts';
 import type { Settings } from '../../host/settings/settings.ts';
 import { type MemberAddress, PEER_PORT_OFFSET } from '../../server/settings/member-addresses.ts';
 
@@ -55,6 +57,26 @@ export async function checkPorts(
     portProblem(taken.port, taken.code),
     `stop the program that uses it, or choose other ports: ${command} --port 8001`,
   );
+}
+
+/**
+ * A node that hangs can't notice the end of its cluster, and keeps its ports.
+ * @throws CliError if a process uses the data directory of a member
+ */
+export async function checkNoNodeIsLeft(
+  members: readonly MemberAddress[],
+  directory: string,
+): Promise<void> {
+  for (const { name } of members) {
+    const path = join(directory, name);
+    const pid = await lockHolder(path).catch(() => null);
+    if (pid === null) continue;
+    throw new CliError(
+      ExitCode.Other,
+      `${name} still runs in ${path}, as process ${pid}`,
+      `stop it with kill ${pid}, or with kill -9 ${pid} if it hangs`,
+    );
+  }
 }
 
 /** Says why a port can't be used. @param code the error code of the operating system */

@@ -1,3 +1,4 @@
+import { dirname } from 'node:path';
 import { majorityOf } from '../../base/majority.ts';
 import { listed } from '../../base/texts.ts';
 import type { Login } from '../../client/transport.ts';
@@ -48,7 +49,8 @@ export class LostNodes {
     return new CliError(
       ExitCode.Other,
       `the data in ${listed(paths)} is lost, and the remaining nodes are not a majority`,
-      'Put the directories back, or save the remaining data with dkvs recover (docs/operating/recovery.md). ' +
+      'Put the directories back, or make a new cluster from the remaining data: dkvs restore ' +
+        `${dirname(paths[0]!)} --data ./restored (docs/operating/recovery.md). ` +
         'For a new, empty cluster, choose a different --data directory.',
     );
   }

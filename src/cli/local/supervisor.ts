@@ -36,6 +36,7 @@ export interface SupervisorOptions {
   readonly onExit?: (name: string, exit: NodeExit) => void;
   /** Called for each line that a node writes to standard error. */
   readonly onLogLine?: (name: string, line: string) => void;
+  readonly hintAfterFailedStart?: (name: string, lastLines: readonly string[]) => string;
   /** How long a node may take to start. */
   readonly startMs?: number;
 }
@@ -145,7 +146,8 @@ export class Supervisor {
     if (outcome === undefined) return;
     await this.kill(name);
     const reason = outcome === 'late' ? `it wasn't ready after ${limitMs} ms` : exitText(outcome);
-    throw new CliError(ExitCode.Other, `${name} didn't start: ${reason}`);
+    const hint = this.options.hintAfterFailedStart?.(name, node.lastLines);
+    throw new CliError(ExitCode.Other, `${name} didn't start: ${reason}`, hint);
   }
 
   /**

@@ -83,8 +83,27 @@ test('a start in the background reports its failure, and leaves nothing running'
   assert.match(refusal, /^dkvs: port \d+ is already in use\n.*--port 8001\n$/);
   mkdirSync(user.path('n2'));
   writeFileSync(user.path('n2/precious'), '');
-  assert.match(await user.run('dkvs cluster --background', 1), /n2 didn't start.*not empty/);
+  assert.match(
+    await user.run('dkvs cluster --background', 1),
+    /n2 didn't start.*not empty.*\n.*log is in/,
+  );
   await checkPorts(localMembers(user.port, 5), '');
+});
+
+test('a start names a hung node that has outlived its cluster', async (t) => {
+  const user = await LocalUser.create(t);
+  await user.run('dkvs cluster --background --nodes 1');
+  const owner = await processOf(t, user);
+  const pid = Number(/process_id:(\d+)/.exec(await user.run('dkvs info server'))![1]);
+  process.kill(pid, 'SIGSTOP');
+  try {
+    process.kill(owner.pid, 'SIGKILL');
+    await ends(owner);
+    const refusal = await user.run('dkvs cluster --background', 1);
+    assert.match(refusal, new RegExp(`n1 still runs.*kill -9 ${pid} `, 's'));
+  } finally {
+    process.kill(pid, 'SIGKILL');
+  }
 });
 
 for (const signal of ['SIGINT', 'SIGKILL'] as const) {

@@ -33,10 +33,16 @@ test('a local cluster serves without a deleted node, and replaces it only when a
 
   user.delete('n2/state.0');
   user.delete('n2/state.1');
-  assert.match(await user.run('dkvs cluster', 1), /n2 didn't start/);
+  assert.match(
+    await user.run('dkvs cluster', 1),
+    /n2 didn't start.*move dkvs-data\/n2 .* cluster replace n2\n/s,
+  );
   user.delete('n2');
   user.delete('n3');
-  assert.match(await user.run('dkvs cluster', 1), /not a majority.*dkvs recover/s);
+  const refusal = await user.run('dkvs cluster', 1);
+  await user.run(/not a majority.*(dkvs restore .*\.\/restored)/s.exec(refusal)![1]!);
+  await user.start('--data ./restored');
+  assert.match(await user.run('dkvs get greeting'), /hello!/);
 });
 
 test('a node whose directory was moved away is restarted only when the directory is back', async (t) => {
@@ -66,6 +72,10 @@ test('with TLS and users, a replacement needs an administrator', async (t) => {
   user.delete('n3');
   assert.match(await user.run('dkvs cluster --replace n3', 7), /--user/);
   await user.run(`dkvs cluster --replace n3 ${login}`);
+  assert.doesNotMatch(user.cluster.output, /TLS is off/);
+  await user.stop();
+  await user.start();
+  await user.printed(/has certificates, but TLS is off without --tls/);
 });
 
 test('a second start says where the cluster runs', async (t) => {
