@@ -97,6 +97,15 @@ describe('the budget of the data', () => {
     assert.deepEqual(process.problems, []);
   });
 
+  it('ends before the limit if the data grows slowly while the size of the process flickers', () => {
+    const process = new Process();
+    process.fill(1, 1);
+    process.change(-600, -600, 0);
+    for (let step = 0; process.dataBytes < process.budget.dataBytesMax; step++)
+      process.change(0.25, 0.25, 0.25 + (step % 2 === 0 ? 10 : -10));
+    assert.ok(process.resident > 1100 && process.resident < 1140, `${process.resident} MiB`);
+  });
+
   it('ends early enough for the load if the data takes more than its estimate', () => {
     const process = new Process();
     process.fill(1, 1.25);
