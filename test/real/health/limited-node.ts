@@ -1,11 +1,10 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
 import type { TestContext } from 'node:test';
 import { UnknownOutcomeError } from '../../../src/client/errors.ts';
-import { figureIn } from '../../../src/host/memory-limit.ts';
 import { setting } from '../../amount.ts';
 import { Cluster } from '../cluster.ts';
 import { type Command, DKVS } from '../program.ts';
+import { peakBytesOf } from './peak-memory.ts';
 import { statusOf } from './reports.ts';
 import { RUNTIMES, type Runtime } from './runtimes.ts';
 
@@ -137,8 +136,7 @@ export class LimitedNode {
   }
 
   get peakBytes(): number {
-    const status = readFileSync(`/proc/${this.cluster.pid(NAME)}/status`, 'latin1');
-    return 1024 * (figureIn(status, 'VmHWM:')! - figureIn(status, 'RssFile:')!);
+    return peakBytesOf(this.cluster.pid(NAME)!);
   }
 
   private assertHealthy(): void {

@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
-import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
-import { figureIn } from '../../../src/host/memory-limit.ts';
 import { SNAPSHOT_NEXT_NAME } from '../../../src/storage/snapshot/snapshot-file.ts';
 import { until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
 import { missingHosts } from '../cut-off/namespaces.ts';
 import { DKVS } from '../program.ts';
 import { imitatedCgroups, realCgroups } from './cgroups.ts';
+import { peakBytesOf } from './peak-memory.ts';
 import { dkvsStatus, statusOf } from './reports.ts';
 import { RUNTIMES } from './runtimes.ts';
 
@@ -42,8 +42,7 @@ async function cagedCluster(t: TestContext): Promise<Cluster> {
 function assertWithinLimit(cluster: Cluster): void {
   for (const [name, { wanted, signal }] of cluster.exits) assert.ok(wanted, `${name}: ${signal}`);
   for (const name of cluster.names.filter((one) => cluster.isRunning(one))) {
-    const status = readFileSync(`/proc/${cluster.pid(name)}/status`, 'latin1');
-    const peakBytes = 1024 * (figureIn(status, 'VmHWM:')! - figureIn(status, 'RssFile:')!);
+    const peakBytes = peakBytesOf(cluster.pid(name)!);
     assert.ok(peakBytes < LIMIT_BYTES, `${name} has used ${peakBytes} bytes`);
   }
 }
@@ -86,10 +85,18 @@ test('a cluster that is filled until it refuses survives a restart, and takes wr
   await cluster.client.command(['RPUSH', 'jobs', 'a', 'b']);
   const stored = await fill(cluster, setLarge);
   assert.ok(stored.length * VALUE.length > LIMIT_BYTES / 2, `only ${stored.length} values fit`);
-  assert.match(
-    (await dkvsStatus(cluster)).err,
-    /The memory of n\d is full: with a limit of 512 MB, its data takes \d+ MB of \d+ MB/,
-  );
+  const full = /The memory of n\d is full: with a limit of 512 MB, its data takes \d+ MB of \d+ MB/;
+  // The limit can rise a little after a refusal, as the nodes' estimates settle. Then more must fit.
+  for (
+    let said = await dkvsStatus(cluster);
+    !full.test(said.err);
+    said = await dkvsStatus(cluster)
+  ) {
+    const from = Math.max(...stored) + 1;
+    const more = await fill(cluster, (i) => setLarge(from + i));
+    assert.ok(more.length > 0, `writes are refused, but the status says: ${said.err}`);
+    stored.push(...more.map((i) => from + i));
+  }
   await cluster.client.command(['LMOVE', 'jobs', 'running', 'LEFT', 'RIGHT']);
   // A backup makes the leader write a snapshot.
   await cluster.client.command(['BACKUP', 'BEGIN']);
