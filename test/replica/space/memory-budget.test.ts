@@ -144,6 +144,16 @@ describe('the budget of the data', () => {
     }
   });
 
+  it('is not lost to a peak of the load after the data has stopped growing', () => {
+    const process = new Process();
+    process.fill(1, 1);
+    process.change(-852, -852, 230);
+    process.change(0, 0, -20);
+    process.change(10, 10, 20);
+    process.change(0, 0, 12);
+    assert.ok(process.fill(1, 0) > 700);
+  });
+
   it('is lent to clients only as far as the process can grow', () => {
     const process = new Process();
     assert.equal(process.budget.clientsBytesMax / MIB, 150 + 852);
