@@ -8,6 +8,7 @@ import { slow } from '../amount.ts';
 import { STAGES, stageOf } from '../runner/stages.ts';
 import { isForEverybody, testFilesIn } from '../runner/test-files.ts';
 import { missingTool } from '../tools.ts';
+import { PATIENCE_MS } from '../until.ts';
 import { importsOf, ROOT, type SourceFile, sourcesBelow } from './sources.ts';
 
 const { readMutants }: { readMutants(): { suite: string | null }[] } = await import(
@@ -82,9 +83,14 @@ describe('the tests of the gate, with their helpers,', { skip: slow }, () => {
   });
 });
 
-describe('.ci/run', { skip: missingTool('bash', 'cat', 'dirname', 'mkdir', 'tail', 'tee') }, () => {
-  /** Runs a copy of the script whose commands only print themselves, and fail if they match `failing`. */
-  function run(args: readonly string[], failing = 'nothing') {
+describe('.ci/run', {
+  skip: missingTool('bash', 'cat', 'dirname', 'mkdir', 'rm', 'sleep', 'tail', 'tee'),
+}, () => {
+  /**
+   * Runs a copy of the script whose commands only print themselves, and fail if they match `failing`.
+   * @param cases further patterns for such a command, each with the shell code that it then runs
+   */
+  function run(args: readonly string[], failing = 'nothing', cases = '') {
     const root = mkdtempSync(join(tmpdir(), 'dkvs ci-'));
     const folder = join(root, '.ci');
     mkdirSync(folder);
@@ -100,11 +106,16 @@ describe('.ci/run', { skip: missingTool('bash', 'cat', 'dirname', 'mkdir', 'tail
       'use_production_tools',
       'use_programs',
     ]) {
-      const script = `#!/bin/sh\necho ${name} "$@"\ncase "${name} $*" in *${failing}*) exit 1; esac\n`;
+      const script = `#!/bin/sh
+        echo ${name} "$@" | tee -a commands
+        case "${name} $*" in *${failing}*) exit 1;; ${cases} esac`;
       writeFileSync(join(folder, name), script, { mode: 0o755 });
     }
     const env = { PATH: folder + delimiter + process.env['PATH'] };
-    return spawnSync('bash', [join(folder, 'run'), ...args], { env, encoding: 'utf8' });
+    writeFileSync(join(root, 'commands'), '');
+    const options = { env, encoding: 'utf8', timeout: PATIENCE_MS } as const;
+    const { stdout, status } = spawnSync('bash', [join(folder, 'run'), ...args], options);
+    return { stdout, status, commands: readFileSync(join(root, 'commands'), 'utf8') };
   }
   const testStagesIn = (output: string) => output.match(/(?<=--stage )\w+/g) ?? [];
   const all = Object.keys(STAGES);
@@ -119,8 +130,25 @@ describe('.ci/run', { skip: missingTool('bash', 'cat', 'dirname', 'mkdir', 'tail
       testStagesIn(stdout),
       all.filter((name) => STAGES[name]!.isInGate),
     );
-    assert.deepEqual(testStagesIn(run(['--full']).stdout), all);
-    assert.deepEqual(testStagesIn(run(['--release']).stdout), all);
+    for (const option of ['--release', '--full'])
+      assert.deepEqual(testStagesIn(run([option]).commands).sort(), [...all].sort());
+  });
+
+  it('runs `production` beside the gate, after the stages that need an idle machine', {
+    skip: slow,
+  }, () => {
+    const meets = (own: string, other: string) =>
+      `*'stage ${own}'*) : > ${own}; until [ -e ${other} ]; do sleep 0.01; done;;`;
+    const cases = meets('production', 'modules') + meets('modules', 'production');
+    const { commands, status } = run(['--release'], 'nothing', cases);
+    assert.equal(status, 0);
+    assert.deepEqual(testStagesIn(commands).slice(0, 2), ['timing', 'matrix']);
+  });
+
+  it('fails with a stage that has run beside the others, and shows its log', { skip: slow }, () => {
+    const { stdout, status } = run(['--release'], 'stage?production');
+    assert.equal(status, 1);
+    assert.match(stdout, /--stage production.*✖ production .*: \.ci\/run production\n$/s);
   });
 
   it('goes on after a failed stage, and prints the command that repeats only that stage', () => {

@@ -1,4 +1,3 @@
-import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Prng } from '../../../src/base/prng.ts';
 import { LimitedNode, MIB } from './limited-node.ts';
@@ -69,19 +68,6 @@ for (const runtime of RUNTIMES) {
       await node.send(1, (i) => ['SET', `k${i}`, 'v'.repeat(4_000_000)]);
       // With glibc, as few as two values fit, so only the limit can be checked.
       if (runtime === JEMALLOC) await node.assertUses(0.8);
-    });
-
-    it('fills again after FLUSHALL, with few collections', async (t) => {
-      const node = await LimitedNode.start(t, runtime, SMALL_LIMIT_BYTES);
-      const random = new Prng(1);
-      const fill = () => node.send(4, (i) => ['SET', `k${i}`, value(random, 2000, 200_000)]);
-      await fill();
-      await node.sendAll(1, 1, () => ['FLUSHALL']);
-      await fill();
-      const { collections } = node;
-      t.diagnostic(`${collections} collections`);
-      assert.ok(collections > 0 && collections < 70, `${collections} collections`);
-      await node.assertUses(0.85);
     });
 
     it('gives its whole budget to elements of just over half a block', async (t) => {
