@@ -179,7 +179,8 @@ describe(`real clients fare no worse than with ${against}`, { skip: missingClien
         }
         for (const fault of Object.keys(FAULTS)) {
           const outcomes = earlier.get(rows, fault)!;
-          const cells = latest.get(`${mode} ${fault}`)!;
+          const cells = latest.get(`${mode} ${fault}`);
+          assert.ok(cells, `this build's trial of "${fault}" hasn't given a result`);
           const worse = cells.filter((cell, at) => isWorse(cell.outcome, outcomes[at]!));
           if (worse.length > 0) differing.set(`${mode} ${fault}`, worse);
         }

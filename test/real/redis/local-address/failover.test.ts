@@ -22,7 +22,7 @@ const PACKAGES = join(ROOT, 'build', 'packages');
 const COUNT = join(ROOT, 'test', 'real', 'redis', 'local-address', 'count.mjs');
 const NAMES = ['n1', 'n2', 'n3'];
 const skip =
-  missingTool('redis-cli', 'sleep') ||
+  missingTool('perl', 'redis-cli', 'sleep') ||
   missingPackage('python3-redis') ||
   (!existsSync(join(PACKAGES, 'node_modules', 'bullmq')) &&
     mayMiss('bullmq', 'npm run packages -- --install was not run'));

@@ -67,17 +67,34 @@ export async function hasDone(program: Program, line: string): Promise<void> {
   await program.prints(new RegExp(`^done ${line}$`, 'm'));
 }
 
-/** Starts a program in a process group. Celery and RQ start processes, which have to end with them. */
+/**
+ * Node.js can start a process group only with a new session. But Linux may divide the processor equally among
+ * sessions, so that each of forty clients would get as much as all nodes together. A leader then misses its
+ * election timeout whenever the clients start.
+ */
+const IN_GROUP: Command = [
+  'perl',
+  '-e',
+  'setpgrp; setpriority 0, 0, 5; exec { $ARGV[0] } @ARGV or die "$ARGV[0]: $!\\n"',
+  '--',
+];
+
+/**
+ * Starts a client in a process group, with a lower priority than the nodes. Celery and RQ start processes,
+ * which have to end with them.
+ */
 export function startInGroup(command: Command, cwd: string): Program {
   const env = { ...process.env, PYTHONPATH: cwd, PYTHONUNBUFFERED: '1' };
-  return new Program(command, { cwd, env, detached: true });
+  return new Program([...IN_GROUP, ...command], { cwd, env });
 }
 
 export async function killGroup(program: Program): Promise<void> {
+  // It may not have made its group yet.
+  program.process.kill('SIGKILL');
   try {
     if (!program.hasEnded) process.kill(-program.process.pid!, 'SIGKILL');
   } catch {
-    // It has just ended.
+    // It has left no other process.
   }
   await program.ended();
 }

@@ -1,7 +1,7 @@
 import { copyFileSync, existsSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { ROOT } from '../../../structure/sources.ts';
-import { mayMiss } from '../../../tools.ts';
+import { mayMiss, missingTool } from '../../../tools.ts';
 import type { Cluster } from '../../cluster.ts';
 import { CELERY_PYTHON, missingPackage, PYTHON, RUBY, SOURCES, writeFilesOf } from './programs.ts';
 
@@ -35,6 +35,7 @@ export type QueueName = keyof typeof QUEUES;
 export const missingQueues = (): string | false =>
   (!existsSync(join(MODULES, 'bullmq')) &&
     mayMiss('bullmq', 'npm run packages -- --install was not run')) ||
+  missingTool('perl') ||
   missingPackage('celery') ||
   missingPackage('python3-rq') ||
   missingPackage('ruby-sidekiq');
