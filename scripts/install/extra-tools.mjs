@@ -1,11 +1,17 @@
 // Installs npm packages that only one command needs, so that they don't slow down `npm ci`.
 
 import { spawnSync } from 'node:child_process';
-import { cpSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { checkout } from '../checkout.mjs';
 import { needsInstall } from './freshness.mjs';
+
+/** A current copy stays, because a different stage of `.ci/run` may be reading it. */
+const mustCopy = (source, copy) =>
+  !existsSync(copy) ||
+  statSync(source).isDirectory() ||
+  !readFileSync(source).equals(readFileSync(copy));
 
 /**
  * Copies test/NAME, which has a lockfile of its own, to build/NAME, and installs its packages there.
@@ -13,7 +19,7 @@ import { needsInstall } from './freshness.mjs';
  */
 export function installExtraTools(name) {
   const folder = join(checkout, 'build', name);
-  cpSync(join(checkout, 'test', name), folder, { recursive: true });
+  cpSync(join(checkout, 'test', name), folder, { recursive: true, filter: mustCopy });
   if (!needsInstall(folder)) return;
   const flags = ['ci', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'];
   const isWindows = process.platform === 'win32';

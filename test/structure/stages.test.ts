@@ -145,6 +145,13 @@ describe('.ci/run', {
     assert.deepEqual(testStagesIn(commands).slice(0, 2), ['timing', 'matrix']);
   });
 
+  it('runs one stage at a time if the tools for a second one are not installed', {
+    skip: slow,
+  }, () => {
+    const { stdout } = run(['production', 'modules'], 'use_production_tools');
+    assert.deepEqual(stdout.match(/^== \w+$/gm), ['== modules', '== production']);
+  });
+
   it('fails with a stage that has run beside the others, and shows its log', { skip: slow }, () => {
     const { stdout, status } = run(['--release'], 'stage?production');
     assert.equal(status, 1);
