@@ -47,6 +47,8 @@ const rules = {
   fieldExpiryAtZero: true,
   /** Bits beyond the longest value read as 0, and the error for writing them names the limit. */
   farBits: true,
+  /** With too many arguments, BITCOUNT and BITPOS report a syntax error before an invalid position. */
+  bitArgumentsCountedFirst: true,
   /** XREADGROUP accepts the option CLAIM. */
   claimingReads: true,
   /** SORT with DESC and a BY pattern without an asterisk reverses a list. */

@@ -8,6 +8,7 @@ const BELOW: Readonly<Record<FeatureLevel, Partial<Rules>>> = {
     orderedSessions: false,
     reversesUnsortedLists: false,
     anyConstantBy: false,
+    bitArgumentsCountedFirst: false,
   },
   12: {
     limitOnScriptFrames: false,

@@ -28,6 +28,19 @@ test('bits beyond the longest value read as 0, from level 9', () => {
   assert.deepEqual(replies, [Array(4).fill(BAD_OFFSET), [0, [64], [0], BAD_OFFSET]]);
 });
 
+test('too many arguments count before an invalid position, from level 13', () => {
+  const replies = [12, 13].map((level) => {
+    const kv = new TestMachine({ level }, machineOfLevel(level));
+    const lines = ['BITCOUNT k x 7 BIT 1', 'BITCOUNT k 0 x BIT 1', 'BITPOS k 1 x 7 BIT 1'];
+    return lines.map((line) => kv.plain(line));
+  });
+  const errors = ['ERR value is not an integer or out of range', 'ERR syntax error'];
+  assert.deepEqual(
+    replies,
+    errors.map((error) => Array(3).fill(error)),
+  );
+});
+
 test('bits stay within the longest value', () => {
   const kv = new TestMachine({ valueBytesMax: 4 });
   const refused = `${BAD_OFFSET}: the limit of a value is 4 bytes (--value-bytes-max)`;

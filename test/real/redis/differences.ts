@@ -140,6 +140,13 @@ export const differences: readonly Difference[] = [
       ),
   },
   {
+    why: 'Redis limits the table of LCS by its longest value, which the comparison has lowered',
+    explains: ([name = ''], ours, theirs) =>
+      name.toUpperCase() === 'LCS' &&
+      !isError(ours) &&
+      theirs.toString('latin1').includes('memory for LCS exceeds proto-max-bulk-len'),
+  },
+  {
     why: 'KEYS has no order in Redis',
     explains: ([name = ''], ours, theirs) =>
       name.toUpperCase() === 'KEYS' && !isError(theirs) && unordered(ours) === unordered(theirs),

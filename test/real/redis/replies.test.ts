@@ -3,6 +3,7 @@ import { connect } from 'node:net';
 import { after, describe, it } from 'node:test';
 import { parseDecimal } from '../../../src/base/decimal.ts';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { DATABASES } from '../../../src/base/limits.ts';
 import { commands } from '../../../src/protocol/commands/command-table.ts';
 import { firstSeed } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';
@@ -76,6 +77,11 @@ const EXAMPLES: readonly Words[] = [
   ['DBSIZE'],
   ['SET', 'bits', 'v'],
   ['BITPOS', 'bits', '1', '0', 'x', 'x'],
+  ['BITPOS', 'bits', '1', 'x', '0', 'BIT', 'x'],
+  ['BITCOUNT', 'bits', 'x', '0', 'BIT', 'x'],
+  ['COPY', 'bits', 'copy', 'DB', '1', 'x'],
+  ['SETRANGE', 'bits', '999', 'v'],
+  ['LCS', 'bits', 'bits', 'LEN'],
   ['DEL', 'bits'],
   ['GETEX', 'none', 'EX', '0'],
   ['EXPIRE', 'none', '0', '\0'],
@@ -106,7 +112,7 @@ const HEXADECIMAL = /^[+-]?0x/i;
 class Script {
   skipped = 0;
   readonly generator: CommandGenerator;
-  readonly node = new InProcess();
+  readonly node = new InProcess(FEATURE_LEVEL);
   private batch: Comparison[] = [];
 
   constructor(seed: number) {
@@ -161,7 +167,7 @@ describe('the replies of DKVS and Redis', () => {
   const skip = missingTool('redis-server');
 
   it(`are equal for ${COUNT} generated commands`, { skip }, async (t) => {
-    const redis = await RedisServer.start();
+    const redis = await RedisServer.start({ databases: `${DATABASES}` });
     after(() => redis.stop());
     const script = new Script(firstSeed);
     const explained = new Map<string, number>();

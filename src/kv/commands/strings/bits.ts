@@ -158,7 +158,12 @@ const WHOLE: Part = { start: 0, end: -1, isInBits: false };
  * @param args `[start [end [BYTE | BIT]]]`
  * @param endIsLast whether the end is checked after the unit, which decides the error if both are wrong
  */
-function parsePart(args: readonly Uint8Array[], endIsLast = false): Part | ErrorReply {
+function parsePart(
+  args: readonly Uint8Array[],
+  rules: Rules,
+  endIsLast = false,
+): Part | ErrorReply {
+  if (args.length > 3 && rules.bitArgumentsCountedFirst) return syntaxError;
   const [startText, endText, unit] = args;
   if (startText === undefined) return WHOLE;
   const start = parseInt64(byteString(startText));
@@ -225,7 +230,7 @@ export const bitcount = defineCommand({
   opcode: 62,
   encoding: fields({ ...partFields, key: 'rest' }),
   parse(args, limits) {
-    const part = args.length === 3 ? syntaxError : parsePart(args.slice(2));
+    const part = args.length === 3 ? syntaxError : parsePart(args.slice(2), rulesAt(limits.level));
     return 'kind' in part
       ? part
       : (keyError(args[1]!, limits) ?? { kind: 'bitcount', ...part, key: args[1]! });
@@ -263,7 +268,7 @@ export const bitpos = defineCommand({
     const bit = parseInt64(byteString(text));
     if (bit === null) return notAnInteger;
     if (bit !== 0 && bit !== 1) return error('ERR The bit argument must be 1 or 0.');
-    const part = parsePart(args.slice(3), true);
+    const part = parsePart(args.slice(3), rulesAt(limits.level), true);
     if ('kind' in part) return part;
     const hasEnd = args.length > 4;
     return keyError(key, limits) ?? { kind: 'bitpos', isSet: bit === 1, hasEnd, ...part, key };
