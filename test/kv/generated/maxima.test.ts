@@ -11,11 +11,7 @@ describe('the rules for all commands hold', { skip: slow }, () => {
   const run = checksForSuite();
 
   it('for the largest transactions and scripts', () => {
-    runSeeds(
-      seedsOfRounds(LARGEST_ENTRIES.length),
-      run,
-      (seed) => LARGEST_ENTRIES[seed % LARGEST_ENTRIES.length]!,
-    );
+    runSeeds(LARGEST_ENTRIES.keys(), run, (at) => LARGEST_ENTRIES[at]!);
   });
 
   // One test for each round, because all together take longer than a test may.
