@@ -68,9 +68,9 @@ export async function hasDone(program: Program, line: string): Promise<void> {
 }
 
 /**
- * Node.js can start a process group only with a new session. But Linux may divide the processor equally among
- * sessions, so that each of forty clients would get as much as all nodes together. A leader then misses its
- * election timeout whenever the clients start.
+ * Node.js can start a process group only with a new session. But Linux may divide the processor equally
+ * among sessions, so that each of forty clients would get as much as all nodes together. A leader then
+ * misses its election timeout whenever the clients start.
  */
 const IN_GROUP: Command = [
   'perl',
@@ -80,8 +80,8 @@ const IN_GROUP: Command = [
 ];
 
 /**
- * Starts a client in a process group, with a lower priority than the nodes. Celery and RQ start processes,
- * which have to end with them.
+ * Starts a client in a process group, with a lower priority than the nodes. Celery and RQ start
+ * processes, which have to end with them.
  */
 export function startInGroup(command: Command, cwd: string): Program {
   const env = { ...process.env, PYTHONPATH: cwd, PYTHONUNBUFFERED: '1' };
