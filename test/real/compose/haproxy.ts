@@ -2,8 +2,10 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { createSocket } from 'node:dgram';
 import { mkdtempSync, writeFileSync } from 'node:fs';
+import { createConnection } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { Redis } from 'ioredis';
 import { ROOT } from '../../structure/sources.ts';
 import { until } from '../../until.ts';
@@ -65,17 +67,38 @@ function startNode(name: string, address: string): Program {
   return start(name, ['ip', 'netns', 'exec', name, ...DKVS, 'serve', ...services[name].command]);
 }
 
+/** HAProxy's view of a node in each backend: its address if it passes its checks, or else its status. */
+async function viewsOf(name: string): Promise<string[]> {
+  const stats = await text(createConnection('stats.sock').end('show stat\n'));
+  const [head, ...rows] = stats.split('\n').map((line) => line.split(','));
+  return rows.flatMap((row) => {
+    const field = (column: string) => row[head!.indexOf(column)]!;
+    if (field('svname') !== name) return [];
+    // A server is also up before its first check.
+    return field(field('status') === 'UP' && field('check_code') === '200' ? 'addr' : 'status');
+  });
+}
+
+/** The log is no substitute: it has lines from the start, and none for a node that returns quickly. */
+async function untilSeen(name: string, wanted: RegExp): Promise<void> {
+  await until(
+    async () => (await viewsOf(name)).filter((view) => wanted.test(view)).length === 2,
+    () => `${wanted} for ${name} in both backends:\n${proxy.output}`,
+  );
+}
+
 process.chdir(mkdtempSync(join(tmpdir(), 'dkvs-compose-')));
 makeHosts();
 writeFileSync('resolv.conf', 'nameserver 10.0.0.254\n');
 execFileSync('mount', ['--bind', 'resolv.conf', '/etc/resolv.conf']);
 const { ports, volumes } = services.dkvs;
-const proxy = start('dkvs', ['haproxy', '-f', volumes[0].source]);
+writeFileSync('stats.cfg', 'global\n  stats socket unix@stats.sock\n');
+const proxy = start('dkvs', ['haproxy', '-f', 'stats.cfg', '-f', volumes[0].source]);
 await proxy.listens(ports[0].target);
 serveNames();
 const nodes = new Map([...HOSTS].map(([name, address]) => [name, startNode(name, address)]));
 for (const node of nodes.values()) await node.prints(/^ready /m);
-for (const name of nodes.keys()) await proxy.prints(new RegExp(`ready/${name} .*is UP`));
+for (const name of nodes.keys()) await untilSeen(name, /:7001$/);
 const words: string[] = services.archive.entrypoint.slice(1);
 const archiver = start('archive', [...DKVS, ...words.map((word) => word.replace(/^\/\w+\//, ''))]);
 await archiver.prints(/is up to date/);
@@ -93,11 +116,11 @@ await until(
   () => proxy.output,
 );
 
-await proxy.prints(new RegExp(`dkvs/${served} is DOWN`));
+await untilSeen(served, /^(DOWN|MAINT)/);
 execFileSync('ip', ['-n', served, 'address', 'flush', 'dev', 'eth0']);
 execFileSync('ip', ['-n', served, 'address', 'add', '10.0.0.9/24', 'dev', 'eth0']);
 startNode(served, '10.0.0.9');
-await proxy.prints(new RegExp(`10\\.0\\.0\\.9.*ready/${served} is UP`, 's'));
+await untilSeen(served, /^10\.0\.0\.9:7001$/);
 
 assert.equal(await start('archive', [...DKVS, 'backup', '-']).ended(), 0);
 await until(
