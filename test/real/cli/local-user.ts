@@ -61,12 +61,15 @@ export class LocalUser {
 
   /** Waits until the cluster's terminal shows a node with this state. @returns its name */
   shows(state: string, names: readonly string[] = ['n1', 'n2', 'n3']): Promise<string> {
-    const rowOf = (name: string) =>
-      this.cluster.stdout.split('\n').findLast((line) => line.startsWith(`  ${name}  `));
     return until(
-      () => names.find((name) => rowOf(name)?.includes(state)) ?? null,
+      () => names.find((name) => this.rowOf(name)?.includes(state)) ?? null,
       () => `${state} among ${names}`,
     );
+  }
+
+  /** The node's latest row in the cluster's terminal. */
+  rowOf(name: string): string | undefined {
+    return this.cluster.stdout.split('\n').findLast((line) => line.startsWith(`  ${name}  `));
   }
 
   path(name: string): string {

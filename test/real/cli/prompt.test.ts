@@ -101,7 +101,7 @@ async function useIt(cluster: Cluster, person: Person): Promise<void> {
   person.types(' CLIENT ID\r');
   await person.sees(/^\(integer\) \d+$/, false);
   person.types(' CONFIG GET appendonly\r');
-  await person.sees(/"?appendonly"?/, false);
+  await person.sees(/^1\) "appendonly"$/, false);
   // The leader dies during typing. The prompt reports it and keeps the line.
   person.types('GET greet');
   await person.sees(/GET greet$/);

@@ -93,7 +93,19 @@ function stepsFor(user: LocalUser): readonly Step[] {
         assert.doesNotMatch(status, /firewall/);
       },
     ],
-    [/\*\*Reconnect\*\*/g, () => press('connect').then(recovered)],
+    [
+      /\*\*Reconnect\*\*/g,
+      async () => {
+        await press('connect');
+        // A leader that is cut off also becomes a follower, but stays in its term.
+        const termOf = (name: string) => /term \d+/.exec(user.rowOf(name)!)?.[0];
+        await until(
+          async () => termOf(await leader()) === termOf(down),
+          () => `${down} in the leader's term`,
+        );
+        await recovered();
+      },
+    ],
     [
       /`rm -r dkvs-data\/(\w+)`/g,
       async (name) => {

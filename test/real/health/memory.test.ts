@@ -164,6 +164,8 @@ test('a follower without room for two states drops its own before it loads a sna
   await cluster.caughtUp();
   const { lastIndex } = await statusOf(cluster, away);
   await cluster.stop(away);
+  // It may have needed a snapshot during the fill, too.
+  cluster.logs.get(away)!.length = 0;
   while ((await statusOf(cluster, leader)).firstIndex <= lastIndex + 100)
     await Promise.all(stored.slice(0, 64).map((i) => cluster.client.command(setLarge(i))));
   await cluster.start(away);
