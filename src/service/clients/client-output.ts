@@ -34,18 +34,26 @@ export class ClientOutput {
 
   /**
    * Writes a reply.
-   * @returns how many bytes it has; 0 if it was skipped
+   * @returns how many bytes were written
    */
   write(reply: Reply): number {
     const isSkipped = this.repliesToSkip > 0;
     if (isSkipped) this.repliesToSkip--;
-    if (isSkipped && reply.kind !== 'push') return 0;
     const before = this.writer.length;
-    if (reply.kind === 'error' && reply.isResult && this.marksResults) {
-      this.writer.writeEncoded(RESULT_MARK);
+    if (isSkipped) this.writePushes(reply);
+    else {
+      if (reply.kind === 'error' && reply.isResult && this.marksResults) {
+        this.writer.writeEncoded(RESULT_MARK);
+      }
+      this.writer.write(reply);
     }
-    this.writer.write(reply);
     return this.writer.length - before;
+  }
+
+  /** As in Redis, the confirmations of subscriptions are never skipped, even in the reply to EXEC. */
+  private writePushes(skipped: Reply): void {
+    for (const reply of skipped.kind === 'array' ? skipped.items : [skipped])
+      if (reply.kind === 'push') this.writer.write(reply);
   }
 
   /** Hands all buffered output to the network. */

@@ -171,6 +171,18 @@ describe('CLIENT REPLY', () => {
     ]);
   });
 
+  test('OFF keeps the confirmations of subscriptions in a transaction, and nothing else', () => {
+    const { world, leader } = started(8);
+    const client = world.client(leader);
+    client.raw(requests(['CLIENT REPLY OFF', 'MULTI', 'INCR n', 'SUBSCRIBE a b', 'EXEC', 'RESET']));
+    assert.ok(world.until(() => client.replies.at(-1)?.kind === 'simple'));
+    assert.deepEqual(client.replies.map(show), [
+      '[$subscribe $a :1]',
+      '[$subscribe $b :2]',
+      '+RESET',
+    ]);
+  });
+
   test('OFF does not stop a client that sends much', { skip: slow }, () => {
     const { world, leader } = started(9);
     const client = world.client(leader);
