@@ -167,7 +167,7 @@ try {
   const [, microseconds] = (await box.run('cat /sys/fs/cgroup/cpu.stat')).split(/\s/);
   say(`done, with ${Math.round(Number(microseconds) / 1e6)} s of CPU time`);
 } catch (error) {
-  console.error(network.journals, '\n', error);
+  console.error(network.evidence, '\n', error);
   process.exitCode = 1;
 }
 process.stderr.write('', () => process.exit());

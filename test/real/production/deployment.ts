@@ -242,7 +242,7 @@ export async function runPart(part: (site: Deployment) => Promise<void>): Promis
   try {
     await part(site);
   } catch (error) {
-    console.error(site.network.journals, '\n', error);
+    console.error(site.network.evidence, '\n', error);
     process.exitCode = 1;
   }
   process.stderr.write('', () => process.exit());

@@ -30,6 +30,12 @@ assert.equal(await one.run('systemctl --failed --no-legend'), '');
 await one.run('test ! -w /proc/sys/vm/swappiness');
 assert.doesNotMatch(await one.run('setpriv --dump'), /sys_time|sys_module/);
 
+const waiting = one.start('echo still waiting; read stop');
+await waiting.prints(/still waiting/);
+assert.match(network.evidence, /^ {2}still waiting$/m);
+waiting.process.stdin!.end('\n');
+await waiting.ended();
+
 await two.run('export WORD=hello\necho there > file');
 const client = two.startClient(`test -e ${network.directory}; echo $WORD $(cat file); hostname -I`);
 assert.equal(await client.ended(), 0, client.output);

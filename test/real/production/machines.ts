@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { evidenceFor } from '../../runner/evidence.ts';
 import { ROOT } from '../../structure/sources.ts';
 import { untilWhile } from '../../until.ts';
 import { type Command, lastLines, Program } from '../program.ts';
@@ -69,8 +70,10 @@ export class Network {
     return this.machines.get(name)!;
   }
 
-  get journals(): string {
-    return [...this.machines].map(([name, one]) => lastLines(name, one.journal)).join('\n');
+  /** Explains a failure: the last lines of each journal, and of each unfinished program. */
+  get evidence(): string {
+    const journals = [...this.machines].map(([name, one]) => lastLines(name, one.journal));
+    return [...journals, ...evidenceFor(0)].join('\n');
   }
 }
 
