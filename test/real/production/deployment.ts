@@ -171,8 +171,10 @@ export class Deployment {
     await recovery.follow(this.app, '8. Restart the gateways');
   }
 
-  /** A backup makes its node take a snapshot. Otherwise each start would replay the whole test. */
+  /** A backup makes its node take a snapshot. Otherwise each restart would replay the whole test. */
   async shortenReplays(nodes = this.nodes): Promise<void> {
+    // A node that has just started refuses a backup.
+    await this.untilHealthy(nodes.map(({ name }) => name));
     const backUp = ({ name }: Machine) =>
       this.ops.run(`dkvs backup - --node ${name} ${ADMIN} > /dev/null`);
     await Promise.all(nodes.map(backUp));

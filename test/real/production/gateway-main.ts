@@ -77,6 +77,7 @@ async function upgrade(site: Deployment): Promise<void> {
   await traffic.step('a rolling upgrade of the nodes', 'only a delay', async () => {
     await site.shortenReplays();
     for (const machine of [site.ops, ...site.nodes]) await upgradeOn(machine);
+    await site.untilHealthy();
   });
   const tallies = await traffic.step('a restart of the gateway', 'planned', () =>
     upgradeOn(site.app),

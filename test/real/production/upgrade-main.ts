@@ -44,8 +44,14 @@ async function upgrade(site: Deployment): Promise<void> {
   await checkServices(site);
 }
 
-async function checkServices(site: Deployment): Promise<void> {
+/** HAProxy may not have noticed a restart yet, so this first asks the nodes. */
+async function untilRecovered(site: Deployment): Promise<void> {
+  await site.untilHealthy();
   await untilBalanced(site.app);
+}
+
+async function checkServices(site: Deployment): Promise<void> {
+  await untilRecovered(site);
   await site.ops.run('systemctl start dkvs-backup');
   await site.untilArchived();
 }
@@ -61,7 +67,7 @@ async function killNode(site: Deployment): Promise<void> {
   await site.shortenReplays([node]);
   await node.run(signal('KILL'));
   await traffic.continues();
-  await untilBalanced(site.app);
+  await untilRecovered(site);
 }
 
 /** The node pauses for 1.3 s whenever a health check has connected, so the handshake takes that long. */
