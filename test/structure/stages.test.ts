@@ -134,28 +134,28 @@ describe('.ci/run', {
       assert.deepEqual(testStagesIn(run([option]).commands).sort(), [...all].sort());
   });
 
-  it('runs `production` beside the gate, after the stages that need an idle machine', {
+  it('runs `instructions` beside the gate, after the stages that need an idle machine', {
     skip: slow,
   }, () => {
     const meets = (own: string, other: string) =>
-      `*'stage ${own}'*) : > ${own}; until [ -e ${other} ]; do sleep 0.01; done;;`;
-    const cases = meets('production', 'modules') + meets('modules', 'production');
+      `*' ${own} '*) : > ${own}; until [ -e ${other} ]; do sleep 0.01; done;;`;
+    const cases = meets('instructions', 'modules') + meets('modules', 'instructions');
     const { commands, status } = run(['--release'], 'nothing', cases);
     assert.equal(status, 0);
-    assert.deepEqual(testStagesIn(commands).slice(0, 2), ['timing', 'matrix']);
+    assert.deepEqual(testStagesIn(commands).slice(0, 3), ['timing', 'matrix', 'production']);
   });
 
   it('runs one stage at a time if the tools for a second one are not installed', {
     skip: slow,
   }, () => {
-    const { stdout } = run(['production', 'modules'], 'use_production_tools');
-    assert.deepEqual(stdout.match(/^== \w+$/gm), ['== modules', '== production']);
+    const { stdout } = run(['instructions', 'modules'], 'use_programs');
+    assert.deepEqual(stdout.match(/^== \w+$/gm), ['== modules', '== instructions']);
   });
 
   it('fails with a stage that has run beside the others, and shows its log', { skip: slow }, () => {
-    const { stdout, status } = run(['--release'], 'stage?production');
+    const { stdout, status } = run(['--release'], 'bench*instructions');
     assert.equal(status, 1);
-    assert.match(stdout, /--stage production.*✖ production .*: \.ci\/run production\n$/s);
+    assert.match(stdout, /bench -- instructions.*✖ instructions .*: \.ci\/run instructions\n$/s);
   });
 
   it('goes on after a failed stage, and prints the command that repeats only that stage', () => {
