@@ -8,6 +8,8 @@ import { slow } from '../amount.ts';
 import { FakeIo } from './fake-io.ts';
 
 const commands = await commandTable.all();
+/** The cluster of `npm start` may be running in the default folder. */
+const CLUSTER = ['cluster', '--data', 'no-such-folder'];
 
 async function dkvs(...argv: string[]): Promise<{ code: number; out: string; err: string }> {
   const io = new FakeIo();
@@ -138,11 +140,11 @@ describe('a usage error', () => {
     [['get'], /too few arguments\n {2}usage: dkvs get key/],
     [['get', 'a', 'b'], /too many arguments/],
     [['get', 'k', '--connect', 'localhost'], /not a node's host:port: "localhost"/],
-    [['cluster', '--nodes', '4'], /a cluster of 4 tolerates no more.*\n {2}choose 1, 3, 5, 7/],
-    [['cluster', '--nodes', 'three'], /--nodes must be a whole number from 1 to 7/],
-    [['cluster', '--port', '60000'], /above 65535\n {2}choose a port up to 55533/],
+    [[...CLUSTER, '--nodes', '4'], /a cluster of 4 tolerates no more.*\n {2}choose 1, 3, 5, 7/],
+    [[...CLUSTER, '--nodes', 'three'], /--nodes must be a whole number from 1 to 7/],
+    [[...CLUSTER, '--port', '60000'], /above 65535\n {2}choose a port up to 55533/],
     [['cluster', 'now'], /has no action "now"/],
-    [['cluster', '--value-bytes-max', '65mb'], /must be a size from 1 byte to 64mb/],
+    [[...CLUSTER, '--value-bytes-max', '65mb'], /must be a size from 1 byte to 64mb/],
     [['-n', '1', 'get', 'k'], /with --database\n/],
     [['-a', 'secret', 'get', 'k'], /^(?!.*secret).*DKVS_PASSWORD/s],
     [['-p', '7002'], /write --connect 127.0.0.1:7002\n/],
