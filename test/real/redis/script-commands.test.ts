@@ -5,6 +5,7 @@ import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import { sha1Hex } from '../../../src/base/sha1.ts';
 import { firstSeed } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';
+import { abortAtLimit } from './abort-at-limit.ts';
 import { differences, InProcess, isError, noteApart, REFUSED_HERE } from './differences.ts';
 import { CommandGenerator, type Words } from './generated-commands.ts';
 import { RedisServer, replyEnd } from './redis-server.ts';
@@ -98,6 +99,14 @@ function itemsOf(reply: Buffer): Buffer[] {
 }
 
 const isArray = (reply: Buffer) => reply[0] === 0x2a;
+
+/** The result of a transaction's only command. At a limit, the reply is an EXECABORT that quotes it. */
+function onlyResultOf(reply: Buffer): Buffer {
+  if (isArray(reply)) return itemsOf(reply)[0]!;
+  const abort = abortAtLimit(reply);
+  assert.equal(abort?.position, 0, reply.toString('latin1'));
+  return abort.error;
+}
 
 /** An error without the place in the script that `redis.call` adds. */
 const withoutPlace = (reply: Buffer): Buffer =>
@@ -195,7 +204,7 @@ describe('scripts get the same replies from DKVS and Redis', () => {
       const startedMs = Date.now();
       const count = String(words.length);
       const ours = isTransaction
-        ? itemsOf(node.ask(['TRANSACTION', count, ...words]))[0]!
+        ? onlyResultOf(node.ask(['TRANSACTION', count, ...words]))
         : node.ask(words);
       if (isRefused(ours)) {
         await both(['FLUSHALL']);

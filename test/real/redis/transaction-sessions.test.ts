@@ -4,6 +4,7 @@ import { after, describe, it } from 'node:test';
 import { firstSeed } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';
 import { Cluster } from '../cluster.ts';
+import { abortAtLimit } from './abort-at-limit.ts';
 import { differences } from './differences.ts';
 import { ENTRANCES, type Entrance } from './entrances.ts';
 import { CommandGenerator, type Words } from './generated-commands.ts';
@@ -80,7 +81,11 @@ function compareSessions(entrance: Entrance): void {
 
   it(`have equal replies in ${SESSIONS} generated sessions`, { skip }, async () => {
     const redis = await RedisServer.start();
-    const cluster = await Cluster.start({ ...entrance.options, size: 1 });
+    const cluster = await Cluster.start({
+      ...entrance.options,
+      size: 1,
+      flags: () => ['--allow-flushall'],
+    });
     await cluster.levelRaised();
     const links: RawLink[] = [];
     after(async () => {
@@ -96,6 +101,7 @@ function compareSessions(entrance: Entrance): void {
     for (let session = 0; session < SESSIONS; session++) {
       const steps = sessions.next();
       let queued: Words[] = [];
+      let isUndone = false;
       for (const { connection, requests } of steps) {
         if (requests.length === 0) continue;
         const here = await ours[connection]!.ask(requests);
@@ -108,6 +114,12 @@ function compareSessions(entrance: Entrance): void {
             const [ran, ranThere] = [repliesIn(one), repliesIn(other)];
             const all = queued;
             queued = [];
+            // Redis must have refused the same command with the same error.
+            const abort = abortAtLimit(one);
+            if (abort !== null && ranThere?.[abort.position]?.equals(abort.error)) {
+              isUndone = true;
+              return;
+            }
             if (
               ran?.length === all.length &&
               ranThere?.length === all.length &&
@@ -124,6 +136,9 @@ function compareSessions(entrance: Entrance): void {
           );
         });
       }
+      // Redis has kept the other writes.
+      for (const [link] of isUndone ? [ours, theirs] : [])
+        assert.equal(String(await link!.ask([['FLUSHALL']])), '+OK\r\n');
     }
     assert.deepEqual([...outcomes].sort(), ['*', '*-', '-ERR', '-EXECABORT']);
   });
