@@ -231,6 +231,16 @@ export class SnapshotTaker {
     this.context.headroom.writing = writer;
   }
 
+  /**
+   * A received snapshot replaces the state and the files, so earlier failures say nothing about the next
+   * snapshot. If they still counted, the log would take the space that is reserved for it.
+   */
+  startOver(): void {
+    this.abandon();
+    this.context.headroom.snapshotFailed = false;
+    this.notBeforeMs = 0;
+  }
+
   /** Abandons the current snapshot, and starts no other before `untilMs`. Entries are still appended to
    *  the log as long as the disk has space. */
   private postpone(untilMs: number): void {

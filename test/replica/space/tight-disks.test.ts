@@ -17,6 +17,7 @@ const PINNED: readonly (readonly [seed: number, what: string])[] = [
   [3, 'after a received snapshot, the log begins with an empty segment'],
   [99, 'the reserve doesn’t quite fit, and no snapshot would help'],
   [177, 'a snapshot is a little longer than expected'],
+  [31_575_931, 'a failed snapshot still counts after a received one'],
 ];
 
 /** Three nodes on small disks of different speeds, and a client that sends several commands at once. */
