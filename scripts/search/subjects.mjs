@@ -54,6 +54,7 @@ export const PARTS = [
   row('raft/torture', 200, 'random faults'),
   row('real/health/memory-loads', 1, 'restarts of seed'),
   row('replica/lateness/slow-elections', 20),
+  row('replica/space/borrowed-space', 20, 'seed '),
   row('replica/space/outgrown-disks', 40, 'seed '),
   row('replica/space/tight-disks', 15, 'any fault'),
   row('replica/suspect', 40, 'repeated power loss'),

@@ -72,6 +72,8 @@ export class SnapshotTaker {
   /** When `StateView.work` reaches this, the next snapshot is due, however short the log is. */
   private dueWork = 0;
   private notBeforeMs = 0;
+  /** Until then, a snapshot begins only if the log needs the space that it frees. */
+  private onlyForSpaceUntilMs = 0;
   /** A snapshot that covers this index was requested; 0: none was. */
   private wantedIndex = 0;
 
@@ -99,7 +101,7 @@ export class SnapshotTaker {
     if (this.taking?.phase === 'walking') return this.taking.pace.delayEndsMs;
     if (this.wantedIndex === 0 || this.taking !== null) return Number.POSITIVE_INFINITY;
     const waits = this.isWanted && this.configuration !== null && !this.isStuck && !this.isEarly;
-    return waits ? this.notBeforeMs : Number.POSITIVE_INFINITY;
+    return waits ? Math.max(this.notBeforeMs, this.onlyForSpaceUntilMs) : Number.POSITIVE_INFINITY;
   }
 
   /** Requests a snapshot that covers everything up to `index`, even if none is due. */
@@ -121,7 +123,7 @@ export class SnapshotTaker {
   /** Does this turn's share of writing a snapshot, or begins one if it is due. */
   run(nowMs: number): void {
     const mayBegin = this.taking === null && nowMs >= this.notBeforeMs;
-    if (mayBegin && this.isDue && !this.isEarly) this.begin(nowMs);
+    if (mayBegin && this.isDue(nowMs) && !this.isEarly) this.begin(nowMs);
     const { taking } = this;
     if (taking?.phase === 'walking') this.walk(taking, nowMs);
     if (this.taking !== taking) return;
@@ -139,12 +141,13 @@ export class SnapshotTaker {
     taking?.writer.abort();
   }
 
-  private get isDue(): boolean {
+  private isDue(nowMs: number): boolean {
     const { machine, storage, configuration } = this;
     const index = storage.snapshots.newest?.index ?? 0;
     if (configuration === null || machine.lastApplied <= index) return false;
     if (this.isStuck) return false;
     if (this.context.headroom.needsSnapshot) return true;
+    if (nowMs < this.onlyForSpaceUntilMs) return false;
     if (this.isWanted || machine.work >= this.dueWork) return true;
     return this.appliedBytesBehind(index as Index) >= this.dueBytes;
   }
@@ -225,27 +228,18 @@ export class SnapshotTaker {
     writer.onNoSpace = (error) => {
       if (this.taking !== taking) return;
       this.context.operatorLog.snapshotPostponed(error.message);
-      this.postpone(nowMs + (this.context.headroom.needsSnapshot ? TIGHT_RETRY_MS : RETRY_MS));
+      this.onlyForSpaceUntilMs = nowMs + RETRY_MS;
+      this.postpone(nowMs + TIGHT_RETRY_MS, storage.freeBytes);
     };
     this.taking = taking;
     this.context.headroom.writing = writer;
   }
 
-  /**
-   * A received snapshot replaces the state and the files, so earlier failures say nothing about the next
-   * snapshot. If they still counted, the log would take the space that is reserved for it.
-   */
-  startOver(): void {
-    this.abandon();
-    this.context.headroom.snapshotFailed = false;
-    this.notBeforeMs = 0;
-  }
-
   /** Abandons the current snapshot, and starts no other before `untilMs`. Entries are still appended to
    *  the log as long as the disk has space. */
-  private postpone(untilMs: number): void {
+  private postpone(untilMs: number, failedWithBytes: number): void {
     this.abandon();
-    this.context.headroom.snapshotFailed = true;
+    this.context.headroom.failedWithBytes = failedWithBytes;
     this.failures++;
     this.notBeforeMs = untilMs;
     // Retry allocating the next log segment, which may have been waiting for the space that this snapshot
@@ -286,7 +280,8 @@ export class SnapshotTaker {
     const defect = bytes === null || verifier.hasFailed ? verifier.defect : null;
     if (defect !== null) {
       this.context.operatorLog.snapshotUnloadable(taking.index, defect);
-      this.postpone(nowMs + RETRY_MS + PAUSE_FACTOR * (nowMs - taking.begunMs));
+      const pauseMs = RETRY_MS + PAUSE_FACTOR * (nowMs - taking.begunMs);
+      this.postpone(nowMs + pauseMs, Number.POSITIVE_INFINITY);
       return;
     }
     if (bytes === null) {
@@ -315,7 +310,7 @@ export class SnapshotTaker {
       if (this.taking !== taking) return;
       this.taking = null;
       this.context.headroom.writing = null;
-      this.context.headroom.snapshotFailed = false;
+      this.context.headroom.failedWithBytes = null;
       this.failures = 0;
       this.drawDue(taking.work);
       this.snapshots.taken(info, this.context.options.clock.now() - taking.begunMs);

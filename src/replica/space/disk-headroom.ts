@@ -80,9 +80,11 @@ export class DiskHeadroom {
   private nextSampleMs = 0;
   /** The snapshot being written; null: none is. */
   writing: { readonly index: Index; readonly writtenBytes: number } | null = null;
-  /** Whether the last snapshot failed: it didn't load when it was verified, or the disk unexpectedly had
-   *  no space for it. */
-  snapshotFailed = false;
+  /**
+   * The free space that wasn't enough for the last snapshot. Infinity: no space would have helped, because
+   * the snapshot didn't load when it was verified. null: it didn't fail.
+   */
+  failedWithBytes: number | null = null;
 
   constructor(storage: Storage, machine: StateView, turns: Turns, limits: Limits) {
     this.storage = storage;
@@ -147,10 +149,18 @@ export class DiskHeadroom {
     return takesMore && snapshotBytes + logBytes + this.afterDeletesBytes > this.diskBytes;
   }
 
-  /** Whether the next snapshot can be expected to succeed with this much free space. */
+  /**
+   * Whether the next snapshot can be expected to succeed with this much free space. After a failure, that
+   * takes clearly more space than before, or the log could wait for ever.
+   */
   private maySnapshot(freeBytes: number): boolean {
-    const mayFit = freeBytes >= ESTIMATE_SHARE * this.machine.snapshotBytes;
-    return mayFit && !this.snapshotFailed && !this.wouldWasteReserve;
+    const { failedWithBytes } = this;
+    const { snapshotBytes } = this.machine;
+    const neededBytes =
+      failedWithBytes === null
+        ? ESTIMATE_SHARE * snapshotBytes
+        : OVERSHOOT * Math.max(snapshotBytes, failedWithBytes);
+    return freeBytes >= neededBytes && !this.wouldWasteReserve;
   }
 
   /** Whether a member with this much usable free space is enough for snapshots of the current data. */

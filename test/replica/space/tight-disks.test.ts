@@ -17,7 +17,7 @@ const PINNED: readonly (readonly [seed: number, what: string])[] = [
   [3, 'after a received snapshot, the log begins with an empty segment'],
   [99, 'the reserve doesn’t quite fit, and no snapshot would help'],
   [177, 'a snapshot is a little longer than expected'],
-  [31_575_931, 'a failed snapshot still counts after a received one'],
+  [31_575_931, 'a received snapshot frees the space that an earlier one lacked'],
 ];
 
 /** Three nodes on small disks of different speeds, and a client that sends several commands at once. */

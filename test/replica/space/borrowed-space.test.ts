@@ -1,0 +1,86 @@
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { Prng } from '../../../src/base/prng.ts';
+import { amount, slow } from '../../amount.ts';
+import { seeds } from '../../seeds.ts';
+import { smallLimits, World } from '../world.ts';
+
+// The nodes hold as much data as their disks allow. Another program takes the rest for a while, so that
+// a snapshot fails. When it returns the space, the log must leave it to the next snapshot.
+
+const KIB = 1024;
+const VALUE = 'x'.repeat(8 * KIB);
+const limits = { ...smallLimits, historyBytesMax: 64 * KIB };
+
+interface Loan {
+  readonly seed: number;
+  readonly from: 'a follower' | 'all nodes';
+  /** The size of each disk. */
+  readonly diskSegments: number;
+  /** How much the client sends meanwhile. */
+  readonly sentSegments: number;
+  readonly durationMs: number;
+}
+
+/** @returns how many writes found a disk full */
+function recoversFrom({ seed, from, diskSegments, sentSegments, durationMs }: Loan): number {
+  const capacityBytes = Math.floor(diskSegments * limits.segmentBytes);
+  const world = new World(seed, 3, limits);
+  for (const { disk } of world.nodes) disk.capacityBytes = capacityBytes;
+  world.startAll();
+  const client = world.client(world.elect());
+  world.upgraded();
+  const publishDiskful = (sender: typeof client) => {
+    for (let sent = 0; sent < capacityBytes; sent += VALUE.length) {
+      assert.equal(sender.ask('PUBLISH', 'news', VALUE), ':0');
+    }
+  };
+  for (let i = 0; client.ask('SET', `k${i}`, VALUE) === '+OK'; ) i++;
+  publishDiskful(client);
+
+  const lenders = from === 'all nodes' ? world.nodes : [world.followers[0]!];
+  for (const { disk } of lenders) disk.capacityBytes = disk.usedBytes;
+  for (let sent = 0; sent < sentSegments * limits.segmentBytes; sent += VALUE.length) {
+    client.send('PUBLISH', 'news', VALUE);
+    world.run(5);
+  }
+  world.run(durationMs);
+  for (const { disk } of lenders) disk.capacityBytes = capacityBytes;
+
+  // Without a majority, the leader may have stepped down.
+  if (from === 'all nodes') world.run(2000);
+  publishDiskful(world.client(world.elect()));
+  const { lastIndex } = world.leader!.replica!.view;
+  for (const { member, replica, disk } of world.nodes) {
+    const hasCaughtUp = world.reaches(() => replica!.view.lastApplied >= lastIndex);
+    assert.ok(hasCaughtUp, `${member.name} is stuck with ${disk.list().join(', ')}`);
+  }
+  return lenders.reduce((sum, { disk }) => sum + disk.timesFull, 0);
+}
+
+describe('nodes continue after another program has borrowed their free space', {
+  skip: slow,
+}, () => {
+  test('the log waits for the next snapshot, although the last one has failed', () => {
+    const loan = { seed: 1, diskSegments: 4.5, sentSegments: 1.5, durationMs: 100 };
+    assert.ok(recoversFrom({ ...loan, from: 'a follower' }) > 0, 'no snapshot failed');
+  });
+
+  test('the next snapshot begins as soon as the log needs it', () => {
+    const loan = { seed: 7, diskSegments: 5.9, sentSegments: 0.6, durationMs: 2700 };
+    assert.ok(recoversFrom({ ...loan, from: 'all nodes' }) > 0, 'no snapshot failed');
+  });
+
+  for (const seed of seeds(amount(0, 6))) {
+    test(`seed ${seed}`, () => {
+      const random = new Prng(seed);
+      recoversFrom({
+        seed,
+        from: random.chance(0.5) ? 'a follower' : 'all nodes',
+        diskSegments: 3.5 + 3.5 * random.float(),
+        sentSegments: 1.6 * random.float(),
+        durationMs: 3000 * random.float(),
+      });
+    });
+  }
+});
