@@ -1,5 +1,5 @@
 import { loopStep } from '../../base/long-loops.ts';
-import type { Work } from '../work.ts';
+import { BYTES_PER_UNIT, type Work } from '../work.ts';
 import type { Entry } from './entry.ts';
 import type { EntryRange } from './entry-range.ts';
 
@@ -34,11 +34,16 @@ export function merge(
     const { keyFrom, valueFrom } = range.entry;
     if (hasEntry) work.measureBytes(levels * (valueFrom - keyFrom), levels * COMPARE_UNITS);
   };
+  const compare = (a: Entry, b: Entry): number => {
+    // A key pays for its matches in advance, perhaps long before they are played.
+    work.pulse(COMPARE_UNITS + (a.valueFrom - a.keyFrom) / BYTES_PER_UNIT);
+    return a.compareTo(b);
+  };
   const play = (place: number): void => {
     const a = winners[2 * place]!;
     const b = winners[2 * place + 1]!;
     if (a === ENDED || b === ENDED) winners[place] = a === ENDED ? b : a;
-    else winners[place] = (ranges[a]!.entry.compareTo(ranges[b]!.entry) || a - b) < 0 ? a : b;
+    else winners[place] = (compare(ranges[a]!.entry, ranges[b]!.entry) || a - b) < 0 ? a : b;
   };
   for (let index = 0; index < length; index++) {
     loopStep();

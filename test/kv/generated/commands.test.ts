@@ -8,7 +8,7 @@ import { replicatedCommands } from '../../../src/kv/commands/definitions.ts';
 import { amount, slow } from '../../amount.ts';
 import { machineOfLevel } from '../snapshots.ts';
 import { TestMachine } from '../test-machine.ts';
-import { START_MS } from './data.ts';
+import { FAT_BYTES, START_MS } from './data.ts';
 import { drawRequest } from './requests.ts';
 import {
   EXTREME_SEEDS,
@@ -30,6 +30,17 @@ describe('the rules for all commands hold', () => {
 
   it('for random requests on keys of all shapes', { skip: slow }, () => {
     runSeeds(seedsOfRounds(amount(2, 8)), run);
+  });
+
+  it('while it merges many sources that begin with the same long member', { skip: slow }, () => {
+    const member = '0'.repeat(FAT_BYTES);
+    const sources = (key: string) => Array<string>(256).fill(key);
+    const requests = [
+      ['SADD', 'set', member],
+      ['SUNION', ...sources('set')],
+      ['ZUNION', '256', ...sources('set')],
+    ];
+    run({ limits: {}, steps: requests.map((request) => ({ request })) });
   });
 });
 
