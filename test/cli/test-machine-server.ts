@@ -1,9 +1,9 @@
 import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import type { Limits } from '../../src/base/limits.ts';
 import { array, bulk } from '../../src/base/reply.ts';
-import { RespWriter } from '../../src/protocol/resp/reply-writer.ts';
 import { machineOfLevel } from '../kv/snapshots.ts';
 import { TestMachine } from '../kv/test-machine.ts';
+import { respOf } from '../protocol/written.ts';
 import { type Answer, FakeServer } from './fake-server.ts';
 
 export const newKv = (limits: Partial<Limits> = {}): TestMachine =>
@@ -16,12 +16,10 @@ const LIMITS = ['key-bytes-max', '8192', 'value-bytes-max', '10000', 'entry-byte
 export const answerOf =
   (kv: TestMachine): Answer =>
   (words) => {
-    const writer = new RespWriter();
     const [name] = words;
-    if (name === 'TIME') writer.write(array([bulk('1'), bulk('0')]));
-    else if (name === 'CONFIG') writer.write(array(LIMITS.map(bulk)));
-    else writer.write(kv.runWords(words));
-    return Buffer.from(writer.take());
+    if (name === 'TIME') return respOf(array([bulk('1'), bulk('0')]));
+    if (name === 'CONFIG') return respOf(array(LIMITS.map(bulk)));
+    return respOf(kv.runWords(words));
   };
 
 export const serveTold = (kv: TestMachine): Promise<FakeServer> => FakeServer.listen(answerOf(kv));

@@ -1,5 +1,5 @@
 const ABORT =
-  /^-EXECABORT command (\d+) of the transaction reached the limit \w+, so nothing was applied: (.*\r\n)$/;
+  /^-EXECABORT command (\d+) of the transaction reached the limit .+?, so nothing was applied: (.*\r\n)$/;
 
 /**
  * Unlike Redis, DKVS undoes a transaction that reaches a limit (docs/building/transactions.md).

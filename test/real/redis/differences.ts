@@ -8,8 +8,8 @@ import type { Reply } from '../../../src/base/reply.ts';
 import { encodeCommand, stampTime } from '../../../src/kv/commands/command.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { resolveCommand } from '../../../src/protocol/commands/command-table.ts';
-import { RespWriter } from '../../../src/protocol/resp/reply-writer.ts';
 import { machineOfLevel } from '../../kv/snapshots.ts';
+import { respOf } from '../../protocol/written.ts';
 import { type Words, wordBytes } from './generated-commands.ts';
 import { replyEnd } from './redis-server.ts';
 
@@ -28,9 +28,7 @@ export class InProcess {
   }
 
   ask(words: Words): Buffer {
-    const writer = new RespWriter();
-    writer.write(this.reply(wordBytes(words)));
-    return Buffer.from(writer.take());
+    return respOf(this.reply(wordBytes(words)));
   }
 
   private reply(args: Uint8Array[]): Reply {

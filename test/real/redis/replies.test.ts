@@ -71,7 +71,7 @@ interface Comparison {
   readonly ours: Buffer;
 }
 
-/** An example of each permitted difference, so that none is obsolete. */
+/** An example of each permitted difference, so that none is obsolete, and a reply of several parts. */
 const EXAMPLES: readonly Words[] = [
   ['SET', 'gone', 'v', 'PXAT', '1'],
   ['DBSIZE'],
@@ -82,6 +82,8 @@ const EXAMPLES: readonly Words[] = [
   ['COPY', 'bits', 'copy', 'DB', '1', 'x'],
   ['SETRANGE', 'bits', '999', 'v'],
   ['LCS', 'bits', 'bits', 'LEN'],
+  ['SETRANGE', 'bits', '1000000', 'v'],
+  ['MGET', 'bits', 'bits'],
   ['DEL', 'bits'],
   ['GETEX', 'none', 'EX', '0'],
   ['EXPIRE', 'none', '0', '\0'],

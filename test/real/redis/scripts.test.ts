@@ -5,11 +5,11 @@ import type { Reply } from '../../../src/base/reply.ts';
 import { sha1Hex } from '../../../src/base/sha1.ts';
 import { invalidScriptReply } from '../../../src/lua/redis/redis-script.ts';
 import { compile } from '../../../src/lua/script.ts';
-import { RespWriter } from '../../../src/protocol/resp/reply-writer.ts';
 import { cases } from '../../lua/cases.ts';
 import { ScriptGenerator } from '../../lua/generated-scripts.ts';
 import { ScriptMutator } from '../../lua/mutated-scripts.ts';
 import { ARGV, evaluate, KEYS } from '../../lua/scripts.ts';
+import { respOf } from '../../protocol/written.ts';
 import { missingTool } from '../../tools.ts';
 import { RedisServer } from './redis-server.ts';
 
@@ -32,11 +32,7 @@ const differences: readonly [pattern: RegExp, what: string][] = [
 const comparable = (reply: string): string =>
   differences.reduce((text, [pattern, what]) => text.replace(pattern, what), reply);
 
-function encoded(reply: Reply): string {
-  const writer = new RespWriter();
-  writer.write(reply);
-  return byteString(writer.take());
-}
+const encoded = (reply: Reply): string => byteString(respOf(reply));
 
 const ours = (source: string): string => encoded(evaluate(source));
 
