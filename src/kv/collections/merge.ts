@@ -35,8 +35,9 @@ export function merge(
     if (hasEntry) work.measureBytes(levels * (valueFrom - keyFrom), levels * COMPARE_UNITS);
   };
   const compare = (a: Entry, b: Entry): number => {
+    const bytes = Math.min(a.valueFrom - a.keyFrom, b.valueFrom - b.keyFrom);
     // A key pays for its matches in advance, perhaps long before they are played.
-    work.pulse(COMPARE_UNITS + (a.valueFrom - a.keyFrom) / BYTES_PER_UNIT);
+    work.pulse(COMPARE_UNITS + bytes / BYTES_PER_UNIT);
     return a.compareTo(b);
   };
   const play = (place: number): void => {

@@ -225,11 +225,11 @@ export class SnapshotTaker {
       phase: 'walking',
     };
     writer.onDrain = () => this.context.turns.soon();
-    writer.onNoSpace = (error) => {
+    writer.onNoSpace = (error, spaceBytes) => {
       if (this.taking !== taking) return;
       this.context.operatorLog.snapshotPostponed(error.message);
       this.onlyForSpaceUntilMs = nowMs + RETRY_MS;
-      this.postpone(nowMs + TIGHT_RETRY_MS, storage.freeBytes);
+      this.postpone(nowMs + TIGHT_RETRY_MS, spaceBytes);
     };
     this.taking = taking;
     this.context.headroom.writing = writer;
@@ -311,6 +311,7 @@ export class SnapshotTaker {
       this.taking = null;
       this.context.headroom.writing = null;
       this.context.headroom.failedWithBytes = null;
+      this.onlyForSpaceUntilMs = 0;
       this.failures = 0;
       this.drawDue(taking.work);
       this.snapshots.taken(info, this.context.options.clock.now() - taking.begunMs);

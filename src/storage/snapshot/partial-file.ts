@@ -7,8 +7,11 @@ const SYNC_EVERY_BYTES = 1024 * 1024;
 
 /** Reports the failure of a growing file. No other callback follows. */
 export interface PartialFileEvents {
-  /** The disk is full. The file has been removed. */
-  noSpace(error: DiskError): void;
+  /**
+   * The disk is full. The file has been removed.
+   * @param spaceBytes the most space that the disk can have shown as free without the file
+   */
+  noSpace(error: DiskError, spaceBytes: number): void;
   /** Any other error, which is final. */
   failed(error: DiskError): void;
 }
@@ -135,8 +138,10 @@ export class PartialFile {
 
   private fail(error: DiskError): void {
     if (error.isFull) {
+      // Measured first, because a removed file frees its space at an unknown time.
+      const spaceBytes = this.disk.freeBytes() + this.offset;
       this.abandon();
-      this.events.noSpace(error);
+      this.events.noSpace(error, spaceBytes);
     } else {
       this.stop(() => {});
       this.events.failed(error);

@@ -2,7 +2,7 @@ import { assert } from '../../base/assert.ts';
 import type { Index } from '../../base/ids.ts';
 import type { SnapshotInfo } from '../../base/snapshot.ts';
 import type { Disk, DiskError } from '../../platform/disk.ts';
-import { PartialFile } from './partial-file.ts';
+import { PartialFile, type PartialFileEvents } from './partial-file.ts';
 import { SnapshotEncoder } from './snapshot-encoder.ts';
 import {
   SNAPSHOT_NEXT_NAME,
@@ -29,7 +29,7 @@ export class SnapshotWriter {
   /** Called when the disk has taken a chunk, so that more can be written. */
   onDrain: () => void = () => {};
   /** Called if the disk is full, perhaps before a call returns. The file has been removed. */
-  onNoSpace: (error: DiskError) => void = () => {};
+  onNoSpace: PartialFileEvents['noSpace'] = () => {};
   /** The number of bytes that are still waiting to be written. The caller limits it by waiting for
    *  `onDrain`. */
   pendingBytes = 0;
@@ -52,9 +52,9 @@ export class SnapshotWriter {
     this.meta = meta;
     this.host = host;
     this.file = new PartialFile(disk, SNAPSHOT_NEXT_NAME, {
-      noSpace: (error) => {
+      noSpace: (error, spaceBytes) => {
         this.end();
-        this.onNoSpace(error);
+        this.onNoSpace(error, spaceBytes);
       },
       failed: (error) => {
         this.end();

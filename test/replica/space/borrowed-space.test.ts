@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Prng } from '../../../src/base/prng.ts';
+import { SNAPSHOT_NEXT_NAME } from '../../../src/storage/snapshot/snapshot-file.ts';
 import { amount, slow } from '../../amount.ts';
 import { seeds } from '../../seeds.ts';
-import { smallLimits, World } from '../world.ts';
+import { type SimClient, smallLimits, World } from '../world.ts';
 
 // The nodes hold as much data as their disks allow. Another program takes the rest for a while, so that
 // a snapshot fails. When it returns the space, the log must leave it to the next snapshot.
@@ -22,22 +23,28 @@ interface Loan {
   readonly durationMs: number;
 }
 
-/** @returns how many writes found a disk full */
-function recoversFrom({ seed, from, diskSegments, sentSegments, durationMs }: Loan): number {
+function publish(client: SimClient, segments: number): void {
+  for (let sent = 0; sent < segments * limits.segmentBytes; sent += VALUE.length) {
+    assert.equal(client.ask('PUBLISH', 'news', VALUE), ':0');
+  }
+}
+
+/** Three nodes that hold as much data as their disks allow, and have taken snapshots of it. */
+function fullCluster(seed: number, diskSegments: number) {
   const capacityBytes = Math.floor(diskSegments * limits.segmentBytes);
   const world = new World(seed, 3, limits);
   for (const { disk } of world.nodes) disk.capacityBytes = capacityBytes;
   world.startAll();
   const client = world.client(world.elect());
   world.upgraded();
-  const publishDiskful = (sender: typeof client) => {
-    for (let sent = 0; sent < capacityBytes; sent += VALUE.length) {
-      assert.equal(sender.ask('PUBLISH', 'news', VALUE), ':0');
-    }
-  };
   for (let i = 0; client.ask('SET', `k${i}`, VALUE) === '+OK'; ) i++;
-  publishDiskful(client);
+  publish(client, diskSegments);
+  return { world, client, capacityBytes };
+}
 
+/** @returns how many writes found a disk full */
+function recoversFrom({ seed, from, diskSegments, sentSegments, durationMs }: Loan): number {
+  const { world, client, capacityBytes } = fullCluster(seed, diskSegments);
   const lenders = from === 'all nodes' ? world.nodes : [world.followers[0]!];
   for (const { disk } of lenders) disk.capacityBytes = disk.usedBytes;
   for (let sent = 0; sent < sentSegments * limits.segmentBytes; sent += VALUE.length) {
@@ -49,7 +56,7 @@ function recoversFrom({ seed, from, diskSegments, sentSegments, durationMs }: Lo
 
   // Without a majority, the leader may have stepped down.
   if (from === 'all nodes') world.run(2000);
-  publishDiskful(world.client(world.elect()));
+  publish(world.client(world.elect()), diskSegments);
   const { lastIndex } = world.leader!.replica!.view;
   for (const { member, replica, disk } of world.nodes) {
     const hasCaughtUp = world.reaches(() => replica!.view.lastApplied >= lastIndex);
@@ -83,4 +90,21 @@ describe('nodes continue after another program has borrowed their free space', {
       });
     });
   }
+});
+
+test('deletes keep their space if snapshots fail although the disk shows space, as with a quota', {
+  skip: slow,
+}, () => {
+  const { world, client } = fullCluster(1, 7);
+  for (const { disk } of world.nodes) {
+    disk.faults = {
+      errorOf: (operation, file) =>
+        operation === 'write' && file === SNAPSHOT_NEXT_NAME ? 'ENOSPC' : null,
+      partOf: () => 0,
+    };
+  }
+  let reply = ':0';
+  for (let i = 0; i < 100 && reply === ':0'; i++) reply = client.ask('PUBLISH', 'news', VALUE);
+  assert.match(reply, /^-TRYAGAIN .* kept for deletes/);
+  assert.equal(client.ask('DEL', 'k0'), ':1');
 });
