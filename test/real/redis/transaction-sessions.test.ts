@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { connect } from 'node:net';
 import { after, describe, it } from 'node:test';
+import { DATABASES } from '../../../src/base/limits.ts';
 import { firstSeed } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';
 import { Cluster } from '../cluster.ts';
@@ -80,7 +81,7 @@ function compareSessions(entrance: Entrance): void {
   const skip = missingTool('redis-server');
 
   it(`have equal replies in ${SESSIONS} generated sessions`, { skip }, async () => {
-    const redis = await RedisServer.start();
+    const redis = await RedisServer.start({ databases: `${DATABASES}` });
     const cluster = await Cluster.start({
       ...entrance.options,
       size: 1,
