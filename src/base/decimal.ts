@@ -14,7 +14,7 @@ export interface Decimal {
 const EXPONENT_MAX = 4932;
 const EXPONENT_MIN = -4950;
 /** The longest text that Redis accepts as a floating-point number. */
-const TEXT_MAX = 5 * 1024;
+export const NUMBER_TEXT_MAX = 5 * 1024;
 const FRACTION_DIGITS = 17;
 const LIMIT = 10n ** BigInt(EXPONENT_MAX);
 
@@ -27,7 +27,7 @@ const INFINITE = /^[+-]?inf(?:inity)?$/i;
  * @returns null if it isn't a number or is out of range
  */
 export function parseDecimal(text: string): Decimal | 'infinite' | null {
-  if (text.length >= TEXT_MAX) return null;
+  if (text.length >= NUMBER_TEXT_MAX) return null;
   const parts = FORM.exec(text);
   if (parts === null) return INFINITE.test(text) ? 'infinite' : null;
   const [, whole = '', fraction = '', bare = '', exponentText = '0'] = parts;

@@ -198,13 +198,16 @@ export class Keyspace {
     return address === NOWHERE ? undefined : new Item(this.cells, address);
   }
 
-  /** The value of a key as a byte string; undefined for a collection. Unlike `get`, it creates no
-   *  object. */
-  value(key: Uint8Array): string | undefined {
+  /**
+   * The value of a key as a byte string; undefined for a collection. Unlike `get`, it creates no object.
+   * @param lengthMax a longer value counts as much work, but isn't copied, and reads as ''
+   */
+  value(key: Uint8Array, lengthMax = Number.POSITIVE_INFINITY): string | undefined {
     const address = this.find(key);
     if (address === NOWHERE || this.cells.type(address) !== ValueType.String) return undefined;
-    this.treeContext.work.measureBytes(this.cells.valueLength(address));
-    return this.cells.value(address);
+    const length = this.cells.valueLength(address);
+    this.treeContext.work.measureBytes(length);
+    return length > lengthMax ? '' : this.cells.value(address);
   }
 
   /** Whether any key has a collection. */

@@ -77,6 +77,22 @@ describe('any EVAL', () => {
     }
     assert.ok(failed > COUNT / 10 && failed < COUNT * 0.9, `${failed} failed`);
   });
+
+  it('ends soon if it adds to a long value again and again', { skip: slow }, () => {
+    const kv = new TestMachine({}, machineOfLevel(3));
+    kv.run('SETRANGE long 1000000 x');
+    for (const name of ['INCRBY', 'INCRBYFLOAT']) {
+      const started = process.cpuUsage();
+      const reply = kv.runWords([
+        'EVAL',
+        `while true do redis.pcall('${name}', 'long', 1) end`,
+        '0',
+      ]);
+      const { user, system } = process.cpuUsage(started);
+      assert.match(reply.kind === 'error' ? reply.text : '', /more than \d+ steps/);
+      assert.ok((user + system) / 1000 < cpuLimitMs(CPU_MS_MAX), name);
+    }
+  });
 });
 
 const withoutHash = (content: unknown) => ({ ...(content as object), hash: 0 });

@@ -1,5 +1,10 @@
 import { byteString, bytesOf } from '../../../base/bytes.ts';
-import { addDecimals, formatDecimal, parseDecimal } from '../../../base/decimal.ts';
+import {
+  addDecimals,
+  formatDecimal,
+  NUMBER_TEXT_MAX,
+  parseDecimal,
+} from '../../../base/decimal.ts';
 import { addInt64, formatInt64, negateInt64, parseInt64 } from '../../../base/int64.ts';
 import { bulk, error, integer } from '../../../base/reply.ts';
 import { READ_WRITE } from '../../access/user.ts';
@@ -39,7 +44,7 @@ export const incrby = defineCommand({
     return keyError(key, limits) ?? { kind: 'incrby', key, delta };
   },
   apply(state, { key, delta }) {
-    const value = state.keyspace.value(key);
+    const value = state.keyspace.value(key, NUMBER_TEXT_MAX);
     const before = value === undefined ? 0 : parseInt64(value);
     if (before === null) return notAnInteger;
     const after = addInt64(before, delta);
@@ -110,7 +115,7 @@ export const incrbyfloat = defineCommand({
     return keyError(key, limits) ?? { kind: 'incrbyfloat', valueBytesMax, key, increment };
   },
   apply(state, command) {
-    const before = parseDecimal(state.keyspace.value(command.key) ?? '0');
+    const before = parseDecimal(state.keyspace.value(command.key, NUMBER_TEXT_MAX) ?? '0');
     const increment = parseDecimal(byteString(command.increment));
     if (before === null || increment === null) return notAFloat;
     if (before === 'infinite' || increment === 'infinite') return NOT_FINITE;
