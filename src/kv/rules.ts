@@ -55,6 +55,8 @@ const rules = {
   reversesUnsortedLists: true,
   /** Such a pattern prevents sorting even if another BY follows it. */
   anyConstantBy: true,
+  /** A distance is multiplied by 10,000 before it is rounded, as in Redis. That can change a digit. */
+  roundsScaledDistances: true,
   /** How the error about too many elements ends. */
   elementsAdvice: ' for a command on the elements of one key: send them in several commands',
 

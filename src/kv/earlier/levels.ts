@@ -9,6 +9,7 @@ const BELOW: Readonly<Record<FeatureLevel, Partial<Rules>>> = {
     reversesUnsortedLists: false,
     anyConstantBy: false,
     bitArgumentsCountedFirst: false,
+    roundsScaledDistances: false,
   },
   12: {
     limitOnScriptFrames: false,

@@ -28,6 +28,21 @@ test('places have the scores, coordinates and distances of Redis, to the last di
   assert.deepEqual(kv.plain('ZMSCORE d catania palermo'), [56.4412578701582, 190.44242984775784]);
 });
 
+test('a distance is rounded as in Redis, from feature level 13', () => {
+  for (const [level, feet] of [
+    [12, '27069948.1201'],
+    [13, '27069948.1202'],
+  ] as const) {
+    const kv = new TestMachine({}, machineOfLevel(level));
+    kv.run('GEOADD s 0 0 a 15.1 73.6 b');
+    assert.equal(kv.plain('GEODIST s a b ft'), feet);
+    assert.deepEqual(kv.plain('GEOSEARCH s FROMMEMBER a BYRADIUS 1e9 ft ASC WITHDIST'), [
+      ['a', '0.0000'],
+      ['b', feet],
+    ]);
+  }
+});
+
 test('the corners of the map, areas of any size, and any scores are handled', () => {
   const kv = sicily();
   kv.run('GEOADD s 0 0 zero 180 85.05112878 last -180 -85.05112878 first');

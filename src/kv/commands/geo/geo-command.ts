@@ -1,6 +1,7 @@
 import { array, bulk, double, type ErrorReply, error, type Reply } from '../../../base/reply.ts';
 import { fixed } from '../../../lua/numbers/number-format.ts';
 import { isOnMap, type Point } from '../../geo/geohash.ts';
+import type { Rules } from '../../rules.ts';
 import { notAFloat } from '../errors.ts';
 import { isWord } from '../keywords.ts';
 import { parseScore } from '../sorted-sets/scores.ts';
@@ -41,4 +42,8 @@ export const pointReply = ({ longitude, latitude }: Point): Reply =>
   array([double(longitude), double(latitude)]);
 
 /** A distance is a text with four decimal places, also in RESP3. */
-export const distanceReply = (distance: number): Reply => bulk(fixed(distance, 4));
+export function distanceReply(rules: Rules, distance: number): Reply {
+  if (!rules.roundsScaledDistances) return bulk(fixed(distance, 4));
+  const digits = fixed(distance * 10_000, 0).padStart(5, '0');
+  return bulk(`${digits.slice(0, -4)}.${digits.slice(-4)}`);
+}

@@ -129,6 +129,7 @@ export const geodist = defineCommand({
     const set = sortedSetOf(state, key);
     const [a, b] = [set.scoreOf(from), set.scoreOf(to)];
     if (a === undefined || b === undefined) return NULL;
-    return distanceReply(distanceMeters(pointOfScore(a), pointOfScore(b)) / unitMeters);
+    const meters = distanceMeters(pointOfScore(a), pointOfScore(b));
+    return distanceReply(state.rules, meters / unitMeters);
   },
 });

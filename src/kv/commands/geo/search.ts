@@ -102,7 +102,7 @@ function placesReply(state: CommandContext, places: Iterable<GeoMatch>, search: 
     state.work.measure(PLACE_UNITS);
     const hash = Math.trunc(scoreIn(entry));
     const items = [bulk(entry.name)];
-    if (withDistance) items.push(distanceReply(meters / shape.unitMeters));
+    if (withDistance) items.push(distanceReply(state.rules, meters / shape.unitMeters));
     if (withHash) items.push(integer(Number.isSafeInteger(hash) ? hash : BigInt(hash)));
     if (withPoint) items.push(pointReply(pointOfScore(hash)));
     list.add(array(items));
