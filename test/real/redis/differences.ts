@@ -70,6 +70,10 @@ export const isError = (reply: Buffer) => reply[0] === 0x2d;
 /** The keys of a SCAN reply, without the cursor. */
 const pageOf = (reply: Buffer) => reply.subarray(replyEnd(reply, 4));
 
+/** The cursor of SCAN or HSCAN; '' for other commands. */
+const cursorIn = ([name = '', first = '', second = '']: Words): string =>
+  ({ SCAN: first, HSCAN: second })[name.toUpperCase()] ?? '';
+
 const isWhole = (page: Buffer) => page.toString('latin1').startsWith('*2\r\n$1\r\n0\r\n');
 
 export const bulkText = (reply: Buffer) =>
@@ -141,7 +145,7 @@ export const differences: readonly Difference[] = [
     why: 'Redis limits the table of LCS by its longest value, which the comparison has lowered',
     explains: ([name = ''], ours, theirs) =>
       name.toUpperCase() === 'LCS' &&
-      !isError(ours) &&
+      (!isError(ours) || ours.includes('these values are too long for LCS')) &&
       theirs.toString('latin1').includes('memory for LCS exceeds proto-max-bulk-len'),
   },
   {
@@ -167,17 +171,13 @@ export const differences: readonly Difference[] = [
   },
   {
     why: 'a negative cursor is none (nor is it in Redis 8)',
-    explains: ([name = '', cursor = ''], ours) =>
-      name.toUpperCase() === 'SCAN' &&
-      cursor.startsWith('-') &&
-      ours.toString('latin1') === '-ERR invalid cursor\r\n',
+    explains: (words, ours) =>
+      cursorIn(words).startsWith('-') && ours.toString('latin1') === '-ERR invalid cursor\r\n',
   },
   {
     why: 'a cursor ends at its first NUL in Redis',
-    explains: ([name = '', cursor = ''], ours) =>
-      name.toUpperCase() === 'SCAN' &&
-      cursor.includes('\0') &&
-      ours.toString('latin1') === '-ERR invalid cursor\r\n',
+    explains: (words, ours) =>
+      cursorIn(words).includes('\0') && ours.toString('latin1') === '-ERR invalid cursor\r\n',
   },
   {
     why: 'a hash with more than 128 fields or a long one has no order in Redis',

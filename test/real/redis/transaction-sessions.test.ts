@@ -115,9 +115,10 @@ function compareSessions(entrance: Entrance): void {
             const [ran, ranThere] = [repliesIn(one), repliesIn(other)];
             const all = queued;
             queued = [];
-            // Redis must have refused the same command with the same error.
+            // The error that undid the transaction is compared with Redis's reply to that command.
             const abort = abortAtLimit(one);
-            if (abort !== null && ranThere?.[abort.position]?.equals(abort.error)) {
+            const refusal = abort && ranThere?.[abort.position];
+            if (abort && refusal && agree(all[abort.position]!, abort.error, refusal)) {
               isUndone = true;
               return;
             }
