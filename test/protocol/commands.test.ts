@@ -297,6 +297,7 @@ test('command names are found in any case, and unknown ones get the errors of Re
     "ERR unknown command '__proto__', with args beginning with: ",
   );
   assert.equal(resolved(''), "ERR unknown command '', with args beginning with: ");
+  assert.equal(resolved('get\0', 'k'), "ERR unknown command 'get', with args beginning with: 'k' ");
   assert.equal(resolved('G\x45\x54', 'k'), 'get');
   assert.match(resolved('\x47\x05\x54', 'k'), /^ERR unknown command/, 'only letters have a case');
 });

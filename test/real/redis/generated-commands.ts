@@ -261,7 +261,8 @@ const MAKERS: readonly [weight: number, maker: Maker][] = [
   [2, (g) => ['HSCAN', g.key(), '0', 'COUNT', '1000']],
   [0.2, (g) => ['FLUSHALL', ...g.some(2, () => g.pick(['SYNC', 'async', 'x'])).slice(1)]],
   [0.2, (g) => ['FLUSHDB', ...g.some(2, () => g.pick(['SYNC', 'ASYNC', 'x'])).slice(1)]],
-  [1, (g) => [g.pick(['NONSENSE', 'get\0', '', 'GETT']), ...g.some(3, () => g.value())]],
+  // No known name comes before the NUL: about one Redis in 200 would run that command, by its hash seed.
+  [1, (g) => [g.pick(['NONSENSE', 'ge\0t', '', 'GETT']), ...g.some(3, () => g.value())]],
 ];
 const TOTAL = MAKERS.reduce((sum, [weight]) => sum + weight, 0);
 

@@ -36,6 +36,8 @@ const SPECIAL: readonly Words[] = [
 const SHEBANGS = ['', '', '', '#!lua\n', '#!lua flags=no-writes\n', '#!lua flags=allow-oom\n'];
 const PLAIN_NUMBER = /^-?(?:0|[1-9]\d{0,14})(?:\.\d{1,3})?$/;
 const PLACE = / script: [0-9a-f]{40}, on @user_script:\d+\.\r\n$/;
+const OF_A_LIMIT =
+  /^-ERR (?:string exceeds maximum allowed size|these values are too long for LCS)/;
 const HEXADECIMAL = /0x/i;
 
 /** A request that runs commands in a script, and returns their replies. */
@@ -136,6 +138,17 @@ function isSame({ commands, isCall }: ScriptRequest, ours: Buffer, theirs: Buffe
   return true;
 }
 
+/**
+ * In a transaction, not even pcall hides that a command has reached a limit. Redis must have refused one of
+ * the commands for the same reason.
+ */
+const isSameLimit = (commands: readonly Words[], ours: Buffer, theirs: Buffer): boolean =>
+  OF_A_LIMIT.test(ours.toString('latin1')) &&
+  isArray(theirs) &&
+  itemsOf(theirs).some(
+    (item, i) => isError(item) && isPermitted(commands[i]!, withoutPlace(ours), item),
+  );
+
 const isRefused = (reply: Buffer): boolean =>
   isArray(reply)
     ? itemsOf(reply).some(isRefused)
@@ -180,6 +193,16 @@ describe('scripts get the same replies from DKVS and Redis', () => {
     );
   });
 
+  it('at a limit, except that pcall doesn’t hide it in a transaction', { skip }, async () => {
+    const command = ['SETRANGE', 'k', `${2 ** 20 - 1}`, 'xx'];
+    const words = ['EVAL', 'return {redis.pcall(unpack(ARGV))}', '0', ...command];
+    const [theirs] = await redis.ask([words]);
+    const node = new InProcess(FEATURE_LEVEL);
+    const inTransaction = onlyResultOf(node.ask(['TRANSACTION', `${words.length}`, ...words]));
+    assert.deepEqual(node.ask(words), theirs);
+    assert.ok(isSameLimit([command], inTransaction, theirs!));
+  });
+
   async function compareGenerated(
     redis: RedisServer,
     node: InProcess,
@@ -216,7 +239,8 @@ describe('scripts get the same replies from DKVS and Redis', () => {
         const [us, them] = [ours, theirs].map((reply) => reply.toString('latin1', 0, 500));
         const texts = `\n here  ${JSON.stringify(us)}\n redis ${JSON.stringify(them)}`;
         const where = `seed ${firstSeed}, script ${i}: ${shown(words)}${texts}`;
-        assert.ok(isSame(request, ours, theirs), where);
+        const isAtLimit = isTransaction && isSameLimit(request.commands, ours, theirs);
+        assert.ok(isAtLimit || isSame(request, ours, theirs), where);
         compared++;
         // Both may hold different values from here on.
         if (us !== them) await both(['FLUSHALL']);
