@@ -110,7 +110,7 @@ export class SnapshotSchedule implements CompactionHost {
     for (const read of snapshotReads) this.transfers.read(read);
     for (const chunk of chunks) this.transfers.take(chunk);
     if (install === null) return;
-    this.taker.abandon();
+    this.taker.startOver();
     this.earlyCompaction.close();
     this.installer.begin(install, this.transfers.takeState(install));
   }

@@ -235,6 +235,18 @@ export class SnapshotTaker {
     this.context.headroom.writing = writer;
   }
 
+  /** A received snapshot replaces the state and the files, so earlier failures say nothing about them. */
+  startOver(): void {
+    this.abandon();
+    this.forgetFailure();
+  }
+
+  private forgetFailure(): void {
+    this.context.headroom.failedWithBytes = null;
+    this.notBeforeMs = 0;
+    this.onlyForSpaceUntilMs = 0;
+  }
+
   /** Abandons the current snapshot, and starts no other before `untilMs`. Entries are still appended to
    *  the log as long as the disk has space. */
   private postpone(untilMs: number, failedWithBytes: number): void {
@@ -310,8 +322,7 @@ export class SnapshotTaker {
       if (this.taking !== taking) return;
       this.taking = null;
       this.context.headroom.writing = null;
-      this.context.headroom.failedWithBytes = null;
-      this.onlyForSpaceUntilMs = 0;
+      this.forgetFailure();
       this.failures = 0;
       this.drawDue(taking.work);
       this.snapshots.taken(info, this.context.options.clock.now() - taking.begunMs);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Prng } from '../../../src/base/prng.ts';
+import type { DiskFaults } from '../../../src/sim/platform/disk.ts';
 import { SNAPSHOT_NEXT_NAME } from '../../../src/storage/snapshot/snapshot-file.ts';
 import { amount, slow } from '../../amount.ts';
 import { seeds } from '../../seeds.ts';
@@ -12,6 +13,13 @@ import { type SimClient, smallLimits, World } from '../world.ts';
 const KIB = 1024;
 const VALUE = 'x'.repeat(8 * KIB);
 const limits = { ...smallLimits, historyBytesMax: 64 * KIB };
+
+/** Snapshots fail, although the disk shows free space. */
+const QUOTA: DiskFaults = {
+  errorOf: (operation, file) =>
+    operation === 'write' && file === SNAPSHOT_NEXT_NAME ? 'ENOSPC' : null,
+  partOf: () => 0,
+};
 
 interface Loan {
   readonly seed: number;
@@ -96,15 +104,25 @@ test('deletes keep their space if snapshots fail although the disk shows space, 
   skip: slow,
 }, () => {
   const { world, client } = fullCluster(1, 7);
-  for (const { disk } of world.nodes) {
-    disk.faults = {
-      errorOf: (operation, file) =>
-        operation === 'write' && file === SNAPSHOT_NEXT_NAME ? 'ENOSPC' : null,
-      partOf: () => 0,
-    };
-  }
+  for (const { disk } of world.nodes) disk.faults = QUOTA;
   let reply = ':0';
   for (let i = 0; i < 100 && reply === ':0'; i++) reply = client.ask('PUBLISH', 'news', VALUE);
   assert.match(reply, /^-TRYAGAIN .* kept for deletes/);
   assert.equal(client.ask('DEL', 'k0'), ':1');
+});
+
+test('a failed snapshot no longer counts once a follower has received one', { skip: slow }, () => {
+  const { world, client } = fullCluster(1, 4.5);
+  const { disk, logs, member, replica } = world.followers[0]!;
+  const hasLogged = (name: string) => logs.some(({ event }) => event === name);
+  disk.faults = QUOTA;
+  while (!hasLogged('snapshot-postponed')) publish(client, 0.01);
+  disk.faults = null;
+  world.network.cut(world.leader!.member.host, member.host);
+  publish(client, 3);
+  world.network.healAll();
+  world.until(() => hasLogged('snapshot-installed'));
+  publish(client, 4.5);
+  const { lastIndex } = world.leader!.replica!.view;
+  assert.ok(world.until(() => replica!.view.lastApplied >= lastIndex));
 });
