@@ -139,8 +139,8 @@ function isSame({ commands, isCall }: ScriptRequest, ours: Buffer, theirs: Buffe
 }
 
 /**
- * In a transaction, not even pcall hides that a command has reached a limit. Redis must have refused one of
- * the commands for the same reason.
+ * In a transaction, not even pcall hides that a command has reached a limit. Redis must have refused
+ * one of the commands for the same reason.
  */
 const isSameLimit = (commands: readonly Words[], ours: Buffer, theirs: Buffer): boolean =>
   OF_A_LIMIT.test(ours.toString('latin1')) &&
