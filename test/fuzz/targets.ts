@@ -5,7 +5,12 @@ import { incarnation, index, nodeId, term } from '../../src/base/ids.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
 import type { Prng } from '../../src/base/prng.ts';
 import { array, bulk, error, integer, NULL, OK } from '../../src/base/reply.ts';
-import { type Command, decodeCommand, encodeCommand } from '../../src/kv/commands/command.ts';
+import {
+  type Command,
+  decodeCommand,
+  encodeCommand,
+  findOperation,
+} from '../../src/kv/commands/command.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
 import { resolveCommand } from '../../src/protocol/commands/command-table.ts';
 import {
@@ -347,7 +352,13 @@ const commands: Target = {
   check(bytes) {
     const command = decodeCommand(bytes);
     if (typeof command === 'string') return;
-    assert.equal(text(encodeCommand(command).subarray(28)), text(bytes), 'encoded again');
+    // The command is encoded in the envelope of version 1, whichever it came in.
+    const operation = bytes.subarray(findOperation(bytes, 0) as number);
+    assert.equal(
+      text(encodeCommand(command).subarray(28)),
+      `\x01${text(operation)}`,
+      'encoded again',
+    );
     const record = new Uint8Array(28 + bytes.length);
     record.set(bytes, 28);
     const machine = new StateMachine();

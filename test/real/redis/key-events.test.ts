@@ -65,6 +65,13 @@ function anyCommand(random: Prng): Words {
   ]);
 }
 
+/** They switch the events on, and cause one that some seeds never draw. */
+const FIRST_COMMANDS: readonly Words[] = [
+  ['CONFIG', 'SET', 'notify-keyspace-events', 'KEAn'],
+  ['SET', 'a', '1'],
+  ['MOVE', 'a', '15'],
+];
+
 /** One command or transaction that concerns several databases. */
 function amongDatabases(random: Prng): readonly Words[] {
   const pick = <T>(from: readonly T[]): T => from[random.below(from.length)]!;
@@ -169,8 +176,7 @@ describe('key events', () => {
     const story: string[] = [];
     const seen = new Set<string>();
     for (let i = 0; i < COMMANDS; i++) {
-      const commands =
-        i === 0 ? [['CONFIG', 'SET', 'notify-keyspace-events', 'KEAn']] : amongDatabases(random);
+      const commands = i === 0 ? FIRST_COMMANDS : amongDatabases(random);
       story.push(commands.map((words) => words.join(' ')).join('; '));
       client.heard = '';
       client.replies.length = 0;

@@ -86,6 +86,7 @@ export class RawLink {
   }
 
   ask(requests: readonly Words[]): Promise<Buffer[]> {
+    if (requests.length === 0) return Promise.resolve([]);
     this.wanted = requests.length;
     return new Promise((resolve) => {
       this.done = resolve;

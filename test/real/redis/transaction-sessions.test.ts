@@ -77,6 +77,18 @@ function agree(words: Words, here: Buffer, there: Buffer): boolean {
   return here.equals(there) || differences.some(({ explains }) => explains(words, here, there));
 }
 
+/** The watched keys that a session sets with an expiry time in the past. */
+function setToThePast(steps: readonly Step[]): readonly string[] {
+  const requests = steps.flatMap((step) => step.requests);
+  const watched = requests.flatMap(([name, ...keys]) => (name === 'WATCH' ? keys : []));
+  const isPast = (word: string, time = '') =>
+    /^[EP]XAT$/i.test(word) && Number(time) * (/^E/i.test(word) ? 1000 : 1) < Date.now();
+  return requests
+    .filter(([name = '', key = '']) => /^set$/i.test(name) && watched.includes(key))
+    .filter((words) => words.some((word, i) => isPast(word, words[i + 1])))
+    .map(([, key]) => key!);
+}
+
 function compareSessions(entrance: Entrance): void {
   const skip = missingTool('redis-server');
 
@@ -102,7 +114,10 @@ function compareSessions(entrance: Entrance): void {
     for (let session = 0; session < SESSIONS; session++) {
       const steps = sessions.next();
       let queued: Words[] = [];
-      let isUndone = false;
+      let haveOtherData = false;
+      // Such a SET leaves a missing key missing. Redis 7 calls that a change; DKVS and Redis 8.8 don't.
+      const found = await theirs[1]!.ask(setToThePast(steps).map((key) => ['EXISTS', key]));
+      const mayConflictThere = found.some((reply) => String(reply) === ':0\r\n');
       for (const { connection, requests } of steps) {
         if (requests.length === 0) continue;
         const here = await ours[connection]!.ask(requests);
@@ -119,7 +134,11 @@ function compareSessions(entrance: Entrance): void {
             const abort = abortAtLimit(one);
             const refusal = abort && ranThere?.[abort.position];
             if (abort && refusal && agree(all[abort.position]!, abort.error, refusal)) {
-              isUndone = true;
+              haveOtherData = true;
+              return;
+            }
+            if (mayConflictThere && ran !== null && String(other) === '*-1\r\n') {
+              haveOtherData = true;
               return;
             }
             if (
@@ -138,8 +157,7 @@ function compareSessions(entrance: Entrance): void {
           );
         });
       }
-      // Redis has kept the other writes.
-      for (const [link] of isUndone ? [ours, theirs] : [])
+      for (const [link] of haveOtherData ? [ours, theirs] : [])
         assert.equal(String(await link!.ask([['FLUSHALL']])), '+OK\r\n');
     }
     assert.deepEqual([...outcomes].sort(), ['*', '*-', '-ERR', '-EXECABORT']);
