@@ -77,16 +77,23 @@ function agree(words: Words, here: Buffer, there: Buffer): boolean {
   return here.equals(there) || differences.some(({ explains }) => explains(words, here, there));
 }
 
-/** The watched keys that a session sets with an expiry time in the past. */
-function setToThePast(steps: readonly Step[]): readonly string[] {
-  const requests = steps.flatMap((step) => step.requests);
-  const watched = requests.flatMap(([name, ...keys]) => (name === 'WATCH' ? keys : []));
+/** Whether a request is a SET that can create a key, with an expiry time in the past. */
+function expiresAtOnce([name = '', , , ...options]: Words): boolean {
   const isPast = (word: string, time = '') =>
     /^[EP]XAT$/i.test(word) && Number(time) * (/^E/i.test(word) ? 1000 : 1) < Date.now();
-  return requests
-    .filter(([name = '', key = '']) => /^set$/i.test(name) && watched.includes(key))
-    .filter((words) => words.some((word, i) => isPast(word, words[i + 1])))
-    .map(([, key]) => key!);
+  return (
+    /^set$/i.test(name) &&
+    !options.some((word) => /^xx$/i.test(word)) &&
+    options.some((word, i) => isPast(word, options[i + 1]))
+  );
+}
+
+/** The keys that a session watches, and that don't exist yet. */
+async function missingWatchedKeys(link: RawLink, steps: readonly Step[]): Promise<string[]> {
+  const watched = steps[0]!.requests.flatMap(([, ...keys]) => keys);
+  if (watched.length === 0) return [];
+  const found = await link.ask(watched.map((key) => ['EXISTS', key]));
+  return watched.filter((_, i) => String(found[i]) === ':0\r\n');
 }
 
 function compareSessions(entrance: Entrance): void {
@@ -115,9 +122,8 @@ function compareSessions(entrance: Entrance): void {
       const steps = sessions.next();
       let queued: Words[] = [];
       let haveOtherData = false;
-      // Such a SET leaves a missing key missing. Redis 7 calls that a change; DKVS and Redis 8.8 don't.
-      const found = await theirs[1]!.ask(setToThePast(steps).map((key) => ['EXISTS', key]));
-      const mayConflictThere = found.some((reply) => String(reply) === ':0\r\n');
+      const missing = await missingWatchedKeys(theirs[1]!, steps);
+      let mayConflictThere = false;
       for (const { connection, requests } of steps) {
         if (requests.length === 0) continue;
         const here = await ours[connection]!.ask(requests);
@@ -125,6 +131,9 @@ function compareSessions(entrance: Entrance): void {
         requests.forEach((words, i) => {
           const [one, other] = [here[i]!, there[i]!];
           if (one.toString('latin1') === '+QUEUED\r\n') queued.push(words);
+          // Such a SET leaves a missing key missing. Redis 7 calls that a change; DKVS and Redis 8.8 don't.
+          else if (expiresAtOnce(words) && missing.includes(words[1]!) && !/^-/.test(String(other)))
+            mayConflictThere = true;
           if (words[0] === 'EXEC') {
             outcomes.add(one.toString('latin1', 0, 10).split(/[\d ]/)[0]!);
             const [ran, ranThere] = [repliesIn(one), repliesIn(other)];
