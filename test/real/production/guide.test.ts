@@ -4,11 +4,11 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
-import { LAST_RELEASE } from '../../releases.ts';
 import { reportProgress } from '../../runner/messages.ts';
 import { ROOT } from '../../structure/sources.ts';
 import { missingQueues } from '../redis/sentinel/queues.ts';
 import { missingRelease } from '../upgrade-build.ts';
+import { HAPROXY_RELEASE } from './haproxy-release.ts';
 import { missingMachines, startWithMachines } from './with-machines.ts';
 
 // Each test has machines of its own, so --name can run one alone.
@@ -40,9 +40,9 @@ test(
 );
 
 test(
-  'an installation of the last release is upgraded, and keeps working behind HAProxy',
+  'an installation of 0.13 is upgraded, and keeps working behind HAProxy',
   {
-    skip: missingMachines() || missingQueues() || missingRelease(LAST_RELEASE.commit),
+    skip: missingMachines() || missingQueues() || missingRelease(HAPROXY_RELEASE),
   },
   () => runPart('upgrade'),
 );

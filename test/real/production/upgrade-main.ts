@@ -3,14 +3,14 @@ import { page } from '../../structure/documents.ts';
 import { ADMIN, type Deployment, NODES, NPM_FOLDER, runPart } from './deployment.ts';
 import { Guide } from './guide.ts';
 import { busiestNode, serversOf, untilBalanced } from './haproxy.ts';
-import { setUpLastRelease } from './last-release.ts';
+import { setUpHaproxyRelease } from './haproxy-release.ts';
 import { PLAIN_SETTINGS } from './load.ts';
 import type { Machine } from './machines.ts';
 import { Traffic } from './traffic.ts';
 import { secretsOfArchiver } from './unit-checks.ts';
 import { untilSlowly } from './until-slowly.ts';
 
-// The last release is upgraded, keeps working behind HAProxy, and changes to the gateway.
+// Version 0.13 is upgraded, keeps working behind HAProxy, and changes to the gateway.
 
 const balancer = new Guide(page('docs/from-redis/load-balancer.md').text);
 const traffic = new Traffic();
@@ -133,8 +133,8 @@ async function changeToGateway(site: Deployment): Promise<void> {
 }
 
 await runPart(async (site) => {
-  await traffic.step('the set-up of the last release', 'planned', async () => {
-    await setUpLastRelease(site);
+  await traffic.step('the set-up of 0.13', 'planned', async () => {
+    await setUpHaproxyRelease(site);
     // The clients have the files of the test's host, except for their working directory.
     await traffic.start(site.app, (name) => balancer.codeFor(name).replace('/etc/dkvs/', ''));
   });

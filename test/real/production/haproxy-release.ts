@@ -1,15 +1,18 @@
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { LAST_RELEASE } from '../../releases.ts';
+import { commitOf } from '../../releases.ts';
 import { PATIENT } from '../program.ts';
-import { buildRelease } from '../upgrade-build.ts';
+import { buildRelease, type Release } from '../upgrade-build.ts';
 import { type Deployment, NODES, NPM_FOLDER } from './deployment.ts';
 import { Guide } from './guide.ts';
 
-/** Sets up the last release as its own guide said: with npm, its units, its file owners and HAProxy. */
-export async function setUpLastRelease({ network }: Deployment): Promise<void> {
-  const [, program] = await buildRelease(LAST_RELEASE.commit);
+/** The last release whose guide put HAProxy in front of the nodes. */
+export const HAPROXY_RELEASE: Release = commitOf('0.13');
+
+/** Sets up that release as its own guide said: with npm, its units, its file owners and HAProxy. */
+export async function setUpHaproxyRelease({ network }: Deployment): Promise<void> {
+  const [, program] = await buildRelease(HAPROXY_RELEASE);
   const checkout = join(program!, '../..');
   const guide = new Guide(
     readFileSync(join(checkout, 'docs/operating/production.md'), 'utf8'),
