@@ -175,6 +175,7 @@ describe('key events', () => {
     const random = new Prng(firstSeed);
     const story: string[] = [];
     const seen = new Set<string>();
+    let hasMoved = false;
     for (let i = 0; i < COMMANDS; i++) {
       const commands = i === 0 ? FIRST_COMMANDS : amongDatabases(random);
       story.push(commands.map((words) => words.join(' ')).join('; '));
@@ -184,9 +185,11 @@ describe('key events', () => {
       world.until(() => client.replies.length === commands.length);
       const expected = [(await redis.ask(commands)).join(''), ...(await theirs.take())];
       assert.deepEqual([client.heard, ...ours.take()], expected, story.slice(-10).join('\n'));
-      if (i > 0) for (const event of expected) seen.add(event);
+      for (const event of expected) seen.add(event);
+      if (i > 0) hasMoved ||= expected.some((event) => event.includes('__:move_to: '));
     }
-    assert.ok([...seen].some((event) => event.includes('__:move_to: ')));
+    assert.ok(seen.has('__keyevent@15__:move_to: a'));
+    assert.ok(hasMoved, 'no generated command has moved a key');
   });
 
   it(`are those of Redis, for ${COMMANDS} generated commands`, { skip }, async () => {
