@@ -9,6 +9,7 @@ import type { Places, Scheduler } from './tasks.ts';
 /** The parts of a gateway that all its clients share. */
 export interface Context {
   readonly clock: Clock;
+  readonly onBug: (error: Error) => void;
   readonly cluster: Cluster;
   readonly scheduler: Scheduler;
   readonly sessions: SessionPool;

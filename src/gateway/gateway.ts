@@ -24,6 +24,8 @@ import { Places, Scheduler } from './tasks.ts';
 export interface GatewayOptions extends ClusterOptions {
   readonly clock: Clock;
   readonly random: Prng;
+  /** Gets each exception in a client's task. That client is closed, and the others are still served. */
+  readonly onBug: (error: Error) => void;
 }
 
 export interface GatewayStats extends Readonly<Omit<Counts, 'rounds'>> {
@@ -59,6 +61,7 @@ export class Gateway {
     this.firstId = GATEWAY_CLIENT_ID_MIN + options.random.u32() * 2 ** 16;
     this.context = {
       clock: options.clock,
+      onBug: options.onBug,
       cluster,
       scheduler: new Scheduler(),
       sessions: new SessionPool(),
@@ -99,6 +102,23 @@ export class Gateway {
       leader: cluster.target?.report?.leader ?? null,
       isForwarded: cluster.isForwarded,
     };
+  }
+
+  /** Describes what the gateway still holds for its clients. Once they have all left, that is nothing. */
+  leftovers(): string[] {
+    const { counts, departures, memory, openings, sessions } = this.context;
+    const held = {
+      connections: this.connections.size + this.refused.size,
+      rounds: counts.rounds,
+      commands: counts.waitingCommands,
+      sessions: sessions.places.taken,
+      openings: openings.taken,
+      departures: departures.size,
+      bytes: memory.usedBytes,
+    };
+    return Object.entries(held).flatMap(([name, count]) =>
+      count === 0 ? [] : `${name}: ${count}`,
+    );
   }
 
   readonly accept: Accept = (stream) => {

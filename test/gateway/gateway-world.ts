@@ -47,6 +47,9 @@ export class GatewayWorld extends World {
       clock: new SimClock(this.scheduler, this.gatewayProcess),
       random: this.scheduler.random.fork(),
       log: (line) => this.logs.push(line),
+      onBug: (error) => {
+        throw error;
+      },
       limits: this.limits,
     });
     network.listen(GATEWAY, this.gateway.accept, () => this.gateway.start());

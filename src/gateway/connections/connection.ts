@@ -137,7 +137,8 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser {
       if (this.task?.next().done) this.task = null;
     } catch (error) {
       this.task = null;
-      this.shed(`of a bug in DKVS: ${(error as Error).stack}`, 'error');
+      this.destroy();
+      this.context.onBug(error as Error);
     }
     this.limitBuffers();
     if (this.task === null && this.state === 'closed') this.onGone(this);

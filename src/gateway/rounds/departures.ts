@@ -12,6 +12,10 @@ export class Departures {
   private readonly unsettled = new Map<Waiter, number>();
   private waiters = new Set<Waiter>();
 
+  get size(): number {
+    return this.unsettled.size;
+  }
+
   add(client: Waiter): void {
     if (!this.unsettled.has(client)) this.unsettled.set(client, this.count++);
   }

@@ -44,6 +44,9 @@ export class GatewayHost {
       clock: new SimClock(scheduler, process),
       random: randomStream(seed, GATEWAY.host),
       log: (line) => observer.gatewayLogged(line),
+      onBug: (error) => {
+        throw error;
+      },
       limits: defaultLimits,
     });
     const local = this.loopback.attach(GATEWAY.host, process);

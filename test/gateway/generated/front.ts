@@ -36,6 +36,9 @@ export class Front extends World {
         clock: new SimClock(this.scheduler, process),
         random: this.scheduler.random.fork(),
         log: (line) => this.logs.push(line),
+        onBug: (error) => {
+          throw error;
+        },
         limits: this.limits,
       });
       network.listen(PLACE, gateway.accept, () => gateway.start());
