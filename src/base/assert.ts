@@ -16,3 +16,12 @@ export function assert(ok: boolean, message: () => string): asserts ok {
 export function unreachable(value: never): never {
   throw new AssertionError(`unreachable: ${String(value)}`);
 }
+
+/**
+ * Returns a value that the caller knows to exist.
+ * @throws AssertionError if it doesn't
+ */
+export function present<T>(value: T | null | undefined, what: string): T {
+  if (value === null || value === undefined) throw new AssertionError(`${what} is missing`);
+  return value;
+}

@@ -12,7 +12,7 @@ export type FeatureLevel = number;
 export const FIRST_FEATURE_LEVEL: FeatureLevel = 1;
 
 /** The level that this build supports. */
-export const FEATURE_LEVEL: FeatureLevel = 13;
+export const FEATURE_LEVEL: FeatureLevel = 14;
 
 /**
  * The level that brings each behaviour. Below it, nodes behave as the older builds do. A command names

@@ -22,19 +22,28 @@ export const RETRY_PAUSE_MAX_MS = 200;
 export const HOPELESS_MS = 1500;
 /** In any other trouble, they are refused after this time. */
 export const PATIENCE_MS = 10_000;
+/** A node that has let a command wait for a key for this time has worked. */
+export const LONG_WAIT_MS = 1500;
 /** As at a node, a client that has closed its side is served through an outage of this length. */
 export const SHORT_OUTAGE_MS = 900;
+/** A wait for a reply is usual up to this time plus twice the average, but never beyond the maximum. */
+export const USUAL_WAIT_MIN_MS = 5;
+export const USUAL_WAIT_MAX_MS = 200;
+/** The longest time for which replies are withheld from a client that has closed its side. */
+export const WITHHOLD_MS = 2000;
+/** A transaction that lasts longer may be forgotten, so a stop must not let new clients wait for it. */
+export const LINGERING_TRANSACTION_MS = 100;
 /** In a clean stop, an idle client has this time to close its side. */
 export const STOP_LINGER_MS = 100;
 
-/** The rounds of all clients share this many commands. That limits the replies that sessions store. */
-export const ALL_ROUNDS_COMMANDS = 8192;
-export const ROUND_COMMANDS_MIN = 32;
+/** The batches of all clients share this many commands. That limits the replies that sessions store. */
+export const ALL_BATCHES_COMMANDS = 8192;
+export const BATCH_COMMANDS_MIN = 32;
 /** The most sessions in use. A cluster has room for those of 64 gateways. */
 export const SESSIONS_MAX = 512;
 /** An idle session may keep this many bytes of replies in the memory of the nodes. */
 export const IDLE_SESSION_BYTES = 2048;
-/** Up to this size, more replies wait a moment, because a next round would acknowledge them for free. */
+/** Up to this size, more replies wait a moment, because a next batch would acknowledge them for free. */
 export const BUSY_SESSION_BYTES = 128 * 1024;
 /** The most links that open concurrently. A node accepts them one by one, so more could time out. */
 export const OPENING_LINKS_MAX = 256;

@@ -1,10 +1,17 @@
 import type { Clock } from '../platform/clock.ts';
+import type { SessionPool } from './batches/sessions.ts';
 import type { Cluster } from './cluster/cluster.ts';
 import type { Audiences } from './connections/audiences.ts';
+import type { Departures } from './connections/departures.ts';
 import type { Memory } from './connections/memory.ts';
-import type { Departures } from './rounds/departures.ts';
-import type { SessionPool } from './rounds/sessions.ts';
-import type { Places, Scheduler } from './tasks.ts';
+import type { Scheduler, Semaphore } from './tasks.ts';
+
+export type Phase =
+  | 'serving'
+  /** Clients are dismissed, except inside a transaction. */
+  | 'stopping'
+  /** All clients are dismissed. */
+  | 'closing';
 
 /** The parts of a gateway that all its clients share. */
 export interface Context {
@@ -16,14 +23,16 @@ export interface Context {
   readonly departures: Departures;
   readonly memory: Memory;
   readonly audiences: Audiences;
-  /** A link needs a place while it opens. */
-  readonly openings: Places;
+  /** A link needs a permit while it opens. */
+  readonly openings: Semaphore;
   readonly counts: Counts;
+  /** Only `Gateway` changes it. */
+  phase: Phase;
 }
 
 export interface Counts {
-  /** The running rounds, without those that wait for a key, and their unanswered commands. */
-  rounds: number;
+  /** The running batches, without those that wait for a key, and their unanswered commands. */
+  batches: number;
   waitingCommands: number;
   // Since the start:
   accepted: number;

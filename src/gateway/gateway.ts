@@ -3,23 +3,25 @@ import type { Clock, Timer } from '../platform/clock.ts';
 import type { Accept } from '../platform/network.ts';
 import { TOO_MANY_CLIENTS } from '../protocol/errors.ts';
 import { GATEWAY_CLIENT_ID_MIN } from '../protocol/gateway.ts';
+import { SessionPool } from './batches/sessions.ts';
 import { Cluster, type ClusterOptions } from './cluster/cluster.ts';
 import { lineReply } from './cluster/replies.ts';
 import { serve } from './commands/serve.ts';
 import { Audiences } from './connections/audiences.ts';
 import { Connection } from './connections/connection.ts';
+import { Departures } from './connections/departures.ts';
 import { Memory } from './connections/memory.ts';
+import type { Setup } from './connections/setup.ts';
 import {
   CHECK_MS,
   IDLE_MOVES_MAX,
+  LINGERING_TRANSACTION_MS,
   OPENING_LINKS_MAX,
   TICK_MS,
   URGENT_TICK_MS,
 } from './constants.ts';
-import type { Context, Counts } from './context.ts';
-import { Departures } from './rounds/departures.ts';
-import { SessionPool } from './rounds/sessions.ts';
-import { Places, Scheduler } from './tasks.ts';
+import type { Context, Counts, Phase } from './context.ts';
+import { Scheduler, Semaphore } from './tasks.ts';
 
 export interface GatewayOptions extends ClusterOptions {
   readonly clock: Clock;
@@ -28,7 +30,7 @@ export interface GatewayOptions extends ClusterOptions {
   readonly onBug: (error: Error) => void;
 }
 
-export interface GatewayStats extends Readonly<Omit<Counts, 'rounds'>> {
+export interface GatewayStats extends Readonly<Omit<Counts, 'batches'>> {
   readonly connections: number;
   readonly relayedConnections: number;
   readonly subscribers: number;
@@ -50,10 +52,10 @@ export class Gateway {
   /** Random, so that the clients of two gateways have different ids. */
   private readonly firstId: number;
   private timer: Timer | null = null;
+  private stopTimer: Timer | null = null;
   private tickedAtMs = 0;
   private uncheckedMs = 0;
   private onStopped: (() => void) | null = null;
-  private isStopping = false;
   private isClosed = false;
 
   constructor(options: GatewayOptions) {
@@ -65,11 +67,12 @@ export class Gateway {
       cluster,
       scheduler: new Scheduler(),
       sessions: new SessionPool(),
-      departures: new Departures(),
+      departures: new Departures(options.clock),
       memory: new Memory(cluster.limits),
       audiences: new Audiences(),
-      openings: new Places(OPENING_LINKS_MAX),
-      counts: { rounds: 0, waitingCommands: 0, accepted: 0, commands: 0, retries: 0, refusals: 0 },
+      openings: new Semaphore(OPENING_LINKS_MAX),
+      counts: { batches: 0, waitingCommands: 0, accepted: 0, commands: 0, retries: 0, refusals: 0 },
+      phase: 'serving',
     };
   }
 
@@ -79,6 +82,10 @@ export class Gateway {
     if (!this.isClosed) this.tick();
   }
 
+  private get isStopping(): boolean {
+    return this.context.phase !== 'serving';
+  }
+
   get whyNotReady(): string | null {
     return this.isStopping ? 'the gateway is stopping' : this.context.cluster.whyNotReady;
   }
@@ -86,7 +93,7 @@ export class Gateway {
   get stats(): GatewayStats {
     const {
       cluster,
-      counts: { rounds: _, ...counts },
+      counts: { batches: _, ...counts },
       memory,
       sessions,
     } = this.context;
@@ -109,10 +116,10 @@ export class Gateway {
     const { counts, departures, memory, openings, sessions } = this.context;
     const held = {
       connections: this.connections.size + this.refused.size,
-      rounds: counts.rounds,
+      batches: counts.batches,
       commands: counts.waitingCommands,
-      sessions: sessions.places.taken,
-      openings: openings.taken,
+      sessions: sessions.permits.held,
+      openings: openings.held,
       departures: departures.size,
       bytes: memory.usedBytes,
     };
@@ -179,7 +186,7 @@ export class Gateway {
     this.uncheckedMs += elapsedMs;
     const { target } = cluster;
     const isHeldUp =
-      target === null || cluster.sleepers.size > 0 || (counts.rounds > 0 && target.silentMs > 0);
+      target === null || cluster.sleepers.size > 0 || (counts.batches > 0 && target.silentMs > 0);
     const isUrgent = isHeldUp && !cluster.isRefusing;
     const isCheckDue = this.uncheckedMs >= CHECK_MS || this.isStopping;
     this.timer = clock.timer(nowMs + (isUrgent ? URGENT_TICK_MS : TICK_MS), () => this.tick());
@@ -200,19 +207,56 @@ export class Gateway {
     let moves = 0;
     for (const connection of this.connections) {
       connection.check(elapsedMs);
-      if (moves === IDLE_MOVES_MAX || !connection.isStranded) continue;
+      if (moves === IDLE_MOVES_MAX || !connection.needsMove) continue;
       moves++;
       connection.requestLink();
     }
   }
 
-  /** Answers the writes in flight, lets open transactions end, and closes all connections. So a command
-   *  that a client sends again hasn't run. The caller must then call `close`. */
-  stop(done: () => void): void {
-    this.isStopping = true;
+  /**
+   * Serves all clients as usual until no transaction lingers, as after a forgotten WATCH. A stop would have
+   * to wait for such a transaction, while no new client is served.
+   */
+  awaitTransactions(timeoutMs: number, done: () => void): void {
+    const { clock } = this.context;
+    const untilMs = clock.now() + timeoutMs;
+    const look = (earlier: ReadonlyMap<Setup, number> | null) => {
+      const setups = [...this.connections].map(({ setup }) => setup);
+      const open = setups.filter(({ isInTransaction }) => isInTransaction);
+      const lingers = open.some((one) => earlier === null || earlier.get(one) === one.transactions);
+      const seen = new Map(open.map((one) => [one, one.transactions]));
+      const nextMs = Math.min(clock.now() + LINGERING_TRANSACTION_MS, untilMs);
+      if (lingers && clock.now() < untilMs) this.stopTimer = clock.timer(nextMs, () => look(seen));
+      else done();
+    };
+    look(null);
+  }
+
+  /**
+   * Answers the writes in flight, lets open transactions end, and closes all connections. So a command
+   * that a client sends again hasn't run. The caller must then call `close`.
+   * @param transactionsMs after this time, clients inside a transaction are closed too
+   */
+  stop(done: () => void, transactionsMs: number = Number.POSITIVE_INFINITY): void {
+    const { clock } = this.context;
     this.onStopped = done;
-    for (const connection of this.connections) connection.stop();
+    if (transactionsMs < Number.POSITIVE_INFINITY)
+      this.stopTimer = clock.timer(clock.now() + transactionsMs, () => this.endTransactions());
+    this.enter('stopping');
     this.reportStop();
+  }
+
+  private endTransactions(): void {
+    for (const connection of this.connections) {
+      if (connection.state === 'open')
+        connection.logClose('the gateway stops, and its WATCH or MULTI had no EXEC in time');
+    }
+    this.enter('closing');
+  }
+
+  private enter(phase: Phase): void {
+    this.context.phase = phase;
+    for (const connection of this.connections) connection.wake();
   }
 
   private reportStop(): void {
@@ -221,11 +265,12 @@ export class Gateway {
     this.onStopped = null;
   }
 
-  /** Ends all connections at once. */
+  /** Ends all connections immediately. */
   close(): void {
-    this.isStopping = true;
+    this.context.phase = 'closing';
     this.isClosed = true;
     this.timer?.cancel();
+    this.stopTimer?.cancel();
     for (const connection of [...this.connections, ...this.refused]) connection.abort();
     for (const node of this.context.cluster.nodes) node.close();
   }

@@ -1,3 +1,4 @@
+import { present } from '../base/assert.ts';
 import { Queue } from '../base/queue.ts';
 
 /*
@@ -18,7 +19,7 @@ export class Scheduler {
     if (this.isRunning) return;
     this.isRunning = true;
     try {
-      while (this.due.length > 0) this.due.shift()!();
+      for (let next = this.due.shift(); next !== undefined; next = this.due.shift()) next();
     } finally {
       this.isRunning = false;
     }
@@ -30,36 +31,36 @@ export interface Waiter {
   wake(): void;
 }
 
-/** A limited number of places, which waiters get in the order of their arrival. */
-export class Places {
-  private readonly count: number;
+/** A limited number of permits, which waiters get in the order of their arrival. */
+export class Semaphore {
+  private readonly permits: number;
   private readonly holders = new Set<Waiter>();
   private readonly waiters = new Set<Waiter>();
 
-  constructor(count: number) {
-    this.count = count;
+  constructor(permits: number) {
+    this.permits = permits;
   }
 
-  get taken(): number {
+  get held(): number {
     return this.holders.size;
   }
 
-  /** @returns whether the waiter has a place. If not, it is woken when it gets one. */
-  take(waiter: Waiter): boolean {
-    if (this.holders.size < this.count) this.holders.add(waiter);
+  /** @returns whether the waiter has a permit. If not, it is woken when it gets one. */
+  acquire(waiter: Waiter): boolean {
+    if (this.holders.size < this.permits) this.holders.add(waiter);
     if (this.holders.has(waiter)) return true;
     this.waiters.add(waiter);
     return false;
   }
 
-  /** Gives up the place, or the wait for it. */
-  leave(waiter: Waiter): void {
+  /** Gives up the permit, or the wait for it. */
+  release(waiter: Waiter): void {
     if (!this.holders.delete(waiter)) this.waiters.delete(waiter);
     else if (this.waiters.size > 0) {
-      const [next] = this.waiters;
-      this.waiters.delete(next!);
-      this.holders.add(next!);
-      next!.wake();
+      const next = present(this.waiters.values().next().value, 'a waiter');
+      this.waiters.delete(next);
+      this.holders.add(next);
+      next.wake();
     }
   }
 }

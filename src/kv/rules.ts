@@ -29,6 +29,8 @@ const rules = {
   followerSessionIds: true,
   /** An ordered session refuses a command whose predecessor is missing. */
   orderedSessions: true,
+  /** A command of an ordered session waits for room, instead of losing its reply. */
+  orderedReplyRoom: true,
   /** Every command that creates or replaces a key publishes a key event for that, and HSETEX publishes
    *  one when it deletes a field. */
   completeKeyEvents: true,

@@ -37,8 +37,9 @@ import { Observers } from './observers.ts';
 import { removalsAfter, removeDue } from './remove-due.ts';
 import { ReplicatedState } from './replicated-state.ts';
 import { newScriptHost } from './scripts/script-host.ts';
+import { PAUSE_MS } from './sessions/ordered-sessions.ts';
 import { indexIn, isOrderedId } from './sessions/session-id.ts';
-import { noSession } from './sessions/sessions.ts';
+import { noSession, tooManyReplies } from './sessions/sessions.ts';
 import { SetPrefetcher } from './set-prefetcher.ts';
 import { isSkippable, SKIPPED } from './skipped-reads.ts';
 import type { RestoredState } from './snapshot/state-restorer.ts';
@@ -195,6 +196,8 @@ export class StateMachine extends StateView {
     if (typeof at === 'string') return at === 'malformed' ? MALFORMED : this.stopAtUnknown();
     const beforeMs = state.clockMs;
     state.advanceClock(timeOf(record, ENTRY_HEADER_BYTES));
+    if (state.clockMs - beforeMs > PAUSE_MS)
+      state.parts.sessions.skipPause(beforeMs, state.clockMs, state.rules);
     const session = sessionOf(record, ENTRY_HEADER_BYTES);
     let reply: Reply = permissionsChanged;
     if (!isAwaited && session === null && isSkippable(record[at]!)) reply = SKIPPED;
@@ -247,9 +250,24 @@ export class StateMachine extends StateView {
     const { sessions } = this.state.parts;
     const earlier = sessions.replyTo(session, clockMs, lastApplied, this.sender, this.state.rules);
     if (earlier !== null) return earlier;
-    const reply = this.execute(record, at);
+    const reply = sessions.isShortOfRoom(this.state.rules)
+      ? this.executeIfReplyFits(record, at)
+      : this.execute(record, at);
+    if (reply === null) return tooManyReplies;
     sessions.keep(session, reply, this.state.featureLevel);
     return reply;
+  }
+
+  /** @returns null if the command was undone, because its session has no room for the reply */
+  private executeIfReplyFits(record: Uint8Array, at: number): Reply | null {
+    const { clockMs, parts } = this.state;
+    let kept: Reply | null = null;
+    this.entry.attempt(() => {
+      const reply = this.execute(record, at);
+      if (parts.sessions.makeRoomFor(reply, clockMs)) kept = reply;
+      return kept !== null;
+    });
+    return kept;
   }
 
   /** Runs the command of a record in its database. @param at the offset of the operation code */

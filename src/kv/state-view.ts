@@ -132,6 +132,11 @@ export abstract class StateView {
     return items + history.bytes + scripts.bytes + sessions.bytes;
   }
 
+  /** The replies that the sessions of gateways store. */
+  get gatewayReplyBytes(): number {
+    return this.state.parts.sessions.orderedBytes;
+  }
+
   // Settings.
 
   /** How many databases the cluster has (database-count.ts). */

@@ -20,6 +20,9 @@ import type { Limits } from '../base/limits.ts';
  *  client of `--follower standalone`. */
 export type LinkKind = 'commands' | 'relayed';
 
+/** The last word of ATTACH if the link will repeat a login that a node has accepted. 0.14 ignores it. */
+export const REPEATS_LOGIN = 'AGAIN';
+
 /** The ids that gateways give to their clients begin here, above those that nodes give. */
 export const GATEWAY_CLIENT_ID_MIN = 2 ** 48;
 

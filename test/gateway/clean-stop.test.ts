@@ -66,6 +66,53 @@ describe('a clean stop', { skip: slow }, () => {
     world.until(isDone);
   });
 
+  test('lets a client finish its transaction if its WATCH was in flight', () => {
+    const world = new GatewayWorld();
+    const program = world.program('PING');
+    program.pipeline('WATCH n');
+    world.untilSent('WATCH');
+    stop(world);
+    assert.equal(program.take(), '+OK');
+    assert.equal(program.call('MULTI', 'INCR n', 'EXEC'), '+OK +QUEUED [:1]');
+  });
+
+  test('serves a client that has sent its commands and closed its side', () => {
+    const world = new GatewayWorld();
+    const script = world.program();
+    script.pipeline('CLIENT SETNAME script', 'INCR n');
+    script.end();
+    world.untilSent('SETNAME');
+    world.run(1);
+    world.until(stop(world));
+    assert.equal(script.take(3), '+OK :1 (closed)');
+  });
+
+  test('ends in time after a forgotten WATCH, and logs why it closes that client', () => {
+    const world = new GatewayWorld();
+    const program = world.program('WATCH n');
+    let isDone = false;
+    world.gateway.stop(() => (isDone = true), 1000);
+    assert.ok(!world.reaches(() => isDone, 990));
+    world.until(() => isDone && program.closed, 150);
+    assert.match(world.logs.at(-1)!.message, /WATCH or MULTI had no EXEC/);
+  });
+
+  test('can first serve new clients while a transaction lingers, but not for busy ones', () => {
+    const world = new GatewayWorld();
+    const [idle, busy] = [world.program('WATCH n'), world.program('WATCH n')];
+    let isQuiet = false;
+    world.gateway.awaitTransactions(5000, () => (isQuiet = true));
+    const work = (untilMs: number) => {
+      while (world.scheduler.nowMs < untilMs) busy.call('MULTI', 'EXEC', 'WATCH n');
+    };
+    work(world.scheduler.nowMs + 500);
+    assert.equal(world.program().call('INCR n'), ':1');
+    assert.ok(!isQuiet);
+    assert.equal(idle.call('MULTI', 'INCR n', 'EXEC'), '+OK +QUEUED (nil)');
+    work(world.scheduler.nowMs + 210);
+    assert.ok(isQuiet);
+  });
+
   test('cancels the write of a client that has left', () => {
     const world = new GatewayWorld();
     const program = world.program('SET n 0');

@@ -124,3 +124,35 @@ test('a client that leaves during slow logins holds up no writer', { skip: slow 
   writer.pipeline('INCR n');
   assert.equal(writer.take(1, 50), ':1');
 });
+
+describe('after a failover, a program that was logged in waits for no wrong password', {
+  skip: slow,
+}, () => {
+  for (const kind of ['the same', 'different ones'] as const) {
+    test(`while thirty connections retry ${kind}`, () => {
+      const { world } = protectedWorld();
+      const ann = world.program('AUTH ann secret', 'INCR ann:n');
+      for (let at = 0; at < 30; at++) {
+        const stranger = world.program();
+        const retry = () => stranger.pipeline(`AUTH ann old${kind === 'the same' ? '' : at}`);
+        stranger.onChange = retry;
+        retry();
+      }
+      world.run(500);
+      world.kill(world.leader!);
+      world.run(600);
+      ann.pipeline('INCR ann:n');
+      assert.equal(ann.take(1, 700), ':2');
+    });
+  }
+
+  test('while three hundred connections lose their removed password', () => {
+    const { world, admin } = protectedWorld();
+    const earlier = Array.from({ length: 300 }, () => world.program('AUTH ann secret'));
+    admin.call('ACL SETUSER ann resetpass >new');
+    const ann = world.program('AUTH ann new');
+    world.kill(world.leader!);
+    for (const program of [...earlier, ann]) program.pipeline('INCR ann:n');
+    assert.equal(ann.take(1, 1300), ':1');
+  });
+});

@@ -36,3 +36,55 @@ describe('long replies through a failover', { skip: slow }, () => {
     assert.deepEqual(restored.replyTo(command, 0, index(3)), reply);
   });
 });
+
+describe('after a dead gateway has left its replies in the cluster', { skip: slow }, () => {
+  const KIB = 1024;
+  const sessions = {
+    ...defaultLimits.sessions,
+    replyBytesMax: 16 * KIB,
+    sessionBytesMax: 64 * KIB,
+    bytesMax: 256 * KIB,
+  };
+
+  /** Fills ordered sessions with reads, and acknowledges nothing. */
+  function crowdedWorld(): GatewayWorld {
+    const world = new GatewayWorld({ limits: { sessions } });
+    const dead = world.client(world.leader!);
+    dead.ask('SET', 'long', 'x'.repeat(4 * KIB));
+    for (let i = 0; i < 120; i++) {
+      const id = dead.ask('GATEWAY', 'SESSION').slice(1);
+      for (const sequence of ['1', '2', '3', '4']) dead.send('ONCE', id, sequence, 'GET', 'long');
+      dead.ask('PING');
+      world.run(10);
+    }
+    return world;
+  }
+
+  for (const [bytes, withinMs] of [
+    [KIB, 100],
+    [15 * KIB, 6000],
+  ] as const) {
+    it(`a job of ${bytes} bytes is taken within ${withinMs} ms, and survives a failover`, () => {
+      const world = crowdedWorld();
+      const job = 'j'.repeat(bytes);
+      const worker = world.program(`RPUSH jobs ${job}`);
+      const leader = world.leader!;
+      const { machine } = leader;
+      const { revision } = machine;
+      worker.pipeline('BLPOP jobs 0');
+      world.until(() => machine.revision > revision, withinMs);
+      world.kill(leader);
+      assert.deepEqual(worker.unread, []);
+      assert.equal(worker.take(), `[$jobs $${job}]`);
+      assert.equal(worker.call('LLEN jobs'), ':0');
+    });
+  }
+
+  it("short writes and other clients' sessions don't wait", () => {
+    const world = crowdedWorld();
+    const program = world.program();
+    program.pipeline(...Array.from({ length: 200 }, () => 'INCR n'));
+    assert.match(program.take(200, 100), / :200$/);
+    assert.match(world.direct(`ONCE ${world.direct('ONCE OPEN').slice(1)} 1 GET long`), /^\$x/);
+  });
+});

@@ -98,6 +98,22 @@ describe('MULTI', { skip: slow }, () => {
     });
   }
 
+  for (const queued of [[], ['SET a 1']]) {
+    test(`is rejected as at a node if no node answers it, with ${queued.length} queued`, () => {
+      const world = new GatewayWorld();
+      const program = world.program('PING');
+      for (const node of world.nodes) world.kill(node);
+      program.pipeline('MULTI', ...queued);
+      assert.match(program.take(1 + queued.length, 12_000), /^-LOADING /);
+      world.repair();
+      for (const line of ['SET b 1', 'GET b']) {
+        assert.match(program.call(line), /^-ERR not run, because the MULTI .* EXEC or DISCARD/);
+        world.resetLinks(world.leader!);
+      }
+      assert.match(program.call('EXEC', 'EXISTS a b'), /^-EXECABORT .* :0$/);
+    });
+  }
+
   test('gets its result if it has run, although its user may no longer queue its commands', () => {
     const world = new GatewayWorld();
     world.direct('ACL SETUSER ann on >secret ~* +@all');

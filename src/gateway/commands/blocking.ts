@@ -1,8 +1,12 @@
+import { present } from '../../base/assert.ts';
 import { bytesOf } from '../../base/bytes.ts';
 import { BlockingRequest } from '../../client/requests/blocking.ts';
 import { keyPlaces } from '../../kv/commands/command-info.ts';
 import { findCommand } from '../../protocol/commands/command-table.ts';
 import { encodeRequest, type RequestWords } from '../../protocol/resp/request-writer.ts';
+import { ask, Batch } from '../batches/batch.ts';
+import { Step } from '../batches/step.ts';
+import type { Receiver } from '../batches/steps.ts';
 import {
   decode,
   isError,
@@ -14,10 +18,8 @@ import {
   textOf,
 } from '../cluster/replies.ts';
 import type { Connection } from '../connections/connection.ts';
-import { ask, type Receiver, Round } from '../rounds/round.ts';
-import { stepOf } from '../rounds/step.ts';
 import type { Task } from '../tasks.ts';
-import { type Command, ownCommand } from './command.ts';
+import { type Command, nameIn, ownCommand } from './command.ts';
 
 const TIMED_OUT = { 2: lineReply('*-1'), 3: lineReply('_') } as const;
 const DOLLAR = 0x24;
@@ -50,15 +52,19 @@ function wait(
       return encodeRequest(words());
     },
   };
-  return ask(connection, stepOf(waiting, 'read'), 'blocked');
+  return ask(connection, new Step(waiting, 'read'), 'blocked');
 }
 
-/** A pop alternates between an attempt, which is an ordinary write, and a wait that takes nothing. */
+/**
+ * A pop alternates between an attempt, which is an ordinary write, and a wait that takes nothing. So a node
+ * takes no element for a gateway that is dead or cut off. It keeps the client's position among the waiting
+ * clients throughout (service/waiting/tickets.ts).
+ */
 function* pop(connection: Connection, command: Command): Task<RawReply | null> {
   const words = wordsOf(connection, command);
   const timedOut = TIMED_OUT[connection.setup.state.protocol];
   for (;;) {
-    const reply = yield* ask(connection, stepOf(command, 'write'));
+    const reply = yield* ask(connection, new Step(command, 'write'));
     if (reply === null || !isNull(reply)) return reply;
     if (connection.hasInputEnded) return timedOut;
     const woken = yield* wait(connection, command, () => ['ONCE', 'WAIT', ...words()]);
@@ -77,21 +83,25 @@ function* replaceLastIds(
   { isTyped }: Command,
   args: Uint8Array[],
 ): Task<RawReply | null> {
-  const keys = keyPlaces(findCommand(args[0]!)!.keys, args);
+  const keys = keyPlaces(present(findCommand(nameIn(args)), 'XREAD').keys, args);
   const isLastId = (id: Uint8Array | undefined) => id?.length === 1 && id[0] === DOLLAR;
   const asked = keys.filter((at) => isLastId(args[at + keys.length]));
   if (asked.length === 0) return null;
-  const steps = asked.map((at) =>
-    stepOf({ ...ownCommand('read', ['XREAD', 'STREAMS', args[at]!, '+']), isTyped }, 'read'),
+  const steps = asked.map(
+    (at) =>
+      new Step(
+        { ...ownCommand('read', ['XREAD', 'STREAMS', present(args[at], 'a key'), '+']), isTyped },
+        'read',
+      ),
   );
   let answered = 0;
   let failure: RawReply | null = null;
   const replace: Receiver = (_command, reply) => {
-    const at = asked[answered++]! + keys.length;
+    const at = present(asked[answered++], 'a key') + keys.length;
     if (isError(reply)) failure = reply;
     else args[at] = bytesOf(stringsIn(decode(reply))[1] ?? '0-0');
   };
-  const round = new Round(connection, steps, replace, 'plain');
-  yield* round.run();
-  return round.wasRefused ? failure : null;
+  const batch = new Batch(connection, steps, replace, 'plain');
+  yield* batch.run();
+  return batch.wasRefused ? failure : null;
 }

@@ -90,9 +90,16 @@ const CLASSES: Readonly<Record<Name, CommandClass>> = {
   reset: 'reset',
 };
 
+const FIRST_WORDS = [...new Set(Object.keys(CLASSES).map((name) => name.replace(/\|.*/, '')))];
+
+/** Whether some command with this first word isn't replicated. */
+export const mayConcernConnection = (name: Uint8Array): boolean =>
+  FIRST_WORDS.some((word) => isWord(name, word));
+
 export function classOf(spec: CommandSpec, args: readonly Uint8Array[]): CommandClass {
   if (spec.where === 'connection') {
-    const isCapa = spec.name === 'client|capa' && args.length === 3 && isWord(args[2]!, 'redirect');
+    const capability = spec.name === 'client|capa' && args.length === 3 ? args[2] : undefined;
+    const isCapa = capability !== undefined && isWord(capability, 'redirect');
     return isCapa ? 'capa' : CLASSES[spec.name];
   }
   if (spec.waiting !== null && spec.waiting.timeoutMs(args) !== null) return 'blocking';

@@ -1,3 +1,4 @@
+import { present } from '../../base/assert.ts';
 import { bytesOf, EMPTY_BYTES, hex } from '../../base/bytes.ts';
 import type { Limits } from '../../base/limits.ts';
 import { resolveCommand } from '../../protocol/commands/command-table.ts';
@@ -5,7 +6,7 @@ import { isWord } from '../../protocol/commands/word-hash.ts';
 import { oversizedError } from '../../protocol/resp/oversized-error.ts';
 import type { OversizedRequest } from '../../protocol/resp/request-skipper.ts';
 import { encodeRequest, type RequestWords } from '../../protocol/resp/request-writer.ts';
-import { lineReply } from '../cluster/replies.ts';
+import { lineReply, type RawReply } from '../cluster/replies.ts';
 import { OBJECT_BYTES } from '../constants.ts';
 import { type CommandClass, classOf } from './classes.ts';
 
@@ -20,12 +21,21 @@ export interface Command {
   readonly args: readonly Uint8Array[];
   /** A client that types its commands gets DKVS's error codes instead of LOADING. */
   readonly isTyped: boolean;
+  /** What a node has said about an `unknown` command ahead of its turn: its error, or that it is new. */
+  verdict: RawReply | 'new' | null;
 }
 
 const NAME_BYTES_MAX = 32;
 const NO_ARGS: readonly Uint8Array[] = [];
 
 export const isPublish = (name: string): boolean => name === 'publish' || name === 'spublish';
+
+/** Whether a node checks later commands differently once this one is applied. */
+export const changesChecks = ({ name }: Command): boolean =>
+  name.startsWith('acl|') || name === 'config|set';
+
+/** The parser returns no command without a word. */
+export const nameIn = (args: readonly Uint8Array[]): Uint8Array => present(args[0], 'a name');
 
 export const memoryOf = ({ args, bytes }: Command): number =>
   bytes.length + (1 + args.length) * OBJECT_BYTES;
@@ -37,18 +47,23 @@ export const ownCommand = (kind: CommandClass, words: RequestWords): Command => 
   bytes: encodeRequest(words),
   args: NO_ARGS,
   isTyped: false,
+  verdict: null,
 });
+
+/** The command that lets a node reject an `unknown` one, or say how to run it. */
+export const questionAbout = ({ args }: Command): Command =>
+  ownCommand('setup', ['GATEWAY', 'CLASSIFY', ...args]);
 
 /** @param encoded the array that the client has sent; null if it has typed a line */
 export function commandOf(args: readonly Uint8Array[], encoded: Uint8Array | null): Command {
   const isTyped = encoded === null;
-  if (isTyped && isWord(args[0]!, 'help')) return typedHelp(args);
+  if (isTyped && isWord(nameIn(args), 'help')) return typedHelp(args);
   const spec = resolveCommand(args);
   const kind = 'kind' in spec ? 'unknown' : classOf(spec, args);
   const name = 'kind' in spec ? '' : spec.name;
   const needsArgs = kind !== 'read' && (kind !== 'write' || isPublish(name));
   const bytes = encoded ?? encodeRequest(args);
-  return { kind, name, bytes, args: needsArgs ? args : NO_ARGS, isTyped };
+  return { kind, name, bytes, args: needsArgs ? args : NO_ARGS, isTyped, verdict: null };
 }
 
 /** Nodes answer HELP only if it is typed. No topic has more than two words. */

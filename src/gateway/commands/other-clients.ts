@@ -1,4 +1,6 @@
 import { Type } from '../../protocol/resp/reply-reader.ts';
+import { ask } from '../batches/batch.ts';
+import { Step } from '../batches/step.ts';
 import {
   decode,
   isError,
@@ -10,24 +12,22 @@ import {
 } from '../cluster/replies.ts';
 import type { Connection } from '../connections/connection.ts';
 import { exchange, openLink } from '../connections/links.ts';
-import { ask } from '../rounds/round.ts';
-import { stepOf } from '../rounds/step.ts';
 import type { Task } from '../tasks.ts';
 import type { Command } from './command.ts';
 
 /** Runs CLIENT LIST, KILL or UNBLOCK at every node that has clients of this gateway. */
 export function* aboutClients(connection: Connection, command: Command): Task<RawReply | null> {
   const { cluster } = connection.context;
-  let reply = yield* ask(connection, stepOf(command, 'local'));
+  let reply = yield* ask(connection, new Step(command, 'local'));
   const asked = new Set([connection.link?.node.name]);
   for (const node of cluster.nodes) {
     if (reply === null || !node.hasClients || !cluster.isCurrent(node) || asked.has(node.name))
       continue;
     asked.add(node.name);
     const link = yield* openLink(connection, () => node, 'commands');
-    const [other] = (link && (yield* exchange(link, command.bytes, 1))) ?? [];
+    const other = link && (yield* exchange(link, command.bytes));
     link?.close();
-    if (other !== undefined && !isError(other)) reply = combine(reply, other);
+    if (other !== null && !isError(other)) reply = combine(reply, other);
   }
   return reply;
 }
@@ -39,7 +39,7 @@ function combine(first: RawReply, second: RawReply): RawReply {
   if (isInteger(first)) return lineReply(`:${Number(textOf(first)) + Number(textOf(second))}`);
   const lines = new Map<string, string>();
   for (const line of [first, second].flatMap(
-    (one) => stringsIn(decode(one))[0]!.match(/.*\n/g) ?? [],
+    (one) => stringsIn(decode(one))[0]?.match(/.*\n/g) ?? [],
   )) {
     const id = line.slice(0, line.indexOf(' '));
     // A subscriber may have two links.

@@ -1,13 +1,15 @@
+import { present } from '../../base/assert.ts';
 import { clusterDown } from '../../protocol/errors.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
+import { refusalFor } from '../batches/refusals.ts';
+import { retry } from '../batches/retry.ts';
 import type { Link } from '../cluster/link.ts';
 import { errorReply } from '../cluster/replies.ts';
 import type { Connection } from '../connections/connection.ts';
 import { attachCommand, exchange, nap, openLink, setUp, usableLink } from '../connections/links.ts';
 import { Subscriptions } from '../connections/subscriptions.ts';
-import { SMALL_BYTES } from '../constants.ts';
-import { type Outcome, retry } from '../rounds/retry.ts';
-import { refusalFor } from '../rounds/step.ts';
+import { SHORT_OUTAGE_MS, SMALL_BYTES } from '../constants.ts';
+import type { Outcome } from '../patience.ts';
 import type { Task } from '../tasks.ts';
 import type { Command } from './command.ts';
 
@@ -26,14 +28,16 @@ function atFollower(
 ): Task {
   const { cluster } = connection.context;
   return retry(connection, {
+    graceMs: SHORT_OUTAGE_MS,
     *attempt(patience): Task<Outcome> {
       if (connection.mustEnd) return 'done';
-      const link =
-        patience === 'abandoned'
-          ? null
-          : yield* openLink(connection, () => cluster.follower, 'relayed');
-      if (link !== null && (yield* use(link))) return 'done';
-      if (patience === 'patient') return 'failed';
+      const isAbandoned = connection.state === 'abandoned';
+      if (cluster.destination !== null && !isAbandoned) {
+        const link = yield* openLink(connection, () => cluster.follower, 'relayed');
+        if (link !== null && (yield* use(link))) return 'done';
+      }
+      if (!patience.hasRunOut && !isAbandoned)
+        return cluster.destination === null ? 'leaderless' : 'failed';
       const why = cluster.whyNotReady ?? 'no node has accepted the connection in time';
       connection.send(refusalFor(command, errorReply(clusterDown(why))));
       connection.finish();
@@ -56,7 +60,7 @@ export function* subscribe(connection: Connection, commands: readonly Command[])
     subscriptions.ask(commands);
     while (!subscriptions.isAnswered && !link.isClosed && !connection.isGone) {
       if (!connection.hasInputEnded) yield;
-      // The writers may be waiting for this client (rounds/departures.ts).
+      // The writers may be waiting for this client (connections/departures.ts).
       else if (link.node.answers) yield* nap(connection);
       else link.close();
     }
@@ -68,7 +72,7 @@ export function* subscribe(connection: Connection, commands: readonly Command[])
   connection.acknowledge();
   // Most subscribers send no other commands, and shouldn't take two of the nodes' connections.
   if (!connection.setup.isInTransaction) connection.link?.retire();
-  yield* atFollower(connection, commands[0]!, use);
+  yield* atFollower(connection, present(commands[0], 'a command'), use);
 }
 
 export function unsubscribe(connection: Connection): void {
@@ -81,14 +85,14 @@ export function unsubscribe(connection: Connection): void {
 export function* relay(connection: Connection): Task {
   const { input, setup, subscriptions } = connection;
   const current = setup.state.isWatching ? usableLink(connection) : null;
-  connection.context.departures.settle(connection);
+  connection.activity = 'relayed';
   if (subscriptions !== null) {
     yield* setUp(connection, subscriptions.link, 'relayed');
     yield* copy(connection, subscriptions.link);
   } else if (current !== null) {
     current.tell(attachCommand(connection, 'relayed'), 1);
     yield* copy(connection, current);
-  } else yield* atFollower(connection, input.commands.peek()!, (link) => copy(connection, link));
+  } else yield* atFollower(connection, input.next, (link) => copy(connection, link));
   connection.finish();
 }
 
@@ -97,10 +101,9 @@ function* copy(connection: Connection, link: Link): Task<boolean> {
   const { input, setup } = connection;
   if (setup.capabilities.length > 0 && setup.state.transaction === 'none')
     link.tell(setup.capabilities, 1);
-  if ((yield* exchange(link, CATCH_UP, 1)) === null) return false;
+  if ((yield* exchange(link, CATCH_UP)) === null) return false;
   if (connection.link !== link) connection.link?.retire();
   connection.link = link;
-  connection.activity = 'relayed';
   const parsed = input.unparse();
   if (parsed === null) return true;
   setup.update({ ...setup.state, isWatching: false, transaction: 'none' });
@@ -109,7 +112,7 @@ function* copy(connection: Connection, link: Link): Task<boolean> {
   for (const bytes of parsed) link.tell(bytes, 0);
   while (!link.isClosed && !connection.isGone) {
     while (link.takesRequests && link.unsentBytes < SMALL_BYTES && !input.isExhausted)
-      link.tell(input.takeChunk()!, 0);
+      link.tell(present(input.takeChunk(), 'a chunk'), 0);
     if (connection.mustEnd || (connection.hasInputEnded && input.isExhausted)) link.end();
     yield;
   }

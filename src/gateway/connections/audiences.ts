@@ -37,7 +37,7 @@ export class Audiences {
     };
     add(this.byKind[isSharded ? 'shard' : 'channel'].get(channel));
     for (const audience of isSharded ? [] : this.byKind.pattern.values())
-      if (audience.pattern!.matches(channel) === true) add(audience);
+      if (audience.pattern?.matches(channel) === true) add(audience);
     return receivers;
   }
 }

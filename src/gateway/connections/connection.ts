@@ -1,20 +1,31 @@
-import { ByteWriter } from '../../base/bytes.ts';
+import { assert } from '../../base/assert.ts';
 import type { Stream, StreamHandlers } from '../../platform/network.ts';
+import type { Session } from '../batches/sessions.ts';
 import type { Link, LinkOwner } from '../cluster/link.ts';
 import { SHORT_OUTAGE_MS, SMALL_BYTES, STOP_LINGER_MS } from '../constants.ts';
 import type { Context } from '../context.ts';
-import type { Session } from '../rounds/sessions.ts';
 import type { Task } from '../tasks.ts';
+import type { Departure, Writer } from './departures.ts';
 import { Input } from './input.ts';
+import { type ClientState, legalEdges, traitsOf } from './lifecycle.ts';
 import type { MemoryUser } from './memory.ts';
+import { Output } from './output.ts';
 import { Setup } from './setup.ts';
 import type { Subscriptions } from './subscriptions.ts';
 
 /** What a connection's task is doing. */
 export type Activity = 'idle' | 'reading' | 'writing' | 'blocked' | 'relayed';
 
-/** One client: its socket, its links to nodes, and the task that serves it (commands/serve.ts). */
-export class Connection implements StreamHandlers, LinkOwner, MemoryUser {
+/** A client that has closed its whole connection answers a reply with a reset, within this many batches. */
+const RESET_BATCHES = 2;
+
+/**
+ * One client: its socket, its links to nodes, and the task that serves it (commands/serve.ts).
+ *
+ * Every event only changes the state (lifecycle.ts) and wakes the task. After each run of the task, `step`
+ * derives what the client holds of the shared parts: its memory, and its place among the departures.
+ */
+export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer {
   readonly context: Context;
   readonly id: number;
   readonly connectedMs: number;
@@ -26,91 +37,130 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser {
   link: Link | null = null;
   subscriptions: Subscriptions | null = null;
   activity: Activity = 'idle';
-  /** When a command was last held up by a failure. */
-  delayedAtMs = Number.NEGATIVE_INFINITY;
-  /** Whether the client has closed its side in an outage, so that its further commands are refused. */
-  isAbandoned = false;
   /** Whether a node has accepted the client as one of its users. */
   isAdmitted = false;
   /** The replies that wait for later ones, in bytes. */
   heldReplyBytes = 0;
+  /** When a command was last held up by a failure. */
+  failedAtMs = Number.NEGATIVE_INFINITY;
 
-  /** Whether the client has closed its sending side. It may or may not read its replies. */
-  hasInputEnded = false;
   /** Whether the task should open a link although it has no command. */
   wantsLink = false;
   trafficBytes = 0;
+  /** The value of `Departures.count` when the client's last bytes arrived. */
+  departuresSeen = 0;
+  private receivedAtMs: number;
   private readonly stream: Stream;
+  private readonly output: Output;
   private readonly onGone: (connection: Connection) => void;
   private task: Task | null = null;
-  /** `ending`: the last replies are on their way. */
-  private state: 'open' | 'ending' | 'closed' = 'open';
-  private isStopping = false;
-  private isExpelled = false;
-  private roundsAfterEnd = 0;
-  /** The last round, if its session stores many replies. */
+  private currentState: ClientState = 'open';
+  private batchesAfterEnd = 0;
+  /** The last batch, if its session stores many replies. */
   private unacknowledged: { readonly session: Session; readonly sequence: number } | null = null;
-  private withheld: ByteWriter | null = null;
   private isDue = false;
   private isPaused = false;
-  /** For how long the client has left the same replies unread, or has had none. */
-  private quietMs = 0;
-  private lastUnsentBytes = 0;
 
   constructor(context: Context, stream: Stream, id: number, onGone: (one: Connection) => void) {
     this.context = context;
     this.stream = stream;
+    this.output = new Output(stream);
     this.id = id;
     this.onGone = onGone;
     this.connectedMs = context.clock.now();
+    this.receivedAtMs = this.connectedMs;
     this.input = new Input(context.cluster);
   }
 
-  /** Whether no further reply can reach the client. */
-  get isGone(): boolean {
-    return this.state !== 'open' || this.isExpelled;
+  // The state.
+
+  get state(): ClientState {
+    return this.currentState;
   }
 
-  /** Whether the connection must end once its writes in flight are answered. A client that a stop closes
-   *  after WATCH would reconnect, and run its transaction unguarded. */
+  /** Whether no further command may start. */
   get mustEnd(): boolean {
-    if (this.isGone || this.subscriptions?.isLost) return true;
-    return this.isStopping && !this.setup.isInTransaction;
+    return traitsOf[this.state].unsent === 'dropped';
   }
 
-  get isBackedUp(): boolean {
-    return this.stream.bufferedBytes > 0;
+  /** Whether the client gets no further result. */
+  get isGone(): boolean {
+    return !traitsOf[this.state].getsResults;
   }
 
-  get isOutputFull(): boolean {
-    return this.stream.bufferedBytes > this.context.cluster.limits.clientPauseOutputBytes;
+  get hasInputEnded(): boolean {
+    return traitsOf[this.state].hasInputEnded;
   }
 
-  private get isInRound(): boolean {
-    return this.activity === 'reading' || this.activity === 'writing';
+  get isHalfClosed(): boolean {
+    return this.state === 'halfClosed';
   }
 
-  get awaitsCluster(): boolean {
-    return this.isInRound && !this.isOutputFull;
+  private get takesReplies(): boolean {
+    return this.state !== 'ending' && this.state !== 'closed';
   }
 
-  get wasJustDelayed(): boolean {
-    return this.context.clock.now() < this.delayedAtMs + SHORT_OUTAGE_MS;
+  private enter(next: ClientState): void {
+    const { state } = this;
+    assert(legalEdges[state].includes(next), () => `a client went from ${state} to ${next}`);
+    this.currentState = next;
+    if (!this.takesReplies) this.input.clear();
   }
 
-  /** Whether the client is idle, and its link isn't where CLIENT LIST and changes of users reach it. */
-  get isStranded(): boolean {
-    const {
-      link,
-      context: {
-        cluster: { target },
-      },
-    } = this;
-    if (target === null || this.activity !== 'idle' || this.subscriptions !== null) return false;
-    if (link === null || this.wantsLink) return !this.wantsLink;
-    return (
-      this.isAdmitted && (link.isClosed || (link.node !== target && !this.setup.isInTransaction))
-    );
+  /** Dismisses the client if the gateway stops, or if its subscriptions are lost. A client that a stop
+   *  closes after WATCH would reconnect, and run its transaction unguarded. */
+  review(): void {
+    const { context, setup, state, subscriptions } = this;
+    const isLost = subscriptions?.isLost === true;
+    const isSpared = context.phase === 'stopping' && setup.isInTransaction;
+    const mustGo = isLost || (context.phase !== 'serving' && !isSpared);
+    if (state === 'open' && mustGo) this.enter('dismissed');
+    else if (state === 'dismissed' && !mustGo) this.enter('open');
+    else if (isLost && this.hasInputEnded) this.enter('expelled');
+  }
+
+  abandon(): void {
+    if (this.state !== 'abandoned') this.enter('abandoned');
+  }
+
+  expel(): void {
+    if (!this.isGone) this.enter('expelled');
+  }
+
+  /** Ends the connection after the replies so far. Further input is dropped, because closing with unread
+   *  input would reset the connection, and cost the client its last replies. */
+  finish(): void {
+    if (!this.takesReplies) return;
+    this.output.flush();
+    this.enter('ending');
+    this.stream.end();
+    this.wake();
+  }
+
+  shed(reason: string): void {
+    this.logClose(reason);
+    this.destroy();
+  }
+
+  logClose(reason: string): void {
+    this.context.cluster.log({
+      level: 'warn',
+      event: 'client-disconnected',
+      message: `Closed the connection of client ${this.id}, because ${reason}`,
+      fields: { client: this.id },
+      change: { about: 'client-disconnected', state: reason },
+    });
+  }
+
+  destroy(): void {
+    if (this.state !== 'closed') this.stream.destroy();
+    this.onClose();
+  }
+
+  /** Ends the connection and its task immediately. */
+  abort(): void {
+    this.task = null;
+    this.destroy();
   }
 
   // The task.
@@ -118,6 +168,15 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser {
   start(task: Task): void {
     this.task = task;
     this.wake();
+  }
+
+  /** Whether the client is idle, and its link isn't where CLIENT LIST and changes of users reach it. */
+  get needsMove(): boolean {
+    const { context, link, setup } = this;
+    const { target } = context.cluster;
+    if (target === null || this.activity !== 'idle' || this.subscriptions !== null) return false;
+    if (link === null || this.wantsLink) return !this.wantsLink;
+    return this.isAdmitted && (link.isClosed || (link.node !== target && !setup.isInTransaction));
   }
 
   requestLink(): void {
@@ -132,73 +191,115 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser {
   }
 
   private readonly step = (): void => {
+    const { departures, onBug } = this.context;
     this.isDue = false;
     try {
+      this.review();
       if (this.task?.next().done) this.task = null;
     } catch (error) {
       this.task = null;
+      this.link?.close();
       this.destroy();
-      this.context.onBug(error as Error);
+      onBug(error as Error);
     }
-    this.limitBuffers();
+    const isLinkPaused = this.limitBuffers();
+    // Other clients must not wait until this one reads.
+    if (this.state !== 'open' || departures.size > 0)
+      departures.update(this, isLinkPaused ? null : this.departure);
     if (this.task === null && this.state === 'closed') this.onGone(this);
   };
+
+  /** Null unless the client has left, and later writers may have to wait for a write of it. */
+  private get departure(): Departure | null {
+    const { activity, input } = this;
+    const { departure, unsent } = traitsOf[this.state];
+    if (departure === null) return null;
+    const hasMore = unsent === 'run' && activity !== 'relayed' && input.mayWrite;
+    // A client without a login can't write, and must not hold up those that can.
+    const mayBeUser = this.isAdmitted || this.link === null;
+    const mayWrite = this.task !== null && mayBeUser && (activity === 'writing' || hasMore);
+    return mayWrite && !this.isBulkLoad ? departure : null;
+  }
+
+  /** A client that takes its replies after closing its side hasn't given up, and may need minutes more. */
+  private get isBulkLoad(): boolean {
+    const isReading = this.batchesAfterEnd > RESET_BATCHES && !this.hasJustFailed;
+    return isReading && this.input.backlogBytes > SMALL_BYTES;
+  }
+
+  endBatch(): void {
+    this.activity = 'idle';
+    if (this.hasInputEnded) this.batchesAfterEnd++;
+  }
+
+  noteFailure(): void {
+    this.failedAtMs = this.context.clock.now();
+    this.context.departures.noteFailure();
+  }
+
+  get hasJustFailed(): boolean {
+    return this.context.clock.now() < this.failedAtMs + SHORT_OUTAGE_MS;
+  }
 
   acknowledgeSoon(session: Session): void {
     this.unacknowledged = { session, sequence: session.lastSequence };
   }
 
-  /** Frees the stored replies of the last round, unless its session has had a later one. */
+  /** Frees the stored replies of the last batch, unless its session has had a later one. */
   acknowledge(): void {
     const { link, unacknowledged } = this;
     if (unacknowledged === null || !link?.takesRequests || link.owesReplies || link.isPinned)
       return;
     const { sequence, session } = unacknowledged;
     this.unacknowledged = null;
-    if (session.lastSequence === sequence) link.tell(session.fence(), 1);
+    if (session.lastSequence === sequence) link.tell(session.acknowledgeAll(), 1);
   }
 
   // Replies, and the limits on buffers.
 
   readonly send = (bytes: Uint8Array): void => {
     this.trafficBytes += bytes.length;
-    if (this.state !== 'open' || bytes.length === 0) return;
-    if (this.hasInputEnded && this.mayWithhold(bytes)) {
-      this.withheld = (this.withheld ?? new ByteWriter()).raw(bytes);
-      return;
-    }
-    this.sendWithheld();
-    this.stream.write(bytes);
+    if (!this.takesReplies || bytes.length === 0) return;
+    if (this.hasInputEnded && this.mayWithhold(bytes)) this.output.withhold(bytes);
+    else this.output.write(bytes);
   };
 
-  /** A script may send a few commands and close without reading. A reply would then reset the connection
-   *  before the later rounds have run, whereas a node runs such commands together. */
   private mayWithhold({ length }: Uint8Array): boolean {
-    const bytes = length + (this.withheld?.length ?? 0) + this.input.backlogBytes;
-    return bytes <= SMALL_BYTES && !this.wasJustDelayed && this.input.mayWrite;
+    const bytes = length + this.output.withheldBytes + this.input.backlogBytes;
+    return bytes <= SMALL_BYTES && !this.hasJustFailed && this.input.mayWrite;
   }
 
-  private sendWithheld(): void {
-    if (this.withheld !== null && this.state === 'open') this.stream.write(this.withheld.view());
-    this.withheld = null;
+  get isBackedUp(): boolean {
+    return this.stream.bufferedBytes > 0;
   }
 
-  private limitBuffers(): void {
-    const { context, input, link, subscriptions } = this;
+  get isOutputFull(): boolean {
+    return this.stream.bufferedBytes > this.context.cluster.limits.clientPauseOutputBytes;
+  }
+
+  private get isInBatch(): boolean {
+    return this.activity === 'reading' || this.activity === 'writing';
+  }
+
+  get awaitsCluster(): boolean {
+    return this.isInBatch && !this.isOutputFull;
+  }
+
+  /** @returns whether the link is paused */
+  private limitBuffers(): boolean {
+    const { context, input, link, subscriptions, takesReplies } = this;
     const { limits } = context.cluster;
-    const isOpen = this.state === 'open';
     const unsentBytes = this.state === 'closed' ? 0 : this.stream.bufferedBytes;
     const inBytes = input.heldBytes + this.setup.heldBytes + (link?.unsentBytes ?? 0);
     const outBytes = unsentBytes + this.heldReplyBytes + (link?.receivedBytes ?? 0);
     const heldBytes = inBytes + outBytes + (subscriptions?.heldBytes ?? 0);
-    const mayGrow = context.memory.charge(this, isOpen ? heldBytes : unsentBytes);
-    const pausesLink = isOpen && (this.isOutputFull || (!mayGrow && outBytes > SMALL_BYTES));
+    const mayGrow = context.memory.charge(this, takesReplies ? heldBytes : unsentBytes);
+    const pausesLink = takesReplies && (this.isOutputFull || (!mayGrow && outBytes > SMALL_BYTES));
     link?.setPaused(pausesLink);
-    // Other clients must not wait until this one reads.
-    if (pausesLink) context.departures.settle(this);
-    this.setPaused(isOpen && (this.isBacklogFull || (!mayGrow && inBytes > SMALL_BYTES)));
+    this.setPaused(takesReplies && (this.isBacklogFull || (!mayGrow && inBytes > SMALL_BYTES)));
     if (subscriptions?.isEmpty === false && unsentBytes > limits.subscriberOutputBytesMax)
       this.shed('it has not read its messages');
+    return pausesLink;
   }
 
   /** Many clients send a whole pipeline before they read, and a close arrives only after all input. So
@@ -207,7 +308,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser {
     const { clientPipelineBytesMax, clientsBytesMax } = this.context.cluster.limits;
     const { backlogBytes } = this.input;
     if (backlogBytes <= clientPipelineBytesMax) return false;
-    const readsAhead = this.isOutputFull || this.activity === 'blocked' || this.wasJustDelayed;
+    const readsAhead = this.isOutputFull || this.activity === 'blocked' || this.hasJustFailed;
     return !readsAhead || this.activity === 'relayed' || backlogBytes > clientsBytesMax / 4;
   }
 
@@ -218,87 +319,19 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser {
     else this.stream.resume();
   }
 
-  /** Called regularly. Ends a connection that is stuck, or that its client doesn't close. */
+  /** Called regularly. Lets a waiting batch look at its patience, and ends a connection that is stuck, or
+   *  that its client doesn't close. */
   check(elapsedMs: number): void {
+    const { context, output, state } = this;
     this.acknowledge();
-    this.sendWithheld();
-    if (this.isInRound) this.wake();
-    if (this.state === 'closed' || (this.state === 'open' && !this.isPaused)) {
-      this.quietMs = 0;
-      return;
-    }
-    const { clientLingerMs, clientStuckMs } = this.context.cluster.limits;
-    const unsentBytes = this.stream.bufferedBytes + (this.stream.writingBytes ?? 0);
-    this.quietMs = unsentBytes === this.lastUnsentBytes ? this.quietMs + elapsedMs : 0;
-    this.lastUnsentBytes = unsentBytes;
-    if (unsentBytes > 0) {
-      if (this.quietMs > clientStuckMs) this.shed('it has not read its replies');
-    } else if (this.state === 'ending') {
-      if (this.quietMs > (this.isStopping ? STOP_LINGER_MS : clientLingerMs)) this.destroy();
-    }
-  }
-
-  // Ending.
-
-  stop(): void {
-    this.isStopping = true;
-    this.wake();
-  }
-
-  expel(): void {
-    this.isExpelled = true;
-  }
-
-  /** Ends the connection after the replies so far. Further input is dropped, because closing with unread
-   *  input would reset the connection, and cost the client its last replies. */
-  finish(): void {
-    if (this.state !== 'open') return;
-    this.sendWithheld();
-    this.state = 'ending';
-    this.stream.end();
-    this.left();
-  }
-
-  shed(reason: string, level: 'warn' | 'error' = 'warn'): void {
-    this.logClose(reason, level);
-    this.destroy();
-  }
-
-  logClose(reason: string, level: 'warn' | 'error' = 'warn'): void {
-    this.context.cluster.log({
-      level,
-      event: 'client-disconnected',
-      message: `Closed the connection of client ${this.id}, because ${reason}`,
-      fields: { client: this.id },
-      change: { about: 'client-disconnected', state: reason },
-    });
-  }
-
-  destroy(): void {
-    if (this.state !== 'closed') this.stream.destroy();
-    this.onClose();
-  }
-
-  /** Ends the connection and its task at once. */
-  abort(): void {
-    this.task = null;
-    this.destroy();
-  }
-
-  /** Called after each round of a client that has closed its side. If it takes the replies without a
-   *  reset, it hasn't given up. Other writers then needn't wait for the rest of a bulk load. */
-  servedAfterEnd(): void {
-    const isReading = ++this.roundsAfterEnd > 2 && !this.wasJustDelayed;
-    if (isReading && this.input.backlogBytes > SMALL_BYTES) this.context.departures.settle(this);
-  }
-
-  private left(): void {
-    const { activity, input, isAdmitted, link } = this;
-    const hasMore = input.mayWrite && activity !== 'relayed';
-    const mayWrite = this.task !== null && (isAdmitted || link === null);
-    if (mayWrite && (activity === 'writing' || hasMore)) this.context.departures.add(this);
-    if (this.state !== 'open') this.input.clear();
-    this.wake();
+    if (this.isInBatch) this.wake();
+    if (state === 'closed') return;
+    output.age(elapsedMs);
+    const { clientLingerMs, clientStuckMs } = context.cluster.limits;
+    const lingerMs = context.phase === 'serving' ? clientLingerMs : STOP_LINGER_MS;
+    const quietMs = output.measureQuiet(elapsedMs, state === 'ending' || this.isPaused);
+    if (quietMs > clientStuckMs && output.unsentBytes > 0) this.shed('it has not read its replies');
+    else if (state === 'ending' && quietMs > lingerMs && output.unsentBytes === 0) this.destroy();
   }
 
   // The events of the network.
@@ -306,15 +339,21 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser {
   onOpen(): void {}
 
   onBytes(chunk: Uint8Array): void {
-    if (this.state !== 'open') return;
+    if (!this.takesReplies) return;
+    const { clock, departures } = this.context;
     this.trafficBytes += chunk.length;
+    this.receivedAtMs = clock.now();
+    this.departuresSeen = departures.count;
     this.input.push(chunk);
     this.wake();
   }
 
   onEnd(): void {
-    this.hasInputEnded = true;
-    this.left();
+    const { clock, departures } = this.context;
+    const hasWaited = clock.now() - this.receivedAtMs > departures.usualWaitMs;
+    if (this.state === 'open') this.enter(hasWaited ? 'givenUp' : 'halfClosed');
+    else if (this.state === 'dismissed') this.enter('abandoned');
+    this.wake();
   }
 
   onDrain(): void {
@@ -322,7 +361,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser {
   }
 
   onClose(): void {
-    this.state = 'closed';
-    this.left();
+    if (this.state !== 'closed') this.enter('closed');
+    this.wake();
   }
 }

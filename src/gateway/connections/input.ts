@@ -1,3 +1,4 @@
+import { present } from '../../base/assert.ts';
 import { shortLivedCopy } from '../../base/bytes.ts';
 import { Queue } from '../../base/queue.ts';
 import { RespParser } from '../../protocol/resp/request-parser.ts';
@@ -54,6 +55,11 @@ export class Input {
     return !this.needsChunk || this.chunks.length > 0;
   }
 
+  /** The command that `take` will return. The caller knows that there is one. */
+  get next(): Command {
+    return present(this.commands.peek(), 'the next command');
+  }
+
   /** The parsed command that has arrived last. */
   get newest(): Command | null {
     return this.commands.length === 0 ? null : this.commands.at(this.commands.length - 1);
@@ -66,7 +72,7 @@ export class Input {
     this.backlogBytes += chunk.length + OBJECT_BYTES;
   }
 
-  /** Parses the commands of the next round. The earlier ones must have their replies. */
+  /** Parses the commands of the next batch. The earlier ones must have their replies. */
   parse(commandsMax: number): void {
     const { commands, parser } = this;
     const { limits } = this.cluster;
@@ -104,7 +110,8 @@ export class Input {
   }
 
   take(): Command {
-    const command = this.commands.shift()!;
+    const command = this.next;
+    this.commands.shift();
     this.commandsBytes -= memoryOf(command);
     this.takenBytes += memoryOf(command);
     return command;
@@ -113,7 +120,7 @@ export class Input {
   /** Takes the next command, and those after it that fit. */
   takeWhile(fits: (command: Command) => boolean): readonly Command[] {
     const taken = [this.take()];
-    while (this.commands.length > 0 && fits(this.commands.peek()!)) taken.push(this.take());
+    while (this.commands.length > 0 && fits(this.next)) taken.push(this.take());
     return taken;
   }
 

@@ -1,6 +1,7 @@
+import { present } from '../../base/assert.ts';
 import { EMPTY_BYTES } from '../../base/bytes.ts';
 import { TOO_MANY_CLIENTS } from '../../protocol/errors.ts';
-import { type LinkKind, parseState } from '../../protocol/gateway.ts';
+import { type LinkKind, parseState, REPEATS_LOGIN } from '../../protocol/gateway.ts';
 import { encodeRequest, encodeRequests } from '../../protocol/resp/request-writer.ts';
 import type { KnownNode } from '../cluster/known-node.ts';
 import { Link } from '../cluster/link.ts';
@@ -13,16 +14,12 @@ import type { Connection } from './connection.ts';
 /** Thrown if the client can't have a link any more, as after a change of its password. */
 export class Rejected extends Error {}
 
-/** Sends commands, and waits. @returns their replies; null if the link has closed before the last */
-export function* exchange(
-  link: Link,
-  bytes: Uint8Array,
-  count: number,
-): Task<readonly RawReply[] | null> {
+/** Sends a command, and waits. @returns its reply; null if the link has closed before that */
+export function* exchange(link: Link, command: Uint8Array): Task<RawReply | null> {
   const replies: RawReply[] = [];
-  link.ask(bytes, count, (reply) => replies.push(reply));
+  link.ask(command, 1, (reply) => replies.push(reply));
   while (link.owesReplies) yield;
-  return replies.length === count ? replies : null;
+  return replies[0] ?? null;
 }
 
 /** Waits for the next tick, or a change of the cluster's destination. */
@@ -31,8 +28,16 @@ export function* nap(connection: Connection): Task {
   yield;
 }
 
-export const attachCommand = ({ context, id }: Connection, kind: LinkKind): Uint8Array =>
-  encodeRequest(['GATEWAY', 'ATTACH', context.cluster.id!, `${id}`, kind]);
+export function attachCommand({ context, id, setup }: Connection, kind: LinkKind): Uint8Array {
+  const words = [
+    'GATEWAY',
+    'ATTACH',
+    present(context.cluster.id, "the cluster's id"),
+    `${id}`,
+    kind,
+  ];
+  return encodeRequest(setup.login.length > 0 ? [...words, REPEATS_LOGIN] : words);
+}
 
 /** Gives a link the client's setup, or closes it. @throws Rejected */
 export function* setUp(connection: Connection, link: Link, kind: LinkKind): Task {
@@ -75,14 +80,14 @@ export function* openLink(
 ): Task<Link | null> {
   const { openings } = connection.context;
   try {
-    while (!openings.take(connection)) yield;
+    while (!openings.acquire(connection)) yield;
     const node = choose();
     if (node === null) return null;
     const link = new Link(node, connection);
     yield* setUp(connection, link, kind);
     return link.isClosed ? null : link;
   } finally {
-    openings.leave(connection);
+    openings.release(connection);
   }
 }
 
@@ -94,8 +99,8 @@ export function usableLink({ context: { cluster }, link, setup }: Connection): L
   return link.node === cluster.destination || mayStay ? link : null;
 }
 
-/** Replaces the client's link by one to the cluster's destination. @returns null if that has failed */
-export function* move(connection: Connection): Task<Link | null> {
+/** Replaces the client's link by one to the cluster's destination. @returns false if that has failed */
+export function* move(connection: Connection): Task<boolean> {
   connection.link?.retire();
   const link = yield* openLink(
     connection,
@@ -103,5 +108,5 @@ export function* move(connection: Connection): Task<Link | null> {
     'commands',
   );
   connection.link = link ?? connection.link;
-  return link;
+  return link !== null;
 }

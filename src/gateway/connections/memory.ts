@@ -1,3 +1,4 @@
+import { present } from '../../base/assert.ts';
 import type { Limits } from '../../base/limits.ts';
 import { MemoryAccount } from '../../base/memory-account.ts';
 import { SMALL_BYTES } from '../constants.ts';
@@ -46,7 +47,7 @@ export class Memory {
     if (bytes >= CHARGED_BYTES_MIN || this.usedBytes > 0)
       account.set(user, bytes < CHARGED_BYTES_MIN ? 0 : bytes);
     while (this.usedBytes > this.limits.clientsBytesMax) {
-      const greediest = account.greediest!;
+      const greediest = present(account.greediest, 'the client with the most bytes');
       account.set(greediest, 0);
       greediest.shed('the buffers of all clients are full, and it held the most');
     }

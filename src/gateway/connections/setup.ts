@@ -1,3 +1,4 @@
+import { present } from '../../base/assert.ts';
 import { byteString, concatBytes, EMPTY_BYTES } from '../../base/bytes.ts';
 import { DEFAULT_NAME } from '../../kv/access/user.ts';
 import { isWord } from '../../protocol/commands/word-hash.ts';
@@ -14,6 +15,9 @@ const NEW_STATE: ConnectionState = {
   profile: '',
 };
 
+/** Has the effect of a rejected MULTI: the node rejects all commands up to EXEC or DISCARD. */
+const REJECT_MULTI = encodeRequest(['GATEWAY', 'REJECT', 'MULTI', 'ERR no node was reachable']);
+
 /** All that a new link needs to continue a client's connection. */
 export class Setup {
   /** As a node has last reported it. */
@@ -29,6 +33,8 @@ export class Setup {
   /** Whether EXEC will change the state, as with a queued SELECT. */
   hasQueuedSetup = false;
   heldBytes = 0;
+  /** How many transactions the client has begun. */
+  transactions = 0;
 
   /** Whether the client is between WATCH or MULTI and EXEC. */
   get isInTransaction(): boolean {
@@ -44,7 +50,9 @@ export class Setup {
 
   /** Records the state after these commands. */
   update(state: ConnectionState, commands: readonly Command[] = []): void {
+    const wasInTransaction = this.isInTransaction;
     this.state = state;
+    if (!wasInTransaction && this.isInTransaction) this.transactions++;
     if (state.transaction !== 'open') {
       this.queue = [];
       this.queuedCommands = 0;
@@ -69,16 +77,21 @@ export class Setup {
         transaction: 'none',
         isWatching: state.isWatching && state.transaction === 'none',
       });
-    else if (kind === 'multi' || state.transaction !== 'none')
-      this.update({ ...state, transaction: 'aborted' });
-    else if (name === 'watch') this.update({ ...state, isWatching: true });
+    else if (kind === 'multi' && state.transaction === 'none') {
+      this.update({ ...state, transaction: 'open' });
+      this.queue = [REJECT_MULTI];
+      this.queuedCommands = 1;
+    } else if (state.transaction !== 'none') {
+      if (this.queue[0] !== REJECT_MULTI) this.update({ ...state, transaction: 'aborted' });
+    } else if (name === 'watch') this.update({ ...state, isWatching: true });
   }
 
   /** Records an AUTH or HELLO that a node has accepted. */
   loggedIn({ args, name }: Command): void {
-    if (name === 'auth') this.logIn(args.length === 2 ? null : args[1]!, args.at(-1)!);
+    const word = (at: number) => present(args.at(at), 'a word of an accepted login');
+    if (name === 'auth') this.logIn(args.length === 2 ? null : word(1), word(-1));
     for (let at = 2; name === 'hello' && at < args.length; at += 2) {
-      if (isWord(args[at]!, 'auth')) this.logIn(args[++at]!, args[at + 1]!);
+      if (isWord(word(at), 'auth')) this.logIn(word(++at), word(at + 1));
     }
   }
 

@@ -1,3 +1,4 @@
+import { present } from '../../base/assert.ts';
 import { parseNotice, STATE_PREFIX, type SubscriptionChange } from '../../protocol/gateway.ts';
 import { Type } from '../../protocol/resp/reply-reader.ts';
 import { encodeRequest, encodeRequests } from '../../protocol/resp/request-writer.ts';
@@ -28,7 +29,7 @@ export class Subscriptions {
 
   constructor(link: Link, audiences: Audiences, send: (reply: RawReply) => void) {
     this.link = link;
-    this.node = link.node.name!;
+    this.node = present(link.node.name, 'the name of a node that has answered');
     this.audiences = audiences;
     this.send = send;
     link.onMessage = (reply) => this.received(reply);
@@ -54,7 +55,7 @@ export class Subscriptions {
   /** A command has any number of replies, so a mark follows the last. A subscription changes only when
    *  the follower has delivered the messages that were published before. */
   ask(commands: readonly Command[]): void {
-    const before = commands[0]!.kind === 'subscription' ? [CATCH_UP] : [];
+    const before = commands[0]?.kind === 'subscription' ? [CATCH_UP] : [];
     this.missingMarks = before.length + 1;
     this.link.tell(encodeRequests([...before, ...commands.map(({ bytes }) => bytes), END_MARK]), 0);
   }

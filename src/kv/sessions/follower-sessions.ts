@@ -13,7 +13,7 @@ import type { SessionLimits } from '../../base/limits.ts';
 /** The fixed overhead, in bytes, that is counted for each stored reply. */
 export const REPLY_BYTES = 64;
 /** A reply of this length is always stored. REPLYTOOLONG is shorter. */
-const SHORT_REPLY_BYTES = 128;
+export const SHORT_REPLY_BYTES = 128;
 
 export const followerWritesMax = ({ sessionBytesMax }: SessionLimits): number =>
   Math.max(1, Math.floor(sessionBytesMax / 2 / (REPLY_BYTES + SHORT_REPLY_BYTES)));
@@ -30,16 +30,4 @@ export function followerReplyBudget(
 ): number {
   const room = Math.min(limits.sessionBytesMax / 2 - ownBytes, limits.bytesMax / 2 - allBytes);
   return Math.min(limits.replyBytesMax, Math.max(room - REPLY_BYTES, SHORT_REPLY_BYTES));
-}
-
-/*
- * A gateway applies no log, so a reply that isn't stored is lost in a failover. But its ordered session
- * can refuse a write without harm. So it takes none while it holds `replyBytesMax`, and in return has room
- * for the reply to a pop of the longest value.
- */
-
-/** The longest reply that an ordered session stores next. */
-export function orderedReplyBudget(limits: SessionLimits, allBytes: number): number {
-  const room = Math.max(limits.bytesMax / 2 - allBytes - REPLY_BYTES, SHORT_REPLY_BYTES);
-  return Math.min(limits.sessionBytesMax + limits.replyBytesMax, room);
 }

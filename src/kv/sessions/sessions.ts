@@ -15,12 +15,15 @@ import { rulesAt } from '../earlier/levels.ts';
 import { REREAD_BYTES, type Reread, type RereadFindings } from '../memory/reread.ts';
 import { mix, murmur3 } from '../murmur3.ts';
 import { NEWEST_RULES, type Rules } from '../rules.ts';
+import { followerReplyBudget, REPLY_BYTES, withReserve } from './follower-sessions.ts';
 import {
-  followerReplyBudget,
-  orderedReplyBudget,
-  REPLY_BYTES,
-  withReserve,
-} from './follower-sessions.ts';
+  ABANDONED_MS,
+  earlierOrderedRoom,
+  keptBytes,
+  longestReply,
+  orderedRoom,
+  PAUSE_MS,
+} from './ordered-sessions.ts';
 import { isFollowerId, isFresh, isOrderedId, SESSION_ID_BYTES } from './session-id.ts';
 
 /** Identifies one command of a client, so that it is applied only once. */
@@ -51,7 +54,7 @@ const outOfOrder = error(
 );
 const full = (what: string): ErrorReply => error(`ONCEFULL ${what}: nothing was applied`);
 const tooManySessions = full('there are too many sessions');
-const tooManyReplies = full('too many replies are not acknowledged');
+export const tooManyReplies = full('too many replies are not acknowledged');
 /** The command was applied, but its reply is not kept. */
 const tooLongReply = error(
   'REPLYTOOLONG the command was applied once, and its reply was too long to keep',
@@ -104,7 +107,9 @@ export class Sessions {
   limits: SessionLimits;
   /** The sessions by id as a byte string, ordered by the second of their last use. */
   private readonly byId: Map<string, Session> = new Map();
+  /** The stored replies of all sessions, and of the ordered ones. */
   bytes = 0;
+  orderedBytes = 0;
   /** The session of the last command, cached because a busy client often sends several commands in a
    *  row. */
   private recent: Session | null = null;
@@ -134,7 +139,7 @@ export class Sessions {
     if (isFollowerId(command.id) && !rules.followerSessionIds) return noSession;
     const isOrdered = isOrderedId(command.id);
     if (isOrdered && !rules.orderedSessions) return noSession;
-    const session = this.use(command.id, clockMs, index, owner);
+    const session = this.use(command.id, clockMs, index, owner, rules);
     if ('kind' in session) return session;
     this.acknowledge(session, command.acknowledged);
     if (command.sequence <= session.acknowledged) return acknowledgedBefore;
@@ -142,9 +147,68 @@ export class Sessions {
     if (stored !== undefined) return replyIn(stored);
     if (isOrdered && !mayFollow(session, command.sequence - 1)) return outOfOrder;
     const sessionBytesMax = isOrdered ? this.limits.replyBytesMax : this.limits.sessionBytesMax;
-    const hasRoom =
-      session.bytes < sessionBytesMax && this.makeRoom(session.id, clockMs, index, session);
-    return hasRoom ? null : tooManyReplies;
+    if (session.bytes >= sessionBytesMax) return tooManyReplies;
+    if (isOrdered && rules.orderedReplyRoom && this.isReserveFull) {
+      this.releaseAbandoned(clockMs);
+      if (this.isReserveFull) return tooManyReplies;
+    }
+    return this.makeRoom(session.id, clockMs, index, rules, session) ? null : tooManyReplies;
+  }
+
+  // The room of ordered sessions (ordered-sessions.ts).
+
+  private get isReserveFull(): boolean {
+    return this.orderedBytes >= withReserve(this.limits);
+  }
+
+  private get room(): number {
+    return orderedRoom(this.limits, this.recent!.bytes, this.orderedBytes);
+  }
+
+  /** Whether the command that `replyTo` has allowed must be undone unless `makeRoomFor` its reply. */
+  isShortOfRoom(rules: Rules): boolean {
+    if (!rules.orderedReplyRoom || !isOrderedId(this.recent!.id)) return false;
+    return this.room < longestReply(this.limits);
+  }
+
+  /** @returns false if that command has to wait, because its reply doesn't fit yet */
+  makeRoomFor(reply: Reply, clockMs: number): boolean {
+    const bytes = lengthOf(reply);
+    if (bytes > longestReply(this.limits)) return true;
+    if (bytes > this.room) this.releaseAbandoned(clockMs);
+    return bytes <= this.room;
+  }
+
+  /** Drops the replies of idle sessions, as if they were acknowledged. Those that hold the most for the
+   *  longest time go first. */
+  private releaseAbandoned(clockMs: number): void {
+    const abandoned = this.holders.filter(({ lastUsedMs }) => clockMs - lastUsedMs > ABANDONED_MS);
+    let excess = abandoned.reduce((sum, { bytes }) => sum + bytes, -keptBytes(this.limits));
+    if (excess <= 0) return;
+    const cost = ({ bytes, lastUsedMs }: Session) => bytes * (clockMs - lastUsedMs);
+    for (const session of abandoned.sort((one, other) => cost(other) - cost(one))) {
+      if (excess <= 0) return;
+      excess -= session.bytes;
+      // A cancelled number stays, so that no late copy of a later one can run.
+      let last = session.acknowledged;
+      while (mayFollow(session, last + 1)) last++;
+      this.acknowledge(session, last);
+      excess += session.bytes;
+    }
+  }
+
+  /** Called when the log's clock has jumped from `beforeMs` by more than `PAUSE_MS`. */
+  skipPause(beforeMs: number, clockMs: number, rules: Rules): void {
+    if (!rules.orderedReplyRoom || this.orderedBytes <= keptBytes(this.limits)) return;
+    for (const session of this.holders) {
+      const idleMs = beforeMs - session.lastUsedMs + PAUSE_MS;
+      if (idleMs <= ABANDONED_MS) this.touch(session, clockMs - idleMs);
+    }
+  }
+
+  /** The ordered sessions that store replies. */
+  private get holders(): Session[] {
+    return [...this.byId.values()].filter(({ bytes, id }) => bytes > 0 && isOrderedId(id));
   }
 
   /**
@@ -152,15 +216,31 @@ export class Sessions {
    * @param level the cluster's feature level
    */
   keep({ sequence }: CommandSession, reply: Reply, level = FIRST_FEATURE_LEVEL): void {
-    const losesMark = reply.kind === 'error' && !rulesAt(level).markedResults;
-    const { bytes, limits } = this;
+    const rules = rulesAt(level);
+    const losesMark = reply.kind === 'error' && !rules.markedResults;
     const session = this.recent!;
-    const room = isOrderedId(session.id)
-      ? orderedReplyBudget(limits, bytes)
-      : isFollowerId(session.id)
-        ? followerReplyBudget(limits, session.bytes, bytes)
-        : limits.replyBytesMax;
-    this.put(session, sequence, losesMark ? error(reply.text) : reply, room);
+    const kept = losesMark ? error(reply.text) : reply;
+    this.put(session, sequence, kept, this.longestReplyOf(session, rules));
+  }
+
+  private longestReplyOf({ bytes, id }: Session, rules: Rules): number {
+    const { limits } = this;
+    if (isOrderedId(id))
+      return rules.orderedReplyRoom ? longestReply(limits) : earlierOrderedRoom(limits, this.bytes);
+    if (!isFollowerId(id)) return limits.replyBytesMax;
+    return followerReplyBudget(limits, bytes, this.sharedBytes(id, rules));
+  }
+
+  /** The stored replies that compete with those of this session under `bytesMax`. */
+  private sharedBytes(id: Uint8Array, rules: Rules): number {
+    if (!rules.orderedReplyRoom) return this.bytes;
+    return isOrderedId(id) ? 0 : this.bytes - this.orderedBytes;
+  }
+
+  private count(session: Session, bytes: number): void {
+    session.bytes += bytes;
+    this.bytes += bytes;
+    if (isOrderedId(session.id)) this.orderedBytes += bytes;
   }
 
   private put(
@@ -192,14 +272,19 @@ export class Sessions {
     bytes += REPLY_BYTES;
     const share = mix(hash ^ session.idHash, sequence);
     session.replies.set(sequence, { reply: kept, bytes, share });
-    session.bytes += bytes;
-    this.bytes += bytes;
+    this.count(session, bytes);
     this.digest = (this.digest + share) | 0;
   }
 
   /** Finds the session with this id. An unknown id starts a new session if it was issued recently, and
    *  gets an error otherwise. */
-  private use(id: Uint8Array, clockMs: number, index: Index, owner: number): Session | ErrorReply {
+  private use(
+    id: Uint8Array,
+    clockMs: number,
+    index: Index,
+    owner: number,
+    rules: Rules,
+  ): Session | ErrorReply {
     const { recent } = this;
     const isRecent = recent !== null && bytesEqual(recent.id, id);
     const known = isRecent ? recent : this.byId.get(byteString(id));
@@ -210,7 +295,7 @@ export class Sessions {
       return known;
     }
     if (!isFresh(id, clockMs, index, this.limits)) return noSession;
-    if (!this.makeRoom(id, clockMs, index)) return tooManySessions;
+    if (!this.makeRoom(id, clockMs, index, rules)) return tooManySessions;
     const session = newSession(id.slice(), clockMs, 0, owner);
     this.digest = (this.digest + session.share) | 0;
     this.byId.set(byteString(id), session);
@@ -252,8 +337,7 @@ export class Sessions {
     const stored = session.replies.get(sequence);
     if (stored === undefined) return;
     session.replies.delete(sequence);
-    session.bytes -= stored.bytes;
-    this.bytes -= stored.bytes;
+    this.count(session, -stored.bytes);
     this.digest = (this.digest - stored.share) | 0;
   }
 
@@ -280,12 +364,13 @@ export class Sessions {
     id: Uint8Array,
     clockMs: number,
     index: Index,
+    rules: Rules,
     inUse: Session | null = null,
   ): boolean {
     const { sessionsMax } = this.limits;
     const bytesMax = isFollowerId(id) ? withReserve(this.limits) : this.limits.bytesMax;
     const newSessions = inUse === null ? 1 : 0;
-    while (this.byId.size + newSessions > sessionsMax || this.bytes >= bytesMax) {
+    while (this.byId.size + newSessions > sessionsMax || this.sharedBytes(id, rules) >= bytesMax) {
       const [oldest] = this.byId.values();
       if (oldest === undefined || oldest === inUse) return false;
       if (isFresh(oldest.id, clockMs, index, this.limits)) return false;
@@ -297,7 +382,7 @@ export class Sessions {
   private remove(session: Session): void {
     for (const { share } of session.replies.values()) this.digest = (this.digest - share) | 0;
     this.digest = (this.digest - session.share) | 0;
-    this.bytes -= session.bytes;
+    this.count(session, -session.bytes);
     this.byId.delete(byteString(session.id));
     if (this.recent === session) this.recent = null;
   }
@@ -378,6 +463,14 @@ function mayFollow({ acknowledged, replies }: Session, sequence: number): boolea
   const reply = replies.get(sequence)?.reply;
   if (reply === undefined) return sequence <= acknowledged;
   return typeof reply === 'string' || !isCancelled(reply);
+}
+
+/** The length of a reply as it is stored. */
+function lengthOf(reply: Reply): number {
+  if (reply === OK) return ENCODED_OK.bytes;
+  const writer = new ByteWriter();
+  writeReply(writer, reply);
+  return writer.length;
 }
 
 const replyIn = ({ reply }: StoredReply): Reply =>

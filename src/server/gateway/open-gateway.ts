@@ -18,6 +18,12 @@ import { loadTls, type ServerTlsFiles } from '../server-tls.ts';
 /** Each client has its own connection to a node. */
 const SOCKETS_PER_CLIENT = 2;
 
+/** The end of a stop's time is kept for closing the clients that are still inside a transaction. */
+const CLOSING_MS = 500;
+
+/** systemd starts the next gateway only when this one has ended. Elsewhere, it may need the port now. */
+const successorWaits = (): boolean => 'INVOCATION_ID' in process.env;
+
 export interface GatewaySettings {
   readonly nodes: readonly Address[];
   /** TLS to the nodes; null if they have none. */
@@ -77,10 +83,11 @@ export async function openGateway(settings: GatewaySettings): Promise<OpenGatewa
     const toNodes = await policyOf(settings.tls, 'client');
     const toClients = await policyOf(settings.listenTls, 'server');
     const limits = withDescriptors({ ...defaultLimits, clientsMax }, SOCKETS_PER_CLIENT, log);
+    const clock = new NodeClock();
     const gateway = new Gateway({
       nodes,
       network: new NodeNetwork(() => {}, new SharedLookup(), toNodes),
-      clock: new NodeClock(),
+      clock,
       random: new Prng(randomInt(2 ** 48 - 1)),
       log,
       onBug: (error) => log(bugLine(error)),
@@ -93,8 +100,12 @@ export async function openGateway(settings: GatewaySettings): Promise<OpenGatewa
       new Promise<boolean>((resolve) => {
         const timer = setTimeout(resolve, timeoutMs, false);
         cleanUps.push(() => clearTimeout(timer));
-        listener.close();
-        gateway.stop(() => resolve(true));
+        const closeAtMs = clock.now() + Math.max(timeoutMs - CLOSING_MS, timeoutMs / 2);
+        const patienceMs = successorWaits() ? closeAtMs - clock.now() - CLOSING_MS : 0;
+        gateway.awaitTransactions(patienceMs, () => {
+          listener.close();
+          gateway.stop(() => resolve(true), closeAtMs - clock.now());
+        });
       });
     return { gateway, clientsMax: limits.clientsMax, stop, close };
   } catch (error) {

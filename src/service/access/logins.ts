@@ -3,11 +3,13 @@ import type { Reply } from '../../base/reply.ts';
 import { sha256 } from '../../base/sha256.ts';
 import type { Account } from '../../kv/access/users.ts';
 import type { StateView } from '../../kv/state-view.ts';
+import type { Address } from '../../platform/network.ts';
 import type { Passwords } from '../../platform/passwords.ts';
 import { tryAgain, wrongPassword } from '../../protocol/errors.ts';
 import type { NodeView } from '../../replica/node-view.ts';
 import { AwaitedReply } from '../clients/awaited-reply.ts';
 import type { Deferred } from '../clients/deferred-reply.ts';
+import type { GatewayLink } from '../gateway/gateway-link.ts';
 import type { LocalReads } from '../requests/local-reads.ts';
 import type { ServiceContext } from '../service-context.ts';
 import type { FirstAdministrator } from './first-administrator.ts';
@@ -28,6 +30,10 @@ interface Login {
   readonly host: string;
   readonly name: string;
   readonly secret: Uint8Array;
+  /** The name and a hash of the password. Equal logins share one check. */
+  readonly credentials: string;
+  /** Whether a gateway repeats the login of a connection that has moved to this node. */
+  readonly isRepeated: boolean;
   readonly arrivedMs: number;
   nowMs: number;
   /** Undefined until the password was checked; null: it is wrong. */
@@ -42,9 +48,15 @@ interface Login {
   hasCaughtUp: (() => boolean) | null;
 }
 
+/** The connection that logs in. */
+interface Applicant {
+  readonly remote: Address;
+  readonly gateway: GatewayLink | null;
+}
+
 /** The pending logins from one host. */
 interface Host {
-  readonly logins: Login[];
+  logins: Login[];
   /** No password from this host is checked before this time. */
   readyAtMs: number;
 }
@@ -52,7 +64,8 @@ interface Host {
 /**
  * Checks the passwords of logins. Hashing is slow, so one password is checked at a time, and the
  * hosts take turns. A client that tries many passwords therefore delays only clients on its own
- * host. A password that was right before is accepted at once.
+ * host, and not those that a gateway has moved here: they come first. A password that was right before is
+ * accepted immediately.
  */
 export class Logins {
   private readonly machine: StateView;
@@ -84,7 +97,7 @@ export class Logins {
    * @param onRight called with the user if the password is right. Returns the reply.
    */
   logIn(
-    host: string,
+    { gateway, remote: { host } }: Applicant,
     name: string,
     password: Uint8Array,
     nowMs: number,
@@ -106,7 +119,18 @@ export class Logins {
       account: null,
       hasCaughtUp: null,
     };
-    const login: Login = { host, name, secret, arrivedMs: nowMs, nowMs, ...checked };
+    const credentials = name + fastHash(secret);
+    const isRepeated = gateway?.repeatsLogin === true;
+    const login: Login = {
+      host,
+      name,
+      secret,
+      credentials,
+      isRepeated,
+      arrivedMs: nowMs,
+      nowMs,
+      ...checked,
+    };
     this.add(login);
     return new AwaitedReply(
       () => this.wakeAtMs(login),
@@ -173,26 +197,33 @@ export class Logins {
     for (const [address, host] of this.hosts) {
       if (host.readyAtMs > nowMs) continue;
       this.hosts.delete(address);
-      const login = host.logins.shift();
+      const login = host.logins.find(({ isRepeated }) => isRepeated) ?? host.logins[0];
       if (login === undefined) continue;
       this.hosts.set(address, host); // as the last one
-      // The cache is checked again, because after a failover many clients of one user log in at once.
+      // The cache is checked again, because the password may have been right from a different host.
       const known = this.recognized(login);
       if (known !== null) {
-        login.result = known;
-        this.wake();
+        this.conclude(host, login, known);
         return;
       }
       this.isBusy = true;
       this.check(login, (account) => {
         this.isBusy = false;
-        login.result = account;
-        login.refusedMs = login.nowMs;
         if (account === null) host.readyAtMs = login.nowMs + WRONG_MS;
-        this.wake();
+        this.conclude(host, login, account);
       });
       return;
     }
+  }
+
+  /** Gives the result of a check to all the host's logins with the same credentials. */
+  private conclude(host: Host, checked: Login, result: Account | null): void {
+    const { account, credentials, nowMs, usersChanges } = checked;
+    for (const login of host.logins)
+      if (login.credentials === credentials)
+        Object.assign(login, { account, refusedMs: nowMs, result, usersChanges });
+    host.logins = host.logins.filter((login) => login.credentials !== credentials);
+    this.wake();
   }
 
   /** The user's account if the password is in the cache of verified passwords; otherwise null. */

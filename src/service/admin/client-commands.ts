@@ -11,6 +11,7 @@ import {
   notAnInteger,
   syntaxError,
   trackingNeedsOptIn,
+  unblockedByClient,
   unrecognizedOption,
 } from '../../protocol/errors.ts';
 import { inSlices } from '../clients/awaited-reply.ts';
@@ -188,14 +189,21 @@ function flagsOf({ profile, socket, subscribed }: ListedClient): string {
   return flags === '' ? 'N' : flags;
 }
 
-export const unblock: ConnectionHandler<'connections'> = (_connection, services, args) => {
+export const unblock: ConnectionHandler<'connections' | 'waiting'> = (
+  _connection,
+  services,
+  args,
+) => {
   const [, , idText, reason] = args as [Uint8Array, Uint8Array, Uint8Array, Uint8Array?];
   const isError = reason !== undefined && isWord(reason, 'error');
   if (reason !== undefined && !isError && !isWord(reason, 'timeout')) return badUnblockReason;
   const wanted = parseInt64(byteString(idText));
   if (wanted === null) return notAnInteger;
   for (const client of services.connections) {
-    if (shownId(client) === wanted && client.socket.unblock(isError)) return integer(1);
+    if (shownId(client) !== wanted) continue;
+    if (client.socket.unblock(isError)) return integer(1);
+    if (services.waiting.tickets.unblock(client, isError ? unblockedByClient : null))
+      return integer(1);
   }
   return integer(0);
 };

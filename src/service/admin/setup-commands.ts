@@ -128,16 +128,10 @@ export const auth: ConnectionHandler<'logins' | 'sentinel', ListedClient> = (
     return isAnyNode && view.stateAgeMs === null ? catchingUp(view) : noPassword;
   }
   const name = args.length === 2 ? DEFAULT_NAME : byteString(args[1]!);
-  return services.logins.logIn(
-    connection.remote.host,
-    name,
-    args.at(-1)!,
-    services.now(),
-    (account) => {
-      connection.identity.logIn(account);
-      return OK;
-    },
-  );
+  return services.logins.logIn(connection, name, args.at(-1)!, services.now(), (account) => {
+    connection.identity.logIn(account);
+    return OK;
+  });
 };
 
 export const hello: ConnectionHandler<'logins' | 'sentinel', ListedClient> = (
@@ -157,11 +151,16 @@ export const hello: ConnectionHandler<'logins' | 'sentinel', ListedClient> = (
   };
   const { account, isMember } = connection.identity;
   if (options.user === null) return account === null && !isMember ? helloNeedsLogin : greet();
-  const { host } = connection.remote;
-  return services.logins.logIn(host, options.user, options.password, services.now(), (account) => {
-    connection.identity.logIn(account);
-    return greet();
-  });
+  return services.logins.logIn(
+    connection,
+    options.user,
+    options.password,
+    services.now(),
+    (account) => {
+      connection.identity.logIn(account);
+      return greet();
+    },
+  );
 };
 
 function tellRole(client: ConnectedClient, { sentinel, view }: Services<'sentinel'>): Reply {

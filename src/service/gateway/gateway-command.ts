@@ -16,6 +16,7 @@ import {
   GATEWAY_CLIENT_ID_MIN,
   type NewCommand,
   parseState,
+  REPEATS_LOGIN,
 } from '../../protocol/gateway.ts';
 import { AwaitedReply } from '../clients/awaited-reply.ts';
 import type {
@@ -45,14 +46,14 @@ const textOf = (word: Uint8Array | undefined): string =>
 
 const stateReply = (client: ListedClient): Reply => simple(formatState(stateOf(client)));
 
-const attach: Handler = (client, { view }, [cluster, id, kindWord]) => {
+const attach: Handler = (client, { view }, [cluster, id, kindWord, ...rest]) => {
   const clientId = id === undefined ? null : parseDigits(id);
   const kind = textOf(kindWord);
   if (clientId === null || clientId < GATEWAY_CLIENT_ID_MIN) return syntaxError;
   if (kind !== 'commands' && kind !== 'relayed') return syntaxError;
   if (textOf(cluster) !== clusterHashOf(view))
     return tryAgain('this node belongs to a different cluster');
-  client.attach({ clientId, kind });
+  client.attach({ clientId, kind, repeatsLogin: textOf(rest.at(-1)) === REPEATS_LOGIN });
   return stateReply(client);
 };
 

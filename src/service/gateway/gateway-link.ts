@@ -5,6 +5,8 @@ export interface GatewayLink {
   /** The id that the client knows. It is the same at every node. */
   readonly clientId: number;
   readonly kind: LinkKind;
+  /** Whether the client was logged in at an earlier node, as the gateway claims. */
+  readonly repeatsLogin: boolean;
 }
 
 interface MayBeLink {

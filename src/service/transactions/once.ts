@@ -2,15 +2,17 @@ import { parseDigits } from '../../base/digits.ts';
 import { LEVEL_WITH } from '../../base/feature-level.ts';
 import { bulk, error, type Reply } from '../../base/reply.ts';
 import type { CommandSession } from '../../kv/commands/command.ts';
+import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
 import { isWord } from '../../kv/commands/keywords.ts';
 import { outcome } from '../../kv/commands/once.ts';
 import { formatSessionId, newSessionId, parseSessionId } from '../../kv/sessions/session-id.ts';
 import { resolveCommand } from '../../protocol/commands/command-table.ts';
 import { type ErrorReply, notAnInteger, wrongArity } from '../../protocol/errors.ts';
-import type { RequestingClient, RequestParts, Services } from '../clients/client.ts';
+import type { OuterCommand, RequestingClient, RequestParts, Services } from '../clients/client.ts';
 import type { Deferred } from '../clients/deferred-reply.ts';
 import { hidesOnce } from '../gateway/gateway-link.ts';
 import { needsUpgrade, noLeader } from '../requests/refusals.ts';
+import { attemptInSession } from '../waiting/session-attempt.ts';
 import { MAY_FIND } from '../waiting/waiting-command.ts';
 import { execute } from './transaction-commands.ts';
 
@@ -65,9 +67,15 @@ export function once(
       `ERR ONCE can't run ${spec.name.replace('|', ' ').toUpperCase()}: it isn't replicated`,
     );
   }
-  connection.dispatcher.replicate(spec, command, false, { session, level: 'log', args });
+  const outer: OuterCommand = { session, level: 'log', args };
+  if (hidesOnce(connection) && isBlockingPop(spec, command))
+    return attemptInSession(connection, services, spec, command, outer);
+  connection.dispatcher.replicate(spec, command, false, outer);
   return null;
 }
+
+const isBlockingPop = (spec: ReplicatedCommand, args: readonly Uint8Array[]): boolean =>
+  !spec.isRead && Boolean(spec.waiting?.timeoutMs(args));
 
 /** `ONCE WAIT command [arg ...]`: waits until a blocking pop, which doesn't wait in a session, may find
  *  something. */
@@ -86,8 +94,7 @@ function waitWithoutTaking(
   if ('kind' in spec) return spec;
   const forbidden = connection.identity.refusalTo(spec, command);
   if (forbidden !== null) return forbidden;
-  if (spec.where === 'connection' || spec.isRead || !spec.waiting?.timeoutMs(command))
-    return onlyPops;
+  if (spec.where === 'connection' || !isBlockingPop(spec, command)) return onlyPops;
   if (connection.capabilities.nowait) return MAY_FIND;
   if (connection.dispatcher.hold(args)) return null;
   if (hidesOnce(connection)) connection.activity.accepted(spec);

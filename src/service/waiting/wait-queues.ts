@@ -5,15 +5,26 @@ import { loopStep } from '../../base/long-loops.ts';
 import type { AwaitedKeys } from '../../kv/changes/awaited-keys.ts';
 import type { Want } from '../../kv/commands/blocking/supply.ts';
 import type { Timer } from '../../platform/clock.ts';
-import type { WaitingCommand } from './waiting-command.ts';
+import type { Demand } from './demand.ts';
+
+/** A blocking command, or the ticket of a gateway's client. */
+export interface Waiter {
+  readonly demand: Demand;
+  /** How much of a key's supply is left to this waiter when it is woken. */
+  readonly portion: number;
+  /** The queues that it has joined. `WaitQueues` sets them. */
+  queues: readonly WaitQueue[];
+  /** Called when one of its keys may have an element for it. */
+  wake(): void;
+}
 
 /** The blocking commands that wait for the same thing at one key. One check of the key serves all of
  *  them. */
 export interface WaitQueue {
   readonly key: string;
   readonly want: Want;
-  /** The waiting commands, oldest first. A queue is removed when it becomes empty. */
-  readonly commands: Set<WaitingCommand>;
+  /** Oldest first. A queue is removed when it becomes empty. */
+  readonly waiters: Set<Waiter>;
   /** Fires when a pending entry has been idle long enough for XREADGROUP … CLAIM. */
   claimTimer: Timer | null;
 }
@@ -71,8 +82,23 @@ export class WaitQueues {
     return [...groups].flatMap((group) => [...(own.byGroup?.get(group) ?? [])]);
   }
 
-  /** Puts a command at the end of a queue, unless it is already in it. */
-  join(key: string, want: Want, waits: WaitingCommand): WaitQueue {
+  areSame({ wants }: Demand, { wants: others }: Demand): boolean {
+    const isSame = ([key, want]: Demand['wants'][number], at: number) =>
+      key === others[at]![0] && nameOf(want) === nameOf(others[at]![1]);
+    return wants.length === others.length && wants.every(isSame);
+  }
+
+  /** Puts a waiter at the end of the queues for its keys. */
+  joinAll(waiter: Waiter): void {
+    waiter.queues = waiter.demand.wants.map(([key, want]) => this.join(key, want, waiter));
+  }
+
+  leaveAll(waiter: Waiter): void {
+    for (const queue of waiter.queues) this.leave(queue, waiter);
+    waiter.queues = [];
+  }
+
+  private join(key: string, want: Want, waiter: Waiter): WaitQueue {
     loopStep();
     let own = this.byKey.get(key);
     if (own === undefined) {
@@ -83,7 +109,7 @@ export class WaitQueues {
     const name = nameOf(want);
     let queue = own.byWant.get(name);
     if (queue === undefined) {
-      queue = { key, want, commands: new Set(), claimTimer: null };
+      queue = { key, want, waiters: new Set(), claimTimer: null };
       own.byWant.set(name, queue);
       this.queues.add(queue);
       if ('group' in want) {
@@ -92,13 +118,13 @@ export class WaitQueues {
         own.byGroup.set(group, (own.byGroup.get(group) ?? new Set<WaitQueue>()).add(queue));
       }
     }
-    queue.commands.add(waits);
+    queue.waiters.add(waiter);
     return queue;
   }
 
-  leave(queue: WaitQueue, waits: WaitingCommand): void {
-    const { commands, key, want } = queue;
-    if (!commands.delete(waits) || commands.size > 0) return;
+  private leave(queue: WaitQueue, waiter: Waiter): void {
+    const { key, waiters, want } = queue;
+    if (!waiters.delete(waiter) || waiters.size > 0) return;
     queue.claimTimer?.cancel();
     this.queues.delete(queue);
     loopStep();

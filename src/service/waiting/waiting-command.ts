@@ -18,7 +18,8 @@ import { noLeader } from '../requests/refusals.ts';
 import { type Request, type Requester, withdrawn } from '../requests/request.ts';
 import { routeOf } from '../requests/route.ts';
 import { type Demand, demandOf } from './demand.ts';
-import type { WaitQueue } from './wait-queues.ts';
+import type { Ticket } from './tickets.ts';
+import type { Waiter, WaitQueue } from './wait-queues.ts';
 import type { WaitingCommands } from './waiting-commands.ts';
 
 /** A blocking command as the client has sent it. */
@@ -29,6 +30,8 @@ export interface BlockingCommand {
   readonly demand: Demand;
   /** False in ONCE WAIT: the client makes the attempts itself. */
   readonly takes: boolean;
+  /** What stands for a gateway's ONCE WAIT in the queues; otherwise null. */
+  readonly ticket: Ticket | null;
 }
 
 /** The replies of ONCE WAIT. */
@@ -96,7 +99,7 @@ type WaitState = 'untried' | 'blocked' | 'over';
  * finds nothing, the command waits here until `WaitingCommands` sees one of its keys change, and
  * tries again.
  */
-export class WaitingCommand implements Deferred, Requester {
+export class WaitingCommand implements Deferred, Requester, Waiter {
   readonly isWork = false;
   readonly isBlocking = true;
   readonly wakeAtMs = Number.POSITIVE_INFINITY;
@@ -104,7 +107,6 @@ export class WaitingCommand implements Deferred, Requester {
   readonly heapBytes: number;
   readonly client: RequestingClient;
   command: BlockingCommand;
-  /** The wait queues that this command has joined. `WaitingCommands` sets them. */
   queues: readonly WaitQueue[] = [];
   lastWriteIndex: Index = INDEX_ZERO;
   /** The `$` arguments whose IDs aren't known yet. */
@@ -135,11 +137,24 @@ export class WaitingCommand implements Deferred, Requester {
     this.command = command;
     this.lastIds = lastIdsIn(command);
     if (!command.takes) {
-      this.state = 'blocked';
+      this.state = command.ticket?.hasFoundNothing === false ? 'untried' : 'blocked';
       this.nothing = TIMED_OUT;
     }
     this.bytes = command.args.reduce((sum, { length }) => sum + length, 0);
     this.heapBytes = command.demand.wants.reduce((sum, want) => sum + heapBytesOf(want), 0);
+  }
+
+  get demand(): Demand {
+    return this.command.demand;
+  }
+
+  get portion(): number {
+    return this.command.demand.portion;
+  }
+
+  /** Whether ONCE WAIT has told its client to make an attempt. */
+  get mayFind(): boolean {
+    return this.reply === MAY_FIND;
   }
 
   get isTrying(): boolean {
@@ -161,7 +176,6 @@ export class WaitingCommand implements Deferred, Requester {
     return reply === this.nothing || reply.kind === 'error' ? null : 'took';
   }
 
-  /** Called when one of the command's keys may have an element for it. */
   wake(): void {
     if (this.isTrying) this.hasEvents = true;
     else this.try();
@@ -173,12 +187,13 @@ export class WaitingCommand implements Deferred, Requester {
       return;
     }
     const { client, services } = this;
-    const { inline, spec, args: given } = this.command;
+    const { inline, spec, args: given, ticket } = this.command;
     this.hasEvents = false;
     // The user may have lost the permission during the wait.
     const refusal = client.identity.refusalTo(spec, given);
     if (refusal === null && !this.command.takes) {
-      this.others.recheckLater(this);
+      if (ticket === null) this.others.recheckLater(this);
+      else ticket.isDue = this.ending === 'timeout' && !ticket.hasFoundNothing;
       this.end(services.view.leader === null ? noLeader(services.view) : MAY_FIND);
       return;
     }
@@ -211,7 +226,7 @@ export class WaitingCommand implements Deferred, Requester {
     // Check the keys again if one of them may still have an element for which no other waiting command
     // was woken.
     const mayBeLeft =
-      this.hasEvents || request.isWithdrawn || (!isNothing && this.queues.length > 1);
+      this.hasEvents || request.isWithdrawn || (!isNothing && this.demand.wants.length > 1);
     if (mayBeLeft || reply.kind === 'error') this.others.recheck(this);
     if (this.isOver) return;
     if (isNothing) {
@@ -290,6 +305,7 @@ export class WaitingCommand implements Deferred, Requester {
 
   endWait(instead: ErrorReply | null = null): void {
     if (instead !== null || !this.command.takes) this.nothing = instead ?? NULL_ARRAY;
+    if (!this.command.takes) this.end(this.nothing);
     this.expire();
   }
 

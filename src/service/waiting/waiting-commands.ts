@@ -5,18 +5,18 @@ import type { Supply } from '../../kv/commands/blocking/supply.ts';
 import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { RequestingClient, RequestParts, Services } from '../clients/client.ts';
+import { hidesOnce } from '../gateway/gateway-link.ts';
 import { routeOf } from '../requests/route.ts';
 import type { ServiceContext } from '../service-context.ts';
 import { demandOf } from './demand.ts';
 import { LogTime } from './log-time.ts';
-import { type WaitQueue, WaitQueues } from './wait-queues.ts';
+import { TAKE_MS, Tickets } from './tickets.ts';
+import { type Waiter, type WaitQueue, WaitQueues } from './wait-queues.ts';
 import { WaitingCommand } from './waiting-command.ts';
 
 /** The shortest wait for a pending entry to become idle. It limits the rate of attempts while the
  *  log's clock stands still. */
 const CLAIM_DELAY_MIN_MS = 10;
-/** How long an element is left to a client that ONCE WAIT has woken, before the next one is woken. */
-const TAKE_MS = 250;
 
 /**
  * Schedules the blocking commands of this node's clients. The commands that wait for the same thing at a
@@ -28,6 +28,7 @@ const TAKE_MS = 250;
  * checked again when an earlier attempt ends.
  */
 export class WaitingCommands {
+  readonly tickets: Tickets;
   private readonly context: ServiceContext;
   private readonly queues: WaitQueues;
   private readonly logTime = new LogTime();
@@ -45,7 +46,11 @@ export class WaitingCommands {
 
   constructor(context: ServiceContext) {
     this.context = context;
-    this.queues = new WaitQueues(context.machine.awaitedKeys);
+    const { machine, options } = context;
+    const queues = new WaitQueues(machine.awaitedKeys);
+    const recheck = (waiter: Waiter) => this.recheck(waiter);
+    this.queues = queues;
+    this.tickets = new Tickets({ clock: options.clock, machine, queues, recheck });
   }
 
   /** How many keys clients are waiting for. */
@@ -72,7 +77,12 @@ export class WaitingCommands {
     const parsed = spec.parse(kept, services.limits);
     if (parsed.kind === 'error') return parsed;
     const demand = demandOf(spec, kept, parsed, client.profile.database);
-    const command = { spec, args: kept, inline, demand, takes };
+    const ticket = !takes && hidesOnce(client) ? this.tickets.take(client, demand) : null;
+    if (ticket?.unblockedWith) {
+      this.tickets.answered(client, ticket, false);
+      return ticket.unblockedWith;
+    }
+    const command = { spec, args: kept, inline, demand, takes, ticket };
     const waits = new WaitingCommand(client, services, this, command);
     const { machine, view } = this.context;
     // If earlier commands wait for all these keys, the keys are empty and those commands are served
@@ -86,7 +96,8 @@ export class WaitingCommands {
           this.queues.find(key, want) !== undefined &&
           !machine.hasOtherType(...splitFullName(key), want.type),
       );
-    this.enqueue(waits);
+    if (ticket === null) this.enqueue(waits);
+    else ticket.arrive(waits);
     const timeoutMs = spec.waiting!.timeoutMs(kept);
     if (timeoutMs !== null && timeoutMs < Number.POSITIVE_INFINITY) {
       const timer = clock.timer(clock.now() + timeoutMs, () => {
@@ -107,9 +118,8 @@ export class WaitingCommands {
 
   /** Moves a command from its current queues to those for the keys that it waits for. */
   enqueue(waits: WaitingCommand): void {
-    for (const queue of waits.queues) this.queues.leave(queue, waits);
-    const { wants } = waits.command.demand;
-    waits.queues = wants.map(([key, want]) => this.queues.join(key, want, waits));
+    this.queues.leaveAll(waits);
+    this.queues.joinAll(waits);
   }
 
   began(waits: WaitingCommand): void {
@@ -127,10 +137,10 @@ export class WaitingCommands {
    * Checks the command's keys again in this turn, because another command may find an element
    * there.
    */
-  recheck(waits: WaitingCommand): void {
+  recheck({ demand }: Waiter): void {
     // The queues are looked up again, because a command that has ended is in no queue, and its former
     // queues may have been replaced.
-    for (const [key, want] of waits.command.demand.wants) {
+    for (const [key, want] of demand.wants) {
       const queue = this.queues.find(key, want);
       if (queue !== undefined) this.toCheck.add(queue);
     }
@@ -158,7 +168,9 @@ export class WaitingCommands {
     this.began(waits);
     this.timers.get(waits)?.cancel();
     this.timers.delete(waits);
-    for (const queue of waits.queues) this.queues.leave(queue, waits);
+    this.queues.leaveAll(waits);
+    const { ticket } = waits.command;
+    if (ticket !== null) this.tickets.answered(waits.client, ticket, waits.mayFind);
   }
 
   // The methods that the node calls in its turns and on events.
@@ -219,10 +231,10 @@ export class WaitingCommands {
     // If a pending entry can be claimed, at least one command is woken. Its claim changes the key, which
     // wakes the next command if more can be claimed.
     let left = claimDelayMs <= 0 ? Math.max(count, 1) : count;
-    for (const waits of queue.commands) {
+    for (const waiter of queue.waiters) {
       if (left <= 0) return;
-      left -= waits.command.demand.portion;
-      waits.wake();
+      left -= waiter.portion;
+      waiter.wake();
     }
   }
 
@@ -230,7 +242,7 @@ export class WaitingCommands {
   private checkAfter(queue: WaitQueue, delayMs: number, nowMs: number): void {
     queue.claimTimer?.cancel();
     queue.claimTimer = null;
-    if (delayMs <= 0 || delayMs === Number.POSITIVE_INFINITY || queue.commands.size === 0) return;
+    if (delayMs <= 0 || delayMs === Number.POSITIVE_INFINITY || queue.waiters.size === 0) return;
     const { options, turns } = this.context;
     queue.claimTimer = options.clock.timer(nowMs + Math.max(delayMs, CLAIM_DELAY_MIN_MS), () => {
       this.toCheck.add(queue);

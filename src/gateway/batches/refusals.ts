@@ -1,36 +1,24 @@
 import { error } from '../../base/reply.ts';
-import { asLoading, reasonIn, tryAgain } from '../../protocol/errors.ts';
+import { asLoading, reasonIn, tryAgain, unknownOutcome } from '../../protocol/errors.ts';
 import { codeOf, errorReply, OK, QUEUED, type RawReply, textOf } from '../cluster/replies.ts';
 import type { Command } from '../commands/command.ts';
+import type { Step } from './step.ts';
 
-/** What a repetition of a step would do. The values are those of `CommandClass`. */
-export type Effect = 'local' | 'read' | 'write' | 'unrepeatable';
+// The errors that the gateway itself gives. Closing the connection instead would make many clients repeat
+// the command.
 
-/** Commands that are answered or retried together: usually one, or MULTI up to EXEC. */
-export interface Step {
-  /** The commands before the last. They change only the state of the link. */
-  readonly before: readonly Command[];
-  readonly command: Command;
-  readonly effect: Effect;
-  /** The number of the last command in the round's session; 0 if it has none. */
-  sequence: number;
-  /** Whether a copy may have been applied, or still may be. */
-  isInDoubt: boolean;
-}
+export const LOST_REPLY: RawReply = errorReply(
+  error('ERR the command was applied, but its reply was too long to keep through a failover'),
+);
+export const LOST_OUTCOME: RawReply = errorReply(
+  unknownOutcome('the gateway has lost track of the command'),
+);
+export const ABANDONED: RawReply = errorReply(
+  tryAgain('the connection was closed while this node could not serve it'),
+);
 
-const NONE: readonly Command[] = [];
-
-export const stepOf = (
-  command: Command,
-  effect: Effect,
-  before: readonly Command[] = NONE,
-): Step => ({
-  before,
-  command,
-  effect,
-  sequence: 0,
-  isInDoubt: false,
-});
+const NO_FORWARDING =
+  "the gateway doesn't reach the leader, and a follower can't forward this (users need a peer secret)";
 
 /** The replies to a step of which only the last command has one. */
 export function repliesEndingIn({ before, command }: Step, last: RawReply): readonly RawReply[] {
@@ -46,6 +34,3 @@ export function refusalFor({ isTyped }: Command, reply: RawReply): RawReply {
   const refusal = isPlain ? error(textOf(reply)) : tryAgain(reason);
   return errorReply(isTyped ? refusal : asLoading(refusal));
 }
-
-const NO_FORWARDING =
-  "the gateway doesn't reach the leader, and a follower can't forward this (users need a peer secret)";

@@ -3,7 +3,7 @@ import { isOrderedId, parseSessionId } from '../../kv/sessions/session-id.ts';
 import { oncePrefix } from '../../protocol/resp/once-writer.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import { SESSIONS_MAX } from '../constants.ts';
-import { Places } from '../tasks.ts';
+import { Semaphore } from '../tasks.ts';
 
 /** How long an idle session is reused. The cluster keeps it for ten minutes, so the rest of that time is
  *  left for the retries of its next write. */
@@ -11,7 +11,7 @@ const REUSE_MS = 60_000;
 /** An unordered session is replaced after this time, because the cluster may have been upgraded. */
 const UNORDERED_MS = 30_000;
 
-/** A session of one user. It carries one round at a time. */
+/** A session of one user. It carries one batch at a time. */
 export class Session {
   readonly user: string;
   readonly prefix: Uint8Array;
@@ -48,20 +48,20 @@ export class Session {
   }
 
   /** The request that acknowledges all numbers: it frees their replies, and cancels any late copy. */
-  fence(): Uint8Array {
+  acknowledgeAll(): Uint8Array {
     return this.inquiry(this.nextSequence());
   }
 }
 
 /** The idle sessions. All connections of a user share them, so that short connections create none. */
 export class SessionPool {
-  /** A round needs a place before it takes or creates a session. */
-  readonly places: Places = new Places(SESSIONS_MAX);
+  /** A batch needs a permit before it takes or creates a session. */
+  readonly permits: Semaphore = new Semaphore(SESSIONS_MAX);
   /** By user, the one that was used last at the end. */
   private readonly idle = new Map<string, Session[]>();
 
   get size(): number {
-    return [...this.idle.values()].reduce((sum, { length }) => sum + length, this.places.taken);
+    return [...this.idle.values()].reduce((sum, { length }) => sum + length, this.permits.held);
   }
 
   take(user: string, nowMs: number): Session | null {

@@ -1,0 +1,347 @@
+import { assert, present, unreachable } from '../../base/assert.ts';
+import { BLOCKED_INPUT_BYTES_MAX, clusterDown, tooMuchInput } from '../../protocol/errors.ts';
+import type { ConnectionState } from '../../protocol/gateway.ts';
+import { encodeRequest } from '../../protocol/resp/request-writer.ts';
+import type { Link } from '../cluster/link.ts';
+import { codeOf, errorReply, isError, type RawReply, textOf } from '../cluster/replies.ts';
+import type { Connection } from '../connections/connection.ts';
+import { exchange, move, usableLink } from '../connections/links.ts';
+import { BUSY_SESSION_BYTES, IDLE_SESSION_BYTES, SHORT_OUTAGE_MS } from '../constants.ts';
+import type { Outcome, Patience } from '../patience.ts';
+import type { Task } from '../tasks.ts';
+import { mayPass } from './meaning.ts';
+import { ABANDONED, LOST_OUTCOME, LOST_REPLY, refusalFor, repliesEndingIn } from './refusals.ts';
+import { retry, type Work } from './retry.ts';
+import { Session } from './sessions.ts';
+import type { Step } from './step.ts';
+import { type Receiver, Steps } from './steps.ts';
+import { type Sender, Transmission } from './transmission.ts';
+
+const NEW_SESSION = encodeRequest(['GATEWAY', 'SESSION']);
+const UNLIMITED = Number.POSITIVE_INFINITY;
+
+export type BatchKind =
+  | 'plain'
+  /** Its only step may change the state of the link, which is fetched with it. */
+  | 'stateful'
+  /** Its only step waits at the node, and takes nothing. */
+  | 'blocked';
+
+/** What a batch can do next. `nextAction` has the conditions, in this order. */
+type Action =
+  | 'drop'
+  | 'refuse'
+  | 'awaitLeader'
+  | 'connect'
+  | 'awaitTurn'
+  | 'openSession'
+  | 'cancel'
+  | 'inquire'
+  | 'send';
+
+/**
+ * The commands that one client has in flight. Each gets exactly one reply, in order, unless the
+ * connection ends.
+ *
+ * The steps up to the last write are numbered in an ordered session. The cluster applies each number
+ * once, and only after the one before it. So after any failure, the batch sends the unanswered steps again.
+ */
+export class Batch implements Work, Sender {
+  readonly steps: Steps;
+  readonly graceMs: number;
+  /** The state after a stateful batch; null if no node has reported it. */
+  state: ConnectionState | null = null;
+  /** Whether a command got an error because the cluster couldn't serve it. */
+  wasRefused = false;
+  private readonly connection: Connection;
+  private readonly kind: BatchKind;
+  /** The batch's writes come after those of the clients that have left before this count. */
+  private readonly departures: number;
+  private readonly beganMs: number;
+  /** Null until the batch has its turn, and while it has no write. */
+  private session: Session | null = null;
+  /** What the session stores of this batch's replies. */
+  private storedBytes = 0;
+  /** The most steps in one transmission. It shrinks if the session takes only a few long replies. */
+  private window = UNLIMITED;
+
+  constructor(connection: Connection, steps: readonly Step[], receive: Receiver, kind: BatchKind) {
+    this.steps = new Steps(steps, receive);
+    // A delayed pop could take an element that was pushed after its worker had left.
+    this.graceMs = this.steps.first.command.kind === 'blocking' ? 0 : SHORT_OUTAGE_MS;
+    this.connection = connection;
+    this.kind = kind;
+    this.departures = connection.departuresSeen;
+    this.beganMs = connection.context.clock.now();
+  }
+
+  *run(): Task {
+    const { connection, kind, steps } = this;
+    const { counts, sessions } = connection.context;
+    const weight = kind === 'blocked' ? 0 : 1;
+    const writes = steps.needSession;
+    assert(connection.activity === 'idle', () => 'rule 1: a client has two batches in flight');
+    connection.activity = kind === 'blocked' ? kind : writes ? 'writing' : 'reading';
+    counts.batches += weight;
+    counts.waitingCommands += weight * steps.length;
+    try {
+      steps.answerRejected();
+      if (!steps.areAnswered) yield* retry(connection, this);
+      this.returnSession();
+    } finally {
+      counts.batches -= weight;
+      counts.waitingCommands -= weight * steps.length;
+      connection.endBatch();
+      if (writes) sessions.permits.release(connection);
+    }
+  }
+
+  *attempt(patience: Patience): Task<Outcome> {
+    const { steps } = this;
+    const { answered } = steps;
+    const outcome = yield* this.perform(this.nextAction(), patience);
+    if (outcome === 'done' || steps.areAnswered || this.isDropped) return 'done';
+    if (steps.answered > answered) return 'progress';
+    const mayRefuse = patience.hasRunOut && !steps.areInDoubt;
+    return mayRefuse && outcome !== 'prepared' ? this.refuse(this.clusterDown()) : outcome;
+  }
+
+  private get isDropped(): boolean {
+    return this.connection.mustEnd && !this.steps.areInDoubt;
+  }
+
+  private nextAction(): Action {
+    const { connection, steps } = this;
+    const isAbandoned = connection.state === 'abandoned';
+    if (this.isDropped) return 'drop';
+    if (isAbandoned && !steps.areInDoubt) return 'refuse';
+    if (connection.context.cluster.destination === null) return 'awaitLeader';
+    if (usableLink(connection) === null) return 'connect';
+    if (steps.needSession && this.session === null) {
+      if (!this.takeTurn()) return 'awaitTurn';
+      if (!this.borrowSession()) return 'openSession';
+    }
+    if (connection.isGone) return 'cancel';
+    return isAbandoned || steps.first.rejection !== null ? 'inquire' : 'send';
+  }
+
+  private *perform(action: Action, patience: Patience): Task<Outcome> {
+    const { connection } = this;
+    // An expelled client needn't stay connected while its writes are cancelled.
+    if (connection.isGone) connection.finish();
+    switch (action) {
+      case 'drop':
+        return 'done';
+      case 'refuse':
+        return this.refuse(ABANDONED);
+      case 'awaitLeader':
+        return 'leaderless';
+      case 'connect':
+        return (yield* move(connection)) ? 'prepared' : 'failed';
+      case 'awaitTurn':
+        return 'queued';
+      case 'openSession':
+        return (yield* this.openSession()) ? 'prepared' : 'failed';
+      case 'cancel':
+        return (yield* this.cancel()) ? 'done' : 'failed';
+      case 'inquire':
+        return yield* this.inquire();
+      case 'send':
+        return yield* this.send(patience);
+      default:
+        return unreachable(action);
+    }
+  }
+
+  /** Rule 3: commands go to the cluster's destination, unless a transaction keeps them at its node. */
+  private get link(): Link {
+    return present(usableLink(this.connection), 'a link to the destination');
+  }
+
+  // The session.
+
+  /** A batch that waits for departed clients holds no permit, because they may need one. */
+  private takeTurn(): boolean {
+    const { connection } = this;
+    const { departures, sessions } = connection.context;
+    if (departures.allows(connection, this.departures)) return sessions.permits.acquire(connection);
+    sessions.permits.release(connection);
+    return false;
+  }
+
+  private borrowSession(): boolean {
+    const { context, setup } = this.connection;
+    const session = context.sessions.take(setup.user, context.clock.now());
+    if (session !== null) this.use(session);
+    return session !== null;
+  }
+
+  private *openSession(): Task<boolean> {
+    const { context, setup } = this.connection;
+    const id = yield* exchange(this.link, NEW_SESSION);
+    if (id === null || isError(id)) return false;
+    this.use(new Session(textOf(id), setup.user, context.clock.now()));
+    return true;
+  }
+
+  /** Gives the unanswered steps new numbers. Their next copy acknowledges the old ones. */
+  private use(session: Session): void {
+    this.session = session;
+    this.steps.number(session);
+  }
+
+  private returnSession(): void {
+    const { connection, session } = this;
+    if (session === null) return;
+    if (this.storedBytes > 0) session.worked(this.beganMs);
+    if (this.storedBytes > IDLE_SESSION_BYTES) connection.acknowledgeSoon(session);
+    if (this.storedBytes > BUSY_SESSION_BYTES) connection.acknowledge();
+    connection.context.sessions.giveBack(session);
+  }
+
+  // Sending.
+
+  /** @returns what the attempt amounts to if it has answered no step */
+  private *send(patience: Patience): Task<Outcome> {
+    const { connection, kind, link, session, steps } = this;
+    const { clock, departures } = connection.context;
+    const { answered, needSession } = steps;
+    const sent = new Transmission(this, session?.isOrdered === false ? 1 : this.window, patience);
+    const isEndless = kind === 'blocked' || steps.first.effect === 'unrepeatable';
+    const timeoutMs = isEndless ? UNLIMITED : patience.replyTimeoutMs;
+    const sentAtMs = clock.now();
+    if (kind === 'blocked') patience.block();
+    connection.acknowledge();
+    link.ask(sent.encode(session), sent.replyCount, (reply) => sent.receive(reply), timeoutMs);
+    for (this.interrupt(link); link.owesReplies; this.interrupt(link)) {
+      connection.heldReplyBytes = sent.heldBytes;
+      yield;
+    }
+    connection.heldReplyBytes = 0;
+    if (sent.isComplete && needSession) departures.noteReply(clock.now() - sentAtMs);
+    else if (!sent.isComplete && !connection.mustEnd) connection.noteFailure();
+    if (link.closedBy === 'silent') patience.timedOut();
+    if (steps.answered > answered) this.window = 2 * (steps.answered - answered);
+    this.conclude(sent);
+    this.closeIfUnfit(link);
+    if (connection.isGone) return 'prepared';
+    return sent.stop?.code === 'TRYAGAIN' && link.takesRequests ? 'declined' : 'failed';
+  }
+
+  /** Ends the wait for replies that the client no longer needs. */
+  private interrupt(link: Link): void {
+    const { connection } = this;
+    if (!link.owesReplies) return;
+    if (this.kind !== 'blocked') {
+      if (connection.isGone) link.close();
+    } else if (connection.mustEnd) link.close();
+    else if (connection.hasInputEnded) link.end();
+    else if (connection.input.backlogBytes > BLOCKED_INPUT_BYTES_MAX) {
+      link.close();
+      this.steps.answerWith(errorReply(tooMuchInput));
+    }
+  }
+
+  /** Prepares the steps that a transmission hasn't answered for the next one. */
+  private conclude(sent: Transmission): void {
+    const { session, steps } = this;
+    const hasRejected = sent.end();
+    const meaning = sent.stop?.meaning;
+    this.storedBytes += sent.storedBytes;
+    if (hasRejected) this.window = UNLIMITED;
+    steps.answerRejected();
+    if (meaning === 'noSession') {
+      steps.answerDoubtful(LOST_OUTCOME);
+      this.session = null;
+      this.storedBytes = 0;
+    } else if (meaning === 'cancelled') {
+      // A leader with a full disk cancels a number before it refuses the command. No later one has run.
+      for (const step of steps.unanswered) if (step.state === 'inDoubt') step.enter('unsent');
+    }
+    const needsNumbers = meaning === 'cancelled' || (hasRejected && meaning !== 'noSession');
+    if (needsNumbers && session !== null) this.use(session);
+  }
+
+  /** An unanswered step may have changed the link's state. A new link has the state from before it. */
+  private closeIfUnfit(link: Link): void {
+    const { connection, steps } = this;
+    if (steps.areAnswered) return;
+    const isAhead = steps.unanswered.some((step) => this.changesState(step));
+    if (isAhead || link.node !== connection.context.cluster.destination) link.close();
+  }
+
+  changesState({ command }: Step): boolean {
+    return this.kind === 'stateful' || command.kind === 'select';
+  }
+
+  noteState(state: ConnectionState | null): void {
+    this.state = state;
+    if (state !== null && this.kind === 'plain') this.connection.setup.update(state);
+  }
+
+  // Steps that must not be sent again.
+
+  /** Asks for the outcome of the first step. If it wasn't applied, it now never will be. */
+  private *inquire(): Task<Outcome> {
+    const { link, steps } = this;
+    const { command, rejection, sequence } = steps.first;
+    const refusal = rejection ?? repliesEndingIn(steps.first, refusalFor(command, ABANDONED));
+    if (sequence === 0) steps.answer(refusal);
+    else {
+      const reply = yield* exchange(link, present(this.session, 'a session').inquiry(sequence));
+      const code = reply === null || mayPass(reply) ? null : codeOf(reply);
+      if (code === 'CANCELLED') steps.answer(refusal);
+      else if (code === '' && reply !== null) steps.answerWith(reply);
+      else if (code !== null) steps.answerWith(code === 'REPLYTOOLONG' ? LOST_REPLY : LOST_OUTCOME);
+    }
+    this.closeIfUnfit(link);
+    return 'failed';
+  }
+
+  /** Makes sure that no copy of any step is applied from now on. @returns false if that has failed */
+  private *cancel(): Task<boolean> {
+    const { link } = this;
+    const reply = yield* exchange(link, present(this.session, 'a session').acknowledgeAll());
+    if (reply !== null && !mayPass(reply)) return true;
+    link.close();
+    return false;
+  }
+
+  // Refusing.
+
+  private clusterDown(): RawReply {
+    const { whyNotReady } = this.connection.context.cluster;
+    return errorReply(clusterDown(whyNotReady ?? "the gateway's connections to the leader fail"));
+  }
+
+  /** Answers all remaining steps with an error. */
+  private refuse(reason: RawReply): 'done' {
+    const { steps } = this;
+    while (!steps.areAnswered) {
+      const { command, state } = steps.first;
+      assert(state === 'unsent', () => `a step that is ${state} was refused`);
+      this.noteRefusal();
+      steps.answerWith(refusalFor(command, reason));
+    }
+    return 'done';
+  }
+
+  noteRefusal(): void {
+    this.wasRefused = true;
+    this.connection.context.counts.refusals++;
+  }
+}
+
+/** Runs one step. @returns the reply to its last command; null if the connection must end without one */
+export function* ask(
+  connection: Connection,
+  step: Step,
+  kind: BatchKind = 'plain',
+): Task<RawReply | null> {
+  let last: RawReply | null = null;
+  const keep: Receiver = (_command, reply) => {
+    last = reply;
+  };
+  yield* new Batch(connection, [step], keep, kind).run();
+  return last;
+}

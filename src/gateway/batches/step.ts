@@ -1,0 +1,78 @@
+import { assert } from '../../base/assert.ts';
+import type { RawReply } from '../cluster/replies.ts';
+import type { Command } from '../commands/command.ts';
+
+/** What a repetition of a step would do. The values are those of `CommandClass`. */
+export type Effect = 'local' | 'read' | 'write' | 'unrepeatable';
+
+export type StepState =
+  /** No copy has been applied, and none can be. Only such a step may be refused, or get a new number. */
+  | 'unsent'
+  /** Its only copy is in flight. */
+  | 'sent'
+  /** A copy may have been applied, or still may be. Only its session can tell. */
+  | 'inDoubt'
+  /** A node has found it invalid. The client gets that error after the replies to earlier steps. */
+  | 'rejected'
+  | 'answered';
+
+/** A step in doubt stays so while it is sent again. It becomes unsent if its number is cancelled. */
+const legalEdges: Readonly<Record<StepState, readonly StepState[]>> = {
+  unsent: ['sent', 'rejected', 'answered'],
+  sent: ['unsent', 'inDoubt', 'answered'],
+  inDoubt: ['unsent', 'answered'],
+  rejected: ['answered'],
+  answered: [],
+};
+
+const NONE: readonly Command[] = [];
+
+/** Commands that are answered or retried together: usually one, or MULTI up to EXEC. */
+export class Step {
+  /** The commands before the last. They change only the state of the link. */
+  readonly before: readonly Command[];
+  readonly command: Command;
+  readonly effect: Effect;
+  /** The replies with which a node has rejected its latest copy before the log; otherwise null. */
+  rejection: readonly RawReply[] | null = null;
+  private currentState: StepState = 'unsent';
+  private currentSequence = 0;
+
+  constructor(command: Command, effect: Effect, before: readonly Command[] = NONE) {
+    this.before = before;
+    this.command = command;
+    this.effect = effect;
+  }
+
+  get state(): StepState {
+    return this.currentState;
+  }
+
+  /** The number of the last command in the batch's session; 0 if it has none. */
+  get sequence(): number {
+    return this.currentSequence;
+  }
+
+  enter(next: StepState): void {
+    const { command, state } = this;
+    assert(legalEdges[state].includes(next), () => `${command.name} went from ${state} to ${next}`);
+    this.currentState = next;
+  }
+
+  /** Rule 2: two numbers could both be applied. */
+  number(sequence: number): void {
+    assert(this.state === 'unsent', () => `a step that is ${this.state} got a new number`);
+    this.currentSequence = sequence;
+  }
+
+  /** Rule 2: without a number, a write can't be sent again. */
+  send(): void {
+    assert(this.effect !== 'write' || this.sequence > 0, () => 'a write is sent without a number');
+    if (this.state !== 'inDoubt') this.enter('sent');
+  }
+
+  reject(replies: readonly RawReply[]): void {
+    this.enter('rejected');
+    this.rejection = replies;
+  }
+}

@@ -1,0 +1,68 @@
+import { present } from '../../base/assert.ts';
+import { Batch } from '../batches/batch.ts';
+import { type Effect, Step } from '../batches/step.ts';
+import type { Receiver } from '../batches/steps.ts';
+import { isError, type RawReply } from '../cluster/replies.ts';
+import type { Connection } from '../connections/connection.ts';
+import { admit, setUp } from '../connections/links.ts';
+import type { Task } from '../tasks.ts';
+import { type Command, questionAbout } from './command.ts';
+import { answer } from './replying.ts';
+
+// Commands that change the state of the link. The gateway fetches that state with their replies, and gives
+// it to the next link (connections/setup.ts).
+
+/** Runs these commands as one step. */
+export function* changeState(
+  connection: Connection,
+  commands: readonly Command[],
+  effect: Effect = 'local',
+): Task {
+  const { setup, subscriptions } = connection;
+  const { hasQueuedSetup, login, state } = setup;
+  const receive: Receiver = (command, reply) => {
+    if (command.kind === 'login' && !isError(reply)) setup.loggedIn(command);
+    answer(connection, command, reply);
+  };
+  const step = new Step(present(commands.at(-1), 'a command'), effect, commands.slice(0, -1));
+  const batch = new Batch(connection, [step], receive, 'stateful');
+  yield* batch.run();
+  if (batch.state !== null) setup.update(batch.state, commands);
+  else missed(connection, commands);
+  if (batch.state === null && effect === 'write' && hasQueuedSetup) connection.finish();
+  if (setup.login !== login) {
+    // No other writer has waited for a client that left before its login (connections/departures.ts).
+    if (!connection.isAdmitted && connection.hasInputEnded && connection.hasJustFailed)
+      connection.abandon();
+    admit(connection);
+  }
+  const hasChanged =
+    setup.login !== login ||
+    setup.state.protocol !== state.protocol ||
+    setup.state.profile !== state.profile;
+  if (subscriptions !== null && hasChanged && setup.state.transaction === 'none')
+    yield* setUp(connection, subscriptions.link, 'relayed');
+}
+
+/** Asks the node about the next command, which the gateway doesn't know, and passes a rejection on.
+ *  @returns the node's reply if it knows the command */
+export function* classify(connection: Connection): Task<RawReply | null> {
+  const { input, setup } = connection;
+  const command = input.next;
+  const replies: RawReply[] = [];
+  const step = new Step(questionAbout(command), 'local');
+  const batch = new Batch(connection, [step], (_, reply) => replies.push(reply), 'stateful');
+  yield* batch.run();
+  const [reply] = replies;
+  if (reply === undefined || connection.isGone) return null;
+  if (!isError(reply)) return reply;
+  answer(connection, input.take(), reply);
+  if (batch.state !== null) setup.update(batch.state);
+  else missed(connection, [command]);
+  return null;
+}
+
+function missed({ link, setup }: Connection, commands: readonly Command[]): void {
+  for (const command of commands) setup.missed(command);
+  link?.retire();
+}

@@ -1,0 +1,59 @@
+import type { Departure } from './departures.ts';
+
+/** The life of a client's connection. Only `Connection.enter` changes the state. */
+export type ClientState =
+  | 'open'
+  /** The client has sent its commands and closed its side, as scripts do. It is served like any other. */
+  | 'halfClosed'
+  /** The client has closed its side after waiting in vain. It is still served, but before later writers. */
+  | 'givenUp'
+  /** Nothing more is applied for a client that has closed its side. Its commands get true replies. */
+  | 'abandoned'
+  /** The gateway will close the connection, once the writes in flight are answered. */
+  | 'dismissed'
+  /** The same, but its writes in doubt are cancelled, as after CLIENT KILL. */
+  | 'expelled'
+  /** The last replies are on their way. */
+  | 'ending'
+  | 'closed';
+
+/** The states that may follow each state. A stop spares a client whose WATCH turns out to have run. */
+export const legalEdges: Readonly<Record<ClientState, readonly ClientState[]>> = {
+  open: ['halfClosed', 'givenUp', 'dismissed', 'expelled', 'ending', 'closed'],
+  halfClosed: ['abandoned', 'expelled', 'ending', 'closed'],
+  givenUp: ['abandoned', 'expelled', 'ending', 'closed'],
+  abandoned: ['expelled', 'ending', 'closed'],
+  dismissed: ['open', 'abandoned', 'expelled', 'ending', 'closed'],
+  expelled: ['ending', 'closed'],
+  ending: ['closed'],
+  closed: [],
+};
+
+interface Traits {
+  /** What becomes of commands that haven't been sent. */
+  readonly unsent: 'run' | 'refused' | 'dropped';
+  /** Whether the client gets the results of its writes in doubt. If not, they are cancelled. */
+  readonly getsResults: boolean;
+  /** Whether the client is served although it has closed its sending side. */
+  readonly hasInputEnded: boolean;
+  /** How later writes of other clients are ordered after this client's (departures.ts). */
+  readonly departure: Departure | null;
+}
+
+const row = (
+  unsent: Traits['unsent'],
+  getsResults: boolean,
+  hasInputEnded: boolean,
+  departure: Departure | null,
+): Traits => ({ unsent, getsResults, hasInputEnded, departure });
+
+export const traitsOf: Readonly<Record<ClientState, Traits>> = {
+  open: row('run', true, false, null),
+  halfClosed: row('run', true, true, 'halfClosed'),
+  givenUp: row('run', true, true, 'givenUp'),
+  abandoned: row('refused', true, true, 'givenUp'),
+  dismissed: row('dropped', true, false, 'givenUp'),
+  expelled: row('dropped', false, false, 'givenUp'),
+  ending: row('dropped', false, false, 'givenUp'),
+  closed: row('dropped', false, false, 'givenUp'),
+};

@@ -1,0 +1,39 @@
+import type { SessionLimits } from '../../base/limits.ts';
+import { REPLY_BYTES, SHORT_REPLY_BYTES } from './follower-sessions.ts';
+
+/*
+ * A gateway applies no log, so a reply that isn't stored is lost in a failover. But its ordered session
+ * can refuse a command without harm, because the gateway sends it again. So:
+ *
+ * - Ordered sessions have their own room, and don't crowd out the sessions of other clients.
+ * - A command whose reply doesn't fit is undone and refused. A session takes at most half of the room that
+ *   the others leave, so shorter replies still fit. The shortest have a reserve.
+ * - A gateway acknowledges its replies immediately, unless it is dead or cut off. So a command that needs
+ *   room takes it from sessions that have been idle for `ABANDONED_MS`. Together they keep `keptBytes`.
+ */
+
+/** Longer than a failover, and shorter than a gateway's patience. */
+export const ABANDONED_MS = 5000;
+/** Of a longer pause between two entries, only this much counts as idle. The cluster may have been down. */
+export const PAUSE_MS = 1000;
+
+export const keptBytes = ({ bytesMax }: SessionLimits): number => bytesMax / 2;
+
+/** A longer reply isn't stored, and its command doesn't wait. It is above the longest value. */
+export const longestReply = (limits: SessionLimits): number =>
+  Math.min(limits.sessionBytesMax + limits.replyBytesMax, limits.bytesMax / 2);
+
+/** The longest reply that fits into an ordered session now. @param allBytes of all ordered sessions */
+export function orderedRoom(
+  { bytesMax }: SessionLimits,
+  ownBytes: number,
+  allBytes: number,
+): number {
+  return Math.max((1.5 * bytesMax - allBytes - ownBytes) / 2, SHORT_REPLY_BYTES);
+}
+
+/** Below feature level 14, a longer reply is dropped. @param allBytes of all sessions */
+export function earlierOrderedRoom(limits: SessionLimits, allBytes: number): number {
+  const room = Math.max(limits.bytesMax / 2 - allBytes - REPLY_BYTES, SHORT_REPLY_BYTES);
+  return Math.min(limits.sessionBytesMax + limits.replyBytesMax, room);
+}

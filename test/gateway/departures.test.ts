@@ -1,0 +1,101 @@
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { GATEWAY } from '../../src/sim/programs/gateway-host.ts';
+import { slow } from '../amount.ts';
+import { GatewayWorld } from './gateway-world.ts';
+
+const ROUND_TRIP_MS = 40;
+
+function distantWorld(): GatewayWorld {
+  const world = new GatewayWorld();
+  const shape = { roundTripMs: ROUND_TRIP_MS, megabitsPerSecond: 1000 };
+  for (const { place } of world.nodes) world.network.shapeAll([GATEWAY.host, place.host], shape);
+  return world;
+}
+
+/** Sends commands on a new connection, and closes it without reading, as a script does. */
+function sendAndClose(world: GatewayWorld, lines: readonly string[], afterMs = 0): void {
+  const script = world.program();
+  script.onChange = () => script.abandon();
+  script.pipeline(...lines);
+  world.scheduler.after(afterMs, () => script.end());
+}
+
+describe('while nothing fails, clients that send and close', { skip: slow }, () => {
+  for (const [how, lines, afterMs] of [
+    ['one command', ['INCR n'], 0],
+    ['one command, 30 ms before they close', ['INCR n'], 30],
+    ['several batches', ['HELLO 3', 'CLIENT SETNAME a', 'PING', 'CLIENT SETNAME b', 'INCR n'], 0],
+  ] as const) {
+    test(`are all served, and delay no other client: ${how}`, () => {
+      const world = distantWorld();
+      const steady = world.program('SET n 0', 'SET n 0');
+      for (let i = 0; i < 40; i++) {
+        for (let script = 0; script < 2; script++) sendAndClose(world, lines, afterMs);
+        world.run(5);
+        steady.pipeline('SET steady 1');
+        // A write may have to open a session first.
+        assert.equal(steady.take(1, 2.5 * ROUND_TRIP_MS), '+OK');
+      }
+      world.run(10 * ROUND_TRIP_MS);
+      assert.equal(steady.call('GET n'), '$80');
+      steady.end();
+      world.run(1000);
+      assert.deepEqual(world.gateway.leftovers(), []);
+    });
+  }
+});
+
+describe('during a failure', { skip: slow }, () => {
+  for (const fault of ['stalls', 'is killed'] as const) {
+    test(`clients that send and close all run before a later write, if the leader ${fault}`, () => {
+      const world = distantWorld();
+      const steady = world.program('SET n 0', 'SET n 0');
+      const leader = world.leader!;
+      if (fault === 'stalls') leader.process!.pause();
+      else world.kill(leader);
+      for (let i = 0; i < 30; i++) {
+        sendAndClose(world, ['INCR n']);
+        world.run(4);
+      }
+      steady.pipeline('INCR n');
+      world.run(5);
+      leader.process?.resume();
+      assert.equal(steady.take(1, 1200), ':31');
+    });
+  }
+
+  test('the writes of a program that gives up twice run in order, or never', () => {
+    const world = new GatewayWorld();
+    const programs = [0, 1, 2].map(() => world.program('DEL list'));
+    const { process } = world.leader!;
+    process!.pause();
+    for (const [at, program] of programs.entries()) {
+      program.pipeline('CLIENT SETNAME a', 'SELECT 0', `RPUSH list ${at}`);
+      if (at === 0) program.pipeline('CLIENT SETNAME b', 'RPUSH list 0');
+      world.run(40);
+      program.end();
+      world.run(1);
+    }
+    process!.resume();
+    world.run(500);
+    assert.equal(world.direct('LRANGE list 0 -1'), '[$0 $0 $1 $2]');
+  });
+
+  test('a hundred clients that give up together are settled concurrently', () => {
+    const world = distantWorld();
+    const steady = world.program('SET n 0');
+    const programs = Array.from({ length: 100 }, () => world.program());
+    for (const program of programs) program.pipeline('PING');
+    world.run(500);
+    const { process } = world.leader!;
+    process!.pause();
+    for (const program of programs) program.pipeline('CLIENT SETNAME a', 'INCR n');
+    world.run(120);
+    for (const program of programs) program.end();
+    world.run(1);
+    steady.pipeline('INCR n');
+    process!.resume();
+    assert.equal(steady.take(1, 1000), ':101');
+  });
+});
