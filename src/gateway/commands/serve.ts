@@ -1,7 +1,7 @@
 import { present } from '../../base/assert.ts';
 import { ask } from '../batches/batch.ts';
 import { type Effect, Step } from '../batches/step.ts';
-import { isError, OK, type RawReply, textOf } from '../cluster/replies.ts';
+import { isError, OK, type RawReply } from '../cluster/replies.ts';
 import type { Connection } from '../connections/connection.ts';
 import type { Input } from '../connections/input.ts';
 import { move, nap, Rejected, usableLink } from '../connections/links.ts';
@@ -174,9 +174,9 @@ function queue(connection: Connection): Task {
 /** Lets the node reject a command that the gateway doesn't know, or say how to run it. */
 function* unknown(connection: Connection): Task {
   const { input, setup } = connection;
-  const reply = yield* classify(connection);
-  if (reply === null) return;
-  if (textOf(reply) !== 'write') yield* relay(connection);
+  const kind = yield* classify(connection);
+  if (kind === null) return;
+  if (kind === 'relay') yield* relay(connection);
   else if (setup.state.transaction !== 'none') yield* changeState(connection, [input.take()]);
   else yield* alone('write')(connection);
 }

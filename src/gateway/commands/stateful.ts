@@ -1,8 +1,9 @@
 import { present } from '../../base/assert.ts';
+import type { NewCommand } from '../../protocol/gateway.ts';
 import { Batch } from '../batches/batch.ts';
 import { type Effect, Step } from '../batches/step.ts';
 import type { Receiver } from '../batches/steps.ts';
-import { isError, type RawReply } from '../cluster/replies.ts';
+import { isError, type RawReply, textOf } from '../cluster/replies.ts';
 import type { Connection } from '../connections/connection.ts';
 import { admit, setUp } from '../connections/links.ts';
 import type { Task } from '../tasks.ts';
@@ -45,8 +46,8 @@ export function* changeState(
 }
 
 /** Asks the node about the next command, which the gateway doesn't know, and passes a rejection on.
- *  @returns the node's reply if it knows the command */
-export function* classify(connection: Connection): Task<RawReply | null> {
+ *  @returns how to run the command; null if it is answered, or the connection must end */
+export function* classify(connection: Connection): Task<NewCommand | null> {
   const { input, setup } = connection;
   const command = input.next;
   const replies: RawReply[] = [];
@@ -55,7 +56,8 @@ export function* classify(connection: Connection): Task<RawReply | null> {
   yield* batch.run();
   const [reply] = replies;
   if (reply === undefined || connection.isGone) return null;
-  if (!isError(reply)) return reply;
+  const kind = textOf(reply);
+  if (kind === 'write' || kind === 'relay') return kind;
   answer(connection, input.take(), reply);
   if (batch.state !== null) setup.update(batch.state);
   else missed(connection, [command]);
