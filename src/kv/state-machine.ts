@@ -196,10 +196,10 @@ export class StateMachine extends StateView {
     if (typeof at === 'string') return at === 'malformed' ? MALFORMED : this.stopAtUnknown();
     const beforeMs = state.clockMs;
     state.advanceClock(timeOf(record, ENTRY_HEADER_BYTES));
-    if (state.clockMs - beforeMs > PAUSE_MS)
-      state.parts.sessions.skipPause(beforeMs, state.clockMs, state.rules);
     const session = sessionOf(record, ENTRY_HEADER_BYTES);
     let reply: Reply = permissionsChanged;
+    if (state.clockMs - beforeMs > PAUSE_MS)
+      state.parts.sessions.skipPause(beforeMs, state.clockMs, state.rules);
     if (!isAwaited && session === null && isSkippable(record[at]!)) reply = SKIPPED;
     else if (this.admit(record) || isTimeOperation(record[at]!)) {
       state.limitEntry(memoryLimitOf(record, ENTRY_HEADER_BYTES));
