@@ -6,6 +6,7 @@ import { byteString } from '../../src/base/bytes.ts';
 import { Link } from '../../src/gateway/cluster/link.ts';
 import { decode, stringsIn } from '../../src/gateway/cluster/replies.ts';
 import { RespReader } from '../../src/protocol/resp/reply-reader.ts';
+import { GATEWAY } from '../../src/sim/programs/gateway-host.ts';
 import { slow } from '../amount.ts';
 import { show } from '../replica/world.ts';
 import { ROOT } from '../structure/sources.ts';
@@ -25,6 +26,8 @@ function commandsIn(bytes: Uint8Array): string[] {
 
 test("the guide's transcript is what a pipeline does in a failover", { skip: slow }, (t) => {
   const world = new GatewayWorld();
+  // Over this link, the pipeline arrives in one piece.
+  world.network.shapeAll(['program1', GATEWAY.host], { roundTripMs: 1, megabitsPerSecond: 1000 });
   const program = world.program('AUTH default any', 'SET n 0');
   const leader = world.leader!;
   const lines: string[] = [];
