@@ -45,6 +45,8 @@ export const SESSIONS_MAX = 512;
 export const IDLE_SESSION_BYTES = 2048;
 /** Up to this size, more replies wait a moment, because a next batch would acknowledge them for free. */
 export const BUSY_SESSION_BYTES = 128 * 1024;
+/** No replies wait for this time after the sessions have lacked room. */
+export const CROWDED_MS = 1000;
 /** The most links that open concurrently. A node accepts them one by one, so more could time out. */
 export const OPENING_LINKS_MAX = 256;
 /** The most idle clients that get a new link in one check. */

@@ -32,6 +32,8 @@ export type Outcome =
   | 'prepared'
   /** Other clients come first. They wake the connection when they are done. */
   | 'queued'
+  /** The cluster has no room for the reply yet. That is no failure. */
+  | 'crowded'
   /** The cluster has no destination. */
   | 'leaderless'
   /** The node works, but has answered TRYAGAIN, as it does when its disk is full. */
@@ -112,8 +114,9 @@ export class Patience {
       this.failures = 0;
       return 0;
     }
+    if (outcome === 'crowded') this.stalledAtMs = NEVER;
     // The cluster measures the time without a leader, for all clients together.
-    if (outcome !== 'leaderless') this.stalledAtMs = Math.min(this.stalledAtMs, nowMs);
+    else if (outcome !== 'leaderless') this.stalledAtMs = Math.min(this.stalledAtMs, nowMs);
     if (outcome === 'leaderless' || outcome === 'queued') return 0;
     return Math.min(RETRY_PAUSE_MS * ++this.failures, RETRY_PAUSE_MAX_MS);
   }

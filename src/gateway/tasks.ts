@@ -45,6 +45,10 @@ export class Semaphore {
     return this.holders.size;
   }
 
+  get areAwaited(): boolean {
+    return this.waiters.size > 0;
+  }
+
   /** @returns whether the waiter has a permit. If not, it is woken when it gets one. */
   acquire(waiter: Waiter): boolean {
     if (this.holders.size < this.permits) this.holders.add(waiter);

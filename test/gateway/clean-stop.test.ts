@@ -76,6 +76,19 @@ describe('a clean stop', { skip: slow }, () => {
     assert.equal(program.call('MULTI', 'INCR n', 'EXEC'), '+OK +QUEUED [:1]');
   });
 
+  for (const line of ['WATCH n', 'MULTI']) {
+    test(`closes a client whose ${line} waits for a leader, and shifts no reply`, () => {
+      const world = new GatewayWorld();
+      const program = world.program('PING');
+      for (const node of [world.leader!, world.followers[0]!]) world.kill(node);
+      world.run(20);
+      program.pipeline(line, 'GET a');
+      world.run(5);
+      world.until(stop(world), 1000);
+      assert.equal(program.take(), '(closed)');
+    });
+  }
+
   test('serves a client that has sent its commands and closed its side', () => {
     const world = new GatewayWorld();
     const script = world.program();

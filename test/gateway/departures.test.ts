@@ -82,6 +82,34 @@ describe('during a failure', { skip: slow }, () => {
     assert.equal(world.direct('LRANGE list 0 -1'), '[$0 $0 $1 $2]');
   });
 
+  for (const [who, waitMs, last] of [
+    ['gives up with QUIT', 100, ['QUIT']],
+    ['has only sent and closed', 0, []],
+  ] as const) {
+    test(`a client that ${who} overwrites no later write, if only its own link stalls`, () => {
+      const world = new GatewayWorld();
+      const [first, second] = [world.program('SET k 0'), world.program('SET k 0')];
+      const busy = world.program('SET other 1');
+      busy.onChange = () => busy.pipeline('SET other 1');
+      busy.onChange();
+      first.pipeline('SET k old');
+      const arrive = world.holdBack('old');
+      world.run(waitMs);
+      if (last.length > 0) first.pipeline(...last);
+      first.end();
+      world.run(waitMs === 0 ? 600 : 1);
+      second.pipeline('SET k new');
+      world.run(50);
+      busy.onChange = () => {};
+      arrive();
+      world.run(50);
+      world.resetLinks(world.leader!);
+      assert.equal(second.take(), '+OK');
+      world.run(50);
+      assert.equal(second.call('GET k'), '$new');
+    });
+  }
+
   test('a hundred clients that give up together are settled concurrently', () => {
     const world = distantWorld();
     const steady = world.program('SET n 0');

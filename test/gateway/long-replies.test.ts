@@ -80,6 +80,15 @@ describe('after a dead gateway has left its replies in the cluster', { skip: slo
     });
   }
 
+  it('a client that sends a pop and closes its side waits for room too', () => {
+    const world = crowdedWorld();
+    const job = 'j'.repeat(15 * KIB);
+    const script = world.program(`RPUSH jobs ${job}`);
+    script.pipeline('LPOP jobs');
+    script.end();
+    assert.equal(script.take(1, 6000), `$${job}`);
+  });
+
   it("short writes and other clients' sessions don't wait", () => {
     const world = crowdedWorld();
     const program = world.program();

@@ -6,7 +6,12 @@ import type { Link } from '../cluster/link.ts';
 import { codeOf, errorReply, isError, type RawReply, textOf } from '../cluster/replies.ts';
 import type { Connection } from '../connections/connection.ts';
 import { exchange, move, usableLink } from '../connections/links.ts';
-import { BUSY_SESSION_BYTES, IDLE_SESSION_BYTES, SHORT_OUTAGE_MS } from '../constants.ts';
+import {
+  BUSY_SESSION_BYTES,
+  CROWDED_MS,
+  IDLE_SESSION_BYTES,
+  SHORT_OUTAGE_MS,
+} from '../constants.ts';
 import type { Outcome, Patience } from '../patience.ts';
 import type { Task } from '../tasks.ts';
 import { mayPass } from './meaning.ts';
@@ -57,7 +62,6 @@ export class Batch implements Work, Sender {
   private readonly kind: BatchKind;
   /** The batch's writes come after those of the clients that have left before this count. */
   private readonly departures: number;
-  private readonly beganMs: number;
   /** Null until the batch has its turn, and while it has no write. */
   private session: Session | null = null;
   /** What the session stores of this batch's replies. */
@@ -72,7 +76,6 @@ export class Batch implements Work, Sender {
     this.connection = connection;
     this.kind = kind;
     this.departures = connection.departuresSeen;
-    this.beganMs = connection.context.clock.now();
   }
 
   *run(): Task {
@@ -80,14 +83,17 @@ export class Batch implements Work, Sender {
     const { counts, sessions } = connection.context;
     const weight = kind === 'blocked' ? 0 : 1;
     const writes = steps.needSession;
-    assert(connection.activity === 'idle', () => 'rule 1: a client has two batches in flight');
-    connection.activity = kind === 'blocked' ? kind : writes ? 'writing' : 'reading';
+    const beganMs = connection.beginBatch(
+      kind === 'blocked' ? kind : writes ? 'writing' : 'reading',
+    );
     counts.batches += weight;
     counts.waitingCommands += weight * steps.length;
     try {
       steps.answerRejected();
       if (!steps.areAnswered) yield* retry(connection, this);
-      this.returnSession();
+      this.returnSession(beganMs);
+      // A later reply would be taken for the missing one.
+      if (!steps.areAnswered) connection.finish();
     } finally {
       counts.batches -= weight;
       counts.waitingCommands -= weight * steps.length;
@@ -190,13 +196,15 @@ export class Batch implements Work, Sender {
     this.steps.number(session);
   }
 
-  private returnSession(): void {
+  private returnSession(beganMs: number): void {
     const { connection, session } = this;
     if (session === null) return;
-    if (this.storedBytes > 0) session.worked(this.beganMs);
+    const { sessions } = connection.context;
+    if (this.storedBytes > 0) session.worked(beganMs);
     if (this.storedBytes > IDLE_SESSION_BYTES) connection.acknowledgeSoon(session);
-    if (this.storedBytes > BUSY_SESSION_BYTES) connection.acknowledge();
-    connection.context.sessions.giveBack(session);
+    if (this.storedBytes > BUSY_SESSION_BYTES || beganMs < sessions.crowdedUntilMs)
+      connection.acknowledge();
+    sessions.giveBack(session);
   }
 
   // Sending.
@@ -215,6 +223,7 @@ export class Batch implements Work, Sender {
     link.ask(sent.encode(session), sent.replyCount, (reply) => sent.receive(reply), timeoutMs);
     for (this.interrupt(link); link.owesReplies; this.interrupt(link)) {
       connection.heldReplyBytes = sent.heldBytes;
+      if (connection.isHalfClosed && needSession) departures.noteWait(clock.now() - sentAtMs);
       yield;
     }
     connection.heldReplyBytes = 0;
@@ -224,8 +233,17 @@ export class Batch implements Work, Sender {
     if (steps.answered > answered) this.window = 2 * (steps.answered - answered);
     this.conclude(sent);
     this.closeIfUnfit(link);
-    if (connection.isGone) return 'prepared';
-    return sent.stop?.code === 'TRYAGAIN' && link.takesRequests ? 'declined' : 'failed';
+    return this.outcomeOf(link.takesRequests ? sent.stop?.code : undefined);
+  }
+
+  /** @param code of the error that has stopped a transmission, if the link is still open */
+  private outcomeOf(code: string | undefined): Outcome {
+    const { context, isGone, state } = this.connection;
+    if (isGone) return 'prepared';
+    if (code !== 'ONCEFULL') return code === 'TRYAGAIN' ? 'declined' : 'failed';
+    context.sessions.crowdedUntilMs = context.clock.now() + CROWDED_MS;
+    // Later writers wait for a client that has given up, so it must not wait for long.
+    return state === 'givenUp' ? 'failed' : 'crowded';
   }
 
   /** Ends the wait for replies that the client no longer needs. */

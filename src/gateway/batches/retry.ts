@@ -27,7 +27,7 @@ export function* retry(connection: Connection, work: Work): Task {
       yield;
       continue;
     }
-    connection.noteFailure();
+    if (outcome !== 'crowded') connection.noteFailure();
     if (outcome === 'leaderless') yield* nap(connection);
     else counts.retries++;
     while (clock.now() < resumeAtMs && cluster.destination === destination) yield* nap(connection);

@@ -57,6 +57,8 @@ export class Session {
 export class SessionPool {
   /** A batch needs a permit before it takes or creates a session. */
   readonly permits: Semaphore = new Semaphore(SESSIONS_MAX);
+  /** Until this time, the cluster is short of room for replies. */
+  crowdedUntilMs: number = Number.NEGATIVE_INFINITY;
   /** By user, the one that was used last at the end. */
   private readonly idle = new Map<string, Session[]>();
 

@@ -50,6 +50,8 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
   /** The value of `Departures.count` when the client's last bytes arrived. */
   departuresSeen = 0;
   private receivedAtMs: number;
+  /** When the current batch began; Infinity between batches. */
+  private batchBeganMs = Number.POSITIVE_INFINITY;
   private readonly stream: Stream;
   private readonly output: Output;
   private readonly onGone: (connection: Connection) => void;
@@ -227,8 +229,17 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
     return isReading && this.input.backlogBytes > SMALL_BYTES;
   }
 
+  /** @returns the time */
+  beginBatch(activity: Activity): number {
+    assert(this.activity === 'idle', () => 'rule 1: a client has two batches in flight');
+    this.activity = activity;
+    this.batchBeganMs = this.context.clock.now();
+    return this.batchBeganMs;
+  }
+
   endBatch(): void {
     this.activity = 'idle';
+    this.batchBeganMs = Number.POSITIVE_INFINITY;
     if (this.hasInputEnded) this.batchesAfterEnd++;
   }
 
@@ -329,7 +340,9 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
     output.age(elapsedMs);
     const { clientLingerMs, clientStuckMs } = context.cluster.limits;
     const lingerMs = context.phase === 'serving' ? clientLingerMs : STOP_LINGER_MS;
-    const quietMs = output.measureQuiet(elapsedMs, state === 'ending' || this.isPaused);
+    const holdsUpWriters = this.activity === 'writing' && context.sessions.permits.areAwaited;
+    const isWatched = state === 'ending' || this.isPaused || holdsUpWriters;
+    const quietMs = output.measureQuiet(elapsedMs, isWatched);
     if (quietMs > clientStuckMs && output.unsentBytes > 0) this.shed('it has not read its replies');
     else if (state === 'ending' && quietMs > lingerMs && output.unsentBytes === 0) this.destroy();
   }
@@ -350,7 +363,8 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
 
   onEnd(): void {
     const { clock, departures } = this.context;
-    const hasWaited = clock.now() - this.receivedAtMs > departures.usualWaitMs;
+    const waitedMs = clock.now() - Math.min(this.receivedAtMs, this.batchBeganMs);
+    const hasWaited = waitedMs > departures.usualWaitMs;
     if (this.state === 'open') this.enter(hasWaited ? 'givenUp' : 'halfClosed');
     else if (this.state === 'dismissed') this.enter('abandoned');
     this.wake();

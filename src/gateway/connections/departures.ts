@@ -95,6 +95,11 @@ export class Departures {
     this.troubledCount = this.count;
   }
 
+  /** Called while a half-closed client's write is unanswered. Its link alone may have stalled. */
+  noteWait(waitedMs: number): void {
+    if (waitedMs > USUAL_WAIT_MAX_MS + this.usualWaitMs) this.noteFailure();
+  }
+
   /** Called when any client's write is answered. */
   noteReply(tookMs: number): void {
     this.detectStall();

@@ -3,6 +3,7 @@ import { copyAll } from '../../base/long-loops.ts';
 import { NULL_ARRAY, type Reply } from '../../base/reply.ts';
 import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
 import { outcome } from '../../kv/commands/once.ts';
+import { clusterErrorCode } from '../../protocol/cluster-error.ts';
 import type { OuterCommand, RequestingClient, RequestParts, Services } from '../clients/client.ts';
 import { newRequest } from '../requests/new-request.ts';
 import { isCancellation } from '../requests/request.ts';
@@ -47,7 +48,7 @@ export function attemptInSession(
     // If this node has applied the question, its keys are as current as an attempt would find them.
     if (isUntried) ticket.hasFoundNothing ||= request.index !== INDEX_ZERO && ticket.areKeysEmpty;
     else ticket.hasFoundNothing ||= isNothing(reply);
-    tickets.answered(client, ticket, isNothing(reply));
+    tickets.answered(client, ticket, isNothing(reply) || clusterErrorCode(reply) === 'ONCEFULL');
     return reply;
   });
   client.dispatcher.submit(request, spec, args);
