@@ -214,8 +214,8 @@ export class Gateway {
   }
 
   /**
-   * Serves all clients as usual until no transaction lingers, as after a forgotten WATCH. A stop would have
-   * to wait for such a transaction, while no new client is served.
+   * Serves all clients as usual until no transaction lingers, as after a forgotten WATCH. A stop would
+   * have to wait for such a transaction, while no new client is served.
    */
   awaitTransactions(timeoutMs: number, done: () => void): void {
     const { clock } = this.context;

@@ -36,6 +36,18 @@ describe('the client that has waited longest gets the element', { skip: slow }, 
     }
   }
 
+  test('if a new pop also names a key for which no client waits', () => {
+    const world = new GatewayWorld();
+    const newcomer = world.program('SET n 0');
+    const [oldest] = waiting(world, 1);
+    world.client(world.leader!).send('RPUSH', 'jobs', 'a');
+    world.holdBack('BLPOP');
+    newcomer.pipeline('BLPOP jobs other 0');
+    assert.equal(newcomer.take(1, 100), '(waiting)');
+    assert.equal(world.direct('LLEN jobs'), ':1');
+    assert.deepEqual(oldest!.unread, []);
+  });
+
   test('if a new pop arrives while the push is in flight', () => {
     const world = new GatewayWorld();
     const [newcomer, producer] = [world.program('SET n 0'), world.program('SET n 0')];

@@ -49,7 +49,8 @@ type Action =
  * connection ends.
  *
  * The steps up to the last write are numbered in an ordered session. The cluster applies each number
- * once, and only after the one before it. So after any failure, the batch sends the unanswered steps again.
+ * once, and only after the one before it. So after any failure, the batch sends the unanswered steps
+ * again.
  */
 export class Batch implements Work, Sender {
   readonly steps: Steps;

@@ -152,7 +152,8 @@ export class Transmission {
 
   /**
    * Called when no more replies will come. Afterwards, no step is `sent`.
-   * @returns whether there were invalid steps, and all are answered or rejected. Their numbers leave gaps.
+   * @returns whether there were invalid steps, and all are answered or rejected. Their numbers leave
+   *   gaps.
    */
   end(): boolean {
     const { invalid, sender, sent } = this;

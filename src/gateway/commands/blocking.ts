@@ -56,9 +56,9 @@ function wait(
 }
 
 /**
- * A pop alternates between an attempt, which is an ordinary write, and a wait that takes nothing. So a node
- * takes no element for a gateway that is dead or cut off. It keeps the client's position among the waiting
- * clients throughout (service/waiting/tickets.ts).
+ * A pop alternates between an attempt, which is an ordinary write, and a wait that takes nothing. So a
+ * node takes no element for a gateway that is dead or cut off. It keeps the client's position among the
+ * waiting clients throughout (service/waiting/tickets.ts).
  */
 function* pop(connection: Connection, command: Command): Task<RawReply | null> {
   const words = wordsOf(connection, command);

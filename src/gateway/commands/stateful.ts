@@ -10,8 +10,8 @@ import type { Task } from '../tasks.ts';
 import { type Command, questionAbout } from './command.ts';
 import { answer } from './replying.ts';
 
-// Commands that change the state of the link. The gateway fetches that state with their replies, and gives
-// it to the next link (connections/setup.ts).
+// Commands that change the state of the link. The gateway fetches that state with their replies, and
+// gives it to the next link (connections/setup.ts).
 
 /** Runs these commands as one step. */
 export function* changeState(

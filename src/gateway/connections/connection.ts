@@ -16,14 +16,16 @@ import type { Subscriptions } from './subscriptions.ts';
 /** What a connection's task is doing. */
 export type Activity = 'idle' | 'reading' | 'writing' | 'blocked' | 'relayed';
 
-/** A client that has closed its whole connection answers a reply with a reset, within this many batches. */
+/** A client that has closed its whole connection answers a reply with a reset, within this many
+ *  batches. */
 const RESET_BATCHES = 2;
 
 /**
  * One client: its socket, its links to nodes, and the task that serves it (commands/serve.ts).
  *
- * Every event only changes the state (lifecycle.ts) and wakes the task. After each run of the task, `step`
- * derives what the client holds of the shared parts: its memory, and its place among the departures.
+ * Every event only changes the state (lifecycle.ts) and wakes the task. After each run of the task,
+ * `step` derives what the client holds of the shared parts: its memory, and its place among the
+ * departures.
  */
 export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer {
   readonly context: Context;
@@ -223,7 +225,8 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
     return mayWrite && !this.isBulkLoad ? departure : null;
   }
 
-  /** A client that takes its replies after closing its side hasn't given up, and may need minutes more. */
+  /** A client that takes its replies after closing its side hasn't given up, and may need
+   *  minutes more. */
   private get isBulkLoad(): boolean {
     const isReading = this.batchesAfterEnd > RESET_BATCHES && !this.hasJustFailed;
     return isReading && this.input.backlogBytes > SMALL_BYTES;

@@ -3,9 +3,9 @@ import { USUAL_WAIT_MAX_MS, USUAL_WAIT_MIN_MS } from '../constants.ts';
 import type { Waiter } from '../tasks.ts';
 
 /*
- * A program that has given up on `SET order pending` may write `paid` on a new connection. The first write
- * must then run first, or never. But a script that sends a command and closes hasn't given up, and must
- * delay no other client. So a write that was sent after a client had left waits as follows:
+ * A program that has given up on `SET order pending` may write `paid` on a new connection. The first
+ * write must then run first, or never. But a script that sends a command and closes hasn't given up, and
+ * must delay no other client. So a write that was sent after a client had left waits as follows:
  *
  *     the client has                      the write waits for it
  *     ──────────────────────────────────  ────────────────────────────────────────────────────────────

@@ -5,7 +5,8 @@ export type ClientState =
   | 'open'
   /** The client has sent its commands and closed its side, as scripts do. It is served like any other. */
   | 'halfClosed'
-  /** The client has closed its side after waiting in vain. It is still served, but before later writers. */
+  /** The client has closed its side after waiting in vain. It is still served, but before later
+   *  writers. */
   | 'givenUp'
   /** Nothing more is applied for a client that has closed its side. Its commands get true replies. */
   | 'abandoned'

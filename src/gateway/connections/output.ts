@@ -6,7 +6,8 @@ import { WITHHOLD_MS } from '../constants.ts';
  * The replies on their way to one client.
  *
  * A script may send a few commands and close without reading. A reply would then reset the connection
- * before the later batches have run, whereas a node runs such commands together. So replies can be withheld.
+ * before the later batches have run, whereas a node runs such commands together. So replies can be
+ * withheld.
  */
 export class Output {
   private readonly stream: Stream;

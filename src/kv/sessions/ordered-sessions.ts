@@ -6,7 +6,8 @@ import { REPLY_BYTES, SHORT_REPLY_BYTES } from './follower-sessions.ts';
  * can refuse a command without harm, because the gateway sends it again. So:
  *
  * - Ordered sessions have their own room, and don't crowd out the sessions of other clients.
- * - A command whose reply doesn't fit is undone and refused. A session takes at most half of the room that
+ * - A command whose reply doesn't fit is undone and refused. A session takes at most half of the room
+ * that
  *   the others leave, so shorter replies still fit. The shortest have a reserve.
  * - A gateway acknowledges its replies immediately, unless it is dead or cut off. So a command that needs
  *   room takes it from sessions that have been idle for `ABANDONED_MS`. Together they keep `keptBytes`.
@@ -14,7 +15,8 @@ import { REPLY_BYTES, SHORT_REPLY_BYTES } from './follower-sessions.ts';
 
 /** Longer than a failover, and shorter than a gateway's patience. */
 export const ABANDONED_MS = 5000;
-/** Of a longer pause between two entries, only this much counts as idle. The cluster may have been down. */
+/** Of a longer pause between two entries, only this much counts as idle. The cluster may have
+ *  been down. */
 export const PAUSE_MS = 1000;
 
 export const keptBytes = ({ bytesMax }: SessionLimits): number => bytesMax / 2;

@@ -89,7 +89,8 @@ export class Ticket implements Waiter {
     this.scheduler.recheck(this);
   }
 
-  /** The gateway may be dead, with many more tickets. So each lapse wakes two, and they all lapse soon. */
+  /** The gateway may be dead, with many more tickets. So each lapse wakes two, and they all
+   *  lapse soon. */
   private lapse(): void {
     const stocked = this.queues.filter((queue) => this.supplyOf(queue) > 0);
     this.leave();
@@ -106,7 +107,9 @@ export class Ticket implements Waiter {
   /** Whether the attempt that has just arrived must take nothing. */
   get isTurnedAway(): boolean {
     if (this.unblockedWith !== null) return true;
-    return !this.isDue && this.queues.every((queue) => this.isReserved(queue));
+    const open = this.queues.filter((queue) => !this.isReserved(queue));
+    const isBehind = open.length < this.queues.length && open.every((queue) => this.isEmpty(queue));
+    return isBehind && !this.isDue;
   }
 
   get areKeysEmpty(): boolean {
