@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import { borrowedBlock, leavesOf } from './block.ts';
+import { borrowedBlock, leavesOf, weightOf } from './block.ts';
 import { BlockTree } from './block-tree.ts';
 import type { Entry } from './entry.ts';
 import type { EntryRange } from './entry-range.ts';
@@ -44,10 +44,10 @@ export abstract class Elements {
   protected checkTree(isSorted: boolean): void {
     const bytes = this.tree.check(isSorted);
     assert(bytes === this.tree.bytes, () => `${bytes} bytes, but a sum of ${this.tree.bytes}`);
-    const blocks = leavesOf(this.tree.root).length;
+    const blocks = weightOf(leavesOf(this.tree.root), this.tree.packing);
     assert(
       blocks === this.tree.blocks,
-      () => `${blocks} blocks, but a count of ${this.tree.blocks}`,
+      () => `blocks that weigh ${blocks}, but a sum of ${this.tree.blocks}`,
     );
   }
 }

@@ -1,8 +1,9 @@
-import { BLOCK_BYTES } from './block.ts';
+import { APPENDED, BLOCK_BYTES } from './packing.ts';
 
 /*
- * Estimates the memory of a tree from the length of its entries and the number of its blocks. A snapshot
- * keeps both, so a restart doesn't change the estimate. A copy that shares its blocks counts in full.
+ * Estimates the memory of a tree from the length and the number of its entries, and from the weight of
+ * its blocks (`Packing.weigh`). A snapshot keeps all three, so a restart doesn't change the estimate. A
+ * copy that shares its blocks counts in full.
  */
 
 /** The memory of a block besides its bytes: three objects, and the allocator's records. */
@@ -12,8 +13,10 @@ const SPLIT_BLOCK_BYTES = (3 / 5) * BLOCK_BYTES;
 const SPLIT_CAPACITY = 1.2;
 
 /** For a tree that grows at its ends. Its full blocks have no spare capacity. */
-export const appendedMemoryBytes = (bytes: number, blocks: number): number =>
-  bytes + blocks * BLOCK_OVERHEAD_BYTES;
+export function appendedMemoryBytes(bytes: number, blocks: number, count: number): number {
+  const longBlocks = Math.min(count, bytes / APPENDED.longBytes);
+  return Math.floor(bytes + Math.max(1, blocks, longBlocks) * BLOCK_OVERHEAD_BYTES);
+}
 
 /** For a tree that gets new entries anywhere. */
 export function sortedMemoryBytes(bytes: number, blocks: number): number {

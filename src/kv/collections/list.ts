@@ -24,7 +24,7 @@ export class List extends Elements {
     const { tree, digest } = this;
     if (digest === null) return tree.packed;
     const { blocks, bytes, root } = tree;
-    const memoryBytes = appendedMemoryBytes(bytes, blocks);
+    const memoryBytes = appendedMemoryBytes(bytes, blocks, root.count);
     return { root, index: null, bytes, blocks, digest: digest.value, memoryBytes };
   }
 

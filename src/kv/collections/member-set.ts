@@ -26,12 +26,12 @@ export class Members {
   /** Creates a large set from a tree of members that is sorted by hash. Returns null if they might fit
    *  into a small set, whose order depends on the order in which they are added. */
   static ifLarge(context: TreeContext, members: BlockTree): Members | null {
-    const { root, bytes, count } = members;
+    const { root, blocks, bytes, count } = members;
     // A small set stores no hashes, and the length of each key may then also take one byte less.
     if (bytes - count * (HASH_BYTES + 1) <= PACKED_BYTES_MAX) return null;
     let digest = 0;
     for (const { hash } of members.entries()) digest = (digest + hash) | 0;
-    return new Members(context, { ...EMPTY_LARGE, root, bytes, digest }, false);
+    return new Members(context, { ...EMPTY_LARGE, root, blocks, bytes, digest }, false);
   }
 
   get isSmall(): boolean {

@@ -21,7 +21,7 @@ export interface LargeCollection {
   readonly index: Node | null;
   /** The length of the packed elements. */
   readonly bytes: number;
-  /** The number of blocks in `root`. No result of a command may depend on it. */
+  /** The weight of the blocks in `root` (`Packing.weigh`). No result of a command may depend on it. */
   readonly blocks: number;
   /** A signed 32-bit hash of the content, which doesn't depend on how it is divided into blocks. */
   readonly digest: number;
@@ -33,7 +33,7 @@ export const EMPTY_LARGE: LargeCollection = {
   root: NO_ENTRIES,
   index: null,
   bytes: 0,
-  blocks: 1,
+  blocks: 0,
   digest: 0,
   memoryBytes: 0,
 };

@@ -1,8 +1,9 @@
 import { shortLived } from '../../base/arena.ts';
 import { copyBytes } from '../../base/bytes.ts';
 import { BYTES_PER_UNIT } from '../work.ts';
-import { BLOCK_BYTES, type Block, treeOver } from './block.ts';
+import { type Block, treeOver, weightOf } from './block.ts';
 import { BlockTree } from './block-tree.ts';
+import { BLOCK_BYTES, packingOf } from './packing.ts';
 import type { TreeContext } from './tree-context.ts';
 
 /** What it costs to add an entry, besides its bytes (kv/work.ts). */
@@ -45,7 +46,7 @@ export class TreeBuilder {
       sortBytes,
       treeOver(this.context.epoch, this.blocks),
       this.bytes,
-      Math.max(1, this.blocks.length),
+      weightOf(this.blocks, packingOf(sortBytes)),
     );
   }
 

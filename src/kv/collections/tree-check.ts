@@ -1,11 +1,12 @@
 import { assert } from '../../base/assert.ts';
-import { BLOCK_BYTES, type Node } from './block.ts';
+import type { Node } from './block.ts';
 import { Entry } from './entry.ts';
+import type { Packing } from './packing.ts';
 
 /** Throws an AssertionError if a tree is malformed. For tests, because it visits every entry.
  *  @param isSorted whether it has keys
  *  @returns the length of all entries */
-export function checkTree(root: Node, isSorted: boolean): number {
+export function checkTree(root: Node, isSorted: boolean, packing: Packing): number {
   const depths = new Set<number>();
   const entry = new Entry();
   let last: Uint8Array | null = null;
@@ -30,7 +31,8 @@ export function checkTree(root: Node, isSorted: boolean): number {
         last = entry.bytes.slice(entry.keyFrom, entry.valueFrom);
         assert(entry.to <= node.length, () => 'an entry beyond the end of its block');
       }
-      assert(node.length <= BLOCK_BYTES || count === 1, () => `a block of ${node.length} bytes`);
+      const fits = packing.fits(node.length, count);
+      assert(fits, () => `a block of ${count} entries and ${node.length} bytes`);
       assert(count > 0 || node === root, () => 'an empty block');
     }
     assert(count === node.count, () => `${count} entries, but a count of ${node.count}`);

@@ -7,8 +7,10 @@ import {
   partOfBlock,
   skip,
   treeOver,
+  weightOf,
 } from './block.ts';
 import type { Entry } from './entry.ts';
+import type { Packing } from './packing.ts';
 
 /*
  * Changes many entries of a tree in one pass. It builds new nodes above the affected blocks and
@@ -23,15 +25,16 @@ import type { Entry } from './entry.ts';
 export type BlockEdit = (block: Block, from: number, to: number) => readonly Block[];
 
 /** Edits each block that has one of the ranks [from, to), in order.
- *  @returns the new root, and how often two blocks were merged into one */
+ *  @returns the new root, and by how much merges have lowered the weight of the blocks */
 export function rewrite(
   root: Node,
   from: number,
   to: number,
   age: number,
+  packing: Packing,
   edit: BlockEdit,
-): { readonly root: Node; readonly merges: number } {
-  let merges = 0;
+): { readonly root: Node; readonly savedWeight: number } {
+  let savedWeight = 0;
   const replacementsOf = (node: Node, firstRank: number): readonly Node[] => {
     if (firstRank >= to || firstRank + node.count <= from) return [node];
     if (node.isBlock)
@@ -40,22 +43,27 @@ export function rewrite(
     let rank = firstRank;
     for (const child of node.children) {
       for (const next of replacementsOf(child, rank))
-        if (pushOrMerge(children, next, age)) merges++;
+        savedWeight += pushOrMerge(children, next, age, packing);
       rank += child.count;
     }
     return parentsOver(age, children);
   };
   const nodes = replacementsOf(root, 0);
-  return { root: treeOver(age, nodes), merges };
+  return { root: treeOver(age, nodes), savedWeight };
 }
 
-/** @returns whether it has merged the node with the last one */
-function pushOrMerge(nodes: Node[], next: Node, age: number): boolean {
+/** Adds a node, or merges it with the last one. @returns the weight that a merge has saved */
+function pushOrMerge(nodes: Node[], next: Node, age: number, packing: Packing): number {
   const last = nodes.at(-1);
-  const both = last?.isBlock && next.isBlock ? merged(last, next, age) : null;
-  if (both === null) nodes.push(next);
-  else nodes[nodes.length - 1] = both;
-  return both !== null;
+  if (last?.isBlock && next.isBlock) {
+    const both = merged(last, next, age, packing);
+    if (both !== null) {
+      nodes[nodes.length - 1] = both;
+      return weightOf([last, next], packing) - packing.weigh(both.count);
+    }
+  }
+  nodes.push(next);
+  return 0;
 }
 
 /** A block with these ranks of another one; none if the range is empty. */

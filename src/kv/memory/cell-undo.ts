@@ -49,7 +49,7 @@ export class CellUndo implements Savepoint {
   private readonly entryRevision: number;
   /** The kept cells, oldest first. A key may have two. */
   private readonly kept: CellList;
-  /** The trees of those that hold large collections. */
+  /** The trees of those that hold large collections. That of a resting hash is a copy. */
   private trees: Map<Address, LargeCollection> | null = null;
   /** Those that were edited in place, and what takes that back. */
   private edits: Map<Address, EditUndo> | null = null;
@@ -86,9 +86,10 @@ export class CellUndo implements Savepoint {
 
   /**
    * Offers a cell that is about to be replaced or removed.
+   * @param nested the savepoint that has kept the cell so far; null if it is still the key's cell
    * @returns whether it is kept. Then the caller must neither change nor free it.
    */
-  keeps(address: Address, tree: LargeCollection | undefined): boolean {
+  keeps(address: Address, nested: CellUndo | null = null): boolean {
     if (this.cleared !== null) return false;
     const isNeeded = this.needs(address);
     const edits = this.edits?.get(address);
@@ -98,6 +99,7 @@ export class CellUndo implements Savepoint {
     }
     if (!isNeeded) return false;
     this.kept.add(address);
+    const tree = nested === null ? this.keyspace.largeAt(address) : nested.trees?.get(address);
     if (tree !== undefined) {
       this.trees ??= new Map();
       this.trees.set(address, tree);
@@ -188,13 +190,13 @@ export class CellUndo implements Savepoint {
   }
 
   commit(): void {
-    const { cells, cleared, keyspace, outer, trees } = this;
+    const { cells, cleared, keyspace, outer } = this;
     keyspace.undo = outer;
     for (const address of this.kept.addresses) {
       const edits = this.edits?.get(address);
       const isKept =
         edits === undefined
-          ? outer?.keeps(address, trees?.get(address))
+          ? outer?.keeps(address, this)
           : outer?.keepsEdits(address, edits, this) || !edits.isReplaced;
       if (isKept !== true) cells.free(address);
       keyspace.treeContext.work.pulse(CELL_UNITS);

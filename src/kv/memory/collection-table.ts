@@ -1,4 +1,5 @@
 import { EMPTY_BYTES } from '../../base/bytes.ts';
+import { type Allocate, leavesOf, ownBytes } from '../collections/block.ts';
 import { BlockTree } from '../collections/block-tree.ts';
 import { firstExpiry } from '../collections/field-expiries.ts';
 import { byExpiry, EXPIRY_BYTES, readExpiry } from '../collections/sort-keys.ts';
@@ -6,32 +7,61 @@ import type { LargeCollection, Stored } from '../collections/stored.ts';
 import { TreeContext } from '../collections/tree-context.ts';
 import { ValueType } from '../collections/value-type.ts';
 import { Holes } from './holes.ts';
+import { canRest, RestingHashes } from './resting-hashes.ts';
 import { SerialMap } from './serial-map.ts';
+import type { Address } from './slab.ts';
 
-/** The keyspace's bookkeeping for collections: the trees of large ones, and which hash has the field that
- *  expires first. It identifies keys by their serials. */
+/** The keyspace's bookkeeping for collections: the elements of large ones, and which hash has the field
+ *  that expires first. It identifies keys by their serials. */
 export class CollectionTable {
   /** How many keys aren't strings. */
   count = 0;
-  /** The sum of `LargeCollection.memoryBytes`. */
-  memoryBytes = 0;
-  /** A keyspace replaces this with the estimate that all databases share. */
-  holes = new Holes();
+  /** The sum of `LargeCollection.memoryBytes` for the trees. */
+  treeBytes = 0;
+  /** The large hashes that have no tree. */
+  readonly resting = new RestingHashes();
   /** When the first field of any hash expires, in ms since 1970; Infinity if none does. */
   earliestMs = Number.POSITIVE_INFINITY;
-  private readonly large = new SerialMap<LargeCollection>();
+  private holes = new Holes();
+  /** The tree of each large collection, or the cell of a resting hash. */
+  private readonly large = new SerialMap<LargeCollection | Address>();
   /** For each hash with fields that expire: when the first one does. */
   private readonly expiries = new SerialMap<number>();
   /** The earliest field expiry time of each hash, sorted by time and then by the serial of the key. */
   private readonly order = new BlockTree(new TreeContext(), 0);
 
-  /** The large collection of a key; undefined for a small collection or a string. */
-  largeOf(serial: number): LargeCollection | undefined {
-    return this.large.get(serial);
+  /** About how much memory the large collections take. */
+  get memoryBytes(): number {
+    return this.treeBytes + this.resting.memoryBytes;
   }
 
-  memoryOf(serial: number): number {
-    return this.large.get(serial)?.memoryBytes ?? 0;
+  /** Uses the estimate of holes that all databases share. */
+  shareHoles(holes: Holes): void {
+    this.holes = holes;
+    this.resting.slab.holes = holes;
+  }
+
+  /**
+   * The large collection of a key; undefined for a small collection or a string.
+   * @param epoch the current `TreeContext.epoch`
+   * @param allocate provides the bytes of a resting hash, which is copied
+   */
+  largeOf(
+    serial: number,
+    epoch: number,
+    allocate: Allocate = ownBytes,
+  ): LargeCollection | undefined {
+    const large = this.large.get(serial);
+    return typeof large === 'number' ? this.resting.copyOf(large, epoch, allocate) : large;
+  }
+
+  isResting(serial: number): boolean {
+    return typeof this.large.get(serial) === 'number';
+  }
+
+  /** The memory of a key's tree, which a snapshot may hold after the key is gone; 0 if it has none. */
+  treeBytesOf(serial: number): number {
+    return treeBytesIn(this.large.get(serial));
   }
 
   /** Records the elements of a key that wasn't a collection before. */
@@ -42,23 +72,52 @@ export class CollectionTable {
 
   /** Records the new elements of a key that was a collection before. */
   update(serial: number, type: ValueType, stored: Stored): void {
-    this.setLarge(serial, stored instanceof Uint8Array ? null : stored);
+    const large = stored instanceof Uint8Array ? null : stored;
+    this.setLarge(serial, large, type === ValueType.Hash);
     this.setExpiry(serial, type === ValueType.Hash ? firstExpiry(stored) : null);
   }
 
   remove(serial: number): void {
     this.count--;
-    this.setLarge(serial, null);
+    this.setLarge(serial, null, false);
     this.setExpiry(serial, null);
   }
 
-  private setLarge(serial: number, large: LargeCollection | null): void {
+  private setLarge(serial: number, large: LargeCollection | null, isHash: boolean): void {
     const before = this.large.get(serial);
-    const freedBytes = (before?.memoryBytes ?? 0) - (large?.memoryBytes ?? 0);
-    this.memoryBytes -= freedBytes;
+    const cell = typeof before === 'number' ? before : null;
+    const rests = isHash && large !== null && canRest(large);
+    const after = rests ? this.resting.put(serial, large, cell) : large;
+    if (cell !== null && !rests) {
+      this.resting.free(cell);
+      if (large !== null) ownBlocks(large);
+    }
+    const freedBytes = treeBytesIn(before) - treeBytesIn(after);
+    this.treeBytes -= freedBytes;
     this.holes.add(freedBytes);
-    if (large !== null) this.large.set(serial, large);
-    else if (before !== undefined) this.large.delete(serial);
+    if (after === null) this.large.delete(serial);
+    else if (after !== before) this.large.set(serial, after);
+  }
+
+  /** Continues to empty sparse pages of resting hashes (`Slab.compact`).
+   *  @returns whether there is more to do */
+  compact(workMax: number): boolean {
+    const { large, resting } = this;
+    const { slab } = resting;
+    if (!slab.needsCompaction) return false;
+    return slab.compact(workMax, (address) => {
+      const serial = resting.serialAt(address);
+      // A corrupt serial must not give this cell to a different key.
+      if (large.get(serial) !== address) return;
+      large.set(serial, slab.copy(address));
+      slab.free(address);
+    });
+  }
+
+  /** Empties sparse pages of resting hashes as fast as new ones are taken. */
+  keepPace(workMax: number): void {
+    const { owedWork } = this.resting.slab;
+    if (owedWork > 0) this.compact(Math.min(owedWork, workMax));
   }
 
   /** Records when the first field of a hash expires; null if none does. */
@@ -87,6 +146,16 @@ export class CollectionTable {
     const [expiresAtMs, serial] = [readExpiry(place, 0), readExpiry(place, EXPIRY_BYTES)];
     return { serial, expiresAtMs };
   }
+}
+
+const treeBytesIn = (large: LargeCollection | Address | null | undefined): number =>
+  typeof large === 'number' ? 0 : (large?.memoryBytes ?? 0);
+
+/** Gives a tree that has grown from the copy of a resting hash its own memory. The short-lived bytes of
+ *  that copy would keep a whole block of the arena alive. */
+function ownBlocks({ root }: LargeCollection): void {
+  for (const block of leavesOf(root))
+    if (block.bytes.length < block.bytes.buffer.byteLength) block.bytes = block.bytes.slice();
 }
 
 const placeOf = (expiresAtMs: number, serial: number): Uint8Array =>

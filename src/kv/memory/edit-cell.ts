@@ -1,5 +1,4 @@
 import type { Revision } from '../../base/ids.ts';
-import type { LargeCollection } from '../collections/stored.ts';
 import { hashAgain, shareWith, storedContent } from './cell-share.ts';
 import type { CellUndo } from './cell-undo.ts';
 import { NO_EXPIRY } from './cells.ts';
@@ -13,7 +12,6 @@ export interface EditedKey {
   readonly database: number;
   readonly undo: CellUndo | null;
   readonly address: Address;
-  readonly tree: LargeCollection | undefined;
 }
 
 /**
@@ -22,7 +20,7 @@ export interface EditedKey {
  * @returns the cell that the key has now
  */
 export function editCell(
-  { indexes, database, undo, address: found, tree }: EditedKey,
+  { indexes, database, undo, address: found }: EditedKey,
   edit: ValueEdit,
   modRevision: Revision,
   expiresAtMs: number,
@@ -34,7 +32,7 @@ export function editCell(
   const content = storedContent(cells, found);
   const isStale = length !== lengthBefore || edit.patches.length > 0 || cells.pending.has(found);
   const fits = length >= lengthBefore && cells.hasRoom(found, length, expiresAtMs);
-  const isKept = undo !== null && !(fits && undo.savesEdit(found, edit)) && undo.keeps(found, tree);
+  const isKept = undo !== null && !(fits && undo.savesEdit(found, edit)) && undo.keeps(found);
 
   if (expiryBefore !== expiresAtMs && expiryBefore !== NO_EXPIRY)
     expiries.remove(found, expiryBefore);

@@ -1,8 +1,5 @@
-import { byteString } from '../../base/bytes.ts';
 import { borrowedBlock } from '../collections/block.ts';
-import { type CollectionBuilder, collectionBuilder } from '../collections/collection-builder.ts';
-import { bytesIn, summaryOf } from '../collections/stored.ts';
-import type { TreeContext } from '../collections/tree-context.ts';
+import { bytesIn } from '../collections/stored.ts';
 import { isValueType, ValueType } from '../collections/value-type.ts';
 import type { StateItemReader } from '../snapshot/state-item-reader.ts';
 import { MalformedState } from '../snapshot/state-stream.ts';
@@ -17,51 +14,42 @@ import { KeyOrder } from './key-order.ts';
 import { KEY_OVERHEAD_BYTES } from './key-overhead.ts';
 import type { KeyspaceParts } from './keyspace-parts.ts';
 import { NumberList } from './number-list.ts';
-import { SerialMap } from './serial-map.ts';
+import { PartialCollections } from './partial-collections.ts';
 import { NOWHERE } from './slab.ts';
 
 /** How many out-of-order cells are inserted between two yields, and the cost of each. */
 const SLICE = 256;
 const STRAY_UNITS = 4;
 
-interface PartialCollection {
-  readonly type: ValueType;
-  readonly elements: CollectionBuilder;
-  readonly summary: string;
-}
-
 /** Builds all databases from the items of a snapshot. */
 export class DatabasesBuilder {
   private readonly hashKey: HashKey;
   private readonly databases: Databases;
   private readonly builders: (KeyspaceBuilder | undefined)[] = [];
-  private readonly partial = new SerialMap<PartialCollection>();
+  private readonly partial: PartialCollections;
 
   constructor(hashKey: HashKey) {
     this.hashKey = hashKey;
     this.databases = new Databases(hashKey);
+    this.partial = new PartialCollections(this.databases.commons.treeContext);
   }
 
   /** Adds the item or chunk that the reader has just read. @throws MalformedState */
   add(item: StateItemReader): void {
-    const { builders, databases, hashKey, partial } = this;
+    const { builders, hashKey, partial } = this;
     if (item.isChunk) {
       const { bytes, keyTo, serial, valueTo } = item;
-      const isValid = partial.get(serial)?.elements.append(bytes.slice(keyTo, valueTo));
-      if (isValid !== true) throw new MalformedState(`a malformed chunk of item ${serial}`);
+      partial.append(serial, bytes.subarray(keyTo, valueTo));
       return;
     }
-    builders[item.database] ??= new KeyspaceBuilder(
-      hashKey,
-      databases.commons.treeContext,
-      partial,
-    );
+    builders[item.database] ??= new KeyspaceBuilder(hashKey, partial);
     builders[item.database]!.add(item);
   }
 
   /** Yields the cost of each slice, in cells. @throws MalformedState */
   *build(keysCreated: number): Generator<number, Databases> {
     const { builders, databases } = this;
+    this.partial.assertNoneLeft();
     databases.commons.keysCreated = keysCreated;
     databases.postponeOrder();
     for (const [database, builder] of builders.entries())
@@ -83,14 +71,10 @@ class KeyspaceBuilder {
   private readonly strays = new NumberList();
   private dataBytes = 0;
   private digest = 0;
-  private readonly treeContext: TreeContext;
-  /** Large collections by the serial of their key, with their summaries. */
-  private readonly partial: SerialMap<PartialCollection>;
-  private readonly largeSerials = new NumberList();
+  private readonly partial: PartialCollections;
   private readonly collections = new CollectionTable();
 
-  constructor(hashKey: HashKey, treeContext: TreeContext, partial: SerialMap<PartialCollection>) {
-    this.treeContext = treeContext;
+  constructor(hashKey: HashKey, partial: PartialCollections) {
     this.partial = partial;
     this.table = new CellTable(this.cells, hashKey);
   }
@@ -125,28 +109,12 @@ class KeyspaceBuilder {
   }
 
   private checkCollection({ bytes, keyTo, valueTo, serial, type }: StateItemReader): void {
-    const plain = type & ~LARGE;
-    const elements =
-      isValueType(plain) && type >= LARGE ? collectionBuilder(plain, this.treeContext) : null;
-    if (elements !== null) {
-      const summary = byteString(bytes, keyTo, valueTo);
-      this.partial.set(serial, { elements, summary, type: plain as ValueType });
-      this.largeSerials.push(serial);
-    } else if (!isValueType(type) || borrowedBlock(bytes.subarray(keyTo, valueTo)) === null) {
+    const { collections, partial } = this;
+    const value = bytes.subarray(keyTo, valueTo);
+    if (type >= LARGE && partial.begin(serial, type & ~LARGE, value, collections)) return;
+    if (!isValueType(type) || borrowedBlock(value) === null)
       throw new MalformedState(`item ${serial} has a malformed value of type ${type}`);
-    } else this.collections.add(serial, type, bytes.subarray(keyTo, valueTo));
-  }
-
-  /** Completes the large collections, and checks each against its summary. */
-  private endGrowth(): void {
-    for (const serial of this.largeSerials.values) {
-      const { elements, summary, type } = this.partial.get(serial)!;
-      const { stored } = elements;
-      if (stored instanceof Uint8Array || byteString(summaryOf(stored)) !== summary) {
-        throw new MalformedState(`the elements of item ${serial} do not have its hash`);
-      }
-      this.collections.add(serial, type, stored);
-    }
+    collections.add(serial, type, value);
   }
 
   /**
@@ -164,7 +132,6 @@ class KeyspaceBuilder {
       creation.insert(address);
       if (at % SLICE === 0) yield SLICE * STRAY_UNITS;
     }
-    this.endGrowth();
     const order = new KeyOrder(cells, creation);
     order.postpone();
     return { cells, collections, table, order, creation, expiries, digest, dataBytes };

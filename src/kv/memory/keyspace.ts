@@ -1,6 +1,8 @@
+import { shortLived } from '../../base/arena.ts';
 import { assert } from '../../base/assert.ts';
 import { EMPTY_BYTES, partOf } from '../../base/bytes.ts';
 import type { Revision } from '../../base/ids.ts';
+import type { Allocate } from '../collections/block.ts';
 import type { LargeCollection, Stored } from '../collections/stored.ts';
 import type { TreeContext } from '../collections/tree-context.ts';
 import { ValueType } from '../collections/value-type.ts';
@@ -85,7 +87,7 @@ export class Keyspace {
     this.sum = parts.digest;
     this.bytes = parts.dataBytes;
     this.cells.slab.holes = this.commons.holes;
-    this.collections.holes = this.commons.holes;
+    this.collections.shareHoles(this.commons.holes);
   }
 
   /** The methods of the hash table that speed up later look-ups. A flush replaces the table. */
@@ -150,12 +152,13 @@ export class Keyspace {
   /** About how much memory the keys and values take, or would after a restart. */
   get memoryBytes(): number {
     const indexBytes = indexBytesOf(this.table.size, this.expiries.size);
-    return this.bytesReserved - this.gapBytes + indexBytes + this.collections.memoryBytes;
+    const cellBytes = this.bytesReserved - this.cells.slab.freeBytes;
+    return cellBytes + indexBytes + this.collections.memoryBytes;
   }
 
-  /** The size of the free cells between the keys. */
+  /** The size of the free cells between the keys, and between the resting hashes. */
   get gapBytes(): number {
-    return this.cells.slab.freeBytes;
+    return this.cells.slab.freeBytes + this.collections.resting.slab.freeBytes;
   }
 
   /** The lengths of all keys and values, and `KEY_OVERHEAD_BYTES` for each key. It depends on nothing
@@ -225,10 +228,15 @@ export class Keyspace {
   collection(key: Uint8Array): Stored {
     const { cells } = this;
     const address = this.find(key);
-    const large = this.collections.largeOf(cells.serial(address));
+    const large = this.largeAt(address, shortLived);
     if (large !== undefined) return large;
     const from = cells.keyFrom(address) + key.length;
     return cells.bytes(address).subarray(from, from + cells.valueLength(address));
+  }
+
+  /** `CollectionTable.largeOf` for the key in this cell. */
+  largeAt(address: Address, allocate?: Allocate): LargeCollection | undefined {
+    return this.collections.largeOf(this.cells.serial(address), this.treeContext.epoch, allocate);
   }
 
   /**
@@ -307,16 +315,10 @@ export class Keyspace {
   edit(key: Uint8Array, edit: ValueEdit, modRevision: Revision, expiresAtMs: number): Item {
     const { cells, database, indexes, undo } = this;
     const address = this.table.lookUp(key);
-    const tree = this.collections.largeOf(cells.serial(address));
     this.watch?.beforeChange(address);
     this.bytes += edit.length - cells.valueLength(address);
     const before = cells.share(address);
-    const now = editCell(
-      { indexes, database, undo, address, tree },
-      edit,
-      modRevision,
-      expiresAtMs,
-    );
+    const now = editCell({ indexes, database, undo, address }, edit, modRevision, expiresAtMs);
     this.sum = (this.sum - before + cells.share(now)) | 0;
     return new Item(cells, now);
   }
@@ -371,11 +373,10 @@ export class Keyspace {
    * @returns what `undoClear` needs
    */
   clear(): ClearedKeys {
-    const { cells, table, order, creation, expiries, sum, bytes, watch } = this;
-    const { collections } = this;
+    const { cells, collections, table, order, creation, expiries, sum, bytes, watch } = this;
     this.treeContext.retiredBytes += this.memoryBytes;
     this.watch = null;
-    this.commons.holes.add(collections.memoryBytes);
+    this.commons.holes.add(collections.treeBytes);
     this.takeOver(emptyParts(this.hashKey));
     const numbers = { digest: sum, dataBytes: bytes };
     const parts = { cells, table, order, creation, expiries, collections, ...numbers };
@@ -393,12 +394,11 @@ export class Keyspace {
 
   /** Whether a savepoint takes over this cell, which is about to be replaced or removed. */
   private isKept(address: Address): boolean {
-    const { cells, collections, undo } = this;
-    return undo?.keeps(address, collections.largeOf(cells.serial(address))) === true;
+    return this.undo?.keeps(address) === true;
   }
 
   undoClear({ parts, watch }: ClearedKeys): void {
-    this.commons.holes.add(-parts.collections.memoryBytes);
+    this.commons.holes.add(-parts.collections.treeBytes);
     this.takeOver(parts);
     this.watch = watch;
   }
@@ -410,7 +410,7 @@ export class Keyspace {
     if (address === NOWHERE) return null;
     const { cells } = this;
     const from = cells.keyFrom(address) + key.length;
-    const large = this.collections.largeOf(cells.serial(address)) ?? null;
+    const large = this.largeAt(address) ?? null;
     return {
       value: cells.bytes(address).subarray(from, from + cells.valueLength(address)),
       type: typeIn(cells.type(address)),
@@ -472,10 +472,7 @@ export class Keyspace {
   /** Continues the postponed sorting (`KeyOrder.arrange`), and then the emptying of sparse pages. Like
    *  `keepPace`, it may only be called between entries. */
   arrange(workMax: number): boolean {
-    return (
-      this.order.arrange(workMax, this.treeContext.work) ||
-      (this.cells.slab.needsCompaction && this.compact(workMax))
-    );
+    return this.order.arrange(workMax, this.treeContext.work) || this.compact(workMax);
   }
 
   /** Continues a sort, or empties sparse pages as fast as new ones are taken, for a node that is too busy
@@ -483,19 +480,25 @@ export class Keyspace {
   keepPace(): void {
     const { owedWork } = this.cells.slab;
     if (this.order.isSorting) this.order.keepPace(this.treeContext.work);
-    else if (owedWork > 0) this.compact(Math.min(owedWork, ENTRY_COMPACTION_MAX));
+    else if (owedWork > 0) this.compactKeys(Math.min(owedWork, ENTRY_COMPACTION_MAX));
+    this.collections.keepPace(ENTRY_COMPACTION_MAX);
   }
 
   /** Like `arrange`, for a node that is short of memory: it also empties pages that have few gaps. */
   closeGaps(workMax: number): boolean {
     if (this.order.isSorting) return this.arrange(workMax);
     this.cells.slab.sweepThoroughly();
-    return this.cells.slab.needsCompaction && this.compact(workMax);
+    this.collections.resting.slab.sweepThoroughly();
+    return this.compact(workMax);
   }
 
   private compact(workMax: number): boolean {
-    const { indexes } = this;
-    return this.cells.slab.compact(workMax, (address) => moveCell(indexes, address));
+    return this.compactKeys(workMax) || this.collections.compact(workMax);
+  }
+
+  private compactKeys(workMax: number): boolean {
+    const { slab } = this.cells;
+    return slab.needsCompaction && slab.compact(workMax, (cell) => moveCell(this.indexes, cell));
   }
 
   /** The keys that haven't expired, as byte strings, in the order of their bytes: `start` or the first
@@ -578,7 +581,7 @@ export class Keyspace {
   }
 
   private removeCollection(serial: number): void {
-    this.treeContext.retiredBytes += this.collections.memoryOf(serial);
+    this.treeContext.retiredBytes += this.collections.treeBytesOf(serial);
     this.collections.remove(serial);
   }
 
@@ -586,7 +589,7 @@ export class Keyspace {
   retireValue(key: Uint8Array): void {
     const address = this.table.lookUp(key);
     if (address === NOWHERE) return;
-    this.treeContext.retiredBytes += this.collections.memoryOf(this.cells.serial(address));
+    this.treeContext.retiredBytes += this.collections.treeBytesOf(this.cells.serial(address));
   }
 
   private get indexes(): Indexes {

@@ -1,3 +1,4 @@
+import { shortLived } from '../../base/arena.ts';
 import { rereadLarge } from '../collections/reread-large.ts';
 import type { TreeContext } from '../collections/tree-context.ts';
 import { ValueType } from '../collections/value-type.ts';
@@ -17,7 +18,7 @@ export interface RereadParts {
   readonly treeContext: TreeContext;
   readonly cells: Cells;
   readonly creation: CreationOrder;
-  readonly collections: Pick<CollectionTable, 'largeOf'>;
+  readonly collections: Pick<CollectionTable, 'largeOf' | 'isResting'>;
   readonly database: number;
   readonly table: CellTable;
 }
@@ -42,8 +43,10 @@ export function* rereadKeys(current: () => RereadParts, findings: RereadFindings
       if (serial <= last) return;
       last = serial;
       bytes += KEY_BYTES + cells.keyLength(address) + cells.valueLength(address);
-      const elements = collections.largeOf(serial);
-      if (elements !== undefined) {
+      const elements = collections.largeOf(serial, treeContext.epoch, shortLived);
+      if (elements !== undefined && collections.isResting(serial)) {
+        for (const readBytes of rereadLarge(false, elements, findings)) bytes += readBytes;
+      } else if (elements !== undefined) {
         treeContext.hold();
         const { retiredBytes } = treeContext;
         findings.held = { bytes: elements.memoryBytes, retiredBytes, readBytes: 0 };

@@ -1,6 +1,7 @@
+import { shortLived } from '../../base/arena.ts';
 import { assert } from '../../base/assert.ts';
 import type { Revision } from '../../base/ids.ts';
-import { blocksOf } from '../collections/block.ts';
+import { chunksOf } from '../collections/block.ts';
 import type { ByteBlocks } from '../memory/byte-blocks.ts';
 import { type Cells, NO_EXPIRY } from '../memory/cells.ts';
 import type { CollectionTable } from '../memory/collection-table.ts';
@@ -122,19 +123,21 @@ export class KeyspaceWalk implements CellWatch {
 
   /** Writes elements of large collections until this many bytes are buffered. */
   private writeElements(bytes: number): void {
-    const { head, out, unwritten } = this;
+    const { out, unwritten } = this;
     while (unwritten.length > 0 && out.length < bytes) {
       const { serial, chunks } = unwritten[0]!;
       const { done, value: chunk } = chunks.next();
-      if (done === true) {
-        unwritten.shift();
-        continue;
-      }
-      let at = writeVarint(head, writeVarint(head, 0, 0), 0);
-      at = writeVarint(head, writeVarint(head, at, serial), chunk.length);
-      out.append(head, 0, at);
-      out.append(chunk, 0, chunk.length);
+      if (done === true) unwritten.shift();
+      else this.writeChunk(serial, chunk);
     }
+  }
+
+  private writeChunk(serial: number, chunk: Uint8Array): void {
+    const { head, out } = this;
+    let at = writeVarint(head, writeVarint(head, 0, 0), 0);
+    at = writeVarint(head, writeVarint(head, at, serial), chunk.length);
+    out.append(head, 0, at);
+    out.append(chunk, 0, chunk.length);
   }
 
   /**
@@ -158,7 +161,12 @@ export class KeyspaceWalk implements CellWatch {
     out.append(cells.bytes(address), from, from + keyLength + valueLength);
     if (--this.itemsLeft === 0) this.end();
     const serial = cells.serial(address);
-    const large = this.collections.largeOf(serial);
-    if (large !== undefined) this.unwritten.push({ serial, chunks: blocksOf(large.root) });
+    const large = this.collections.largeOf(serial, this.keyspace.treeContext.epoch, shortLived);
+    if (large === undefined) return;
+    const chunks = chunksOf(large.root);
+    // The copy of a resting hash goes into the stream immediately, where the budget for copies counts it.
+    if (this.collections.isResting(serial))
+      for (const chunk of chunks) this.writeChunk(serial, chunk);
+    else this.unwritten.push({ serial, chunks });
   }
 }

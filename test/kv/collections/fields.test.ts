@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { byteString, bytesOf } from '../../../src/base/bytes.ts';
 import { Prng } from '../../../src/base/prng.ts';
-import { blocksOf } from '../../../src/kv/collections/block.ts';
+import { chunksOf } from '../../../src/kv/collections/block.ts';
 import { Fields } from '../../../src/kv/collections/fields.ts';
 import {
   EMPTY_LARGE,
@@ -170,7 +170,7 @@ test('a large collection is the same after a snapshot', { skip: slow }, () => {
   const before = fields.stored;
   assert.ok(!(before instanceof Uint8Array));
   const restored = new Fields(new TreeContext(), EMPTY_LARGE);
-  for (const chunk of blocksOf(before.root)) assert.ok(restored.append(chunk.slice()));
+  for (const chunk of chunksOf(before.root)) assert.ok(restored.append(chunk.slice()));
   const after = restored.stored;
   assert.ok(!(after instanceof Uint8Array));
   restored.check();
@@ -178,7 +178,7 @@ test('a large collection is the same after a snapshot', { skip: slow }, () => {
   assert.deepEqual(contentOf(restored), contentOf(fields));
   assert.equal(restored.nextToExpire?.name, fields.nextToExpire?.name);
 
-  const [chunk] = blocksOf(before.root) as Generator<Uint8Array>;
+  const [chunk] = chunksOf(before.root) as Generator<Uint8Array>;
   for (const bad of [chunk!.slice(0, -1), chunk!.slice(1), chunk!.map((byte) => byte ^ 1)]) {
     assert.equal(new Fields(new TreeContext(), EMPTY_LARGE).append(bad), false);
   }

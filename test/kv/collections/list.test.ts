@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { byteString, bytesOf } from '../../../src/base/bytes.ts';
 import { Prng } from '../../../src/base/prng.ts';
-import { blocksOf } from '../../../src/kv/collections/block.ts';
+import { chunksOf } from '../../../src/kv/collections/block.ts';
 import { List } from '../../../src/kv/collections/list.ts';
 import { RankList } from '../../../src/kv/collections/rank-list.ts';
 import { EMPTY_LARGE, type Stored, summaryOf } from '../../../src/kv/collections/stored.ts';
@@ -88,7 +88,7 @@ test('a large list is the same after a snapshot', () => {
   const before = list.stored;
   assert.ok(!(before instanceof Uint8Array));
   const restored = new List(new TreeContext(), EMPTY_LARGE);
-  for (const chunk of blocksOf(before.root)) assert.ok(restored.append(chunk.slice()));
+  for (const chunk of chunksOf(before.root)) assert.ok(restored.append(chunk.slice()));
   const after = restored.stored;
   assert.ok(!(after instanceof Uint8Array));
   restored.check();

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { byteString, bytesOf } from '../../../src/base/bytes.ts';
 import { Prng } from '../../../src/base/prng.ts';
-import { blocksOf } from '../../../src/kv/collections/block.ts';
+import { chunksOf } from '../../../src/kv/collections/block.ts';
 import { SortedSet, scoreIn } from '../../../src/kv/collections/sorted-set.ts';
 import { EMPTY_LARGE, type Stored, summaryOf } from '../../../src/kv/collections/stored.ts';
 import { TreeContext } from '../../../src/kv/collections/tree-context.ts';
@@ -96,7 +96,7 @@ test('a large set has the same hash after any history, and after a snapshot', {
   assert.deepEqual(summaryOf(a), summaryOf(b));
 
   const restored = new SortedSet(new TreeContext(), EMPTY_LARGE);
-  for (const chunk of blocksOf(a.root)) assert.ok(restored.append(chunk.slice()));
+  for (const chunk of chunksOf(a.root)) assert.ok(restored.append(chunk.slice()));
   restored.check();
   const after = restored.stored;
   assert.ok(!(after instanceof Uint8Array));

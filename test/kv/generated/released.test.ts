@@ -11,6 +11,7 @@ import { importFromRelease, missingRelease } from '../../real/upgrade-build.ts';
 import { LAST_RELEASE, RELEASE_TABLE } from '../../releases.ts';
 import { type Build, loadBuild, MODULES, THIS_BUILD } from './build.ts';
 import { drawEdits } from './edits.ts';
+import { drawLayouts } from './layouts.ts';
 import { LogWriter } from './log-writer.ts';
 import { LARGEST_ENTRIES } from './maxima.ts';
 import { assertSameReply } from './replies.ts';
@@ -94,6 +95,7 @@ const DRAWS = {
   'extreme operands': harmless(extremeScenario),
   scripts: drawScripts,
   'edits of long strings': drawEdits,
+  'changing layouts': drawLayouts,
 };
 
 describe('this build and the released one agree', { skip }, () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
-import { blocksOf, leavesOf } from '../../../src/kv/collections/block.ts';
+import { chunksOf, leavesOf } from '../../../src/kv/collections/block.ts';
 import { BLOCK_OVERHEAD_BYTES } from '../../../src/kv/collections/footprint.ts';
 import { List } from '../../../src/kv/collections/list.ts';
 import { EMPTY_LARGE, type LargeCollection } from '../../../src/kv/collections/stored.ts';
@@ -56,7 +56,7 @@ test('the estimate for a list is close to what its blocks take, with short and w
   for (const lengths of [[10], [300], [700], [1030], [1100], [1300], [1500], [3000], [10, 2040]]) {
     const appended = listOf(lengths);
     const loaded = new List(new TreeContext(), EMPTY_LARGE);
-    for (const chunk of blocksOf(largeOf(appended).root)) loaded.append(chunk);
+    for (const chunk of chunksOf(largeOf(appended).root)) loaded.append(chunk);
     for (const { memoryBytes, root } of [appended, listOf(lengths, true), loaded].map(largeOf)) {
       let takenBytes = 0;
       for (const { bytes } of leavesOf(root)) takenBytes += bytes.length + BLOCK_OVERHEAD_BYTES;

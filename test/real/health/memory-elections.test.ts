@@ -6,7 +6,6 @@ import { collectionsIn, LIMIT_BYTES, tracedDkvs } from './limited-node.ts';
 import { statusOf } from './reports.ts';
 import { RUNTIMES } from './runtimes.ts';
 
-/** Each of these jobs has a block of its own, which gives the heap the most objects. */
 const PUSH = ['RPUSH', 'jobs', ...Array<string>(100).fill('v'.repeat(1030))];
 const runtime = RUNTIMES[0]!;
 

@@ -70,7 +70,28 @@ for (const runtime of RUNTIMES) {
       if (runtime === JEMALLOC) await node.assertUses(0.8);
     });
 
-    it('gives its whole budget to elements of just over half a block', async (t) => {
+    it('stays within its limit while jobs and the largest values fill it by turns', async (t) => {
+      const node = await LimitedNode.start(t, runtime, SMALL_LIMIT_BYTES);
+      const push = () => ['RPUSH', 'jobs', ...batchOf(() => 'v'.repeat(1030))];
+      const add = (i: number) => [
+        'TRANSACTION',
+        ...batchOf((at) => ['4', 'HSET', `job:${i}:${at}`, 'data', 'v'.repeat(1100)]).flat(),
+      ];
+      for (const fill of [push, add, push, add]) {
+        const batches = await node.send(4, fill);
+        // Each connection has ended with a refused batch, which has left a gap in the numbers.
+        await node.sendAll(4, batches + 4, (i) =>
+          fill === push
+            ? ['LPOP', 'jobs', `${BATCH}`]
+            : ['DEL', ...batchOf((at) => `job:${i}:${at}`)],
+        );
+        const values = await node.send(1, (i) => ['SET', `k${i}`, 'v'.repeat(4_000_000)]);
+        node.report(`after ${batches * BATCH} jobs and ${values} values`);
+        await node.sendAll(1, values, (i) => ['DEL', `k${i}`]);
+      }
+    });
+
+    it('gives its whole budget to elements of just over half a short block', async (t) => {
       const node = await LimitedNode.start(t, runtime);
       await node.send(4, () => ['RPUSH', 'jobs', ...batchOf(() => 'v'.repeat(1030))]);
       await node.assertUses(0.99);

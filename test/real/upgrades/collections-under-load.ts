@@ -27,7 +27,7 @@ const RECORD = `
 /** What a script has written before it raises an error is undone. */
 const FAIL = `redis.call('RPUSH', KEYS[1], 'undone') error('on purpose')`;
 
-const checked = ([node, dkvs]: Command): Command => [
+export const checked = ([node, dkvs]: Command): Command => [
   node,
   fileURLToPath(new URL('../upgrade-node.js', import.meta.url)),
   dkvs!,
@@ -117,7 +117,7 @@ async function underLoad(workers: readonly Worker[], step: () => Promise<void>):
 }
 
 /** Waits until the nodes have compared their data after everything that is committed now. */
-async function agree(cluster: Cluster): Promise<void> {
+export async function agree(cluster: Cluster): Promise<void> {
   const { commitIndex } = await cluster.runningStatus(await cluster.leader());
   await cluster.caughtUp();
   const haveAgreed = async () => {

@@ -33,7 +33,7 @@ export class Records extends Elements {
     const { tree, digest } = this;
     if (digest === null) return tree.packed;
     const { blocks, bytes, root } = tree;
-    const memoryBytes = appendedMemoryBytes(bytes, blocks);
+    const memoryBytes = appendedMemoryBytes(bytes, blocks, root.count);
     return { root, index: null, bytes, blocks, digest, memoryBytes };
   }
 

@@ -1,0 +1,60 @@
+/*
+ * Decides how many entries share a block. A search and a change cost more in a block with many entries,
+ * but the garbage collector's pauses grow with the number of blocks. So a few long entries may share a
+ * longer block than many short ones. No result of a command may depend on any of this.
+ */
+
+/** Any number of entries share a block up to this length. */
+export const BLOCK_BYTES = 2048;
+/** A longer block has at most this many entries. */
+export const FEW_ENTRIES = 32;
+/** A block is merged with a neighbour if it is filled to at most this share. */
+const SPARSE_SHARE = 1 / 4;
+/** The result of a merge leaves room, so that the next entry doesn't split it again. */
+const MERGED_SHARE_MAX = 3 / 4;
+
+export class Packing {
+  /** A few entries share a block up to this length. A longer entry has a block of its own. */
+  readonly longBytes: number;
+
+  constructor(longBytes: number) {
+    this.longBytes = longBytes;
+  }
+
+  /** Whether so many entries of this total length may be in one block. */
+  fits(length: number, count: number): boolean {
+    return count === 1 || this.fillAtMost(1, length, count);
+  }
+
+  isSparse(length: number, count: number): boolean {
+    return this.fillAtMost(SPARSE_SHARE, length, count);
+  }
+
+  mayMerge(length: number, count: number): boolean {
+    return this.fillAtMost(MERGED_SHARE_MAX, length, count);
+  }
+
+  /**
+   * The share of `LargeCollection.blocks` for a block with this many entries. A snapshot cuts long
+   * blocks into chunks, and the loading node joins them differently. So where blocks can be long, each of
+   * a few entries counts as a fixed part of a block, and the sum is the same after a restart.
+   */
+  weigh(count: number): number {
+    return Math.min(1, this.longBytes > BLOCK_BYTES ? count / FEW_ENTRIES : count);
+  }
+
+  /** Whether the entries fill at most this share of a block. */
+  private fillAtMost(share: number, length: number, count: number): boolean {
+    return length <= share * (count <= share * FEW_ENTRIES ? this.longBytes : BLOCK_BYTES);
+  }
+}
+
+/** For lists and streams, which change at their ends. */
+export const APPENDED = new Packing(16 * 1024);
+
+/** For hashes, sets and sorted sets, which change anywhere. During a snapshot, each such change copies a
+ *  block and keeps the old one, so long blocks would soon use up the memory for old data. */
+export const SCATTERED = new Packing(BLOCK_BYTES);
+
+/** @param sortBytes the length of the sort prefix of each key. Lists and streams have none. */
+export const packingOf = (sortBytes: number): Packing => (sortBytes === 0 ? APPENDED : SCATTERED);
