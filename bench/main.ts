@@ -13,6 +13,7 @@ import { failover } from './failover/failover.ts';
 import { guard } from './guard.ts';
 import { idle } from './idle.ts';
 import { instructions } from './instructions/instructions.ts';
+import { backlog } from './jobs/backlog.ts';
 import { jobs } from './jobs/jobs.ts';
 import { latency } from './latency.ts';
 import { drift } from './memory/drift.ts';
@@ -48,7 +49,7 @@ export const benchmarks: readonly Benchmark[] = [
   latency,
   idle,
   complexity,
-  jobs,
+  ...[jobs, backlog],
   replication,
   ...[memory, collections, drift, large],
   expiry,
