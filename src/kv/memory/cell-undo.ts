@@ -1,9 +1,11 @@
+import { shortLived } from '../../base/arena.ts';
 import { bytesOf } from '../../base/bytes.ts';
 import type { LargeCollection } from '../collections/stored.ts';
 import type { Savepoint } from '../savepoint.ts';
 import { BYTES_PER_UNIT } from '../work.ts';
 import { CellList } from './cell-list.ts';
 import type { Cells } from './cells.ts';
+import type { CollectionTable } from './collection-table.ts';
 import { EditUndo, isSmallEdit } from './edit-undo.ts';
 import type { HashKey } from './half-sip-hash.ts';
 import { Item } from './item.ts';
@@ -42,6 +44,7 @@ export class CellUndo implements Savepoint {
   bytes = 0;
   private readonly keyspace: Keyspace;
   private readonly cells: Cells;
+  private readonly collections: CollectionTable;
   private readonly hashKey: HashKey;
   private readonly outer: CellUndo | null;
   private readonly stableSerials: boolean;
@@ -49,8 +52,8 @@ export class CellUndo implements Savepoint {
   private readonly entryRevision: number;
   /** The kept cells, oldest first. A key may have two. */
   private readonly kept: CellList;
-  /** The trees of those that hold large collections. That of a resting hash is a copy. */
-  private trees: Map<Address, LargeCollection> | null = null;
+  /** The trees of those that hold large collections, or the cells of their resting hashes. */
+  private trees: Map<Address, LargeCollection | Address> | null = null;
   /** Those that were edited in place, and what takes that back. */
   private edits: Map<Address, EditUndo> | null = null;
   /** The keys of which a cell with the entry's revision is kept. It is null if the entry had changed
@@ -64,12 +67,13 @@ export class CellUndo implements Savepoint {
 
   constructor(
     keyspace: Keyspace,
-    cells: Cells,
+    { cells, collections }: { readonly cells: Cells; readonly collections: CollectionTable },
     hashKey: HashKey,
     { entryRevision, hasChanged, keysCreated, stableSerials }: UndoStart,
   ) {
     this.keyspace = keyspace;
     this.cells = cells;
+    this.collections = collections;
     this.hashKey = hashKey;
     this.outer = keyspace.undo;
     this.stableSerials = stableSerials;
@@ -99,12 +103,31 @@ export class CellUndo implements Savepoint {
     }
     if (!isNeeded) return false;
     this.kept.add(address);
-    const tree = nested === null ? this.keyspace.largeAt(address) : nested.trees?.get(address);
+    const tree =
+      nested === null
+        ? this.collections.hold(this.cells.serial(address))
+        : nested.takeTree(address);
     if (tree !== undefined) {
       this.trees ??= new Map();
       this.trees.set(address, tree);
     }
     return true;
+  }
+
+  private takeTree(address: Address): LargeCollection | Address | undefined {
+    const tree = this.trees?.get(address);
+    if (tree !== undefined) this.trees?.delete(address);
+    return tree;
+  }
+
+  /** Lets go of the tree of a kept cell. @returns the tree; of a resting hash, a short-lived copy */
+  private restoreTree(address: Address): LargeCollection | null {
+    const tree = this.takeTree(address) ?? null;
+    if (typeof tree !== 'number') return tree;
+    const { resting } = this.collections;
+    const copy = resting.copyOf(tree, this.keyspace.treeContext.epoch, shortLived);
+    resting.free(tree);
+    return copy;
   }
 
   /**
@@ -199,6 +222,8 @@ export class CellUndo implements Savepoint {
           ? outer?.keeps(address, this)
           : outer?.keepsEdits(address, edits, this) || !edits.isReplaced;
       if (isKept !== true) cells.free(address);
+      const tree = this.takeTree(address);
+      if (typeof tree === 'number') this.collections.resting.free(tree);
       keyspace.treeContext.work.pulse(CELL_UNITS);
     }
     // Only now, or the outer savepoint would refuse the cells that these keys had before.
@@ -211,7 +236,7 @@ export class CellUndo implements Savepoint {
 
   /** The blocks of collections must have been rolled back before. */
   rollBack(): void {
-    const { cells, cleared, keysCreated, keyspace, trees } = this;
+    const { cells, cleared, keysCreated, keyspace } = this;
     const kept = this.kept.addresses;
     keyspace.undo = null;
     if (cleared !== null) keyspace.undoClear(cleared);
@@ -229,7 +254,7 @@ export class CellUndo implements Savepoint {
       for (const address of changed) keyspace.delete(this.paced(keyspace.keyAt(address)));
     for (const address of kept) {
       const key = this.paced(keyspace.keyAt(address));
-      if (!keyspace.link(key, address, trees?.get(address) ?? null)) cells.free(address);
+      if (!keyspace.link(key, address, this.restoreTree(address))) cells.free(address);
     }
     keyspace.undo = this.outer;
   }

@@ -55,6 +55,13 @@ export class CollectionTable {
     return typeof large === 'number' ? this.resting.copyOf(large, epoch, allocate) : large;
   }
 
+  /** The tree of a key, or the cell of its resting hash, which the caller must then free. */
+  hold(serial: number): LargeCollection | Address | undefined {
+    const large = this.large.get(serial);
+    if (typeof large === 'number') this.resting.share(large);
+    return large;
+  }
+
   isResting(serial: number): boolean {
     return typeof this.large.get(serial) === 'number';
   }

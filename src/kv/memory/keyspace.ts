@@ -388,7 +388,8 @@ export class Keyspace {
   // between a change and its undo.
 
   savepoint(start: UndoStart): CellUndo {
-    this.undo = new CellUndo(this, this.cells, this.hashKey, start);
+    const { cells, collections } = this;
+    this.undo = new CellUndo(this, { cells, collections }, this.hashKey, start);
     return this.undo;
   }
 

@@ -24,11 +24,14 @@ export const canRest = ({ bytes, index }: LargeCollection): boolean =>
  * scan. `CollectionTable` has the address of each.
  *
  * A hash is only copied in and out. So nothing else refers to its cell, which can be overwritten, moved
- * or freed at any time. A change of a copy has no effect until the copy is put back.
+ * or freed at any time. A change of a copy has no effect until the copy is put back. Only a savepoint
+ * shares a cell, until its entry ends, because no limit would count its copies.
  */
 export class RestingHashes {
   readonly slab = new Slab();
   private count = 0;
+  /** For each shared cell, the number of its owners besides the first. Empty between entries. */
+  private readonly shares = new Map<Address, number>();
 
   /** About how much memory the hashes take, without the gaps between them. */
   get memoryBytes(): number {
@@ -56,7 +59,8 @@ export class RestingHashes {
   /** The cell always has the smallest size that fits, so that `memoryBytes` follows from the content. */
   private cellFor(bytes: number, before: Address | null): Address {
     const { slab } = this;
-    if (before !== null && slab.fits(slab.bytesOf(before), bytes)) return before;
+    const isOwn = before !== null && !this.shares.has(before);
+    if (isOwn && slab.fits(slab.bytesOf(before), bytes)) return before;
     if (before !== null) this.free(before);
     this.count++;
     return slab.allocate(bytes);
@@ -81,9 +85,19 @@ export class RestingHashes {
     return { root, index: null, bytes: length, blocks: 1, digest, memoryBytes: cellBytes };
   }
 
+  /** Keeps a cell as it is until a further `free`. */
+  share(address: Address): void {
+    this.shares.set(address, (this.shares.get(address) ?? 0) + 1);
+  }
+
   free(address: Address): void {
-    this.slab.free(address);
-    this.count--;
+    const others = this.shares.get(address) ?? 0;
+    if (others > 1) this.shares.set(address, others - 1);
+    else if (others === 1) this.shares.delete(address);
+    else {
+      this.slab.free(address);
+      this.count--;
+    }
   }
 
   serialAt(address: Address): number {

@@ -45,6 +45,14 @@ test('a list whose blocks were split takes the memory that it takes after a rest
   assert.equal(restarted.machine.memoryBytes, kv.machine.memoryBytes);
 });
 
+test('a long block has little spare capacity while it grows and shrinks', () => {
+  const kv = machineAfter(`RPUSH jobs ${JOB}`);
+  for (let step = 0; step < 26; step++) {
+    kv.run(step < 14 ? `RPUSH jobs ${JOB}` : 'LPOP jobs');
+    for (const { bytes, length } of blocksIn(kv, 'jobs')) assert.ok(bytes.length - length <= 3072);
+  }
+});
+
 test('long blocks are merged when most of their elements are removed', () => {
   const kv = machineAfter(`RPUSH jobs ${words(150, (at) => (at % 15 === 0 ? 'k' : 'j') + JOB)}`);
   kv.run(`LREM jobs 0 j${JOB}`);

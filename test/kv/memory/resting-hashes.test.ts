@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { RereadFindings } from '../../../src/kv/memory/reread.ts';
+import { RestingHashes } from '../../../src/kv/memory/resting-hashes.ts';
 import { StateRestorer } from '../../../src/kv/snapshot/state-restorer.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { flipBit } from '../../../src/sim/faults/memory-flip.ts';
@@ -77,6 +78,26 @@ test('a failed script restores a resting hash that its transaction has changed',
   const change = "redis.call('TRANSACTION', 4, 'HSET', 'job0', 'name', 'other')";
   assert.match(`${plain(kv.runWords(['EVAL', `${change} error('undo')`, '0']))}`, /undo/);
   assert.equal(kv.plain('HGET job0 name'), 'mail');
+});
+
+test('a script that deletes hashes or sets their TTLs copies none for its undo', (t) => {
+  const kv = withJobs(20);
+  const copies = t.mock.method(RestingHashes.prototype, 'copyOf');
+  const script =
+    "for i = 0, 19 do redis.call('EXPIRE', 'job' .. i, 9) redis.call('DEL', 'job' .. i) end";
+  kv.runWords(['EVAL', script, '0']);
+  assert.equal(copies.mock.callCount(), 0);
+  assert.equal(kv.machine.memoryBytes, 0);
+});
+
+test('a failed script restores the hashes that it has deleted, and keeps no further cell', () => {
+  const kv = withJobs(3);
+  const before = kv.machine.memoryBytes;
+  const changes = ["'DEL', 'job0'", "'EXPIRE', 'job1', 9", "'HSET', 'job1', 'a', 1", "'FLUSHALL'"];
+  const script = changes.map((change) => `redis.call(${change})`).join(' ');
+  assert.match(`${plain(kv.runWords(['EVAL', `${script} error('undo')`, '0']))}`, /undo/);
+  for (const job of [0, 1, 2]) assert.equal(kv.plain(`HGET job${job} data`), payloadOf(job));
+  assert.equal(kv.machine.memoryBytes, before);
 });
 
 test('the gaps of deleted hashes are closed, during a snapshot too', { skip: slow }, () => {
