@@ -62,6 +62,6 @@ export class ReferenceUsers {
 
   /** Whether the user's permissions are still those that were checked before the entry was appended. */
   admits(user: CommandUser): boolean {
-    return this.versions.get(user.name) === user.version;
+    return (this.versions.get(user.name) ?? 0) === user.version;
   }
 }
