@@ -14,10 +14,12 @@ import {
   drawTiming,
   drawTurnLimits,
 } from './environment.ts';
+import { GATEWAY_PROCESS_KINDS } from './faults/kinds.ts';
 import { drawFaults, drawInRotation, drawUpgrades } from './faults/schedule.ts';
 import { type ScenarioSeries, SERIES } from './faults/series.ts';
 import { pick } from './pick.ts';
 import type { Plan, RunSettings } from './plan.ts';
+import { PLAIN_GATEWAYS } from './programs/gateway-plan.ts';
 import { randomStream } from './random-stream.ts';
 import { type Theme, themeOf } from './themes.ts';
 
@@ -31,6 +33,8 @@ const CLOSING_CHANCE = 0.25;
 const SHORT_TURNS_CHANCE = 0.25;
 /** The share of runs whose followers forward commands to the leader. */
 const PROXY_CHANCE = 0.2;
+/** The time between two faults of the second gateway. */
+const GATEWAY_FAULT_EVERY_MS = 4000;
 
 // These apply where the run's theme leaves the choice open.
 const SIZES = [3, 3, 3, 3, 3, 3, 5, 5, 4, 7, 2, 1];
@@ -68,11 +72,20 @@ export function drawPlan(settings: RunSettings, theme: Theme = themeOf(settings.
   checkLimits(limits);
   const pipe = drawPipe(stream('pipe'));
   const diskDelay = drawDiskDelay(stream('disk delay'));
+  const seriesUntilMs = Math.min(healAtMs, series?.untilMs ?? healAtMs);
   const faults = [
     ...(series === null
       ? drawFaults(stream('faults'), opening, healAtMs)
-      : drawInRotation(stream('scenarios'), series.kinds, series.everyMs, healAtMs)),
+      : drawInRotation(stream('scenarios'), series.kinds, series.everyMs, seriesUntilMs)),
     ...(builds.from === builds.to ? [] : drawUpgrades(stream('upgrades'), nodes, healAtMs)),
+    ...(hasGateway
+      ? drawInRotation(
+          stream('gateway faults'),
+          GATEWAY_PROCESS_KINDS,
+          GATEWAY_FAULT_EVERY_MS,
+          healAtMs,
+        )
+      : []),
   ].map((fault, number) => ({ ...fault, number }));
   // Fault scenarios need separate turns, to strike between a message and the turn that handles it.
   const hasSeparateTurns = series !== null || stream('turns').chance(SEPARATE_TURNS_CHANCE);
@@ -92,7 +105,7 @@ export function drawPlan(settings: RunSettings, theme: Theme = themeOf(settings.
     workload: drawWorkload(stream('workload'), settings.operationsPerSecond),
     reads: drawReads(stream('reads')),
     follower: drawFollower(stream('follower'), hasGateway),
-    gateway: hasGateway ? { delayMaxMs: null } : null,
+    gateway: hasGateway ? { ...PLAIN_GATEWAYS, forgetsSessions } : null,
     changesMembers: changesMembers && builds.from >= LEVEL_WITH.memberChanges,
     faults: faults.filter(({ number }) => onlyFaults?.includes(number) ?? true),
     anythingGoes,

@@ -85,7 +85,7 @@ export class Liveness extends Observer {
         () => this.leader() !== null,
       );
       yield* this.checkCommits();
-      yield* this.checkGatewayServes();
+      yield* this.checkGatewaysServe();
     } else {
       yield* this.checkRecovery(electMs);
     }
@@ -101,33 +101,28 @@ export class Liveness extends Observer {
     yield* this.awaitDisks();
     yield* this.checkOperator();
     yield* this.checkMembers();
-    yield* this.checkGatewayRests();
+    yield* this.checkGatewaysRest();
     yield* this.checkConvergence();
     yield* this.checkRepair();
     yield* this.checkStability();
   }
 
-  /** L21: the gateway finds the leader again. */
-  private *checkGatewayServes(): Course {
-    const { gateway } = this.world.workload;
-    if (gateway === null) return;
-    const { served } = gateway;
-    yield* this.within(
-      'L21',
-      GATEWAY_MS,
-      'the gateway serves no program',
-      () => gateway.served > served,
-    );
+  /** L21: each gateway finds the leader again. */
+  private *checkGatewaysServe(): Course {
+    for (const gateway of this.world.workload.gateways) {
+      const { address, served } = gateway;
+      const what = `${address.host} serves no program`;
+      yield* this.within('L21', GATEWAY_MS, what, () => gateway.served > served);
+    }
   }
 
-  /** L21: after its programs have left, the gateway settles their commands, and keeps nothing of them. */
-  private *checkGatewayRests(): Course {
-    const { gateway } = this.world.workload;
-    if (gateway === null) return;
-    yield* this.within('L21', GATEWAY_MS, 'the gateway does not come to rest', () => {
-      const { bufferedBytes, connections, waitingCommands } = gateway.stats;
-      return bufferedBytes === 0 && connections === 0 && waitingCommands === 0;
-    });
+  /** L21: after its programs have left, a gateway settles their commands, and keeps nothing of them. */
+  private *checkGatewaysRest(): Course {
+    for (const gateway of this.world.workload.gateways) {
+      const what = () => `no rest at ${gateway.leftovers().join(', ')}`;
+      yield* this.within('L21', GATEWAY_MS, what, () => gateway.leftovers().length === 0);
+      this.world.coverage.count('gateway: at rest');
+    }
   }
 
   /** L14: a change of the members that has begun is completed or refused. */
@@ -347,17 +342,24 @@ export class Liveness extends Observer {
     return this.core.find((server) => server !== leader) ?? null;
   }
 
-  private *within(invariant: string, mostMs: number, what: string, done: () => boolean): Course {
+  private *within(
+    invariant: string,
+    mostMs: number,
+    what: string | (() => string),
+    done: () => boolean,
+  ): Course {
     const { plan, scheduler } = this.world;
+    const violation = (when: string) => {
+      const text = typeof what === 'string' ? what : what();
+      return new Violation(invariant, `${text}, ${when}; ${this.describe()}`);
+    };
     if (scheduler.nowMs > plan.healAtMs + PROGRESS_MAX_MS) {
-      throw new Violation(invariant, `${what}, although entries are committed; ${this.describe()}`);
+      throw violation('although entries are committed');
     }
     const untilMs = scheduler.nowMs + mostMs;
     // The condition is polled instead of checked at each event, because it has to look at all nodes.
     for (this.followMembers(); !done(); this.followMembers()) {
-      if (scheduler.nowMs >= untilMs) {
-        throw new Violation(invariant, `${what}, ${mostMs} ms later; ${this.describe()}`);
-      }
+      if (scheduler.nowMs >= untilMs) throw violation(`${mostMs} ms later`);
       yield scheduler.nowMs + 20;
     }
   }

@@ -1,5 +1,6 @@
 import { strikeOf } from './coverage.ts';
 import { FAULTS } from './faults/kinds.ts';
+import { LOGINS } from './programs/users.ts';
 
 /** The events that are counted in runs with membership changes, the most frequent first. */
 const MEMBER_EVENTS = [
@@ -18,7 +19,7 @@ const MEMBER_EVENTS = [
 ] as const;
 
 /** The events that are counted in runs with a gateway (programs/). */
-const GATEWAY_EVENTS = [
+const GATEWAY_EVENTS: readonly string[] = [
   'client answered after an outage',
   'client left during an outage',
   'command forwarded',
@@ -30,7 +31,20 @@ const GATEWAY_EVENTS = [
   'number cancelled',
   'number refused after a gap',
   'late copy refused',
-] as const;
+  'killed in a round',
+  'stopped in a round',
+  'paused in a round',
+  'clean stop',
+  'session expired',
+  'outcome lost with its session',
+  'outcome lost without a session',
+  'wrong password refused',
+  ...LOGINS.map(({ form }) => `${form} kept through a failover`),
+  'half-closed client served',
+  'closed client served',
+  'longest waiter served first',
+  'at rest',
+];
 
 /** The situations that must occur in a round of seeds (themes.ts), or it proves too little. */
 export const MUST_HAPPEN: readonly string[] = [

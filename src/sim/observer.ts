@@ -144,6 +144,14 @@ export interface SimOperation {
   readonly invokedAtMs: number;
 }
 
+/** The way of a command through a gateway. */
+export interface SimRoute {
+  /** Checkers tell connections apart by identity. */
+  readonly connection: object;
+  /** A gateway orders only the writes of one epoch (programs/gateway-host.ts). */
+  readonly epoch: string;
+}
+
 /** A read without a log entry, as seen by the node that answers it. Checkers tell reads apart by
  *  identity. */
 export interface SimRead {
@@ -328,10 +336,10 @@ export abstract class Observer {
 
   invoked(_operation: SimOperation): void {}
 
-  /** The operation that was just invoked goes through the gateway. */
-  sentToGateway(_operation: SimOperation): void {}
+  /** The operation that was just invoked goes through a gateway. */
+  sentToGateway(_operation: SimOperation, _route: SimRoute): void {}
 
-  gatewayLogged(_line: LogLine): void {}
+  gatewayLogged(_host: string, _line: LogLine): void {}
 
   returned(_operation: SimOperation, _outcome: Outcome): void {}
 

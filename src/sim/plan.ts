@@ -7,7 +7,7 @@ import type { ReadPlan } from './clients/read-plan.ts';
 import type { DiskDelay } from './environment.ts';
 import type { PipeOptions } from './platform/pipe.ts';
 import type { Turns } from './platform/process.ts';
-import type { GatewayPlan } from './programs/gateway-host.ts';
+import type { GatewayPlan } from './programs/gateway-plan.ts';
 
 /** The options of a run. Everything else is drawn from the seed. */
 export interface RunSettings {
@@ -54,7 +54,7 @@ export interface Plan {
   /** What followers do with commands. With `proxy` they forward them, and every second client is an
    *  ordinary Redis client. With `standalone` and `sentinel`, the Redis clients are programs (programs/). */
   readonly follower: FollowerMode;
-  /** With a gateway, the Redis clients are programs that use it, whatever the followers do. */
+  /** With gateways, the Redis clients are programs that use them, whatever the followers do. */
   readonly gateway: GatewayPlan | null;
   readonly builds: Builds;
   /** Whether machines join, leave and are replaced (members/). */

@@ -1,3 +1,4 @@
+import { bytesOf } from '../base/bytes.ts';
 import type { FeatureLevel } from '../base/feature-level.ts';
 import type { Prng } from '../base/prng.ts';
 import type { StateMachine } from '../kv/state-machine.ts';
@@ -37,6 +38,10 @@ export interface ServerWorld {
   /** All servers by id, to look up where a member is now. */
   readonly servers: readonly SimServer[];
 }
+
+/** With passwords, a follower needs it to forward the commands of users. */
+const PEER_SECRET = bytesOf('the secret of the members');
+const NONCE_BYTES = 32;
 
 /** Wraps an error that a replica has thrown, which is always a bug. */
 export class ReplicaCrash extends Error {
@@ -306,6 +311,9 @@ export class SimServer implements SimNode, ProcessHost {
       disk: this.disk,
       memory: this.memory,
       network: network.attach(host, process),
+      peerAuth: plan.gateway?.hasPasswords
+        ? { secret: PEER_SECRET, nonce: () => this.random.bytes(NONCE_BYTES) }
+        : null,
       limits: plan.limits,
       raftTiming: plan.raftTiming,
       prefersLeader: this.prefersLeader,

@@ -7,6 +7,9 @@ import {
 } from './builds.ts';
 import { FAULT_KINDS, type FaultKind } from './faults/kinds.ts';
 import {
+  GATEWAY_CALM_SERIES,
+  GATEWAY_EXPIRY_SERIES,
+  GATEWAY_PASSWORD_SERIES,
   GATEWAY_SERIES,
   PAUSED_MACHINES,
   PROGRAM_SERIES,
@@ -76,12 +79,18 @@ const THEMES: readonly Theme[] = [
   ...Object.values(SERIES).flatMap(themesOf),
 ];
 
-/** Programs use the gateway: while one node at a time fails, in an upgrade, and under random faults. */
+const withGateways = (theme: Theme): Theme => ({
+  ...theme,
+  hasGateway: true,
+  forgetsSessions: false,
+});
+
+/** Programs use gateways: while one node at a time fails, in an upgrade, and under random faults. */
 const GATEWAY_THEMES: readonly Theme[] = [
-  ...themesOf(GATEWAY_SERIES),
-  { ...themesOf(GATEWAY_SERIES)[0], builds: FROM_PREVIOUS_RELEASE },
-  { sizes: TOLERANT_SIZES, series: null },
-].map((theme) => ({ ...theme, hasGateway: true, forgetsSessions: false }));
+  ...[GATEWAY_SERIES, GATEWAY_PASSWORD_SERIES].flatMap(themesOf).map(withGateways),
+  withGateways({ ...themesOf(GATEWAY_SERIES)[0], builds: FROM_PREVIOUS_RELEASE }),
+  { sizes: TOLERANT_SIZES, series: null, hasGateway: true },
+];
 
 /** These end a round. A theme that is added here changes no other run of the first round. */
 const LAST_THEMES: readonly Theme[] = [
@@ -93,6 +102,7 @@ const LAST_THEMES: readonly Theme[] = [
   ]),
   ...GATEWAY_THEMES,
   ...themesOf(PAUSED_MACHINES),
+  ...[GATEWAY_EXPIRY_SERIES, GATEWAY_CALM_SERIES].flatMap(themesOf).map(withGateways),
 ];
 
 export const ROUND_SEEDS: number = MIXED_SEEDS + LAST_THEMES.length;

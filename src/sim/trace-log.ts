@@ -97,8 +97,8 @@ export class TraceLog extends Observer {
     this.line(null, { client, id, outcome }, sayReturned);
   }
 
-  override gatewayLogged({ message }: LogLine): void {
-    this.line(null, `the gateway logs: ${message}`, String);
+  override gatewayLogged(host: string, { message }: LogLine): void {
+    this.line(null, `${host} logs: ${message}`, String);
   }
 
   override membersAsked({ args }: SimMemberChange): void {

@@ -88,7 +88,7 @@ export class World implements SimWorldView, ServerWorld, FaultWorld {
     this.faults = new FaultInjector(this, this.coverage, plan.faults);
     const own: Observer[] = [this.coverage, this.liveness, this.faults, new Supervisor(this)];
     if (plan.gateway !== null)
-      own.push(new GatewayCoverage(this.coverage, () => this.workload.gateway!));
+      own.push(new GatewayCoverage(this.coverage, () => this.workload.gateways[0]!));
     this.fleet = new Fleet(this);
     this.observer = observers([this.fleet, ...checkers, ...own]);
     this.operators = plan.changesMembers ? new FleetOperators(this, this.fleet) : null;

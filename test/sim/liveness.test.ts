@@ -20,7 +20,7 @@ class Pair {
   };
   readonly operators = null;
   readonly roster = { has: () => true };
-  readonly workload = { gateway: null, stop: () => {}, pending: 0, asked: 0 };
+  readonly workload = { gateways: [], stop: () => {}, pending: 0, asked: 0 };
   readonly follower = { peer: 2, matchIndex: 0 };
   readonly servers = [1, 2].map((id) => ({
     id,

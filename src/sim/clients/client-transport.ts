@@ -1,5 +1,5 @@
 import type { Prng } from '../../base/prng.ts';
-import type { Transport } from '../../client/transport.ts';
+import type { Login, Transport } from '../../client/transport.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type {
   Accept,
@@ -19,10 +19,12 @@ export class SimClientTransport implements Transport, Network {
   redirects = 0;
   readonly network: Network = this;
   readonly clock: Clock;
+  readonly login: Login | null;
   private readonly connections: Network;
   private readonly chance: Prng;
 
-  constructor(network: Network, clock: Clock, chance: Prng) {
+  constructor(network: Network, clock: Clock, chance: Prng, login: Login | null) {
+    this.login = login;
     this.connections = network;
     this.clock = clock;
     this.chance = chance;

@@ -1,4 +1,5 @@
 import type { Outcome } from '../../client/outcome.ts';
+import type { Login } from '../../client/transport.ts';
 import type { Address, Network } from '../../platform/network.ts';
 import { errorCode, NOT_APPLIED_CODES } from '../../protocol/errors.ts';
 import type { SimClock } from '../platform/clock.ts';
@@ -14,6 +15,7 @@ export class RedisClient {
   private readonly nodes: readonly Address[];
   private at = 0;
   private readonly onReply: (from: Address) => void;
+  private readonly login: Login | null;
   private connection: RedisConnection | null = null;
 
   constructor(
@@ -21,7 +23,9 @@ export class RedisClient {
     clock: SimClock,
     nodes: readonly Address[],
     onReply: (from: Address) => void,
+    login: Login | null = null,
   ) {
+    this.login = login;
     this.network = network;
     this.clock = clock;
     this.nodes = nodes;
@@ -42,7 +46,12 @@ export class RedisClient {
 
   private connected(): RedisConnection {
     if (this.connection === null || this.connection.isClosed) {
-      this.connection = new RedisConnection(this.network, this.clock, this.nodes[this.at]!);
+      this.connection = new RedisConnection(
+        this.network,
+        this.clock,
+        this.nodes[this.at]!,
+        this.login,
+      );
     }
     return this.connection;
   }

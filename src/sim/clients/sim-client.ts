@@ -7,7 +7,8 @@ import { SimClock } from '../platform/clock.ts';
 import type { SimNetwork } from '../platform/network.ts';
 import { SimProcess, type Turns } from '../platform/process.ts';
 import type { Scheduler } from '../platform/scheduler.ts';
-import type { GatewayPlan } from '../programs/gateway-host.ts';
+import type { GatewayPlan } from '../programs/gateway-plan.ts';
+import { directLogin } from '../programs/users.ts';
 import type { SimServer } from '../server.ts';
 import { SimClientTransport } from './client-transport.ts';
 import type { ReadPlan } from './read-plan.ts';
@@ -60,12 +61,14 @@ export class SimClient {
     // Clients start with different nodes, so that all nodes get requests.
     const first = number % world.nodes.length;
     const nodes = [...world.nodes.slice(first), ...world.nodes.slice(0, first)];
+    const login = directLogin(world.gateway);
     if (world.follower === 'proxy' && number % 2 === 0) {
-      this.sender = new RedisClient(attached, clock, nodes, ({ host }) => {
+      const onReply = ({ host }: Address) => {
         if (host !== world.leaderHost()) this.forwarded++;
-      });
+      };
+      this.sender = new RedisClient(attached, clock, nodes, onReply, login);
     } else {
-      this.transport = new SimClientTransport(attached, clock, random);
+      this.transport = new SimClientTransport(attached, clock, random, login);
       this.sender = new Client(this.transport, { nodes });
     }
   }

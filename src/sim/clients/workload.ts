@@ -5,10 +5,13 @@ import { isOneServer } from '../../service/options.ts';
 import type { SimOperation } from '../observer.ts';
 import { SimClock } from '../platform/clock.ts';
 import { SimProcess } from '../platform/process.ts';
-import { BEHAVIOURS, GATEWAY_BEHAVIOURS } from '../programs/behaviours.ts';
-import { GATEWAY, GatewayHost } from '../programs/gateway-host.ts';
+import { BEHAVIOURS, type Behaviour } from '../programs/behaviours.ts';
+import { gatewayBehaviours } from '../programs/gateway-behaviours.ts';
+import { GATEWAY, GatewayHost, SECOND_GATEWAY } from '../programs/gateway-host.ts';
+import type { GatewayPlan } from '../programs/gateway-plan.ts';
 import { LoadBalancer } from '../programs/load-balancer.ts';
-import { Program } from '../programs/program.ts';
+import { Program, type ProgramWorld } from '../programs/program.ts';
+import { createUsers, LOGINS } from '../programs/users.ts';
 import { randomStream } from '../random-stream.ts';
 import { type ClientScenario, SCENARIOS } from './client-scenarios.ts';
 import { COLLECTION_SCENARIOS } from './collection-scenarios.ts';
@@ -50,7 +53,8 @@ const APPLICATION_PAUSE_MS = 200;
  * and because bursts make batches of several entries.
  */
 export class Workload {
-  readonly gateway: GatewayHost | null;
+  /** None, or the first and the second gateway. */
+  readonly gateways: readonly GatewayHost[] = [];
   private readonly world: ClientWorld;
   private readonly plan: WorkloadPlan;
   private readonly random: Prng;
@@ -68,9 +72,11 @@ export class Workload {
     this.random = world.scheduler.random.fork();
     this.keys = new Keyspace(world.scheduler, this.random, plan);
     this.totalWeight = OPERATION_KINDS.reduce((sum, kind) => sum + plan.weights[kind], 0);
-    this.gateway = world.gateway && new GatewayHost(world, world.gateway);
-    const hasPrograms = this.gateway !== null || isOneServer(world.follower);
-    this.operators = hasPrograms ? this.makePrograms() : this.makeClusterClients();
+    const { follower, gateway } = world;
+    if (gateway !== null) {
+      this.gateways = [GATEWAY, SECOND_GATEWAY].map((at) => new GatewayHost(world, gateway, at));
+      this.operators = this.makeGatewayPrograms(gateway);
+    } else this.operators = isOneServer(follower) ? this.makePrograms() : this.makeClusterClients();
   }
 
   private makeClusterClients(): (Listener | Operator | Reader)[] {
@@ -87,8 +93,9 @@ export class Workload {
   }
 
   get hosts(): readonly string[] {
-    const hosts = this.clients.map(({ host }) => host);
-    return this.gateway === null ? hosts : [...hosts, GATEWAY.host];
+    return [...this.clients, ...this.gateways.map(({ address }) => address)].map(
+      ({ host }) => host,
+    );
   }
 
   /** How many operations have been sent. */
@@ -111,7 +118,20 @@ export class Workload {
 
   start(): void {
     this.burst();
-    for (const operator of this.operators) operator.start();
+    const startAll = () => {
+      for (const operator of this.operators) operator.start();
+    };
+    if (this.world.gateway?.hasPasswords) this.createUsers(startAll);
+    else startAll();
+  }
+
+  private createUsers(done: () => void): void {
+    function* scenario(operator: Operator): ClientScenario {
+      yield* createUsers(operator);
+      operator.finish();
+      done();
+    }
+    for (const operator of this.makeApplications(APPLICATIONS, 1, [scenario])) operator.start();
   }
 
   /** Sends no more operations. */
@@ -230,30 +250,44 @@ export class Workload {
   }
 
   private makePrograms(): Program[] {
-    const { follower, scheduler, nodes, observer, seed, servers, turns } = this.world;
-    const { gateway } = this;
-    const network = gateway?.loopback ?? this.world.network;
-    const behaviours = gateway === null ? BEHAVIOURS : GATEWAY_BEHAVIOURS;
-    const isBalanced = gateway === null && follower === 'standalone';
-    const balancer = isBalanced ? new LoadBalancer(scheduler, servers) : null;
-    return [...behaviours, ...behaviours].map((behaviour, at) => {
-      const number = PROGRAMS + at;
-      const process = new SimProcess(scheduler, null, turns);
-      return new Program(
-        {
-          number,
-          network: network.attach(`c${number}`, process),
-          clock: new SimClock(scheduler, process),
-          random: randomStream(seed, `c${number}`),
-          nodes,
-          observer,
-          balancer,
-          gateway,
-          invoke: (args, deadlineMs) => this.invoke(number, args, deadlineMs),
-        },
-        behaviour,
-      );
+    const { follower, scheduler, servers } = this.world;
+    const balancer = follower === 'standalone' ? new LoadBalancer(scheduler, servers) : null;
+    return [...BEHAVIOURS, ...BEHAVIOURS].map((behaviour, at) =>
+      this.makeProgram(PROGRAMS + at, behaviour, { balancer, gateway: null, login: null }),
+    );
+  }
+
+  private makeGatewayPrograms(plan: GatewayPlan): Program[] {
+    const all = gatewayBehaviours(plan).flatMap((behaviours, at) =>
+      behaviours.map((behaviour) => ({ behaviour, gateway: this.gateways[at]! })),
+    );
+    // The seed shifts the logins, so that over several seeds each behaviour has each login.
+    return all.map(({ behaviour, gateway }, at) => {
+      const login = plan.hasPasswords ? LOGINS[(this.world.seed + at) % LOGINS.length]! : null;
+      return this.makeProgram(PROGRAMS + at, behaviour, { balancer: null, gateway, login });
     });
+  }
+
+  private makeProgram(
+    number: number,
+    behaviour: Behaviour,
+    way: Pick<ProgramWorld, 'balancer' | 'gateway' | 'login'>,
+  ): Program {
+    const { network, nodes, observer, scheduler, seed, turns } = this.world;
+    const process = new SimProcess(scheduler, null, turns);
+    return new Program(
+      {
+        ...way,
+        number,
+        network: (way.gateway?.loopback ?? network).attach(`c${number}`, process),
+        clock: new SimClock(scheduler, process),
+        random: randomStream(seed, `c${number}`),
+        nodes,
+        observer,
+        invoke: (args, deadlineMs) => this.invoke(number, args, deadlineMs),
+      },
+      behaviour,
+    );
   }
 
   private makeReaders(): Reader[] {
@@ -300,7 +334,7 @@ export class Workload {
    */
   renewClients(): void {
     for (const client of this.clients) client.isRetired = true;
-    this.gateway?.publishName();
+    for (const gateway of this.gateways) gateway.publishName();
   }
 
   /**

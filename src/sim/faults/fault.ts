@@ -20,7 +20,7 @@ export interface FaultWorld {
   /** A fault must count something when it strikes, and nothing if it finds no target. */
   readonly coverage: Pick<Coverage, 'count'>;
   readonly observer: Observer;
-  readonly workload: Pick<Workload, 'gateway' | 'sendTo'>;
+  readonly workload: Pick<Workload, 'gateways' | 'sendTo'>;
   /** The hosts of all clients so far. */
   readonly clientHosts: readonly string[];
   /** The leader of the latest term; null if no node leads. */

@@ -1,8 +1,8 @@
 import type { Prng } from '../../base/prng.ts';
 import { pick } from '../pick.ts';
-import { GATEWAY } from '../programs/gateway-host.ts';
+import { GATEWAY, type GatewayHost } from '../programs/gateway-host.ts';
 import type { SimServer } from '../server.ts';
-import type { Fault, FaultWorld } from './fault.ts';
+import { duration, type Fault, type FaultWorld } from './fault.ts';
 import { endLater, OUTAGE_MAX_MS } from './outage-scenarios.ts';
 import { cutOff, once } from './scenario-steps.ts';
 
@@ -11,6 +11,11 @@ import { cutOff, once } from './scenario-steps.ts';
 /** How long a round may continue before the fault strikes. */
 const STRIKE_MAX_MS = 2;
 const REPEAT_MAX_MS = 200;
+/** Long enough for a short session to expire. */
+export const ISOLATION_MS = 2500;
+/** How long a fault of the second gateway waits for commands to interrupt. */
+const BUSY_WAIT_MS = 1500;
+const GATEWAY_PAUSE_MAX_MS = 2500;
 
 type Strike = (world: FaultWorld, random: Prng, leader: SimServer) => void;
 
@@ -20,7 +25,7 @@ const inRound =
   (world, random) => {
     const waitingMin = pick(random, [1, 3, 6]);
     const isBusy = (server: SimServer) =>
-      server === world.leader && world.workload.gateway!.stats.waitingCommands >= waitingMin;
+      server === world.leader && world.workload.gateways[0]!.stats.waitingCommands >= waitingMin;
     once(world, 'append', isBusy, (leader) =>
       world.later(STRIKE_MAX_MS * random.float(), () => {
         world.coverage.count(what);
@@ -72,4 +77,49 @@ export const GATEWAY_SCENARIOS = {
     const log = replica?.view.log;
     log?.raft.transferLeadership(log.now(), null);
   }),
+} satisfies Record<string, Fault>;
+
+export const EXPIRY_SCENARIOS = {
+  // Commands still arrive, but no reply does until their session has expired.
+  'gateway-isolated': inRound('gateway isolated in a round', (world) => {
+    const { network, servers } = world;
+    for (const { host } of servers) network.cutOneWay(host, GATEWAY.host);
+    world.later(ISOLATION_MS, () => {
+      for (const { host } of servers) {
+        network.breakOff(GATEWAY.host, host, () => true);
+        network.heal(GATEWAY.host, host);
+      }
+    });
+  }),
+} satisfies Record<string, Fault>;
+
+/** Strikes the process of the second gateway soon after commands have begun to wait there. */
+const whenBusy =
+  (what: string, strike: (gateway: GatewayHost, random: Prng) => void): Fault =>
+  (world, random) => {
+    const gateway = world.workload.gateways[1]!;
+    const waitingMin = pick(random, [1, 1, 3]);
+    const disarm = () => {
+      gateway.afterCall = null;
+    };
+    gateway.afterCall = () => {
+      if (gateway.stats.waitingCommands < waitingMin) return;
+      disarm();
+      world.later(STRIKE_MAX_MS * random.float(), () => {
+        if (gateway.isDisturbed) return;
+        const isBusy = gateway.stats.waitingCommands > 0;
+        world.coverage.count(`gateway: ${what}${isBusy ? ' in a round' : ''}`);
+        strike(gateway, random);
+      });
+    };
+    world.later(BUSY_WAIT_MS, disarm);
+  };
+
+/** These happen in every run with gateways, beside the faults of the nodes. */
+export const GATEWAY_PROCESS_FAULTS = {
+  'gateway-killed': whenBusy('killed', (gateway) => gateway.kill()),
+  'gateway-stopped': whenBusy('stopped', (gateway) => gateway.stop()),
+  'gateway-paused': whenBusy('paused', (gateway, random) =>
+    gateway.pause(duration(random, GATEWAY_PAUSE_MAX_MS)),
+  ),
 } satisfies Record<string, Fault>;

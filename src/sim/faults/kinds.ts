@@ -4,7 +4,11 @@ import { DISK_FAULTS } from './disk-faults.ts';
 import { DISK_SCENARIOS, LOST_END_SCENARIOS } from './disk-scenarios.ts';
 import { ELECTION_SCENARIOS } from './election-scenarios.ts';
 import type { Fault } from './fault.ts';
-import { GATEWAY_SCENARIOS } from './gateway-scenarios.ts';
+import {
+  EXPIRY_SCENARIOS,
+  GATEWAY_PROCESS_FAULTS,
+  GATEWAY_SCENARIOS,
+} from './gateway-scenarios.ts';
 import { HEALTH_SCENARIOS } from './health-scenarios.ts';
 import { HIDDEN_SCENARIOS } from './hidden-scenarios.ts';
 import { LINK_FAULTS, LINK_SCENARIOS } from './link-scenarios.ts';
@@ -48,17 +52,23 @@ const SCENARIOS = {
   ...CLOCK_SCENARIOS,
   ...SLOW_SCENARIOS,
   ...GATEWAY_SCENARIOS,
+  ...EXPIRY_SCENARIOS,
   ...HEALTH_SCENARIOS,
   ...OUTAGE_SCENARIOS,
   ...MACHINE_SCENARIOS,
 };
 
 export type ScenarioKind = keyof typeof SCENARIOS;
-export type FaultKind = keyof typeof SINGLE_FAULTS | keyof typeof UPGRADE_FAULTS | ScenarioKind;
+export type FaultKind =
+  | keyof typeof SINGLE_FAULTS
+  | keyof typeof UPGRADE_FAULTS
+  | keyof typeof GATEWAY_PROCESS_FAULTS
+  | ScenarioKind;
 
 export const FAULTS: Readonly<Record<string, Fault>> = {
   ...SINGLE_FAULTS,
   ...UPGRADE_FAULTS,
+  ...GATEWAY_PROCESS_FAULTS,
   ...SCENARIOS,
 };
 
@@ -74,6 +84,7 @@ export const SPACE_SCENARIO_KINDS = kindsOf(SPACE_SCENARIOS);
 export const SLOW_SCENARIO_KINDS = kindsOf(SLOW_SCENARIOS);
 export const OUTAGE_SCENARIO_KINDS = kindsOf(OUTAGE_SCENARIOS);
 export const GATEWAY_SCENARIO_KINDS = kindsOf(GATEWAY_SCENARIOS);
+export const GATEWAY_PROCESS_KINDS = kindsOf(GATEWAY_PROCESS_FAULTS);
 
 function kindsOf<Kind extends FaultKind>(table: Readonly<Record<Kind, Fault>>): readonly Kind[] {
   return Object.keys(table) as Kind[];

@@ -4,7 +4,9 @@ import { defaultTiming } from '../../raft/timing.ts';
 import { YIELD_PAUSE_MS } from '../../replica/lateness/yielding.ts';
 import { drawOperatorTiming } from '../environment.ts';
 import type { Plan } from '../plan.ts';
+import type { GatewayPlan } from '../programs/gateway-plan.ts';
 import { randomStream } from '../random-stream.ts';
+import { ISOLATION_MS } from './gateway-scenarios.ts';
 import { HEALTH_SCENARIO_MAX_MS } from './health-scenarios.ts';
 import {
   CLOCK_SCENARIO_KINDS,
@@ -36,6 +38,8 @@ export interface ScenarioSeries {
   readonly sizes?: readonly number[];
   /** The time from one scenario to the next. */
   readonly everyMs: number;
+  /** No scenario begins after this time. By default they continue as long as the load. */
+  readonly untilMs?: number;
   /** The scenarios, which take turns. Those that least often reach their intended situation are listed
    *  twice. */
   readonly kinds: readonly ScenarioKind[];
@@ -44,6 +48,9 @@ export interface ScenarioSeries {
 
 const KIB = 1024;
 const GATEWAY_DELAY_MAX_MS = 3000;
+/** In a calm run, the faults of nodes begin before the first time, and are forgotten by the second. */
+const LAST_FAULT_MS = 10_000;
+const CALM_FROM_MS = 25_000;
 
 export const SERIES: Readonly<Record<string, ScenarioSeries>> = {
   elections: {
@@ -199,17 +206,55 @@ function outagesWith(follower: Plan['follower'], runs: number): ScenarioSeries {
   };
 }
 
-/** The series in which the programs use the gateway. */
+/** The series in which the programs use gateways. */
 export const GATEWAY_SERIES: ScenarioSeries = {
-  runs: 3,
+  runs: 2,
   everyMs: OUTAGE_MAX_MS + 1500,
   kinds: [...GATEWAY_SCENARIO_KINDS, 'long-freeze', 'long-cut-off'],
-  environment: (plan) => ({
-    ...outagesWith(plan.follower, 1).environment(plan),
-    // An upgrade may restart a second node during a fault.
-    gateway: { delayMaxMs: plan.builds.from === plan.builds.to ? GATEWAY_DELAY_MAX_MS : null },
-  }),
+  environment: (plan) => withGateways(plan),
 };
+
+/** Each program logs in, and one of them keeps trying a wrong password. */
+export const GATEWAY_PASSWORD_SERIES: ScenarioSeries = {
+  ...GATEWAY_SERIES,
+  runs: 1,
+  environment: (plan) => withGateways(plan, { hasPasswords: true, hasWrongPassword: true }),
+};
+
+/** Sessions expire while the gateway has writes in doubt. */
+export const GATEWAY_EXPIRY_SERIES: ScenarioSeries = {
+  runs: 1,
+  everyMs: ISOLATION_MS + 1500,
+  kinds: ['gateway-isolated'],
+  environment: (plan) => {
+    const usual = { ...plan, ...withGateways(plan, { delayMaxMs: null, forgetsSessions: true }) };
+    const sessions = { ...plan.limits.sessions, freshSeconds: 1, freshEntries: 10, idleMs: 500 };
+    return { ...usual, limits: { ...usual.limits, sessions } };
+  },
+};
+
+/** After the first faults, only the second gateway fails. The nodes are distant, so that each needless
+ *  round trip shows. */
+export const GATEWAY_CALM_SERIES: ScenarioSeries = {
+  ...GATEWAY_SERIES,
+  runs: 1,
+  untilMs: LAST_FAULT_MS,
+  environment: (plan) => {
+    const calm = { fromMs: CALM_FROM_MS, untilMs: plan.healAtMs };
+    const hasPasswords = randomStream(plan.seed, 'passwords').chance(0.5);
+    const usual = { ...plan, ...withGateways(plan, { calm, hasPasswords, roundTripMs: 20 }) };
+    return { ...usual, ...withUsualWrites(usual) };
+  },
+};
+
+function withGateways(plan: Plan, changes: Partial<GatewayPlan> = {}): Partial<Plan> {
+  // An upgrade may restart a second node during a fault.
+  const delayMaxMs = plan.builds.from === plan.builds.to ? GATEWAY_DELAY_MAX_MS : null;
+  return {
+    ...outagesWith(plan.follower, 1).environment(plan),
+    gateway: { ...plan.gateway!, delayMaxMs, ...changes },
+  };
+}
 
 /**
  * Makes the cluster fast, so that a scenario ends while clients still wait for replies. Messages have one

@@ -1,6 +1,8 @@
+import type { Outcome } from '../../client/outcome.ts';
 import { outcomeText } from '../clients/observed-outcome.ts';
 import { pick } from '../pick.ts';
 import type { Call, Program, Steps } from './program.ts';
+import type { ProgramConnection } from './program-connection.ts';
 
 /** The longest pipeline exceeds what a node takes from a new connection at first. */
 const PIPELINE_LENGTHS = [1, 1, 1, 1, 3, 12] as const;
@@ -14,8 +16,11 @@ const JOB_MS = 20;
 /** How long a node may refuse the transactions of a connection without closing it. */
 const REFUSED_MAX_MS = 2000;
 
-/** What the programs of a run do, in turn. Each continues until the run ends. */
-export const BEHAVIOURS: readonly ((program: Program) => Steps)[] = [
+/** What a program does until the run ends. */
+export type Behaviour = (program: Program) => Steps;
+
+/** What the programs of a run without a gateway do. */
+export const BEHAVIOURS: readonly Behaviour[] = [
   overwrite,
   watch,
   work,
@@ -24,11 +29,8 @@ export const BEHAVIOURS: readonly ((program: Program) => Steps)[] = [
   overwrite,
 ];
 
-/** What the programs of a run with a gateway do. */
-export const GATEWAY_BEHAVIOURS: typeof BEHAVIOURS = [overwrite, watch, work, mix, produce, mix];
-
 /** The programs of a gateway wake on a common beat, so that one fault meets the commands of several. */
-function pause(program: Program): Steps {
+export function pause(program: Program): Steps {
   const { clock, gateway, random } = program.world;
   const ms = PAUSE_MAX_MS * random.float();
   if (gateway === null) return program.sleep(ms);
@@ -37,7 +39,7 @@ function pause(program: Program): Steps {
 }
 
 /** Writes the same keys again and again, and resends the writes that have got no reply. */
-function* overwrite(program: Program): Steps {
+export function* overwrite(program: Program): Steps {
   const { number, random } = program.world;
   for (;;) {
     yield* pause(program);
@@ -52,11 +54,13 @@ function* overwrite(program: Program): Steps {
 }
 
 /** Pipelines reads, writes and transactions on one key. Each read must see the write just before it. */
-function* mix(program: Program): Steps {
-  const { clock, number, observer, random } = program.world;
-  const key = `mixed.${number}`;
+export function* mix(program: Program): Steps {
+  const { clock, gateway, number, observer, random } = program.world;
   for (;;) {
     yield* pause(program);
+    const connection = yield* program.connected();
+    // The writes of an earlier epoch may still run.
+    const key = `mixed.${number}.${gateway!.epoch()}`;
     const length = 1 + random.below(MIXED_LENGTH_MAX);
     const calls = Array.from({ length }, (): Call[] => {
       if (random.chance(0.4)) return [{ args: ['GET', key] }];
@@ -65,9 +69,10 @@ function* mix(program: Program): Steps {
       if (random.chance(0.05)) return [{ args: [...args, 'NONSENSE'], logged: null }];
       return random.chance(0.2) ? transaction(args) : [{ args }];
     }).flat();
-    const outcomes = yield* program.send(yield* program.connected(), calls);
+    const outcomes = yield* program.send(connection, calls);
     let written: string | null = null;
     for (const [at, { args, logged = args }] of calls.entries()) {
+      if (outcomes[at]!.kind === 'unknown') written = null;
       if (logged === null || outcomes[at]!.kind !== 'reply') continue;
       if (args[0] !== 'GET') written = `$${logged.at(-1)}`;
       else if (written !== null) {
@@ -91,7 +96,7 @@ const transaction = (write: readonly string[], guard: readonly string[] = []): C
 ];
 
 /** Runs WATCH, GET, MULTI and EXEC in a loop. After an error, it begins again without UNWATCH. */
-function* watch(program: Program): Steps {
+export function* watch(program: Program): Steps {
   const { clock, gateway, number, observer } = program.world;
   const key = `balance.${number}`;
   for (;;) {
@@ -113,16 +118,25 @@ function* watch(program: Program): Steps {
       if (watched!.kind !== 'reply') continue;
       refusedSinceMs = null;
       const [read] = yield* program.send(connection, [{ args: ['GET', key] }]);
+      checkWatcher(program, connection, read!);
       if (read!.kind !== 'reply') continue;
       const write = ['SET', key, program.uniqueName()];
-      yield* program.send(connection, transaction(write, ['IFREV', key, '?']));
+      const outcomes = yield* program.send(connection, transaction(write, ['IFREV', key, '?']));
+      checkWatcher(program, connection, outcomes.at(-1)!);
     }
   }
 }
 
+/** A stop lets a transaction end, because a library would send it again without its WATCH (R22). */
+function checkWatcher(program: Program, connection: ProgramConnection, { kind }: Outcome): void {
+  if (program.world.gateway?.lossSince(connection.openedAtMs) !== 'stopped') return;
+  const holds = kind === 'reply' || !connection.wasLost;
+  program.claim('R22', holds, 'was closed between WATCH and EXEC', null);
+}
+
 /** Waits for jobs. Like RQ, it would lose a job with the connection that has delivered it. */
-function* work(program: Program): Steps {
-  const { clock, number, observer } = program.world;
+export function* work(program: Program): Steps {
+  const { clock, gateway, number, observer } = program.world;
   for (;;) {
     const connection = yield* program.connected();
     const logged = ['BLPOP', 'jobs', `none.${program.uniqueName()}`];
@@ -130,6 +144,7 @@ function* work(program: Program): Steps {
     const [taken] = yield* program.send(connection, [pop], BLOCK_SECONDS * 1000);
     yield* program.sleep(JOB_MS);
     if (taken?.kind !== 'reply' || taken.value.kind !== 'array') continue;
+    if (gateway !== null && gateway.lossSince(connection.openedAtMs) !== 'unexplained') continue;
     observer.claimed({
       invariant: 'R21',
       sinceMs: clock.now(),
@@ -140,7 +155,7 @@ function* work(program: Program): Steps {
   }
 }
 
-function* produce(program: Program): Steps {
+export function* produce(program: Program): Steps {
   for (;;) {
     yield* pause(program);
     const args = ['RPUSH', 'jobs', program.uniqueName()];

@@ -9,6 +9,7 @@ import type { GatewayHost } from './gateway-host.ts';
 
 const REFUSALS: ReadonlyMap<string, string> = new Map([
   ['TRYAGAIN', 'number refused after a gap'],
+  ['NOSESSION', 'session expired'],
   ['CANCELLED', 'number cancelled'],
   ['ACKNOWLEDGED', 'late copy refused'],
 ]);

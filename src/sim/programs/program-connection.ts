@@ -12,25 +12,36 @@ interface Pipeline {
   readonly done: (replies: readonly RespValue[]) => void;
 }
 
-/** The connection of a Redis library. Unlike `RedisConnection`, it ends without a reset, so a node still
- *  reads all the commands before it learns of the end. */
+/** How a program ends a connection. */
+export type Ending =
+  /** It closes its sending side, and the socket still takes replies. */
+  | 'half-close'
+  /** It closes the socket, so a reply that arrives later causes a reset. */
+  | 'close'
+  /** It resets the connection, like a killed program with unread replies. */
+  | 'reset';
+
+/** The connection of a Redis library. Unlike `RedisConnection`, it usually ends without a reset, so a node
+ *  still reads all the commands before it learns of the end. */
 export class ProgramConnection implements StreamHandlers {
   readonly host: string;
+  readonly openedAtMs: number;
   isClosed = false;
   /** Whether the node has ended the connection on purpose. */
   wasSentAway = false;
   /** Whether the other side has ended or reset the connection. */
   wasLost = false;
   private readonly clock: Clock;
-  private readonly resets: boolean;
+  private readonly ending: Ending;
   private readonly stream: Stream;
   private readonly reader = new RespReader();
   private pending: Pipeline | null = null;
+  private isInputEnded = false;
 
-  /** @param resets whether it does end with a reset, like that of a killed program */
-  constructor(network: Network, clock: Clock, node: Address, resets = false) {
+  constructor(network: Network, clock: Clock, node: Address, ending: Ending = 'half-close') {
     this.host = node.host;
-    this.resets = resets;
+    this.openedAtMs = clock.now();
+    this.ending = ending;
     this.clock = clock;
     this.stream = network.connect(node, this);
   }
@@ -44,11 +55,17 @@ export class ProgramConnection implements StreamHandlers {
     else this.stream.write(concatBytes(commands.map((args) => encodeRequest(args))));
   }
 
+  /** Closes the sending side after a `send`, which still gets its replies. */
+  endInput(): void {
+    this.isInputEnded = true;
+    this.stream.end();
+  }
+
   close(): void {
     if (this.isClosed) return;
     this.isClosed = true;
-    if (this.resets) this.stream.destroy();
-    else this.stream.end();
+    if (this.ending === 'reset') this.stream.destroy();
+    else if (!this.isInputEnded) this.stream.end();
     this.finish();
   }
 
@@ -61,6 +78,7 @@ export class ProgramConnection implements StreamHandlers {
   }
 
   onBytes(chunk: Uint8Array): void {
+    if (this.isClosed && this.ending === 'close') this.stream.destroy();
     if (this.isClosed) return;
     this.reader.feed(chunk);
     for (let reply = this.reader.next(); reply !== 'more'; reply = this.reader.next()) {
@@ -77,7 +95,7 @@ export class ProgramConnection implements StreamHandlers {
   }
 
   onClose(): void {
-    this.wasLost ||= !this.isClosed;
+    this.wasLost ||= !this.isClosed && (!this.isInputEnded || this.pending !== null);
     this.close();
   }
 

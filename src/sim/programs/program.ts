@@ -7,18 +7,23 @@ import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { observedOutcome } from '../clients/observed-outcome.ts';
 import type { Observer, SimOperation } from '../observer.ts';
 import { pick } from '../pick.ts';
-import { gatewayClaims } from './gateway-claims.ts';
-import { GATEWAY, type GatewayHost } from './gateway-host.ts';
+import { gatewayClaims, isLostOutcome } from './gateway-claims.ts';
+import type { GatewayHost } from './gateway-host.ts';
 import type { LoadBalancer } from './load-balancer.ts';
-import { ProgramConnection } from './program-connection.ts';
+import { type Ending, ProgramConnection } from './program-connection.ts';
+import type { ProgramLogin } from './users.ts';
 
 /** How long libraries wait for a reply. The last stands for those without a timeout. */
 const TIMEOUTS_MS = [1500, 1500, 3000, 30_000] as const;
 /** The gateway's delays are shorter. With the first timeout, programs leave even without a fault. */
 const GATEWAY_TIMEOUTS_MS = [2, 100, 100, 400, 400, 1500, 30_000, 30_000, 30_000, 30_000] as const;
+const ENDINGS: readonly Ending[] = ['half-close', 'close', 'reset'];
+/** The timeout of logins and scripts. */
+const PATIENT_MS = 30_000;
 const RECONNECT_MS = 50;
 const SENTINEL_TIMEOUT_MS = 300;
 const WHO_LEADS = ['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mymaster'];
+const NOT_STARTED: Outcome = { kind: 'unavailable', reason: 'the gateway has stopped' };
 
 /** A part of a program. It yields each wait, as a function that calls back when the wait is over. */
 export type Steps<Result = void> = Generator<(resume: () => void) => void, Result, void>;
@@ -27,7 +32,12 @@ export interface Call {
   readonly args: readonly string[];
   /** The words in the log, if they differ; null if the checkers aren't told of the command. */
   readonly logged?: readonly string[] | null;
+  /** Whether the command can't run in a session. */
+  readonly isUnrepeatable?: boolean;
 }
+
+/** The operation of each call; null if the checkers aren't told of it. */
+type Operations = readonly (SimOperation | null)[];
 
 export interface ProgramWorld {
   readonly number: number;
@@ -39,6 +49,7 @@ export interface ProgramWorld {
   /** With neither a balancer nor a gateway, the program asks the nodes as Sentinels. */
   readonly balancer: LoadBalancer | null;
   readonly gateway: GatewayHost | null;
+  readonly login: ProgramLogin | null;
   /** Tells the checkers about a command that is about to be sent. */
   invoke(args: readonly string[], deadlineMs: number): SimOperation;
 }
@@ -49,7 +60,9 @@ export class Program {
   readonly world: ProgramWorld;
   private readonly steps: Steps;
   private readonly timeoutMs: number;
+  /** The connection for most commands, and all that may be open. */
   private connection: ProgramConnection | null = null;
+  private connections: ProgramConnection[] = [];
   private names = 0;
   private isStopped = false;
 
@@ -60,16 +73,39 @@ export class Program {
   }
 
   start(): void {
-    this.resume();
+    this.run(this.steps, () => {});
   }
 
   stop(): void {
     this.isStopped = true;
-    this.connection?.close();
+    for (const connection of this.connections) connection.close();
   }
 
-  private resume(): void {
-    if (!this.isStopped) this.steps.next().value?.(() => this.resume());
+  private run(steps: Steps, done: () => void): void {
+    if (this.isStopped) return;
+    const next = steps.next();
+    if (next.done) done();
+    else next.value(() => this.run(steps, done));
+  }
+
+  /** Runs the parts concurrently, until all have ended. */
+  *together(parts: readonly Steps[]): Steps {
+    let running = parts.length;
+    yield (resume) => {
+      for (const part of parts) this.run(part, () => --running === 0 && resume());
+    };
+  }
+
+  /** Reports a check of what the gateway has done. @param what what the program did, if the check fails */
+  claim(invariant: string, holds: boolean, what: string, covers: string | null): void {
+    const { clock, number, observer } = this.world;
+    observer.claimed({
+      invariant,
+      sinceMs: clock.now(),
+      holds,
+      text: () => `at the gateway, c${number} ${what}`,
+      covers: covers && `gateway: ${covers}`,
+    });
   }
 
   /** A word that no other command has, so that the checkers can tell a command from its next attempt. */
@@ -84,56 +120,130 @@ export class Program {
 
   /** The program's connection, or a new one if that has ended. */
   *connected(): Steps<ProgramConnection> {
-    while (this.connection?.isClosed !== false) {
-      if (this.connection?.wasLost === true) this.checkGateway(this.connection, [], 0);
-      yield* this.sleep(RECONNECT_MS);
-      this.connection = yield* this.connect();
-    }
+    const { clock } = this.world;
+    if (this.connection?.isClosed === false) return this.connection;
+    if (this.connection?.wasLost === true) this.checkGateway(this.connection, [], [], clock.now());
+    this.connection = yield* this.newConnection();
     return this.connection;
+  }
+
+  /** Opens a further connection, and logs in. */
+  *newConnection(): Steps<ProgramConnection> {
+    const { clock, login } = this.world;
+    for (;;) {
+      yield* this.sleep(RECONNECT_MS);
+      const connection = yield* this.connect();
+      if (connection === null) continue;
+      if (login === null) return connection;
+      const outcome = yield* this.logIn(connection, login.args);
+      // As at a node, a new login may wait for the wrong passwords of its host.
+      this.checkGateway(connection, [], [outcome], clock.now());
+      if (outcome.kind === 'reply') return connection;
+      connection.close();
+    }
+  }
+
+  *logIn(on: ProgramConnection, args: readonly string[]): Steps<Outcome> {
+    const [reply] = yield* exchange(on, [{ args }], PATIENT_MS);
+    return outcomeOf(reply);
   }
 
   /** Sends a pipeline. @param blockMs how long its commands may block */
   *send(on: ProgramConnection, calls: readonly Call[], blockMs = 0): Steps<readonly Outcome[]> {
-    const { clock, gateway, observer, random } = this.world;
+    const { clock, gateway, login, random } = this.world;
     const sentAtMs = clock.now();
     const waitMs = gateway === null ? this.timeoutMs : pick(random, GATEWAY_TIMEOUTS_MS);
     const timeoutMs = waitMs + blockMs;
-    const operations = calls.map(
-      ({ args, logged = args }) => logged && this.invoke(logged, timeoutMs),
-    );
+    const moves = login && gateway?.stats.moves;
+    const epoch = isRepeatable(calls) ? gateway?.epoch() : gateway?.newEpoch();
+    const operations = this.invoke(on, calls, timeoutMs, epoch);
     const replies = yield* exchange(on, calls, timeoutMs);
-    this.checkGateway(
-      on,
-      calls.map((_, at) => outcomeOf(replies[at])),
-      clock.now() - sentAtMs - blockMs,
-    );
-    return operations.map((operation, at) => {
-      const outcome = outcomeOf(replies[at]);
+    const outcomes = calls.map((_, at) => outcomeOf(replies[at]));
+    this.checkGateway(on, calls, outcomes, sentAtMs, blockMs);
+    if (login !== null && outcomes.at(-1)!.kind === 'reply' && gateway!.stats.moves > moves!)
+      this.claim('R22', true, '', `${login.form} kept through a failover`);
+    return this.report(on, operations, outcomes);
+  }
+
+  /** Connects to the gateway, sends the login and the commands in one write, and closes immediately. */
+  *sendAndClose(calls: readonly Call[], ending: 'half-close' | 'close'): Steps<readonly Outcome[]> {
+    const { clock, gateway, login } = this.world;
+    const sentAtMs = clock.now();
+    const on = this.dial(ending);
+    const all = login === null ? calls : [{ args: login.args, logged: null }, ...calls];
+    // Such a client hasn't given up, so the writes of other clients may pass its own.
+    const operations = this.invoke(on, all, PATIENT_MS, gateway!.newEpoch());
+    const close = () => (ending === 'close' ? on.close() : on.endInput());
+    const replies = yield* exchange(on, all, PATIENT_MS, close);
+    const outcomes = all.map((_, at) => outcomeOf(replies[at]));
+    // In an outage, the gateway can't tell it from a client that has given up, and refuses it.
+    if (gateway!.isCalmSince(sentAtMs)) this.checkGateway(on, all, outcomes, sentAtMs);
+    return this.report(on, operations, outcomes).slice(-calls.length);
+  }
+
+  /** Tells the checkers about commands that are about to be sent. @param epoch only with a gateway */
+  private invoke(
+    connection: ProgramConnection,
+    calls: readonly Call[],
+    deadlineMs: number,
+    epoch?: string,
+  ): Operations {
+    const { invoke, observer } = this.world;
+    return calls.map(({ args, logged = args }) => {
+      if (logged === null) return null;
+      const operation = invoke(logged, deadlineMs);
+      if (epoch !== undefined) observer.sentToGateway(operation, { connection, epoch });
+      return operation;
+    });
+  }
+
+  /** Tells the checkers what the program has learned. @returns the outcomes in that form */
+  private report(on: ProgramConnection, operations: Operations, seen: readonly Outcome[]) {
+    const { gateway, observer } = this.world;
+    // A clean stop answers each command that has run, so that clients can resend the others (R22).
+    const isStopped = on.wasLost && gateway?.lossSince(on.openedAtMs) === 'stopped';
+    return seen.map((one, at): Outcome => {
+      const operation = operations[at] ?? null;
+      const isUnanswered = one.kind === 'unknown';
+      let outcome = isUnanswered && isStopped ? NOT_STARTED : one;
+      if (gateway !== null && isLostOutcome(one)) outcome = { kind: 'unknown', reason: 'UNKNOWN' };
       if (operation === null) return outcome;
       observer.returned(operation, outcome);
       if (outcome.kind === 'reply' && gateway !== null) gateway.served++;
-      if (outcome.kind === 'unknown') observer.abandoned(operation, on.host);
+      if (isUnanswered && !isStopped) observer.abandoned(operation, on.host);
       return outcome;
     });
   }
 
-  private invoke(args: readonly string[], deadlineMs: number): SimOperation {
-    const { gateway, invoke, observer } = this.world;
-    const operation = invoke(args, deadlineMs);
-    if (gateway !== null) observer.sentToGateway(operation);
-    return operation;
-  }
-
-  private checkGateway(on: ProgramConnection, outcomes: readonly Outcome[], delayMs: number): void {
+  private checkGateway(
+    on: ProgramConnection,
+    calls: readonly Call[],
+    outcomes: readonly Outcome[],
+    sentAtMs: number,
+    blockMs = 0,
+  ): void {
     const { clock, gateway, number: client, observer } = this.world;
     if (gateway === null) return;
-    const seen = { client, outcomes, wasClosed: on.wasLost, endedAtMs: clock.now(), delayMs };
+    const seen = {
+      client,
+      outcomes,
+      loss: on.wasLost ? gateway.lossSince(on.openedAtMs) : null,
+      endedAtMs: clock.now(),
+      delayMs: clock.now() - Math.max(sentAtMs, gateway.disturbedUntilMs) - blockMs,
+      isCalm: gateway.isCalmSince(sentAtMs),
+      isRepeatable: isRepeatable(calls),
+    };
     for (const claim of gatewayClaims(gateway.plan, seen)) observer.claimed(claim);
   }
 
+  /** Opens a connection to the gateway, without a login. */
+  dial(ending: Ending = pick(this.world.random, ENDINGS)): ProgramConnection {
+    return this.open(this.world.gateway!.address, ending);
+  }
+
   private *connect(): Steps<ProgramConnection | null> {
-    const { balancer, clock, gateway, network, random } = this.world;
-    if (gateway !== null) return new ProgramConnection(network, clock, GATEWAY, random.chance(0.3));
+    const { balancer, gateway, random } = this.world;
+    if (gateway !== null) return this.dial();
     if (balancer === null) return yield* this.connectToMaster();
     return balancer.connect(random.u32(), (node) => this.open(node));
   }
@@ -148,23 +258,31 @@ export class Program {
     return this.open({ host: byteString(host.bytes), port: Number(byteString(port.bytes)) });
   }
 
-  private open(node: Address): ProgramConnection {
-    return new ProgramConnection(this.world.network, this.world.clock, node);
+  private open(to: Address, ending?: Ending): ProgramConnection {
+    const connection = new ProgramConnection(this.world.network, this.world.clock, to, ending);
+    this.connections = [...this.connections.filter(({ isClosed }) => !isClosed), connection];
+    return connection;
   }
 }
+
+const isRepeatable = (calls: readonly Call[]): boolean =>
+  !calls.some(({ isUnrepeatable }) => isUnrepeatable);
 
 function* exchange(
   connection: ProgramConnection,
   calls: readonly Call[],
   timeoutMs: number,
+  onSent: () => void = () => {},
 ): Steps<readonly RespValue[]> {
   const commands = calls.map(({ args }) => args);
   let replies: readonly RespValue[] = [];
-  yield (resume) =>
+  yield (resume) => {
     connection.send(commands, timeoutMs, (arrived) => {
       replies = arrived;
       resume();
     });
+    onSent();
+  };
   return replies;
 }
 

@@ -13,6 +13,7 @@ import { Violation } from '../observer.ts';
 import { SimClock } from '../platform/clock.ts';
 import { SimDisk } from '../platform/disk.ts';
 import { SimProcess } from '../platform/process.ts';
+import { directLogin } from '../programs/users.ts';
 import type { World } from '../world.ts';
 
 const HOST = 'backups';
@@ -54,6 +55,7 @@ export class BackupHost {
       network: network.attach(HOST, process),
       clock,
       random: () => random.float(),
+      login: directLogin(world.plan.gateway),
     };
     this.world = world;
     this.disk = new SimDisk((callback) => scheduler.after(1, callback, process));

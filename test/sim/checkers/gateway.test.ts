@@ -3,24 +3,34 @@ import { describe, test } from 'node:test';
 import type { Outcome } from '../../../src/client/outcome.ts';
 import { GatewayChecker } from '../../../src/sim/checkers/clients/gateway.ts';
 import { type GatewayExchange, gatewayClaims } from '../../../src/sim/programs/gateway-claims.ts';
+import { type GatewayPlan, PLAIN_GATEWAYS } from '../../../src/sim/programs/gateway-plan.ts';
 import { CheckerHarness, catches, setEntry } from './harness.ts';
 
 /**
  * Client 1 sends `SET k first`. Later, a client sends `SET k second`.
  * @returns what applies the values in the order of `log`
  */
-function applying(log: readonly string[], secondClient: number, leaves?: 'between' | 'after') {
+function applying(
+  log: readonly string[],
+  secondClient: number,
+  leaves?: 'between' | 'after',
+  secondEpoch = 'one',
+) {
   let checker: GatewayChecker | null = null;
   const harness = new CheckerHarness(1, (history) => (checker = new GatewayChecker(history)));
   harness.beginTerm(log.map((value, at) => setEntry(at + 1, 1, 'k', value)));
+  const connections = [{}, {}, {}];
   const first = harness.invoke('SET k first');
-  checker!.sentToGateway(first);
+  checker!.sentToGateway(first, { connection: connections[1]!, epoch: 'one' });
   if (leaves === 'between') checker!.abandoned(first);
   harness.nowMs += 50;
-  checker!.sentToGateway({
-    ...harness.invoke('SET k second', secondClient),
-    invokedAtMs: harness.nowMs,
-  });
+  checker!.sentToGateway(
+    {
+      ...harness.invoke('SET k second', secondClient),
+      invokedAtMs: harness.nowMs,
+    },
+    { connection: connections[secondClient]!, epoch: secondEpoch },
+  );
   if (leaves === 'after') checker!.abandoned(first);
   return () => {
     for (const at of log.keys()) harness.apply(1, at + 1);
@@ -40,18 +50,52 @@ describe('R22: a write through the gateway', () => {
     applying(['first', 'second'], 1, 'between')();
     applying(['second', 'first'], 2, 'after')();
   });
+
+  test('may run after a write of a later epoch, as when its gateway was killed', () =>
+    applying(['second', 'first'], 1, 'between', 'two')());
 });
 
-test('R22 and L21: a program objects to a closed connection, an error and a long delay', () => {
-  const usual = { client: 1, outcomes: [], wasClosed: false, endedAtMs: 0, delayMs: 3000 };
-  const broken = (seen: Partial<GatewayExchange>, delayMaxMs: number | null) =>
-    [...gatewayClaims({ delayMaxMs }, { ...usual, ...seen })].find(({ holds }) => !holds)
-      ?.invariant;
-  const loading: Outcome = { kind: 'unavailable', reason: 'LOADING' };
-  assert.equal(broken({}, 3000), undefined);
-  assert.equal(broken({ wasClosed: true }, null), 'R22');
-  assert.equal(broken({ outcomes: [{ kind: 'refused', text: 'UNKNOWN' }] }, null), 'R22');
-  assert.equal(broken({ delayMs: 3001 }, 3000), 'L21');
-  assert.equal(broken({ outcomes: [loading] }, 3000), 'L21');
-  assert.equal(broken({ outcomes: [loading], delayMs: 60_000 }, null), undefined);
+describe('a program at a gateway', () => {
+  const usual: GatewayExchange = {
+    client: 1,
+    outcomes: [],
+    loss: null,
+    endedAtMs: 0,
+    delayMs: 3000,
+    isCalm: false,
+    isRepeatable: true,
+  };
+  const ONE_FAULT = { delayMaxMs: 3000 };
+  const broken = (seen: Partial<GatewayExchange>, plan: Partial<GatewayPlan> = {}) =>
+    [...gatewayClaims({ ...PLAIN_GATEWAYS, ...plan }, { ...usual, ...seen })].find(
+      ({ holds }) => !holds,
+    )?.invariant;
+
+  test('objects to a closed connection, unless the gateway has ended (R22)', () => {
+    assert.equal(broken({ loss: 'unexplained' }), 'R22');
+    assert.equal(broken({ loss: 'killed' }), undefined);
+    assert.equal(broken({ loss: 'stopped' }), undefined);
+  });
+
+  test('objects to a lost login or outcome, unless no session could keep the outcome (R22)', () => {
+    const outcomes: Outcome[] = [{ kind: 'refused', text: 'UNKNOWN outcome' }];
+    assert.equal(broken({ outcomes }), 'R22');
+    assert.equal(broken({ outcomes }, { forgetsSessions: true }), undefined);
+    assert.equal(broken({ outcomes, isRepeatable: false }), undefined);
+    assert.equal(broken({ outcomes: [{ kind: 'refused', text: 'ERR other' }] }), 'R22');
+    assert.equal(broken({ outcomes: [{ kind: 'unavailable', reason: 'NOAUTH log in' }] }), 'R22');
+  });
+
+  test('objects to a refusal and a long delay while only one node fails (L21)', () => {
+    const outcomes: Outcome[] = [{ kind: 'unavailable', reason: 'LOADING' }];
+    assert.equal(broken({}, ONE_FAULT), undefined);
+    assert.equal(broken({ delayMs: 3001 }, ONE_FAULT), 'L21');
+    assert.equal(broken({ outcomes }, ONE_FAULT), 'L21');
+    assert.equal(broken({ outcomes, delayMs: 60_000 }), undefined);
+  });
+
+  test('objects to a short delay while nothing fails (L22)', () => {
+    assert.equal(broken({ delayMs: 251, isCalm: true }, ONE_FAULT), 'L22');
+    assert.equal(broken({ delayMs: 250, isCalm: true }, ONE_FAULT), undefined);
+  });
 });

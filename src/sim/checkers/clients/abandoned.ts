@@ -10,6 +10,7 @@ import { CommandChecker } from './command-checker.ts';
  *
  * One exception of docs/internals/outages.md occurs here: a command that was sent before its node's
  * machine was paused may have arrived, while the close of its connection is lost until a retransmission.
+ * Writes through a gateway have the stricter R22 instead (gateway.ts).
  *
  * Evidence: the log's entries, and what clients were told. An abandoned write must have unique words.
  */
@@ -21,6 +22,11 @@ export class AbandonedChecker extends CommandChecker {
   private lastId = -1;
   /** By host, the last operation before the latest pause of that machine. */
   private readonly lastExemptIds = new Map<string, number>();
+  private readonly throughGateway = new Set<number>();
+
+  override sentToGateway({ id }: SimOperation): void {
+    this.throughGateway.add(id);
+  }
 
   override invoked({ id }: SimOperation): void {
     this.lastId = id;
@@ -31,7 +37,7 @@ export class AbandonedChecker extends CommandChecker {
   }
 
   override abandoned({ args, client, id }: SimOperation, host: string): void {
-    if (id <= (this.lastExemptIds.get(host) ?? -1)) return;
+    if (id <= (this.lastExemptIds.get(host) ?? -1) || this.throughGateway.has(id)) return;
     const command = this.runHistory.interner.internOperation(args);
     if (!command.isRead) this.open.set(client, [...(this.open.get(client) ?? []), command]);
   }

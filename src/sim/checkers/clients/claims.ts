@@ -13,6 +13,7 @@ import { Checker } from '../checker.ts';
  * - R22, through the gateway: no connection closes, and a read sees exactly the writes before it.
  * - L20, refused transactions: a node that keeps refusing WATCH closes the connection.
  * - L21, only a delay: while one node fails, the gateway refuses nothing, and answers soon.
+ * - L22, like a node: while nothing fails, a gateway serves waiters in order, and clients that close.
  */
 export class ClaimChecker extends Checker {
   override claimed({ holds, invariant, sinceMs, text }: SimClaim): void {

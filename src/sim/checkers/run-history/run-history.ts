@@ -42,6 +42,9 @@ import { crcOf, LogModel } from './log-model.ts';
 import { PartialReference } from './partial-reference.ts';
 import type { TypedCommands } from './typed-commands.ts';
 
+/** The user of an entry that names none. */
+const UNCHANGED_DEFAULT = { name: 'default', version: 0 };
+
 /**
  * The error for a write above the size limit. The reference machine doesn't know sizes, so it copies this
  * reply from the first node that applies the entry.
@@ -268,7 +271,9 @@ export class RunHistory extends Observer {
     const session = sessionOf(record, ENTRY_HEADER_BYTES);
     const words = withDatabase(databaseIn(record), wordsWithSession(command, session));
     const timeMs = timeOf(record, ENTRY_HEADER_BYTES);
-    this.expected = this.reference.apply(words, timeMs, index, userOf(record, ENTRY_HEADER_BYTES));
+    const isAboutTime = command.kind === 'timesettled' || command.kind === 'timestep';
+    const user = isAboutTime ? null : (userOf(record, ENTRY_HEADER_BYTES) ?? UNCHANGED_DEFAULT);
+    this.expected = this.reference.apply(words, timeMs, index, user);
     this.commandRunsAgain = words[0] === 'ONCE' && !this.reference.hasRunOnce;
     return this.knownCommand(words);
   }
