@@ -10,10 +10,11 @@ import { NodeNetwork } from '../../host/network.ts';
 import type { TlsFiles } from '../../host/settings/tls-options.ts';
 import type { TlsPolicy } from '../../host/tls/policy.ts';
 import { type SocketFile, UnixNetwork } from '../../host/unix-network.ts';
-import type { Log, LogLine } from '../../platform/log.ts';
+import type { Log } from '../../platform/log.ts';
 import { type Accept, type Address, formatAddress, type Listener } from '../../platform/network.ts';
 import { acceptLogger, withDescriptors } from '../open-files.ts';
 import { loadTls, type ServerTlsFiles } from '../server-tls.ts';
+import { reportBug } from './gateway-bugs.ts';
 
 /** Each client has its own connection to a node. */
 const SOCKETS_PER_CLIENT = 2;
@@ -90,7 +91,7 @@ export async function openGateway(settings: GatewaySettings): Promise<OpenGatewa
       clock,
       random: new Prng(randomInt(2 ** 48 - 1)),
       log,
-      onBug: (error) => log(bugLine(error)),
+      onBug: (error) => reportBug(log, error),
       limits,
     });
     cleanUps.push(() => gateway.close());
@@ -113,14 +114,6 @@ export async function openGateway(settings: GatewaySettings): Promise<OpenGatewa
     throw error;
   }
 }
-
-const bugLine = ({ stack }: Error): LogLine => ({
-  level: 'error',
-  event: 'gateway-bug',
-  message: `Closed the connection of a client, because of a bug in DKVS: ${stack}`,
-  fields: {},
-  change: { about: 'gateway-bug', state: `${stack}` },
-});
 
 async function openListener(
   { listen, log }: GatewaySettings,
