@@ -243,6 +243,7 @@ export async function runPart(part: (site: Deployment) => Promise<void>): Promis
   const site = new Deployment(process.argv[2]!);
   try {
     await part(site);
+    site.network.assertNoGatewayBugs();
   } catch (error) {
     console.error(site.network.evidence, '\n', error);
     process.exitCode = 1;

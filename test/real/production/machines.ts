@@ -70,6 +70,15 @@ export class Network {
     return this.machines.get(name)!;
   }
 
+  /** The gateways of a machine can't reach the test runner (runner/gateway-bugs.ts). */
+  assertNoGatewayBugs(): void {
+    for (const [name, { journal }] of this.machines)
+      assert.ok(
+        !journal.includes('because of a bug in DKVS'),
+        `the gateway on ${name} has had an exception`,
+      );
+  }
+
   /** Explains a failure: the last lines of each journal, and of each unfinished program. */
   get evidence(): string {
     const journals = [...this.machines].map(([name, one]) => lastLines(name, one.journal));
