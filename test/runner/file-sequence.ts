@@ -1,9 +1,10 @@
 import { AsyncResource } from 'node:async_hooks';
-import { beforeEach, describe } from 'node:test';
+import { afterEach, beforeEach, describe } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
 import { releaseAllPorts } from '../real/ports.ts';
 import { cpuMs, measureTests } from './cpu-time.ts';
+import { takeGatewayBugs } from './gateway-bugs.ts';
 import { leftovers, rememberState } from './leftovers.ts';
 import { receiveFile, send } from './messages.ts';
 
@@ -26,6 +27,10 @@ export function runNextFile(): void {
       // Lets the reporter send its messages. Otherwise tests that never wait would share one time limit.
       beforeEach(() => setImmediate());
       measureTests();
+      afterEach(() => {
+        const bugs = takeGatewayBugs();
+        if (bugs !== null) throw new Error(`The test ${bugs}`);
+      });
       await import(pathToFileURL(file).href);
     }),
   );
@@ -33,7 +38,7 @@ export function runNextFile(): void {
 
 /** Called after the last hook of a file. @param problem that its tests haven't reported */
 export async function fileHasEnded(problem: string | null): Promise<void> {
-  const found = problem ?? (await leftovers());
+  const found = problem ?? (await leftovers()) ?? takeGatewayBugs();
   releaseAllPorts();
   const nowMs = cpuMs();
   send({ kind: 'file', cpuMs: nowMs - cpuMsBefore, problem: found });

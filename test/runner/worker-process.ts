@@ -3,6 +3,7 @@
 
 import { installNodeNative } from '../../src/host/native.ts';
 import { runNextFile } from './file-sequence.ts';
+import { watchGateways } from './gateway-bugs.ts';
 
 // Not `node --inspect-brk`: the threads and processes that tests start would inherit it, and wait too.
 if (process.argv[2] === 'inspect') {
@@ -10,4 +11,5 @@ if (process.argv[2] === 'inspect') {
 }
 // As in a node. test/base/native.test.ts compares these functions with the portable ones.
 installNodeNative();
+watchGateways();
 runNextFile();

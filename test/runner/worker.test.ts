@@ -42,6 +42,24 @@ describe('a process for several test files', () => {
     worker.finish();
   });
 
+  it('fails a test, or else its file, if a gateway in any process has had an exception', {
+    skip: slow,
+  }, async () => {
+    const bugs = JSON.stringify(
+      new URL('../../src/server/gateway/gateway-bugs.js', import.meta.url),
+    );
+    const gateway = `import(${bugs}).then((m) => m.reportBug(() => {}, new Error('planted')))`;
+    const code = `
+      import { execFileSync } from 'node:child_process';
+      const meetBug = () => void execFileSync(process.execPath, ['-e', ${JSON.stringify(gateway)}]);
+      it('one', meetBug);
+      it('two', () => {});
+      after(meetBug);`;
+    const { tests, problem } = await run(start(), 'gateway', code);
+    assert.deepEqual(tests, { one: 'failed', two: 'passed' });
+    assert.match(`${problem}`, /exception in a gateway:\nError: planted/);
+  });
+
   it('reports a result before the next test blocks the process', { skip: slow }, async () => {
     const code = `
       import { describe } from 'node:test';
