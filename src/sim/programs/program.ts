@@ -17,7 +17,7 @@ import type { ProgramLogin } from './users.ts';
 const TIMEOUTS_MS = [1500, 1500, 3000, 30_000] as const;
 /** The gateway's delays are shorter. With the first timeout, programs leave even without a fault. */
 const GATEWAY_TIMEOUTS_MS = [2, 100, 100, 400, 400, 1500, 30_000, 30_000, 30_000, 30_000] as const;
-const ENDINGS: readonly Ending[] = ['half-close', 'close', 'reset'];
+const ENDINGS: readonly Ending[] = ['half-close', 'half-close', 'close', 'reset'];
 /** The timeout of logins and scripts. */
 const PATIENT_MS = 30_000;
 const RECONNECT_MS = 50;
@@ -63,6 +63,7 @@ export class Program {
   /** The connection for most commands, and all that may be open. */
   private connection: ProgramConnection | null = null;
   private connections: ProgramConnection[] = [];
+  private readonly movesAtLogin = new WeakMap<ProgramConnection, number>();
   private names = 0;
   private isStopped = false;
 
@@ -129,7 +130,7 @@ export class Program {
 
   /** Opens a further connection, and logs in. */
   *newConnection(): Steps<ProgramConnection> {
-    const { clock, login } = this.world;
+    const { clock, gateway, login } = this.world;
     for (;;) {
       yield* this.sleep(RECONNECT_MS);
       const connection = yield* this.connect();
@@ -138,6 +139,7 @@ export class Program {
       const outcome = yield* this.logIn(connection, login.args);
       // As at a node, a new login may wait for the wrong passwords of its host.
       this.checkGateway(connection, [], [outcome], clock.now());
+      this.movesAtLogin.set(connection, gateway!.stats.moves);
       if (outcome.kind === 'reply') return connection;
       connection.close();
     }
@@ -150,19 +152,26 @@ export class Program {
 
   /** Sends a pipeline. @param blockMs how long its commands may block */
   *send(on: ProgramConnection, calls: readonly Call[], blockMs = 0): Steps<readonly Outcome[]> {
-    const { clock, gateway, login, random } = this.world;
+    const { clock, gateway, random } = this.world;
     const sentAtMs = clock.now();
     const waitMs = gateway === null ? this.timeoutMs : pick(random, GATEWAY_TIMEOUTS_MS);
     const timeoutMs = waitMs + blockMs;
-    const moves = login && gateway?.stats.moves;
     const epoch = isRepeatable(calls) ? gateway?.epoch() : gateway?.newEpoch();
     const operations = this.invoke(on, calls, timeoutMs, epoch);
     const replies = yield* exchange(on, calls, timeoutMs);
     const outcomes = calls.map((_, at) => outcomeOf(replies[at]));
     this.checkGateway(on, calls, outcomes, sentAtMs, blockMs);
-    if (login !== null && outcomes.at(-1)!.kind === 'reply' && gateway!.stats.moves > moves!)
-      this.claim('R22', true, '', `${login.form} kept through a failover`);
+    if (outcomes.at(-1)!.kind === 'reply') this.countKeptLogin(on);
     return this.report(on, operations, outcomes);
+  }
+
+  /** Counts a reply on a connection that has logged in at a different node. */
+  private countKeptLogin(on: ProgramConnection): void {
+    const { gateway, login } = this.world;
+    const moves = this.movesAtLogin.get(on);
+    if (moves === undefined || moves === gateway!.stats.moves) return;
+    this.movesAtLogin.delete(on);
+    this.claim('R22', true, 'has lost its login', `${login!.form} kept through a failover`);
   }
 
   /** Connects to the gateway, sends the login and the commands in one write, and closes immediately. */
