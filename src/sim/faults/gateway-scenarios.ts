@@ -11,8 +11,9 @@ import { cutOff, once } from './scenario-steps.ts';
 /** How long a round may continue before the fault strikes. */
 const STRIKE_MAX_MS = 2;
 const REPEAT_MAX_MS = 200;
-/** Long enough for a short session to expire. */
-export const ISOLATION_MS = 2500;
+/** Sessions with this idle time survive only the shortest isolation. */
+export const SHORT_SESSION_MS = 1600;
+const ISOLATIONS_MS = [1100, 2800, 2800] as const;
 /** How long a fault of the second gateway waits for commands to interrupt. */
 const BUSY_WAIT_MS = 1500;
 const GATEWAY_PAUSE_MAX_MS = 2500;
@@ -80,11 +81,11 @@ export const GATEWAY_SCENARIOS = {
 } satisfies Record<string, Fault>;
 
 export const EXPIRY_SCENARIOS = {
-  // Commands still arrive, but no reply does until their session has expired.
-  'gateway-isolated': inRound('gateway isolated in a round', (world) => {
+  // Commands still arrive, but no reply does, often until their session has expired.
+  'gateway-isolated': inRound('gateway isolated in a round', (world, random) => {
     const { network, servers } = world;
     for (const { host } of servers) network.cutOneWay(host, GATEWAY.host);
-    world.later(ISOLATION_MS, () => {
+    world.later(pick(random, ISOLATIONS_MS), () => {
       for (const { host } of servers) {
         network.breakOff(GATEWAY.host, host, () => true);
         network.heal(GATEWAY.host, host);

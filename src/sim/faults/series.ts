@@ -6,7 +6,7 @@ import { drawOperatorTiming } from '../environment.ts';
 import type { Plan } from '../plan.ts';
 import type { GatewayPlan } from '../programs/gateway-plan.ts';
 import { randomStream } from '../random-stream.ts';
-import { ISOLATION_MS } from './gateway-scenarios.ts';
+import { SHORT_SESSION_MS } from './gateway-scenarios.ts';
 import { HEALTH_SCENARIO_MAX_MS } from './health-scenarios.ts';
 import {
   CLOCK_SCENARIO_KINDS,
@@ -224,11 +224,16 @@ export const GATEWAY_PASSWORD_SERIES: ScenarioSeries = {
 /** Sessions expire while the gateway has writes in doubt. */
 export const GATEWAY_EXPIRY_SERIES: ScenarioSeries = {
   runs: 1,
-  everyMs: ISOLATION_MS + 1500,
+  everyMs: 4000,
   kinds: ['gateway-isolated'],
   environment: (plan) => {
     const usual = { ...plan, ...withGateways(plan, { delayMaxMs: null, forgetsSessions: true }) };
-    const sessions = { ...plan.limits.sessions, freshSeconds: 1, freshEntries: 10, idleMs: 500 };
+    const sessions = {
+      ...plan.limits.sessions,
+      freshSeconds: 1,
+      freshEntries: 10,
+      idleMs: SHORT_SESSION_MS,
+    };
     return { ...usual, limits: { ...usual.limits, sessions } };
   },
 };
