@@ -23,7 +23,7 @@ export class SimClientTransport implements Transport, Network {
   private readonly connections: Network;
   private readonly chance: Prng;
 
-  constructor(network: Network, clock: Clock, chance: Prng, login: Login | null) {
+  constructor(network: Network, clock: Clock, chance: Prng, login: Login | null = null) {
     this.login = login;
     this.connections = network;
     this.clock = clock;
