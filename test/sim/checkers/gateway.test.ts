@@ -15,6 +15,7 @@ function applying(
   secondClient: number,
   leaves?: 'between' | 'after',
   secondEpoch = 'one',
+  laterMs = 250,
 ) {
   let checker: GatewayChecker | null = null;
   const harness = new CheckerHarness(1, (history) => (checker = new GatewayChecker(history)));
@@ -23,7 +24,7 @@ function applying(
   const first = harness.invoke('SET k first');
   checker!.sentToGateway(first, { connection: connections[1]!, epoch: 'one' });
   if (leaves === 'between') checker!.abandoned(first);
-  harness.nowMs += 50;
+  harness.nowMs += laterMs;
   checker!.sentToGateway(
     {
       ...harness.invoke('SET k second', secondClient),
@@ -50,6 +51,9 @@ describe('R22: a write through the gateway', () => {
     applying(['first', 'second'], 1, 'between')();
     applying(['second', 'first'], 2, 'after')();
   });
+
+  test('may run after a write that was sent just after its client had sent and closed', () =>
+    applying(['second', 'first'], 2, 'between', 'one', 50)());
 
   test('may run after a write of a later epoch, as when its gateway was killed', () =>
     applying(['second', 'first'], 1, 'between', 'two')());

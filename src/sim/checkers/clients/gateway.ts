@@ -17,16 +17,19 @@ interface Write {
   readonly epoch: Epoch;
   /** The entry in which the write has run; null if it hasn't. */
   index: number | null;
-  /** When its client left; Infinity if the client hasn't. */
+  /** Since when its client counts as having given up; Infinity if the client is still there. */
   leftAtMs: number;
 }
 
 /** How long the end of a connection may take to reach the gateway. */
 const NOTICE_MS = 1;
+/** A client that leaves sooner after its write may just have sent and closed. No other client waits for it
+ *  (L22), unless the write is still open after this time. */
+const GIVES_UP_AFTER_MS = 200;
 
 /**
  * R22: through a gateway, each write runs at most once. Within an epoch, it runs after the earlier writes
- * of its connection. If the program has left, the write doesn't run after any that was sent later in that
+ * of its connection. If the program has given up, the write doesn't run after any that was sent later in that
  * epoch, by whichever program.
  *
  * Evidence: the log's entries, and what programs have sent. Each write must have unique words.
@@ -49,9 +52,10 @@ export class GatewayChecker extends CommandChecker {
     });
   }
 
-  override abandoned({ args }: SimOperation): void {
+  override abandoned({ args, invokedAtMs }: SimOperation): void {
     const write = this.writes.get(this.runHistory.interner.internOperation(args));
-    if (write !== undefined) write.leftAtMs = this.runHistory.world.nowMs;
+    if (write === undefined) return;
+    write.leftAtMs = Math.max(this.runHistory.world.nowMs, invokedAtMs + GIVES_UP_AFTER_MS);
   }
 
   protected override firstApplied(command: InternedCommand, index: number, node: SimNode): void {
