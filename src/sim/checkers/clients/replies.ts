@@ -1,3 +1,4 @@
+import type { Entry } from '../../../base/entry.ts';
 import type { Outcome } from '../../../client/outcome.ts';
 import { findsNothing } from '../../linearizability/attempts.ts';
 import { type SimNode, type SimOperation, Violation } from '../../observer.ts';
@@ -29,13 +30,31 @@ interface Account {
  * Evidence: the log's entries with their replies, and what clients were told. Equal commands can't
  * be told apart in the log, so they are counted together. Reads are exempt, because clients retry
  * them freely (clients/read-index.ts checks them). A blocking pop that times out has taken nothing,
- * so it counts as not applied, and one of its attempts must have found nothing.
+ * so it counts as not applied, and one of its attempts must have found nothing. A gateway's pop makes no
+ * attempt while earlier clients wait, so its lists must only have been empty after some entry meanwhile.
  */
 export class ReplyChecker extends CommandChecker {
   /** The counters of each command, by its interned number. */
   private readonly accounts: (Account | undefined)[] = [];
   /** The replies of entries that asked for the outcome of an earlier command of a session. */
   private readonly outcomes: string[] = [];
+  /** The pops at gateways that haven't returned, and whose lists haven't been empty yet. */
+  private readonly gatewayPops = new Set<SimOperation>();
+
+  override sentToGateway(operation: SimOperation): void {
+    if (findsNothing(operation.args, NIL)) this.gatewayPops.add(operation);
+  }
+
+  override applied(node: SimNode, entry: Entry): void {
+    if (entry.index <= this.appliedIndex) return;
+    super.applied(node, entry);
+    const { interner, reference, world } = this.runHistory;
+    for (const pop of this.gatewayPops) {
+      if (pop.args.slice(1).some((key) => reference.collection(key) !== undefined)) continue;
+      this.of(interner.internOperation(pop.args)).foundNothingAtMs = world.nowMs;
+      this.gatewayPops.delete(pop);
+    }
+  }
 
   override invoked({ args }: SimOperation): void {
     const command = this.runHistory.interner.internOperation(args);
@@ -62,6 +81,7 @@ export class ReplyChecker extends CommandChecker {
 
   override returned(operation: SimOperation, outcome: Outcome): void {
     const { args, id } = operation;
+    this.gatewayPops.delete(operation);
     const command = this.runHistory.interner.internOperation(args);
     if (command.isRead) return;
     const account = this.of(command);
