@@ -139,6 +139,21 @@ describe('R5: replies are true', () => {
       catches('R5', () => harness.apply(1, 3), /applied 1 times/);
     });
 
+    /** A pop at a gateway begins after so many entries, and times out after the next, without an attempt. */
+    function timeOutAtGateway(entries: number) {
+      const { harness } = waiting();
+      for (let at = 1; at <= entries; at++) harness.apply(1, at);
+      const pop = harness.invoke('BLPOP jobs other');
+      harness.checkers.sentToGateway(pop, { connection: {}, epoch: 'one' });
+      harness.apply(1, entries + 1);
+      return () => harness.answer(pop, NIL);
+    }
+
+    test("accepts a gateway's timeout only if its lists were empty after an entry", () => {
+      timeOutAtGateway(0)();
+      catches('R5', timeOutAtGateway(1), /no attempt has found the lists empty/);
+    });
+
     test('reports a timeout without an attempt', () => {
       const { harness, pop } = waiting();
       catches('R5', () => harness.answer(pop, NIL), /no attempt has found the lists empty/);
