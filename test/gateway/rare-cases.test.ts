@@ -15,7 +15,7 @@ function assertRests(world: GatewayWorld, programs: readonly Program[]): void {
 describe('if the cluster has forgotten the session of a pipeline', { skip: slow }, () => {
   const sessions = { ...defaultLimits.sessions, freshSeconds: 1, freshEntries: 2, idleMs: 1000 };
 
-  /** Sends the lines, which run, and keeps the gateway from their replies until its session has expired. */
+  /** Sends the lines, which run, and withholds their replies until the session has expired. */
   function outlive(lines: readonly string[], meanwhile: readonly string[] = []) {
     const world = new GatewayWorld({ limits: { sessions } });
     const program = world.program('SET n 0');

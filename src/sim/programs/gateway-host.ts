@@ -33,7 +33,7 @@ interface Run {
   readonly listener: Listener;
 }
 
-/** A machine with a gateway, its supervisor and its programs. An exception in the gateway fails the run. */
+/** A machine with a gateway, its supervisor and its programs. The gateway's exceptions fail the run. */
 export class GatewayHost implements ProcessHost {
   readonly address: Address;
   readonly plan: GatewayPlan;

@@ -21,8 +21,8 @@ export type Ending =
   /** It resets the connection, like a killed program with unread replies. */
   | 'reset';
 
-/** The connection of a Redis library. Unlike `RedisConnection`, it usually ends without a reset, so a node
- *  still reads all the commands before it learns of the end. */
+/** The connection of a Redis library. Unlike `RedisConnection`, it usually ends without a reset, so a
+ *  node still reads all the commands before it learns of the end. */
 export class ProgramConnection implements StreamHandlers {
   readonly host: string;
   readonly openedAtMs: number;

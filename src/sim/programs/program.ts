@@ -97,7 +97,7 @@ export class Program {
     };
   }
 
-  /** Reports a check of what the gateway has done. @param what what the program did, if the check fails */
+  /** Reports a check of the gateway. @param what what the program did, if the check fails */
   claim(invariant: string, holds: boolean, what: string, covers: string | null): void {
     const { clock, number, observer } = this.world;
     observer.claimed({

@@ -139,7 +139,7 @@ describe('R5: replies are true', () => {
       catches('R5', () => harness.apply(1, 3), /applied 1 times/);
     });
 
-    /** A pop at a gateway begins after so many entries, and times out after the next, without an attempt. */
+    /** A pop at a gateway begins after so many entries, and times out after the next one. */
     function timeOutAtGateway(entries: number) {
       const { harness } = waiting();
       for (let at = 1; at <= entries; at++) harness.apply(1, at);

@@ -23,14 +23,14 @@ interface Write {
 
 /** How long the end of a connection may take to reach the gateway. */
 const NOTICE_MS = 1;
-/** A client that leaves sooner after its write may just have sent and closed. No other client waits for it
- *  (L22), unless the write is still open after this time. */
+/** A client that leaves sooner after its write may just have sent and closed. No other client waits for
+ *  it (L22), unless the write is still open after this time. */
 const GIVES_UP_AFTER_MS = 200;
 
 /**
  * R22: through a gateway, each write runs at most once. Within an epoch, it runs after the earlier writes
- * of its connection. If the program has given up, the write doesn't run after any that was sent later in that
- * epoch, by whichever program.
+ * of its connection. If the program has given up, the write doesn't run after any that was sent later
+ * in that epoch, by whichever program.
  *
  * Evidence: the log's entries, and what programs have sent. Each write must have unique words.
  */
