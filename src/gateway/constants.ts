@@ -29,6 +29,8 @@ export const SHORT_OUTAGE_MS = 900;
 /** A wait for a reply is usual up to this time plus twice the average, but never beyond the maximum. */
 export const USUAL_WAIT_MIN_MS = 5;
 export const USUAL_WAIT_MAX_MS = 200;
+/** A client that sends and closes is normally done within this time. Later writes wait for it. */
+export const SCRIPT_MS = 500;
 /** The longest time for which replies are withheld from a client that has closed its side. */
 export const WITHHOLD_MS = 2000;
 /** A transaction that lasts longer may be forgotten, so a stop must not let new clients wait for it. */

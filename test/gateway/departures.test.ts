@@ -65,6 +65,20 @@ describe('during a failure', { skip: slow }, () => {
     });
   }
 
+  test('scripts that send and close one after the other keep their order', () => {
+    const world = new GatewayWorld();
+    world.program('DEL list').end();
+    const { process } = world.leader!;
+    process!.pause();
+    sendAndClose(world, ['CLIENT SETNAME a', 'PING', 'CLIENT SETNAME b', 'RPUSH list first']);
+    world.run(60);
+    sendAndClose(world, ['RPUSH list second']);
+    world.run(10);
+    process!.resume();
+    world.run(200);
+    assert.equal(world.direct('LRANGE list 0 -1'), '[$first $second]');
+  });
+
   test('the writes of a program that gives up twice run in order, or never', () => {
     const world = new GatewayWorld();
     const programs = [0, 1, 2].map(() => world.program('DEL list'));

@@ -5,6 +5,7 @@ import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import type { Link } from '../cluster/link.ts';
 import { codeOf, errorReply, isError, type RawReply, textOf } from '../cluster/replies.ts';
 import type { Connection } from '../connections/connection.ts';
+import type { Moment } from '../connections/departures.ts';
 import { exchange, move, usableLink } from '../connections/links.ts';
 import {
   BUSY_SESSION_BYTES,
@@ -61,8 +62,8 @@ export class Batch implements Work, Sender {
   wasRefused = false;
   private readonly connection: Connection;
   private readonly kind: BatchKind;
-  /** The batch's writes come after those of the clients that have left before this count. */
-  private readonly departures: number;
+  /** The batch's writes come after those of the clients that have left before this moment. */
+  private readonly arrival: Moment;
   /** Null until the batch has its turn, and while it has no write. */
   private session: Session | null = null;
   /** What the session stores of this batch's replies. */
@@ -76,7 +77,7 @@ export class Batch implements Work, Sender {
     this.graceMs = this.steps.first.command.kind === 'blocking' ? 0 : SHORT_OUTAGE_MS;
     this.connection = connection;
     this.kind = kind;
-    this.departures = connection.departuresSeen;
+    this.arrival = connection.lastArrival;
   }
 
   *run(): Task {
@@ -171,7 +172,7 @@ export class Batch implements Work, Sender {
   private takeTurn(): boolean {
     const { connection } = this;
     const { departures, sessions } = connection.context;
-    if (departures.allows(connection, this.departures)) return sessions.permits.acquire(connection);
+    if (departures.allows(connection, this.arrival)) return sessions.permits.acquire(connection);
     sessions.permits.release(connection);
     return false;
   }
@@ -224,7 +225,6 @@ export class Batch implements Work, Sender {
     link.ask(sent.encode(session), sent.replyCount, (reply) => sent.receive(reply), timeoutMs);
     for (this.interrupt(link); link.owesReplies; this.interrupt(link)) {
       connection.heldReplyBytes = sent.heldBytes;
-      if (connection.isHalfClosed && needSession) departures.noteWait(clock.now() - sentAtMs);
       yield;
     }
     connection.heldReplyBytes = 0;

@@ -5,7 +5,7 @@ import type { Link, LinkOwner } from '../cluster/link.ts';
 import { SHORT_OUTAGE_MS, SMALL_BYTES, STOP_LINGER_MS } from '../constants.ts';
 import type { Context } from '../context.ts';
 import type { Task } from '../tasks.ts';
-import type { Departure, Writer } from './departures.ts';
+import type { Departure, Moment, Writer } from './departures.ts';
 import { Input } from './input.ts';
 import { type ClientState, legalEdges, traitsOf } from './lifecycle.ts';
 import type { MemoryUser } from './memory.ts';
@@ -49,9 +49,8 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
   /** Whether the task should open a link although it has no command. */
   wantsLink = false;
   trafficBytes = 0;
-  /** The value of `Departures.count` when the client's last bytes arrived. */
-  departuresSeen = 0;
-  private receivedAtMs: number;
+  /** When the client's last bytes arrived. */
+  lastArrival: Moment;
   /** When the current batch began; Infinity between batches. */
   private batchBeganMs = Number.POSITIVE_INFINITY;
   private readonly stream: Stream;
@@ -72,7 +71,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
     this.id = id;
     this.onGone = onGone;
     this.connectedMs = context.clock.now();
-    this.receivedAtMs = this.connectedMs;
+    this.lastArrival = { count: 0, atMs: this.connectedMs };
     this.input = new Input(context.cluster);
   }
 
@@ -358,15 +357,14 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
     if (!this.takesReplies) return;
     const { clock, departures } = this.context;
     this.trafficBytes += chunk.length;
-    this.receivedAtMs = clock.now();
-    this.departuresSeen = departures.count;
+    this.lastArrival = { count: departures.count, atMs: clock.now() };
     this.input.push(chunk);
     this.wake();
   }
 
   onEnd(): void {
     const { clock, departures } = this.context;
-    const waitedMs = clock.now() - Math.min(this.receivedAtMs, this.batchBeganMs);
+    const waitedMs = clock.now() - Math.min(this.lastArrival.atMs, this.batchBeganMs);
     const hasWaited = waitedMs > departures.usualWaitMs;
     if (this.state === 'open') this.enter(hasWaited ? 'givenUp' : 'halfClosed');
     else if (this.state === 'dismissed') this.enter('abandoned');

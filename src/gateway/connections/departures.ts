@@ -1,5 +1,5 @@
 import type { Clock } from '../../platform/clock.ts';
-import { USUAL_WAIT_MAX_MS, USUAL_WAIT_MIN_MS } from '../constants.ts';
+import { SCRIPT_MS, USUAL_WAIT_MAX_MS, USUAL_WAIT_MIN_MS } from '../constants.ts';
 import type { Waiter } from '../tasks.ts';
 
 /*
@@ -8,10 +8,12 @@ import type { Waiter } from '../tasks.ts';
  * must delay no other client. So a write that was sent after a client had left waits as follows:
  *
  *     the client has                      the write waits for it
- *     ──────────────────────────────────  ────────────────────────────────────────────────────────────
+ *     ──────────────────────────────────  ───────────────────────────────────────────────────────────
  *     waited unusually long, or is gone   always
- *     only sent and closed                if a failure or a stall has come since, unless the write's
- *                                         own client has only sent and closed too
+ *     only sent and closed                if a failure or a stall has come since, or after `SCRIPT_MS`
+ *
+ * Scripts would then run one per round trip. So those that send at about the same time don't wait for
+ * each other.
  *
  * A write waits only for clients that left before it arrived. So nothing starves, or waits in a circle.
  */
@@ -22,16 +24,17 @@ export interface Writer extends Waiter {
   readonly isHalfClosed: boolean;
 }
 
-interface Leave {
-  /** The value of `count` before the client left. */
-  readonly number: number;
+/** When a client left, or a write arrived. */
+export interface Moment {
+  /** The number of departures before it. */
+  readonly count: number;
   readonly atMs: number;
 }
 
 /** How much a new measurement changes the average time of a write. */
 const SMOOTHING = 1 / 8;
 
-const oldestOf = (records: ReadonlyMap<Writer, Leave>): Leave | undefined =>
+const oldestOf = (records: ReadonlyMap<Writer, Moment>): Moment | undefined =>
   records.size === 0 ? undefined : records.values().next().value;
 
 /** The clients that have left while their writes may still be applied. */
@@ -40,12 +43,12 @@ export class Departures {
   count = 0;
   private readonly clock: Clock;
   /** Oldest first. A half-closed client that is abandoned later is in both. */
-  private readonly unsettled: Readonly<Record<Departure, Map<Writer, Leave>>> = {
+  private readonly unsettled: Readonly<Record<Departure, Map<Writer, Moment>>> = {
     halfClosed: new Map(),
     givenUp: new Map(),
   };
-  /** The writers that wait, each with the `count` at the arrival of its write. */
-  private readonly waiters = new Map<Writer, number>();
+  /** The writers that wait, each with the arrival of its write. */
+  private readonly waiters = new Map<Writer, Moment>();
   /** The `count` at the last failure or stall. */
   private troubledCount = 0;
   /** The average time from sending a write to its reply; null before the first. */
@@ -72,32 +75,24 @@ export class Departures {
     if (departure !== null) {
       const records = this.unsettled[departure];
       if (!records.has(client))
-        records.set(client, { number: this.count++, atMs: this.clock.now() });
+        records.set(client, { count: this.count++, atMs: this.clock.now() });
       return;
     }
     const wasUnsettled = [halfClosed.delete(client), givenUp.delete(client)].includes(true);
     if (wasUnsettled) this.wakeAllowed();
   }
 
-  /**
-   * Whether a write may start. If not, its client is woken when it may.
-   * @param count the value of `count` when the write arrived
-   */
-  allows(writer: Writer, count: number): boolean {
+  /** Whether a write may start. If not, its client is woken when it may. */
+  allows(writer: Writer, arrival: Moment): boolean {
     this.detectStall();
-    const isAllowed = count <= this.countAllowed(writer.isHalfClosed);
-    if (!isAllowed) this.waiters.set(writer, count);
-    return isAllowed;
+    const mustWait = this.mustWait(writer, arrival);
+    if (mustWait) this.waiters.set(writer, arrival);
+    return !mustWait;
   }
 
   /** Called when any client meets a failure. */
   noteFailure(): void {
     this.troubledCount = this.count;
-  }
-
-  /** Called while a half-closed client's write is unanswered. Its link alone may have stalled. */
-  noteWait(waitedMs: number): void {
-    if (waitedMs > USUAL_WAIT_MAX_MS + this.usualWaitMs) this.noteFailure();
   }
 
   /** Called when any client's write is answered. */
@@ -116,19 +111,18 @@ export class Departures {
     if (silentMs > this.usualWaitMs) this.noteFailure();
   }
 
-  /** The writes that arrived up to this `count` may start. */
-  private countAllowed(isHalfClosed: boolean): number {
-    const givenUp = oldestOf(this.unsettled.givenUp)?.number ?? this.count;
-    const halfClosed = oldestOf(this.unsettled.halfClosed)?.number ?? this.count;
-    return isHalfClosed || halfClosed >= this.troubledCount
-      ? givenUp
-      : Math.min(givenUp, halfClosed);
+  private mustWait(writer: Writer, { atMs, count }: Moment): boolean {
+    const givenUp = oldestOf(this.unsettled.givenUp);
+    if (givenUp !== undefined && givenUp.count < count) return true;
+    const script = oldestOf(this.unsettled.halfClosed);
+    if (script === undefined || script.count >= count) return false;
+    if (script.count >= this.troubledCount) return atMs - script.atMs > SCRIPT_MS;
+    return !writer.isHalfClosed || atMs - script.atMs > this.usualWaitMs;
   }
 
   private wakeAllowed(): void {
-    const [ofHalfClosed, ofOthers] = [this.countAllowed(true), this.countAllowed(false)];
-    for (const [writer, count] of this.waiters) {
-      if (count > (writer.isHalfClosed ? ofHalfClosed : ofOthers)) continue;
+    for (const [writer, arrival] of this.waiters) {
+      if (this.mustWait(writer, arrival)) continue;
       this.waiters.delete(writer);
       writer.wake();
     }

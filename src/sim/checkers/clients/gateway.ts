@@ -23,9 +23,10 @@ interface Write {
 
 /** How long the end of a connection may take to reach the gateway. */
 const NOTICE_MS = 1;
-/** A client that leaves sooner after its write may just have sent and closed. No other client waits for
- *  it (L22), unless the write is still open after this time. */
+/** A client that leaves sooner after its write may just have sent and closed. No other client has to wait
+ *  for it (L22), unless the write is still open after `SCRIPT_MS`. */
 const GIVES_UP_AFTER_MS = 200;
+const SCRIPT_MS = 500;
 
 /**
  * R22: through a gateway, each write runs at most once. Within an epoch, it runs after the earlier writes
@@ -55,7 +56,8 @@ export class GatewayChecker extends CommandChecker {
   override abandoned({ args, invokedAtMs }: SimOperation): void {
     const write = this.writes.get(this.runHistory.interner.internOperation(args));
     if (write === undefined) return;
-    write.leftAtMs = Math.max(this.runHistory.world.nowMs, invokedAtMs + GIVES_UP_AFTER_MS);
+    const { nowMs } = this.runHistory.world;
+    write.leftAtMs = nowMs - invokedAtMs > GIVES_UP_AFTER_MS + NOTICE_MS ? nowMs : nowMs + SCRIPT_MS;
   }
 
   protected override firstApplied(command: InternedCommand, index: number, node: SimNode): void {
