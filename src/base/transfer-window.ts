@@ -42,6 +42,11 @@ export class TransferWindow {
     return this.sentOffset - this.offset < Math.min(this.bytes, this.bytesMax);
   }
 
+  /** Makes the next chunk's delay count as the round trip. */
+  forgetRoundTrip(): void {
+    this.roundTripMs = Number.POSITIVE_INFINITY;
+  }
+
   sent(nowMs: number, end: number): void {
     this.sentOffset = end;
     this.chunks.push({ end, sentMs: nowMs, inflightBytes: end - this.offset });

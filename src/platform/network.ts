@@ -49,6 +49,8 @@ export interface StreamHandlers {
   onEnd(): void;
   /** Called when the send buffer was above 16 KiB and is empty again, so more can be written. */
   onDrain(): void;
+  /** Called when `Stream.heldBytes` has grown. */
+  onHeld?(): void;
   /** Called exactly once, as the last event of a stream. `isNameUnknown`: the host name has no address.
    *  `tlsErrorCode`: the host was reached, but the connection couldn't be secured. */
   onClose(reason: CloseReason, isNameUnknown?: boolean, tlsErrorCode?: TlsErrorCode | null): void;
@@ -82,6 +84,8 @@ export interface Stream {
   readonly bufferedBytes: number;
   /** What is left of the write in progress, if `bufferedBytes` falls only when a whole write is done. */
   readonly writingBytes?: number;
+  /** The input of a paused stream that waits in this process, if it doesn't wait in the kernel. */
+  readonly heldBytes?: number;
   /** Whether a stream that was dialed still waits for the address of its host name. */
   readonly isResolving?: boolean;
   /** Sends the bytes, which must not change afterwards. Does nothing if the stream is closed. */

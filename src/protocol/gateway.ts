@@ -6,6 +6,7 @@ import type { Limits } from '../base/limits.ts';
  * is never queued after MULTI. service/gateway/gateway-command.ts answers it.
  *
  *     PROBE                          a `NodeReport` as JSON. It needs no login
+ *     TRUNK version name number      makes a new connection a trunk (trunk/trunk.ts). It needs no login
  *     MEMBERS                        the members' client addresses, as JSON
  *     ATTACH cluster id kind         makes the connection a link of the gateway's client with this id
  *     STATE [CURRENT]                the `ConnectionState`; CURRENT first catches up with the leader
@@ -50,6 +51,10 @@ export interface NodeReport {
   readonly isReady: boolean;
   /** Whether the node reaches too few members for an election. */
   readonly lacksMajority: boolean;
+  /** Whether the node would refuse one more client. Nodes of 0.14 don't say. */
+  readonly isFull?: boolean;
+  /** The node has heard its leader within this time; null if unknown. Nodes of 0.14 lack it too. */
+  readonly leaderSilentMs?: number | null;
   /** A hash that changes with the reply to MEMBERS. */
   readonly members: string;
   readonly limits: Pick<Limits, (typeof SHARED_LIMITS)[number]>;

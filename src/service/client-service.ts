@@ -138,6 +138,7 @@ export class ClientService implements Service {
 
   stillBusy(nowMs: number): void {
     this.node.outages.worked(nowMs);
+    this.node.clients.trunks.stillBusy(nowMs);
   }
 
   wakeWaiters(): void {

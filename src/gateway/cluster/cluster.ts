@@ -1,27 +1,44 @@
+import { byteString } from '../../base/bytes.ts';
 import type { Limits } from '../../base/limits.ts';
+import type { Prng } from '../../base/prng.ts';
+import type { Clock } from '../../platform/clock.ts';
 import type { Log } from '../../platform/log.ts';
-import { type Address, formatAddress, type Network } from '../../platform/network.ts';
+import { type Address, formatAddress, type Network, type Stream } from '../../platform/network.ts';
 import { type RequestLimits, requestLimits } from '../../protocol/resp/request-parser.ts';
-import { CHECK_MS, DEAD_MS, HOPELESS_MS, PATIENCE_MS, SILENT_MS } from '../constants.ts';
+import { CHECK_MS, DEAD_MS, SILENT_MS, TICK_MS } from '../constants.ts';
+import { isOutOfPatience } from '../patience.ts';
 import type { Waiter } from '../tasks.ts';
 import type { KnownNode, NodeWatcher } from './known-node.ts';
+import type { LinkedNode } from './link.ts';
 import { Members } from './members.ts';
 
 export interface ClusterOptions {
   /** The client ports of some members. The gateway learns the others. */
   readonly nodes: readonly Address[];
   readonly network: Pick<Network, 'connect'>;
+  readonly clock: Clock;
+  readonly random: Prng;
   readonly log: Log;
+  /** Lets a test see each new link, before its first write. */
+  readonly onLink?: (stream: Stream, to: Address) => void;
   /** The nodes' own sizes of keys, values and buffers replace those that are given here. */
   readonly limits: Limits;
 }
+
+/** A trunk's greeting is shorter. */
+const GREETING_BYTES_MAX = 128;
+/** By how much the gateway's times of two nodes may be wrong, because it counts them in ticks. */
+const UNCERTAIN_MS = 2 * TICK_MS;
 
 const leads = ({ report }: KnownNode): boolean => report !== null && report.leader === report.name;
 
 /** Chooses the node for commands, from the probes of all nodes. No safety depends on that choice. */
 export class Cluster implements NodeWatcher {
   readonly network: Pick<Network, 'connect'>;
+  readonly clock: Clock;
+  readonly random: Prng;
   readonly log: Log;
+  readonly onLink: NodeWatcher['onLink'];
   /** Makes the next tick come soon. */
   private readonly hurry: () => void;
   private readonly members: Members;
@@ -43,10 +60,16 @@ export class Cluster implements NodeWatcher {
   private lastFollower: KnownNode | null = null;
   /** The highest term in which a node knows a leader. */
   private term = 0;
+  /** The addresses at which the leader doesn't answer the gateway, although it is known to run. */
+  private cutOff: readonly LinkedNode[] = [];
   private leaderlessMs = 0;
   private loggedState = '';
 
-  constructor({ limits, log, network, nodes }: ClusterOptions, hurry: () => void) {
+  constructor(options: ClusterOptions, hurry: () => void) {
+    const { limits, log, network, nodes } = options;
+    this.clock = options.clock;
+    this.random = options.random;
+    this.onLink = options.onLink ?? null;
     this.hurry = hurry;
     this.network = network;
     this.log = log;
@@ -63,8 +86,11 @@ export class Cluster implements NodeWatcher {
     return this.target !== null && !leads(this.target);
   }
 
+  /** Why a new client wouldn't be served; null if it would. */
   get whyNotReady(): string | null {
-    if (this.target?.answers) return null;
+    const { target } = this;
+    if (target?.answers)
+      return target.report?.isFull ? `the node ${target.name} has too many clients` : null;
     const states = this.nodes.map(({ address, answers, problem }) => {
       const state = problem?.text ?? (answers ? 'not ready' : 'no answer');
       return `${formatAddress(address)}: ${state}`;
@@ -81,16 +107,25 @@ export class Cluster implements NodeWatcher {
   }
 
   /** Whether the node can finish the commands that it has. */
-  isCurrent({ answers, report }: KnownNode): boolean {
-    return answers && report!.term === this.term && report!.leader !== null;
+  isCurrent(node: LinkedNode): boolean {
+    const { answers, report } = node;
+    if (!answers || report === null || this.cutOff.includes(node)) return false;
+    return report.term === this.term && report.leader !== null;
+  }
+
+  /** Whether a new client is one of the gateway's own trunks. The `KnownNode` then reports that. */
+  isOwnTrunk(firstChunk: Uint8Array): boolean {
+    if (firstChunk.length > GREETING_BYTES_MAX) return false;
+    const text = byteString(firstChunk);
+    return this.nodes.some((node) => node.recognizes(text));
   }
 
   private isReady(node: KnownNode): boolean {
-    return this.isCurrent(node) && node.report!.isReady;
+    return this.isCurrent(node) && node.report?.isReady === true;
   }
 
   tick(elapsedMs: number): void {
-    for (const node of this.nodes) node.silentMs += elapsedMs;
+    for (const node of this.nodes) node.tick(elapsedMs);
     if (this.target === null) this.leaderlessMs += elapsedMs;
     this.choose();
     this.wakeSleepers();
@@ -134,15 +169,16 @@ export class Cluster implements NodeWatcher {
   private choose(): void {
     const { destination, nodes } = this;
     const answering = nodes.filter((node) => node.answers);
-    this.term = Math.max(...answering.map(({ report }) => (report!.leader ? report!.term : 0)));
+    this.term = Math.max(...answering.map(({ report }) => (report?.leader ? report.term : 0)));
+    this.cutOff = nodes.filter((node) => this.isCutOff(node));
     // If all nodes are silent, they are probably applying the same long script.
     if (answering.length > 0 || !this.target?.report) this.target = this.findTarget();
     if (this.target !== null) this.leaderlessMs = 0;
     const isHopeless =
       answering.length > 0
-        ? answering.every(({ report }) => report!.lacksMajority)
+        ? answering.every(({ report }) => report?.lacksMajority)
         : nodes.some(({ problem }) => problem?.isLasting);
-    this.isRefusing = this.leaderlessMs >= (isHopeless ? HOPELESS_MS : PATIENCE_MS);
+    this.isRefusing = isOutOfPatience(this.leaderlessMs, isHopeless);
     this.destination = this.target ?? (this.isRefusing ? (answering[0] ?? null) : null);
     this.noteTarget();
     if (this.destination === destination) return;
@@ -152,19 +188,29 @@ export class Cluster implements NodeWatcher {
 
   private findTarget(): KnownNode | null {
     const ready = this.nodes.filter((node) => this.isReady(node));
-    const forwarders = ready.filter(({ report }) => this.hasLost(report!.leader!));
+    const forwarders = ready.filter(({ report }) => report?.leader && this.hasLost(report.leader));
     const forwarder = forwarders.find((node) => node === this.target) ?? forwarders[0];
     return ready.find(leads) ?? forwarder ?? null;
+  }
+
+  /** Whether a follower has heard this leader well after the gateway's overdue probe was sent. */
+  private isCutOff({ name, silence }: KnownNode): boolean {
+    if (!silence.isOverdue) return false;
+    return this.nodes.some(({ report, silentMs }) => {
+      if (report === null || report.leader !== name || report.name === name) return false;
+      const heardAgoMs = silentMs + (report.leaderSilentMs ?? Number.POSITIVE_INFINITY);
+      return heardAgoMs + UNCERTAIN_MS < silence.ms;
+    });
   }
 
   /** Whether the gateway has missed this leader for longer than its followers would follow a dead one. */
   private hasLost(leader: string): boolean {
     if (this.members.isLearning && this.target === null) return false;
-    return this.nodes.every(({ name, problem, silentMs }) =>
-      name === null
-        ? problem !== null || silentMs >= CHECK_MS
-        : name !== leader || silentMs >= SILENT_MS,
-    );
+    return this.nodes.every((node) => {
+      const { name, problem, silentMs } = node;
+      if (name === null) return problem !== null || silentMs >= CHECK_MS;
+      return name !== leader || silentMs >= SILENT_MS || this.cutOff.includes(node);
+    });
   }
 
   private leaveFailedNodes(): void {

@@ -1,25 +1,34 @@
+import type { Prng } from '../../base/prng.ts';
 import type { Log } from '../../platform/log.ts';
-import { type Address, formatAddress, type Network, type Stream } from '../../platform/network.ts';
+import { type Address, formatAddress, type Stream } from '../../platform/network.ts';
 import { DIAL_ERROR_TEXTS, TLS_ERROR_TEXTS } from '../../protocol/dial-error.ts';
 import { reasonIn, TOO_MANY_CLIENTS } from '../../protocol/errors.ts';
 import type { NodeReport } from '../../protocol/gateway.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
-import { CONNECT_MS, DEAD_MS, SILENT_MS } from '../constants.ts';
-import { Link } from './link.ts';
+import { DEAD_MS, SILENT_MS } from '../constants.ts';
+import { Connector, type ConnectorOwner } from './connector.ts';
+import type { Dialer } from './dialed-trunk.ts';
+import { Link, type LinkedNode } from './link.ts';
 import { codeOf, isError, isTemporary, type RawReply, textOf } from './replies.ts';
+import { Silence } from './silence.ts';
 
 const PROBE = encodeRequest(['GATEWAY', 'PROBE']);
 
 const TOO_OLD = 'it is older than DKVS 0.14: upgrade the nodes to use a gateway';
 const OTHER_CLUSTER =
   'it belongs to a different cluster, as after a restore: restart the gateway to use that cluster';
+const OWN_ADDRESS = 'that is this gateway: give it the client addresses of the nodes';
+/** A gateway's errors quote its problems, so two gateways could quote each other without end. */
+const QUOTE_LENGTH_MAX = 300;
 
 /** What a node needs of the `Cluster`. */
-export interface NodeWatcher {
-  readonly network: Pick<Network, 'connect'>;
+export interface NodeWatcher extends Dialer {
+  readonly random: Prng;
   readonly log: Log;
   /** The hash of the cluster's id; null until a node has reported one. */
   readonly id: string | null;
+  /** See `ClusterOptions`. */
+  readonly onLink: ((stream: Stream, to: Address) => void) | null;
   /** Called when a probe has ended. */
   probed(node: KnownNode): void;
 }
@@ -31,7 +40,7 @@ interface Problem {
 }
 
 /** One address of a node, and what its probes have found. */
-export class KnownNode {
+export class KnownNode implements LinkedNode, ConnectorOwner {
   readonly address: Address;
   /** The open links, including the probe's. */
   readonly links: Set<Link> = new Set();
@@ -42,14 +51,25 @@ export class KnownNode {
   name: string | null = null;
   /** For how long the node has sent nothing. A pause of the gateway doesn't count. */
   silentMs = 0;
+  /** The part of that time in which a probe was unanswered. */
+  readonly silence: Silence;
   private readonly watcher: NodeWatcher;
+  private readonly connector: Connector;
   private run: string | null = null;
   private probeLink: Link | null = null;
+  /** Whether the node has answered a probe on this link, and whether it has since the last `age`. */
   private hasProbeAnswered = false;
+  private hasJustAnswered = false;
+  private isProbeInTrunk = false;
+  /** Whether the last trunk has arrived at the gateway's own port. */
+  private isOwnAddress = false;
+  private isClosed = false;
 
   constructor(address: Address, watcher: NodeWatcher) {
     this.address = address;
     this.watcher = watcher;
+    this.silence = new Silence(watcher.clock);
+    this.connector = new Connector(watcher, watcher.random, this);
   }
 
   get answers(): boolean {
@@ -62,11 +82,50 @@ export class KnownNode {
 
   connect(link: Link): Stream {
     this.links.add(link);
-    return this.watcher.network.connect(this.address, link, CONNECT_MS);
+    const stream = this.connector.connect(link);
+    this.watcher.onLink?.(stream, this.address);
+    return stream;
+  }
+
+  forget(link: Link): void {
+    this.links.delete(link);
+    // A client may have opened a link just after `close`.
+    if (this.isClosed && this.links.size === 0) this.connector.reset();
   }
 
   heard(): void {
+    this.silence.heard();
     if (this.report !== null) this.silentMs = 0;
+  }
+
+  tick(elapsedMs: number): void {
+    this.silentMs += elapsedMs;
+    this.silence.tick(elapsedMs);
+    this.connector.tick();
+  }
+
+  /** Closes the links that, as connections of their own, couldn't have opened. */
+  unreachable(): void {
+    for (const link of [...this.links])
+      if (link !== this.probeLink && !link.hasReceived) link.close('unreachable');
+  }
+
+  trunkFailed(why: string): void {
+    const address = formatAddress(this.address);
+    this.watcher.log({
+      level: 'warn',
+      event: 'gateway-node',
+      message: `Closed the connection to the node at ${address}, because ${why}`,
+      fields: { address },
+      change: { about: `connection ${address}`, state: why },
+    });
+  }
+
+  /** Whether a client's first bytes are the greeting that was sent to this address. */
+  recognizes(firstBytes: string): boolean {
+    const isOwn = firstBytes.includes(this.connector.name);
+    this.isOwnAddress ||= isOwn;
+    return isOwn;
   }
 
   /** Closes the links of clients. @param includesPinned whether even those that can't move are closed */
@@ -75,34 +134,53 @@ export class KnownNode {
       if (link !== this.probeLink && (includesPinned || !link.isPinned)) link.close();
   }
 
-  /** Closes the links that are stuck. */
+  /** Closes the links that are stuck. A node that only sends signs of life is busy with a command. */
   age(elapsedMs: number): void {
-    if (this.answers) for (const link of this.links) link.age(elapsedMs);
-    else this.probeLink?.age(elapsedMs);
+    const { hasJustAnswered, probeLink } = this;
+    this.hasJustAnswered = false;
+    if (hasJustAnswered) for (const link of this.links) if (link !== probeLink) link.age(elapsedMs);
+    // The connector replaces an open trunk as a whole.
+    if (!this.connector.hasOpenTrunk) probeLink?.age(elapsedMs);
   }
 
   probe(): void {
-    this.probeLink ??= new Link(this, { wake: () => this.checkProbe() });
-    if (!this.probeLink.owesReplies)
-      this.probeLink.ask(PROBE, 1, (reply) => this.answered(reply), DEAD_MS);
+    if (this.probeLink === null) {
+      this.isProbeInTrunk = !this.connector.isSeparate;
+      this.probeLink = new Link(this, { wake: () => this.checkProbe() });
+    }
+    if (this.probeLink.owesReplies) return;
+    this.probeLink.ask(PROBE, 1, (reply) => this.answered(reply), DEAD_MS);
+    this.silence.begin();
   }
 
   close(): void {
+    this.isClosed = true;
     this.report = null;
     this.probeLink = null;
     this.closeLinks(true);
+    this.connector.reset();
   }
 
   /** A probe that has worked is only replaced: its end says nothing about the node. */
   private checkProbe(): void {
-    const reason = this.probeLink?.closedBy ?? null;
+    const { connector, hasProbeAnswered, isOwnAddress, probeLink, report } = this;
+    const reason = probeLink?.closedBy ?? null;
     if (reason === null) return;
-    const { hasProbeAnswered, report } = this;
     this.probeLink = null;
     this.hasProbeAnswered = false;
+    this.isOwnAddress = false;
+    this.silence.end();
+    if (this.isProbeInTrunk && connector.isSeparate) {
+      this.probe();
+      return;
+    }
+    // An upgrade ends the probe's connection, so the next probe asks for a trunk again.
+    if (reason === 'silent' || connector.isSeparate) connector.reset();
     // A node that accepts connections but doesn't answer may be running a long script.
     if (hasProbeAnswered || (reason === 'silent' && report !== null)) return;
-    this.failed(DIAL_ERROR_TEXTS[reason], reason in TLS_ERROR_TEXTS && reason !== 'tls-failed');
+    if (isOwnAddress) this.failed(OWN_ADDRESS, true);
+    else
+      this.failed(DIAL_ERROR_TEXTS[reason], reason in TLS_ERROR_TEXTS && reason !== 'tls-failed');
   }
 
   private answered(reply: RawReply): void {
@@ -110,9 +188,14 @@ export class KnownNode {
     const isFull = text === TOO_MANY_CLIENTS;
     const report = parseReport(text);
     this.hasProbeAnswered = true;
+    this.silence.end();
     if (isFull && this.report !== null) return;
     if (/^(ERR unknown command|NOAUTH)/.test(text)) this.failed(TOO_OLD, true);
-    else if (isError(reply)) this.failed(reasonIn(text), !isFull && !isTemporary(codeOf(reply)));
+    else if (isError(reply))
+      this.failed(
+        reasonIn(text).slice(0, QUOTE_LENGTH_MAX),
+        !isFull && !isTemporary(codeOf(reply)),
+      );
     else if (report === null) this.failed('it is not a DKVS node', true);
     else if (report.cluster === null) this.failed('it waits for the other members', false);
     else if (report.cluster !== (this.watcher.id ?? report.cluster))
@@ -126,6 +209,9 @@ export class KnownNode {
     this.report = report;
     this.name = report.name;
     this.silentMs = 0;
+    this.hasJustAnswered = true;
+    // The node has room again, perhaps for a trunk.
+    if (this.connector.wasFull && !report.isFull) this.probeLink?.close();
     // After a reboot, nothing has reset the links that only wait.
     if (report.run !== (this.run ?? report.run)) this.closeLinks(true);
     this.run = report.run;

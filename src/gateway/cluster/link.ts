@@ -1,11 +1,10 @@
 import { shortLivedCopy } from '../../base/bytes.ts';
 import type { CloseReason, Stream, StreamHandlers, TlsErrorCode } from '../../platform/network.ts';
 import type { DialErrorCode } from '../../protocol/dial-error.ts';
-import { EXPELLED } from '../../protocol/gateway.ts';
+import { EXPELLED, type NodeReport } from '../../protocol/gateway.ts';
 import { Type } from '../../protocol/resp/reply-reader.ts';
 import { STUCK_MS, UPLOAD_BYTES_PER_MS } from '../constants.ts';
 import type { Waiter } from '../tasks.ts';
-import type { KnownNode } from './known-node.ts';
 import { codeOf, ReplySplitter } from './replies.ts';
 
 /** The user of a link. It is woken after each event. */
@@ -16,17 +15,30 @@ export interface LinkOwner extends Waiter {
   expel?(): void;
 }
 
+/** A node, as its links know it. `KnownNode` describes the fields. */
+export interface LinkedNode {
+  readonly name: string | null;
+  readonly report: NodeReport | null;
+  readonly answers: boolean;
+  connect(link: Link): Stream;
+  heard(): void;
+  /** Called when the link has closed. */
+  forget(link: Link): void;
+}
+
 type Receiver = (bytes: Uint8Array) => void;
 
 const ignore: Receiver = () => {};
 
-/** One connection to a node. It carries one request at a time, which may have many replies. */
+/** One client's stream to a node. It carries one request at a time, which may have many replies. */
 export class Link implements StreamHandlers {
-  readonly node: KnownNode;
+  readonly node: LinkedNode;
   /** Why the link has closed; null while it is open. */
   closedBy: DialErrorCode | null = null;
   /** Whether the client can't move, so that the link stays until its node is dead. */
   isPinned = false;
+  /** Whether the node has sent anything on this link. */
+  hasReceived = false;
   /** Gets the messages and replies that no request awaits. */
   onMessage: Receiver = ignore;
   private readonly owner: LinkOwner;
@@ -41,7 +53,7 @@ export class Link implements StreamHandlers {
   private hasEnded = false;
   private isPaused = false;
 
-  constructor(node: KnownNode, owner: LinkOwner) {
+  constructor(node: LinkedNode, owner: LinkOwner) {
     this.node = node;
     this.owner = owner;
     this.stream = node.connect(this);
@@ -59,9 +71,9 @@ export class Link implements StreamHandlers {
     return this.awaited > 0 && !this.isClosed;
   }
 
-  /** The length of an incomplete reply. */
+  /** The length of an incomplete reply, and of the input that waits during a pause. */
   get receivedBytes(): number {
-    return this.isClosed ? 0 : this.splitter.input.unread;
+    return this.isClosed ? 0 : this.splitter.input.unread + (this.stream.heldBytes ?? 0);
   }
 
   get unsentBytes(): number {
@@ -109,11 +121,11 @@ export class Link implements StreamHandlers {
     else this.close();
   }
 
-  /** Resets the connection, which also discards the bytes that the kernel hasn't delivered. */
+  /** Resets the link. The node may still run the commands that were sent before. */
   close(reason: DialErrorCode = 'lost'): void {
     if (this.isClosed) return;
     this.closedBy = reason;
-    this.node.links.delete(this);
+    this.node.forget(this);
     this.stream.destroy();
     this.owner.wake();
   }
@@ -124,6 +136,7 @@ export class Link implements StreamHandlers {
 
   onBytes(chunk: Uint8Array): void {
     if (this.isClosed) return;
+    this.hasReceived = true;
     this.silentMs = 0;
     // The end of a long wait doesn't show that the node still hears the gateway.
     if (this.patienceMs < Number.POSITIVE_INFINITY) this.node.heard();
@@ -151,6 +164,10 @@ export class Link implements StreamHandlers {
   }
 
   onDrain(): void {
+    this.owner.wake();
+  }
+
+  onHeld(): void {
     this.owner.wake();
   }
 

@@ -45,7 +45,7 @@ export class Members {
   /** Asks the node for the members, if it reports a different list. */
   refresh(node: KnownNode): void {
     const { login } = this;
-    const hash = node.report!.members;
+    const hash = node.report?.members ?? this.hash;
     if (hash === this.hash || login === null || this.link?.isClosed === false) return;
     const link = new Link(node, { wake: () => {} });
     this.link = link;

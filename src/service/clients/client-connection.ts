@@ -1,6 +1,7 @@
 import type { Permissions } from '../../kv/access/permissions.ts';
 import type { Address, Stream } from '../../platform/network.ts';
 import type { ProtocolVersion } from '../../protocol/resp/reply-writer.ts';
+import type { Greeting } from '../../protocol/trunk/greeting.ts';
 import { Identity } from '../access/identity.ts';
 import { MEMBER_LIBRARY } from '../forwarding/member-connection.ts';
 import type { GatewayLink } from '../gateway/gateway-link.ts';
@@ -74,6 +75,16 @@ export class ClientConnection implements ListedClient, RequestingClient {
     this.portMode = 'standalone';
     this.capabilities.codes = link.kind === 'commands';
     this.output.marksResults = link.kind === 'commands';
+    if (link.kind === 'relayed') this.socket.distrustLateInput();
+  }
+
+  becomeTrunk(greeting: Greeting): boolean {
+    const { activity, output, requester, socket } = this;
+    const isUsed =
+      activity.commands > 0 || requester.owesReplies || output.sentBytes + output.unsentBytes > 0;
+    if (isUsed || !socket.mayHandOver) return false;
+    socket.handOver((stream) => this.node.clients.openTrunk(this, stream, this.portMode, greeting));
+    return true;
   }
 
   get permissions(): Permissions | null {

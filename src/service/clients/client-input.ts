@@ -57,7 +57,7 @@ export class ClientInput {
   }
 
   get heldBytes(): number {
-    return this.parser.heldBytes + (this.backlog?.heldBytes ?? 0);
+    return this.parser.heldBytes + (this.backlog?.heldBytes ?? 0) + (this.stream.heldBytes ?? 0);
   }
 
   get heapBytes(): number {

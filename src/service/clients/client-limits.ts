@@ -100,6 +100,11 @@ export class ClientLimits {
     return false;
   }
 
+  /** Whether `hasRoom` would stay false, even after the unauthenticated connections have had their time. */
+  isFull(count: number): boolean {
+    return count - this.unauthenticated.size >= this.limits.clientsMax;
+  }
+
   entered(connection: ClientConnection): void {
     const nowMs = this.clock.now();
     this.unauthenticated.set(connection, { acceptedMs: nowMs, sinceMs: nowMs });

@@ -10,6 +10,7 @@ import {
 } from '../../protocol/errors.ts';
 import { EXPELLED } from '../../protocol/gateway.ts';
 import { oversizedError } from '../../protocol/resp/oversized-error.ts';
+import { LinkStream } from '../../protocol/trunk/link-stream.ts';
 import { hidesOnce } from '../gateway/gateway-link.ts';
 import { isDismissed } from '../unserved/dismissal.ts';
 import { LateInput } from '../unserved/late-input.ts';
@@ -26,6 +27,11 @@ import type { NodeServices } from './node-services.ts';
 const ARGUMENTS_PER_COMMAND = 16;
 
 const EXPELLED_LINE = bytesOf(`-${EXPELLED}\r\n`);
+
+/** The new user of a stream that is no longer a client's. */
+export interface Successor extends StreamHandlers {
+  destroy(): void;
+}
 
 type State =
   /** Commands run. */
@@ -69,6 +75,8 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   private hasJob = false;
   /** Whether the client's gateway must be told not to replace the connection. */
   private isExpelled = false;
+  /** Gets all events after `handOver`, which closes this socket. */
+  private successor: Successor | null = null;
 
   constructor(connection: ClientConnection, node: NodeServices, stream: Stream) {
     this.charge = new MemoryCharge(connection, node.clients.limits);
@@ -86,7 +94,11 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   onOpen(): void {}
 
   onBytes(chunk: Uint8Array): void {
-    if (this.state !== 'open') return;
+    if (this.state === 'open') this.read(chunk);
+    else this.successor?.onBytes(chunk);
+  }
+
+  private read(chunk: Uint8Array): void {
     const { connection, input, node } = this;
     const { activity, capabilities, dispatcher } = connection;
     const { commands } = activity;
@@ -104,6 +116,10 @@ export class ClientSocket implements StreamHandlers, SocketControl {
 
   /** The client will send no more. It still gets its replies before the connection ends. */
   onEnd(): void {
+    if (this.successor !== null) {
+      this.successor.onEnd();
+      return;
+    }
     this.input.end();
     this.node.turns.readClock();
     this.late.read(0);
@@ -114,14 +130,40 @@ export class ClientSocket implements StreamHandlers, SocketControl {
 
   onDrain(): void {
     this.node.turns.readClock();
-    this.resume();
+    if (this.successor === null) this.resume();
+    else this.successor.onDrain();
+  }
+
+  onHeld(): void {
+    this.account();
   }
 
   onClose(): void {
+    this.successor?.onClose('reset');
     if (this.isClosed) return;
     this.enter('closed');
     this.late.read(0);
     this.node.clients.closed(this.connection);
+  }
+
+  // Gateways.
+
+  /** Whether the stream is a connection of its own, and nothing has followed the current command. */
+  get mayHandOver(): boolean {
+    return !(this.stream instanceof LinkStream) && this.unparsedBytes === 0 && !this.hasInputEnded;
+  }
+
+  /** Ends the client, and leaves its stream open for a different use. */
+  handOver(succeed: (stream: Stream) => Successor): void {
+    this.input.enter('parsing');
+    this.enter('closed');
+    this.node.clients.closed(this.connection);
+    this.successor = succeed(this.stream);
+  }
+
+  /** Makes a link's reset discard the commands that a network fault has delayed, as TCP's reset does. */
+  distrustLateInput(): void {
+    if (this.stream instanceof LinkStream) this.stream.distrustsLateInput = true;
   }
 
   // Running commands.
@@ -433,6 +475,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
 
   /** Closes the connection at once: replies that the client hasn't read are lost. */
   shed(): void {
+    this.successor?.destroy();
     if (this.isClosed) return;
     this.enter('closed');
     this.connection.output.discard();

@@ -21,7 +21,7 @@ export class ClientTurns {
   /** The sockets whose input waits for the next turn. */
   private toResume: Socket[] = [];
   /** The sockets that have output to send at the end of the turn. */
-  private toFlush: Socket[] = [];
+  private toFlush: Pick<Socket, 'flush'>[] = [];
 
   constructor({ options: { clock, limits }, turns }: ServiceContext) {
     this.budget = new TurnBudget(clock, limits.commandsPerTurnMax);
@@ -48,7 +48,7 @@ export class ClientTurns {
     this.turns.soon();
   }
 
-  flushLater(socket: Socket): void {
+  flushLater(socket: Pick<Socket, 'flush'>): void {
     this.toFlush.push(socket);
     this.turns.soon();
   }

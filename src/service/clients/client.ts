@@ -11,6 +11,7 @@ import type { Passwords } from '../../platform/passwords.ts';
 import type { ConnectionCommand } from '../../protocol/commands/connection.ts';
 import type { PeerAuth } from '../../protocol/peer/peer-proof.ts';
 import type { ReadLevel } from '../../protocol/read-level.ts';
+import type { Greeting } from '../../protocol/trunk/greeting.ts';
 import type { NodeView } from '../../replica/node-view.ts';
 import type { Identity } from '../access/identity.ts';
 import type { Logins } from '../access/logins.ts';
@@ -134,6 +135,8 @@ export interface ListedClient extends ConnectedClient {
   fence(): void;
   /** Makes the connection the link of a gateway's client. */
   attach(link: GatewayLink): void;
+  /** Gives the connection to a gateway's trunk. @returns false if it has been used for anything else */
+  becomeTrunk(greeting: Greeting): boolean;
   /** Whether this is a gateway's probe or another member, rather than a client. */
   readonly isInternal: boolean;
 }
@@ -238,6 +241,8 @@ export interface NodeParts {
   readonly peerAuth: PeerAuth | null;
   /** The open connections, oldest first. */
   readonly connections: ReadonlySet<ListedClient>;
+  /** Whether one more client would be refused. */
+  readonly isFull: boolean;
   readonly stats: ClientStats;
   /** The time when this turn began or input last arrived. */
   now(): number;

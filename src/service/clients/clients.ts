@@ -1,8 +1,10 @@
 import { assert } from '../../base/assert.ts';
 import type { ErrorReply } from '../../base/reply.ts';
 import type { Address, Listener, Stream, StreamHandlers } from '../../platform/network.ts';
+import type { Greeting } from '../../protocol/trunk/greeting.ts';
 import type { Listening } from '../../replica/service.ts';
 import type { MemoryBudget } from '../../replica/space/memory-budget.ts';
+import { AcceptedTrunk, Trunks } from '../gateway/trunks.ts';
 import { modeOfClientPort, type NodeOptions } from '../options.ts';
 import type { ServerMode } from '../sentinel/server-mode.ts';
 import { ClientConnection } from './client-connection.ts';
@@ -23,12 +25,14 @@ export class Clients {
   readonly limits: ClientLimits;
   readonly readAhead: ReadAhead;
   readonly largeRequests: LargeRequests;
+  readonly trunks: Trunks;
   private readonly options: NodeOptions;
   private readonly node: NodeServices;
   /** The client port, and then the Sentinel port, if the node has one. */
   private readonly listeners: Listener[] = [];
   private readonly open = new Set<ClientConnection>();
   private readonly memberPlaces: MemberPlaces;
+  private isListening = true;
   private count = 0;
   /** The number of commands that closed connections have run. Open connections count their own. */
   private commandsOfClosed = 0;
@@ -38,6 +42,12 @@ export class Clients {
     this.largeRequests = new LargeRequests(node, memory);
     this.readAhead = new ReadAhead(options, this.limits);
     this.memberPlaces = new MemberPlaces(options.limits, options.clock);
+    this.trunks = new Trunks({
+      clock: options.clock,
+      log: options.log,
+      memory: this.limits,
+      flushLater: (trunk) => node.turns.flushLater(trunk),
+    });
     this.options = options;
     this.node = node;
   }
@@ -50,6 +60,15 @@ export class Clients {
   /** The open connections, oldest first. */
   get connections(): ReadonlySet<ClientConnection> {
     return this.open;
+  }
+
+  /** How much of `clientsMax` is in use. */
+  private get placesTaken(): number {
+    return this.open.size + this.trunks.unused.size - this.memberPlaces.taken.size;
+  }
+
+  get isFull(): boolean {
+    return this.limits.isFull(this.placesTaken);
   }
 
   /** The id of the newest connection. */
@@ -83,13 +102,13 @@ export class Clients {
   }
 
   private accept(stream: Stream, remote: Address, mode: ServerMode): StreamHandlers {
-    const { limits, memberPlaces, node, open } = this;
+    const { limits, node } = this;
     this.count++;
     const connection = new ClientConnection(stream, node, this.lastId, remote, mode);
     const { socket } = connection;
     // Lettuce asks the next Sentinel only if it can't connect to this one.
     if (mode === 'sentinel' && node.sentinel!.isCutOff) socket.shed();
-    else if (limits.hasRoom(open.size - memberPlaces.taken.size)) this.admit(connection);
+    else if (limits.hasRoom(this.placesTaken)) this.admit(connection);
     else return this.acceptBeyondLimit(connection);
     return socket;
   }
@@ -115,6 +134,20 @@ export class Clients {
       oldest!.shed();
     }
     return handlers;
+  }
+
+  /** Each link of the trunk becomes a client of the same port and from the same address. */
+  openTrunk(
+    former: ClientConnection,
+    stream: Stream,
+    mode: ServerMode,
+    greeting: Greeting,
+  ): AcceptedTrunk {
+    const { remote } = former;
+    const accept = (link: Stream) => (this.isListening ? this.accept(link, remote, mode) : null);
+    const charge = (bytes: number) =>
+      bytes === 0 ? this.limits.left(former) : this.limits.charge(former, bytes, 0);
+    return new AcceptedTrunk(this.trunks, { stream, host: remote.host, accept, charge }, greeting);
   }
 
   flushAll(): void {
@@ -188,6 +221,7 @@ export class Clients {
   // The steps of a shutdown, in their order.
 
   stopListening(): void {
+    this.isListening = false;
     for (const listener of this.listeners) listener.close();
   }
 
@@ -197,6 +231,7 @@ export class Clients {
 
   close(): void {
     for (const connection of this.memberPlaces.undecided.keys()) connection.shed();
+    this.trunks.close();
     this.limits.close();
     this.readAhead.close();
     this.largeRequests.close();

@@ -66,6 +66,7 @@ export class MemberPlaces {
         socket.onEnd();
       },
       onDrain: () => socket.onDrain(),
+      onHeld: () => socket.onHeld(),
       onClose: () => socket.onClose(),
     };
   }

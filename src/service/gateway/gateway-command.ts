@@ -18,6 +18,7 @@ import {
   parseState,
   REPEATS_LOGIN,
 } from '../../protocol/gateway.ts';
+import { parseGreeting, TRUNKS_FROM_LEVEL } from '../../protocol/trunk/greeting.ts';
 import { AwaitedReply } from '../clients/awaited-reply.ts';
 import type {
   ConnectionHandler,
@@ -32,7 +33,7 @@ import { addressesOf, clusterHashOf, reportOf } from './node-report.ts';
 // The node's side of protocol/gateway.ts.
 
 type Handler = ConnectionHandler<
-  RequestParts | 'isolation' | 'random' | 'runId' | 'waiting',
+  RequestParts | 'isFull' | 'isolation' | 'random' | 'runId' | 'waiting',
   ListedClient & RequestingClient
 >;
 
@@ -40,6 +41,8 @@ type Handler = ConnectionHandler<
 const WORD_BYTES_MAX = 2048;
 /** An id from the future, which opens no session. A real one would tell how long the log is. */
 const ID_WITHOUT_LOGIN = simple('ff'.repeat(SESSION_ID_BYTES));
+
+const NOT_FIRST = error('ERR GATEWAY TRUNK must be the only command of a new connection');
 
 const textOf = (word: Uint8Array | undefined): string =>
   word === undefined || word.length > WORD_BYTES_MAX ? '' : byteString(word);
@@ -55,6 +58,13 @@ const attach: Handler = (client, { view }, [cluster, id, kindWord, ...rest]) => 
     return tryAgain('this node belongs to a different cluster');
   client.attach({ clientId, kind, repeatsLogin: textOf(rest.at(-1)) === REPEATS_LOGIN });
   return stateReply(client);
+};
+
+const trunk: Handler = (client, { view }, args) => {
+  const greeting = parseGreeting(args.slice(0, 3).map(textOf));
+  // Only tests lower the level of a build, to make it act as an older one.
+  if (greeting === null || view.featureLevel < TRUNKS_FROM_LEVEL) return syntaxError;
+  return client.becomeTrunk(greeting) ? null : NOT_FIRST;
 };
 
 const state: Handler = (client, services, args) => {
@@ -109,6 +119,7 @@ const HANDLERS: ReadonlyMap<string, Handler> = new Map(
     PROBE: (_client, services) => simple(JSON.stringify(reportOf(services))),
     MEMBERS: ({ identity }, { view }) =>
       identity.account === null ? notLoggedIn : simple(addressesOf(view)),
+    TRUNK: trunk,
     ATTACH: attach,
     STATE: state,
     RESUME(client, services, [text]) {

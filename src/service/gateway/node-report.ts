@@ -30,7 +30,9 @@ export function addressesOf(view: NodeView): string {
   return JSON.stringify(all, ['host', 'port']);
 }
 
-export function reportOf(services: Services<'isolation' | 'router' | 'runId'>): NodeReport {
+export function reportOf(
+  services: Services<'isFull' | 'isolation' | 'router' | 'runId'>,
+): NodeReport {
   const { fullLimits, view } = services;
   const isReady =
     view.role === 'leader'
@@ -45,6 +47,8 @@ export function reportOf(services: Services<'isolation' | 'router' | 'runId'>): 
     leader: view.leader?.name ?? null,
     isReady,
     lacksMajority: view.leader === null && view.reachableMembers !== null,
+    isFull: services.isFull,
+    leaderSilentMs: view.stateAgeMs,
     members: hashMembers(view.clusterId + addressesOf(view)),
     limits: Object.fromEntries(limits),
   };

@@ -1,0 +1,157 @@
+import type { Prng } from '../../base/prng.ts';
+import type { Address, Stream, StreamHandlers } from '../../platform/network.ts';
+import { TOO_MANY_CLIENTS } from '../../protocol/errors.ts';
+import { CONNECT_MS, DEAD_MS, TICK_MS } from '../constants.ts';
+import { DialedTrunk, type Dialer, type TrunkWatcher } from './dialed-trunk.ts';
+import type { Silence } from './silence.ts';
+
+/** How new links reach the node. */
+type Way =
+  /** The next link dials a trunk. */
+  | { readonly kind: 'none' }
+  | { readonly kind: 'trunk'; readonly dialed: DialedTrunk }
+  /** The node has refused a trunk, because it is older or was full. Each link is a connection. */
+  | { readonly kind: 'separate'; readonly wasFull: boolean };
+
+/** A second trunk, dialed while the first is silent. It carries no links. */
+interface Spare {
+  readonly dialed: DialedTrunk;
+  /** The length of the silence at which it takes over if it was answered, and else is given up. */
+  dueMs: number;
+  isAnswered: boolean;
+}
+
+const NONE: Way = { kind: 'none' };
+
+/** What a connector tells its node. */
+export interface ConnectorOwner {
+  readonly address: Address;
+  readonly silence: Silence;
+  heard(): void;
+  /** Called when a spare couldn't connect. */
+  unreachable(): void;
+  /** Called when the gateway closes a trunk that was open. */
+  trunkFailed(why: string): void;
+}
+
+/**
+ * Opens the links to one node: in a trunk, or else as separate connections.
+ *
+ * A trunk may be silent because the node or the network has failed, or because a firewall has forgotten
+ * the connection. Replacing it disconnects subscribers, so that needs evidence: the node answers a spare
+ * trunk, and the first stays silent even after TCP's next retransmission.
+ */
+export class Connector implements TrunkWatcher {
+  /** The `Greeting.name` of its trunks. */
+  readonly name: string;
+  private readonly dialer: Dialer;
+  private readonly owner: ConnectorOwner;
+  private way: Way = NONE;
+  private spare: Spare | null = null;
+  /** The number of trunks so far, and that number when the current silence began. */
+  private dials = 0;
+  private dialsBeforeSilence = 0;
+
+  constructor(dialer: Dialer, random: Prng, owner: ConnectorOwner) {
+    this.dialer = dialer;
+    this.owner = owner;
+    this.name = [random.u32(), random.u32(), random.u32()].map((n) => n.toString(36)).join('_');
+  }
+
+  get hasOpenTrunk(): boolean {
+    return this.way.kind === 'trunk' && this.way.dialed.trunk.hasOpened;
+  }
+
+  get isSeparate(): boolean {
+    return this.way.kind === 'separate';
+  }
+
+  /** Whether the node has refused a trunk only because it had no room. */
+  get wasFull(): boolean {
+    return this.way.kind === 'separate' && this.way.wasFull;
+  }
+
+  connect(handlers: StreamHandlers): Stream {
+    const { address } = this.owner;
+    if (this.way.kind === 'separate')
+      return this.dialer.network.connect(address, handlers, CONNECT_MS);
+    if (this.way.kind === 'none') this.way = { kind: 'trunk', dialed: this.dial(address) };
+    return this.way.dialed.trunk.connect(handlers);
+  }
+
+  /** Makes the next link dial a trunk, and closes the present one. Separate connections stay open. */
+  reset(): void {
+    const { way } = this;
+    this.way = NONE;
+    this.dropSpare();
+    if (way.kind === 'trunk') way.dialed.trunk.destroy();
+  }
+
+  /** Dials a spare while the trunk is silent, and lets it take over. */
+  tick(): void {
+    const { spare, way } = this;
+    const { address, silence } = this.owner;
+    if (way.kind !== 'trunk' || !way.dialed.trunk.hasOpened || !silence.isOverdue) {
+      this.dialsBeforeSilence = this.dials;
+      this.dropSpare();
+    } else if (spare === null) {
+      // The first attempt needs no name server. The later ones find a node that has moved.
+      const ip = this.dials === this.dialsBeforeSilence ? way.dialed.trunk.remoteIp : undefined;
+      const dialed = this.dial(ip === undefined ? address : { ...address, ip });
+      this.spare = { dialed, dueMs: silence.ms + DEAD_MS, isAnswered: false };
+    } else if (silence.ms >= spare.dueMs) {
+      if (spare.isAnswered) this.replaceBy(spare.dialed);
+      else this.dropSpare();
+    }
+  }
+
+  private dial(address: Address): DialedTrunk {
+    return new DialedTrunk(this.dialer, address, { name: this.name, number: ++this.dials }, this);
+  }
+
+  private dropSpare(): void {
+    const { spare } = this;
+    this.spare = null;
+    spare?.dialed.trunk.destroy();
+  }
+
+  private replaceBy(dialed: DialedTrunk): void {
+    this.spare = null;
+    this.reset();
+    if (!dialed.trunk.isClosed) this.way = { kind: 'trunk', dialed };
+    this.owner.trunkFailed('it was silent, while a new one was answered');
+  }
+
+  private isCurrent(dialed: DialedTrunk): boolean {
+    return this.way.kind === 'trunk' && this.way.dialed === dialed;
+  }
+
+  // The members of `TrunkWatcher`.
+
+  answered(dialed: DialedTrunk): void {
+    const { spare } = this;
+    const { refusal } = dialed;
+    if (spare?.dialed === dialed) {
+      // TCP doubles its waits, so the next retransmission comes before the silence has doubled.
+      const { ms } = this.owner.silence;
+      spare.dueMs = Math.max(ms, Math.min(2 * ms, DEAD_MS)) + TICK_MS;
+      spare.isAnswered = true;
+    } else if (refusal !== null && this.isCurrent(dialed))
+      this.way = { kind: 'separate', wasFull: refusal === `-${TOO_MANY_CLIENTS}` };
+  }
+
+  heard(dialed: DialedTrunk): void {
+    if (this.isCurrent(dialed)) this.owner.heard();
+  }
+
+  closed(dialed: DialedTrunk, violation: string | null): void {
+    const { owner, spare } = this;
+    if (violation !== null) owner.trunkFailed(violation);
+    if (this.isCurrent(dialed)) this.reset();
+    if (spare?.dialed !== dialed || spare.isAnswered) return;
+    this.spare = null;
+    // The next probe will find out why.
+    if (owner.silence.ms >= DEAD_MS) this.reset();
+    else owner.unreachable();
+  }
+}

@@ -1,0 +1,332 @@
+import assert from 'node:assert/strict';
+import { describe, test } from 'node:test';
+import { bytesOf, concatBytes } from '../../src/base/bytes.ts';
+import { Frame, FrameWriter } from '../../src/protocol/trunk/frames.ts';
+import type { ClientService } from '../../src/service/client-service.ts';
+import { GATEWAY } from '../../src/sim/programs/gateway-host.ts';
+import { slow } from '../amount.ts';
+import { Recorder } from '../conformance/network.ts';
+import type { Node } from '../replica/world.ts';
+import { GatewayWorld } from './gateway-world.ts';
+
+const logOf = ({ logs }: GatewayWorld): string => logs.map(({ message }) => message).join('\n');
+
+const connectionsTo = ({ network }: GatewayWorld, { place }: Node) =>
+  [...network.host(GATEWAY.host)!.streams].filter(({ peerHost }) => peerHost === place.host);
+
+const clientsAt = ({ replica }: Node): number => replica!.service.clients;
+
+/** Drops all packets of the gateway's present connections, as a firewall does that has forgotten them. */
+function forgetConnections(world: GatewayWorld): void {
+  for (const { place } of world.nodes) {
+    for (const [host, peer] of [
+      [GATEWAY.host, place.host],
+      [place.host, GATEWAY.host],
+    ] as const) {
+      for (const stream of world.network.host(host)!.streams)
+        if (stream.peerHost === peer)
+          Object.assign(stream, { passesForward: () => false, sendReset: () => {} });
+    }
+  }
+}
+
+/** A connection to the node that has become a trunk, and a function that opens links in it. */
+function rawTrunk(world: GatewayWorld, node: Node, name = 'raw') {
+  const { place } = node;
+  const raw = new Recorder();
+  raw.stream = world.network.attach(name, world.gatewayProcess).connect(place, raw);
+  raw.stream.write(bytesOf(`GATEWAY TRUNK 1 ${name} 1\r\n`));
+  world.run(1100);
+  let last = 0;
+  const open = (count: number, text: string) => {
+    const frames = new FrameWriter();
+    for (let i = 0; i < count; i++) {
+      frames.head(Frame.Open, ++last, 0);
+      frames.head(Frame.Data, last, text.length);
+      frames.data(bytesOf(text), 0, text.length);
+    }
+    raw.stream.write(concatBytes(frames.take()));
+    world.run(50);
+  };
+  return { raw, open };
+}
+
+describe('a gateway', { skip: slow }, () => {
+  test('has one connection to each node, whatever its clients do', () => {
+    const world = new GatewayWorld();
+    for (let i = 0; i < 20; i++)
+      world.program('INCR n').pipeline(i % 2 ? 'SUBSCRIBE a' : 'BLPOP q 0');
+    world.run(2000);
+    assert.equal(world.dials, 3);
+    assert.equal(clientsAt(world.leader!), 11);
+  });
+
+  test('gives an older node a connection for each link, and a trunk after its upgrade', () => {
+    const world = new GatewayWorld({
+      prepare: ({ nodes, withoutTrunks }) => {
+        for (const node of nodes) withoutTrunks.add(node);
+      },
+    });
+    const programs = [0, 1, 2].map((at) => world.program(`SET n${at} 0`));
+    assert.equal(connectionsTo(world, world.leader!).length, 4);
+    const { dials } = world;
+    world.run(3000);
+    assert.equal(world.dials, dials);
+    assert.doesNotMatch(logOf(world), /can't be used/);
+    for (const [count, node] of world.nodes.entries()) {
+      for (const [at, program] of programs.entries()) program.pipeline(`INCR n${at}`);
+      world.run(1);
+      world.kill(node);
+      world.withoutTrunks.delete(node);
+      for (const program of programs) assert.equal(program.take(), `:${count + 1}`);
+      world.repair();
+    }
+    for (const node of world.nodes) assert.equal(connectionsTo(world, node).length, 1);
+  });
+
+  test('gets its trunk when a full node has room again', () => {
+    const world = new GatewayWorld({ limits: { clientsMax: 4 } });
+    const leader = world.leader!;
+    world.cutFromGateway(leader);
+    world.network.breakOff(GATEWAY.host, leader.place.host, () => true);
+    world.run(5);
+    const others = Array.from({ length: 4 }, () => world.client(leader));
+    for (const other of others) assert.equal(other.ask('PING'), '+PONG');
+    world.network.healAll();
+    world.run(3000);
+    for (const other of others) other.end();
+    world.run(1000);
+    world.program('INCR n');
+    assert.equal(connectionsTo(world, leader).length, 1);
+  });
+
+  test("isn't ready while the leader has no room for a new client", () => {
+    const world = new GatewayWorld({ limits: { clientsMax: 4 } });
+    const others = Array.from({ length: 3 }, () => world.client(world.leader!));
+    for (const other of others) assert.equal(other.ask('PING'), '+PONG');
+    world.run(500);
+    assert.equal(world.program().call('PING'), '-ERR max number of clients reached');
+    assert.match(`${world.gateway.whyNotReady}`, /too many clients/);
+    others[0]!.end();
+    world.run(500);
+    assert.equal(world.gateway.whyNotReady, null);
+    assert.equal(world.program().call('PING'), '+PONG');
+  });
+
+  test("isn't ready while it has no room for a new client itself", () => {
+    const world = new GatewayWorld({ limits: { clientsMax: 4 } });
+    const programs = Array.from({ length: 4 }, (_, at) => {
+      const program = world.program();
+      // Subscribers are at a follower, so no node is full.
+      program.call(at < 2 ? 'SUBSCRIBE news' : 'PING');
+      return program;
+    });
+    assert.match(`${world.gateway.whyNotReady}`, /the gateway has too many clients/);
+    programs[0]!.end();
+    world.run(500);
+    assert.equal(world.gateway.whyNotReady, null);
+  });
+
+  test("is ready, and serves new clients, as long as it can't dial but has its connections", () => {
+    const world = new GatewayWorld();
+    for (const { place } of world.nodes) world.network.refuse(place.host, Number.POSITIVE_INFINITY);
+    world.run(12_000);
+    assert.deepEqual([world.gateway.whyNotReady, world.program().call('INCR n')], [null, ':1']);
+    for (const node of world.nodes) world.resetLinks(node);
+    world.run(500);
+    assert.match(`${world.gateway.whyNotReady}`, /connection refused/);
+  });
+
+  test('says so if it was given its own address', () => {
+    const world = new GatewayWorld({
+      prepare: (early) => {
+        early.seeds = [GATEWAY];
+        Object.assign(early.network.options, { splitChance: 0 });
+      },
+    });
+    assert.match(world.program().call('PING'), /^-LOADING .*that is this gateway/);
+    world.run(25_000);
+    assert.match(`${world.gateway.whyNotReady}`, /^.{0,60}that is this gateway.{0,60}$/);
+    assert.ok(world.logs.length <= 2, logOf(world));
+  });
+});
+
+describe('if a firewall forgets the connections', { skip: slow }, () => {
+  for (const afterMs of [0, 100, 200]) {
+    test(`writes, waits and subscribers resume within 2 s (${afterMs} ms after a probe)`, () => {
+      const world = new GatewayWorld();
+      const [writer, worker, subscriber] = [0, 1, 2].map(() => world.program('SET n 0'));
+      subscriber!.call('SUBSCRIBE news');
+      worker!.pipeline('BRPOP jobs 0');
+      world.untilSent('PROBE');
+      world.run(afterMs + 5);
+      forgetConnections(world);
+      const { nowMs } = world.scheduler;
+      writer!.pipeline('INCR n', 'RPUSH jobs a');
+      assert.deepEqual(
+        [writer!.take(2), worker!.take(), subscriber!.take()],
+        [':1 :1', '[$jobs $a]', '(closed)'],
+      );
+      assert.ok(world.scheduler.nowMs - nowMs < 2000, `${world.scheduler.nowMs - nowMs} ms`);
+    });
+  }
+
+  test('the node drops the links of the old trunk', () => {
+    const world = new GatewayWorld();
+    for (let i = 0; i < 5; i++) world.program('SET n 0');
+    forgetConnections(world);
+    world.run(3000);
+    assert.deepEqual(world.nodes.map(clientsAt).sort(), [1, 1, 6]);
+  });
+});
+
+describe('a subscriber keeps its trunk', { skip: slow }, () => {
+  for (const cutMs of [500, 900, 1300, 2500]) {
+    test(`through a cut of ${cutMs} ms`, () => {
+      const world = new GatewayWorld();
+      const subscriber = world.program();
+      subscriber.call('SUBSCRIBE news');
+      const node = world.untilSent('PROBE', () => {
+        for (const follower of world.followers) world.cutFromGateway(follower);
+      });
+      world.direct('PUBLISH news a');
+      world.run(cutMs);
+      world.network.healAll();
+      assert.equal(subscriber.take(2, 6000), '[$message $news $a] (waiting)');
+      assert.equal(connectionsTo(world, node).length, 1);
+    });
+  }
+});
+
+describe('the commands move', { skip: slow }, () => {
+  for (const way of ['both', 'lost', 'applied'] as const) {
+    test(`within 0.9 s if only the gateway is cut off from the leader (${way})`, () => {
+      for (let seed = 1; seed <= 4; seed++) {
+        const world = new GatewayWorld({ seed });
+        const program = world.program('SET n 0');
+        for (let i = 0; i < 20 * seed; i++) program.call('GET n');
+        const { nowMs } = world.scheduler;
+        program.pipeline('INCR n');
+        if (way === 'both') world.cutFromGateway(world.leader!);
+        else world.doubt('INCR', way);
+        assert.equal(program.take(), ':1');
+        assert.ok(world.scheduler.nowMs - nowMs < 900, `${world.scheduler.nowMs - nowMs} ms`);
+      }
+    });
+  }
+
+  test('nowhere in a delay of a second, if the network has lost packets before', () => {
+    const world = new GatewayWorld();
+    const { leader, network, scheduler } = world;
+    const program = world.program('SET n 0');
+    for (const [at, delayMs] of [200, 600, 1000, 1000].entries()) {
+      world.untilSent('PROBE', () =>
+        network.clogOneWay(GATEWAY.host, leader!.place.host, scheduler.nowMs + delayMs),
+      );
+      assert.equal(program.call('INCR n'), `:${at + 1}`);
+      world.run(3000);
+    }
+    assert.deepEqual([world.gateway.stats.moves, world.gateway.stats.retries], [0, 0]);
+  });
+
+  test('nowhere while long values cross a narrow, distant network', () => {
+    const world = new GatewayWorld();
+    const program = world.program('SET n 0');
+    const shape = { megabitsPerSecond: 0.1, roundTripMs: 300 };
+    for (const { place } of world.nodes) world.network.shapeAll([GATEWAY.host, place.host], shape);
+    const value = 'v'.repeat(16_000);
+    program.pipeline(...Array(4).fill(`SET k ${value}`), ...Array(4).fill('GET k'));
+    assert.equal(program.take(8, 30_000), '+OK '.repeat(4) + Array(4).fill(`$${value}`).join(' '));
+    assert.deepEqual([world.gateway.stats.moves, world.gateway.stats.retries], [0, 0]);
+  });
+
+  test('nowhere while the leader is busy for 8 s', () => {
+    const world = new GatewayWorld();
+    const [reader, watcher] = [world.program('SET n 0'), world.program('WATCH n')];
+    const { process, replica } = world.leader!;
+    reader.pipeline('GET n');
+    world.untilSent('GET', () => process!.pause());
+    for (let ms = 0; ms < 8000; ms += 10) {
+      world.run(10);
+      replica!.stillBusy(ms);
+    }
+    process!.resume();
+    assert.equal(reader.take(), '$0');
+    assert.equal(watcher.call('MULTI', 'INCR n', 'EXEC'), '+OK +QUEUED [:1]');
+    assert.deepEqual([world.gateway.stats.moves, world.gateway.stats.retries], [0, 0]);
+  });
+});
+
+test("a relayed client's write that a cut has delayed doesn't run after its reset", {
+  skip: slow,
+}, () => {
+  const world = new GatewayWorld();
+  const relayed = world.program('CLIENT REPLY ON');
+  relayed.pipeline('SET k old');
+  const node = world.doubt('old', 'lost');
+  world.run(300);
+  relayed.abandon();
+  world.run(100);
+  assert.equal(world.program().call('SET k new'), '+OK');
+  world.network.healAll();
+  const { dials } = world;
+  world.run(3000);
+  assert.equal(world.direct('GET k'), '$new');
+  assert.deepEqual([clientsAt(node), world.dials - dials <= 1], [1, true]);
+});
+
+describe('a node', { skip: slow }, () => {
+  test('makes only a new connection a trunk', () => {
+    const world = new GatewayWorld();
+    const GREETING = 'GATEWAY TRUNK 1 name 1';
+    const used = world.client(world.leader!);
+    assert.equal(used.ask('PING'), '+PONG');
+    assert.match(used.ask(...GREETING.split(' ')), /^-ERR .* new connection/);
+    assert.equal(world.direct('GATEWAY TRUNK 2 name 1'), '-ERR syntax error');
+    const { open, raw } = rawTrunk(world, world.leader!);
+    open(1, `${GREETING}\r\n`);
+    assert.match(raw.text, /^\+TRUNK\r\n.*-ERR .* new connection/s);
+  });
+
+  test('counts each link as a client, and a trunk without links as one', () => {
+    const world = new GatewayWorld({ limits: { clientsMax: 5 } });
+    const node = world.leader!;
+    const idle = rawTrunk(world, node, 'idle');
+    const { open, raw } = rawTrunk(world, node);
+    open(2000, 'PING\r\n');
+    assert.equal(raw.text.match(/\+PONG/g)!.length, 3);
+    assert.match(raw.text, /max number of clients/);
+    idle.open(1, 'PING\r\n');
+    assert.match(idle.raw.text, /\+PONG/);
+  });
+
+  test('needs a login on each link', () => {
+    const world = new GatewayWorld();
+    world.direct('ACL SETUSER default >secret');
+    const { open, raw } = rawTrunk(world, world.leader!);
+    open(1, 'AUTH secret\r\nGET k\r\n');
+    world.run(500);
+    open(1, 'GET k\r\n');
+    assert.match(raw.text, /\+OK.*\$-1.*-NOAUTH/s);
+  });
+
+  test("counts what it holds for paused links as its clients' memory", () => {
+    const world = new GatewayWorld();
+    const node = world.leader!;
+    const { limits } = (node.replica!.service as ClientService)['node'].clients;
+    const usedBytes = () => limits.usedBytes;
+    const { open, raw } = rawTrunk(world, node);
+    open(1, 'BLPOP jobs 60\r\n');
+    const frames = new FrameWriter();
+    for (let i = 0; i < 100; i++) {
+      frames.head(Frame.Data, 1, 10_000);
+      frames.data(new Uint8Array(10_000).fill(10), 0, 10_000);
+    }
+    raw.stream.write(concatBytes(frames.take()));
+    world.run(100);
+    assert.ok(usedBytes() >= 1_000_000, `${usedBytes()}`);
+    raw.stream.destroy();
+    world.run(10);
+    assert.ok(usedBytes() < 10_000, `${usedBytes()}`);
+  });
+});

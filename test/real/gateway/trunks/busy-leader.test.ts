@@ -1,0 +1,38 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { Redis } from 'ioredis';
+import { withCluster } from '../../cluster.ts';
+import { startGateway } from '../gateway-program.ts';
+
+/** It runs until its steps are used up. */
+const SCRIPT = "return ('a'):rep(100):find(('.-'):rep(20) .. 'b')";
+/** Longer than the gateway waits for a silent node, and for a stuck link. */
+const BUSY_MS = 6000;
+
+test('a long read runs once, and moves no client', async () => {
+  await withCluster({}, async (cluster) => {
+    const { addresses, standalonePort } = cluster;
+    const leader = await cluster.leader();
+    const gateway = await startGateway(addresses, standalonePort);
+    const open = () => new Redis(standalonePort, '127.0.0.1');
+    const [reader, watcher] = [open(), open()] as const;
+    try {
+      await watcher.watch('count');
+      await gateway.prints(/Sends commands to the leader/);
+      const { output } = gateway;
+      let runs = 0;
+      for (let steps = 1e7, tookMs = 0; tookMs < BUSY_MS; steps *= 2, runs++) {
+        await cluster.ask(leader, 'CONFIG', 'SET', 'script-steps-max', `${steps}`);
+        const beganMs = performance.now();
+        await assert.rejects(reader.call('EVAL_RO', SCRIPT, 0), /takes more than \d+ steps/);
+        tookMs = performance.now() - beganMs;
+      }
+      assert.deepEqual(await watcher.multi().incr('count').exec(), [[null, 1]]);
+      assert.match(await reader.info('commandstats'), new RegExp(`eval_ro:calls=${runs},`));
+      assert.equal(gateway.output, output);
+    } finally {
+      for (const client of [reader, watcher]) client.disconnect();
+      await gateway.end('SIGKILL');
+    }
+  });
+});
