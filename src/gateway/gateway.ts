@@ -87,7 +87,15 @@ export class Gateway {
   }
 
   get whyNotReady(): string | null {
-    return this.isStopping ? 'the gateway is stopping' : this.context.cluster.whyNotReady;
+    if (this.isStopping) return 'the gateway is stopping';
+    return this.isFull ? 'the gateway has too many clients' : this.context.cluster.whyNotReady;
+  }
+
+  /** Whether a new client would be refused. One that hasn't logged in would make room for it. */
+  private get isFull(): boolean {
+    const { connections, context } = this;
+    if (connections.size < context.cluster.limits.clientsMax) return false;
+    return [...connections].every(({ isAdmitted }) => isAdmitted);
   }
 
   get stats(): GatewayStats {

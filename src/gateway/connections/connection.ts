@@ -354,6 +354,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
   onOpen(): void {}
 
   onBytes(chunk: Uint8Array): void {
+    if (this.trafficBytes === 0 && this.context.cluster.isOwnTrunk(chunk)) this.destroy();
     if (!this.takesReplies) return;
     const { clock, departures } = this.context;
     this.trafficBytes += chunk.length;
