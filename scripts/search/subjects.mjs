@@ -51,6 +51,7 @@ export const PARTS = [
   row('client/seeded/held-keys', 6),
   row('client/seeded/seeded', 3),
   row('playground/visitors', 20, 'in random visits'),
+  row('protocol/trunk/fuzz', 20, 'seed '),
   row('raft/torture', 200, 'random faults'),
   row('real/health/memory-loads', 1, 'restarts of seed'),
   row('replica/lateness/slow-elections', 20),

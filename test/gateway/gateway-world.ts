@@ -30,7 +30,11 @@ export class GatewayWorld extends World {
   readonly logs: LogLine[] = [];
   /** The addresses that the gateway starts with. */
   seeds: readonly Address[] = this.members;
-  /** Sees everything that the gateway sends to a node, and may change it. */
+  /** The nodes that don't know the greeting of a trunk, like those of 0.14. */
+  readonly withoutTrunks = new Set<Node>();
+  /** The number of connections that the gateway has dialed. */
+  dials = 0;
+  /** Sees everything that the gateway writes to a link, and may change it. */
   tap: (text: string, to: Node) => string = (text) => text;
   private programs = 0;
 
@@ -43,7 +47,8 @@ export class GatewayWorld extends World {
     const network = new LendingNetwork(this.network.attach(GATEWAY.host, this.gatewayProcess));
     this.gateway = new Gateway({
       nodes: this.seeds.map(({ host, port }) => ({ host, port })),
-      network: { connect: (address, handlers) => this.tapped(network, address, handlers) },
+      network: { connect: (address, handlers) => this.dial(network, address, handlers) },
+      onLink: (stream, address) => this.tapLink(stream, address),
       clock: new SimClock(this.scheduler, this.gatewayProcess),
       random: this.scheduler.random.fork(),
       log: (line) => this.logs.push(line),
@@ -56,12 +61,22 @@ export class GatewayWorld extends World {
     this.run(300);
   }
 
-  private tapped(network: Network, address: Address, handlers: StreamHandlers): Stream {
+  private nodeAt({ host }: Address): Node {
+    return this.nodes.find(({ place }) => place.host === host)!;
+  }
+
+  private dial(network: Network, address: Address, handlers: StreamHandlers): Stream {
     const stream = network.connect(address, handlers);
+    this.dials++;
+    if (!this.withoutTrunks.has(this.nodeAt(address))) return stream;
     const write = stream.write.bind(stream);
-    const node = () => this.nodes.find(({ place }) => place.host === address.host)!;
-    stream.write = (bytes) => write(bytesOf(this.tap(byteString(bytes), node())));
+    stream.write = (bytes) => write(bytesOf(byteString(bytes).replace('\nTRUNK\r', '\nOTHER\r')));
     return stream;
+  }
+
+  private tapLink(stream: Stream, address: Address): void {
+    const write = stream.write.bind(stream);
+    stream.write = (bytes) => write(bytesOf(this.tap(byteString(bytes), this.nodeAt(address))));
   }
 
   /** Connects a program to the gateway, and runs these commands, which must succeed. */

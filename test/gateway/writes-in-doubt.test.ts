@@ -220,6 +220,8 @@ describe('a client that has left', { skip: slow }, () => {
     const world = new GatewayWorld();
     const program = world.program('SET n 0');
     const numbers = Array.from({ length: 50 }, (_, at) => at);
+    // The first round must have several commands.
+    Object.assign(world.network.options, { splitChance: 0 });
     program.pipeline(...numbers.map((n) => `RPUSH list ${n}`));
     const arrive = world.holdBack('RPUSH');
     program.end();

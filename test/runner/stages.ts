@@ -46,6 +46,7 @@ export const STAGES: Readonly<Record<string, TestStage>> = {
     [
       'real/cli/explain',
       'real/client/held-keys',
+      'real/gateway/trunks/busy-leader',
       'real/health/memory-collections',
       'real/health/memory-elections',
       'real/redis/sentinel/clients',
