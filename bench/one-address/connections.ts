@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
 import { peakResidentBytes } from '../measure/processes.ts';
-import { type BenchContext, type Benchmark, count } from '../runner/benchmark.ts';
+import { type BenchContext, type Benchmark, count, text } from '../runner/benchmark.ts';
 import { ms, perSecond, type Report, spread, table } from '../runner/report.ts';
-import { here } from '../servers/checkout.ts';
+import { type Checkout, checkOut, here } from '../servers/checkout.ts';
 import { LocalCluster } from '../servers/local-cluster.ts';
 
 /** The writers that measure the failover beside idle connections. */
@@ -21,9 +21,10 @@ export const manyConnections: Benchmark = {
     count('idle', 'N', 'idle connections, in a second cluster; each takes two open files', 9500),
     count('kills', 'N', 'how often the leader is killed', 5),
     count('rest', 'MS', "the time from a node's restart to the next kill", SETTLE_MS),
+    text('against', 'COMMIT', 'also measure this commit, which takes as long again'),
   ],
   quick: { busy: '20', idle: '50', kills: '1', rest: '0' },
-  examples: ['--rest 0'],
+  examples: ['--rest 0', '--against 912bfd7'],
   run,
 };
 
@@ -78,9 +79,9 @@ class Counters {
   }
 }
 
-async function measure(context: BenchContext, busy: number, idle: number) {
+async function measure(context: BenchContext, checkout: Checkout, busy: number, idle: number) {
   const { settings } = context;
-  const cluster = new LocalCluster(context, here);
+  const cluster = new LocalCluster(context, checkout);
   const counters = new Counters();
   context.onEnd(async () => counters.close());
   context.progress(`${busy} busy and ${idle} idle connections`);
@@ -106,19 +107,29 @@ async function measure(context: BenchContext, busy: number, idle: number) {
   const peakMiB = Math.round(peakResidentBytes(cluster.pid) / 2 ** 20);
   counters.close();
   await cluster.stop();
-  return { busy, idle, usualMs, failoverMs, peakMiB, failures: [...counters.failures] };
+  const build = checkout === here ? '' : ` (${checkout.title.split(' ')[0]})`;
+  return { build, busy, idle, usualMs, failoverMs, peakMiB, failures: [...counters.failures] };
 }
 
 async function run(context: BenchContext): Promise<Report> {
   const { directory, settings } = context;
-  const inFolder = (name: string) => ({ ...context, directory: join(directory, name) });
-  const cases = [
-    await measure(inFolder('few'), FEW_WRITERS, 0),
-    await measure(inFolder('busy'), settings.count('busy', 1, 100_000), 0),
-    await measure(inFolder('idle'), FEW_WRITERS, settings.count('idle', 0, 100_000)),
-  ];
-  const rows = cases.map(({ busy, failoverMs, idle, peakMiB, usualMs }) => [
-    `${perSecond(busy)} busy, ${perSecond(idle)} idle`,
+  const against = settings.has('against')
+    ? [await checkOut(context, settings.text('against'))]
+    : [];
+  const crowds = [
+    [FEW_WRITERS, 0],
+    [settings.count('busy', 1, 100_000), 0],
+    [FEW_WRITERS, settings.count('idle', 0, 100_000)],
+  ] as const;
+  const cases: Awaited<ReturnType<typeof measure>>[] = [];
+  for (const [busy, idle] of crowds) {
+    for (const checkout of [here, ...against]) {
+      const inFolder = { ...context, directory: join(directory, `cluster-${cases.length}`) };
+      cases.push(await measure(inFolder, checkout, busy, idle));
+    }
+  }
+  const rows = cases.map(({ build, busy, failoverMs, idle, peakMiB, usualMs }) => [
+    `${perSecond(busy)} busy, ${perSecond(idle)} idle${build}`,
     ms(usualMs),
     spread(failoverMs, ms),
     `${peakMiB}`,

@@ -1,8 +1,9 @@
 import { once } from 'node:events';
-import { connect } from 'node:net';
 import { Redis } from 'ioredis';
 import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
-import { LoadRefused } from '../load/load.ts';
+import { Histogram } from '../load/histogram.ts';
+import { LoadRefused, type LoadResult } from '../load/load.ts';
+import { type LoadAccess, openSocket } from '../load/open-socket.ts';
 
 /** A load that a program makes. @returns its calls per second */
 export type Program = (port: number, seconds: number) => Promise<number>;
@@ -35,12 +36,25 @@ const onOneConnection =
     }
   };
 
-async function setOnNewConnection(port: number, key: string): Promise<void> {
-  const socket = connect({ host: '127.0.0.1', port, noDelay: true });
-  socket.write(encodeRequest(['SET', key, VALUE]));
-  const reply = String((await once(socket, 'data'))[0]);
-  socket.destroy();
-  if (reply !== '+OK\r\n') throw new LoadRefused(reply);
+/** One caller that opens a connection for each SET. */
+export async function connectAndSet(
+  port: number,
+  access: LoadAccess | null,
+  seconds: number,
+): Promise<Pick<LoadResult, 'latency' | 'perSecond' | 'requests'>> {
+  const latency = new Histogram();
+  let requests = 0;
+  const perSecond = await rateOf(1, seconds, async (key) => {
+    const beganMs = performance.now();
+    const socket = await openSocket(port, access);
+    socket.write(encodeRequest(['SET', key, VALUE]));
+    const reply = String((await once(socket, 'data'))[0]);
+    socket.destroy();
+    if (reply !== '+OK\r\n') throw new LoadRefused(reply);
+    latency.record(performance.now() - beganMs);
+    requests++;
+  });
+  return { latency, perSecond, requests };
 }
 
 export const PROGRAMS: Readonly<Record<string, Program>> = {
@@ -48,6 +62,6 @@ export const PROGRAMS: Readonly<Record<string, Program>> = {
   'MULTI, 50 calls of one ioredis': onOneConnection((redis, key) =>
     redis.multi().set(key, VALUE).get(key).exec(),
   ),
-  'SET, a new connection each': (port, seconds) =>
-    rateOf(1, seconds, (key) => setOnNewConnection(port, key)),
+  'SET, a new connection each': async (port, seconds) =>
+    (await connectAndSet(port, null, seconds)).perSecond,
 };

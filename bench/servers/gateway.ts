@@ -3,16 +3,22 @@ import { once } from 'node:events';
 import process from 'node:process';
 import { CliError, ExitCode } from '../../src/host/exit.ts';
 import type { BenchContext } from '../runner/benchmark.ts';
-import { here } from './checkout.ts';
+import { type Checkout, here } from './checkout.ts';
 
-/** Starts `dkvs gateway`, and waits until it listens. It stops when the run ends. @throws CliError */
+/**
+ * Starts `dkvs gateway`, and waits until it listens. It stops when the run ends.
+ * @returns its process id
+ * @throws CliError
+ */
 export async function startGateway(
   { onEnd }: BenchContext,
   port: number,
   nodes: readonly string[],
-): Promise<void> {
+  moreFlags: readonly string[] = [],
+  { dkvs }: Checkout = here,
+): Promise<number> {
   const flags = [`--listen=${port}`, `--connect=${nodes.join(',')}`, '--log-level=error'];
-  const child = spawn(process.execPath, [here.dkvs, 'gateway', ...flags], {
+  const child = spawn(process.execPath, [dkvs, 'gateway', ...flags, ...moreFlags], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   const closed = once(child, 'close');
@@ -23,4 +29,5 @@ export async function startGateway(
   const printed = once(child.stdout, 'data');
   const isReady = await Promise.race([printed.then(() => true), closed.then(() => false)]);
   if (!isReady) throw new CliError(ExitCode.Other, 'dkvs gateway has failed to start');
+  return child.pid!;
 }
