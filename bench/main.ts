@@ -22,6 +22,7 @@ import { memory } from './memory/keys.ts';
 import { large } from './memory/large.ts';
 import { expiry } from './neighbours/expiry.ts';
 import { manyConnections } from './one-address/connections.ts';
+import { gateways } from './one-address/gateways.ts';
 import { oneAddress } from './one-address/one-address.ts';
 import { peers } from './peers/peers.ts';
 import { regions } from './regions/regions.ts';
@@ -43,7 +44,7 @@ const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 /** In the order of the help. The first case of a benchmark runs if the command names none. */
 export const benchmarks: readonly Benchmark[] = [
   peers,
-  ...[oneAddress, manyConnections],
+  ...[oneAddress, gateways, manyConnections],
   regions,
   throughput,
   latency,
