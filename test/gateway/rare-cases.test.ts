@@ -19,6 +19,8 @@ describe('if the cluster has forgotten the session of a pipeline', { skip: slow 
   function outlive(lines: readonly string[], meanwhile: readonly string[] = []) {
     const world = new GatewayWorld({ limits: { sessions } });
     const program = world.program('SET n 0');
+    // The lines must be one batch.
+    Object.assign(world.network.options, { splitChance: 0 });
     program.pipeline(...lines);
     world.doubt('INCR', 'applied');
     for (const node of world.nodes) world.cutFromGateway(node);
