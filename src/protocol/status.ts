@@ -51,6 +51,8 @@ export interface Status extends HealthStatus {
   readonly dataBytesMax: number;
   /** The number of connected clients. */
   readonly clients: number;
+  /** The gateways heard in the last five seconds: at most 512, and 64 from one IP address. */
+  readonly gateways: readonly GatewayStatus[];
   /** The resident memory of the process; null if the node has no process of its own. */
   readonly memoryBytes: number | null;
   /** The free space on the node's disk; null if it is unknown. */
@@ -229,6 +231,22 @@ export interface FollowerStatus {
   readonly snapshotBytes: number | null;
   /** How much of that snapshot was sent; null if there is none. */
   readonly snapshotSentBytes: number | null;
+}
+
+/** A gateway, as it describes itself. That needs no login, so only `ip` is verified. */
+export interface GatewayStatus {
+  /** The same at all nodes, and new at each start. For a gateway of 0.14, its `ip`. */
+  readonly id: string;
+  /** The name of its machine. For a gateway of 0.14, its `ip`. */
+  readonly host: string;
+  /** The address from which it connects. */
+  readonly ip: string;
+  /** Where its programs connect; null for a gateway of 0.14. */
+  readonly listen: string | null;
+  /** The version of DKVS that it runs. */
+  readonly version: string;
+  /** The number of its clients; null for a gateway of 0.14. */
+  readonly clients: number | null;
 }
 
 export interface LatencyStats {

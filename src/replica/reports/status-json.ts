@@ -2,14 +2,14 @@ import type { NodeId } from '../../base/ids.ts';
 import { VERSION } from '../../base/version.ts';
 import { formatAddress } from '../../platform/network.ts';
 import { problemsOf } from '../../protocol/problems.ts';
-import type { HealthStatus, Status } from '../../protocol/status.ts';
+import type { GatewayStatus, HealthStatus, Status } from '../../protocol/status.ts';
 import type { NodeView } from '../node-view.ts';
 
 const finite = (bytes: number): number | null =>
   Number.isFinite(bytes) ? Math.floor(bytes) : null;
 
 /** The reply to STATUS: one JSON object with stable fields (docs/reference/status.md). */
-export function statusJson(view: NodeView): string {
+export function statusJson(view: NodeView, gateways: readonly GatewayStatus[] = []): string {
   const { stats } = view;
   const { syncs, syncMs } = stats.storageStats;
   const nameOf = (id: NodeId) => view.members.find((member) => member.id === id)?.name ?? '?';
@@ -40,6 +40,7 @@ export function statusJson(view: NodeView): string {
     keys: stats.keys,
     dataBytesMax: stats.dataBytesMax,
     clients: stats.clients,
+    gateways,
     memoryBytes: stats.host?.memory().residentBytes ?? null,
     diskFreeBytes: finite(stats.diskFreeBytes),
     agreedIndex: stats.log.checks.agreedIndex,

@@ -1,0 +1,50 @@
+import { parseIntroduction } from '../../protocol/gateway-introduction.ts';
+import type { GatewayStatus } from '../../protocol/status.ts';
+
+/** A gateway probes four times a second. It stays listed while it replaces its connection. */
+export const GATEWAY_FORGOTTEN_MS = 5000;
+/** A probe needs no login. So one machine must not fill the list, nor a monitor with labels. */
+export const GATEWAYS_MAX = 512;
+export const GATEWAYS_PER_IP_MAX = 64;
+
+/** The only release whose gateways don't introduce themselves. */
+const UNINTRODUCED = { listen: null, version: '0.14.0', clients: null } as const;
+
+interface Entry {
+  readonly status: GatewayStatus;
+  readonly heardMs: number;
+}
+
+/** The gateways that probe this node, for STATUS and INFO. A new one never displaces a known one. */
+export class Gateways {
+  private readonly byId = new Map<string, Entry>();
+
+  /** @param args those after GATEWAY PROBE */
+  probed(ip: string, args: readonly Uint8Array[], nowMs: number): void {
+    const said =
+      args.length === 0 ? { id: ip, host: ip, ...UNINTRODUCED } : parseIntroduction(args);
+    if (said === null) return;
+    // A gateway probes a node at each of its addresses, and so may come from several.
+    const firstIp = this.byId.get(said.id)?.status.ip;
+    if (firstIp === undefined && !this.hasRoomFor(ip, nowMs)) return;
+    this.byId.set(said.id, { status: { ...said, ip: firstIp ?? ip }, heardMs: nowMs });
+  }
+
+  /** In the order of their first probes. */
+  list(nowMs: number): readonly GatewayStatus[] {
+    this.forgetSilent(nowMs);
+    return Array.from(this.byId.values(), ({ status }) => status);
+  }
+
+  private hasRoomFor(ip: string, nowMs: number): boolean {
+    this.forgetSilent(nowMs);
+    let others = 0;
+    for (const { status } of this.byId.values()) if (status.ip === ip) others++;
+    return this.byId.size < GATEWAYS_MAX && others < GATEWAYS_PER_IP_MAX;
+  }
+
+  private forgetSilent(nowMs: number): void {
+    for (const { heardMs, status } of this.byId.values())
+      if (nowMs - heardMs > GATEWAY_FORGOTTEN_MS) this.byId.delete(status.id);
+  }
+}
