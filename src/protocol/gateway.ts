@@ -7,7 +7,7 @@ import type { Limits } from '../base/limits.ts';
  *
  *     PROBE                          a `NodeReport` as JSON. It needs no login
  *     TRUNK version name number      makes a new connection a trunk (trunk/trunk.ts). It needs no login
- *     MEMBERS                        the members' client addresses, as JSON
+ *     MEMBERS                        the members' client addresses and names, as JSON
  *     ATTACH cluster id kind         makes the connection a link of the gateway's client with this id
  *     STATE [CURRENT]                the `ConnectionState`; CURRENT first catches up with the leader
  *     RESUME state…                  gives a new link the state of an earlier one
@@ -15,6 +15,8 @@ import type { Limits } from '../base/limits.ts';
  *     OUTCOME session sequence       as ONCE without a command, and acknowledges all earlier numbers
  *     REJECT name error              the error, with the effect of rejecting a command of that name
  *     CLASSIFY command [arg …]       a `NewCommand`, or the command's error if the node lacks it too
+ *
+ * gateway-introduction.ts has further arguments of PROBE and ATTACH.
  */
 
 /** A link carries single commands, and gets DKVS's error codes; or it is relayed, and is treated like a

@@ -8,6 +8,7 @@ import {
   transactionAborted,
 } from '../../protocol/errors.ts';
 import { FENCE_NOTICE } from '../../protocol/forwarding.ts';
+import { addressOf } from '../admin/program-address.ts';
 import { isOneServer } from '../options.ts';
 import { RefusalWindow } from '../requests/refusal-window.ts';
 import type { Origin, Request, Requester, Sender } from '../requests/request.ts';
@@ -50,7 +51,8 @@ export class ClientRequester implements Requester, Sender {
   }
 
   get origin(): Origin {
-    const { capabilities, profile, remote } = this.connection;
+    const { capabilities, profile } = this.connection;
+    const remote = addressOf(this.connection);
     // The library name of a follower's shared connection names that follower.
     return { remote, name: capabilities.nowait ? profile.libraryName : profile.name };
   }

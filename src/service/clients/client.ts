@@ -15,6 +15,7 @@ import type { Greeting } from '../../protocol/trunk/greeting.ts';
 import type { NodeView } from '../../replica/node-view.ts';
 import type { Identity } from '../access/identity.ts';
 import type { Logins } from '../access/logins.ts';
+import type { Gateways } from '../admin/gateways.ts';
 import type { Members } from '../admin/member-changes.ts';
 import type { Backups } from '../backups/backups.ts';
 import type { LogReaders } from '../backups/log-readers.ts';
@@ -229,6 +230,7 @@ export interface NodeParts {
   /** Asks the other members, for replies about the whole cluster. */
   readonly otherNodes: OtherNodes;
   readonly fences: Fences;
+  readonly gateways: Gateways;
   readonly outages: { readonly reviews: number };
   readonly logins: Logins;
   readonly traces: Traces;

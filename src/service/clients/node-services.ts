@@ -11,6 +11,7 @@ import type { PeerAuth } from '../../protocol/peer/peer-proof.ts';
 import type { NodeView } from '../../replica/node-view.ts';
 import type { FirstAdministrator } from '../access/first-administrator.ts';
 import { Logins } from '../access/logins.ts';
+import { Gateways } from '../admin/gateways.ts';
 import { Members } from '../admin/member-changes.ts';
 import { Backups } from '../backups/backups.ts';
 import { LogReaders } from '../backups/log-readers.ts';
@@ -53,6 +54,7 @@ export class NodeServices implements NodeParts {
   readonly isolation: Isolation;
   readonly otherNodes: OtherNodes;
   readonly fences: Fences;
+  readonly gateways = new Gateways();
   readonly outages: Outages;
   readonly logins: Logins;
   readonly traces: Traces;

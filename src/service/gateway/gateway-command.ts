@@ -18,6 +18,7 @@ import {
   parseState,
   REPEATS_LOGIN,
 } from '../../protocol/gateway.ts';
+import { parseProgram } from '../../protocol/gateway-introduction.ts';
 import { parseGreeting, TRUNKS_FROM_LEVEL } from '../../protocol/trunk/greeting.ts';
 import { AwaitedReply } from '../clients/awaited-reply.ts';
 import type {
@@ -33,7 +34,7 @@ import { addressesOf, clusterHashOf, reportOf } from './node-report.ts';
 // The node's side of protocol/gateway.ts.
 
 type Handler = ConnectionHandler<
-  RequestParts | 'isFull' | 'isolation' | 'random' | 'runId' | 'waiting',
+  RequestParts | 'gateways' | 'isFull' | 'isolation' | 'random' | 'runId' | 'waiting',
   ListedClient & RequestingClient
 >;
 
@@ -56,7 +57,8 @@ const attach: Handler = (client, { view }, [cluster, id, kindWord, ...rest]) => 
   if (kind !== 'commands' && kind !== 'relayed') return syntaxError;
   if (textOf(cluster) !== clusterHashOf(view))
     return tryAgain('this node belongs to a different cluster');
-  client.attach({ clientId, kind, repeatsLogin: textOf(rest.at(-1)) === REPEATS_LOGIN });
+  const repeatsLogin = textOf(rest.at(-1)) === REPEATS_LOGIN;
+  client.attach({ clientId, kind, program: parseProgram(rest), repeatsLogin });
   return stateReply(client);
 };
 
@@ -116,7 +118,10 @@ const classify: Handler = ({ dispatcher, transaction }, _services, args) => {
 
 const HANDLERS: ReadonlyMap<string, Handler> = new Map(
   Object.entries<Handler>({
-    PROBE: (_client, services) => simple(JSON.stringify(reportOf(services))),
+    PROBE(client, services, args) {
+      services.gateways.probed(client.remote.host, args, services.now());
+      return simple(JSON.stringify(reportOf(services)));
+    },
     MEMBERS: ({ identity }, { view }) =>
       identity.account === null ? notLoggedIn : simple(addressesOf(view)),
     TRUNK: trunk,

@@ -1,3 +1,4 @@
+import type { Address } from '../../platform/network.ts';
 import type { LinkKind } from '../../protocol/gateway.ts';
 
 /** What a node knows about a connection that a gateway has opened for one of its clients. */
@@ -7,6 +8,8 @@ export interface GatewayLink {
   readonly kind: LinkKind;
   /** Whether the client was logged in at an earlier node, as the gateway claims. */
   readonly repeatsLogin: boolean;
+  /** The client's address, as the gateway claims; null from a gateway of 0.14. */
+  readonly program: Address | null;
 }
 
 interface MayBeLink {

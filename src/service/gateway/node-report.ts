@@ -25,9 +25,12 @@ export const clusterHashOf = ({ clusterId }: NodeView): string | null =>
 /** The members' client addresses as JSON. A gateway may be on either side of a NAT, so it gets the
  *  announced ones too. */
 export function addressesOf(view: NodeView): string {
-  const announced = view.members.flatMap(({ id }) => view.announcedBy(id)?.client ?? []);
+  const announced = view.members.flatMap(({ id, name }) => {
+    const address = view.announcedBy(id)?.client;
+    return address ? { ...address, name } : [];
+  });
   const all: readonly Address[] = [...view.members, ...announced];
-  return JSON.stringify(all, ['host', 'port']);
+  return JSON.stringify(all, ['host', 'port', 'name']);
 }
 
 export function reportOf(

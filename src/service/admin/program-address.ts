@@ -1,0 +1,35 @@
+import { type Address, formatAddress } from '../../platform/network.ts';
+import { UNIX_HOST } from '../../protocol/gateway-introduction.ts';
+import type { ListedClient } from '../clients/client.ts';
+
+// The address under which CLIENT and SLOWLOG know a client. For a gateway's client it is that of the
+// program. A node can't verify it, so throttles and limits use `remote`.
+
+type Addressed = Pick<ListedClient, 'gateway' | 'identity' | 'remote'>;
+
+const LOOPBACK = /^(::1$|(::ffff:)?127\.)/;
+
+/** A client that hasn't logged in must not pass for a different one. */
+const claimedBy = ({ gateway, identity }: Addressed): Address | null =>
+  identity.account === null ? null : (gateway?.program ?? null);
+
+/** Programs beside their gateways all have the same host, so they get that of their gateway. At a Unix
+ *  socket they have no port either, and get their id. */
+export function addressOf(client: Addressed): Address {
+  const { gateway, remote } = client;
+  const program = claimedBy(client);
+  if (program === null) return remote;
+  if (program.host === UNIX_HOST)
+    return { host: `${UNIX_HOST}@${remote.host}`, port: gateway!.clientId };
+  return LOOPBACK.test(program.host) ? { host: remote.host, port: program.port } : program;
+}
+
+/** Programs on the same machine see the address that the program's own socket has. */
+export function addressShownTo(caller: Addressed, client: Addressed): string {
+  const program = claimedBy(client);
+  const isOwn = program?.host !== UNIX_HOST && caller.remote.host === client.remote.host;
+  return formatAddress((isOwn ? program : null) ?? addressOf(client));
+}
+
+export const hasAddress = (caller: Addressed, client: Addressed, address: string): boolean =>
+  address === addressShownTo(caller, client) || address === formatAddress(addressOf(client));
