@@ -3,6 +3,8 @@ import type { Clock, Timer } from '../platform/clock.ts';
 import type { Accept } from '../platform/network.ts';
 import { TOO_MANY_CLIENTS } from '../protocol/errors.ts';
 import { GATEWAY_CLIENT_ID_MIN } from '../protocol/gateway.ts';
+import { type GatewayIdentity, introductionWords } from '../protocol/gateway-introduction.ts';
+import { encodeRequest } from '../protocol/resp/request-writer.ts';
 import { SessionPool } from './batches/sessions.ts';
 import { Cluster, type ClusterOptions } from './cluster/cluster.ts';
 import { lineReply } from './cluster/replies.ts';
@@ -11,6 +13,7 @@ import { Audiences } from './connections/audiences.ts';
 import { Connection } from './connections/connection.ts';
 import { Departures } from './connections/departures.ts';
 import { Memory } from './connections/memory.ts';
+import { RefusedClients } from './connections/refused-clients.ts';
 import type { Setup } from './connections/setup.ts';
 import {
   CHECK_MS,
@@ -28,6 +31,8 @@ export interface GatewayOptions extends ClusterOptions {
   readonly random: Prng;
   /** Gets each exception in a client's task. That client is closed, and the others are still served. */
   readonly onBug: (error: Error) => void;
+  /** What the nodes show about this gateway. */
+  readonly identity?: GatewayIdentity;
 }
 
 export interface GatewayStats extends Readonly<Omit<Counts, 'batches'>> {
@@ -41,6 +46,10 @@ export interface GatewayStats extends Readonly<Omit<Counts, 'batches'>> {
   readonly leader: string | null;
   /** Whether a follower forwards the commands, because the gateway doesn't reach the leader. */
   readonly isForwarded: boolean;
+  /** Whether each member answers, by its name. */
+  readonly reached: ReadonlyMap<string, boolean>;
+  /** The clients that were refused at the limit. */
+  readonly refusedConnections: number;
 }
 
 /** Makes a cluster look like one Redis that never fails. README.md in this folder is its guide. */
@@ -49,6 +58,7 @@ export class Gateway {
   /** The clients that are served, oldest first, and those that only wait for their error. */
   private readonly connections = new Set<Connection>();
   private readonly refused = new Set<Connection>();
+  private readonly refusedClients: RefusedClients;
   /** Random, so that the clients of two gateways have different ids. */
   private readonly firstId: number;
   private timer: Timer | null = null;
@@ -59,7 +69,11 @@ export class Gateway {
   private isClosed = false;
 
   constructor(options: GatewayOptions) {
-    const cluster = new Cluster(options, () => this.hurry());
+    const { identity } = options;
+    const introduction = () => (identity ? introductionWords(identity, this.connections.size) : []);
+    const probeRequest = () => encodeRequest(['GATEWAY', 'PROBE', ...introduction()]);
+    const cluster = new Cluster(options, () => this.hurry(), probeRequest);
+    this.refusedClients = new RefusedClients(options.clock, options.log);
     this.firstId = GATEWAY_CLIENT_ID_MIN + options.random.u32() * 2 ** 16;
     this.context = {
       clock: options.clock,
@@ -98,6 +112,12 @@ export class Gateway {
     return [...connections].every(({ isAdmitted }) => isAdmitted);
   }
 
+  /** Whether the gateway reaches the leader itself. */
+  get isDirect(): boolean {
+    const { cluster } = this.context;
+    return cluster.target?.answers === true && !cluster.isForwarded;
+  }
+
   get stats(): GatewayStats {
     const {
       cluster,
@@ -116,6 +136,8 @@ export class Gateway {
       moves: cluster.moves,
       leader: cluster.target?.report?.leader ?? null,
       isForwarded: cluster.isForwarded,
+      reached: cluster.reach.byMember,
+      refusedConnections: this.refusedClients.count,
     };
   }
 
@@ -136,10 +158,10 @@ export class Gateway {
     );
   }
 
-  readonly accept: Accept = (stream) => {
+  readonly accept: Accept = (stream, remote) => {
     const { context, refused } = this;
     const id = this.firstId + ++context.counts.accepted;
-    const connection = new Connection(context, stream, id, this.forget);
+    const connection = new Connection(context, stream, remote, id, this.forget);
     if (this.isStopping) connection.destroy();
     else if (this.makeRoom()) {
       this.connections.add(connection);
@@ -167,6 +189,7 @@ export class Gateway {
       connection.destroy();
       return true;
     }
+    this.refusedClients.add(limits.clientsMax);
     return false;
   }
 

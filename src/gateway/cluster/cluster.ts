@@ -7,6 +7,7 @@ import { type Address, formatAddress, type Network, type Stream } from '../../pl
 import { type RequestLimits, requestLimits } from '../../protocol/resp/request-parser.ts';
 import { CHECK_MS, DEAD_MS, SILENT_MS, TICK_MS } from '../constants.ts';
 import { isOutOfPatience } from '../patience.ts';
+import { Reach } from '../reach.ts';
 import type { Waiter } from '../tasks.ts';
 import type { KnownNode, NodeWatcher } from './known-node.ts';
 import type { LinkedNode } from './link.ts';
@@ -39,6 +40,8 @@ export class Cluster implements NodeWatcher {
   readonly random: Prng;
   readonly log: Log;
   readonly onLink: NodeWatcher['onLink'];
+  readonly reach: Reach;
+  readonly probeRequest: () => Uint8Array;
   /** Makes the next tick come soon. */
   private readonly hurry: () => void;
   private readonly members: Members;
@@ -65,7 +68,8 @@ export class Cluster implements NodeWatcher {
   private leaderlessMs = 0;
   private loggedState = '';
 
-  constructor(options: ClusterOptions, hurry: () => void) {
+  constructor(options: ClusterOptions, hurry: () => void, probeRequest: () => Uint8Array) {
+    this.probeRequest = probeRequest;
     const { limits, log, network, nodes } = options;
     this.clock = options.clock;
     this.random = options.random;
@@ -76,6 +80,7 @@ export class Cluster implements NodeWatcher {
     this.limits = { ...limits };
     this.requestLimits = requestLimits(limits);
     this.members = new Members(nodes, this);
+    this.reach = new Reach(this.members, log);
   }
 
   get nodes(): readonly KnownNode[] {
@@ -134,6 +139,7 @@ export class Cluster implements NodeWatcher {
   /** Closes the links that won't get their replies, and follows changes of the members. */
   check(elapsedMs: number): void {
     for (const node of this.nodes) node.age(elapsedMs);
+    this.reach.check();
     this.leaveFailedNodes();
     this.refreshMembers();
   }

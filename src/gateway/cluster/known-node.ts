@@ -4,15 +4,13 @@ import { type Address, formatAddress, type Stream } from '../../platform/network
 import { DIAL_ERROR_TEXTS, TLS_ERROR_TEXTS } from '../../protocol/dial-error.ts';
 import { reasonIn, TOO_MANY_CLIENTS } from '../../protocol/errors.ts';
 import type { NodeReport } from '../../protocol/gateway.ts';
-import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import { DEAD_MS, SILENT_MS } from '../constants.ts';
+import type { Reach } from '../reach.ts';
 import { Connector, type ConnectorOwner } from './connector.ts';
 import type { Dialer } from './dialed-trunk.ts';
 import { Link, type LinkedNode } from './link.ts';
 import { codeOf, isError, isTemporary, type RawReply, textOf } from './replies.ts';
 import { Silence } from './silence.ts';
-
-const PROBE = encodeRequest(['GATEWAY', 'PROBE']);
 
 const TOO_OLD = 'it is older than DKVS 0.14: upgrade the nodes to use a gateway';
 const OTHER_CLUSTER =
@@ -25,6 +23,9 @@ const QUOTE_LENGTH_MAX = 300;
 export interface NodeWatcher extends Dialer {
   readonly random: Prng;
   readonly log: Log;
+  readonly reach: Reach;
+  /** GATEWAY PROBE, with the gateway's introduction. */
+  probeRequest(): Uint8Array;
   /** The hash of the cluster's id; null until a node has reported one. */
   readonly id: string | null;
   /** See `ClusterOptions`. */
@@ -149,7 +150,7 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
       this.probeLink = new Link(this, { wake: () => this.checkProbe() });
     }
     if (this.probeLink.owesReplies) return;
-    this.probeLink.ask(PROBE, 1, (reply) => this.answered(reply), DEAD_MS);
+    this.probeLink.ask(this.watcher.probeRequest(), 1, (reply) => this.answered(reply), DEAD_MS);
     this.silence.begin();
   }
 
@@ -228,7 +229,7 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
 
   private log(level: 'info' | 'warn' | 'error', state: string): void {
     const address = formatAddress(this.address);
-    this.watcher.log({
+    this.watcher.reach.report(this, {
       level,
       event: 'gateway-node',
       message: `The node at ${address} ${state}`,

@@ -1,6 +1,7 @@
 import { concatBytes, EMPTY_BYTES } from '../../base/bytes.ts';
 import { type Address, formatAddress } from '../../platform/network.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
+import type { MemberAddress } from '../reach.ts';
 import { KnownNode, type NodeWatcher } from './known-node.ts';
 import { Link } from './link.ts';
 import { codeOf, isError, type RawReply, textOf } from './replies.ts';
@@ -14,6 +15,8 @@ const MEMBERS = encodeRequest(['GATEWAY', 'MEMBERS']);
 export class Members {
   /** The members come first, because a given address may be that of a load balancer. */
   nodes: readonly KnownNode[] = [];
+  /** The addresses that a node has named. */
+  listed: readonly MemberAddress[] = [];
   private readonly given: readonly Address[];
   private readonly watcher: NodeWatcher;
   /** The `NodeReport.members` of the current list. */
@@ -67,12 +70,13 @@ export class Members {
     }
   }
 
-  private use(members: readonly Address[]): void {
+  private use(members: readonly MemberAddress[]): void {
     const earlier = new Map(this.nodes.map((node) => [formatAddress(node.address), node]));
     const wanted = new Map([...members, ...this.given].map((one) => [formatAddress(one), one]));
     this.nodes = [...wanted].map(
       ([name, address]) => earlier.get(name) ?? new KnownNode(address, this.watcher),
     );
+    this.listed = members;
     for (const [name, node] of earlier) if (!wanted.has(name)) node.close();
   }
 }

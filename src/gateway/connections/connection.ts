@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import type { Stream, StreamHandlers } from '../../platform/network.ts';
+import type { Address, Stream, StreamHandlers } from '../../platform/network.ts';
 import type { Session } from '../batches/sessions.ts';
 import type { Link, LinkOwner } from '../cluster/link.ts';
 import { SHORT_OUTAGE_MS, SMALL_BYTES, STOP_LINGER_MS } from '../constants.ts';
@@ -29,6 +29,7 @@ const RESET_BATCHES = 2;
  */
 export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer {
   readonly context: Context;
+  readonly remote: Address;
   readonly id: number;
   readonly connectedMs: number;
   readonly input: Input;
@@ -64,10 +65,17 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
   private isDue = false;
   private isPaused = false;
 
-  constructor(context: Context, stream: Stream, id: number, onGone: (one: Connection) => void) {
+  constructor(
+    context: Context,
+    stream: Stream,
+    remote: Address,
+    id: number,
+    onGone: (one: Connection) => void,
+  ) {
     this.context = context;
     this.stream = stream;
     this.output = new Output(stream);
+    this.remote = remote;
     this.id = id;
     this.onGone = onGone;
     this.connectedMs = context.clock.now();

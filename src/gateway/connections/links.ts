@@ -2,6 +2,7 @@ import { present } from '../../base/assert.ts';
 import { EMPTY_BYTES } from '../../base/bytes.ts';
 import { TOO_MANY_CLIENTS } from '../../protocol/errors.ts';
 import { type LinkKind, parseState, REPEATS_LOGIN } from '../../protocol/gateway.ts';
+import { programWords } from '../../protocol/gateway-introduction.ts';
 import { encodeRequest, encodeRequests } from '../../protocol/resp/request-writer.ts';
 import type { KnownNode } from '../cluster/known-node.ts';
 import { Link } from '../cluster/link.ts';
@@ -28,13 +29,17 @@ export function* nap(connection: Connection): Task {
   yield;
 }
 
-export function attachCommand({ context, id, setup }: Connection, kind: LinkKind): Uint8Array {
+export function attachCommand(
+  { context, id, remote, setup }: Connection,
+  kind: LinkKind,
+): Uint8Array {
   const words = [
     'GATEWAY',
     'ATTACH',
     present(context.cluster.id, "the cluster's id"),
     `${id}`,
     kind,
+    ...programWords(remote),
   ];
   return encodeRequest(setup.login.length > 0 ? [...words, REPEATS_LOGIN] : words);
 }
