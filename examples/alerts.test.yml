@@ -350,6 +350,67 @@ tests:
         alertname: DkvsNodeDown
         exp_alerts: []
 
+  # Gateway a can't reach n2 after its restart, which b can. No one reaches n3.
+  - interval: 1m
+    input_series:
+      - series: 'dkvs_gateway_node_up{instance="a:7101", member="n1"}'
+        values: 1x6
+      - series: 'dkvs_gateway_node_up{instance="a:7101", member="n2"}'
+        values: 1 0x5
+      - series: 'dkvs_gateway_node_up{instance="b:7101", member="n2"}'
+        values: 1 0x1 1x3
+      - series: 'dkvs_gateway_node_up{instance="a:7101", member="n3"}'
+        values: 0x6
+      - series: 'dkvs_follower_up{node="n1", member="n2"}'
+        values: 1x6
+      - series: 'dkvs_follower_up{node="n1", member="n3"}'
+        values: 0x6
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: DkvsGatewayLacksNode
+        exp_alerts: []
+      - eval_time: 4m
+        alertname: DkvsGatewayLacksNode
+        exp_alerts:
+          - exp_labels: { instance: "a:7101", member: n2, severity: warning }
+            exp_annotations:
+              summary: The gateway at a:7101 does not reach n2.
+              description: Its programs may fail when that node leads. Its log says why. Check DNS, the network and the certificates.
+
+  # Gateway a has too many clients for long, and b in one burst.
+  - interval: 1m
+    input_series:
+      - series: 'dkvs_gateway_clients{instance="a:7101"}'
+        values: 90x12
+      - series: 'dkvs_gateway_clients{instance="b:7101"}'
+        values: 10x4 100 10x6
+      - series: 'dkvs_gateway_clients_limit{instance="a:7101"}'
+        values: 100x12
+      - series: 'dkvs_gateway_clients_limit{instance="b:7101"}'
+        values: 100x12
+      - series: 'dkvs_gateway_refused_connections_total{instance="a:7101"}'
+        values: 0x12
+      - series: 'dkvs_gateway_refused_connections_total{instance="b:7101"}'
+        values: 0x4 7x7
+    alert_rule_test:
+      - eval_time: 5m
+        alertname: DkvsGatewayNearLimit
+        exp_alerts:
+          - exp_labels: { instance: "a:7101", severity: warning }
+            exp_annotations:
+              summary: The gateway at a:7101 has 90% of the clients that it accepts.
+              description: Raise --max-clients, or look for programs that don't close their connections.
+      - eval_time: 6m
+        alertname: DkvsGatewayFull
+        exp_alerts:
+          - exp_labels: { instance: "b:7101", severity: critical }
+            exp_annotations:
+              summary: The gateway at b:7101 has refused clients at its limit.
+              description: Raise --max-clients, or look for programs that don't close their connections.
+      - eval_time: 12m
+        alertname: DkvsGatewayFull
+        exp_alerts: []
+
   # The daily backup of one machine is due, and succeeds after retries. The timer of the second machine has
   # stopped. The third has a recent backup, but later ones fail.
   - interval: 5m

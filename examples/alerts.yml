@@ -159,6 +159,30 @@ groups:
           summary: The gateway at {{ $labels.instance }} reaches no leader.
           description: Its /health/ready and its log say why. If the cluster is healthy, check the network and the certificates.
 
+      # It is silent about a member that the leader doesn't reach either.
+      - alert: DkvsGatewayLacksNode
+        expr: dkvs_gateway_node_up == 0 unless on (member) dkvs_follower_up == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: The gateway at {{ $labels.instance }} does not reach {{ $labels.member }}.
+          description: Its programs may fail when that node leads. Its log says why. Check DNS, the network and the certificates.
+
+      - alert: DkvsGatewayNearLimit
+        expr: dkvs_gateway_clients / dkvs_gateway_clients_limit > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: The gateway at {{ $labels.instance }} has {{ $value | humanizePercentage }} of the clients that it accepts.
+          description: Raise --max-clients, or look for programs that don't close their connections.
+
+      - alert: DkvsGatewayFull
+        expr: increase(dkvs_gateway_refused_connections_total[5m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: The gateway at {{ $labels.instance }} has refused clients at its limit.
+          description: Raise --max-clients, or look for programs that don't close their connections.
+
       # Needs "dkvs backup FILE" with --metrics-file, and the node exporter. It allows for daily backups.
       - alert: DkvsBackupOld
         expr: abs(time() - dkvs_backup_success_timestamp_seconds) > 25 * 3600 or dkvs_backup_unfinished == 1

@@ -19,6 +19,7 @@ import { checkNoArguments } from '../arguments/positionals.ts';
 import type { CliCommand } from '../command.ts';
 import { nodeOptions, nodesOf, withClient } from '../connect.ts';
 import { addressHints } from '../monitor/address-hint.ts';
+import { gatewayTable } from '../monitor/gateway-table.ts';
 import { joinHints } from '../monitor/join-hint.ts';
 import type { View } from '../monitor/observer.ts';
 import { preferenceHints } from '../monitor/preference-hints.ts';
@@ -38,6 +39,7 @@ export const command: CliCommand = {
   usage: '[--watch[=SECONDS]] [--json]',
   description: [
     'LAG is the number of committed log entries that a member has yet to apply.',
+    'A second table lists the gateways. NODES is the number of members that see each one.',
     'The exit code is 5 if no reachable member leads or forwards commands to a leader.',
     '--json prints one object per member and line. Unknown values are null. The fields are:',
     '  name, address, version, term, leader, phase, storage, commitIndex, lastApplied, lastIndex',
@@ -58,6 +60,7 @@ export const command: CliCommand = {
     '  dataBytesMax     the limit of that size (dkvs config set maxmemory)',
     '  diskCheckedAtMs  when it last verified all of its files, in ms since 1970',
     '  time             on the leader: condition ("ok", "unsettled" or "ahead"), nowMs and clocks',
+    '  gateways         those connected to it: a list of id, host, ip, listen, version and clients',
     '--watch repeats this. On a terminal, it is the same as "dkvs monitor".',
   ],
   examples: [
@@ -81,7 +84,7 @@ export const command: CliCommand = {
       const linesOf = ({ reports }: Pick<View, 'reports'>) =>
         settings.flag('json')
           ? reports.map(({ status }) => JSON.stringify(status))
-          : statusTable(io, reports);
+          : [...statusTable(io, reports), ...gatewayTable(io, reports)];
       const timeoutMs = settings.duration('timeout', 1);
       const reports =
         watchMs === null

@@ -1,5 +1,6 @@
 import { unreachable } from '../../base/assert.ts';
 import { type Io, paint } from '../output/io.ts';
+import { gatewayTable } from './gateway-table.ts';
 import type { Change, MonitoredMember, View } from './observer.ts';
 import { type Column, cell, statusTable } from './status-table.ts';
 
@@ -49,6 +50,7 @@ export function screenLines(io: Io, view: View, changes: readonly Change[]): rea
     ...[...changes]
       .reverse()
       .map((change) => `${dim(clockText(change.at))}  ${changeText(change)}`),
+    ...gatewayTable(io, view.reports),
   ];
 }
 

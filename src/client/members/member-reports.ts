@@ -5,12 +5,13 @@ import { isAccessError } from '../../protocol/access-errors.ts';
 import type { TimeReport } from '../../protocol/cluster-time.ts';
 import type { LateCommits } from '../../protocol/late-commits.ts';
 import { reachableText } from '../../protocol/no-leader.ts';
-import type { FollowerStatus, Problem, Status } from '../../protocol/status.ts';
+import type { FollowerStatus, GatewayStatus, Problem, Status } from '../../protocol/status.ts';
 import type { Client } from '../client.ts';
 import { DkvsError, ReplyError, UnavailableError } from '../errors.ts';
 import { CROWDED, errorText, OTHER_CLUSTER } from '../nodes/findings.ts';
 import {
   type FieldOf,
+  gatewaysIn,
   lateCommitsIn,
   membersIn,
   type NamedMember,
@@ -75,6 +76,8 @@ export interface MemberStatus {
   readonly prefersLeader: boolean | null;
   /** What is wrong with the member, the most urgent first. */
   readonly problems: readonly Problem[] | null;
+  /** The gateways that are connected to the member. */
+  readonly gateways: readonly GatewayStatus[] | null;
 }
 
 /** More details about a member. Unknown values are null. */
@@ -478,6 +481,7 @@ export function statusIn(asked: string, fields: NodeStatus): StatusReply {
       lateCommits: lateCommitsIn(fields),
       prefersLeader: fields.flag('prefersLeader'),
       problems: problemsIn(fields),
+      gateways: gatewaysIn(fields),
     },
     details: {
       clusterId: fields.text('clusterId')?.replace(/^0+$/, '') || null,

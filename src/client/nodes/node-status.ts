@@ -1,7 +1,7 @@
 import { utf8Decode } from '../../base/utf8.ts';
 import type { TimeReport } from '../../protocol/cluster-time.ts';
 import type { LateCommits } from '../../protocol/late-commits.ts';
-import type { Status } from '../../protocol/status.ts';
+import type { GatewayStatus, Status } from '../../protocol/status.ts';
 
 /** The names of the fields of `Shape` that hold a `Value` or null. */
 export type FieldOf<Shape, Value> = string &
@@ -39,6 +39,10 @@ export class NodeStatus<Shape = Status> {
   flag(name: FieldOf<Shape, boolean>): boolean | null {
     const value = this.fields.get(name);
     return typeof value === 'boolean' ? value : null;
+  }
+
+  has(name: keyof Shape & string): boolean {
+    return this.fields.has(name);
   }
 
   /** The objects in a field that holds a list. */
@@ -79,6 +83,19 @@ export const membersIn = (status: NodeStatus): readonly NamedMember[] =>
     const announced = member.text('announced');
     return { name, address, vote: member.flag('vote'), ...(announced !== null && { announced }) };
   });
+
+/** Null from builds before 0.15. */
+export function gatewaysIn(status: NodeStatus): readonly GatewayStatus[] | null {
+  if (!status.has('gateways')) return null;
+  return status.list('gateways').map((gateway) => ({
+    id: gateway.text('id') ?? '?',
+    host: gateway.text('host') ?? '?',
+    ip: gateway.text('ip') ?? '?',
+    listen: gateway.text('listen'),
+    version: gateway.text('version') ?? '?',
+    clients: gateway.count('clients'),
+  }));
+}
 
 /** The time of the cluster in a reply to STATUS; null from followers and from builds before 0.9. */
 export function timeReportIn(status: NodeStatus): TimeReport | null {

@@ -31,6 +31,11 @@ export const gatewayMetrics: readonly Metric[] = [
     "1 while a follower forwards the commands, because the gateway can't reach the leader.",
     (stats) => Number(stats.isForwarded),
   ),
+  gauge(
+    'dkvs_gateway_node_up',
+    '1 if the member answers the gateway, at any of its addresses.',
+    ({ reached }) => Array.from(reached, ([member, answers]) => [{ member }, Number(answers)]),
+  ),
   gauge('dkvs_gateway_clients', 'Connected clients.', (stats) => stats.connections),
   gauge(
     'dkvs_gateway_clients_limit',
@@ -62,6 +67,11 @@ export const gatewayMetrics: readonly Metric[] = [
     'dkvs_gateway_connections_total',
     'Accepted connections of clients.',
     (stats) => stats.accepted,
+  ),
+  counter(
+    'dkvs_gateway_refused_connections_total',
+    'Connections that were refused at the limit of clients.',
+    (stats) => stats.refusedConnections,
   ),
   counter('dkvs_gateway_commands_total', 'Commands of clients.', (stats) => stats.commands),
   counter(

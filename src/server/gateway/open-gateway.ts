@@ -1,17 +1,22 @@
-import { randomInt } from 'node:crypto';
+import { randomBytes, randomInt } from 'node:crypto';
+import { lookup } from 'node:dns';
+import { hostname } from 'node:os';
 import { defaultLimits } from '../../base/limits.ts';
 import { Prng } from '../../base/prng.ts';
 import { settlable } from '../../base/settlable.ts';
+import { VERSION } from '../../base/version.ts';
 import { Gateway } from '../../gateway/gateway.ts';
 import { NodeClock } from '../../host/clock.ts';
 import { SharedLookup } from '../../host/lookup.ts';
 import { installNodeNative } from '../../host/native.ts';
 import { NodeNetwork } from '../../host/network.ts';
+import { RememberingNetwork } from '../../host/remembering-network.ts';
 import type { TlsFiles } from '../../host/settings/tls-options.ts';
 import type { TlsPolicy } from '../../host/tls/policy.ts';
 import { type SocketFile, UnixNetwork } from '../../host/unix-network.ts';
 import type { Log } from '../../platform/log.ts';
 import { type Accept, type Address, formatAddress, type Listener } from '../../platform/network.ts';
+import { LogThrottle } from '../../replica/reports/log-throttle.ts';
 import { acceptLogger, withDescriptors } from '../open-files.ts';
 import { loadTls, type ServerTlsFiles } from '../server-tls.ts';
 import { reportBug } from './gateway-bugs.ts';
@@ -85,9 +90,22 @@ export async function openGateway(settings: GatewaySettings): Promise<OpenGatewa
     const toClients = await policyOf(settings.listenTls, 'server');
     const limits = withDescriptors({ ...defaultLimits, clientsMax }, SOCKETS_PER_CLIENT, log);
     const clock = new NodeClock();
-    const gateway = new Gateway({
+    const idleClock = new NodeClock(false);
+    const network = new RememberingNetwork(toNodes, {
+      clock: idleClock,
+      log: new LogThrottle(log, idleClock).log,
+      resolve: lookup,
+      isUrgent: () => !gateway.isDirect,
+    });
+    const gateway: Gateway = new Gateway({
+      identity: {
+        id: randomBytes(6).toString('hex'),
+        host: hostname(),
+        listen: formatListen(settings.listen),
+        version: VERSION,
+      },
       nodes,
-      network: new NodeNetwork(() => {}, new SharedLookup(), toNodes),
+      network,
       clock,
       random: new Prng(randomInt(2 ** 48 - 1)),
       log,

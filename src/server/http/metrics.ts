@@ -1,7 +1,7 @@
 import { utf8Decode } from '../../base/utf8.ts';
 import type { Client } from '../../client/client.ts';
 import { problemsIn } from '../../client/members/node-problems.ts';
-import type { FieldOf, NodeStatus } from '../../client/nodes/node-status.ts';
+import { type FieldOf, gatewaysIn, type NodeStatus } from '../../client/nodes/node-status.ts';
 import type { TimeCondition } from '../../protocol/cluster-time.ts';
 import { LATE_CAUSES } from '../../protocol/late-commits.ts';
 import type { FollowerStatus, LatencyStats, Status } from '../../protocol/status.ts';
@@ -230,6 +230,23 @@ export const metrics: readonly Metric[] = [
   ),
   gauge('dkvs_clients', 'Connected clients.', count('clients')),
   gauge('dkvs_clients_limit', 'The limit of connected clients.', field('maxclients')),
+  gauge(
+    'dkvs_connected_gateways',
+    'Gateways that are connected to the node.',
+    ({ status }) => gatewaysIn(status)?.length ?? null,
+  ),
+  gauge(
+    'dkvs_connected_gateway_info',
+    'The machine and the build of each connected gateway; always 1.',
+    ({ status }) =>
+      (gatewaysIn(status) ?? []).map(({ host, id, ip, listen, version }) => [
+        { id, host, ip, listen: listen ?? '', version },
+        1,
+      ]),
+  ),
+  gauge('dkvs_connected_gateway_clients', 'Clients of each connected gateway.', ({ status }) =>
+    (gatewaysIn(status) ?? []).map(({ clients, host, id }) => [{ id, host }, clients]),
+  ),
   counter(
     'dkvs_connections_total',
     'Accepted connections of clients.',

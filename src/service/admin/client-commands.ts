@@ -24,6 +24,7 @@ import type {
 } from '../clients/client.ts';
 import { shownId } from '../gateway/gateway-link.ts';
 import { fits, killFilter, listFilter } from './client-filter.ts';
+import { addressShownTo } from './program-address.ts';
 import { nameError } from './setup-commands.ts';
 
 // CLIENT …: the connected clients, and what they say about themselves.
@@ -121,14 +122,18 @@ export const tracking: ConnectionHandler = ({ profile }, _services, args) => {
 };
 
 export const info: ConnectionHandler<'address', ListedClient> = (connection, services) =>
-  verbatim(`${clientLine(connection, services)}\n`);
+  verbatim(`${clientLine(connection, connection, services)}\n`);
 
 /** The client of a gateway takes the cluster for one server, which has no connections of its own. */
 const isHiddenFrom = (caller: Client, other: ListedClient): boolean =>
   caller.gateway !== null && other.isInternal;
 
 /** CLIENT LIST, made in several turns. It includes clients that connect in the meantime. */
-export const list: ConnectionHandler<'address' | 'connections'> = (connection, services, args) => {
+export const list: ConnectionHandler<'address' | 'connections', ListedClient> = (
+  connection,
+  services,
+  args,
+) => {
   const filter = listFilter(args);
   if ('kind' in filter) return filter;
   const rest = services.connections[Symbol.iterator]();
@@ -141,9 +146,9 @@ export const list: ConnectionHandler<'address' | 'connections'> = (connection, s
     for (let looked = 0; looked < CLIENTS_PER_TURN && !isLast; looked++) {
       const next = rest.next();
       isLast = next.done === true;
-      if (next.done === true || !fits(filter, next.value, services)) continue;
+      if (next.done === true || !fits(filter, connection, next.value, services)) continue;
       if (isHiddenFrom(connection, next.value)) continue;
-      lines.push(clientLine(next.value, services), '\n');
+      lines.push(clientLine(connection, next.value, services), '\n');
     }
     slices.push(lines.join(''));
     return isLast ? verbatim(slices.join('')) : null;
@@ -154,14 +159,18 @@ export const list: ConnectionHandler<'address' | 'connections'> = (connection, s
  * One line of CLIENT LIST, with Redis's fields in its order. Clients parse them as numbers, so
  * fields that DKVS doesn't measure are 0, not left out.
  */
-function clientLine(client: ListedClient, services: Services<'address'>): string {
+function clientLine(
+  caller: ListedClient,
+  client: ListedClient,
+  services: Services<'address'>,
+): string {
   const { activity } = client;
   const { profile, subscribed, transaction } = client;
   const queued = transaction.isQueueing ? transaction.queue.length : -1;
   const nowMs = services.now();
   const seconds = (sinceMs: number) => Math.max(0, Math.floor((nowMs - sinceMs) / 1000));
   return (
-    `id=${shownId(client)} addr=${formatAddress(client.remote)} ` +
+    `id=${shownId(client)} addr=${addressShownTo(caller, client)} ` +
     `laddr=${formatAddress(services.address)} fd=0 name=${profile.name} ` +
     `age=${seconds(activity.connectedMs)} idle=${seconds(activity.activeMs)} ` +
     `flags=${flagsOf(client)} db=${client.profile.database} ` +
@@ -222,7 +231,7 @@ export const kill: ConnectionHandler<'address' | 'connections', ListedClient> = 
   let killed = 0;
   for (const client of services.connections) {
     if (shownId(client) === shownId(connection) && filter.skipMe) continue;
-    if (!fits(filter, client, services) || isHiddenFrom(connection, client)) continue;
+    if (!fits(filter, connection, client, services) || isHiddenFrom(connection, client)) continue;
     killed++;
     client.socket.expel(client !== connection);
   }

@@ -14,6 +14,7 @@ import {
 } from '../../protocol/errors.ts';
 import type { ListedClient, Services } from '../clients/client.ts';
 import { shownId } from '../gateway/gateway-link.ts';
+import { hasAddress } from './program-address.ts';
 
 /** Selects clients for CLIENT LIST and CLIENT KILL. All conditions must hold. */
 export interface ClientFilter {
@@ -43,13 +44,14 @@ const anyClient = (): ClientFilter => ({
 
 export function fits(
   filter: ClientFilter,
+  caller: ListedClient,
   client: ListedClient,
   services: Services<'address'>,
 ): boolean {
   const type = client.subscribed.isEmpty ? 'normal' : 'pubsub';
   if (filter.type !== 'any' && filter.type !== type) return false;
   if (filter.ids !== null && !filter.ids.has(shownId(client))) return false;
-  if (filter.address !== null && filter.address !== formatAddress(client.remote)) return false;
+  if (filter.address !== null && !hasAddress(caller, client, filter.address)) return false;
   if (filter.user !== null && filter.user !== client.identity.name) return false;
   const { localAddress } = filter;
   if (localAddress !== null && localAddress !== formatAddress(services.address)) return false;

@@ -9,7 +9,14 @@ import { asAnnounced, asToldTo } from './client-addresses.ts';
 
 type Counters = 'fences' | 'outages' | 'stats';
 /** The parts of the node whose stats INFO shows. */
-type Counted = Counters | 'connections' | 'runId' | 'sentinel' | 'subscriptions' | 'waiting';
+type Counted =
+  | Counters
+  | 'connections'
+  | 'gateways'
+  | 'runId'
+  | 'sentinel'
+  | 'subscriptions'
+  | 'waiting';
 /** The "name:value" lines of one section. Unknown values are left out. */
 type Fields = readonly (readonly [string, string | number])[];
 
@@ -28,6 +35,7 @@ const sections: readonly Section[] = [
   ['Commandstats', ({ stats }) => stats.commands.fields],
   ['Cluster', (_services, { mode }) => [['cluster_enabled', mode === 'cluster' ? 1 : 0]]],
   ['Raft', raftFields],
+  ['Gateways', gatewayFields],
   ['Keyspace', keyspaceFields],
 ];
 
@@ -311,6 +319,14 @@ function peerFields(view: NodeView): Fields {
       `match_index=${matchIndex},lag=${view.lastIndex - matchIndex}${heard}`;
     return [`raft_peer${i}`, text] as const;
   });
+}
+
+function gatewayFields(services: Services<'gateways'>): Fields {
+  const gateways = services.gateways.list(services.now()).map((gateway, i) => {
+    const known = Object.entries(gateway).filter(([, value]) => value !== null);
+    return [`gateway${i}`, known.map((pair) => pair.join('=')).join()] as const;
+  });
+  return [['connected_gateways', gateways.length], ...gateways];
 }
 
 function keyspaceFields({ machine, view }: Services): Fields {

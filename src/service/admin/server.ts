@@ -11,7 +11,8 @@ import { asToldTo } from './client-addresses.ts';
 
 // The handlers of small commands that describe this node, such as ROLE. INFO is in info.ts.
 
-export const status: ConnectionHandler = (_connection, { view }) => bulk(statusJson(view));
+export const status: ConnectionHandler<'gateways'> = (_connection, services) =>
+  bulk(statusJson(services.view, services.gateways.list(services.now())));
 
 export const listModules: ConnectionHandler = () => array([]);
 

@@ -41,13 +41,15 @@ describe('dkvs gateway', { skip: slow }, () => {
   it('counts its clients, and refuses those above --max-clients', async (t) => {
     const rig = await GatewayRig.create(t);
     await rig.alone();
-    await rig.ready(rig.gateway('--max-clients=2'));
+    const gateway = await rig.ready(rig.gateway('--max-clients=2'));
     for (const reply of [':1', ':2']) assert.equal(await ask(rig.dial(), 'INCR n'), reply);
     const metrics = (await rig.get('/metrics')).slice('200 '.length);
     for (const line of ['clients 2', 'clients_limit 2', 'commands_total 2', 'waiting_commands 0'])
       assert.ok(metrics.includes(`\ndkvs_gateway_${line}\n`), `${line} in ${metrics}`);
     assert.equal(metrics.match(/^\w+(\{.*\})? [\d.]+$/gm)!.length, gatewayMetrics.length);
     assert.match(await text(rig.dial()), /^-ERR max number of clients/);
+    await gateway.logs(/Refuses new clients at the limit of 2/);
+    assert.match(await rig.get('/metrics'), /^dkvs_gateway_refused_connections_total 1$/m);
     if (missingTool('promtool')) return;
     const { status, stderr } = spawnSync('promtool', ['check', 'metrics'], { input: metrics });
     assert.equal(status, 0, `${stderr}`);

@@ -1,0 +1,106 @@
+import assert from 'node:assert/strict';
+import { spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtempSync } from 'node:fs';
+import { connect, type Socket } from 'node:net';
+import { hostname, tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { it, type TestContext } from 'node:test';
+import { VERSION } from '../../../src/base/version.ts';
+import type { GatewayStatus } from '../../../src/protocol/status.ts';
+import { fetchWhole } from '../../fetch-whole.ts';
+import { commitOf } from '../../releases.ts';
+import { ask } from '../../server/gateway/gateway-rig.ts';
+import { missingTool } from '../../tools.ts';
+import { until } from '../../until.ts';
+import { reservePorts } from '../ports.ts';
+import { type Command, DKVS, PATIENT, Program } from '../program.ts';
+import { buildRelease, missingRelease } from '../upgrade-build.ts';
+import { startGateway } from './gateway-program.ts';
+
+const RELEASE = commitOf('0.14');
+
+/** One node, a gateway, and one program at the gateway. */
+async function start(t: TestContext, nodeBuild: Command, gatewayBuild: Command) {
+  const ports = await reservePorts();
+  const programs: Program[] = [];
+  const sockets: Socket[] = [];
+  t.after(async () => {
+    for (const socket of sockets) socket.destroy();
+    for (const program of programs) if (!program.hasEnded) await program.end('SIGKILL');
+    ports.release();
+  });
+  const [port, listen, http] = [1, 5, 6].map((i) => ports.first + i) as [number, number, number];
+  const address = `127.0.0.1:${port}`;
+  const data = mkdtempSync(join(tmpdir(), 'dkvs-visible-'));
+  const flags = ['--name=n1', `--cluster=n1=${address}`, `--data=${data}`, `--http=${http}`];
+  const serve = async (build: Command) => {
+    const node = new Program([...build, 'serve', ...flags]);
+    programs.push(node);
+    await node.prints(/^ready /m);
+    return node;
+  };
+  const node = await serve(nodeBuild);
+  const gateway = await startGateway([address], listen, [], gatewayBuild);
+  programs.push(gateway);
+  const dial = (to: number) => {
+    sockets.push(connect(to, '127.0.0.1').on('error', () => {}));
+    return sockets.at(-1)!;
+  };
+  const program = dial(listen);
+  assert.equal(await ask(program, 'INCR n'), ':1');
+  const status = async (...more: readonly string[]) => {
+    const words = ['status', `--connect=${address}`, `--timeout=${PATIENT.DKVS_TIMEOUT}`, ...more];
+    const run = new Program([...DKVS, ...words]);
+    assert.equal(await run.ended(), 0, run.output);
+    return run.stdout;
+  };
+  const gateways = async (): Promise<readonly GatewayStatus[] | null> =>
+    JSON.parse(await status('--json')).gateways;
+  const metrics = async () => (await fetchWhole(`http://127.0.0.1:${http}/metrics`)).text;
+  const admin = () => dial(port);
+  return { admin, gateway, gateways, listen, metrics, node, program, serve, status };
+}
+
+it('a gateway works with a node of 0.14, and is visible after its upgrade', {
+  skip: missingRelease(RELEASE),
+}, async (t) => {
+  const rig = await start(t, await buildRelease(RELEASE), DKVS);
+  const { gateways, listen, program } = rig;
+  assert.equal(await gateways(), null);
+  assert.doesNotMatch(await rig.status(), /GATEWAY/);
+  await rig.node.end('SIGTERM');
+  await rig.serve(DKVS);
+  assert.equal(await ask(program, 'INCR n'), ':2');
+
+  const { id, ...shown } = (await gateways())![0]!;
+  const place = { host: hostname(), ip: '127.0.0.1', listen: `127.0.0.1:${listen}` };
+  assert.deepEqual(shown, { ...place, version: VERSION, clients: 1 });
+  const row = (await rig.status()).split('\n').at(-2)!;
+  assert.deepEqual(row.split(/ +/), [...Object.values(place), VERSION, '1', '1']);
+  assert.match(await ask(program, 'INFO gateways'), new RegExp(`gateway0:id=${id},.*clients=1,`));
+  const metrics = await rig.metrics();
+  const labels = `node="n1",id="${id}",host="${place.host}"`;
+  assert.ok(metrics.includes(`\ndkvs_connected_gateway_clients{${labels}} 1\n`), metrics);
+  assert.match(metrics, new RegExp(`^dkvs_connected_gateway_info.*version="${VERSION}"} 1$`, 'm'));
+  if (!missingTool('promtool'))
+    assert.equal(spawnSync('promtool', ['check', 'metrics'], { input: metrics }).status, 0);
+
+  const own = `127.0.0.1:${program.localPort}`;
+  assert.ok((await ask(program, 'CLIENT INFO')).includes(` addr=${own} `));
+  const closed = once(program, 'close').catch(() => {});
+  assert.equal(await ask(rig.admin(), `CLIENT KILL ${own}`), '+OK');
+  await closed;
+
+  await rig.gateway.end('SIGKILL');
+  const isForgotten = async () => /^dkvs_connected_gateways\S+ 0$/m.test(await rig.metrics());
+  await until(isForgotten, () => 'the node to forget the gateway');
+  assert.deepEqual(await gateways(), []);
+});
+
+it('a node shows a gateway of 0.14 by its address', {
+  skip: missingRelease(RELEASE),
+}, async (t) => {
+  const { status } = await start(t, DKVS, await buildRelease(RELEASE));
+  assert.match(await status(), /\n\nGATEWAY .*\n127.0.0.1 +127.0.0.1 +- +0.14.0 +- +1\n$/);
+});
