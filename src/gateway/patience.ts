@@ -9,11 +9,11 @@ import {
 } from './constants.ts';
 
 /*
- * How long the gateway tries. Every rule is here:
+ * How long the gateway tries. Whether a node has failed is decided in cluster/. All other rules are here:
  *
  *     after                                        the gateway
  *     ───────────────────────────────────────────  ─────────────────────────────────────────────
- *     STUCK_MS without a reply on a link           replaces the link, and doubles that time
+ *     STUCK_MS without a reply, except to probes   replaces the link, and doubles that time
  *     `graceMs` of an outage                       abandons a client that has closed its side
  *     HOPELESS_MS without a leader or a majority   makes a last attempt for every command
  *     HOPELESS_MS of TRYAGAIN from a working node  makes a last attempt for this client's commands

@@ -89,6 +89,11 @@ describe('after a dead gateway has left its replies in the cluster', { skip: slo
     assert.equal(script.take(1, 6000), `$${job}`);
   });
 
+  it('INFO shows how much they store', () => {
+    const [, bytes] = /gateway_reply_bytes:(\d+)/.exec(crowdedWorld().direct('INFO gateways'))!;
+    assert.ok(Number(bytes) > sessions.bytesMax && Number(bytes) < 2 * sessions.bytesMax, bytes);
+  });
+
   it("short writes and other clients' sessions don't wait", () => {
     const world = crowdedWorld();
     const program = world.program();

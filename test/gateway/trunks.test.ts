@@ -198,6 +198,36 @@ describe('a subscriber keeps its trunk', { skip: slow }, () => {
   }
 });
 
+test('a subscriber keeps its trunk while all nodes are silent, and accept no connection', {
+  skip: slow,
+}, () => {
+  const world = new GatewayWorld();
+  const subscriber = world.program();
+  subscriber.call('SUBSCRIBE news');
+  for (const { place } of world.nodes) {
+    world.network.clogOneWay(GATEWAY.host, place.host, world.scheduler.nowMs + 8000);
+    world.network.refuse(place.host, world.scheduler.nowMs + 8000);
+  }
+  world.run(9000);
+  world.direct('PUBLISH news a');
+  assert.equal(subscriber.take(), '[$message $news $a]');
+});
+
+test("a delayed write without a session doesn't run after its link was reset", {
+  skip: slow,
+}, () => {
+  const world = new GatewayWorld();
+  const program = world.program('SET k 0');
+  program.pipeline('INDB 0 SET k old');
+  world.untilSent('old', ({ place }) =>
+    world.network.clogOneWay(GATEWAY.host, place.host, world.scheduler.nowMs + 1200),
+  );
+  assert.match(program.take(), /^-UNKNOWN /);
+  assert.equal(program.call('SET k new'), '+OK');
+  world.run(2000);
+  assert.equal(program.call('GET k'), '$new');
+});
+
 describe('the commands move', { skip: slow }, () => {
   for (const way of ['both', 'lost', 'applied'] as const) {
     test(`within 0.9 s if only the gateway is cut off from the leader (${way})`, () => {

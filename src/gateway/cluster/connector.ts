@@ -21,12 +21,18 @@ interface Spare {
   isAnswered: boolean;
 }
 
+const FIRST_RETRANSMISSION_MS = 200;
+
 const NONE: Way = { kind: 'none' };
 
 /** What a connector tells its node. */
 export interface ConnectorOwner {
   readonly address: Address;
   readonly silence: Silence;
+  /** For how long the node has sent nothing. That includes the time before the unanswered probe. */
+  readonly silentMs: number;
+  /** Whether it has clients that can't move. */
+  readonly hasPinnedLinks: boolean;
   heard(): void;
   /** Called when a spare couldn't connect. */
   unreachable(): void;
@@ -132,9 +138,10 @@ export class Connector implements TrunkWatcher {
     const { spare } = this;
     const { refusal } = dialed;
     if (spare?.dialed === dialed) {
-      // TCP doubles its waits, so the next retransmission comes before the silence has doubled.
-      const { ms } = this.owner.silence;
-      spare.dueMs = Math.max(ms, Math.min(2 * ms, DEAD_MS)) + TICK_MS;
+      // TCP doubles its waits, so the next retransmission comes when the loss has lasted as long again.
+      const { silence, silentMs } = this.owner;
+      const dueMs = Math.min(silence.ms + silentMs + FIRST_RETRANSMISSION_MS, DEAD_MS + TICK_MS);
+      spare.dueMs = Math.max(silence.ms + TICK_MS, dueMs);
       spare.isAnswered = true;
     } else if (refusal !== null && this.isCurrent(dialed))
       this.way = { kind: 'separate', wasFull: refusal === `-${TOO_MANY_CLIENTS}` };
@@ -150,8 +157,8 @@ export class Connector implements TrunkWatcher {
     if (this.isCurrent(dialed)) this.reset();
     if (spare?.dialed !== dialed || spare.isAnswered) return;
     this.spare = null;
-    // The next probe will find out why.
-    if (owner.silence.ms >= DEAD_MS) this.reset();
+    // The next probe will find out why. But only the cluster knows whether subscribers can go elsewhere.
+    if (owner.silence.ms >= DEAD_MS && !owner.hasPinnedLinks) this.reset();
     else owner.unreachable();
   }
 }

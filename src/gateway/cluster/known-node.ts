@@ -81,6 +81,10 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
     return this.links.size > Number(this.probeLink !== null);
   }
 
+  get hasPinnedLinks(): boolean {
+    return [...this.links].some(({ isPinned }) => isPinned);
+  }
+
   connect(link: Link): Stream {
     this.links.add(link);
     const stream = this.connector.connect(link);

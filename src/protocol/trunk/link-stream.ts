@@ -90,9 +90,17 @@ export class LinkStream implements Stream, OutflowOwner {
     return this.distrustsLateInput && this.carrier.isInputInDoubt && this.isAttached;
   }
 
+  private get isReadable(): boolean {
+    return this.state === 'open' || this.state === 'orphaned';
+  }
+
+  /** Whether a `Reset` may still overtake the latest input, or has done so. */
+  get mayBeReset(): boolean {
+    return this.isAttached ? this.carrier.isInputInDoubt : !this.isReadable;
+  }
+
   private get mayDeliver(): boolean {
-    const isOpen = this.state === 'open' || this.state === 'orphaned';
-    return isOpen && !this.isPaused && !this.isInDoubt;
+    return this.isReadable && !this.isPaused && !this.isInDoubt;
   }
 
   private get user(): StreamHandlers {
@@ -176,6 +184,8 @@ export class LinkStream implements Stream, OutflowOwner {
     else {
       this.detach();
       this.enter('orphaned');
+      // Its reader may be waiting for the output, which is gone now.
+      this.emptied();
     }
   }
 
@@ -200,7 +210,7 @@ export class LinkStream implements Stream, OutflowOwner {
     this.open();
     while (this.heldBytes > 0 && this.mayDeliver) this.deliverHeld();
     if (this.inflow === 'ending' && this.mayDeliver) this.deliverEnd();
-    const hasDrained = this.owesDrain && this.state === 'open' && this.bufferedBytes === 0;
+    const hasDrained = this.owesDrain && this.isReadable && this.bufferedBytes === 0;
     this.owesDrain = false;
     if (hasDrained) this.user.onDrain();
     this.closeIfDone();

@@ -39,12 +39,13 @@ import { Sender } from './sender.ts';
  *    link's backlog, and the backlogs send one piece each in rotation. A `Ping` after each piece measures
  *    the network, and only as many pieces are in flight as arrive in two round trips and 100 ms
  *    (base/transfer-window.ts). So the kernel's buffers never hold seconds of data before a short write.
- * 3. **Silence means failure.** A node sends a `Pulse` while it reads, and while a long command blocks it.
+ * 3. **Silence means failure.** A node sends a `Pulse` while it reads, and while a long command blocks
+ * it.
  *    (With TLS, Node.js lets a blocked thread write only once. That also stops a leader's heartbeats.)
  * 4. **A reset can overtake late input.** TCP's reset discards the bytes that a broken network hasn't
- *    delivered, but a `Reset` frame arrives after them. Sessions make a late command harmless, except that
- *    of a relayed client. So after a silence, the node holds the input of such links until a `Ping` is
- *    answered. Every `Reset` from the time of the silence arrives before that answer, and discards it.
+ *    delivered, but a `Reset` frame arrives after them. Sessions make a late command harmless. So after a
+ *    silence, the node holds the commands without one, and all input of relayed clients, until a `Ping` is
+ *    answered. Every `Reset` from the time of the silence arrives before that answer, and discards them.
  *
  * Frames for an unknown link are dropped, because they may have crossed its `Reset`. Any other violation
  * closes the trunk. A new kind of frame needs a new version in the greeting.

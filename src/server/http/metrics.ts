@@ -247,6 +247,11 @@ export const metrics: readonly Metric[] = [
   gauge('dkvs_connected_gateway_clients', 'Clients of each connected gateway.', ({ status }) =>
     (gatewaysIn(status) ?? []).map(({ clients, host, id }) => [{ id, host }, clients]),
   ),
+  gauge(
+    'dkvs_stored_gateway_reply_bytes',
+    'Replies that are kept for the retries of gateways. Near 24 MiB, commands with long replies wait.',
+    field('gateway_reply_bytes'),
+  ),
   counter(
     'dkvs_connections_total',
     'Accepted connections of clients.',

@@ -326,7 +326,11 @@ function gatewayFields(services: Services<'gateways'>): Fields {
     const known = Object.entries(gateway).filter(([, value]) => value !== null);
     return [`gateway${i}`, known.map((pair) => pair.join('=')).join()] as const;
   });
-  return [['connected_gateways', gateways.length], ...gateways];
+  return [
+    ['connected_gateways', gateways.length],
+    ['gateway_reply_bytes', services.machine.gatewayReplyBytes],
+    ...gateways,
+  ];
 }
 
 function keyspaceFields({ machine, view }: Services): Fields {

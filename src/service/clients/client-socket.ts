@@ -166,6 +166,11 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     if (this.stream instanceof LinkStream) this.stream.distrustsLateInput = true;
   }
 
+  /** Whether the input may have been delayed by a network fault, and its gateway may have given it up. */
+  get mayBeReset(): boolean {
+    return this.stream instanceof LinkStream && this.stream.mayBeReset;
+  }
+
   // Running commands.
 
   get unparsedBytes(): number {

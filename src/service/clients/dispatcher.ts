@@ -221,9 +221,17 @@ export class Dispatcher implements RequestEntrance {
       return false;
     if (readsState(spec) && !connection.requester.owesReplies && this.awaitsWrites(args))
       return false;
-    const mustWait = delayOf(node, spec, args, connection.activity.activeMs);
+    const mustWait = this.mayBeLate(spec)
+      ? () => connection.socket.mayBeReset
+      : delayOf(node, spec, args, connection.activity.activeMs);
     if (mustWait !== null) this.delay(args, mustWait);
     return mustWait === null;
+  }
+
+  /** Whether a gateway may have given up a command that no session protects, such as INDB (trunk.ts). */
+  private mayBeLate({ name, where }: CommandSpec): boolean {
+    const isProtected = where !== 'connection' || name === 'once' || name === 'gateway';
+    return !isProtected && this.connection.socket.mayBeReset;
   }
 
   /** Delays the command until this node has applied the client's writes. @returns false if it has */

@@ -13,6 +13,10 @@ const PULSE_MS = 100;
 const LATE_MS = 500;
 /** A trunk may borrow this share of the clients' memory that is free below half of their limit. */
 const OFFERED_SHARE = 1 / 4;
+/** Like a socket's buffer in the kernel, so much of a trunk's output counts for no client. Otherwise a
+ *  congested trunk would hold more than any of its links, and be the first to go when memory is full. */
+const FREE_BYTES_PER_LINK = 4096;
+const FREE_BYTES_MAX = 1024 * 1024;
 
 /** What all trunks need of their node. */
 export interface TrunkNode {
@@ -127,7 +131,8 @@ export class AcceptedTrunk implements StreamHandlers, TrunkOwner {
   flush(): void {
     const { trunk } = this;
     trunk.flush();
-    this.charge(trunk.isClosed ? 0 : trunk.sender.unsentBytes);
+    const freeBytes = Math.min(trunk.linkCount * FREE_BYTES_PER_LINK, FREE_BYTES_MAX);
+    this.charge(trunk.isClosed ? 0 : Math.max(0, trunk.sender.unsentBytes - freeBytes));
   }
 
   private charge(bytes: number): void {
@@ -166,7 +171,8 @@ export class AcceptedTrunk implements StreamHandlers, TrunkOwner {
   onBytes(chunk: Uint8Array): void {
     const { trunk } = this;
     const nowMs = this.trunks.node.clock.now();
-    if (nowMs - this.readAtMs > LATE_MS) trunk.doubtInput();
+    // A node that is always busy must still come to the end of a doubt.
+    if (nowMs - this.readAtMs > LATE_MS && !trunk.isInputInDoubt) trunk.doubtInput();
     this.readAtMs = nowMs;
     if (nowMs - this.pulsedAtMs >= PULSE_MS) {
       this.pulsedAtMs = nowMs;

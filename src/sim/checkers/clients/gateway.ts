@@ -57,7 +57,8 @@ export class GatewayChecker extends CommandChecker {
     const write = this.writes.get(this.runHistory.interner.internOperation(args));
     if (write === undefined) return;
     const { nowMs } = this.runHistory.world;
-    write.leftAtMs = nowMs - invokedAtMs > GIVES_UP_AFTER_MS + NOTICE_MS ? nowMs : nowMs + SCRIPT_MS;
+    write.leftAtMs =
+      nowMs - invokedAtMs > GIVES_UP_AFTER_MS + NOTICE_MS ? nowMs : nowMs + SCRIPT_MS;
   }
 
   protected override firstApplied(command: InternedCommand, index: number, node: SimNode): void {
