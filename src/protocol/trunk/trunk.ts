@@ -44,8 +44,8 @@ import { Sender } from './sender.ts';
  *    (With TLS, Node.js lets a blocked thread write only once. That also stops a leader's heartbeats.)
  * 4. **A reset can overtake late input.** TCP's reset discards the bytes that a broken network hasn't
  *    delivered, but a `Reset` frame arrives after them. Sessions make a late command harmless. So after a
- *    silence, the node holds the commands without one, and all input of relayed clients, until a `Ping` is
- *    answered. Every `Reset` from the time of the silence arrives before that answer, and discards them.
+ *    silence, the node holds the commands without one, and all input of relayed clients, until a `Ping`
+ *    is answered. Every `Reset` from the time of the silence arrives before that, and discards them.
  *
  * Frames for an unknown link are dropped, because they may have crossed its `Reset`. Any other violation
  * closes the trunk. A new kind of frame needs a new version in the greeting.
