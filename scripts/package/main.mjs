@@ -1,6 +1,7 @@
-// `npm run package` writes the npm package, and a Debian package with the same content.
+// `npm run package` writes the npm package, a Debian package with the same content, and their checksums.
 
 import { execFileSync } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import process from 'node:process';
@@ -37,6 +38,11 @@ export function writePackages(root, folder) {
     releaseTime(root),
   );
   writeFileSync(join(folder, name), bytes);
+  const checksums = [filename, name].map((file) => {
+    const hash = createHash('sha256').update(readFileSync(join(folder, file)));
+    return `${hash.digest('hex')}  ${file}\n`;
+  });
+  writeFileSync(join(folder, 'SHA256SUMS'), checksums.join(''));
   return { tarball: join(folder, filename), deb: join(folder, name) };
 }
 
