@@ -1,5 +1,6 @@
-# For a tag such as v1.2.3: attaches the npm package and the Debian package to its release, and pushes the
-# image to the repository's registry. It runs no tests, so tag only a commit that has passed .ci/run --release.
+# For a tag such as v1.2.3: attaches the npm package, the Debian package and their checksums to its release, and
+# pushes an image for x86-64 and ARM to the repository's registry. It runs no tests, so tag only a commit that has
+# passed .ci/run --release.
 name: Release
 
 on:
@@ -38,7 +39,12 @@ jobs:
 
   image:
     needs: packages
-    runs-on: ubuntu-latest
+    strategy:
+      matrix:
+        include:
+          - { architecture: amd64, runner: ubuntu-latest }
+          - { architecture: arm64, runner: ubuntu-24.04-arm }
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 20
     permissions:
       contents: read
@@ -50,17 +56,33 @@ jobs:
       - name: Build and push
         env:
           TOKEN: ${{ github.token }}
+          ARCHITECTURE: ${{ matrix.architecture }}
         run: |
-          image="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}"
+          image="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}-$ARCHITECTURE"
           docker build --file examples/Containerfile --tag "$image" \
             --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" .
           docker run --rm --entrypoint dkvs "$image" --version
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
           docker push "$image"
 
+  image-index:
+    needs: image
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    permissions:
+      packages: write
+    steps:
+      - name: Give both images one tag
+        env:
+          TOKEN: ${{ github.token }}
+        run: |
+          image="ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}"
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$TOKEN"
+          docker buildx imagetools create --tag "$image" "$image-amd64" "$image-arm64"
+
   # A job of its own, so that no development tool runs with the right to write to the repository.
   attach:
-    needs: [packages, image]
+    needs: [packages, image-index]
     runs-on: ubuntu-latest
     timeout-minutes: 10
     permissions:
@@ -75,9 +97,9 @@ jobs:
           GH_REPO: ${{ github.repository }}
         run: |
           if gh release view "$GITHUB_REF_NAME" > /dev/null; then
-            gh release upload "$GITHUB_REF_NAME" --clobber ./*.tgz ./*.deb
+            gh release upload "$GITHUB_REF_NAME" --clobber ./*.tgz ./*.deb SHA256SUMS
           else
             [[ $GITHUB_REF_NAME == *-* ]] && prerelease=true || prerelease=false
-            gh release create "$GITHUB_REF_NAME" --verify-tag --prerelease="$prerelease" ./*.tgz ./*.deb \
+            gh release create "$GITHUB_REF_NAME" --verify-tag --prerelease="$prerelease" ./*.tgz ./*.deb SHA256SUMS \
               --notes "See the [changelog]($GITHUB_SERVER_URL/$GH_REPO/blob/$GITHUB_REF_NAME/CHANGELOG.md)."
           fi
