@@ -1,9 +1,9 @@
 import { DATABASES } from '../base/limits.ts';
 import { Client, type ClientOptions } from '../client/client.ts';
-import { parseTarget } from '../client/cluster-url.ts';
 import type { Login } from '../client/transport.ts';
 import { commandTransport } from '../host/client-transport.ts';
 import { usageError } from '../host/exit.ts';
+import { connectTarget } from '../host/settings/connect-target.ts';
 import { type OptionSpec, option } from '../host/settings/options.ts';
 import type { Settings } from '../host/settings/settings.ts';
 import { clientTls, tlsOptions } from '../host/settings/tls-options.ts';
@@ -47,7 +47,7 @@ export const databaseOption: OptionSpec = option(
 export function databaseOf(settings: Settings): number | undefined {
   const { name } = databaseOption;
   const given = settings.has(name) ? settings.count(name, 0, DATABASES - 1) : undefined;
-  return settings.isTyped(name) ? given : (parseTarget(settings.text('connect')).database ?? given);
+  return settings.isTyped(name) ? given : (connectTarget(settings).database ?? given);
 }
 
 /** The one database that an export or import is about; null if none is named. Many URLs end with /0 by
@@ -64,7 +64,7 @@ export const connectOptions: readonly OptionSpec[] = [
 
 /** The addresses in --connect. @throws CliError if there are none. */
 export function nodesOf(settings: Settings): readonly string[] {
-  const { nodes } = parseTarget(settings.text('connect'));
+  const { nodes } = connectTarget(settings);
   if (nodes.length > 0) return nodes;
   throw usageError('--connect names no node', 'for example: --connect 127.0.0.1:7001');
 }
@@ -78,7 +78,7 @@ export interface Security {
 
 /** Combines the flags for TLS and the login with what a URL in --connect says. @throws CliError */
 export async function securityOf(settings: Settings, io: Io): Promise<Security> {
-  const target = parseTarget(settings.text('connect'));
+  const target = connectTarget(settings);
   const inUrl = target.security;
   const tls = await clientTls(settings);
   if (inUrl.tls && tls === false && settings.isTyped('tls')) {

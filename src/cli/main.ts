@@ -6,7 +6,12 @@ import { hasOtherSettings } from '../host/settings/environment.ts';
 import type { OptionSpec } from '../host/settings/options.ts';
 import { exactArguments } from '../host/settings/process-text.ts';
 import { checkPaths, commonOptions, resolveSettings } from '../host/settings/settings.ts';
-import { checkShortHelp, connectHint, misplacedUrlHint } from './arguments/address-flags.ts';
+import {
+  addressFlagOf,
+  checkShortHelp,
+  connectHint,
+  misplacedUrlHint,
+} from './arguments/address-flags.ts';
 import {
   argumentText,
   firstUnknownFlag,
@@ -61,7 +66,7 @@ export async function main(
   }
 }
 
-/** Points to --connect if a command that takes it has failed with a URL, or a flag such as `-p 7001`. */
+/** Points to --connect or --listen if a command that connects has failed with a URL, or a flag such as `-p 7001`. */
 async function withConnectHint(
   error: unknown,
   argv: readonly Argument[],
@@ -70,16 +75,14 @@ async function withConnectHint(
   // After an unknown outcome, the error's own hint matters more.
   if (!(error instanceof CliError) || error.exitCode === ExitCode.Unknown) return error;
   const words = argv.map(argumentText);
-  const hint = connectHint(words) || misplacedUrlHint(words, error.message);
-  if (hint === '') return error;
+  const urlHint = misplacedUrlHint(words, error.message);
+  if (connectHint(words) === '' && urlHint === '') return error;
   const all = await table.all();
   const [command] = words.flatMap((word) => all.filter(({ name }) => name === word.toLowerCase()));
-  if (command !== undefined && !connects(command)) return error;
-  return new CliError(error.exitCode, error.message, hint);
+  const flag = command === undefined ? 'connect' : addressFlagOf(command.options);
+  if (flag === null) return error;
+  return new CliError(error.exitCode, error.message, connectHint(words, flag) || urlHint);
 }
-
-const connects = ({ options }: CliCommand): boolean =>
-  options.some(({ name }) => name === 'connect');
 
 interface Call {
   readonly command: CliCommand;
@@ -100,7 +103,7 @@ async function callOf(
   const isShortHelp = name === '-h' && connectHint(texts) === '';
   if (isShortHelp || (texts[0] === '--help' && !(await isCommand(name, table)))) {
     const all = await table.all();
-    checkShortHelp(texts, ['help', 'version', 'data', ...all.map((one) => one.name)], true);
+    checkShortHelp(texts, ['help', 'version', 'data', ...all.map((one) => one.name)], 'connect');
     return overview(all);
   }
   if (name === '-V' || name === 'version' || texts.slice(0, at).includes('--version'))
@@ -117,7 +120,7 @@ async function callOf(
   const rest = [...argv.slice(0, at), ...argv.slice(at + 1)];
   const { flags, positionals: words } = argumentsOf(command, rest, specs);
   if (flags.has('help')) {
-    checkShortHelp(rest.map(argumentText), command.actions ?? [], connects(command));
+    checkShortHelp(rest.map(argumentText), command.actions ?? [], addressFlagOf(command.options));
     return commandHelp(command);
   }
   const invalid = words.find((word) => typeof word !== 'string');

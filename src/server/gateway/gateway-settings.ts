@@ -1,6 +1,7 @@
 import { type Address, formatAddress, parseAddress } from '../../client/address.ts';
-import { type ClusterTarget, parseTarget } from '../../client/cluster-url.ts';
+import type { ClusterTarget } from '../../client/cluster-url.ts';
 import { usageError } from '../../host/exit.ts';
+import { connectTarget } from '../../host/settings/connect-target.ts';
 import { flag, type OptionSpec, option } from '../../host/settings/options.ts';
 import type { Settings } from '../../host/settings/settings.ts';
 import { type TlsFiles, tlsFilesOf, tlsOptions } from '../../host/settings/tls-options.ts';
@@ -34,7 +35,7 @@ export const gatewayOptions: readonly OptionSpec[] = [
 
 /** Checks and collects the settings of a gateway. @throws CliError */
 export function gatewaySettings(settings: Settings, log: Log): GatewaySettings {
-  const target = parseTarget(settings.text('connect'));
+  const target = connectTarget(settings);
   const gateway = {
     nodes: nodesOf(target),
     tls: nodeTlsOf(settings, target),

@@ -58,6 +58,14 @@ describe('the settings of a gateway', () => {
     });
   }
 
+  it('take the nodes as --cluster spells them', () => {
+    assert.deepEqual(settingsOf('--connect=n1=db1:7001,n-2=[::1]:7002@17002,db3:7003').nodes, [
+      { host: 'db1', port: 7001 },
+      { host: '::1', port: 7002 },
+      { host: 'db3', port: 7003 },
+    ]);
+  });
+
   it('require TLS to the nodes of a rediss URL', () => {
     const { tls, listenTls } = settingsOf('--connect=rediss://db1:7001 --tls=optional --tls-ca=e');
     assert.deepEqual([tls, listenTls], [{ mode: 'required', files: { ca: 'e' } }, null]);
