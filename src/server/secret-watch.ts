@@ -56,7 +56,7 @@ export class SecretWatch {
 }
 
 /** A pipe gives its contents only once. */
-function canBeReadAgain(file: string | null | undefined): file is string {
+export function canBeReadAgain(file: string | null | undefined): file is string {
   try {
     return typeof file === 'string' && statSync(file).isFile();
   } catch {

@@ -1,5 +1,6 @@
 import { ExitCode, usageError } from '../../host/exit.ts';
 import { StartNotice } from '../../host/systemd.ts';
+import { reportChangesOnReload } from '../../server/changed-settings.ts';
 import { gatewayOptions } from '../../server/gateway/gateway-settings.ts';
 import { runGateway } from '../../server/gateway/run-gateway.ts';
 import { linesLost } from '../../server/log-lines.ts';
@@ -43,6 +44,7 @@ const gatewayCommand: CliCommand = {
     onLostLogLines((count, reason) => log(linesLost(count, reason)));
     const stops = new StopRequests(io, false);
     const notice = new StartNotice(io.env, log);
+    const endReports = reportChangesOnReload(settings, log);
     try {
       const ready = (address: string) => {
         notice.send();
@@ -50,6 +52,7 @@ const gatewayCommand: CliCommand = {
       };
       return (await runGateway(settings, log, stops, ready)) ? ExitCode.Ok : ExitCode.Other;
     } finally {
+      endReports();
       notice.cancel();
       stops.release();
     }

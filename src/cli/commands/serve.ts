@@ -1,10 +1,13 @@
 import { formatAddress } from '../../client/address.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
+import { shellWord } from '../../host/quoting.ts';
 import type { Settings } from '../../host/settings/settings.ts';
 import { ownService, StartNotice } from '../../host/systemd.ts';
+import { reportChangesOnReload } from '../../server/changed-settings.ts';
 import { adviseJoin, explained } from '../../server/joining/join-advice.ts';
 import { linesLost } from '../../server/log-lines.ts';
 import { LOG_LEVELS } from '../../server/log-output.ts';
+import { StartError } from '../../server/open-server.ts';
 import { isBug, prepareNode, runNode } from '../../server/run-node.ts';
 import {
   CONNECT,
@@ -56,6 +59,7 @@ export function serveCommand(startServer: StartServer): CliCommand {
       const stops = new StopRequests(io, settings.flag('supervised'));
       // A supervised node has only inherited the environment of a service.
       const notice = new StartNotice(serve.isSupervised ? {} : io.env, serve.log);
+      const endReports = reportChangesOnReload(settings, serve.log);
       try {
         const isClean = await runNode(serve, startServer, {
           stops,
@@ -71,6 +75,7 @@ export function serveCommand(startServer: StartServer): CliCommand {
       } catch (error) {
         throw failureOf(error, serve, settings, io);
       } finally {
+        endReports();
         notice.cancel();
         stops.release();
       }
@@ -84,7 +89,13 @@ export const command = longRunning(serveCommand(startServer), 'continue');
  *  stack. */
 function failureOf(error: unknown, serve: ServeSettings, settings: Settings, io: Io): unknown {
   if (!(error instanceof Error) || isBug(error) || error instanceof CliError) return error;
-  return new CliError(ExitCode.Other, explained(error, serve, settings, ownService(io.env)));
+  const service = ownService(io.env);
+  const message = explained(error, serve, settings, service);
+  const isRemoved = error instanceof StartError && error.failure.code === 'removed';
+  if (service === null || !isRemoved) return new CliError(ExitCode.Other, message);
+  // The units of all versions restart a node after any other exit code.
+  const hint = `The service stays stopped. To retire the node instead: systemctl disable ${shellWord(service)}`;
+  return new CliError(ExitCode.Usage, message, hint);
 }
 
 function obeySupervisor(server: RunningServer, io: Io): void {

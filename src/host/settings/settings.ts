@@ -18,14 +18,35 @@ export const commonOptions: readonly OptionSpec[] = [
 
 const defaultSource = (name: string): string => `the default of --${name}`;
 
+export interface ConfigSource {
+  readonly file: string;
+  /** The settings that a new start would have. @throws CliError */
+  readAgain(): Settings;
+}
+
 export class Settings {
   private readonly values: ReadonlyMap<string, Value>;
   private readonly specs: readonly OptionSpec[];
+  /** The configuration file; null if there is none. */
+  readonly source: ConfigSource | null;
 
-  /** @param specs the definitions of the settings, which only `offers`, `paths` and `flagsWithout` need */
-  constructor(values: ReadonlyMap<string, Value>, specs: readonly OptionSpec[] = []) {
+  /** @param specs the definitions of the settings, which only `offers`, `paths`, `flagsWithout` and
+   *  `differencesTo` need */
+  constructor(
+    values: ReadonlyMap<string, Value>,
+    specs: readonly OptionSpec[] = [],
+    source: ConfigSource | null = null,
+  ) {
     this.values = values;
     this.specs = specs;
+    this.source = source;
+  }
+
+  /** The names of the settings that have a different value there. */
+  differencesTo(other: Settings): readonly string[] {
+    return this.specs
+      .map(({ name }) => name)
+      .filter((name) => JSON.stringify(this.texts(name)) !== JSON.stringify(other.texts(name)));
   }
 
   has(name: string): boolean {
@@ -208,7 +229,8 @@ export function resolveSettings(
     values.set(name, repeats ? { text, texts: texts!, source } : { text, source });
   }
   const own = specs.filter((spec) => !commonOptions.includes(spec));
-  return new Settings(values, own);
+  const readAgain = () => resolveSettings(specs, known, flags, env);
+  return new Settings(values, own, file ? { file, readAgain } : null);
 }
 
 /** Checks that no path is empty, which Node.js would often take for the working directory.
