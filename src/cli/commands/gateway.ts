@@ -1,4 +1,5 @@
 import { ExitCode, usageError } from '../../host/exit.ts';
+import { inheritedSockets } from '../../host/inherited-sockets.ts';
 import { StartNotice } from '../../host/systemd.ts';
 import { reportChangesOnReload } from '../../server/changed-settings.ts';
 import { gatewayOptions } from '../../server/gateway/gateway-settings.ts';
@@ -24,6 +25,7 @@ const gatewayCommand: CliCommand = {
     '--listen-cert. Changed certificate files are loaded without a restart.',
     'An address other than loopback needs --listen-cert, and with --tls-cert also --listen-ca. Each',
     'client takes two open files, and counts towards --max-clients of the leader.',
+    'Under systemd, it serves the addresses of its socket unit in place of the default of --listen.',
     'With --http, /health/live passes while the gateway runs, /health/ready while it can reach a leader,',
     'and /metrics is for Prometheus.',
     'Prints `ready gateway ADDRESS` on standard output when programs can connect, even if the cluster is',
@@ -46,11 +48,12 @@ const gatewayCommand: CliCommand = {
     const notice = new StartNotice(io.env, log);
     const endReports = reportChangesOnReload(settings, log);
     try {
-      const ready = (address: string) => {
-        notice.send();
-        io.stdout.write(`ready gateway ${address}\n`);
-      };
-      return (await runGateway(settings, log, stops, ready)) ? ExitCode.Ok : ExitCode.Other;
+      const isClean = await runGateway(settings, inheritedSockets(io.env), log, stops, {
+        listens: (address) => io.stdout.write(`ready gateway ${address}\n`),
+        // At a boot, the network may come up after the gateway. Programs shouldn't start before that.
+        serves: () => notice.send(),
+      });
+      return isClean ? ExitCode.Ok : ExitCode.Other;
     } finally {
       endReports();
       notice.cancel();

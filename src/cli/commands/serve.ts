@@ -92,8 +92,9 @@ function failureOf(error: unknown, serve: ServeSettings, settings: Settings, io:
   const service = ownService(io.env);
   const message = explained(error, serve, settings, service);
   const isRemoved = error instanceof StartError && error.failure.code === 'removed';
-  if (service === null || !isRemoved) return new CliError(ExitCode.Other, message);
-  // The units of all versions restart a node after any other exit code.
+  // A script may rely on the usual code, so a unit has to ask for the one after which it doesn't restart.
+  const staysStopped = isRemoved && service !== null && io.env['STAY_STOPPED_IF_REMOVED'] === '1';
+  if (!staysStopped) return new CliError(ExitCode.Other, message);
   const hint = `The service stays stopped. To retire the node instead: systemctl disable ${shellWord(service)}`;
   return new CliError(ExitCode.Usage, message, hint);
 }

@@ -1,6 +1,7 @@
 import { type Address, formatAddress, parseAddress } from '../../client/address.ts';
 import type { ClusterTarget } from '../../client/cluster-url.ts';
 import { usageError } from '../../host/exit.ts';
+import type { InheritedSocket } from '../../host/inherited-sockets.ts';
 import { connectTarget } from '../../host/settings/connect-target.ts';
 import { flag, type OptionSpec, option } from '../../host/settings/options.ts';
 import type { Settings } from '../../host/settings/settings.ts';
@@ -9,6 +10,7 @@ import type { Log, LogLine } from '../../platform/log.ts';
 import type { ServerTlsFiles } from '../server-tls.ts';
 import { isLoopback } from '../settings/member-addresses.ts';
 import { clientsMaxOf, logLevelOption, maxClientsOption } from '../settings/serve-settings.ts';
+import type { Endpoint } from './gateway-listeners.ts';
 import type { GatewaySettings } from './open-gateway.ts';
 
 /** The options of `dkvs gateway`, besides `--connect`. */
@@ -34,7 +36,11 @@ export const gatewayOptions: readonly OptionSpec[] = [
 ];
 
 /** Checks and collects the settings of a gateway. @throws CliError */
-export function gatewaySettings(settings: Settings, log: Log): GatewaySettings {
+export function gatewaySettings(
+  settings: Settings,
+  log: Log,
+  sockets: readonly InheritedSocket[] = [],
+): GatewaySettings {
   const target = connectTarget(settings);
   const gateway = {
     nodes: nodesOf(target),
@@ -44,15 +50,21 @@ export function gatewaySettings(settings: Settings, log: Log): GatewaySettings {
     clientsMax: clientsMaxOf(settings),
     log,
   };
-  const { listen, listenTls } = gateway;
-  if ('path' in listen) {
-    if (listenTls !== null)
-      throw usageError('a Unix socket has no TLS', 'restrict it with --socket-mode instead');
-  } else if (!settings.flag('insecure') && !isLoopback(listen.host))
-    refuseOpenPort(listen, gateway);
+  const check = (endpoint: Endpoint) => {
+    if ('path' in endpoint) {
+      if (gateway.listenTls !== null)
+        throw usageError('a Unix socket has no TLS', 'restrict it with --socket-mode instead');
+    } else if (!settings.flag('insecure') && !isLoopback(endpoint.host))
+      refuseOpenPort(endpoint, gateway);
+  };
+  check(gateway.listen);
   const { database, loneWord, security } = target;
   if (database || loneWord || security.user || security.password) log(IGNORED_LOGIN);
-  return gateway;
+  if (sockets.length === 0) return gateway;
+  return {
+    ...gateway,
+    inherited: { sockets, isListenDefault: settings.isDefault('listen'), check },
+  };
 }
 
 /** A URL with a login isn't refused, because other commands may share its variable. */

@@ -1,5 +1,6 @@
 import { version } from '../../host/build-version.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
+import type { InheritedSocket } from '../../host/inherited-sockets.ts';
 import { SOCKET_PATH_BYTES_MAX } from '../../host/lock/beacon.ts';
 import type { Settings } from '../../host/settings/settings.ts';
 import type { Log, LogLine } from '../../platform/log.ts';
@@ -9,33 +10,45 @@ import { stopped, stopping } from '../log-lines.ts';
 import type { NodeOwner } from '../run-node.ts';
 import { httpAddressOf } from '../settings/serve-settings.ts';
 import { openGatewayHttp } from './gateway-http.ts';
+import { formatListen, ListenError } from './gateway-listeners.ts';
 import { gatewaySettings } from './gateway-settings.ts';
-import { formatListen, type GatewaySettings, ListenError, openGateway } from './open-gateway.ts';
+import { type GatewaySettings, openGateway } from './open-gateway.ts';
+
+const LOOK_MS = 50;
 
 /**
  * The life of `dkvs gateway`, from its settings to its stop.
- * @param ready called when programs can connect, even if the cluster is down
+ * @param events `listens` is called when programs can connect, even if the cluster is down, and `serves`
+ *   when the gateway has first reached a leader
  * @returns false if the stop was cut short
  * @throws CliError if it can't start
  */
 export async function runGateway(
   given: Settings,
+  sockets: readonly InheritedSocket[],
   log: Log,
   stops: NodeOwner<unknown>['stops'],
-  ready: (address: string) => void,
+  events: { listens(address: string): void; serves(): void },
 ): Promise<boolean> {
   const httpAddress = httpAddressOf(given);
   const stopTimeoutMs = given.duration('stop-timeout', 1);
-  const settings = gatewaySettings(given, log);
+  const settings = gatewaySettings(given, log, sockets);
   const open = await openGateway(settings).catch((error) => {
     throw error instanceof ListenError ? listenFailure(settings, error.code) : error;
   });
   let http: HttpServer | null = null;
+  let looks: NodeJS.Timeout | undefined;
   try {
     http = httpAddress && (await openGatewayHttp(httpAddress, open));
-    log(starting(settings));
+    const clients = open.endpoints.map(formatListen).join();
+    log(starting(settings, clients));
     open.gateway.start();
-    ready(formatListen(settings.listen));
+    events.listens(clients);
+    looks = setInterval(() => {
+      if (open.gateway.whyNotReady !== null) return;
+      clearInterval(looks);
+      events.serves();
+    }, LOOK_MS);
     log(stopping(await stops.first));
     // A successor can have both ports while this process finishes its commands.
     http?.close();
@@ -43,13 +56,13 @@ export async function runGateway(
     log(isClean ? stopped('Stopped') : CUT_SHORT);
     return isClean;
   } finally {
+    clearInterval(looks);
     http?.close();
     open.close();
   }
 }
 
-function starting({ listen, listenTls, nodes: addresses, tls }: GatewaySettings): LogLine {
-  const clients = formatListen(listen);
+function starting({ listenTls, nodes: addresses, tls }: GatewaySettings, clients: string): LogLine {
   const nodes = addresses.map(formatAddress).join();
   const security = (files: object | null) => (files === null ? 'without TLS' : 'with TLS');
   return {
@@ -72,6 +85,9 @@ type Problems = Readonly<Record<string, readonly [reason: string, remedy: string
 
 const ELSEWHERE = 'choose another address with --listen';
 
+const IN_SOCKET_UNIT =
+  'remove the setting "listen", and set ListenStream instead: systemctl edit dkvs-gateway.socket';
+
 const PORT_PROBLEMS: Problems = {
   EADDRINUSE: ['the port is in use', `stop the Redis or gateway that has it, or ${ELSEWHERE}`],
   EACCES: ['this process may not use the port', 'choose a port above 1023 with --listen'],
@@ -85,9 +101,9 @@ const SOCKET_PROBLEMS: Problems = {
   ENAMETOOLONG: [`the path is longer than ${SOCKET_PATH_BYTES_MAX} bytes`, ELSEWHERE],
 };
 
-function listenFailure({ listen }: GatewaySettings, code: string): CliError {
+function listenFailure({ inherited, listen }: GatewaySettings, code: string): CliError {
   const problems = 'path' in listen ? SOCKET_PROBLEMS : PORT_PROBLEMS;
   const [reason, remedy] = problems[code] ?? [code, ELSEWHERE];
   const message = `the gateway can't listen at ${formatListen(listen)}: ${reason}`;
-  return new CliError(ExitCode.Other, message, remedy);
+  return new CliError(ExitCode.Other, message, inherited === undefined ? remedy : IN_SOCKET_UNIT);
 }
