@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import * as net from 'node:net';
 import { CLOSES_PER_PASS, HANDSHAKES_PER_PASS } from '../base/shares.ts';
 import {
@@ -12,7 +13,7 @@ import {
 import { NodeClock } from './clock.ts';
 import { ConnectionWork, type Pacer } from './connection-work.ts';
 import { Dial } from './dial.ts';
-import { NodeListener } from './listener.ts';
+import { BACKLOG, NodeListener } from './listener.ts';
 import { SharedLookup } from './lookup.ts';
 import { idleClock, pauseAwareClock } from './pause-aware-clock.ts';
 import { realTimers } from './real-timers.ts';
@@ -75,6 +76,13 @@ export class NodeNetwork implements Network {
 
   listen(address: Address, accept: Accept, done: (error: string | null) => void): Listener {
     return new NodeListener(address, this.names, () => this.makeServer(accept), done);
+  }
+
+  /** Accepts connections at an inherited socket. @throws Error with a code */
+  async adopt(descriptor: number, accept: Accept): Promise<net.Server> {
+    const server = this.makeServer(accept);
+    await once(server.listen({ fd: descriptor }, BACKLOG), 'listening');
+    return server;
   }
 
   protected makeServer(accept: Accept): net.Server {

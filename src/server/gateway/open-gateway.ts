@@ -3,23 +3,23 @@ import { lookup } from 'node:dns';
 import { hostname } from 'node:os';
 import { defaultLimits } from '../../base/limits.ts';
 import { Prng } from '../../base/prng.ts';
-import { settlable } from '../../base/settlable.ts';
 import { VERSION } from '../../base/version.ts';
 import { Gateway } from '../../gateway/gateway.ts';
 import { NodeClock } from '../../host/clock.ts';
-import { SharedLookup } from '../../host/lookup.ts';
 import { installNodeNative } from '../../host/native.ts';
-import { NodeNetwork } from '../../host/network.ts';
 import { RememberingNetwork } from '../../host/remembering-network.ts';
 import type { TlsFiles } from '../../host/settings/tls-options.ts';
-import type { TlsPolicy } from '../../host/tls/policy.ts';
-import { type SocketFile, UnixNetwork } from '../../host/unix-network.ts';
-import type { Log } from '../../platform/log.ts';
-import { type Accept, type Address, formatAddress, type Listener } from '../../platform/network.ts';
+import type { Address } from '../../platform/network.ts';
 import { LogThrottle } from '../../replica/reports/log-throttle.ts';
-import { acceptLogger, withDescriptors } from '../open-files.ts';
+import { withDescriptors } from '../open-files.ts';
 import { loadTls, type ServerTlsFiles } from '../server-tls.ts';
 import { reportBug } from './gateway-bugs.ts';
+import {
+  type Endpoint,
+  formatListen,
+  GatewayListeners,
+  type ListenSettings,
+} from './gateway-listeners.ts';
 
 /** Each client has its own connection to a node. */
 const SOCKETS_PER_CLIENT = 2;
@@ -30,20 +30,19 @@ const CLOSING_MS = 500;
 /** systemd starts the next gateway only when this one has ended. Elsewhere, it may need the port now. */
 const successorWaits = (): boolean => 'INVOCATION_ID' in process.env;
 
-export interface GatewaySettings {
+export interface GatewaySettings extends ListenSettings {
   readonly nodes: readonly Address[];
   /** TLS to the nodes; null if they have none. */
   readonly tls: TlsFiles | null;
-  readonly listen: Address | SocketFile;
   /** TLS for the clients at a TCP port; null if they connect without it. */
   readonly listenTls: ServerTlsFiles | null;
   readonly clientsMax: number;
-  readonly log: Log;
 }
 
 /** A gateway that listens. Its clients wait until `gateway.start()`. */
 export interface OpenGateway {
   readonly gateway: Pick<Gateway, 'start' | 'stats' | 'whyNotReady'>;
+  readonly endpoints: readonly Endpoint[];
   /** Lower than the setting if the process may not open enough files. */
   readonly clientsMax: number;
   /**
@@ -54,19 +53,6 @@ export interface OpenGateway {
   /** Ends all connections immediately. */
   close(): void;
 }
-
-export class ListenError extends Error {
-  /** The operating system's error code. */
-  readonly code: string;
-
-  constructor(code: string) {
-    super(code);
-    this.code = code;
-  }
-}
-
-export const formatListen = (listen: GatewaySettings['listen']): string =>
-  'path' in listen ? listen.path : formatAddress(listen);
 
 /**
  * Opens a gateway on real sockets and time, for `dkvs gateway` and `dkvs cluster`.
@@ -113,8 +99,9 @@ export async function openGateway(settings: GatewaySettings): Promise<OpenGatewa
       limits,
     });
     cleanUps.push(() => gateway.close());
-    const listener = await openListener(settings, toClients, gateway.accept);
-    cleanUps.push(() => listener.close());
+    const listeners = new GatewayListeners(settings, toClients);
+    cleanUps.push(() => listeners.close());
+    await listeners.open(gateway.accept);
     const stop = (timeoutMs: number) =>
       new Promise<boolean>((resolve) => {
         const timer = setTimeout(resolve, timeoutMs, false);
@@ -122,31 +109,15 @@ export async function openGateway(settings: GatewaySettings): Promise<OpenGatewa
         const closeAtMs = clock.now() + Math.max(timeoutMs - CLOSING_MS, timeoutMs / 2);
         const patienceMs = successorWaits() ? closeAtMs - clock.now() - CLOSING_MS : 0;
         gateway.awaitTransactions(patienceMs, () => {
-          listener.close();
-          gateway.stop(() => resolve(true), closeAtMs - clock.now());
+          listeners.close();
+          const finish = () => gateway.stop(() => resolve(true), closeAtMs - clock.now());
+          const grace = setTimeout(finish, listeners.graceMs);
+          cleanUps.push(() => clearTimeout(grace));
         });
       });
-    return { gateway, clientsMax: limits.clientsMax, stop, close };
+    return { gateway, endpoints: listeners.endpoints, clientsMax: limits.clientsMax, stop, close };
   } catch (error) {
     close();
     throw error;
   }
-}
-
-async function openListener(
-  { listen, log }: GatewaySettings,
-  tls: TlsPolicy | null,
-  accept: Accept,
-): Promise<Pick<Listener, 'close'>> {
-  if ('path' in listen) {
-    return await new UnixNetwork(acceptLogger(log)).listenAt(listen, accept).catch((error) => {
-      throw new ListenError(error.code ?? error.message);
-    });
-  }
-  const listening = settlable<string | null>();
-  const network = new NodeNetwork(acceptLogger(log), new SharedLookup(), tls);
-  const listener = network.listen(listen, accept, listening.resolve);
-  const code = await listening.promise;
-  if (code !== null) throw new ListenError(code);
-  return listener;
 }
