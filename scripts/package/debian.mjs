@@ -23,7 +23,7 @@ export function debianPackage(files, time) {
   // Debian sorts 1.0.0~rc.1 before 1.0.0, but 1.0.0-rc.1 after it.
   const version = manifest.version.replaceAll('-', '~');
   const units = [...files.keys()]
-    .flatMap((path) => path.match(/(?<=^examples\/)[^/]+\.(service|timer)$/g) ?? [])
+    .flatMap((path) => path.match(/(?<=^examples\/)[^/]+\.(service|socket|timer)$/g) ?? [])
     .sort();
   const data = [
     ...programEntries(files),
