@@ -123,7 +123,7 @@ export const sessionCommands = defineConnectionCommands([
     flags: admin,
     summary: 'Closes the connections that match all filters. Returns how many.',
     syntax:
-      'CLIENT KILL <ip:port | [ID client-id] [TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] ' +
+      'CLIENT KILL <ip:port | [ID client-id] [TYPE <NORMAL | MASTER | REPLICA | PUBSUB | OLD-PASSWORD>] ' +
       '[USER username] [ADDR ip:port] [LADDR ip:port] [SKIPME <YES | NO>] [MAXAGE seconds]>',
   },
   {
@@ -135,7 +135,7 @@ export const sessionCommands = defineConnectionCommands([
     flags: admin,
     summary: 'Describes the connections of this node, one per line.',
     syntax:
-      'CLIENT LIST [TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id [client-id ...]]',
+      'CLIENT LIST [TYPE <NORMAL | MASTER | REPLICA | PUBSUB | OLD-PASSWORD>] [ID client-id [client-id ...]]',
     remark: MEMORY_REMARK,
   },
   {

@@ -17,6 +17,12 @@ const FREE: ReadonlySet<string> = new Set([
 
 export const isFree = ({ name }: CommandSpec): boolean => FREE.has(name);
 
+/** Whether a user needs a password, and has added a different one last. @param password a stored hash */
+export function isOldPassword({ permissions }: Account, password: string | null): boolean {
+  const { needsNoPassword, passwords } = permissions.user;
+  return !needsNoPassword && passwords.at(-1) !== password;
+}
+
 /**
  * The user whose commands a connection sends, and the check of that user's permissions. A change of
  * the user applies from the connection's next command on.
@@ -31,6 +37,8 @@ export class Identity {
   /** The account as it was at the login or the last `review`; null: there was no login, so the user is
    *  `default`. */
   private login: Account | null = null;
+  /** The stored hash of the login's password; null if it needed none. */
+  private password: string | null = null;
   /** The cached account, which is valid while `Users.changes` equals `seen`; null if the client has to
    *  log in. */
   private current: Account | null = null;
@@ -41,9 +49,16 @@ export class Identity {
     this.firstAdministrator = firstAdministrator;
   }
 
-  logIn(account: Account | null): void {
+  logIn(account: Account | null, password: string | null = null): void {
     this.login = account;
+    this.password = password;
     this.seen = -1;
+  }
+
+  /** Whether the same login would fail once the user has only its newest password. */
+  get hasOldPassword(): boolean {
+    const { account } = this;
+    return this.login !== null && account !== null && isOldPassword(account, this.password);
   }
 
   /** The user's current account; null if the client has to log in. */

@@ -3,6 +3,7 @@ import type { Reply } from '../../base/reply.ts';
 import { sha256 } from '../../base/sha256.ts';
 import type { Account } from '../../kv/access/users.ts';
 import type { StateView } from '../../kv/state-view.ts';
+import type { Log, LogLine } from '../../platform/log.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Passwords } from '../../platform/passwords.ts';
 import { tryAgain, wrongPassword } from '../../protocol/errors.ts';
@@ -13,6 +14,7 @@ import type { GatewayLink } from '../gateway/gateway-link.ts';
 import type { LocalReads } from '../requests/local-reads.ts';
 import type { ServiceContext } from '../service-context.ts';
 import type { FirstAdministrator } from './first-administrator.ts';
+import { isOldPassword } from './identity.ts';
 
 /** After a wrong password, the next one from the same host waits for this time. */
 const WRONG_MS = 250;
@@ -72,6 +74,7 @@ export class Logins {
   private readonly view: NodeView;
   private readonly reads: LocalReads;
   private readonly passwords: Passwords;
+  private readonly log: Log;
   private readonly firstAdministrator: FirstAdministrator;
   /** Called when a login has its result. */
   private readonly wake: () => void;
@@ -88,29 +91,32 @@ export class Logins {
     this.view = view;
     this.reads = reads;
     this.passwords = options.passwords;
+    this.log = options.log;
     this.firstAdministrator = firstAdministrator;
     this.wake = wake;
   }
 
   /**
    * Checks a user's password.
-   * @param onRight called with the user if the password is right. Returns the reply.
+   * @param onLogin called with the user and the stored hash if the password is right. Returns the reply.
    */
   logIn(
     { gateway, remote: { host } }: Applicant,
     name: string,
     password: Uint8Array,
     nowMs: number,
-    onRight: (account: Account) => Reply,
+    onLogin: (account: Account, password: string | null) => Reply,
   ): Reply | Deferred {
     const account = this.machine.users.find(name);
     const secret = sha256(password);
+    const onRight = (user: Account): Reply => {
+      const stored = this.knownHash(user, secret);
+      if (isOldPassword(user, stored)) this.log(oldPassword(name, host));
+      return onLogin(user, stored);
+    };
     if (account?.permissions.user.isOn === true) {
-      const { needsNoPassword, passwords } = account.permissions.user;
-      const fast = fastHash(secret);
-      if (needsNoPassword || passwords.some((slow) => this.known.has(slow + fast))) {
-        return onRight(account);
-      }
+      const { needsNoPassword } = account.permissions.user;
+      if (needsNoPassword || this.knownHash(account, secret) !== null) return onRight(account);
     }
     const checked = {
       result: undefined,
@@ -230,9 +236,13 @@ export class Logins {
   private recognized({ name, secret }: Login): Account | null {
     const account = this.machine.users.find(name);
     if (account?.permissions.user.isOn !== true) return null;
+    return this.knownHash(account, secret) === null ? null : account;
+  }
+
+  /** The user's stored hash of this password, if the cache has it; otherwise null. */
+  private knownHash({ permissions }: Account, secret: Uint8Array): string | null {
     const fast = fastHash(secret);
-    const isKnown = account.permissions.user.passwords.some((slow) => this.known.has(slow + fast));
-    return isKnown ? account : null;
+    return permissions.user.passwords.findLast((slow) => this.known.has(slow + fast)) ?? null;
   }
 
   /** When the next password from this host can be checked; Infinity while another password is being
@@ -252,7 +262,8 @@ export class Logins {
     const { name, secret } = login;
     login.usersChanges = this.machine.users.changes;
     login.account = this.accountOf(login);
-    const salts = saltsOf(login.account?.permissions.user.passwords ?? []);
+    // A repeated command can store one password with several salts. The newest must be found.
+    const salts = saltsOf(login.account?.permissions.user.passwords.toReversed() ?? []);
     const next = (at: number) => {
       this.passwords.hash(secret, salts[at] ?? null, (hash) => {
         const account = this.machine.users.find(name);
@@ -269,6 +280,15 @@ export class Logins {
     next(0);
   }
 }
+
+/** Shows the programs that don't stay connected, which CLIENT LIST would miss. */
+const oldPassword = (user: string, host: string): LogLine => ({
+  level: 'info',
+  event: 'old-password',
+  message: `A client at ${host} has logged in as ${user} with a password that isn't the user's newest`,
+  fields: { user, host },
+  change: { about: `old-password ${user}`, state: host },
+});
 
 const fastHash = (secret: Uint8Array): string => ` ${hex(sha256(secret))}`;
 const isSame = (one: string, other: string): boolean => bytesEqual(bytesOf(one), bytesOf(other));

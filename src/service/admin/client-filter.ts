@@ -21,8 +21,9 @@ export interface ClientFilter {
   /** The ids of the selected clients; null selects any. */
   ids: ReadonlySet<number> | null;
   /** The type of the selected clients. A client with subscriptions has the type `pubsub`. No client has
-   *  the type `other`, because peers use another port. */
-  type: 'any' | 'normal' | 'pubsub' | 'other';
+   *  the type `other`, because peers use another port. A client of either type can also have the type
+   *  `old-password`. That is no field of its line, because clients' parsers may reject unknown fields. */
+  type: 'any' | 'normal' | 'pubsub' | 'old-password' | 'other';
   user: string | null;
   address: string | null;
   localAddress: string | null;
@@ -49,7 +50,9 @@ export function fits(
   services: Services<'address'>,
 ): boolean {
   const type = client.subscribed.isEmpty ? 'normal' : 'pubsub';
-  if (filter.type !== 'any' && filter.type !== type) return false;
+  const isOfType =
+    filter.type === 'old-password' ? client.identity.hasOldPassword : filter.type === type;
+  if (filter.type !== 'any' && !isOfType) return false;
   if (filter.ids !== null && !filter.ids.has(shownId(client))) return false;
   if (filter.address !== null && !hasAddress(caller, client, filter.address)) return false;
   if (filter.user !== null && filter.user !== client.identity.name) return false;
@@ -131,6 +134,7 @@ function setOption(
 function setType(filter: ClientFilter, type: Uint8Array): ErrorReply | null {
   if (isWord(type, 'normal')) filter.type = 'normal';
   else if (isWord(type, 'pubsub')) filter.type = 'pubsub';
+  else if (isWord(type, 'old-password')) filter.type = 'old-password';
   else if (['master', 'replica', 'slave'].some((word) => isWord(type, word))) filter.type = 'other';
   else return unknownClientType(type);
   return null;

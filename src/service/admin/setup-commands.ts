@@ -128,10 +128,16 @@ export const auth: ConnectionHandler<'logins' | 'sentinel', ListedClient> = (
     return isAnyNode && view.stateAgeMs === null ? catchingUp(view) : noPassword;
   }
   const name = args.length === 2 ? DEFAULT_NAME : byteString(args[1]!);
-  return services.logins.logIn(connection, name, args.at(-1)!, services.now(), (account) => {
-    connection.identity.logIn(account);
-    return OK;
-  });
+  return services.logins.logIn(
+    connection,
+    name,
+    args.at(-1)!,
+    services.now(),
+    (account, password) => {
+      connection.identity.logIn(account, password);
+      return OK;
+    },
+  );
 };
 
 export const hello: ConnectionHandler<'logins' | 'sentinel', ListedClient> = (
@@ -156,8 +162,8 @@ export const hello: ConnectionHandler<'logins' | 'sentinel', ListedClient> = (
     options.user,
     options.password,
     services.now(),
-    (account) => {
-      connection.identity.logIn(account);
+    (account, password) => {
+      connection.identity.logIn(account, password);
       return greet();
     },
   );

@@ -47,6 +47,39 @@ describe('AUTH', () => {
     assert.equal(told(client, 'HELLO 3 AUTH ann no'), WRONG);
   });
 
+  test("with a password that isn't the newest shows in CLIENT LIST and the log", {
+    skip: slow,
+  }, () => {
+    const { world, leader } = worldWith(1, 'ann on >pw +@all', 'bob on >pw +@all');
+    const admin = world.client(leader);
+    const named = (name: string, login: string) => {
+      const client = world.client(leader);
+      assert.doesNotMatch(told(client, login), /^-/);
+      told(client, `CLIENT SETNAME ${name}`);
+      return client;
+    };
+    const listed = () => told(admin, 'CLIENT LIST TYPE OLD-PASSWORD').match(/(?<= name=)\w*/g);
+    const logged = () => leader.logs.filter(({ event }) => event === 'old-password');
+    const early = named('early', 'AUTH ann pw');
+    named('other', 'AUTH bob pw');
+    assert.equal(listed(), null);
+
+    told(admin, 'ACL SETUSER ann >new');
+    named('changed', 'HELLO 3 AUTH ann new');
+    assert.deepEqual([listed(), logged()], [['early'], []]);
+    named('late', 'HELLO 3 AUTH ann pw');
+    assert.deepEqual(listed(), ['early', 'late']);
+    assert.deepEqual(
+      logged().map(({ fields }) => fields['user']),
+      ['ann'],
+    );
+
+    told(early, 'AUTH ann new');
+    told(admin, 'ACL SETUSER ann resetpass >new');
+    assert.deepEqual(listed(), ['late']);
+    assert.equal(told(admin, 'CLIENT KILL TYPE OLD-PASSWORD'), ':1');
+  });
+
   test('is needed once `default` has a password', () => {
     const { world, leader } = worldWith(2, 'default >pw');
     const client = world.client(leader);
@@ -92,6 +125,17 @@ describe('ACL SETUSER', () => {
     const wrong = told(admin, 'ACL SETUSER ann <hunter2');
     assert.match(wrong, /^-ERR .*password you are trying to remove from the user does not exist$/);
     assert.doesNotMatch(wrong, /hunter2/);
+  });
+
+  test("doesn't call a password old that was stored with two salts", { skip: slow }, () => {
+    const { world, leader } = worldWith(5);
+    const clients = [1, 2].map(() => world.client(leader));
+    for (const client of clients) client.send('ACL', 'SETUSER', 'ann', 'on', '>pw');
+    world.until(() => clients.every(({ replies }) => replies.length > 0));
+    const admin = world.client(leader);
+    assert.equal(told(admin, 'ACL GETUSER ann').match(/\$fake/g)!.length, 2);
+    loggedIn(world, leader, 'ann');
+    assert.doesNotMatch(told(admin, 'CLIENT LIST TYPE OLD-PASSWORD'), /user=ann/);
   });
 
   test('removes a password that concurrent commands have stored with two salts', {
