@@ -1,17 +1,16 @@
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { it } from 'node:test';
 import { Redis } from 'ioredis';
 import { page } from '../../structure/documents.ts';
 import { missingTool } from '../../tools.ts';
-import { until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
 import { reservePorts } from '../ports.ts';
-import { type Command, Program } from '../program.ts';
+import { type Command, DKVS, Program } from '../program.ts';
 
 const { blocks } = page('docs/operating/beyond-one-cluster.md');
-const skip = missingTool('haproxy', 'nutcracker');
+const skip = missingTool('nutcracker');
 const keysOf = (way: string) => Array.from({ length: 20 }, (_, i) => `${way}:${i}`);
 
 /** Saves a block of the page, with the addresses of this test. @returns the file */
@@ -19,7 +18,7 @@ function save(language: string, clusters: readonly Cluster[], firstPort: number)
   const text = blocks
     .find((block) => block.language === language)!
     .lines.join('\n')
-    .replaceAll(/:640(\d)\b/g, (_, i) => `:${firstPort + Number(i)}`)
+    .replaceAll(/\b640(\d)\b/g, (_, i) => `${firstPort + Number(i)}`)
     .replaceAll(/10\.0\.(\d)\.(\d):7001/g, (_, i, node) => clusters[i - 1]!.address(`n${node}`));
   assert.deepEqual([...new Set(text.match(/\d+(\.\d+){3}/g))], ['127.0.0.1']);
   const file = join(clusters[0]!.directory, `sharding.${language}`);
@@ -27,15 +26,16 @@ function save(language: string, clusters: readonly Cluster[], firstPort: number)
   return file;
 }
 
-it('keeps each key on one cluster through failovers, as the manual shows', { skip }, async (t) => {
+it('with a gateway for each cluster, keys stay in place, and a failover is only a delay', {
+  skip,
+}, async (t) => {
   const undo: (() => unknown)[] = [];
   t.after(async () => {
     for (const step of undo.reverse()) await step();
   });
-  t.mock.method(console, 'warn', () => {});
   const clusters: Cluster[] = [];
   while (clusters.length < 2) {
-    const cluster = await Cluster.start({ flags: () => ['--follower=sentinel'] });
+    const cluster = await Cluster.start();
     undo.push(() => cluster.close());
     clusters.push(cluster);
   }
@@ -48,7 +48,8 @@ it('keeps each key on one cluster through failovers, as the manual shows', { ski
     undo.push(() => program.end('SIGKILL'));
     await program.listens(port);
   };
-  await serve(ports.first + 1, 'haproxy', '-f', file('haproxy'));
+  for (const [i, line] of readFileSync(file('sh'), 'utf8').trim().split('\n').entries())
+    await serve(ports.first + 1 + i, ...DKVS, ...line.split(' ').slice(1));
   const statistics = ['-a', '127.0.0.1', '-s', String(ports.first + 3)];
   await serve(ports.first, 'nutcracker', ...statistics, '-c', file('yaml'));
   const proxy = new Redis(ports.first, '127.0.0.1', {
@@ -56,42 +57,32 @@ it('keeps each key on one cluster through failovers, as the manual shows', { ski
     disableClientInfo: true,
     protocol: 2,
   });
-  proxy.on('error', () => {});
   undo.push(() => proxy.disconnect());
   const example: { shards: Redis[]; shardOf(key: string): Redis } = await import(file('mjs'));
   for (const shard of example.shards) undo.push(() => shard.disconnect());
   const ways = Object.entries({ proxy: () => proxy, client: example.shardOf });
 
-  // Commands fail during a failover, and SADD can safely be retried.
-  const addToAll = (member: string) =>
-    Promise.all(
-      ways.map(async ([way, clientOf]) => {
-        for (const key of keysOf(way)) {
-          await until(
-            () =>
-              clientOf(key)
-                .sadd(key, member)
-                .then(
-                  () => true,
-                  () => false,
-                ),
-            () => `a write of ${key}`,
-          );
-        }
-      }),
+  // Nothing is retried, so an error or a write that runs twice fails the test.
+  const incrementAll = async (expected: number) => {
+    const counts = ways.flatMap(([way, clientOf]) =>
+      keysOf(way).map((key) => clientOf(key).incr(key)),
     );
-  await addToAll('before');
+    assert.deepEqual(new Set(await Promise.all(counts)), new Set([expected]));
+  };
+  await incrementAll(1);
   for (const [i, cluster] of clusters.entries()) {
     await cluster.kill(await cluster.leader());
-    await addToAll(`after ${i}`);
+    await incrementAll(2 + i);
   }
 
   for (const [way] of ways) {
     const placements = new Set<string>();
     for (const key of keysOf(way)) {
-      const sizes = await Promise.all(clusters.map(({ client }) => client.command(['SCARD', key])));
-      placements.add(sizes.map((size) => size.kind === 'integer' && size.value).join());
+      const found = await Promise.all(
+        clusters.map(({ client }) => client.command(['EXISTS', key])),
+      );
+      placements.add(found.map((count) => count.kind === 'integer' && count.value).join());
     }
-    assert.deepEqual([...placements].sort(), ['0,3', '3,0'], way);
+    assert.deepEqual([...placements].sort(), ['0,1', '1,0'], way);
   }
 });
