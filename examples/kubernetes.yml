@@ -35,6 +35,7 @@ kind: PodDisruptionBudget
 metadata:
   name: dkvs
 spec:
+  # Draining machines evicts only one pod at a time.
   maxUnavailable: 1
   selector:
     matchLabels: { app: dkvs }
@@ -48,8 +49,8 @@ spec:
   replicas: 3
   # By default, the second pod would start after the first one is ready, which needs the second one.
   podManagementPolicy: Parallel
-  # With Parallel, a rolling update would delete a pod although another one is down, and lose the majority.
-  # The manual has a loop that replaces the pods safely.
+  # With Parallel, a rolling update would delete a pod although another one is down, and lose the majority
+  # (https://github.com/kubernetes/kubernetes/issues/96218). The manual has a loop that replaces the pods safely.
   updateStrategy: { type: OnDelete }
   selector:
     matchLabels: { app: dkvs }
@@ -105,6 +106,7 @@ spec:
             httpGet: { path: /health/live, port: http, scheme: HTTPS }
             periodSeconds: 2
             failureThreshold: 150
+          # The other checks fail without a majority, so Kubernetes would restart healthy nodes.
           livenessProbe:
             httpGet: { path: /health/live, port: http, scheme: HTTPS }
             timeoutSeconds: 5

@@ -19,8 +19,11 @@ export const MOVED = {
   'operating/backup#read-the-data-of-stopped-nodes':
     'operating/undo#read-the-data-of-stopped-nodes',
   'operating/backup#sources': 'operating/undo#sources',
+  'operating/beyond-one-cluster#with-twemproxy-and-haproxy':
+    'operating/beyond-one-cluster#with-twemproxy',
   'operating/cluster#members-and-upgrades': 'operating/cluster',
   'operating/cluster#upgrade': 'operating/production#upgrade-without-downtime',
+  'operating/kubernetes#what-the-manifest-needs': 'operating/kubernetes',
   'operating/production#add-a-node': 'operating/cluster#add-a-member',
   'operating/production#connect-with-a-rediss-url':
     'from-redis/load-balancer#connect-with-a-rediss-url',
@@ -29,6 +32,7 @@ export const MOVED = {
     'from-redis/load-balancer#restart-or-reload-haproxy',
   'operating/production#start-haproxy': 'from-redis/load-balancer#start-haproxy',
   'operating/recovery#8-restart-haproxy': 'operating/recovery#8-restart-the-gateways',
+  'operating/versions#held-keys-in-each-version': 'operating/versions#upgrade-to-012',
   'operating/versions#upgrade-to-06': 'operating/older-versions#upgrade-to-06',
   'operating/versions#upgrade-to-07': 'operating/older-versions#upgrade-to-07',
   'operating/versions#upgrade-to-08': 'operating/older-versions#upgrade-to-08',

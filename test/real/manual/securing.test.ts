@@ -183,7 +183,8 @@ it('the page "Production" leads to a secured cluster with a tested backup', { sk
   await site.run(onLoopback(newAuthority!));
   await replaceAuthority(admin);
   await run('cp /etc/dkvs/admin-password old-password');
-  await site.run(security.stepsOf('Users and authentication', 1)[0]!);
+  // real/production/app-checks.ts rotates a program's password.
+  await site.run(security.stepsOf('Users and authentication', 4)[3]!);
   await refused('dkvs acl whoami --user admin --password-file old-password', 'WRONGPASS');
   await restartEach(admin);
   assert.deepEqual(security.left, []);
