@@ -38,7 +38,11 @@ describe('the documentation', () => {
     skip: slow,
   }, () => {
     const packed = (path: string) =>
-      manifest.files.some((entry: string) => path === entry || path.startsWith(`${entry}/`));
+      manifest.files.some((entry: string) => {
+        const pattern = entry.replaceAll('.', '\\.').replaceAll(/\*\*\/\*|\*/g, '.*');
+        // A link may also lead to a folder with listed files.
+        return new RegExp(`^${pattern}(/|$)`).test(path) || entry.startsWith(`${path}/`);
+      });
     for (const { path, text } of allPages()) {
       for (const [, link] of text.matchAll(/\]\((?!https?:)([^)]+)\)/g)) {
         const [file = '', anchor] = link!.split('#');

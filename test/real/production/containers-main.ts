@@ -9,6 +9,8 @@ import { untilSlowly } from './until-slowly.ts';
 // containers.test.ts runs this with `runWithMachines`.
 
 const sections = new Map(stepsByHeading(page('docs/operating/containers.md').text));
+// app-checks.ts follows this section.
+sections.delete("Reach the machine's gateway");
 const unused = new Set([...sections.values()].flat());
 const network = new Network();
 const box = await network.add('box');

@@ -19,15 +19,21 @@ const inNewTerminal = (script: string) => `unset DKVS_CONNECT DKVS_TLS_CA\n${scr
 
 /** The procedures of the manual. Only the steps that it gives in prose are written out here. */
 export class Deployment {
-  readonly guide = guideTo('docs/operating/production.md');
+  readonly guide: Guide;
   readonly members = guideTo('docs/operating/cluster.md');
   readonly recovery = guideTo('docs/operating/recovery.md');
-  readonly network = new Network();
+  readonly network: Network;
   private readonly packages: string;
 
   /** @param packages the folder with the result of `npm run package` */
-  constructor(packages: string) {
+  constructor(
+    packages: string,
+    guide = guideTo('docs/operating/production.md'),
+    network = new Network(),
+  ) {
     this.packages = packages;
+    this.guide = guide;
+    this.network = network;
   }
 
   get ops(): Machine {
@@ -55,6 +61,12 @@ export class Deployment {
     return machine;
   }
 
+  async reinstall(machine: Machine): Promise<Machine> {
+    // apt would skip a package that has the version of the installed one.
+    await machine.run("echo 'APT::Get::ReInstall true;' > /etc/apt/apt.conf.d/reinstall");
+    return await this.install(machine);
+  }
+
   /** A new machine with the package, the secrets and the settings of a node, which isn't started. */
   async configure(name: string, edit?: (script: string) => string): Promise<Machine> {
     const machine = await this.install(await this.network.add(name));
@@ -77,8 +89,8 @@ export class Deployment {
     await this.startGateway();
   }
 
-  async startGateway(): Promise<void> {
-    const { app, guide, ops } = this;
+  async startGateway(app = this.app): Promise<void> {
+    const { guide, ops } = this;
     ops.copy(['app-password', '/etc/dkvs/ca.pem'], app, '.');
     await this.install(app);
     await guide.follow(app, 'Start the gateway');
@@ -105,7 +117,7 @@ export class Deployment {
     const [unit, index] =
       machine === this.ops
         ? ['dkvs-archive', 0]
-        : machine === this.app
+        : machine.name.startsWith('app')
           ? ['dkvs-gateway', 2]
           : ['dkvs', 1];
     const mainPid = () => machine.run(`systemctl show --value -p MainPID ${unit}`);

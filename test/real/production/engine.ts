@@ -14,11 +14,21 @@ cgroups = "disabled"
 env = ${JSON.stringify(Object.entries(STEADY).map(([name, value]) => `${name}=${value}`))}
 `;
 
-/** Lets `docker` and `docker compose` use podman, with stand-ins for the examples' base images. */
-export async function startEngine(machine: Machine): Promise<void> {
+async function configurePodman(machine: Machine): Promise<void> {
   const limits = await machine.run('ulimit -Hn; ulimit -Hu');
   const [files, processes] = limits.replaceAll('unlimited', '-1').split('\n');
   writeFileSync(machine.file('/etc/containers/containers.conf'), settings(files!, processes!));
+}
+
+/** Creates an image with nothing but one of the machine's programs. */
+export async function importProgram(machine: Machine, image: string, path: string): Promise<void> {
+  await configurePodman(machine);
+  await machine.run(`tar -hc ${path} $(ldd ${path} | grep -o '/[^ ]*') | podman import - ${image}`);
+}
+
+/** Lets `docker` and `docker compose` use podman, with stand-ins for the examples' base images. */
+export async function startEngine(machine: Machine): Promise<void> {
+  await configurePodman(machine);
   const archive = machine.file('/tmp/node.tar');
   execFileSync('tar', [
     ...['-cf', archive, '-C', process.env['BASE_IMAGE']!, '.'],

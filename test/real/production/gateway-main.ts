@@ -69,11 +69,7 @@ async function replaceMachines(site: Deployment): Promise<Machine> {
 }
 
 async function upgrade(site: Deployment): Promise<void> {
-  const upgradeOn = async (machine: Machine) => {
-    // apt would skip a package that has the version of the installed one.
-    await machine.run("echo 'APT::Get::ReInstall true;' > /etc/apt/apt.conf.d/reinstall");
-    await site.restartUpgraded(await site.install(machine));
-  };
+  const upgradeOn = async (machine: Machine) => site.restartUpgraded(await site.reinstall(machine));
   await traffic.step('a rolling upgrade of the nodes', 'only a delay', async () => {
     await site.shortenReplays();
     for (const machine of [site.ops, ...site.nodes]) await upgradeOn(machine);

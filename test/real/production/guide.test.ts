@@ -4,10 +4,13 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
+import { commitOf } from '../../releases.ts';
 import { reportProgress } from '../../runner/messages.ts';
 import { ROOT } from '../../structure/sources.ts';
+import { missingTool } from '../../tools.ts';
 import { missingQueues } from '../redis/sentinel/queues.ts';
 import { missingRelease } from '../upgrade-build.ts';
+import { packageGatewayRelease } from './gateway-release.ts';
 import { HAPROXY_RELEASE } from './haproxy-release.ts';
 import { missingMachines, startWithMachines } from './with-machines.ts';
 
@@ -50,3 +53,16 @@ test(
 test('the systemd units handle mistakes and faults', { skip: missingMachines() }, () =>
   runPart('units'),
 );
+
+test(
+  'an application machine survives its ordinary days',
+  { skip: missingMachines() || missingQueues() || missingTool('go', 'php') },
+  () => runPart('app'),
+);
+
+test('an installation of 0.14 is upgraded by its packages, in either order', {
+  skip: missingMachines() || missingQueues() || missingRelease(commitOf('0.14')),
+}, () => {
+  packageGatewayRelease();
+  return runPart('packages');
+});

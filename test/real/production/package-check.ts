@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { basename } from 'node:path';
+import { basename, dirname } from 'node:path';
 import { Network } from './machines.ts';
 import { untilSlowly } from './until-slowly.ts';
 
@@ -41,6 +41,11 @@ async function startNode(): Promise<void> {
   await answers(7001, 'set greeting hello', 'OK');
 }
 
+async function startGateway(): Promise<void> {
+  await run(`echo '{ "connect": "127.0.0.1:7001", "http": "7101" }' > /etc/dkvs/gateway.json
+    systemctl enable --now dkvs-gateway.socket dkvs-gateway`);
+}
+
 async function installsQuietly(): Promise<void> {
   assert.doesNotMatch(await apt(`install ${deb}`), /dkvs: warning/);
   // The first boot of an image applies the presets.
@@ -76,9 +81,8 @@ async function alone(): Promise<void> {
   assert.equal(await run('stat -c "%U %a" /etc/dkvs'), 'root 755');
   await run('runuser -u nobody cat /usr/share/dkvs/examples/alerts.yml > /dev/null');
   await startNode();
-  await run(`echo '{ "connect": "127.0.0.1:7001", "http": "7101" }' > /etc/dkvs/gateway.json
-    systemctl enable --now dkvs-gateway
-    install -d -o dkvs /var/lib/dkvs-backups
+  await startGateway();
+  await run(`install -d -o dkvs /var/lib/dkvs-backups
     dkvs backup /var/lib/dkvs-backups/first.backup --timeout 60s
     test -d /usr/lib/dkvs/build/bundles/compiled`);
   await answers(6379, 'get greeting', 'hello');
@@ -89,12 +93,14 @@ async function alone(): Promise<void> {
   await run('dkvs --version');
   await apt('remove dkvs');
   assert.equal(await processes(), '');
+  assert.equal(await run("ss -Hlt 'sport = 6379'"), '');
   await run('test ! -e /usr/lib/dkvs');
   const kept = `id dkvs; find /var/lib/dkvs* /etc/dkvs* -type f -exec sha256sum {} + | sort`;
   const before = await run(kept);
   assert.match(before, /first\.backup/);
   assert.match(await apt('purge dkvs'), /keeping \/var\/lib\/dkvs\r?$/m);
   assert.equal(await run(kept), before);
+  assert.equal(await run("find /etc/systemd/system -name 'dkvs*'"), '');
 
   await installsQuietly();
   await run('systemctl start dkvs');
@@ -131,5 +137,31 @@ async function besideNpm(): Promise<void> {
   assert.equal(await run("find /etc/systemd/system -name 'dkvs*'"), '');
 }
 
-await (scenario === 'alone' ? alone() : besideNpm());
+/** Like NodeSource's: a package `nodejs` that needs none of Debian's, with a different major version. */
+async function withOtherNode(): Promise<void> {
+  const prefix = dirname(dirname(process.env['IMAGE_NODE']!));
+  await run('mkdir -p other/DEBIAN other/usr/bin other/opt/node/bin');
+  machine.upload([`${prefix}/bin/node`], 'other/opt/node/bin');
+  machine.upload([`${prefix}/lib`], 'other/opt/node');
+  const version = (await run('other/opt/node/bin/node --version')).slice(1);
+  const build = (claimed: string) =>
+    run(`printf 'Package: nodejs\\nVersion: ${claimed}\\nArchitecture: all\\nMaintainer: test\\nDescription: test\\n' > other/DEBIAN/control
+      ln -sf /opt/node/bin/node other/usr/bin/node
+      dpkg-deb -Znone --build other nodejs.deb`);
+  await apt("purge nodejs 'libnode*'");
+  // The version that Debian 12 and Ubuntu 24.04 have.
+  await build('18.19.1');
+  assert.match(await apt(`install ./nodejs.deb ${deb} || true`), /Depends: nodejs \(>= 20/);
+  await build(`${version}-1other1`);
+  await apt(`install ./nodejs.deb ${deb}`);
+  await startNode();
+  await startGateway();
+  await run('systemctl restart dkvs-gateway');
+  await answers(6379, 'get greeting', 'hello');
+  for (const unit of ['dkvs', 'dkvs-gateway'])
+    assert.equal(await run(`readlink /proc/${await processOf(unit)}/exe`), '/opt/node/bin/node');
+}
+
+const SCENARIOS = { alone, 'beside-npm': besideNpm, 'other-node': withOtherNode };
+await SCENARIOS[scenario as keyof typeof SCENARIOS]();
 process.exit();

@@ -1,29 +1,10 @@
 import assert from 'node:assert/strict';
 import type { Deployment } from './deployment.ts';
+import { property, watchJournal } from './inspect-units.ts';
 import type { Machine } from './machines.ts';
 import { untilSlowly } from './until-slowly.ts';
 
 // What the units do after mistakes and faults. Each check leaves the cluster healthy.
-
-const property = async (machine: Machine, unit: string, name: string): Promise<string> =>
-  (await machine.run(`systemctl show --value -p ${name} ${unit}`)).trim();
-
-/** Waits for a match in the messages that a unit logs from now on. Call it before the cause. */
-async function watchJournal(machine: Machine, unit: string) {
-  const read = () => machine.run(`journalctl --all --output cat --unit ${unit}`);
-  const { length } = await read();
-  return async (text: RegExp): Promise<string> => {
-    let found: string | undefined;
-    await untilSlowly(
-      async () => {
-        found = text.exec((await read()).slice(length))?.[0];
-        return found !== undefined;
-      },
-      () => `${text} from ${unit}`,
-    );
-    return found!;
-  };
-}
 
 /** Damages a file of settings, and expects a start that fails for good. Then puts the file back. */
 async function refuses(
@@ -64,8 +45,8 @@ async function wrongSettings(site: Deployment): Promise<void> {
     site.app,
     'dkvs-gateway',
     '/etc/dkvs/gateway.json',
-    'sed -i s/listen/lisen/',
-    /unknown setting "lisen"/,
+    'sed -i s/connect/conect/',
+    /unknown setting "conect"/,
   );
   await site.untilHealthy();
 }
