@@ -15,7 +15,7 @@ function applying(
   secondClient: number,
   leaves?: 'between' | 'after',
   secondEpoch = 'one',
-  laterMs = 250,
+  { waitedMs, laterMs } = { waitedMs: 250, laterMs: 5 },
 ) {
   let checker: GatewayChecker | null = null;
   const harness = new CheckerHarness(1, (history) => (checker = new GatewayChecker(history)));
@@ -23,6 +23,7 @@ function applying(
   const connections = [{}, {}, {}];
   const first = harness.invoke('SET k first');
   checker!.sentToGateway(first, { connection: connections[1]!, epoch: 'one' });
+  harness.nowMs += waitedMs;
   if (leaves === 'between') checker!.abandoned(first);
   harness.nowMs += laterMs;
   checker!.sentToGateway(
@@ -52,8 +53,12 @@ describe('R22: a write through the gateway', () => {
     applying(['second', 'first'], 2, 'after')();
   });
 
-  test('may run after a write that was sent just after its client had sent and closed', () =>
-    applying(['second', 'first'], 2, 'between', 'one', 50)());
+  test('may run after a write that was sent soon after its client had sent and closed', () => {
+    const after = (laterMs: number) =>
+      applying(['second', 'first'], 2, 'between', 'one', { waitedMs: 0, laterMs });
+    after(450)();
+    catches('R22', after(550), /had left/);
+  });
 
   test('may run after a write of a later epoch, as when its gateway was killed', () =>
     applying(['second', 'first'], 1, 'between', 'two')());
