@@ -48,7 +48,7 @@ export class Reach {
       const name = listed.length === 0 || this.entryOf(node) ? this.memberAt(node) : null;
       if (name !== null) found.set(name, false);
     }
-    for (const { answers, name } of nodes) if (answers) found.set(name!, true);
+    for (const { answers, name } of nodes) if (answers && name !== null) found.set(name, true);
     return found;
   }
 

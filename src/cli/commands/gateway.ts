@@ -3,7 +3,7 @@ import { inheritedSockets } from '../../host/inherited-sockets.ts';
 import { StartNotice } from '../../host/systemd.ts';
 import { reportChangesOnReload } from '../../server/changed-settings.ts';
 import { gatewayOptions } from '../../server/gateway/gateway-settings.ts';
-import { runGateway } from '../../server/gateway/run-gateway.ts';
+import { checkSettings, runGateway } from '../../server/gateway/run-gateway.ts';
 import { linesLost } from '../../server/log-lines.ts';
 import { LOG_LEVELS } from '../../server/log-output.ts';
 import type { CliCommand } from '../command.ts';
@@ -46,9 +46,10 @@ const gatewayCommand: CliCommand = {
     onLostLogLines((count, reason) => log(linesLost(count, reason)));
     const stops = new StopRequests(io, false);
     const notice = new StartNotice(io.env, log);
-    const endReports = reportChangesOnReload(settings, log);
+    const sockets = inheritedSockets(io.env);
+    const endReports = reportChangesOnReload(settings, log, (next) => checkSettings(next, sockets));
     try {
-      const isClean = await runGateway(settings, inheritedSockets(io.env), log, stops, {
+      const isClean = await runGateway(settings, sockets, log, stops, {
         listens: (address) => io.stdout.write(`ready gateway ${address}\n`),
         // At a boot, the network may come up after the gateway. Programs shouldn't start before that.
         serves: () => notice.send(),

@@ -24,7 +24,7 @@ const RESET_BATCHES = 2;
  * One client: its socket, its links to nodes, and the task that serves it (commands/serve.ts).
  *
  * Every event only changes the state (lifecycle.ts) and wakes the task. After each run of the task,
- * `step` derives what the client holds of the shared parts: its memory, and its place among the
+ * `step` derives what the client holds of the shared parts: its memory, and its entry among the
  * departures.
  */
 export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer {

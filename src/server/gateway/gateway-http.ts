@@ -1,11 +1,14 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { CliError, ExitCode } from '../../host/exit.ts';
+import type { Log } from '../../platform/log.ts';
 import { type Address, formatAddress } from '../../platform/network.ts';
 import { type HttpServer, serveHttp } from '../http/http-server.ts';
 import { METRICS_TYPE } from '../http/prometheus.ts';
 import { pathOf, send, sendText, setCommonHeaders } from '../http/reply.ts';
 import { gatewayMetricsText } from './gateway-metrics.ts';
 import type { OpenGateway } from './open-gateway.ts';
+
+const RETRY_MS = 1000;
 
 type Page = (response: ServerResponse, open: OpenGateway) => void;
 
@@ -40,4 +43,28 @@ export function openGatewayHttp(address: Address, open: OpenGateway): Promise<Ht
       'choose another port with --http',
     );
   });
+}
+
+/** Like `openGatewayHttp`, but it logs a failure, and tries again until it is closed. */
+export function keepOpeningHttp(
+  address: Address,
+  open: OpenGateway,
+  log: Log,
+): Pick<HttpServer, 'close'> {
+  const closing = new AbortController();
+  const { signal } = closing;
+  const attempt = async (isFirst: boolean) => {
+    if (signal.aborted) return;
+    try {
+      const server = await openGatewayHttp(address, open);
+      if (signal.aborted) server.close();
+      else signal.addEventListener('abort', () => server.close());
+    } catch (error) {
+      const message = `Serves programs, and keeps trying, but ${(error as Error).message}`;
+      if (isFirst) log({ level: 'error', event: 'gateway-http', message, fields: {} });
+      setTimeout(attempt, RETRY_MS, false).unref();
+    }
+  };
+  void attempt(true);
+  return { close: () => closing.abort() };
 }

@@ -8,8 +8,9 @@ import { formatAddress } from '../../platform/network.ts';
 import type { HttpServer } from '../http/http-server.ts';
 import { stopped, stopping } from '../log-lines.ts';
 import type { NodeOwner } from '../run-node.ts';
+import { loadTls } from '../server-tls.ts';
 import { httpAddressOf } from '../settings/serve-settings.ts';
-import { openGatewayHttp } from './gateway-http.ts';
+import { keepOpeningHttp, openGatewayHttp } from './gateway-http.ts';
 import { formatListen, ListenError } from './gateway-listeners.ts';
 import { gatewaySettings } from './gateway-settings.ts';
 import { type GatewaySettings, openGateway } from './open-gateway.ts';
@@ -36,10 +37,12 @@ export async function runGateway(
   const open = await openGateway(settings).catch((error) => {
     throw error instanceof ListenError ? listenFailure(settings, error.code) : error;
   });
-  let http: HttpServer | null = null;
+  let http: Pick<HttpServer, 'close'> | null = null;
   let looks: NodeJS.Timeout | undefined;
   try {
-    http = httpAddress && (await openGatewayHttp(httpAddress, open));
+    // systemd keeps the programs' port open, so they would wait for ever for a gateway that keeps failing.
+    if (httpAddress !== null && sockets.length > 0) http = keepOpeningHttp(httpAddress, open, log);
+    else http = httpAddress && (await openGatewayHttp(httpAddress, open));
     const clients = open.endpoints.map(formatListen).join();
     log(starting(settings, clients));
     open.gateway.start();
@@ -60,6 +63,23 @@ export async function runGateway(
     http?.close();
     open.close();
   }
+}
+
+/** @throws CliError if a start would reject these settings, or their certificates */
+export async function checkSettings(
+  given: Settings,
+  sockets: readonly InheritedSocket[],
+): Promise<void> {
+  const quiet: Log = () => {};
+  httpAddressOf(given);
+  given.duration('stop-timeout', 1);
+  const { listenTls, tls } = gatewaySettings(given, quiet, sockets);
+  for (const [files, role] of [
+    [tls, 'client'],
+    [listenTls, 'server'],
+  ] as const)
+    if (files !== null)
+      (await loadTls(files, { owner: 'gateway', hosts: [], roles: [role] }, quiet)).stop();
 }
 
 function starting({ listenTls, nodes: addresses, tls }: GatewaySettings, clients: string): LogLine {

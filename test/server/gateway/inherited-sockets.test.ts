@@ -1,10 +1,14 @@
 import assert from 'node:assert/strict';
-import { connect } from 'node:net';
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
 import { slow } from '../../amount.ts';
+import { fetchWhole } from '../../fetch-whole.ts';
 import { DKVS, Program } from '../../real/program.ts';
 import { missingFile, missingTool } from '../../tools.ts';
+import { until } from '../../until.ts';
 import { ask, GatewayRig, LISTEN, typeAt } from './gateway-rig.ts';
 
 /** Plays systemd: holds the listed sockets, and runs the command for each line of input. */
@@ -68,6 +72,48 @@ describe('a gateway with the sockets of systemd', {
     assert.equal(await typeAt(rig.dial(), 'INCR n'), ':1');
     assert.equal(await typeAt(connect(rig.port(7), '127.0.0.1'), 'INCR n'), ':2');
     assert.match(unit.stderr, /not-in-socket-unit/);
+  });
+
+  it('serves programs while its HTTP port is in use, and opens that later', async (t) => {
+    const rig = await GatewayRig.create(t);
+    await rig.alone();
+    const other = createServer().listen(rig.port(7), '127.0.0.1');
+    t.after(() => other.close());
+    await once(other, 'listening');
+    const { unit } = await activate(t, rig, [rig.address(LISTEN)], `--http=${rig.port(7)}`);
+    assert.match(unit.stdout, /^ready /m);
+    assert.equal(await typeAt(rig.dial(), 'INCR n'), ':1');
+    assert.match(unit.stderr, /gateway-http.*port is in use/);
+    other.close();
+    await until(
+      () => fetchWhole(`http://${rig.address(7)}/health/live`).catch(() => false),
+      () => 'the HTTP port',
+    );
+  });
+
+  it('warns at a reload if the next start would fail', async (t) => {
+    const rig = await GatewayRig.create(t);
+    const file = join(rig.folder, 'gateway.json');
+    writeFileSync(file, '{}');
+    const { unit } = await activate(t, rig, [rig.address(LISTEN)], `--config=${file}`);
+    const [, pid] = await until(
+      () => /"pid":(\d+)/.exec(unit.stderr),
+      () => 'the first log line',
+    );
+    for (const [settings, line] of [
+      [{ 'tls-ca': join(rig.folder, 'missing.pem') }, /settings-unusable.*missing\.pem/],
+      [{ listen: `0.0.0.0:${rig.port(7)}` }, /settings-unusable.*not loopback/],
+      [{ 'max-clients': 50 }, /restart-needed.*max-clients/],
+    ] as const) {
+      const before = unit.stderr.length;
+      writeFileSync(file, JSON.stringify(settings));
+      process.kill(Number(pid), 'SIGHUP');
+      await until(
+        () => /settings-unusable.*\n|restart-needed.*\n/.test(unit.stderr.slice(before)),
+        () => 'the reload',
+      );
+      assert.match(unit.stderr.slice(before), line);
+    }
   });
 
   it('checks their addresses as it checks --listen', async (t) => {
