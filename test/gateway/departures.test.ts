@@ -46,6 +46,16 @@ describe('while nothing fails, clients that send and close', { skip: slow }, () 
   }
 });
 
+test('a pipeline runs to its end although its client has closed without reading', {
+  skip: slow,
+}, () => {
+  const world = new GatewayWorld();
+  world.program('SET n 0');
+  sendAndClose(world, Array(500).fill('INCR n'));
+  world.run(500);
+  assert.equal(world.direct('GET n'), '$500');
+});
+
 describe('during a failure', { skip: slow }, () => {
   for (const fault of ['stalls', 'is killed'] as const) {
     test(`clients that send and close all run before a later write, if the leader ${fault}`, () => {

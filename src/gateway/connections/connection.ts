@@ -287,7 +287,8 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
 
   private mayWithhold({ length }: Uint8Array): boolean {
     const bytes = length + this.output.withheldBytes + this.input.backlogBytes;
-    return bytes <= SMALL_BYTES && !this.hasJustFailed && this.input.mayWrite;
+    const mayWrite = this.activity === 'writing' || this.input.mayWrite;
+    return bytes <= SMALL_BYTES && !this.hasJustFailed && mayWrite;
   }
 
   get isBackedUp(): boolean {

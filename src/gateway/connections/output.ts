@@ -6,7 +6,7 @@ import { WITHHOLD_MS } from '../constants.ts';
  * The replies on their way to one client.
  *
  * A script may send a few commands and close without reading. A reply would then reset the connection
- * before the later batches have run, whereas a node runs such commands together. So replies can be
+ * before the later commands have run, whereas Redis runs such commands together. So replies can be
  * withheld.
  */
 export class Output {
