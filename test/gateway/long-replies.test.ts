@@ -71,8 +71,16 @@ describe('after a dead gateway has left its replies in the cluster', { skip: slo
       const leader = world.leader!;
       const { machine } = leader;
       const { revision } = machine;
+      const apply = machine.apply.bind(machine);
+      machine.apply = (...args) => {
+        const reply = apply(...args);
+        // The reply with the job never arrives.
+        if (machine.revision > revision) world.cutFromGateway(leader);
+        return reply;
+      };
       worker.pipeline('BLPOP jobs 0');
       world.until(() => machine.revision > revision, withinMs);
+      world.run(20);
       world.kill(leader);
       assert.deepEqual(worker.unread, []);
       assert.equal(worker.take(), `[$jobs $${job}]`);
