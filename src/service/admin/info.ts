@@ -327,8 +327,8 @@ function gatewayFields(services: Services<'gateways'>): Fields {
     return [`gateway${i}`, known.map((pair) => pair.join('=')).join()] as const;
   });
   return [
-    ['connected_gateways', gateways.length],
     ['gateway_reply_bytes', services.machine.gatewayReplyBytes],
+    ['connected_gateways', gateways.length],
     ...gateways,
   ];
 }

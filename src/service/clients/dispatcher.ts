@@ -231,7 +231,7 @@ export class Dispatcher implements RequestEntrance {
   /** Whether a gateway may have given up a command that no session protects, such as INDB (trunk.ts). */
   private mayBeLate({ name, where }: CommandSpec): boolean {
     const isProtected = where !== 'connection' || name === 'once' || name === 'gateway';
-    return !isProtected && this.connection.socket.mayBeReset;
+    return !isProtected && hidesOnce(this.connection) && this.connection.socket.mayBeReset;
   }
 
   /** Delays the command until this node has applied the client's writes. @returns false if it has */
