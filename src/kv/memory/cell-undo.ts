@@ -53,7 +53,7 @@ export class CellUndo implements Savepoint {
   /** The kept cells, oldest first. A key may have two. */
   private readonly kept: CellList;
   /** The trees of those that hold large collections, or the cells of their resting hashes. */
-  private trees: Map<Address, LargeCollection | Address> | null = null;
+  private trees: Map<Address, LargeCollection | Address | undefined> | null = null;
   /** Those that were edited in place, and what takes that back. */
   private edits: Map<Address, EditUndo> | null = null;
   /** The keys of which a cell with the entry's revision is kept. It is null if the entry had changed
@@ -116,7 +116,7 @@ export class CellUndo implements Savepoint {
 
   private takeTree(address: Address): LargeCollection | Address | undefined {
     const tree = this.trees?.get(address);
-    if (tree !== undefined) this.trees?.delete(address);
+    if (tree !== undefined) this.trees?.set(address, undefined);
     return tree;
   }
 

@@ -1,4 +1,5 @@
 import { copyBytes, readU32, readU64, writeU32, writeU64 } from '../../base/bytes.ts';
+import { ChurnMap } from '../../base/churn-map.ts';
 import { type Allocate, type Block, leavesOf } from '../collections/block.ts';
 import { BLOCK_BYTES } from '../collections/packing.ts';
 import type { LargeCollection } from '../collections/stored.ts';
@@ -31,7 +32,7 @@ export class RestingHashes {
   readonly slab = new Slab();
   private count = 0;
   /** For each shared cell, the number of its owners besides the first. Empty between entries. */
-  private readonly shares = new Map<Address, number>();
+  private readonly shares = new ChurnMap<Address, number>();
 
   /** About how much memory the hashes take, without the gaps between them. */
   get memoryBytes(): number {
@@ -59,7 +60,7 @@ export class RestingHashes {
   /** The cell always has the smallest size that fits, so that `memoryBytes` follows from the content. */
   private cellFor(bytes: number, before: Address | null): Address {
     const { slab } = this;
-    const isOwn = before !== null && !this.shares.has(before);
+    const isOwn = before !== null && this.shares.get(before) === undefined;
     if (isOwn && slab.fits(slab.bytesOf(before), bytes)) return before;
     if (before !== null) this.free(before);
     this.count++;
