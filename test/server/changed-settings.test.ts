@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { setImmediate } from 'node:timers/promises';
 import { slow } from '../amount.ts';
 import { GatewayRig } from './gateway/gateway-rig.ts';
 
@@ -17,18 +18,23 @@ for (const command of ['serve', 'gateway'] as const) {
     const { io } = await (command === 'serve'
       ? rig.alone(...flags)
       : rig.gateway(...flags).listens());
-    const reloadWith = (settings: object) => {
+    const reloadWith = async (settings: object) => {
       const { length } = io.stderr.text;
       writeFileSync(file, JSON.stringify(settings));
       process.emit('SIGHUP');
+      await setImmediate();
       return io.stderr.text.slice(length);
     };
-    assert.equal(reloadWith(first), '');
-    assert.equal(reloadWith({ ...first, 'log-level': 'debug' }), '', 'the flag takes precedence');
-    const changed = reloadWith({ 'tls-ca': 'hunter2' });
-    assert.match(changed, /need a restart: (tls-ca, max-clients|max-clients, tls-ca)"/);
+    assert.equal(await reloadWith(first), '');
+    assert.equal(
+      await reloadWith({ ...first, 'log-level': 'debug' }),
+      '',
+      'the flag takes precedence',
+    );
+    const changed = await reloadWith({ http: 'hunter2:1' });
+    assert.match(changed, /need a restart: (http, max-clients|max-clients, http)"/);
     assert.doesNotMatch(changed, /hunter2/);
-    assert.match(reloadWith({ 'max-client': 5 }), /next start will fail: unknown setting/);
-    assert.equal(reloadWith(first), '');
+    assert.match(await reloadWith({ 'max-client': 5 }), /next start will fail: unknown setting/);
+    assert.equal(await reloadWith(first), '');
   });
 }
