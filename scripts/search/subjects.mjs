@@ -19,6 +19,7 @@ export const COMMANDS = [
   row('kv/generated/commands', 60, 'for '),
   row('kv/generated/edits', 80),
   row('kv/generated/entry-size'),
+  row('kv/generated/layouts', 12),
   row('kv/generated/maxima', 6, 'beside short ones'),
   row('kv/generated/released', 8, 'at feature level'),
   row('kv/generated/restarts', 20, 'on all commands'),

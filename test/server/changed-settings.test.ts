@@ -23,7 +23,9 @@ for (const command of ['serve', 'gateway'] as const) {
       writeFileSync(file, JSON.stringify(settings));
       process.emit('SIGHUP');
       await setImmediate();
-      return io.stderr.text.slice(length);
+      return (
+        /.*"(restart-needed|settings-unusable)".*/.exec(io.stderr.text.slice(length))?.[0] ?? ''
+      );
     };
     assert.equal(await reloadWith(first), '');
     assert.equal(
@@ -31,9 +33,10 @@ for (const command of ['serve', 'gateway'] as const) {
       '',
       'the flag takes precedence',
     );
-    const changed = await reloadWith({ http: 'hunter2:1' });
-    assert.match(changed, /need a restart: (http, max-clients|max-clients, http)"/);
-    assert.doesNotMatch(changed, /hunter2/);
+    const [name, value] = command === 'serve' ? ['tls-ca', 'hunter2'] : ['stop-timeout', '4321ms'];
+    const changed = await reloadWith({ [name]: value });
+    assert.match(changed, RegExp(`need a restart: (${name}, max-clients|max-clients, ${name})"`));
+    assert.ok(!changed.includes(value), changed);
     assert.match(await reloadWith({ 'max-client': 5 }), /next start will fail: unknown setting/);
     assert.equal(await reloadWith(first), '');
   });
