@@ -103,8 +103,8 @@ export const KEYWORDS = {
   'from-redis/missing-commands': {
     'missing-commands': 'unknown command, not implemented, compatibility, modules',
   },
-  'from-redis/one-address': {
-    'one-address': 'single endpoint, URL, host, proxy, avoid MOVED, gateway, sidecar',
+  'from-redis/gateway': {
+    gateway: 'single endpoint, URL, host, proxy, avoid MOVED, gateway, sidecar',
   },
   'from-redis/packages': {
     packages: 'Express, middleware, adapter, third-party libraries',

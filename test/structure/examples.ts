@@ -27,7 +27,7 @@ export const OWN_TESTS: Readonly<Record<string, string>> = {
   'docs/from-redis/job-queues.md': 'test/real/redis/sentinel/queues.ts',
   'docs/from-redis/load-balancer.md': 'test/real/redis/haproxy.ts',
   'docs/from-redis/migrating.md': 'test/real/redis/migrating.test.ts',
-  'docs/from-redis/one-address.md': 'test/server/gateway/tls.test.ts',
+  'docs/from-redis/gateway.md': 'test/server/gateway/tls.test.ts',
   'docs/from-redis/other-modes.md': 'test/real/redis/job-queue-page.test.ts',
   'docs/from-redis/packages.md': 'test/structure/package-table.test.ts',
   'docs/operating/backup.md': 'test/real/backup/archive.test.ts',

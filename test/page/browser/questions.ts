@@ -62,7 +62,7 @@ export const QUESTIONS: Readonly<Record<string, RegExp>> = {
   'does it work with Spring Boot': /#how-do-i-connect/,
   'can I store images': /#maximum-key-and-value-size/,
   'what is Raft': /start\/concepts/,
-  'what is the gateway': /one-address/,
+  'what is the gateway': /gateway/,
   Memcached: /when-to-use/,
   'read replicas': /#reads-from-followers/,
   'how do I copy data from staging to production': /#export-and-import/,

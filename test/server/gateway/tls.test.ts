@@ -15,7 +15,7 @@ describe('TLS of dkvs gateway', { skip: slow }, () => {
     const rig = await GatewayRig.create(t);
     const { authority, nodeFlags } = rig.certificates('tls');
     await rig.alone(...nodeFlags);
-    const { blocks } = page('docs/from-redis/one-address.md');
+    const { blocks } = page('docs/from-redis/gateway.md');
     const words = blocks
       .find(({ language }) => language === 'sh')!
       .lines.join(' ')
