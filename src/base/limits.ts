@@ -150,6 +150,8 @@ export interface Limits extends CommandLimits {
   readonly clientOutputBytesMax: number;
   /** Unread messages and replies of a subscriber. Above this, it is disconnected. */
   readonly subscriberOutputBytesMax: number;
+  /** The latest pub/sub messages, which a node keeps for the subscribers of a failed node. */
+  readonly recentMessagesBytesMax: number;
   /** Unread replies of one client. Above this, the node only buffers its commands, up to a quarter of the
    *  limit for all clients. */
   readonly clientPauseOutputBytes: number;
@@ -225,6 +227,7 @@ export const defaultLimits: Limits = {
   argumentsMax: 327_680,
   clientOutputBytesMax: 64 * MIB,
   subscriberOutputBytesMax: 32 * MIB,
+  recentMessagesBytesMax: 16 * MIB,
   clientPauseOutputBytes: 1 * MIB,
   clientStuckMs: 60_000,
   clientPipelineMax: 1024,

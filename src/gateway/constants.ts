@@ -8,7 +8,7 @@ export const CHECK_MS = 250;
 
 /** A node that sends nothing for this time gets no more commands, if another one can take them. */
 export const SILENT_MS = 1500;
-/** After this silence, a node also loses its subscribers and relayed clients, which have to reconnect. */
+/** After this silence, a node also loses its relayed clients, which have to reconnect. */
 export const DEAD_MS = 5000;
 export const CONNECT_MS = 2000;
 /** A link is replaced if it is silent for this time while its node answers probes. A retry doubles it. */
@@ -51,7 +51,7 @@ export const BUSY_SESSION_BYTES = 128 * 1024;
 export const CROWDED_MS = 1000;
 /** The most links that open concurrently. A node accepts them one by one, so more could time out. */
 export const OPENING_LINKS_MAX = 256;
-/** The most idle clients that get a new link in one check. */
+/** The most idle clients that move concurrently, and in one check unless they are subscribers. */
 export const IDLE_MOVES_MAX = 128;
 
 /** A client may always buffer this much in each direction, even if memory is scarce. */

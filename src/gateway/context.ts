@@ -1,7 +1,6 @@
 import type { Clock } from '../platform/clock.ts';
 import type { SessionPool } from './batches/sessions.ts';
 import type { Cluster } from './cluster/cluster.ts';
-import type { Audiences } from './connections/audiences.ts';
 import type { Departures } from './connections/departures.ts';
 import type { Memory } from './connections/memory.ts';
 import type { Scheduler, Semaphore } from './tasks.ts';
@@ -22,9 +21,10 @@ export interface Context {
   readonly sessions: SessionPool;
   readonly departures: Departures;
   readonly memory: Memory;
-  readonly audiences: Audiences;
   /** A link needs a permit while it opens. */
   readonly openings: Semaphore;
+  /** The link of an idle client needs one of these permits first. */
+  readonly idleMoves: Semaphore;
   readonly counts: Counts;
   /** Only `Gateway` changes it. */
   phase: Phase;
@@ -40,4 +40,6 @@ export interface Counts {
   retries: number;
   /** The commands that got an error because the cluster couldn't serve them. */
   refusals: number;
+  /** The subscribers that were closed, because no node could continue their messages. */
+  lostSubscribers: number;
 }

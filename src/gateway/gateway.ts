@@ -9,7 +9,6 @@ import { SessionPool } from './batches/sessions.ts';
 import { Cluster, type ClusterOptions } from './cluster/cluster.ts';
 import { lineReply } from './cluster/replies.ts';
 import { serve } from './commands/serve.ts';
-import { Audiences } from './connections/audiences.ts';
 import { Connection } from './connections/connection.ts';
 import { Departures } from './connections/departures.ts';
 import { Memory } from './connections/memory.ts';
@@ -72,7 +71,11 @@ export class Gateway {
     const { identity } = options;
     const introduction = () => (identity ? introductionWords(identity, this.connections.size) : []);
     const probeRequest = () => encodeRequest(['GATEWAY', 'PROBE', ...introduction()]);
-    const cluster = new Cluster(options, () => this.hurry(), probeRequest);
+    const cluster = new Cluster(options, {
+      hurry: () => this.hurry(),
+      destinationChanged: () => this.moveSubscribers(),
+      probeRequest,
+    });
     this.refusedClients = new RefusedClients(options.clock, options.log);
     this.firstId = GATEWAY_CLIENT_ID_MIN + options.random.u32() * 2 ** 16;
     this.context = {
@@ -83,9 +86,17 @@ export class Gateway {
       sessions: new SessionPool(),
       departures: new Departures(options.clock),
       memory: new Memory(cluster.limits),
-      audiences: new Audiences(),
       openings: new Semaphore(OPENING_LINKS_MAX),
-      counts: { batches: 0, waitingCommands: 0, accepted: 0, commands: 0, retries: 0, refusals: 0 },
+      idleMoves: new Semaphore(IDLE_MOVES_MAX),
+      counts: {
+        batches: 0,
+        waitingCommands: 0,
+        accepted: 0,
+        commands: 0,
+        retries: 0,
+        refusals: 0,
+        lostSubscribers: 0,
+      },
       phase: 'serving',
     };
   }
@@ -143,13 +154,13 @@ export class Gateway {
 
   /** Describes what the gateway still holds for its clients. Once they have all left, that is nothing. */
   leftovers(): string[] {
-    const { counts, departures, memory, openings, sessions } = this.context;
+    const { counts, departures, idleMoves, memory, openings, sessions } = this.context;
     const held = {
       connections: this.connections.size + this.refused.size,
       batches: counts.batches,
       commands: counts.waitingCommands,
       sessions: sessions.permits.held,
-      openings: openings.held,
+      openings: openings.held + idleMoves.held,
       departures: departures.size,
       bytes: memory.usedBytes,
     };
@@ -226,6 +237,12 @@ export class Gateway {
     if (isCheckDue) this.check(nowMs);
   }
 
+  /** Unlike other idle clients, subscribers move immediately, because they are waiting for messages. */
+  private moveSubscribers(): void {
+    for (const connection of this.connections)
+      if (connection.subscriptions !== null && connection.needsMove) connection.requestLink();
+  }
+
   private check(nowMs: number): void {
     const { cluster, memory, sessions } = this.context;
     const elapsedMs = this.uncheckedMs;
@@ -234,6 +251,7 @@ export class Gateway {
     memory.check();
     sessions.forgetExpired(nowMs);
     for (const connection of this.refused) connection.check(elapsedMs);
+    this.moveSubscribers();
     // Idle clients move gradually, so that they don't delay the busy ones.
     let moves = 0;
     for (const connection of this.connections) {

@@ -1,4 +1,3 @@
-import { byteString, bytesOf } from '../base/bytes.ts';
 import type { Limits } from '../base/limits.ts';
 
 /*
@@ -16,7 +15,8 @@ import type { Limits } from '../base/limits.ts';
  *     REJECT name error              the error, with the effect of rejecting a command of that name
  *     CLASSIFY command [arg …]       a `NewCommand`, or the command's error if the node lacks it too
  *
- * gateway-introduction.ts has further arguments of PROBE and ATTACH.
+ * gateway-introduction.ts has further arguments of PROBE and ATTACH, and deliveries.ts the subcommands
+ * for subscribers.
  */
 
 /** A link carries single commands, and gets DKVS's error codes; or it is relayed, and is treated like a
@@ -57,6 +57,8 @@ export interface NodeReport {
   readonly isFull?: boolean;
   /** The node has heard its leader within this time; null if unknown. Nodes of 0.14 lack it too. */
   readonly leaderSilentMs?: number | null;
+  /** The log's time from which on the node can replay messages. Nodes of 0.14 can't. */
+  readonly messagesSinceMs?: number | undefined;
   /** A hash that changes with the reply to MEMBERS. */
   readonly members: string;
   readonly limits: Pick<Limits, (typeof SHARED_LIMITS)[number]>;
@@ -95,22 +97,4 @@ export function parseState(text: string): ConnectionState | null {
       profile: match[5]!,
     }
   );
-}
-
-export interface SubscriptionChange {
-  readonly step: 1 | -1;
-  readonly kind: 'channel' | 'pattern' | 'shard';
-  readonly name: string;
-}
-
-/** A node reports each change of a relayed link's subscriptions between its replies, so that the gateway
- *  can count them. The notice is a RESP bulk error, which no reply ever is. */
-export function formatNotice({ kind, name, step }: SubscriptionChange): Uint8Array {
-  const text = `${step} ${kind} ${name}`;
-  return bytesOf(`!${text.length}\r\n${text}\r\n`);
-}
-
-export function parseNotice(notice: Uint8Array): SubscriptionChange {
-  const [, step, kind, name] = /\n(-?1) (\w+) (.*)\r\n$/s.exec(byteString(notice)) ?? [];
-  return { step: Number(step), kind, name } as SubscriptionChange;
 }

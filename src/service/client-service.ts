@@ -46,7 +46,7 @@ export class ClientService implements Service {
     this.context = {
       ...replica,
       options,
-      subscriptions: new Subscriptions(machine),
+      subscriptions: new Subscriptions(machine, () => this.recentMessagesBytesMax),
       firstAdministrator: new FirstAdministrator(options, storage, machine, turns),
       traces: new Traces(options.clock, view),
       slowLog: new SlowLog(options.clock, machine),
@@ -64,6 +64,12 @@ export class ClientService implements Service {
 
   get clients(): number {
     return this.node.connections.size;
+  }
+
+  /** Recent messages borrow from the memory for clients, and leave them half of what is free. */
+  private get recentMessagesBytesMax(): number {
+    const { bytesMax, usedBytes } = this.node.clients.limits;
+    return Math.min(this.node.limits.recentMessagesBytesMax, (bytesMax - usedBytes) / 2);
   }
 
   whyCantServe(duty: Duty): Cause | null {
@@ -98,6 +104,7 @@ export class ClientService implements Service {
     this.lostPermissionsNotice.close();
     const { clients, isolation, otherNodes, outages, sentinel } = this.node;
     clients.stopListening();
+    this.node.subscriptions.cursors.sendPositions(Number.POSITIVE_INFINITY);
     clients.finishAll();
     this.sendReplies();
     for (const part of [clients, isolation, sentinel, otherNodes, outages]) part?.close();
@@ -117,7 +124,10 @@ export class ClientService implements Service {
     const { isTurn, nowMs } = pass;
     const { proposals, router } = this;
     const { reads } = router;
-    const { backups, changeReaders, turns, waiting } = this.node;
+    const { backups, changeReaders, subscriptions, turns, waiting } = this.node;
+    const { cursors, recent } = subscriptions;
+    if (isTurn && recent.bytes > 0) recent.shrinkTo(this.recentMessagesBytesMax);
+    if (pass.isDue(cursors.nextDeadlineMs)) cursors.run(nowMs);
     if (pass.isDue(backups.nextDeadlineMs)) backups.expire(nowMs);
     if (pass.isDue(reads.nextDeadlineMs)) reads.expire(nowMs);
     if (isTurn || pass.isDue(proposals.nextDeadlineMs)) proposals.expire(nowMs);
@@ -203,7 +213,7 @@ export class ClientService implements Service {
     if (term !== raft.status.currentTerm) return;
     const isHere = index >= raft.status.log.base.index && index <= raft.status.log.lastIndex;
     if (!start.heard(term, index, isHere ? raft.status.log.termAt(index) : TERM_ZERO)) return;
-    subscriptions.disconnectAll();
+    subscriptions.startFound();
     turns.soon();
   }
 
@@ -253,7 +263,7 @@ export class ClientService implements Service {
     this.router.forwarder.ownResults.installed();
     firstAdministrator.hasCommands();
     this.proposals.jumped(info);
-    subscriptions.disconnectAll();
+    subscriptions.jumped();
     this.reviewUsers(true);
     this.reviewDatabases();
   }

@@ -43,6 +43,7 @@ const GATEWAY_EVENTS: readonly string[] = [
   'half-closed client served',
   'closed client served',
   'longest waiter served first',
+  'subscriber resumed',
   'at rest',
 ];
 

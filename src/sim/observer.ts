@@ -195,8 +195,11 @@ export interface SimClaim {
 export interface SimSubscription {
   /** The client's host. */
   readonly client: string;
-  /** The node's host. */
+  /** The host of the node or the gateway. */
   readonly node: string;
+  /** Whether each confirmation follows the messages of all entries that were committed before its command,
+   *  as through a gateway (R23). */
+  readonly isExact?: boolean;
   /** The user that the client logged in as; null for `default`. */
   readonly user: string | null;
   readonly kind: 'channel' | 'pattern' | 'shard';

@@ -1,54 +1,404 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { slow } from '../amount.ts';
-import { GatewayWorld } from './gateway-world.ts';
+import type { Node } from '../replica/world.ts';
+import { FATES, GatewayWorld, type Program, type Setup } from './gateway-world.ts';
 
-function subscribed(...before: readonly string[]) {
-  const world = new GatewayWorld();
+const KIB = 1024;
+const SMALL_LOGS = {
+  valueBytesMax: 2 * KIB,
+  entryBytesMax: 8 * KIB,
+  batchBytesMax: 16 * KIB,
+  segmentBytes: 32 * KIB,
+  logWindowBytesMax: 4 * KIB,
+  snapshotLogBytesMin: 24 * KIB,
+  historyBytesMax: 2 * KIB,
+  snapshotChunkBytesMax: 4 * KIB,
+};
+
+const FAULTS: Record<string, (world: GatewayWorld, node: Node) => void> = {
+  'is killed': (world, node) => world.kill(node),
+  'is frozen': (_, node) => node.process!.pause(),
+  'is cut off from the gateway': (world, node) => world.cutFromGateway(node),
+  'is cut off from its peers': (world, node) => world.cutFromPeers(node),
+  'resets its connections': (world, node) => world.resetLinks(node),
+  'hands over its leadership': (world) => void world.direct('TRANSFER'),
+  'reboots without a reset'(world, node) {
+    world.cutFromGateway(node);
+    world.powerOff(node);
+    world.run(100);
+    world.network.healAll();
+    world.start(node);
+  },
+};
+
+function subscribed(setup: Setup = {}, ...before: readonly string[]) {
+  const world = new GatewayWorld(setup);
   const subscriber = world.program(...before);
-  subscriber.pipeline('SUBSCRIBE news');
-  const node = world.untilSent('news');
-  assert.match(subscriber.take(), /\[\$subscribe \$news :1\]/);
-  assert.notEqual(node, world.leader);
-  return { world, subscriber, node };
+  assert.match(subscriber.call('SUBSCRIBE news'), /\[\$subscribe \$news :1\]/);
+  return { world, subscriber };
 }
 
-describe('a subscriber', { skip: slow }, () => {
-  test("gets each message once through the leader's failure", () => {
+/** The texts of the messages that arrive within this time, and what else happens. */
+const heard = (subscriber: Program, withinMs = 4000): string =>
+  subscriber.take(1e6, withinMs).replace(/>?\[\$[ps]?message (?:\$\S+ )+\$(\S*)\]/g, '$1');
+
+const lost = (world: GatewayWorld) => ({
+  count: world.gateway.stats.lostSubscribers,
+  why: world.logs
+    .find(({ event }) => event === 'client-disconnected')
+    ?.message.split('because ')[1],
+});
+
+/** Lets the gateway reach no node while `act` runs, and then resets its connections. */
+function whileAway(world: GatewayWorld, act: () => void): void {
+  for (const node of world.nodes) world.cutFromGateway(node);
+  act();
+  for (const node of world.nodes) world.resetLinks(node);
+}
+
+function writeMuch(world: GatewayWorld): void {
+  const writer = world.client(world.elect());
+  for (let i = 0; i < 600; i++) writer.ask('SET', `k${i % 20}`, '.'.repeat(200));
+}
+
+function transferTo(world: GatewayWorld, node: Node): void {
+  const { name } = node.member;
+  if (node !== world.leader) assert.equal(world.direct(`TRANSFER ${name}`), `$${name}`);
+}
+
+describe('a subscriber gets each message once and in order', { skip: slow }, () => {
+  for (const [what, fault] of Object.entries(FAULTS)) {
+    for (const protocol of [2, 3]) {
+      test(`if its node ${what}, with RESP${protocol}`, () => {
+        const { world, subscriber } = subscribed({}, `HELLO ${protocol}`);
+        const publisher = world.program('PUBLISH news a');
+        fault(world, world.leader!);
+        publisher.pipeline('PUBLISH news b', 'PUBLISH other x', 'PUBLISH news c');
+        assert.match(publisher.take(3), /^:\d :0 :\d$/);
+        world.repair();
+        assert.equal(publisher.call('PUBLISH news d'), ':1');
+        assert.equal(heard(subscriber), 'a b c d (waiting)');
+        assert.deepEqual([world.gateway.stats.subscribers, lost(world).count], [1, 0]);
+      });
+    }
+  }
+
+  test('for channels, patterns, shard channels, key events, scripts and transactions', () => {
     const { world, subscriber } = subscribed();
-    const publisher = world.program('PING');
-    publisher.pipeline('PUBLISH news a', 'PUBLISH news b');
-    world.kill(world.doubt('PUBLISH', 'applied'));
-    assert.equal(publisher.take(2), ':1 :1');
-    assert.equal(publisher.call('PUBLISH news c'), ':1');
-    const messages = [...'abc'].map((text) => `[$message $news $${text}]`);
-    assert.equal(subscriber.take(4, 7000), `${messages.join(' ')} (waiting)`);
+    subscriber.call('PSUBSCRIBE n*', 'SSUBSCRIBE shard', 'SUBSCRIBE __keyevent@0__:set');
+    world.direct('CONFIG SET notify-keyspace-events E$');
+    whileAway(world, () => {
+      const publisher = world.client(world.leader!);
+      const commands = ['PUBLISH news a', 'SPUBLISH shard b', 'SPUBLISH news x', 'SET c 1'];
+      for (const line of [...commands, 'MULTI', 'PUBLISH now d', 'PUBLISH now e', 'EXEC'])
+        publisher.ask(...line.split(' '));
+      publisher.ask('EVAL', "redis.call('PUBLISH', 'now', 'f') redis.call('SET', 'g', 1)", '0');
+      world.kill(world.leader!);
+    });
+    assert.equal(heard(subscriber), 'a a b c d e f g (waiting)');
   });
 
-  for (const fault of ['kill', 'cutFromGateway', 'cutFromPeers', 'resetLinks'] as const) {
-    test(`is closed, so that no gap is silent, after ${fault}() of its node`, () => {
-      const { world, subscriber, node } = subscribed();
-      const other = world.program('PING');
-      world[fault](node);
-      assert.equal(subscriber.take(1, 12_000), '(closed)');
-      assert.equal(other.call('PUBLISH news a'), ':0');
-      assert.equal(world.gateway.stats.subscribers, 0);
+  test('if its link breaks within the messages of one entry', () => {
+    const { world, subscriber } = subscribed();
+    const node = world.leader!;
+    world.network.shape(node.place.host, ['gateway'], { roundTripMs: 1, megabitsPerSecond: 1 });
+    const script = "for i = 1, 9 do redis.call('PUBLISH', 'news', i .. string.rep('.', 4000)) end";
+    world.client(node).ask('EVAL', script, '0');
+    assert.ok(world.until(() => world.gateway.stats.bufferedBytes > 8000));
+    world.kill(node);
+    assert.equal(heard(subscriber).replaceAll('.', ''), '1 2 3 4 5 6 7 8 9 (waiting)');
+  });
+
+  test('after it has been quiet for longer than the nodes remember', () => {
+    const { world, subscriber } = subscribed({ limits: { recentMessagesBytesMax: 128 * KIB } });
+    const publisher = world.client(world.leader!);
+    for (let i = 0; i < 100; i++) {
+      publisher.ask('PUBLISH', 'other', '.'.repeat(8 * KIB));
+      world.run(100);
+    }
+    whileAway(world, () => {
+      publisher.ask('PUBLISH', 'news', 'a');
+      world.kill(world.leader!);
+    });
+    assert.equal(heard(subscriber), 'a (waiting)');
+  });
+
+  test('if all nodes have restarted', () => {
+    const { world, subscriber } = subscribed();
+    whileAway(world, () => {
+      world.direct('PUBLISH news a');
+      for (const node of world.nodes) world.kill(node);
+    });
+    world.run(15_000);
+    world.repair();
+    world.direct('PUBLISH news b');
+    assert.equal(heard(subscriber), 'a b (waiting)');
+  });
+
+  for (const isInTime of [true, false]) {
+    test(`if the new leader has installed a snapshot ${isInTime ? 'in time' : 'too late'}`, () => {
+      const { world, subscriber } = subscribed({ limits: SMALL_LOGS });
+      const next = world.followers[0]!;
+      const install = () => {
+        world.kill(next);
+        writeMuch(world);
+        world.start(next);
+        world.until(() => next.logs.some(({ event }) => event === 'snapshot-installed'), 20_000);
+        world.run(500);
+      };
+      if (isInTime) install();
+      whileAway(world, () => {
+        world.direct('PUBLISH news a');
+        if (!isInTime) install();
+        transferTo(world, next);
+      });
+      assert.equal(heard(subscriber), 'a (waiting)');
+      assert.equal(world.direct('PUBLISH news b'), ':1', 'the subscriber is at the leader');
+      assert.equal(heard(subscriber), 'b (waiting)');
     });
   }
 
-  test('is closed if its machine has rebooted without a reset', () => {
-    const { world, subscriber, node } = subscribed();
-    world.cutFromGateway(node);
-    world.powerOff(node);
-    world.run(500);
+  test('if it has more names than one command can carry', () => {
+    const { world, subscriber } = subscribed();
+    const names = Array.from({ length: 300 }, (_, at) => `${at}`.padEnd(500, '.'));
+    subscriber.call(...names.map((name) => `SUBSCRIBE ${name}`));
+    world.kill(world.leader!);
+    for (const at of [0, 150, 299]) world.direct(`PUBLISH ${names[at]} ${at}`);
+    assert.equal(heard(subscriber), '0 150 299 (waiting)');
+  });
+
+  test('while a hundred others move with it, from different positions', () => {
+    const world = new GatewayWorld();
+    const subscribers = Array.from({ length: 100 }, (_, at) =>
+      world.program(`SUBSCRIBE c${at % 7}`),
+    );
+    const publish = (from: number, to: number) => {
+      const script = `for i = ${from}, ${to} do redis.call('PUBLISH', 'c' .. i % 7, i) end`;
+      world.client(world.leader!).ask('EVAL', script, '0');
+    };
+    for (let i = 0; i < 7; i++) publish(i, i);
+    whileAway(world, () => {
+      for (let i = 7; i < 7000; i += 999) publish(i, i + 998);
+      world.kill(world.leader!);
+    });
+    world.run(3000);
+    for (const [at, subscriber] of subscribers.entries()) {
+      const texts = Array.from({ length: 1000 }, (_, i) => 7 * i + (at % 7));
+      assert.equal(heard(subscriber, 0), `${texts.join(' ')} (waiting)`);
+    }
+  });
+
+  test('through a pause of the gateway itself', () => {
+    const { world, subscriber } = subscribed();
+    world.gatewayProcess.pause();
+    world.direct('PUBLISH news a');
+    world.run(12_000);
+    world.gatewayProcess.resume();
+    assert.equal(world.program().call('PUBLISH news b'), ':1');
+    assert.equal(heard(subscriber), 'a b (waiting)');
+  });
+});
+
+describe('a subscription begins and ends in the log', { skip: slow }, () => {
+  for (const fate of FATES) {
+    test(`SUBSCRIBE and UNSUBSCRIBE are confirmed once if they are ${fate}`, () => {
+      const { world, subscriber } = subscribed();
+      subscriber.pipeline('SUBSCRIBE a b', 'UNSUBSCRIBE news');
+      const node = world.doubt('SUBSCRIBE', fate);
+      world.direct('PUBLISH news before');
+      world.kill(node);
+      const confirmed = '[$subscribe $a :2] [$subscribe $b :3] [$unsubscribe $news :2]';
+      assert.equal(heard(subscriber), `before ${confirmed} (waiting)`);
+      world.repair();
+      whileAway(world, () => {
+        for (const channel of ['news', 'a', 'b']) world.direct(`PUBLISH ${channel} ${channel}`);
+      });
+      assert.equal(heard(subscriber), 'a b (waiting)');
+    });
+  }
+
+  test('a link that breaks between two confirmations repeats neither', () => {
+    const { world, subscriber } = subscribed();
+    const node = world.leader!;
+    world.network.shape(node.place.host, ['gateway'], { roundTripMs: 1, megabitsPerSecond: 1 });
+    const names = Array.from({ length: 30 }, (_, at) => `${at}`.padEnd(1000, '.'));
+    subscriber.pipeline(`SUBSCRIBE ${names.join(' ')}`);
+    world.untilSent('SUBSCRIBE');
+    world.run(170);
+    assert.deepEqual(subscriber.unread, []);
+    world.kill(node);
+    world.run(3000);
+    assert.equal(subscriber.unread.length, 30);
+  });
+
+  test("a deposed leader doesn't give a position from before SUBSCRIBE", () => {
+    const world = new GatewayWorld();
+    const subscriber = world.program('PING');
+    const old = world.leader!;
+    world.cutFromPeers(old);
+    old.process!.pause();
+    for (const node of world.followers) world.cutFromGateway(node);
+    world.until(() => world.leader !== old);
+    world.direct('PUBLISH news early');
+    subscriber.pipeline('SUBSCRIBE news');
+    assert.equal(world.untilSent('SUBSCRIBE'), old);
+    old.process!.resume();
+    world.run(50);
     world.repair();
-    assert.equal(subscriber.take(), '(closed)');
+    world.direct('PUBLISH news late');
+    assert.equal(heard(subscriber), '[$subscribe $news :1] late (waiting)');
+  });
+
+  test('a new subscription gets none of the messages that are replayed for an older one', () => {
+    const { world, subscriber } = subscribed();
+    whileAway(world, () => {
+      for (const channel of ['news', 'sports']) world.direct(`PUBLISH ${channel} ${channel}`);
+      subscriber.pipeline('SUBSCRIBE sports');
+    });
+    assert.equal(heard(subscriber), 'news [$subscribe $sports :2] (waiting)');
+  });
+
+  test('RESET ends it', () => {
+    const { world, subscriber } = subscribed();
+    assert.equal(subscriber.call('RESET'), '+RESET');
+    world.kill(world.leader!);
+    assert.equal(world.program().call('PUBLISH news a'), ':0');
+    assert.equal(subscriber.call('INCR n'), ':1');
+  });
+});
+
+describe('a subscriber is closed', { skip: slow }, () => {
+  test('if it has missed more than the nodes remember, with a log line and a count', () => {
+    const { world, subscriber } = subscribed({ limits: { recentMessagesBytesMax: 128 * KIB } });
+    whileAway(world, () => {
+      world.direct('PUBLISH news a');
+      for (let i = 0; i < 20; i++) world.direct(`PUBLISH other ${'.'.repeat(8 * KIB)}`);
+    });
+    assert.equal(heard(subscriber), '(closed)');
+    assert.deepEqual(lost(world), { count: 1, why: 'no node has the messages that it has missed' });
+  });
+
+  test('after the result of its write in flight', () => {
+    const { world, subscriber } = subscribed({ limits: { recentMessagesBytesMax: 0 } }, 'HELLO 3');
+    subscriber.pipeline('INCR n');
+    const node = world.doubt('INCR', 'applied');
+    world.direct('PUBLISH news a');
+    world.kill(node);
+    assert.equal(subscriber.take(2), ':1 (closed)');
+  });
+
+  for (const isAway of [false, true]) {
+    test(`if its user loses the channel${isAway ? ' during a move' : ''}`, () => {
+      const user = 'ACL SETUSER u on nopass +@all &news';
+      const { world, subscriber } = subscribed({}, user, 'AUTH u any');
+      const revoke = () => {
+        world.direct('ACL SETUSER u resetchannels');
+        world.direct('PUBLISH news secret');
+      };
+      if (isAway) whileAway(world, revoke);
+      else revoke();
+      assert.equal(heard(subscriber), '(closed)');
+    });
+  }
+
+  test('by CLIENT KILL', () => {
+    const { world, subscriber } = subscribed();
+    assert.equal(world.program().call('CLIENT KILL TYPE pubsub'), ':1');
+    assert.equal(heard(subscriber), '(closed)');
+  });
+
+  test("if it doesn't read, while the others are served and the leader holds nothing", () => {
+    const { world, subscriber } = subscribed({
+      limits: { subscriberOutputBytesMax: 2048 * KIB, clientPauseOutputBytes: 64 * KIB },
+    });
+    const quick = world.program('SUBSCRIBE news');
+    const publisher = world.client(world.leader!);
+    subscriber.pause();
+    for (let i = 0; i < 400; i++) {
+      publisher.ask('PUBLISH', 'news', '.'.repeat(8 * KIB));
+      if (i === 200) assert.doesNotMatch(publisher.ask('CLIENT', 'LIST'), / omem=\d{6}/);
+    }
+    world.run(500);
+    assert.equal(quick.unread.length, 400);
+    assert.equal(lost(world).why, 'it has not read its messages');
+  });
+
+  test('after an error, if SUBSCRIBE finds no majority', () => {
+    const world = new GatewayWorld();
+    const subscriber = world.program('PING');
+    for (const node of world.followers) world.kill(node);
+    subscriber.pipeline('SUBSCRIBE news');
+    assert.match(subscriber.take(2, 15_000), /^-LOADING .* \(closed\)$/);
+  });
+});
+
+describe('a subscriber with one link', { skip: slow }, () => {
+  test("gets no replayed event of a key that its user mustn't read", () => {
+    const world = new GatewayWorld();
+    world.direct('CONFIG SET notify-keyspace-events E$');
+    const user = 'ACL SETUSER u on nopass +@all &* ~mine';
+    const subscriber = world.program(user, 'AUTH u any', 'SUBSCRIBE __keyevent@0__:set');
+    whileAway(world, () => {
+      for (const key of ['secret', 'mine']) world.direct(`SET ${key} 1`);
+    });
+    assert.equal(heard(subscriber), 'mine (waiting)');
+  });
+
+  test('keeps its writes and its wait for a key through a failover, with RESP3', () => {
+    const { world, subscriber } = subscribed({}, 'HELLO 3');
+    subscriber.pipeline('INCR n', 'BLPOP jobs 0');
+    const node = world.doubt('INCR', 'applied');
+    world.direct('PUBLISH news a');
+    world.kill(node);
+    assert.match(heard(subscriber), /^(a :1|:1 a) \(waiting\)$/);
+    world.direct('RPUSH jobs b');
+    assert.equal(subscriber.take(), '[$jobs $b]');
+  });
+
+  test('gets the replies of subscribed mode through a failover, with RESP2', () => {
+    const { world, subscriber } = subscribed();
+    subscriber.pipeline('PING a', 'SET k 1');
+    world.kill(world.doubt('PING', 'applied'));
+    assert.match(heard(subscriber), /^\[\$pong \$a\] -ERR Can't execute 'set'.* \(waiting\)$/);
+  });
+
+  test('stays without a majority, and continues when one is back', () => {
+    const { world, subscriber } = subscribed();
+    for (const node of world.followers) world.kill(node);
+    world.run(15_000);
+    assert.match(subscriber.call('PING'), /^-LOADING /);
+    world.repair();
+    world.direct('PUBLISH news a');
+    assert.equal(heard(subscriber), 'a (waiting)');
+  });
+
+  test('needs no new link and no new login to subscribe and unsubscribe', () => {
+    const world = new GatewayWorld();
+    const subscriber = world.program('ACL SETUSER u on >old +@all &* ~*', 'AUTH u old');
+    world.direct('ACL SETUSER u <old >new');
+    world.tap = (text) => (assert.doesNotMatch(text, /ATTACH/), text);
+    for (let i = 1; i <= 3; i++) {
+      const replies = subscriber.call('SUBSCRIBE news', 'UNSUBSCRIBE', 'INCR n');
+      assert.equal(replies, `[$subscribe $news :1] [$unsubscribe $news :0] :${i}`);
+      world.run(600);
+    }
+  });
+
+  test('is counted by a PUBLISH that uses no gateway, or is repeated', () => {
+    const { world } = subscribed();
+    assert.equal(world.direct('PUBLISH news a'), ':1');
+    const publisher = world.program('PING');
+    publisher.pipeline('PUBLISH news b');
+    const node = world.doubt('PUBLISH', 'applied');
+    world.kill(node);
+    assert.equal(publisher.take(), ':1');
   });
 
   test("that gives up on its frozen node doesn't hold up the writers", () => {
-    const { world, subscriber, node } = subscribed();
+    const { world, subscriber } = subscribed();
     const writer = world.program('SET n 0');
-    node.process!.pause();
+    world.leader!.process!.pause();
     subscriber.pipeline('UNSUBSCRIBE', 'QUIT');
     subscriber.end();
     world.run(5);
@@ -56,37 +406,60 @@ describe('a subscriber', { skip: slow }, () => {
     assert.equal(writer.take(1, 2000), ':1');
   });
 
-  test('misses nothing while its node is briefly frozen', () => {
-    const { world, subscriber, node } = subscribed();
-    node.process!.pause();
-    world.direct('PUBLISH news a');
-    world.run(2000);
-    node.process!.resume();
-    assert.equal(subscriber.take(), '[$message $news $a]');
+  test('keeps its messages when it begins to be relayed', () => {
+    const { world, subscriber } = subscribed({}, 'HELLO 3');
+    whileAway(world, () => {
+      world.direct('PUBLISH news a');
+      subscriber.pipeline('CLIENT REPLY ON');
+    });
+    assert.equal(heard(subscriber), 'a +OK (waiting)');
+    world.direct('PUBLISH news b');
+    assert.equal(heard(subscriber), 'b (waiting)');
   });
+});
 
-  test('gets the result of its write in flight before it is closed', () => {
-    const { world, subscriber, node } = subscribed('HELLO 3');
-    subscriber.pipeline('INCR n');
-    world.doubt('INCR', 'applied');
-    world.kill(node);
-    assert.equal(subscriber.take(2), ':1 (closed)');
-  });
+describe('at nodes of 0.14, a subscriber', { skip: slow }, () => {
+  const old: Setup = {
+    prepare({ nodes }) {
+      for (const node of nodes) node.featureLevel = 13;
+    },
+  };
+
+  for (const protocol of [2, 3]) {
+    test(`stays through a change of leader, and is closed when its node fails, with RESP${protocol}`, () => {
+      const { world, subscriber } = subscribed(old, `HELLO ${protocol}`);
+      const node = world.leader!;
+      assert.equal(world.program().call('PUBLISH news a'), ':1');
+      transferTo(world, world.followers[0]!);
+      world.direct('PUBLISH news b');
+      assert.equal(heard(subscriber), 'a b (waiting)');
+      assert.match(subscriber.call('SUBSCRIBE more'), /\[\$subscribe \$more :2\]/);
+      world.kill(node);
+      assert.equal(heard(subscriber), '(closed)');
+      assert.match(`${lost(world).why}`, /older than DKVS 0.15/);
+    });
+  }
 
   test('survives its node after its last UNSUBSCRIBE', () => {
-    const { world, subscriber, node } = subscribed();
+    const { world, subscriber } = subscribed(old);
     assert.equal(subscriber.call('UNSUBSCRIBE'), '[$unsubscribe $news :0]');
-    world.kill(node);
-    world.run(100);
+    world.kill(world.leader!);
     assert.equal(subscriber.call('INCR n'), ':1');
   });
 
-  test('stays through a pause of the gateway itself', () => {
-    const { world, subscriber } = subscribed();
-    world.gatewayProcess.pause();
-    world.run(12_000);
-    world.gatewayProcess.resume();
-    assert.equal(world.program().call('PUBLISH news a'), ':1');
-    assert.equal(subscriber.take(), '[$message $news $a]');
+  test('continues at an upgraded follower if an older node becomes the leader', () => {
+    const world = new GatewayWorld({
+      prepare({ nodes }) {
+        nodes[0]!.featureLevel = 13;
+      },
+    });
+    transferTo(world, world.nodes[1]!);
+    world.run(500);
+    const subscriber = world.program('SUBSCRIBE news');
+    whileAway(world, () => {
+      transferTo(world, world.nodes[0]!);
+      world.direct('PUBLISH news a');
+    });
+    assert.equal(heard(subscriber), 'a (waiting)');
   });
 });

@@ -58,7 +58,7 @@ describe('a gateway', { skip: slow }, () => {
       world.program('INCR n').pipeline(i % 2 ? 'SUBSCRIBE a' : 'BLPOP q 0');
     world.run(2000);
     assert.equal(world.dials, 3);
-    assert.equal(clientsAt(world.leader!), 11);
+    assert.equal(clientsAt(world.leader!), 21);
   });
 
   test('gives an older node a connection for each link, and a trunk after its upgrade', () => {
@@ -115,12 +115,8 @@ describe('a gateway', { skip: slow }, () => {
 
   test("isn't ready while it has no room for a new client itself", () => {
     const world = new GatewayWorld({ limits: { clientsMax: 4 } });
-    const programs = Array.from({ length: 4 }, (_, at) => {
-      const program = world.program();
-      // Subscribers are at a follower, so no node is full.
-      program.call(at < 2 ? 'SUBSCRIBE news' : 'PING');
-      return program;
-    });
+    // Relayed clients are at a follower, so no node is full.
+    const programs = [0, 1, 2, 3].map((at) => world.program(at < 2 ? 'CLIENT REPLY ON' : 'PING'));
     assert.match(`${world.gateway.whyNotReady}`, /the gateway has too many clients/);
     programs[0]!.end();
     world.run(500);
@@ -163,9 +159,10 @@ describe('if a firewall forgets the connections', { skip: slow }, () => {
       forgetConnections(world);
       const { nowMs } = world.scheduler;
       writer!.pipeline('INCR n', 'RPUSH jobs a');
+      world.direct('PUBLISH news b');
       assert.deepEqual(
         [writer!.take(2), worker!.take(), subscriber!.take()],
-        [':1 :1', '[$jobs $a]', '(closed)'],
+        [':1 :1', '[$jobs $a]', '[$message $news $b]'],
       );
       assert.ok(world.scheduler.nowMs - nowMs < 2000, `${world.scheduler.nowMs - nowMs} ms`);
     });
@@ -180,12 +177,11 @@ describe('if a firewall forgets the connections', { skip: slow }, () => {
   });
 });
 
-describe('a subscriber keeps its trunk', { skip: slow }, () => {
+describe('a relayed subscriber keeps its trunk', { skip: slow }, () => {
   for (const cutMs of [500, 900, 1300, 2500]) {
     test(`through a cut of ${cutMs} ms`, () => {
       const world = new GatewayWorld();
-      const subscriber = world.program();
-      subscriber.call('SUBSCRIBE news');
+      const subscriber = world.program('CLIENT REPLY ON', 'SUBSCRIBE news');
       const node = world.untilSent('PROBE', () => {
         for (const follower of world.followers) world.cutFromGateway(follower);
       });
@@ -198,12 +194,11 @@ describe('a subscriber keeps its trunk', { skip: slow }, () => {
   }
 });
 
-test('a subscriber keeps its trunk while all nodes are silent, and accept no connection', {
+test('a relayed subscriber keeps its trunk while all nodes are silent, and accept no connection', {
   skip: slow,
 }, () => {
   const world = new GatewayWorld();
-  const subscriber = world.program();
-  subscriber.call('SUBSCRIBE news');
+  const subscriber = world.program('CLIENT REPLY ON', 'SUBSCRIBE news');
   for (const { place } of world.nodes) {
     world.network.clogOneWay(GATEWAY.host, place.host, world.scheduler.nowMs + 8000);
     world.network.refuse(place.host, world.scheduler.nowMs + 8000);

@@ -26,6 +26,14 @@ export interface ClusterOptions {
   readonly limits: Limits;
 }
 
+/** What the cluster needs of its gateway. */
+export interface ClusterOwner {
+  /** Makes the next tick come soon. */
+  hurry(): void;
+  destinationChanged(): void;
+  readonly probeRequest: () => Uint8Array;
+}
+
 /** A trunk's greeting is shorter. */
 const GREETING_BYTES_MAX = 128;
 /** By how much the gateway's times of two nodes may be wrong, because it counts them in ticks. */
@@ -42,8 +50,7 @@ export class Cluster implements NodeWatcher {
   readonly onLink: NodeWatcher['onLink'];
   readonly reach: Reach;
   readonly probeRequest: () => Uint8Array;
-  /** Makes the next tick come soon. */
-  private readonly hurry: () => void;
+  private readonly owner: ClusterOwner;
   private readonly members: Members;
   /** These two objects are updated in place. */
   readonly limits: Limits;
@@ -68,13 +75,13 @@ export class Cluster implements NodeWatcher {
   private leaderlessMs = 0;
   private loggedState = '';
 
-  constructor(options: ClusterOptions, hurry: () => void, probeRequest: () => Uint8Array) {
-    this.probeRequest = probeRequest;
+  constructor(options: ClusterOptions, owner: ClusterOwner) {
+    this.probeRequest = owner.probeRequest;
     const { limits, log, network, nodes } = options;
     this.clock = options.clock;
     this.random = options.random;
     this.onLink = options.onLink ?? null;
-    this.hurry = hurry;
+    this.owner = owner;
     this.network = network;
     this.log = log;
     this.limits = { ...limits };
@@ -157,7 +164,7 @@ export class Cluster implements NodeWatcher {
   }
 
   sleep(waiter: Waiter): void {
-    if (this.sleepers.size === 0 && !this.isRefusing) this.hurry();
+    if (this.sleepers.size === 0 && !this.isRefusing) this.owner.hurry();
     this.sleepers.add(waiter);
   }
 
@@ -189,6 +196,7 @@ export class Cluster implements NodeWatcher {
     this.noteTarget();
     if (this.destination === destination) return;
     this.leaveFailedNodes();
+    this.owner.destinationChanged();
     this.wakeSleepers();
   }
 

@@ -135,8 +135,10 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
 
   /** Closes the links of clients. @param includesPinned whether even those that can't move are closed */
   closeLinks(includesPinned: boolean): void {
-    for (const link of [...this.links])
-      if (link !== this.probeLink && (includesPinned || !link.isPinned)) link.close();
+    for (const link of [...this.links]) {
+      const mayStay = link.isPinned && !link.owesReplies && !includesPinned;
+      if (link !== this.probeLink && !mayStay) link.close();
+    }
   }
 
   /** Closes the links that are stuck. A node that only sends signs of life is busy with a command. */

@@ -30,6 +30,10 @@ type Receiver = (bytes: Uint8Array) => void;
 
 const ignore: Receiver = () => {};
 
+/** Whether this answers no command. */
+const isAside = (reply: Uint8Array): boolean =>
+  reply[0] === Type.Push || reply[0] === Type.BulkError;
+
 /** One client's stream to a node. It carries one request at a time, which may have many replies. */
 export class Link implements StreamHandlers {
   readonly node: LinkedNode;
@@ -39,8 +43,8 @@ export class Link implements StreamHandlers {
   isPinned = false;
   /** Whether the node has sent anything on this link. */
   hasReceived = false;
-  /** Gets the messages and replies that no request awaits. */
-  onMessage: Receiver = ignore;
+  /** Sees all input first, and returns whether it has taken it. */
+  listener: ((reply: Uint8Array) => boolean) | null = null;
   private readonly owner: LinkOwner;
   private readonly stream: Stream;
   private readonly splitter = new ReplySplitter();
@@ -116,6 +120,7 @@ export class Link implements StreamHandlers {
 
   /** Closes a link that is no longer needed, after the commands of `tell` have arrived. */
   retire(): void {
+    this.listener = null;
     this.setPaused(false);
     if (this.unwanted > 0) this.end();
     else this.close();
@@ -151,10 +156,10 @@ export class Link implements StreamHandlers {
       const reply = this.splitter.next();
       if (reply === 'more') return;
       if (reply === 'malformed') this.close();
-      else if (!this.isPinned && codeOf(reply) === EXPELLED) this.owner.expel?.();
-      else if (reply[0] === Type.Push || this.unwanted + this.awaited === 0) this.onMessage(reply);
+      else if (this.listener?.(reply) || isAside(reply)) continue;
+      else if (codeOf(reply) === EXPELLED) this.owner.expel?.();
       else if (this.unwanted > 0) this.unwanted--;
-      else {
+      else if (this.awaited > 0) {
         const { onReply } = this;
         // An idle link must not keep its last request in memory.
         if (--this.awaited === 0) this.onReply = ignore;

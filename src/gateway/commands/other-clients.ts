@@ -42,8 +42,8 @@ function combine(first: RawReply, second: RawReply): RawReply {
     (one) => stringsIn(decode(one))[0]?.match(/.*\n/g) ?? [],
   )) {
     const id = line.slice(0, line.indexOf(' '));
-    // A subscriber may have two links.
-    if (!lines.has(id) || line.includes(' flags=P')) lines.set(id, line);
+    // A node may not have noticed yet that a client has moved.
+    if (!lines.has(id)) lines.set(id, line);
   }
   const isVerbatim = first[0] === Type.Verbatim;
   const text = (isVerbatim ? 'txt:' : '') + [...lines.values()].join('');

@@ -14,9 +14,10 @@ import { answer } from './replying.ts';
 const isPlain = (kind: CommandClass): kind is 'write' | 'read' | 'local' =>
   kind === 'write' || kind === 'read' || kind === 'local';
 
-/** An invalid command before a SELECT costs the link, and with it the watched keys. */
-export const mayPipelineSelect = ({ setup, subscriptions }: Connection): boolean =>
-  !setup.state.isWatching && subscriptions === null;
+/** An invalid command before a SELECT costs the link, and with it the watched keys, or the
+ *  subscriptions at a node of 0.14. */
+export const mayPipelineSelect = ({ link, setup }: Connection): boolean =>
+  !setup.state.isWatching && !link?.isPinned;
 
 /** Whether all commands from MULTI to EXEC have arrived, and can be one step. */
 export function hasWholeTransaction({ input: { commands }, setup }: Connection): boolean {

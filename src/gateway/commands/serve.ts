@@ -5,16 +5,17 @@ import { isError, OK, type RawReply } from '../cluster/replies.ts';
 import type { Connection } from '../connections/connection.ts';
 import type { Input } from '../connections/input.ts';
 import { move, nap, Rejected, usableLink } from '../connections/links.ts';
-import { ALL_BATCHES_COMMANDS, BATCH_COMMANDS_MIN } from '../constants.ts';
+import { ALL_BATCHES_COMMANDS, BATCH_COMMANDS_MIN, CHECK_MS } from '../constants.ts';
 import type { Task } from '../tasks.ts';
 import { block } from './blocking.ts';
 import type { CommandClass } from './classes.ts';
 import { type Command, ownCommand } from './command.ts';
 import { aboutClients } from './other-clients.ts';
-import { relay, subscribe, unsubscribe } from './pinned.ts';
 import { hasWholeTransaction, isHarmlessUnknown, mayPipelineSelect, pipeline } from './pipeline.ts';
+import { relay } from './relay.ts';
 import { answer } from './replying.ts';
 import { changeState, classify } from './stateful.ts';
+import { forgetSubscriptions, subscribe } from './subscribing.ts';
 
 /** A client lets the others run after this many batches without a pause. Some batches need no node. */
 const BATCHES_PER_TURN = 8;
@@ -24,21 +25,26 @@ const NO_CAPABILITY = ownCommand('local', ['CLIENT', 'CAPA', 'none']);
 /** The life of a connection: it serves the client's commands in order, one batch at a time. */
 export function* serve(connection: Connection): Task {
   const {
-    context: { cluster, counts },
+    context: { clock, cluster, counts },
     input,
   } = connection;
   try {
     // The parser needs the nodes' limits.
     while (cluster.id === null && !cluster.isRefusing && !connection.mustEnd)
       yield* nap(connection);
+    let followedAtMs = Number.NEGATIVE_INFINITY;
     for (let batches = 1; !connection.mustEnd; batches++) {
       const share = Math.max(BATCH_COMMANDS_MIN, ALL_BATCHES_COMMANDS / (counts.batches + 1));
       input.parse(Math.min(share, cluster.limits.clientPipelineMax));
       if (input.isExhausted && connection.hasInputEnded) break;
       if (input.isExhausted || connection.isOutputFull) {
         batches = 0;
-        if (connection.wantsLink) yield* followLeader(connection);
-        else yield;
+        // A subscriber replaces a broken link immediately. If that keeps failing, the checks set the pace.
+        const isDeaf = connection.subscriptions !== null && connection.needsMove;
+        if (connection.wantsLink || (isDeaf && clock.now() > followedAtMs + CHECK_MS)) {
+          followedAtMs = clock.now();
+          yield* followLeader(connection);
+        } else yield;
       } else if (batches % BATCHES_PER_TURN === 0) yield* nextTurn(connection);
       else if (input.commands.length > 0) yield* handlerOf(connection)(connection);
       connection.review();
@@ -50,7 +56,7 @@ export function* serve(connection: Connection): Task {
     connection.finish();
     connection.acknowledge();
     connection.link?.retire();
-    unsubscribe(connection);
+    forgetSubscriptions(connection);
   }
 }
 
@@ -63,8 +69,17 @@ function* nextTurn(connection: Connection): Task {
   while (!isNext) yield;
 }
 
+/** Moves an idle client. Only a few do that at a time, so that clients with commands needn't queue. */
 function* followLeader(connection: Connection): Task {
-  if (usableLink(connection) === null && connection.subscriptions === null) yield* move(connection);
+  const { context, input } = connection;
+  connection.wantsLink = true;
+  const isIdle = () => input.isExhausted && !connection.hasInputEnded && !connection.mustEnd;
+  try {
+    while (!context.idleMoves.acquire(connection) && isIdle()) yield;
+    if (usableLink(connection) === null && !connection.mustEnd) yield* move(connection);
+  } finally {
+    context.idleMoves.release(connection);
+  }
   connection.wantsLink = false;
 }
 
@@ -78,7 +93,8 @@ function handlerOf({ input, link, setup, subscriptions }: Connection): Handler {
   if (newest.kind === 'malformed' && newest.bytes.length === 0)
     return (connection) => endWith(connection, newest.bytes);
   if (kind === 'quit' || kind === 'malformed' || kind === 'reset') return HANDLERS[kind];
-  if (subscriptions !== null && setup.state.protocol === 2) return HANDLERS.subscription;
+  if (subscriptions !== null && setup.state.protocol === 2)
+    return kind === 'relay' ? relay : HANDLERS.subscription;
   if (setup.state.transaction !== 'none') return AFTER_MULTI[kind] ?? queue;
   // DKVS's own clients need its error codes even for the login before their CLIENT CAPA.
   if (link === null && newest.kind === 'relay' && newest.name === 'client|capa') return relay;
@@ -126,8 +142,8 @@ const HANDLERS: Readonly<Record<CommandClass, Handler>> = {
     return (next.verdict !== 'new' && isHarmlessUnknown(next) ? pipeline : unknown)(connection);
   },
   *reset(connection) {
-    unsubscribe(connection);
     yield* changeState(connection, [connection.input.take()]);
+    forgetSubscriptions(connection);
     connection.setup.reset();
     // RESET also ends what the gateway has set up.
     connection.link?.retire();

@@ -5,7 +5,7 @@ import { type Effect, Step } from '../batches/step.ts';
 import type { Receiver } from '../batches/steps.ts';
 import { isError, type RawReply, textOf } from '../cluster/replies.ts';
 import type { Connection } from '../connections/connection.ts';
-import { admit, setUp } from '../connections/links.ts';
+import { admit } from '../connections/links.ts';
 import type { Task } from '../tasks.ts';
 import { type Command, questionAbout } from './command.ts';
 import { answer } from './replying.ts';
@@ -19,8 +19,8 @@ export function* changeState(
   commands: readonly Command[],
   effect: Effect = 'local',
 ): Task {
-  const { setup, subscriptions } = connection;
-  const { hasQueuedSetup, login, state } = setup;
+  const { setup } = connection;
+  const { hasQueuedSetup, login } = setup;
   const receive: Receiver = (command, reply) => {
     if (command.kind === 'login' && !isError(reply)) setup.loggedIn(command);
     answer(connection, command, reply);
@@ -37,12 +37,6 @@ export function* changeState(
       connection.abandon();
     admit(connection);
   }
-  const hasChanged =
-    setup.login !== login ||
-    setup.state.protocol !== state.protocol ||
-    setup.state.profile !== state.profile;
-  if (subscriptions !== null && hasChanged && setup.state.transaction === 'none')
-    yield* setUp(connection, subscriptions.link, 'relayed');
 }
 
 /** Asks the node about the next command, which the gateway doesn't know, and passes a rejection on.

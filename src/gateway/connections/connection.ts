@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import type { Address, Stream, StreamHandlers } from '../../platform/network.ts';
 import type { Session } from '../batches/sessions.ts';
-import type { Link, LinkOwner } from '../cluster/link.ts';
+import type { Link, LinkedNode, LinkOwner } from '../cluster/link.ts';
 import { SHORT_OUTAGE_MS, SMALL_BYTES, STOP_LINGER_MS } from '../constants.ts';
 import type { Context } from '../context.ts';
 import type { Task } from '../tasks.ts';
@@ -21,7 +21,7 @@ export type Activity = 'idle' | 'reading' | 'writing' | 'blocked' | 'relayed';
 const RESET_BATCHES = 2;
 
 /**
- * One client: its socket, its links to nodes, and the task that serves it (commands/serve.ts).
+ * One client: its socket, its link to a node, and the task that serves it (commands/serve.ts).
  *
  * Every event only changes the state (lifecycle.ts) and wakes the task. After each run of the task,
  * `step` derives what the client holds of the shared parts: its memory, and its entry among the
@@ -36,7 +36,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
   readonly setup: Setup = new Setup();
 
   // Only the task changes these.
-  /** The link for commands. It may have closed. */
+  /** It may have closed. */
   link: Link | null = null;
   subscriptions: Subscriptions | null = null;
   activity: Activity = 'idle';
@@ -122,7 +122,12 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
    *  closes after WATCH would reconnect, and run its transaction unguarded. */
   review(): void {
     const { context, setup, state, subscriptions } = this;
-    const isLost = subscriptions?.isLost === true;
+    const whyLost = this.activity === 'relayed' ? null : (subscriptions?.whyLost ?? null);
+    const isLost = whyLost !== null;
+    if (isLost && state === 'open') {
+      context.counts.lostSubscribers++;
+      this.logClose(whyLost);
+    }
     const isSpared = context.phase === 'stopping' && setup.isInTransaction;
     const mustGo = isLost || (context.phase !== 'serving' && !isSpared);
     if (state === 'open' && mustGo) this.enter('dismissed');
@@ -181,13 +186,20 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
     this.wake();
   }
 
-  /** Whether the client is idle, and its link isn't where CLIENT LIST and changes of users reach it. */
+  /** The node that the client's link should lead to. */
+  get destination(): LinkedNode | null {
+    const { cluster } = this.context;
+    return this.subscriptions === null ? cluster.destination : this.subscriptions.nodeIn(cluster);
+  }
+
+  /** Whether the client is idle, and its link isn't where messages, CLIENT LIST and changes of users
+   *  reach it. */
   get needsMove(): boolean {
     const { context, link, setup } = this;
-    const { target } = context.cluster;
-    if (target === null || this.activity !== 'idle' || this.subscriptions !== null) return false;
+    if (context.cluster.target === null || this.activity !== 'idle') return false;
     if (link === null || this.wantsLink) return !this.wantsLink;
-    return this.isAdmitted && (link.isClosed || (link.node !== target && !setup.isInTransaction));
+    const mayStay = link.isPinned || setup.isInTransaction || link.node === this.destination;
+    return this.isAdmitted && (link.isClosed || !mayStay);
   }
 
   requestLink(): void {
@@ -269,8 +281,8 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
   /** Frees the stored replies of the last batch, unless its session has had a later one. */
   acknowledge(): void {
     const { link, unacknowledged } = this;
-    if (unacknowledged === null || !link?.takesRequests || link.owesReplies || link.isPinned)
-      return;
+    if (unacknowledged === null || this.activity === 'relayed') return;
+    if (!link?.takesRequests || link.owesReplies) return;
     const { sequence, session } = unacknowledged;
     this.unacknowledged = null;
     if (session.lastSequence === sequence) link.tell(session.acknowledgeAll(), 1);
@@ -316,7 +328,10 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
     const outBytes = unsentBytes + this.heldReplyBytes + (link?.receivedBytes ?? 0);
     const heldBytes = inBytes + outBytes + (subscriptions?.heldBytes ?? 0);
     const mayGrow = context.memory.charge(this, takesReplies ? heldBytes : unsentBytes);
-    const pausesLink = takesReplies && (this.isOutputFull || (!mayGrow && outBytes > SMALL_BYTES));
+    // A slow subscriber's messages wait here, and not in the memory of the leader.
+    const onlyListens = subscriptions !== null && !this.isInBatch && this.activity !== 'relayed';
+    const isFull = this.isOutputFull && !onlyListens;
+    const pausesLink = takesReplies && (isFull || (!mayGrow && outBytes > SMALL_BYTES));
     link?.setPaused(pausesLink);
     this.setPaused(takesReplies && (this.isBacklogFull || (!mayGrow && inBytes > SMALL_BYTES)));
     if (subscriptions?.isEmpty === false && unsentBytes > limits.subscriberOutputBytesMax)

@@ -4,11 +4,11 @@ import { TOO_MANY_CLIENTS } from '../../protocol/errors.ts';
 import { type LinkKind, parseState, REPEATS_LOGIN } from '../../protocol/gateway.ts';
 import { programWords } from '../../protocol/gateway-introduction.ts';
 import { encodeRequest, encodeRequests } from '../../protocol/resp/request-writer.ts';
-import type { KnownNode } from '../cluster/known-node.ts';
-import { Link } from '../cluster/link.ts';
+import { Link, type LinkedNode } from '../cluster/link.ts';
 import { codeOf, isError, isTemporary, type RawReply, textOf } from '../cluster/replies.ts';
 import type { Task } from '../tasks.ts';
 import type { Connection } from './connection.ts';
+import type { Subscriptions } from './subscriptions.ts';
 
 // How a client gets a link, with its login and its state.
 
@@ -45,12 +45,22 @@ export function attachCommand(
 }
 
 /** Gives a link the client's setup, or closes it. @throws Rejected */
-export function* setUp(connection: Connection, link: Link, kind: LinkKind): Task {
+function* setUp(
+  connection: Connection,
+  link: Link,
+  kind: LinkKind,
+  subscriptions: Subscriptions | null,
+): Task {
   const { setup } = connection;
   const commands = [attachCommand(connection, kind), ...setup.commands];
   const replies: RawReply[] = [];
-  const count = commands.length + setup.queuedCommands;
-  link.ask(encodeRequests(commands.concat(setup.queue)), count, (reply) => replies.push(reply));
+  const resuming = subscriptions?.commands ?? [];
+  const required = commands.length + resuming.length;
+  const count = required + setup.queuedCommands;
+  link.ask(encodeRequests([...commands, ...resuming, ...setup.queue]), count, (reply) => {
+    // Messages may follow this reply immediately.
+    if (replies.push(reply) === required && !replies.some(isError)) subscriptions?.listenTo(link);
+  });
   while (link.owesReplies) yield;
   const [first = EMPTY_BYTES] = replies;
   const state = first.length === 0 ? null : parseState(textOf(first));
@@ -58,7 +68,9 @@ export function* setUp(connection: Connection, link: Link, kind: LinkKind): Task
     state === null || replies.length < count || replies.some((reply) => isTemporary(codeOf(reply)));
   // The error of a queued command only aborts the transaction.
   const isRejected = !hasFailed && replies.slice(0, commands.length).some(isError);
-  if (hasFailed || isRejected) link.close();
+  const refusal = hasFailed ? undefined : replies.slice(commands.length, required).find(isError);
+  if (refusal !== undefined && !isRejected) subscriptions?.refusedWith(refusal);
+  if (hasFailed || isRejected || refusal !== undefined) link.close();
   else if (state.isLoggedIn || setup.login.length > 0) admit(connection);
   if (isRejected) throw new Rejected('its password or its permission for its database has changed');
   if (connection.isAdmitted || !isError(first) || textOf(first) !== TOO_MANY_CLIENTS) return;
@@ -75,13 +87,15 @@ export function admit(connection: Connection): void {
 /**
  * Opens a link, when it is the client's turn.
  * @param choose returns the node, which may change during the wait
+ * @param subscriptions those that the link continues
  * @returns null if that has failed
  * @throws Rejected
  */
 export function* openLink(
   connection: Connection,
-  choose: () => KnownNode | null,
+  choose: () => LinkedNode | null,
   kind: LinkKind,
+  subscriptions: Subscriptions | null = null,
 ): Task<Link | null> {
   const { openings } = connection.context;
   try {
@@ -89,7 +103,7 @@ export function* openLink(
     const node = choose();
     if (node === null) return null;
     const link = new Link(node, connection);
-    yield* setUp(connection, link, kind);
+    yield* setUp(connection, link, kind, subscriptions);
     return link.isClosed ? null : link;
   } finally {
     openings.release(connection);
@@ -98,20 +112,18 @@ export function* openLink(
 
 /** The client's link, if its next commands can use it. A transaction stays where it has begun, because a
  *  move makes EXEC fail after WATCH. */
-export function usableLink({ context: { cluster }, link, setup }: Connection): Link | null {
+export function usableLink({ context, destination, link, setup }: Connection): Link | null {
   if (link === null || !link.takesRequests) return null;
-  const mayStay = setup.isInTransaction && cluster.isCurrent(link.node);
-  return link.node === cluster.destination || mayStay ? link : null;
+  const mayStay = link.isPinned || (setup.isInTransaction && context.cluster.isCurrent(link.node));
+  return link.node === destination || mayStay ? link : null;
 }
 
-/** Replaces the client's link by one to the cluster's destination. @returns false if that has failed */
+/** Replaces the client's link by one to its destination. @returns false if that has failed */
 export function* move(connection: Connection): Task<boolean> {
+  const { isGone, subscriptions } = connection;
   connection.link?.retire();
-  const link = yield* openLink(
-    connection,
-    () => connection.context.cluster.destination,
-    'commands',
-  );
+  const resumed = isGone || subscriptions?.whyLost ? null : subscriptions;
+  const link = yield* openLink(connection, () => connection.destination, 'commands', resumed);
   connection.link = link ?? connection.link;
   return link !== null;
 }

@@ -1,86 +1,204 @@
-import { present } from '../../base/assert.ts';
-import { parseNotice, STATE_PREFIX, type SubscriptionChange } from '../../protocol/gateway.ts';
+import { bytesOf } from '../../base/bytes.ts';
+import {
+  FORGOTTEN,
+  type Position,
+  parseDelivery,
+  parseNotice,
+  SUBSCRIPTION_COMMANDS,
+  type SubscriptionChange,
+  type SubscriptionKind,
+} from '../../protocol/deliveries.ts';
+import { EXPELLED, STATE_PREFIX } from '../../protocol/gateway.ts';
 import { Type } from '../../protocol/resp/reply-reader.ts';
-import { encodeRequest, encodeRequests } from '../../protocol/resp/request-writer.ts';
-import type { Link } from '../cluster/link.ts';
-import { type RawReply, textOf } from '../cluster/replies.ts';
-import type { Command } from '../commands/command.ts';
+import { encodeRequest } from '../../protocol/resp/request-writer.ts';
+import type { Cluster } from '../cluster/cluster.ts';
+import type { Link, LinkedNode } from '../cluster/link.ts';
+import {
+  codeOf,
+  decode,
+  isError,
+  isTemporary,
+  type RawReply,
+  stringsIn,
+  textOf,
+} from '../cluster/replies.ts';
 import { OBJECT_BYTES } from '../constants.ts';
-import type { Audiences } from './audiences.ts';
+import type { Setup } from './setup.ts';
 
-const CATCH_UP = encodeRequest(['GATEWAY', 'STATE', 'CURRENT']);
-const END_MARK = encodeRequest(['GATEWAY', 'STATE']);
+/** A command that subscribes again ends after names of this size, so that every node accepts it. */
+const RESUBSCRIBE_BYTES = 16 * 1024;
 
-/** The gateway's three maps and their keys. */
-const SUBSCRIPTION_BYTES = 4 * OBJECT_BYTES;
+const isState = (reply: RawReply): boolean =>
+  reply[0] === Type.Simple && textOf(reply).startsWith(STATE_PREFIX);
+
+const bytesOfName = (name: string): number => OBJECT_BYTES + name.length;
 
 /**
- * A client's subscriptions, on a link of their own at a follower. They can't move, because the client
- * would miss messages without knowing it. So the client is disconnected if that link ends.
+ * What a client has subscribed to, and how far in the log it has got its messages. Both change only when
+ * the client is sent the bytes that say so. Therefore a new link can always continue from them
+ * (protocol/deliveries.ts).
  */
 export class Subscriptions {
-  readonly link: Link;
-  private readonly node: string;
-  private readonly audiences: Audiences;
-  private readonly send: (reply: RawReply) => void;
-  private readonly names = new Map<string, SubscriptionChange>();
+  /** Null while there is no subscription, and at a node of 0.14. The client then can't move. */
+  private position: Position | null = null;
+  private readonly names: Readonly<Record<SubscriptionKind, Set<string>>> = {
+    channel: new Set(),
+    pattern: new Set(),
+    shard: new Set(),
+  };
   private namesBytes = 0;
-  private missingMarks = 0;
+  private readonly setup: Setup;
+  private readonly send: (reply: RawReply) => void;
+  private link: Link | null = null;
+  /** Why a node has refused to continue; null if none has. */
+  private refusal: string | null = null;
+  /** Whether commands are in flight between two replies to GATEWAY STATE (commands/subscribing.ts). */
+  isAsking = false;
+  /** All that has arrived since the first of those replies; null outside them. */
+  private held: RawReply[] | null = null;
+  private heldRepliesBytes = 0;
 
-  constructor(link: Link, audiences: Audiences, send: (reply: RawReply) => void) {
-    this.link = link;
-    this.node = present(link.node.name, 'the name of a node that has answered');
-    this.audiences = audiences;
+  constructor(setup: Setup, send: (reply: RawReply) => void) {
+    this.setup = setup;
     this.send = send;
-    link.onMessage = (reply) => this.received(reply);
   }
 
   get isEmpty(): boolean {
-    return this.names.size === 0;
-  }
-
-  /** Until the client has got something from the link, a different one can replace it. */
-  get isLost(): boolean {
-    return this.link.isPinned && this.link.isClosed;
-  }
-
-  get isAnswered(): boolean {
-    return this.missingMarks === 0;
+    return this.namesBytes === 0;
   }
 
   get heldBytes(): number {
-    return this.namesBytes + this.link.receivedBytes;
+    return this.namesBytes + this.heldRepliesBytes;
   }
 
-  /** A command has any number of replies, so a mark follows the last. A subscription changes only when
-   *  the follower has delivered the messages that were published before. */
-  ask(commands: readonly Command[]): void {
-    const before = commands[0]?.kind === 'subscription' ? [CATCH_UP] : [];
-    this.missingMarks = before.length + 1;
-    this.link.tell(encodeRequests([...before, ...commands.map(({ bytes }) => bytes), END_MARK]), 0);
+  /** Why the client has missed messages, or will; null if it hasn't. */
+  get whyLost(): string | null {
+    const isStranded = this.position === null && !this.isEmpty && this.link?.isClosed === true;
+    return this.refusal ?? (isStranded ? 'its node has failed, and is older than DKVS 0.15' : null);
   }
 
-  private received(reply: RawReply): void {
-    const isMark =
-      !this.isAnswered && reply[0] === Type.Simple && textOf(reply).startsWith(STATE_PREFIX);
-    if (isMark) this.missingMarks--;
-    else if (reply[0] === Type.BulkError) this.change(parseNotice(reply));
-    else {
-      this.link.isPinned = true;
-      this.send(reply);
+  // Moving.
+
+  /** The node for the client's link: the cluster's destination, unless only a different node has the
+   *  messages that the client needs. */
+  nodeIn(cluster: Cluster): LinkedNode | null {
+    const { destination } = cluster;
+    const { link, position } = this;
+    if (destination === null || this.isEmpty || this.whyLost !== null) return destination;
+    const remembers = ({ report }: LinkedNode) =>
+      position !== null &&
+      (report?.messagesSinceMs ?? Number.POSITIVE_INFINITY) <= position.clockMs;
+    if (remembers(destination)) return destination;
+    if (link?.takesRequests && cluster.isCurrent(link.node)) return link.node;
+    return cluster.nodes.find((node) => cluster.isCurrent(node) && remembers(node)) ?? destination;
+  }
+
+  /** The commands that make a new link continue. Each has one reply. */
+  get commands(): readonly Uint8Array[] {
+    if (this.position === null || this.isEmpty) return [];
+    const commands = SUBSCRIPTION_COMMANDS.flatMap(({ begin, kind }) =>
+      inGroups(this.names[kind]).map((names) => ['GATEWAY', 'RESUBSCRIBE', begin, ...names]),
+    );
+    commands.push(['GATEWAY', 'REPLAY', `${this.position.index}`]);
+    return commands.map((words) => encodeRequest(words.map(bytesOf)));
+  }
+
+  /** Records the first error among the replies to `commands`. */
+  refusedWith(reply: RawReply): void {
+    if (textOf(reply) === FORGOTTEN) this.refusal = 'no node has the messages that it has missed';
+    else if (codeOf(reply) === 'ERR') this.refusal = 'its next node is older than DKVS 0.15';
+    else this.refusal = 'it may no longer subscribe to one of its channels';
+  }
+
+  /** Takes the messages from this link, and from no earlier one. */
+  listenTo(link: Link): void {
+    this.stopListening();
+    this.link = link;
+    link.listener = (reply) => this.take(reply);
+    if (this.isEmpty) this.position = null;
+  }
+
+  stopListening(): void {
+    if (this.link !== null) this.link.listener = null;
+    this.held = null;
+    this.heldRepliesBytes = 0;
+  }
+
+  // Receiving.
+
+  /** @returns false if this is the reply to a command of a batch */
+  take(reply: RawReply): boolean {
+    const { held } = this;
+    if (this.isAsking && isState(reply)) {
+      if (held === null) this.held = [];
+      else this.conclude(held);
+      return false;
     }
+    if (held === null) {
+      const isMessage = this.isMessage(reply);
+      if (isMessage) this.pass(reply);
+      return isMessage;
+    }
+    if (codeOf(reply) === EXPELLED) return false;
+    // A new link has the subscriptions from before these commands, so they can all be sent again.
+    if (isError(reply) && isTemporary(codeOf(reply))) this.link?.close();
+    else held.push(reply);
+    this.heldRepliesBytes += reply.length;
+    return true;
   }
 
-  private change(change: SubscriptionChange): void {
-    const { kind, name, step } = change;
-    if (step > 0) this.names.set(`${kind} ${name}`, change);
-    else this.names.delete(`${kind} ${name}`);
-    this.namesBytes += step * (SUBSCRIPTION_BYTES + 2 * name.length);
-    this.audiences.change(change, this.node);
+  /** With RESP2, a node of 0.14 sends arrays. A subscriber gets no other array unless it asks. */
+  private isMessage([type]: RawReply): boolean {
+    if (type === Type.BulkError || type === Type.Push) return true;
+    return type === Type.Array && this.setup.state.protocol === 2 && !this.isEmpty;
   }
 
-  /** Stops counting the subscriptions. */
-  forget(): void {
-    for (const one of this.names.values()) this.change({ ...one, step: -1 });
+  private conclude(held: readonly RawReply[]): void {
+    this.isAsking = false;
+    this.held = null;
+    this.heldRepliesBytes = 0;
+    for (const reply of held) {
+      this.pass(reply);
+      if (reply[0] === Type.Array || reply[0] === Type.Push) this.noteConfirmation(reply);
+    }
+    if (this.link !== null) this.link.isPinned = this.position === null && !this.isEmpty;
   }
+
+  private pass(reply: RawReply): void {
+    if (reply[0] !== Type.BulkError) return void this.send(reply);
+    const delivery = parseDelivery(reply);
+    if (delivery === null) return void this.change(parseNotice(reply));
+    const clockMs = Math.max(delivery.clockMs, this.position?.clockMs ?? 0);
+    this.position = { index: delivery.index, clockMs };
+    this.send(delivery.messages);
+  }
+
+  private noteConfirmation(reply: RawReply): void {
+    const [word, name] = stringsIn(decode(reply));
+    const command = SUBSCRIPTION_COMMANDS.find(({ begin, end }) => word === begin || word === end);
+    if (command === undefined || name === undefined) return;
+    this.change({ step: word === command.begin ? 1 : -1, kind: command.kind, name });
+  }
+
+  private change({ kind, name, step }: SubscriptionChange): void {
+    const names = this.names[kind];
+    if (names.has(name) === step > 0) return;
+    if (step > 0) names.add(name);
+    else names.delete(name);
+    this.namesBytes += step * bytesOfName(name);
+  }
+}
+
+function inGroups(names: Iterable<string>): string[][] {
+  const groups: string[][] = [];
+  let bytes = RESUBSCRIBE_BYTES;
+  for (const name of names) {
+    bytes += bytesOfName(name);
+    if (bytes > RESUBSCRIBE_BYTES) {
+      groups.push([]);
+      bytes = bytesOfName(name);
+    }
+    groups.at(-1)?.push(name);
+  }
+  return groups;
 }

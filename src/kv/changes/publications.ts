@@ -7,9 +7,9 @@ export interface Publication {
 }
 
 /** The pub/sub messages that entries have published since the last `take`, in order. They aren't part of
- *  the state, and aren't collected on a node without subscribers. */
+ *  the state. */
 export class Publications {
-  /** Whether this node has subscribers. */
+  /** Whether anything takes the messages. If not, they aren't collected. */
   isHeard = false;
   private waiting: Publication[] = [];
 

@@ -48,6 +48,11 @@ export const gatewayMetrics: readonly Metric[] = [
     (stats) => stats.relayedConnections,
   ),
   gauge('dkvs_gateway_subscribers', 'Clients with a subscription.', (stats) => stats.subscribers),
+  counter(
+    'dkvs_gateway_lost_subscribers_total',
+    'Subscribers that were closed, because no node could continue their messages.',
+    (stats) => stats.lostSubscribers,
+  ),
   gauge(
     'dkvs_gateway_waiting_commands',
     'Commands that have no reply yet.',

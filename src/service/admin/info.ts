@@ -209,9 +209,9 @@ function statsFields(services: Services<Counted>): Fields {
     ),
     ['instantaneous_ops_per_sec', stats.rate.perSecond(services.now())],
     ['evicted_keys', 0],
-    ['pubsub_channels', subscriptions.count('channel')],
-    ['pubsub_patterns', subscriptions.count('pattern')],
-    ['pubsubshard_channels', subscriptions.count('shard')],
+    ['pubsub_channels', subscriptions.audiences.count('channel')],
+    ['pubsub_patterns', subscriptions.audiences.count('pattern')],
+    ['pubsubshard_channels', subscriptions.audiences.count('shard')],
   ];
 }
 

@@ -6,6 +6,7 @@ import { Identity } from '../access/identity.ts';
 import { MEMBER_LIBRARY } from '../forwarding/member-connection.ts';
 import type { GatewayLink } from '../gateway/gateway-link.ts';
 import { Subscribed } from '../messages/subscribed.ts';
+import type { Cursor } from '../messages/subscriber.ts';
 import { type FollowerMode, isOneServer } from '../options.ts';
 import { routeOf } from '../requests/route.ts';
 import type { ServerMode } from '../sentinel/server-mode.ts';
@@ -46,6 +47,7 @@ export class ClientConnection implements ListedClient, RequestingClient {
   readonly rejectedModes = new RejectedModes();
   readonly transaction = new Transaction();
   readonly subscribed = new Subscribed();
+  cursor: Cursor | null = null;
 
   // A command passes these in order: it is parsed, routed, awaited, and its reply is encoded.
   readonly socket: ClientSocket;
@@ -144,5 +146,10 @@ export class ClientConnection implements ListedClient, RequestingClient {
 
   shed(): void {
     this.socket.shed();
+  }
+
+  expel(): void {
+    this.socket.expel(true);
+    this.node.subscriptions.leave(this);
   }
 }

@@ -17,7 +17,7 @@ import {
 } from '../access/hash-passwords.ts';
 import { typedHelp } from '../admin/help.ts';
 import { hidesOnce } from '../gateway/gateway-link.ts';
-import { addOwnReceivers } from '../messages/own-receivers.ts';
+import { addOwnReceivers, countIfRepeated } from '../messages/own-receivers.ts';
 import { refusalInSubscribedMode } from '../messages/subscribed-mode.ts';
 import { newRequest } from '../requests/new-request.ts';
 import { redirectFormOf } from '../requests/redirects.ts';
@@ -431,11 +431,14 @@ export class Dispatcher implements RequestEntrance {
   }
 
   private countReceivers(request: Request, { name }: ReplicatedCommand, args: Args): void {
-    const { machine, subscriptions, turns, view } = this.node;
-    if (!machine.publications.isHeard || view.role === 'leader' || !isPublish(request.record))
+    const { subscriptions, turns, view } = this.node;
+    if (subscriptions.audiences.isEmpty || !isPublish(request.record)) return;
+    if (view.role === 'leader') {
+      if (hidesOnce(this.connection)) countIfRepeated(request, subscriptions, name, args);
       return;
-    addOwnReceivers(request, subscriptions, name === 'spublish', args);
-    turns.budget.spend(Math.min(subscriptions.count('pattern'), SLOW_COMMAND_COST));
+    }
+    addOwnReceivers(request, subscriptions, name, args);
+    turns.budget.spend(Math.min(subscriptions.audiences.count('pattern'), SLOW_COMMAND_COST));
   }
 
   /** Called when a request has its reply. */

@@ -10,6 +10,7 @@ import {
   SESSION_ID_BYTES,
 } from '../../kv/sessions/session-id.ts';
 import { resolveCommand } from '../../protocol/commands/command-table.ts';
+import { SUBSCRIBING } from '../../protocol/deliveries.ts';
 import { notLoggedIn, syntaxError, tryAgain } from '../../protocol/errors.ts';
 import {
   formatState,
@@ -30,15 +31,23 @@ import type {
 import { once } from '../transactions/once.ts';
 import { resume, stateOf } from './connection-state.ts';
 import { addressesOf, clusterHashOf, reportOf } from './node-report.ts';
+import { awaitMessages, replay, resubscribe, sendsDeliveries } from './resubscribing.ts';
 
 // The node's side of protocol/gateway.ts.
 
 type Handler = ConnectionHandler<
-  RequestParts | 'gateways' | 'isFull' | 'isolation' | 'random' | 'runId' | 'waiting',
+  | RequestParts
+  | 'gateways'
+  | 'isFull'
+  | 'isolation'
+  | 'random'
+  | 'runId'
+  | 'subscriptions'
+  | 'waiting',
   ListedClient & RequestingClient
 >;
 
-/** No word of a gateway is longer, except in CLASSIFY. */
+/** No word of a gateway is longer, except in CLASSIFY and RESUBSCRIBE. */
 const WORD_BYTES_MAX = 2048;
 /** An id from the future, which opens no session. A real one would tell how long the log is. */
 const ID_WITHOUT_LOGIN = simple('ff'.repeat(SESSION_ID_BYTES));
@@ -70,7 +79,10 @@ const trunk: Handler = (client, { view }, args) => {
 };
 
 const state: Handler = (client, services, args) => {
-  const { router, view } = services;
+  const { machine, router, view } = services;
+  const mayMove = sendsDeliveries(view) && machine.featureLevel >= LEVEL_WITH.readIndex;
+  if (textOf(args[0]) === SUBSCRIBING && mayMove && client.identity.account !== null)
+    return awaitMessages(client, services, () => stateReply(client));
   const isFollower = view.leader !== null && view.role !== 'leader';
   const mustCatchUp = args.length > 0 && isFollower && client.identity.account !== null;
   const hasCaughtUp = mustCatchUp ? router.reads.beginCatchUp() : null;
@@ -131,6 +143,8 @@ const HANDLERS: ReadonlyMap<string, Handler> = new Map(
       const earlier = parseState(textOf(text));
       return earlier === null ? syntaxError : resume(client, services, earlier);
     },
+    RESUBSCRIBE: resubscribe,
+    REPLAY: replay,
     SESSION: session,
     OUTCOME: outcome,
     REJECT: reject,

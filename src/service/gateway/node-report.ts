@@ -5,6 +5,7 @@ import { type NodeReport, SHARED_LIMITS } from '../../protocol/gateway.ts';
 import type { NodeView } from '../../replica/node-view.ts';
 import type { Services } from '../clients/client.ts';
 import { whyCantServe } from '../unserved/causes.ts';
+import { sendsDeliveries } from './resubscribing.ts';
 
 /** Returns a function that hashes a text, and remembers the last result. A probe needs no login, so it
  *  gets only hashes of the cluster's id and addresses. */
@@ -34,9 +35,9 @@ export function addressesOf(view: NodeView): string {
 }
 
 export function reportOf(
-  services: Services<'isFull' | 'isolation' | 'router' | 'runId'>,
+  services: Services<'isFull' | 'isolation' | 'router' | 'runId' | 'subscriptions'>,
 ): NodeReport {
-  const { fullLimits, view } = services;
+  const { fullLimits, subscriptions, view } = services;
   const isReady =
     view.role === 'leader'
       ? view.isSettled
@@ -52,6 +53,7 @@ export function reportOf(
     lacksMajority: view.leader === null && view.reachableMembers !== null,
     isFull: services.isFull,
     leaderSilentMs: view.stateAgeMs,
+    messagesSinceMs: sendsDeliveries(view) ? subscriptions.recent.since.clockMs : undefined,
     members: hashMembers(view.clusterId + addressesOf(view)),
     limits: Object.fromEntries(limits),
   };

@@ -57,7 +57,7 @@ const listing =
     return withOtherNodes(connection, services, args, (others) => {
       const { identity, permissions } = connection;
       const found: Reply[] = [];
-      for (const name of union(services.subscriptions.names(kind), others)) {
+      for (const name of union(services.subscriptions.audiences.names(kind), others)) {
         const isMatch = pattern?.matches(name) ?? true;
         if (isMatch === 'too costly') return error('ERR the pattern takes too long to match');
         // Another member gets all channel names, because it checks the permissions of its own client.
@@ -80,7 +80,7 @@ const counting =
       array(
         names.flatMap((name, i) => {
           loopStep();
-          let count = services.subscriptions.audience(kind, name);
+          let count = services.subscriptions.audiences.sizeOf(kind, name);
           for (const other of others) count += numberIn(itemsOf(other)[2 * i + 1]);
           return [bulk(name), integer(count)];
         }),
@@ -101,11 +101,11 @@ export const patternCount: Handler = (connection, services, args) => {
   if (capabilities.local) {
     const isVisible = (name: string) =>
       identity.isMember || permissions?.maySubscribeToPattern(name);
-    return array([...subscriptions.names('pattern')].filter(isVisible).map(bulk));
+    return array([...subscriptions.audiences.names('pattern')].filter(isVisible).map(bulk));
   }
   return withOtherNodes(connection, services, args, (others) => {
-    if (others.length === 0) return integer(subscriptions.count('pattern'));
-    const { size } = union(subscriptions.names('pattern'), others);
+    if (others.length === 0) return integer(subscriptions.audiences.count('pattern'));
+    const { size } = union(subscriptions.audiences.names('pattern'), others);
     return integer(others.reduce((sum, other) => sum + numberIn(other), size));
   });
 };

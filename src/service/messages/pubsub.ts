@@ -1,13 +1,19 @@
 import { byteString } from '../../base/bytes.ts';
 import { copyAll, loopStep, mapLong } from '../../base/long-loops.ts';
-import { bulk, integer, NULL, push, type Reply } from '../../base/reply.ts';
+import { bulk, error, integer, NULL, push, type Reply } from '../../base/reply.ts';
 import { findCommand } from '../../protocol/commands/command-table.ts';
+import type { SubscriptionKind } from '../../protocol/deliveries.ts';
 import { AwaitedReply } from '../clients/awaited-reply.ts';
 import type { ConnectedClient, ConnectionHandler } from '../clients/client.ts';
 import { whyCantServe } from '../unserved/causes.ts';
-import type { SubscriptionKind } from './subscribed.ts';
 
 // The commands that subscribe and unsubscribe. Messages are delivered by subscriptions.ts.
+
+const NOT_YET = error(
+  'ERR the subscriptions of this link must not change before its replay has ended',
+);
+
+const isBehind = ({ cursor }: ConnectedClient): boolean => cursor?.state === 'behind';
 
 /** The number of subscriptions in a reply. Redis adds up channels and patterns, and counts shard channels
  *  separately. */
@@ -31,6 +37,7 @@ const subscribing =
   ): ConnectionHandler<'isolation' | 'router' | 'subscriptions', ConnectedClient> =>
   (connection, services, args) => {
     const { router, subscriptions } = services;
+    if (isBehind(connection)) return NOT_YET;
     const names = mapLong(args.slice(1), (name) => byteString(name));
     const subscribe = () => {
       const replies: Reply[][] = [];
@@ -45,8 +52,9 @@ const subscribing =
       return push(replies);
     };
     const canDeliver = () =>
-      subscriptions.start.isKnown &&
-      (!connection.seesOneServer || whyCantServe(services, 'connections') === null);
+      connection.cursor !== null ||
+      (subscriptions.start.isKnown &&
+        (!connection.seesOneServer || whyCantServe(services, 'connections') === null));
     if (canDeliver()) return subscribe();
     const kept = copyAll(args); // the input buffer will be reused
     // Permissions are checked again after the wait. The user may have lost them while there was no
@@ -62,6 +70,7 @@ const subscribing =
 const unsubscribing =
   (word: string, kind: SubscriptionKind): ConnectionHandler<'subscriptions', ConnectedClient> =>
   (connection, { subscriptions }, args) => {
+    if (isBehind(connection)) return NOT_YET;
     const asked = mapLong(args.slice(1), (name) => byteString(name));
     const names = asked.length === 0 ? connection.subscribed.names(kind) : asked;
     if (names.length === 0) return push([[bulk(word), NULL, countOf(connection, kind)]]);

@@ -1,6 +1,6 @@
 import { type ErrorReply, error } from '../../base/reply.ts';
 import type { CommandSpec } from '../../protocol/commands/command-table.ts';
-import type { Subscriber } from './subscriptions.ts';
+import type { Subscriber } from './subscriber.ts';
 
 const ALLOWED: ReadonlySet<string> = new Set([
   ...['subscribe', 'psubscribe', 'ssubscribe', 'unsubscribe', 'punsubscribe', 'sunsubscribe'],

@@ -1,7 +1,5 @@
+import type { SubscriptionKind } from '../../protocol/deliveries.ts';
 import { HEAP } from '../clients/heap-use.ts';
-
-/** What SUBSCRIBE, PSUBSCRIBE and SSUBSCRIBE subscribe to. */
-export type SubscriptionKind = 'channel' | 'pattern' | 'shard';
 
 /** The most bytes that a compiled pattern takes for each of its characters (kv/commands/glob.ts). */
 const COMPILED_BYTES = 20;

@@ -1,4 +1,5 @@
 import type { ListedClient, Services } from '../clients/client.ts';
+import { hidesOnce } from '../gateway/gateway-link.ts';
 import { wantsAnnouncements } from '../sentinel/announcements.ts';
 import { whyCantServe } from './causes.ts';
 
@@ -12,6 +13,8 @@ type Node = Services<'isolation' | 'router' | 'sentinel'>;
  *   their job with their connection, so a change of roles lets them stay until they wait again.
  */
 export function isDismissed(client: ListedClient, node: Node, hasJob: boolean): boolean {
+  // A gateway knows best where its subscriber can continue.
+  if (hidesOnce(client) && client.cursor !== null) return false;
   const needsAnotherNode =
     (!client.subscribed.isEmpty || isStranded(client, node)) &&
     whyCantServe(node, 'connections') !== null;

@@ -74,12 +74,12 @@ export function allCheckers(typed: TypedCommands | null = null): readonly Observ
     new WaitBackupChecker(runHistory, machines), // R5
     new FreshnessChecker(runHistory), // R1
     new ReadIndexChecker(runHistory), // R2, R3
-    new ClaimChecker(runHistory), // R4, R9, R10, R12, R21, R22, L20 to L22
+    new ClaimChecker(runHistory), // R4, R9, R10, R12, R21 to R23, L20 to L22
     new ChangesChecker(runHistory), // R6
     new LockChecker(runHistory), // R7
     new TtlChecker(runHistory), // R8
     new StaleReadChecker(runHistory), // R11
-    new SubscriptionChecker(runHistory), // R13
+    new SubscriptionChecker(runHistory), // R13, R23
     new ListingChecker(runHistory), // R18
     new AbandonedChecker(runHistory), // R20
     // The checkers of liveness and of resource bounds.

@@ -1,6 +1,7 @@
 import type { Prng } from '../../base/prng.ts';
 import type { Outcome } from '../../client/outcome.ts';
 import type { Address } from '../../platform/network.ts';
+import { DELIVERIES_FROM_LEVEL } from '../../protocol/deliveries.ts';
 import { isOneServer } from '../../service/options.ts';
 import type { SimOperation } from '../observer.ts';
 import { SimClock } from '../platform/clock.ts';
@@ -8,6 +9,7 @@ import { SimProcess } from '../platform/process.ts';
 import { BEHAVIOURS, type Behaviour } from '../programs/behaviours.ts';
 import { gatewayBehaviours } from '../programs/gateway-behaviours.ts';
 import { GATEWAY, GatewayHost, SECOND_GATEWAY } from '../programs/gateway-host.ts';
+import { GatewayListener } from '../programs/gateway-listener.ts';
 import type { GatewayPlan } from '../programs/gateway-plan.ts';
 import { LoadBalancer } from '../programs/load-balancer.ts';
 import { Program, type ProgramWorld } from '../programs/program.ts';
@@ -36,6 +38,8 @@ const OPERATOR_PAUSE_MS = 6000;
 const APPLICATIONS = 100;
 /** Pub/sub listeners are numbered from this client number on. */
 const LISTENERS = 400;
+/** Most use the gateway whose links the faults strike. */
+const GATEWAY_OF_LISTENER = [0, 0, 0, 1] as const;
 /** Clients that use collections are numbered from this client number on. */
 const COLLECTORS = 500;
 /** Clients that use blocking pops are numbered from this client number on. */
@@ -61,7 +65,7 @@ export class Workload {
   private readonly keys: Keyspace;
   private readonly clients: SimClient[] = [];
   private readonly totalWeight: number;
-  private readonly operators: readonly (Listener | Operator | Program | Reader)[];
+  private readonly operators: readonly { start(): void; stop(): void }[];
   private operations = 0;
   private unanswered = 0;
   private isStopped = false;
@@ -75,7 +79,10 @@ export class Workload {
     const { follower, gateway } = world;
     if (gateway !== null) {
       this.gateways = [GATEWAY, SECOND_GATEWAY].map((at) => new GatewayHost(world, gateway, at));
-      this.operators = this.makeGatewayPrograms(gateway);
+      this.operators = [
+        ...this.makeGatewayPrograms(gateway),
+        ...this.makeGatewayListeners(gateway),
+      ];
     } else this.operators = isOneServer(follower) ? this.makePrograms() : this.makeClusterClients();
   }
 
@@ -307,6 +314,25 @@ export class Workload {
         keys: new Keyspace(scheduler, random, this.plan),
         plan: reads,
         invoke: (args, deadlineMs) => this.invoke(number, args, deadlineMs),
+      });
+    });
+  }
+
+  private makeGatewayListeners({ hasPasswords }: GatewayPlan): GatewayListener[] {
+    const { observer, scheduler, seed, servers, turns } = this.world;
+    const mayResume = servers.every(({ featureLevel }) => featureLevel >= DELIVERIES_FROM_LEVEL);
+    return GATEWAY_OF_LISTENER.map((which, at) => {
+      const gateway = this.gateways[which]!;
+      const process = new SimProcess(scheduler, null, turns);
+      return new GatewayListener({
+        number: LISTENERS + at,
+        network: gateway.loopback.attach(`c${LISTENERS + at}`, process),
+        clock: new SimClock(scheduler, process),
+        random: randomStream(seed, `c${LISTENERS + at}`),
+        observer,
+        gateway,
+        login: hasPasswords ? LOGINS[at % LOGINS.length]! : null,
+        mayResume,
       });
     });
   }

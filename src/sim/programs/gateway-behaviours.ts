@@ -1,3 +1,4 @@
+import { CHANNELS, SHARD_CHANNELS } from '../clients/message-scenarios.ts';
 import { outcomeText } from '../clients/observed-outcome.ts';
 import { pick } from '../pick.ts';
 import { type Behaviour, mix, overwrite, pause, produce, watch, work } from './behaviours.ts';
@@ -13,6 +14,9 @@ const SCRIPT_COUNTS = [1, 1, 1, 4, 30] as const;
 const SCRIPTS_SPREAD_MS = 20;
 const SCRIPTS_PAUSE_MS = 1000;
 const SCRIPT_WRITES_MAX = 3;
+
+const PUBLISH_PAUSE_MS = 100;
+const MESSAGES_MAX = 3;
 
 const PLAYERS = 4;
 const TURNS = 8;
@@ -32,9 +36,26 @@ const USUAL: readonly Behaviour[] = [overwrite, watch, work, mix, produce, mix];
 export function gatewayBehaviours(plan: GatewayPlan): readonly (readonly Behaviour[])[] {
   const guessers = plan.hasWrongPassword ? [retryWrongPassword] : [];
   return [
-    [...USUAL, ...USUAL, writeWithoutSession, runScripts, shareToken, ...guessers],
-    [overwrite, watch, work, mix, runScripts],
+    [...USUAL, ...USUAL, writeWithoutSession, runScripts, shareToken, publish, ...guessers],
+    [overwrite, watch, work, mix, runScripts, publish],
   ];
+}
+
+/** Publishes several messages in one entry. In a transaction, PUBLISH counts no receivers. */
+function* publish(program: Program): Steps {
+  const { random } = program.world;
+  for (;;) {
+    yield* random.chance(0.3) ? pause(program) : program.sleep(PUBLISH_PAUSE_MS * random.float());
+    const commands = Array.from({ length: 1 + random.below(MESSAGES_MAX) }, () => {
+      const isSharded = random.chance(0.3);
+      const channel = pick(random, isSharded ? SHARD_CHANNELS : CHANNELS);
+      return [isSharded ? 'SPUBLISH' : 'PUBLISH', channel, program.uniqueName()];
+    });
+    yield* program.send(yield* program.connected(), [
+      ...[['MULTI'], ...commands].map((args) => ({ args, logged: null })),
+      { args: ['EXEC'], logged: ['TRANSACTION', ...commands.flatMap((args) => ['3', ...args])] },
+    ]);
+  }
 }
 
 /** Sends a write that a gateway can't repeat, because it can't run in a session. */

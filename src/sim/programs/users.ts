@@ -31,7 +31,8 @@ export const directLogin = (plan: GatewayPlan | null): Login | null =>
 
 export function* createUsers(operator: Operator): ClientScenario {
   for (const user of ['shop', 'worker', 'default']) {
-    const args = ['ACL', 'SETUSER', user, 'on', `#${hashOf(passwordOf(user))}`, '~*', '+@all'];
+    const rules = ['on', `#${hashOf(passwordOf(user))}`, '~*', '&*', '+@all'];
+    const args = ['ACL', 'SETUSER', user, ...rules];
     while ((yield* operator.call(args, args, DEFAULT_LOGIN)).kind !== 'reply')
       yield { pauseMs: RETRY_MS };
   }

@@ -26,7 +26,7 @@ test('the commit index of a new leader says nothing before it has committed an e
 
 test('a client that subscribes during the replay gets none of its messages', () => {
   const machine = new StateMachine();
-  const subscriptions = new Subscriptions(machine);
+  const subscriptions = new Subscriptions(machine, () => 0);
   let delivered = 0;
   const deliver = () => {
     delivered++;
@@ -39,6 +39,9 @@ test('a client that subscribes during the replay gets none of its messages', () 
     permissions: null,
     deliver,
     shed() {},
+    expel() {},
+    cursor: null,
+    output: { unsentBytes: 0 },
   } as const;
   subscriptions.subscribe(subscriber, 'channel', 'news');
   const apply = (at: number) => {

@@ -11,6 +11,7 @@ import { Checker } from '../checker.ts';
  * - R12, watched keys: EXEC runs nothing if one has changed since its first WATCH.
  * - R21, delivered jobs: a node doesn't close a connection just after its blocking pop took an element.
  * - R22, through the gateway: no connection closes, and a read sees exactly the writes before it.
+ * - R23, subscribers resume: the failure of one node closes no subscriber of a gateway.
  * - L20, refused transactions: a node that keeps refusing WATCH closes the connection.
  * - L21, only a delay: while one node fails, the gateway refuses nothing, and answers soon.
  * - L22, like a node: while nothing fails, a gateway serves waiters in order, and clients that close.

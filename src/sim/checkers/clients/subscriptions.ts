@@ -38,7 +38,7 @@ interface ChannelPermissions {
 /**
  * R13, pub/sub: a subscriber gets every message that is published after the reply to its SUBSCRIBE, once
  * and in the order of the log, and none of a channel that it hasn't subscribed to, or may not use any
- * more.
+ * more. R23 adds that it keeps doing so while a gateway moves it from node to node.
  *
  * Evidence: the messages in the log, what subscribers get, and what their node has applied when they ping
  * it: its reply must follow all messages up to that entry.
@@ -75,7 +75,8 @@ export class SubscriptionChecker extends CommandChecker {
 
   override listenerAsked(subscription: SimSubscription): void {
     const node = this.runHistory.world.nodes.find(({ host }) => host === subscription.node);
-    const askedAt = node?.machine?.lastApplied ?? 0;
+    const { lastIndex } = this.runHistory.ledger;
+    const askedAt = subscription.isExact ? lastIndex : (node?.machine?.lastApplied ?? 0);
     const hearing = this.hearings.get(subscription);
     if (hearing !== undefined) hearing.askedAt = askedAt;
     else {
@@ -105,9 +106,8 @@ export class SubscriptionChecker extends CommandChecker {
     if (index <= hearing.after || number <= hearing.last) {
       throw new Violation('R13', `${what} (entry ${index}) again, or from before it subscribed`);
     }
-    this.checkGap(subscription, hearing, index - 1);
+    this.checkGap(subscription, hearing, index, number);
     hearing.last = number;
-    if (hearing.mustAfter < index) hearing.mustAfter = index;
   }
 
   override listenerAnswered(subscription: SimSubscription): void {
@@ -139,9 +139,17 @@ export class SubscriptionChecker extends CommandChecker {
     );
   }
 
-  /** Checks that the subscriber has missed no message up to this entry. */
-  private checkGap(subscription: SimSubscription, hearing: Hearing, upTo: number): void {
-    for (let at = this.published.length - 1; at >= 0; at--) {
+  /**
+   * Checks that the subscriber has missed no message up to this entry.
+   * @param end the number of the first message of that entry that may still come
+   */
+  private checkGap(
+    subscription: SimSubscription,
+    hearing: Hearing,
+    upTo: number,
+    end: number = Number.POSITIVE_INFINITY,
+  ): void {
+    for (let at = Math.min(end, this.published.length) - 1; at > hearing.last; at--) {
       const publication = this.published[at]!;
       const { index, text } = publication;
       if (index <= hearing.mustAfter) break;
@@ -152,7 +160,7 @@ export class SubscriptionChecker extends CommandChecker {
         `${client} listens to ${name} on ${node}, but didn't get ${text} of entry ${index}`,
       );
     }
-    hearing.mustAfter = Math.max(hearing.mustAfter, upTo);
+    hearing.mustAfter = Math.max(hearing.mustAfter, Number.isFinite(end) ? upTo - 1 : upTo);
   }
 }
 

@@ -1,0 +1,81 @@
+import { present } from '../../base/assert.ts';
+import { clusterDown } from '../../protocol/errors.ts';
+import { encodeRequest } from '../../protocol/resp/request-writer.ts';
+import { ask } from '../batches/batch.ts';
+import { refusalFor } from '../batches/refusals.ts';
+import { retry } from '../batches/retry.ts';
+import { Step } from '../batches/step.ts';
+import type { Link } from '../cluster/link.ts';
+import { errorReply } from '../cluster/replies.ts';
+import type { Connection } from '../connections/connection.ts';
+import { attachCommand, exchange, openLink, usableLink } from '../connections/links.ts';
+import { SHORT_OUTAGE_MS, SMALL_BYTES } from '../constants.ts';
+import type { Outcome } from '../patience.ts';
+import type { Task } from '../tasks.ts';
+import { AWAIT_MESSAGES, subscriptionsOf } from './subscribing.ts';
+
+// A relayed client stays at one node, usually a follower, and is disconnected if that node fails.
+
+const CATCH_UP = encodeRequest(['GATEWAY', 'STATE', 'CURRENT']);
+
+/** Copies bytes in both directions, as a load balancer does, from the client's next command on. */
+export function* relay(connection: Connection): Task {
+  const isSubscriber = connection.subscriptions !== null;
+  if (isSubscriber) yield* ask(connection, new Step(AWAIT_MESSAGES, 'local'));
+  const current = isSubscriber || connection.setup.state.isWatching ? usableLink(connection) : null;
+  connection.activity = 'relayed';
+  if (current !== null) {
+    current.tell(attachCommand(connection, 'relayed'), 1);
+    yield* copy(connection, current);
+  } else if (!isSubscriber) yield* copyAtFollower(connection);
+  connection.finish();
+}
+
+/** If no follower accepts a link, the client's next command gets an error. */
+function copyAtFollower(connection: Connection): Task {
+  const { cluster } = connection.context;
+  const command = connection.input.next;
+  return retry(connection, {
+    graceMs: SHORT_OUTAGE_MS,
+    *attempt(patience): Task<Outcome> {
+      if (connection.mustEnd) return 'done';
+      const isAbandoned = connection.state === 'abandoned';
+      if (cluster.destination !== null && !isAbandoned) {
+        const link = yield* openLink(connection, () => cluster.follower, 'relayed');
+        if (link !== null && (yield* copy(connection, link))) return 'done';
+      }
+      if (!patience.hasRunOut && !isAbandoned)
+        return cluster.destination === null ? 'leaderless' : 'failed';
+      const why = cluster.whyNotReady ?? 'no node has accepted the connection in time';
+      connection.send(refusalFor(command, errorReply(clusterDown(why))));
+      return 'done';
+    },
+  });
+}
+
+/** @returns false if the link has closed before it got any of the client's bytes */
+function* copy(connection: Connection, link: Link): Task<boolean> {
+  const { input, setup } = connection;
+  if (setup.capabilities.length > 0 && setup.state.transaction === 'none')
+    link.tell(setup.capabilities, 1);
+  if ((yield* exchange(link, CATCH_UP)) === null) return false;
+  if (connection.link !== link) connection.link?.retire();
+  connection.link = link;
+  const parsed = input.unparse();
+  if (parsed === null) return true;
+  setup.update({ ...setup.state, isWatching: false, transaction: 'none' });
+  const subscriptions = subscriptionsOf(connection);
+  link.isPinned = true;
+  link.listener = (reply) => {
+    if (!subscriptions.take(reply)) connection.send(reply);
+    return true;
+  };
+  for (const bytes of parsed) link.tell(bytes, 0);
+  while (!link.isClosed && !connection.isGone) {
+    while (link.takesRequests && link.unsentBytes < SMALL_BYTES && !input.isExhausted)
+      link.tell(present(input.takeChunk(), 'a chunk'), 0);
+    if (connection.mustEnd || (connection.hasInputEnded && input.isExhausted)) link.end();
+    yield;
+  }
+  return true;
+}

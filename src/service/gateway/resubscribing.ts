@@ -1,0 +1,79 @@
+import { byteString } from '../../base/bytes.ts';
+import { parseDigits } from '../../base/digits.ts';
+import { loopStep } from '../../base/long-loops.ts';
+import { error, OK, type Reply } from '../../base/reply.ts';
+import { findCommand } from '../../protocol/commands/command-table.ts';
+import { isWord } from '../../protocol/commands/word-hash.ts';
+import {
+  DELIVERIES_FROM_LEVEL,
+  FORGOTTEN,
+  SUBSCRIPTION_COMMANDS,
+} from '../../protocol/deliveries.ts';
+import { syntaxError } from '../../protocol/errors.ts';
+import type { NodeView } from '../../replica/node-view.ts';
+import { AwaitedReply } from '../clients/awaited-reply.ts';
+import type { ConnectedClient, ConnectionHandler, Services } from '../clients/client.ts';
+import type { Deferred } from '../clients/deferred-reply.ts';
+
+// The subcommands of GATEWAY that protocol/deliveries.ts describes.
+
+type Handler = ConnectionHandler<'subscriptions', ConnectedClient>;
+
+const NEVER = Number.POSITIVE_INFINITY;
+
+/** Only tests lower the level of a build, to make it act as an older one. */
+export const sendsDeliveries = (view: NodeView): boolean =>
+  view.featureLevel >= DELIVERIES_FROM_LEVEL;
+
+/**
+ * Waits until the client has got the messages of all committed entries. Even a leader asks a majority
+ * first. With the position of a deposed one, the next node would replay messages from before SUBSCRIBE.
+ * If no majority answers, the link is closed, because the commands that follow must not run.
+ */
+export function awaitMessages(
+  client: ConnectedClient,
+  services: Services<'router' | 'subscriptions'>,
+  reply: () => Reply,
+): Deferred {
+  const { router, subscriptions } = services;
+  const hasCaughtUp = router.reads.beginCatchUp();
+  let untilMs = services.now() + (hasCaughtUp === null ? 0 : router.timing.electionWaitMs);
+  return new AwaitedReply(
+    () => untilMs,
+    (_nowMs, isLate) => {
+      if (untilMs !== NEVER && !hasCaughtUp?.()) {
+        if (isLate) client.shed();
+        return isLate ? reply() : null;
+      }
+      untilMs = NEVER;
+      if (client.cursor?.state === 'behind') return null;
+      subscriptions.cursors.open(client, 'live');
+      subscriptions.cursors.sendAside(client, null);
+      return reply();
+    },
+  );
+}
+
+export const resubscribe: Handler = (client, { subscriptions, view }, args) => {
+  const [word, ...names] = args;
+  const command = word && SUBSCRIPTION_COMMANDS.find(({ begin }) => isWord(word, begin));
+  const isNew = client.cursor?.state === 'returning' || client.subscribed.isEmpty;
+  if (!command || !isNew || client.gateway === null || !sendsDeliveries(view)) return syntaxError;
+  const refusal = client.identity.refusalTo(findCommand(word)!, args);
+  if (refusal !== null) return refusal;
+  subscriptions.cursors.open(client, 'returning');
+  for (const name of names) {
+    loopStep();
+    subscriptions.subscribe(client, command.kind, byteString(name));
+    // One command can have enough names to fill the heap.
+    client.socket.account();
+    if (client.socket.isClosed) break;
+  }
+  return OK;
+};
+
+export const replay: Handler = (client, { subscriptions: { audiences, cursors } }, [position]) => {
+  const index = position === undefined ? null : parseDigits(position);
+  if (index === null || client.cursor?.state !== 'returning') return syntaxError;
+  return cursors.beginReplay(client, index, audiences.reserved) ? OK : error(FORGOTTEN);
+};

@@ -1,0 +1,201 @@
+import { assert, present } from '../../base/assert.ts';
+import {
+  DELIVERY_END,
+  deliveryHead,
+  type Position,
+  SUBSCRIPTION_COMMANDS,
+} from '../../protocol/deliveries.ts';
+import { Audiences, type Distribution } from './audiences.ts';
+import type { RecentMessages } from './recent-messages.ts';
+import type { Cursor, Subscriber } from './subscriber.ts';
+
+/** Quiet subscribers get their position this often, but only so many at a time. */
+const POSITIONS_MS = 250;
+const POSITIONS_MAX = 1000;
+/** The most work of a replay in one turn, in the unit of `StateView.work`. Reading a message costs 1. */
+const REPLAY_WORK_MAX = 4096;
+/** A subscriber that is behind gets more messages when less than this is unsent. */
+const REPLAY_UNSENT_BYTES = 16 * 1024;
+const REPLAY_CHECK_MS = 5;
+
+const NEVER = Number.POSITIVE_INFINITY;
+
+const cursorOf = ({ cursor }: Subscriber): Cursor => present(cursor, "a subscriber's cursor");
+
+const hasRoom = ({ output }: Subscriber): boolean => output.unsentBytes < REPLAY_UNSENT_BYTES;
+
+/**
+ * The node's side of protocol/deliveries.ts. It sends the deliveries of gateways' subscribers, and replays
+ * what they have missed. After a failover, thousands arrive with almost the same position, so they share
+ * one pass over the recent messages.
+ */
+export class Cursors {
+  /** The position after the last entry that was applied, or that a snapshot has covered. */
+  readonly latest: { index: number; clockMs: number } = { index: 0, clockMs: 0 };
+  private readonly recent: RecentMessages;
+  /** The subscribers with a cursor, in the order in which they get their positions. */
+  private readonly all = new Set<Subscriber>();
+  /** Those that are behind, and their subscriptions. */
+  private readonly behind = new Set<Subscriber>();
+  private readonly behindAudiences = new Audiences();
+  /** Those that have messages for a delivery. */
+  private readonly loaded: Subscriber[] = [];
+  /** How many may lack their latest position. */
+  private outdated = 0;
+  private positionsDueMs = 0;
+  private replayDueMs = NEVER;
+
+  constructor(recent: RecentMessages) {
+    this.recent = recent;
+  }
+
+  /** Gives a subscriber a cursor, unless it has one. */
+  open(subscriber: Subscriber, state: 'returning' | 'live'): void {
+    subscriber.cursor ??= { state, index: 0, messages: [] };
+    this.all.add(subscriber);
+  }
+
+  /** Must be called while the subscriber still has its subscriptions. */
+  close(subscriber: Subscriber): void {
+    this.endReplay(subscriber);
+    this.all.delete(subscriber);
+    subscriber.cursor = null;
+  }
+
+  // Deliveries.
+
+  /** Adds an encoded message to the subscriber's next delivery. */
+  load(subscriber: Subscriber, message: Uint8Array): void {
+    if (cursorOf(subscriber).messages.push(message) === 1) this.loaded.push(subscriber);
+  }
+
+  /** Called after each entry that is applied, when its messages are loaded. */
+  applied(index: number, clockMs: number): void {
+    this.latest.index = index;
+    this.latest.clockMs = clockMs;
+    this.outdated = this.all.size;
+    if (this.loaded.length > 0) this.send(this.latest);
+  }
+
+  /** Sends the loaded messages, which are all that their subscribers lack up to this position. */
+  private send(position: Position): void {
+    // The subscribers of one channel share their head.
+    let head = DELIVERY_END;
+    let headFor = -1;
+    for (const subscriber of this.loaded.splice(0)) {
+      const { cursor } = subscriber;
+      if (cursor === null) continue;
+      assert(cursor.index < position.index, () => `entry ${position.index} is delivered twice`);
+      cursor.index = position.index;
+      let length = 0;
+      for (const message of cursor.messages) length += message.length;
+      if (length !== headFor) head = deliveryHead(position, length);
+      headFor = length;
+      subscriber.deliver(head);
+      for (const message of cursor.messages) subscriber.deliver(message);
+      subscriber.deliver(DELIVERY_END);
+      cursor.messages.length = 0;
+    }
+  }
+
+  /** Sends a delivery that belongs to no entry: a message of the node itself, or only the position. */
+  sendAside(subscriber: Subscriber, message: Uint8Array | null): void {
+    const cursor = cursorOf(subscriber);
+    const { clockMs, index } = this.latest;
+    const isLive = cursor.state === 'live';
+    if (isLive) cursor.index = Math.max(cursor.index, index);
+    const position = { index: cursor.index, clockMs: isLive ? clockMs : 0 };
+    subscriber.deliver(deliveryHead(position, message?.length ?? 0));
+    if (message !== null) subscriber.deliver(message);
+    subscriber.deliver(DELIVERY_END);
+  }
+
+  // Periodic work.
+
+  get nextDeadlineMs(): number {
+    return Math.min(this.replayDueMs, this.outdated > 0 ? this.positionsDueMs : NEVER);
+  }
+
+  run(nowMs: number): void {
+    const hasReplayed = this.behind.size > 0 && this.replay();
+    this.replayDueMs = this.behind.size === 0 ? NEVER : nowMs + (hasReplayed ? 0 : REPLAY_CHECK_MS);
+    if (this.outdated === 0 || nowMs < this.positionsDueMs) return;
+    this.positionsDueMs = nowMs + POSITIONS_MS;
+    this.sendPositions(POSITIONS_MAX);
+  }
+
+  /** Without its position, a quiet subscriber would ask the next node for messages of long ago. */
+  sendPositions(countMax: number): void {
+    const { all, latest } = this;
+    let count = Math.min(this.outdated, all.size, countMax);
+    this.outdated = count < countMax ? 0 : this.outdated - count;
+    for (const subscriber of all) {
+      if (count-- === 0) break;
+      all.delete(subscriber);
+      all.add(subscriber);
+      const { index, state } = cursorOf(subscriber);
+      if (state !== 'returning' && index < latest.index && !subscriber.subscribed.isEmpty)
+        this.sendAside(subscriber, null);
+    }
+  }
+
+  // Replays.
+
+  /** Lets a returning subscriber continue after this entry. @returns false if messages are missing */
+  beginReplay(subscriber: Subscriber, index: number, reserved: ReadonlySet<string>): boolean {
+    const cursor = cursorOf(subscriber);
+    if (index < this.recent.since.index) return false;
+    cursor.state = 'behind';
+    cursor.index = index;
+    this.behind.add(subscriber);
+    this.behindAudiences.reserved = reserved;
+    for (const { kind } of SUBSCRIPTION_COMMANDS)
+      for (const name of subscriber.subscribed.names(kind))
+        this.behindAudiences.add(subscriber, kind, name);
+    this.replayDueMs = 0;
+    return true;
+  }
+
+  private endReplay(subscriber: Subscriber): void {
+    if (!this.behind.delete(subscriber)) return;
+    cursorOf(subscriber).state = 'live';
+    for (const { kind } of SUBSCRIPTION_COMMANDS)
+      for (const name of subscriber.subscribed.names(kind))
+        this.behindAudiences.delete(subscriber, kind, name);
+  }
+
+  /** Continues for the subscribers that have room, from the earliest position among them.
+   *  @returns false if none has room */
+  private replay(): boolean {
+    const { behind, behindAudiences, latest, recent } = this;
+    for (const subscriber of behind)
+      if (cursorOf(subscriber).index < recent.since.index) subscriber.shed();
+    const served = new Set([...behind].filter(hasRoom));
+    if (served.size === 0) return false;
+    let index = NEVER;
+    for (const subscriber of served) index = Math.min(index, cursorOf(subscriber).index);
+    let work = 0;
+    const distribution: Distribution = {
+      isFor: (subscriber) => served.has(subscriber) && cursorOf(subscriber).index < index,
+      give: (subscriber, message) => this.load(subscriber, message),
+      spend: (units) => void (work += units),
+    };
+    for (const [entry, messages] of recent.after(index)) {
+      index = entry;
+      for (const message of messages) behindAudiences.publish(message, distribution);
+      this.send({ index, clockMs: 0 });
+      work += messages.length;
+      if (work >= REPLAY_WORK_MAX) break;
+    }
+    const reached = work < REPLAY_WORK_MAX ? latest.index : index;
+    for (const subscriber of served) {
+      const { cursor } = subscriber;
+      if (cursor === null) continue;
+      cursor.index = Math.max(cursor.index, reached);
+      if (reached < latest.index) continue;
+      this.endReplay(subscriber);
+      this.sendAside(subscriber, null);
+    }
+    return true;
+  }
+}
