@@ -377,7 +377,10 @@ describe('a subscriber with one link', { skip: slow }, () => {
     const world = new GatewayWorld();
     const subscriber = world.program('ACL SETUSER u on >old +@all &* ~*', 'AUTH u old');
     world.direct('ACL SETUSER u <old >new');
-    world.tap = (text) => (assert.doesNotMatch(text, /ATTACH/), text);
+    world.tap = (text) => {
+      assert.doesNotMatch(text, /ATTACH/);
+      return text;
+    };
     for (let i = 1; i <= 3; i++) {
       const replies = subscriber.call('SUBSCRIBE news', 'UNSUBSCRIBE', 'INCR n');
       assert.equal(replies, `[$subscribe $news :1] [$unsubscribe $news :0] :${i}`);
