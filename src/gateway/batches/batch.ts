@@ -33,7 +33,7 @@ export type BatchKind =
   /** Its only step waits at the node, and takes nothing. */
   | 'blocked';
 
-/** What a batch can do next. `nextAction` has the conditions, in this order. */
+/** The possible next actions of a batch. `nextAction` has the conditions, in this order. */
 type Action =
   | 'drop'
   | 'refuse'
@@ -66,9 +66,9 @@ export class Batch implements Work, Sender {
   private readonly arrival: Moment;
   /** Null until the batch has its turn, and while it has no write. */
   private session: Session | null = null;
-  /** What the session stores of this batch's replies. */
+  /** The bytes of this batch's replies that the session stores. */
   private storedBytes = 0;
-  /** The most steps in one transmission. It shrinks if the session takes only a few long replies. */
+  /** The most steps in one transmission. It shrinks if the session has room for only a few replies. */
   private window = UNLIMITED;
 
   constructor(connection: Connection, steps: readonly Step[], receive: Receiver, kind: BatchKind) {
@@ -94,7 +94,7 @@ export class Batch implements Work, Sender {
       steps.answerRejected();
       if (!steps.areAnswered) yield* retry(connection, this);
       this.returnSession(beganMs);
-      // A later reply would be taken for the missing one.
+      // The client would mistake a later reply for the missing one.
       if (!steps.areAnswered) connection.finish();
     } finally {
       counts.batches -= weight;
@@ -135,7 +135,7 @@ export class Batch implements Work, Sender {
 
   private *perform(action: Action, patience: Patience): Task<Outcome> {
     const { connection } = this;
-    // An expelled client needn't stay connected while its writes are cancelled.
+    // If a node has expelled the client, its connection closes before its writes are cancelled.
     if (connection.isGone) connection.finish();
     switch (action) {
       case 'drop':
@@ -192,7 +192,7 @@ export class Batch implements Work, Sender {
     return true;
   }
 
-  /** Gives the unanswered steps new numbers. Their next copy acknowledges the old ones. */
+  /** Gives the unanswered steps new numbers. Sending them acknowledges the old numbers. */
   private use(session: Session): void {
     this.session = session;
     this.steps.number(session);
@@ -211,7 +211,7 @@ export class Batch implements Work, Sender {
 
   // Sending.
 
-  /** @returns what the attempt amounts to if it has answered no step */
+  /** @returns the outcome of the attempt, which counts only if no step was answered */
   private *send(patience: Patience): Task<Outcome> {
     const { connection, kind, link, session, steps } = this;
     const { clock, departures } = connection.context;
@@ -261,7 +261,7 @@ export class Batch implements Work, Sender {
     }
   }
 
-  /** Prepares the steps that a transmission hasn't answered for the next one. */
+  /** After a transmission, prepares the unanswered steps to be sent again. */
   private conclude(sent: Transmission): void {
     const { session, steps } = this;
     const hasRejected = sent.end();
@@ -281,7 +281,7 @@ export class Batch implements Work, Sender {
     if (needsNumbers && session !== null) this.use(session);
   }
 
-  /** An unanswered step may have changed the link's state. A new link has the state from before it. */
+  /** Closes a link that leads to the wrong node, or whose state an unanswered step may have changed. */
   private closeIfUnfit(link: Link): void {
     const { connection, steps } = this;
     if (steps.areAnswered) return;
@@ -300,7 +300,7 @@ export class Batch implements Work, Sender {
 
   // Steps that must not be sent again.
 
-  /** Asks for the outcome of the first step. If it wasn't applied, it now never will be. */
+  /** Asks for the outcome of the first step. If the step wasn't applied, that cancels it. */
   private *inquire(): Task<Outcome> {
     const { link, steps } = this;
     const { command, rejection, sequence } = steps.first;

@@ -2,13 +2,13 @@ import { NOT_APPLIED_CODES } from '../../protocol/errors.ts';
 import { codeOf, isError, isTemporary, type RawReply } from '../cluster/replies.ts';
 import type { Step } from './step.ts';
 
-/** What the replies to one copy of a step say. */
+/** The meaning of the replies to one *copy* of a step. Each retry sends a new copy. */
 export type Meaning =
   /** The command has run, as this copy or an earlier one. Its own errors are results too. */
   | 'result'
-  /** The same, but its session hasn't stored the result. */
+  /** The command has run, but its session hasn't stored the result. */
   | 'lostResult'
-  /** This copy is invalid or forbidden. That says nothing about an earlier one. */
+  /** This copy is invalid or forbidden. An earlier copy may still have been applied. */
   | 'rejected'
   /** This copy hasn't run, but a later one may. */
   | 'temporary'
@@ -27,7 +27,7 @@ const OF_SESSIONS: ReadonlyMap<string, Meaning> = new Map([
   ['REPLYTOOLONG', 'lostResult'],
 ]);
 
-/** The codes with which a numbered command may have run. A result has none. */
+/** The error codes after which a numbered command may have run. A result has the empty code. */
 const MAY_HAVE_RUN: ReadonlySet<string> = new Set(['', 'UNKNOWN', 'REPLYTOOLONG', 'EXECABORT']);
 
 /** The codes of errors that depend only on the command, its user and the settings. */
@@ -44,7 +44,7 @@ export function meaningOf(step: Step, replies: readonly RawReply[], last: RawRep
   return code === '' ? 'result' : 'rejected';
 }
 
-/** Whether a retry may get past this reply. */
+/** Whether this reply is a temporary error, so that a retry may succeed. */
 export const mayPass = (reply: RawReply): boolean =>
   isTemporary(codeOf(reply)) || codeOf(reply) === 'ONCEFULL';
 

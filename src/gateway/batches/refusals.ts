@@ -20,7 +20,7 @@ export const ABANDONED: RawReply = errorReply(
 const NO_FORWARDING =
   "the gateway doesn't reach the leader, and a follower can't forward this (users need a peer secret)";
 
-/** The replies to a step of which only the last command has one. */
+/** Makes up the replies to a step's earlier commands, given the reply to its last command. */
 export function repliesEndingIn({ before, command }: Step, last: RawReply): readonly RawReply[] {
   const isTransaction = command.kind === 'exec';
   return [...before.map((_, at) => (!isTransaction ? last : at === 0 ? OK : QUEUED)), last];

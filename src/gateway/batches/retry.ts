@@ -9,7 +9,7 @@ export interface Work {
   attempt(patience: Patience): Task<Outcome>;
 }
 
-/** The gateway's only retry loop. It repeats the work until that is done, which includes giving up. */
+/** The gateway's only retry loop. It repeats attempts until the work succeeds or gives up. */
 export function* retry(connection: Connection, work: Work): Task {
   const { clock, cluster, counts } = connection.context;
   const patience = new Patience(clock);

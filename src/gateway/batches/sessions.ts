@@ -37,7 +37,7 @@ export class Session {
     return ++this.lastSequence;
   }
 
-  /** Called when a command that was sent after this time has had its result. */
+  /** Extends the time of reuse, because a command that was sent after `sinceMs` has succeeded. */
   worked(sinceMs: number): void {
     this.untilMs = this.isOrdered ? sinceMs + REUSE_MS : this.createdMs + UNORDERED_MS;
   }
@@ -59,7 +59,7 @@ export class SessionPool {
   readonly permits: Semaphore = new Semaphore(SESSIONS_MAX);
   /** Until this time, the cluster is short of room for replies. */
   crowdedUntilMs: number = Number.NEGATIVE_INFINITY;
-  /** By user, the one that was used last at the end. */
+  /** The idle sessions of each user, with the most recently used one last. */
   private readonly idle = new Map<string, Session[]>();
 
   get size(): number {

@@ -2,7 +2,7 @@ import { assert } from '../../base/assert.ts';
 import type { RawReply } from '../cluster/replies.ts';
 import type { Command } from '../commands/command.ts';
 
-/** What a repetition of a step would do. The values are those of `CommandClass`. */
+/** The effect of a step, which decides how it is retried. The values are those of `CommandClass`. */
 export type Effect = 'local' | 'read' | 'write' | 'unrepeatable';
 
 export type StepState =
@@ -33,7 +33,7 @@ export class Step {
   readonly before: readonly Command[];
   readonly command: Command;
   readonly effect: Effect;
-  /** The replies with which a node has rejected its latest copy before the log; otherwise null. */
+  /** The replies with which a node has rejected its latest copy without logging it; otherwise null. */
   rejection: readonly RawReply[] | null = null;
   private currentState: StepState = 'unsent';
   private currentSequence = 0;
@@ -59,13 +59,13 @@ export class Step {
     this.currentState = next;
   }
 
-  /** Rule 2: two numbers could both be applied. */
+  /** Only an unsent step may be renumbered, or it could be applied under both numbers (rule 2). */
   number(sequence: number): void {
     assert(this.state === 'unsent', () => `a step that is ${this.state} got a new number`);
     this.currentSequence = sequence;
   }
 
-  /** Rule 2: without a number, a write can't be sent again. */
+  /** A write needs a number, or it couldn't be retried safely (rule 2). */
   send(): void {
     assert(this.effect !== 'write' || this.sequence > 0, () => 'a write is sent without a number');
     if (this.state !== 'inDoubt') this.enter('sent');

@@ -60,7 +60,7 @@ export class Steps {
     this.answerRejected();
   }
 
-  /** The same, if only the step's last command has a reply. */
+  /** Like `answer`, given only the reply to the step's last command. */
   answerWith(last: RawReply): void {
     this.answer(repliesEndingIn(this.first, last));
   }

@@ -16,7 +16,7 @@ import type { Steps } from './steps.ts';
 
 const GET_STATE = encodeRequest(['GATEWAY', 'STATE']);
 
-/** What a transmission needs of its batch. */
+/** The batch, as its transmissions see it. */
 export interface Sender {
   readonly steps: Steps;
   /** Whether the state of the link is fetched after this step. */
@@ -27,15 +27,15 @@ export interface Sender {
 }
 
 /**
- * One copy of some unanswered steps, from its bytes to its replies. The replies answer steps until one
- * doesn't. The later replies then only tell which steps are in doubt, or invalid.
+ * Sends some unanswered steps once, and reads their replies. Each reply answers its step, up to the first
+ * reply that calls for a retry. Later replies only show which steps are in doubt or invalid.
  */
 export class Transmission {
-  /** The reply that hasn't answered its step; null if there is none. */
+  /** The first reply that left its step unanswered; null if there is none. */
   stop: { readonly meaning: Meaning; readonly code: string } | null = null;
-  /** What the session stores of the results. */
+  /** The bytes of the results that the session stores. */
   storedBytes = 0;
-  /** The bytes of the replies that wait for the last one of their step. */
+  /** The bytes of the replies that are held until their step's last reply arrives. */
   heldBytes = 0;
   private readonly sender: Sender;
   private readonly sent: readonly Step[];
@@ -126,14 +126,14 @@ export class Transmission {
       this.sender.noteRefusal();
       steps.answer(replies.map((one) => (mayPass(one) ? refusalFor(step.command, one) : one)));
     } else {
-      // Only the log knows whether an earlier copy was applied, as before a new ACL rule.
+      // An earlier copy may have been applied, for example before an ACL change. The batch must ask.
       if (meaning === 'rejected') step.rejection = replies;
       this.stop = { meaning, code: codeOf(last) };
     }
     return this.stop === null;
   }
 
-  /** Records what replies say about a step that they don't answer. */
+  /** Updates the state of a step that these replies leave unanswered. */
   private keep(step: Step, replies: readonly RawReply[], last: RawReply): void {
     if (isInvalid(replies, last)) {
       this.invalid?.push([step, replies]);
@@ -152,8 +152,8 @@ export class Transmission {
 
   /**
    * Called when no more replies will come. Afterwards, no step is `sent`.
-   * @returns whether there were invalid steps, and all are answered or rejected. Their numbers leave
-   *   gaps.
+   * @returns whether invalid steps were answered or rejected. Their numbers leave gaps in the session, so
+   *   the remaining steps need new numbers.
    */
   end(): boolean {
     const { invalid, sender, sent } = this;

@@ -26,14 +26,14 @@ export interface ClusterOptions {
   readonly limits: Limits;
 }
 
-/** A trunk's greeting is shorter. */
+/** An upper bound on the length of a trunk's greeting. */
 const GREETING_BYTES_MAX = 128;
-/** By how much the gateway's times of two nodes may be wrong, because it counts them in ticks. */
+/** The possible error when the silences of two nodes are compared, because both are counted in ticks. */
 const UNCERTAIN_MS = 2 * TICK_MS;
 
 const leads = ({ report }: KnownNode): boolean => report !== null && report.leader === report.name;
 
-/** Chooses the node for commands, from the probes of all nodes. No safety depends on that choice. */
+/** Chooses the node for commands, from the probes of all nodes. A wrong choice only costs time. */
 export class Cluster implements NodeWatcher {
   readonly network: Pick<Network, 'connect'>;
   readonly clock: Clock;
@@ -111,7 +111,7 @@ export class Cluster implements NodeWatcher {
     return this.lastFollower ?? this.destination;
   }
 
-  /** Whether the node can finish the commands that it has. */
+  /** Whether the node can finish its pending commands: it answers, and knows the latest term's leader. */
   isCurrent(node: LinkedNode): boolean {
     const { answers, report } = node;
     if (!answers || report === null || this.cutOff.includes(node)) return false;
@@ -150,7 +150,7 @@ export class Cluster implements NodeWatcher {
     if (!this.members.areKnown) this.refreshMembers();
   }
 
-  /** A node without a leader may have an old list, but that is better than none. */
+  /** Asks the target for the members. Until a first list is known, any node will do, even a stale one. */
   private refreshMembers(): void {
     const node = this.members.areKnown ? this.target : this.nodes.find(({ answers }) => answers);
     if (node?.answers) this.members.refresh(node);
@@ -199,7 +199,7 @@ export class Cluster implements NodeWatcher {
     return ready.find(leads) ?? forwarder ?? null;
   }
 
-  /** Whether a follower has heard this leader well after the gateway's overdue probe was sent. */
+  /** Whether only the gateway has lost this leader: a follower has heard it since the overdue probe. */
   private isCutOff({ name, silence }: KnownNode): boolean {
     if (!silence.isOverdue) return false;
     return this.nodes.some(({ report, silentMs }) => {
@@ -209,7 +209,7 @@ export class Cluster implements NodeWatcher {
     });
   }
 
-  /** Whether the gateway has missed this leader for longer than its followers would follow a dead one. */
+  /** Whether this leader is unreachable, and followers would have noticed by now if it were dead. */
   private hasLost(leader: string): boolean {
     if (this.members.isLearning && this.target === null) return false;
     return this.nodes.every((node) => {

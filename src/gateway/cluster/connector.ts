@@ -16,7 +16,7 @@ type Way =
 /** A second trunk, dialed while the first is silent. It carries no links. */
 interface Spare {
   readonly dialed: DialedTrunk;
-  /** The length of the silence at which it takes over if it was answered, and else is given up. */
+  /** When the silence reaches this length, an answered spare takes over, and any other is closed. */
   dueMs: number;
   isAnswered: boolean;
 }
@@ -25,7 +25,7 @@ const FIRST_RETRANSMISSION_MS = 200;
 
 const NONE: Way = { kind: 'none' };
 
-/** What a connector tells its node. */
+/** The node, as its connector sees it. */
 export interface ConnectorOwner {
   readonly address: Address;
   readonly silence: Silence;
@@ -101,7 +101,7 @@ export class Connector implements TrunkWatcher {
       this.dialsBeforeSilence = this.dials;
       this.dropSpare();
     } else if (spare === null) {
-      // The first attempt needs no name server. The later ones find a node that has moved.
+      // The first spare dials the known IP, in case DNS is down. Later ones resolve the name again.
       const ip = this.dials === this.dialsBeforeSilence ? way.dialed.trunk.remoteIp : undefined;
       const dialed = this.dial(ip === undefined ? address : { ...address, ip });
       this.spare = { dialed, dueMs: silence.ms + DEAD_MS, isAnswered: false };
@@ -138,7 +138,7 @@ export class Connector implements TrunkWatcher {
     const { spare } = this;
     const { refusal } = dialed;
     if (spare?.dialed === dialed) {
-      // TCP doubles its waits, so the next retransmission comes when the loss has lasted as long again.
+      // TCP doubles its waits, so it retransmits before the silence has lasted twice as long.
       const { silence, silentMs } = this.owner;
       const dueMs = Math.min(silence.ms + silentMs + FIRST_RETRANSMISSION_MS, DEAD_MS + TICK_MS);
       spare.dueMs = Math.max(silence.ms + TICK_MS, dueMs);

@@ -12,7 +12,7 @@ const ANSWER_BYTES_MAX = 1024;
 /** The links of one node may borrow this share of the clients' memory. */
 const OFFERED_SHARE = 1 / 8;
 
-/** What a trunk needs of its gateway. */
+/** The parts of the gateway that a trunk uses. */
 export interface Dialer {
   readonly network: Pick<Network, 'connect'>;
   readonly clock: Clock;
@@ -34,7 +34,7 @@ export class DialedTrunk implements StreamHandlers, TrunkOwner {
   readonly accept = null;
   private readonly dialer: Dialer;
   private readonly watcher: TrunkWatcher;
-  /** As much of the answer as has arrived. */
+  /** The answer to the greeting, as far as it has arrived. */
   private answer = '';
 
   constructor(dialer: Dialer, address: Address, greeting: Greeting, watcher: TrunkWatcher) {

@@ -19,7 +19,7 @@ const OWN_ADDRESS = 'that is this gateway: give it the client addresses of the n
 /** A gateway's errors quote its problems, so two gateways could quote each other without end. */
 const QUOTE_LENGTH_MAX = 300;
 
-/** What a node needs of the `Cluster`. */
+/** The `Cluster`, as its nodes see it. */
 export interface NodeWatcher extends Dialer {
   readonly random: Prng;
   readonly log: Log;
@@ -36,7 +36,7 @@ export interface NodeWatcher extends Dialer {
 
 interface Problem {
   readonly text: string;
-  /** Whether only an operator can end it. */
+  /** Whether the problem lasts until an operator fixes it. */
   readonly isLasting: boolean;
 }
 
@@ -58,7 +58,7 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
   private readonly connector: Connector;
   private run: string | null = null;
   private probeLink: Link | null = null;
-  /** Whether the node has answered a probe on this link, and whether it has since the last `age`. */
+  /** Whether a probe was answered on the current probe link, and whether one was since the last `age`. */
   private hasProbeAnswered = false;
   private hasJustAnswered = false;
   private isProbeInTrunk = false;
@@ -109,7 +109,7 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
     this.connector.tick();
   }
 
-  /** Closes the links that, as connections of their own, couldn't have opened. */
+  /** The node accepts no connection, so this fails the links that have received nothing yet. */
   unreachable(): void {
     for (const link of [...this.links])
       if (link !== this.probeLink && !link.hasReceived) link.close('unreachable');
@@ -166,7 +166,7 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
     this.connector.reset();
   }
 
-  /** A probe that has worked is only replaced: its end says nothing about the node. */
+  /** Handles a closed probe link. If a probe was answered on it, the close isn't a failure. */
   private checkProbe(): void {
     const { connector, hasProbeAnswered, isOwnAddress, probeLink, report } = this;
     const reason = probeLink?.closedBy ?? null;
@@ -179,7 +179,7 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
       this.probe();
       return;
     }
-    // An upgrade ends the probe's connection, so the next probe asks for a trunk again.
+    // The node may have restarted with a newer version, so the next probe asks for a trunk again.
     if (reason === 'silent' || connector.isSeparate) connector.reset();
     // A node that accepts connections but doesn't answer may be running a long script.
     if (hasProbeAnswered || (reason === 'silent' && report !== null)) return;
@@ -217,7 +217,7 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
     this.hasJustAnswered = true;
     // The node has room again, perhaps for a trunk.
     if (this.connector.wasFull && !report.isFull) this.probeLink?.close();
-    // After a reboot, nothing has reset the links that only wait.
+    // A machine that reboots resets no connections, so idle links to its earlier process are still open.
     if (report.run !== (this.run ?? report.run)) this.closeLinks(true);
     this.run = report.run;
     this.watcher.probed(this);

@@ -101,7 +101,7 @@ export class Link implements StreamHandlers {
     else this.stream.resume();
   }
 
-  /** Called for the time during which the node has answered its probes. */
+  /** Closes the link if it is stuck. Only time in which the node has answered its probes counts. */
   age(elapsedMs: number): void {
     if (!this.owesReplies || this.isPaused) return;
     this.silentMs += elapsedMs;
@@ -138,7 +138,7 @@ export class Link implements StreamHandlers {
     if (this.isClosed) return;
     this.hasReceived = true;
     this.silentMs = 0;
-    // The end of a long wait doesn't show that the node still hears the gateway.
+    // The reply to a blocking command doesn't prove that the node still receives the gateway's packets.
     if (this.patienceMs < Number.POSITIVE_INFINITY) this.node.heard();
     const bytes = this.owner.isBackedUp ? chunk.slice() : shortLivedCopy(chunk, 0, chunk.length);
     this.split(bytes);

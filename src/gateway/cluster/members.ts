@@ -10,7 +10,7 @@ const MEMBERS = encodeRequest(['GATEWAY', 'MEMBERS']);
 
 /**
  * The addresses that the gateway probes: those of the members, and those that it was started with. A node
- * names the members only after a login, so the gateway borrows the latest one of its clients.
+ * names the members only after a login, so the gateway reuses the latest login of one of its clients.
  */
 export class Members {
   /** The members come first, because a given address may be that of a load balancer. */
@@ -35,7 +35,7 @@ export class Members {
     return this.hash !== '';
   }
 
-  /** Whether the first list is on its way. */
+  /** Whether the request for the first list is in flight. */
   get isLearning(): boolean {
     return !this.areKnown && this.link?.isClosed === false;
   }

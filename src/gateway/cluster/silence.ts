@@ -1,7 +1,7 @@
 import type { Clock } from '../../platform/clock.ts';
 import { SILENT_MS } from '../constants.ts';
 
-/** A probe is overdue after this time on a good network. TCP repeats a lost packet twice within it. */
+/** A probe is overdue after this time on a good network. TCP can retransmit twice within it. */
 const OVERDUE_MS = 600;
 /** TCP doubles its wait after each loss, so three losses in a row take seven times as long as one. */
 const DELAYS_TOLERATED = 8;
@@ -9,12 +9,12 @@ const DELAY_MEMORY_MS = 30_000;
 
 /** Measures for how long a node has been silent since a probe, and learns how long is normal. */
 export class Silence {
-  /** A pause of the gateway doesn't count. */
+  /** The length of the current silence. Time in which the gateway itself was paused doesn't count. */
   ms = 0;
   private readonly clock: Pick<Clock, 'now'>;
   /** When the silence began; null while no probe is unanswered. */
   private sinceMs: number | null = null;
-  /** The longest recent silence that has ended by itself, and when it did. */
+  /** The longest recent silence that has ended by itself, and when it ended. */
   private delayMs = 0;
   private delayedAtMs = Number.NEGATIVE_INFINITY;
 

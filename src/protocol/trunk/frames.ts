@@ -1,6 +1,6 @@
 import { copyBytes, EMPTY_BYTES, readU32, writeU32 } from '../../base/bytes.ts';
 
-/** The kinds of frames. Each has a head, `kind u8 · link u32 · value u32`, and only `Data` has more. */
+/** The kinds of frames. Each has a head, `kind u8 · link u32 · value u32`. Only `Data` has a body. */
 export const Frame = {
   /** The gateway opens a link with this number. */
   Open: 1,
@@ -24,13 +24,13 @@ export const Frame = {
 export type FrameKind = (typeof Frame)[keyof typeof Frame];
 
 export const HEAD_BYTES = 9;
-/** The link of the frames that concern the whole trunk. */
+/** The link number in frames that concern the whole trunk. */
 export const NO_LINK = 0;
-/** The most bytes in one `Data` frame. */
+/** The most bytes in one `Data` frame. Longer writes are split into *pieces* of this size. */
 export const PIECE_BYTES: number = 16 * 1024;
-/** A link may always have this many bytes without a `Credit`. */
+/** A link may always send this many bytes before it has to wait for a `Credit`. */
 export const WINDOW_BYTES: number = 2 * PIECE_BYTES;
-/** One link may borrow this part of the offer that is still free. */
+/** Beyond its window, one link may use this share of the offered memory that is still free. */
 export const BORROWED_SHARE: number = 1 / 4;
 
 /** A block is twice as long as the last write, within these bounds. */
@@ -117,7 +117,7 @@ export class FrameReader {
     this.handlers = handlers;
   }
 
-  /** @returns how many bytes were read: all, unless a handler has stopped that */
+  /** @returns how many bytes were read: all, unless `onHead` has returned false */
   read(chunk: Uint8Array): number {
     const { length } = chunk;
     let at = 0;

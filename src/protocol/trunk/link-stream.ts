@@ -11,13 +11,13 @@ export type Closing = Readonly<Parameters<StreamHandlers['onClose']>>;
 export const RESET: Closing = ['reset'];
 const CLOSED: Closing = ['closed'];
 
-/** What a link needs of its trunk. */
+/** The trunk, as its links see it. */
 export interface Carrier {
   readonly sender: Sender;
   readonly remoteIp: string | undefined;
   /** Whether the node has accepted the trunk. */
   readonly hasOpened: boolean;
-  /** Whether the latest input may have been delayed for long, and a `Reset` may still follow it. */
+  /** Whether the latest input follows a silence, so that a `Reset` may still cancel it. */
   readonly isInputInDoubt: boolean;
   /** Calls `proceed` when the current call has returned. */
   wake(link: LinkStream): void;
@@ -29,7 +29,7 @@ type State =
   /** `onOpen` is still to come. */
   | 'opening'
   | 'open'
-  /** The other side is gone, but all its bytes and their end have arrived. They are still to be read. */
+  /** The other side is gone, but all its bytes and its `End` have arrived, and wait for the reader. */
   | 'orphaned'
   /** `onClose` is still to come. */
   | 'closing'
@@ -49,7 +49,7 @@ type Inflow = 'open' | 'ending' | 'ended';
 /** One end of a link. To its user, it is a connection like any other. */
 export class LinkStream implements Stream, OutflowOwner {
   readonly outflow: Outflow;
-  /** Whether input that may be late waits until it is clear that no `Reset` follows (trunk.ts). */
+  /** Whether input after a silence is held until no `Reset` can follow it (rule 4 in trunk.ts). */
   distrustsLateInput = false;
   heldBytes = 0;
   private readonly carrier: Carrier;
@@ -149,14 +149,14 @@ export class LinkStream implements Stream, OutflowOwner {
     this.wakeIfHolding();
   }
 
-  // What the trunk calls.
+  // Called by the trunk.
 
-  /** Names the receiver of the events, before the first one. */
+  /** Sets the handlers. It must be called before the first event. */
   reportTo(handlers: StreamHandlers): void {
     this.handlers = handlers;
   }
 
-  /** The bytes that have arrived, and have had no `Credit`. */
+  /** The received bytes for which no `Credit` has been sent. */
   get uncreditedBytes(): number {
     return this.heldBytes + this.takenBytes;
   }
@@ -177,14 +177,14 @@ export class LinkStream implements Stream, OutflowOwner {
     if (this.heldBytes === 0 && this.mayDeliver) this.deliverEnd();
   }
 
-  /** The other side has reset the link, or the trunk has closed. As with TCP, a complete stream survives
-   *  that: a node may close the link while its last replies wait for a slow client. */
+  /** The other side has reset the link, or the trunk has closed. As with TCP, input that is complete
+   *  stays readable: a node may close the link while its last replies wait for a slow client. */
   lost(why: Closing): void {
     if (this.state !== 'open' || this.inflow !== 'ending' || this.isInDoubt) this.close(why);
     else {
       this.detach();
       this.enter('orphaned');
-      // Its reader may be waiting for the output, which is gone now.
+      // The link's user may be waiting for `onDrain`, and the unsent output has just been dropped.
       this.emptied();
     }
   }
@@ -204,7 +204,7 @@ export class LinkStream implements Stream, OutflowOwner {
     this.carrier.wake(this);
   }
 
-  /** Calls the handlers for all that has happened during other calls. Each handler may close the link. */
+  /** Delivers the events that were deferred by `wake`. Each handler may close the link. */
   proceed(): void {
     this.isWoken = false;
     this.open();

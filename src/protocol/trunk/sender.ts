@@ -13,9 +13,9 @@ import {
   WINDOW_BYTES,
 } from './frames.ts';
 
-/** While the connection has this many unsent bytes, data stays with its link. */
+/** While the connection has this many unsent bytes, new data waits in its link's backlog. */
 const CONGESTED_BYTES = 512 * 1024;
-/** The pieces in flight: at first, and at most. */
+/** The initial and the highest limit on the bytes of pieces in flight. */
 const FLIGHT_BYTES_FIRST = 4 * PIECE_BYTES;
 const FLIGHT_BYTES_MAX = 16 * 1024 * 1024;
 
@@ -40,9 +40,9 @@ export class Outflow {
   /** The writes that aren't completely sent, and their total length. */
   readonly backlog: Queue<Uint8Array> = new Queue();
   backlogBytes = 0;
-  /** How much of the first of them has been sent. */
+  /** How many bytes of the first write in the backlog have been sent. */
   offset = 0;
-  /** The bytes that were sent, and have had no `Credit`: they are in flight, or the other side holds them. */
+  /** The bytes sent without a `Credit` so far. They are in flight, or buffered at the other side. */
   uncreditedBytes = 0;
   /** Whether it is in the sender's queue. */
   awaitsTurn = false;
@@ -95,7 +95,7 @@ export class Sender {
     this.flushLater();
   }
 
-  // What the writer of a link does.
+  // Called by the writer of a link.
 
   write(flow: Outflow, bytes: Uint8Array): void {
     const { length } = bytes;
@@ -127,7 +127,7 @@ export class Sender {
     this.setUncredited(flow, 0);
   }
 
-  // What the other side says. These return false if it can't be true.
+  // Called for the other side's frames. Both return false if the frame reports more bytes than were sent.
 
   credited(flow: Outflow, bytes: number): boolean {
     if (bytes > flow.uncreditedBytes) return false;
@@ -140,7 +140,7 @@ export class Sender {
     const { flight } = this;
     if (flight.offset + bytes > flight.sentOffset) return false;
     flight.acknowledged(this.clock.now(), flight.offset + bytes);
-    // A busy node is late with all pieces alike, which must not pass for a narrow network.
+    // A busy node answers all pings late. That delay must not be mistaken for low bandwidth.
     if (flight.offset === flight.sentOffset) flight.forgetRoundTrip();
     if (this.turns.length > 0) this.flushLater();
     return true;
@@ -148,7 +148,7 @@ export class Sender {
 
   // Sending.
 
-  /** Writes the frames so far, and as many pieces as the network can take. */
+  /** Writes the pending frames, and as many pieces as the network can take. */
   flush(): void {
     this.bufferedBytes = this.stream.bufferedBytes;
     do {
@@ -157,7 +157,7 @@ export class Sender {
     } while (this.maySendPiece);
   }
 
-  /** Writes only the frames so far. It calls no link, so it may interrupt any work. */
+  /** Writes only the pending frames. It calls no link, so it is safe in the middle of other work. */
   writeFrames(): void {
     const { frames, stream } = this;
     if (frames.length === 0) return;
@@ -183,7 +183,7 @@ export class Sender {
     flow.awaitsTurn = false;
     const length = Math.min(PIECE_BYTES, flow.backlogBytes - flow.offset);
     const freeBytes = Math.max(0, this.offeredBytes - this.borrowedBytes);
-    // A link without room has more than a piece uncredited, so its reader will send a `Credit`.
+    // A link without room awaits credit for over a piece, so a `Credit` will come and queue it again.
     const hasRoom = flow.uncreditedBytes + length <= WINDOW_BYTES + BORROWED_SHARE * freeBytes;
     if (length === 0 || !hasRoom) return;
     this.sendPiece(flow, length);

@@ -17,9 +17,9 @@ import { Sender } from './sender.ts';
 
 /*
  * A *trunk* is the one connection between a gateway and a node. It carries any number of *links*, each
- * of which is a `Stream` at both ends. So the node sees ordinary clients, but a new one needs no lookup
- * and no handshake, a probe's answer is true of all of them, and one system call carries the frames of a
- * whole turn of the event loop. Both ends run this class, and only the gateway opens links.
+ * of which is a `Stream` at both ends, so the node sees ordinary clients. A new link needs no DNS lookup
+ * and no handshake, one probe checks all links, and one system call carries the frames of a whole turn
+ * of the event loop. Both ends run this class, but only the gateway opens links.
  *
  *     greeting.ts                    the command that makes a client's connection a trunk
  *     frames.ts                      the bytes after it
@@ -28,24 +28,24 @@ import { Sender } from './sender.ts';
  *     gateway/cluster/connector.ts   dials trunks, replaces silent ones, and serves older nodes
  *     service/gateway/trunks.ts      accepts them, and makes each link a client
  *
- * Links share what TCP gave to each connection. Four rules keep them apart.
+ * Separate TCP connections wouldn't block each other. Four rules give links the same independence.
  *
  * 1. **A paused link stops only itself.** The receiver always reads the trunk, holds a paused link's
  *    bytes, and counts them as that client's memory. A `Credit` reports what the reader has taken. A link
- *    may have a small window without credit. That would be slow at a distance, so the receiver also
+ *    may send a small window without credit. That is slow over a long distance, so the receiver also
  *    *offers* memory to all links together, and a link may borrow a quarter of what is still free. Stuck
  *    links therefore hold at most the offer and their windows, and always leave something to borrow.
  * 2. **Long transfers take turns.** A short write leaves at the end of the turn. Anything else joins its
  *    link's backlog, and the backlogs send one piece each in rotation. A `Ping` after each piece measures
  *    the network, and only as many pieces are in flight as arrive in two round trips and 100 ms
  *    (base/transfer-window.ts). So the kernel's buffers never hold seconds of data before a short write.
- * 3. **Silence means failure.** A node sends a `Pulse` while it reads, and while a long command blocks
- * it.
+ * 3. **Silence means failure.** A node sends a `Pulse` while it reads, and during a long command.
  *    (With TLS, Node.js lets a blocked thread write only once. That also stops a leader's heartbeats.)
  * 4. **A reset can overtake late input.** TCP's reset discards the bytes that a broken network hasn't
- *    delivered, but a `Reset` frame arrives after them. Sessions make a late command harmless. So after a
- *    silence, the node holds the commands without one, and all input of relayed clients, until a `Ping`
- *    is answered. Every `Reset` from the time of the silence arrives before that, and discards them.
+ *    delivered, but a `Reset` frame arrives after those bytes. A late command is harmless only in a
+ *    session. After a silence, the node therefore holds commands without a session, and all input of
+ *    relayed clients, until its `Ping` is answered. Every `Reset` that was sent during the silence
+ *    arrives before that answer, and discards the held input of its link.
  *
  * Frames for an unknown link are dropped, because they may have crossed its `Reset`. Any other violation
  * closes the trunk. A new kind of frame needs a new version in the greeting.
@@ -53,14 +53,14 @@ import { Sender } from './sender.ts';
 
 /** The most links that open, and the most that get their events, in one pass of the event loop. */
 const LINKS_PER_PASS = 512;
-/** Link numbers begin again after this one, so that they stay small integers. */
+/** Link numbers wrap around after this one, so that they stay small integers. */
 const LINK_MAX = 2 ** 30 - 1;
-/** Only frames without data can pile up this far, if the other side sends but never reads. */
+/** Above this, the trunk closes. It is reached only if the other side sends frames but never reads. */
 const UNSENT_BYTES_MAX = 4 * 1024 * 1024;
-/** A longer frame is a sign of life. A shorter one may only end a wait that began before a failure. */
+/** Only longer frames are signs of life. A short one may answer a command from before the failure. */
 const SHORT_FRAME_BYTES = 1024;
 
-/** What the gateway and the node do differently. */
+/** The behavior that differs between the gateway's end and the node's. */
 export interface TrunkOwner {
   /** How much memory the other side's links may borrow now. */
   readonly spareBytes: number;
@@ -68,7 +68,7 @@ export interface TrunkOwner {
   readonly accept: ((link: LinkStream) => StreamHandlers | null) | null;
   /** Must call `flush` at the end of this turn. */
   flushLater(): void;
-  /** Called for each sign that the other side runs, and hears this one. */
+  /** Called for each sign that the other side is running, and receives this side's frames. */
   heard(): void;
   /** Called when the last link has closed. */
   unused(): void;
@@ -116,7 +116,7 @@ export class Trunk implements StreamHandlers, FrameHandlers, Carrier {
   private receiver: LinkStream | null = null;
   private isFrameLong = false;
   private opensLeft = LINKS_PER_PASS;
-  /** The input that waits for the next pass, because this one has opened enough links; else null. */
+  /** Input left for the next pass, because this pass has opened `LINKS_PER_PASS` links; else null. */
   private unread: Uint8Array | null = null;
   /** The links that have events for their handlers. */
   private readonly woken = new Queue<LinkStream>();
@@ -155,7 +155,7 @@ export class Trunk implements StreamHandlers, FrameHandlers, Carrier {
     return this.doubts > 0;
   }
 
-  // What the owner calls.
+  // Called by the owner.
 
   /** Called when the greeting is accepted. From then on, the connection carries only frames. */
   start(): void {
@@ -196,7 +196,7 @@ export class Trunk implements StreamHandlers, FrameHandlers, Carrier {
     this.sender.signal(Frame.Pulse, NO_LINK);
   }
 
-  /** Sends a sign of life immediately. It may interrupt any work. */
+  /** Sends a sign of life immediately. It is safe in the middle of other work. */
   pulseNow(): void {
     if (!this.maySend) return;
     this.pulse();
@@ -209,14 +209,14 @@ export class Trunk implements StreamHandlers, FrameHandlers, Carrier {
     this.sender.signal(Frame.Ping, NO_LINK, 0);
   }
 
-  /** Ends the connection after all that the links have written. */
+  /** Ends the connection once the links' backlogs are sent. */
   end(): void {
     if (this.state !== 'open') return;
     this.enter('ending');
     this.flush();
   }
 
-  /** Closes the connection and all links at once. */
+  /** Closes the connection and all links immediately. */
   destroy(): void {
     this.close(this.hasOpened ? RESET : ['unreachable'], null);
   }
@@ -238,7 +238,7 @@ export class Trunk implements StreamHandlers, FrameHandlers, Carrier {
     this.sender.signal(Frame.Offer, NO_LINK, offeredBytes);
   }
 
-  // What the links call.
+  // Called by the links.
 
   wake(link: LinkStream): void {
     this.woken.push(link);
