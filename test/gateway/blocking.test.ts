@@ -36,7 +36,7 @@ describe('a blocking pop', { skip: slow }, () => {
     });
   }
 
-  test('loses no element to its wait at a node that the gateway no longer reaches', () => {
+  test('loses no element if the gateway is cut off from the node at which it waits', () => {
     const world = new GatewayWorld();
     const worker = world.program();
     worker.pipeline('BLPOP jobs 0');
@@ -46,7 +46,7 @@ describe('a blocking pop', { skip: slow }, () => {
     assert.equal(worker.take(), '[$jobs $a]');
   });
 
-  test('keeps its deadline through a move', () => {
+  test('keeps its deadline through a failover', () => {
     const world = new GatewayWorld();
     const worker = world.program();
     worker.pipeline('BLPOP jobs 3');
@@ -83,7 +83,7 @@ describe('a blocking pop', { skip: slow }, () => {
     assert.equal(world.direct('LLEN jobs'), ':1');
   });
 
-  test('of a group delivers an entry whose first reply was lost', () => {
+  test('with XREADGROUP delivers its entry although the first reply was lost', () => {
     const world = new GatewayWorld();
     const worker = world.program('XADD s 1-1 f v', 'XGROUP CREATE s g 0');
     worker.pipeline('XREADGROUP GROUP g c BLOCK 0 STREAMS s >');
@@ -92,7 +92,7 @@ describe('a blocking pop', { skip: slow }, () => {
   });
 });
 
-describe('XREAD with $ gets the entry that was added during a move', { skip: slow }, () => {
+describe('XREAD with $ gets the entry that was added during a failover', { skip: slow }, () => {
   for (const [name, before] of Object.entries({
     'to a new stream': [],
     'after older entries': ['XADD s 1-1 f old'],

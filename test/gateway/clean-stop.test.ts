@@ -29,7 +29,7 @@ describe('a clean stop', { skip: slow }, () => {
     ['LPOP jobs', '$a'],
     ['BLPOP jobs 0', '[$jobs $a]'],
   ] as const) {
-    test(`delivers the result of ${command} in doubt, and starts nothing new`, () => {
+    test(`waits for the result of a ${command} in doubt, and starts no new command`, () => {
       const world = new GatewayWorld();
       const program = world.program('RPUSH jobs a b');
       program.pipeline(command);
@@ -77,7 +77,7 @@ describe('a clean stop', { skip: slow }, () => {
   });
 
   for (const line of ['WATCH n', 'MULTI']) {
-    test(`closes a client whose ${line} waits for a leader, and shifts no reply`, () => {
+    test(`closes a client whose ${line} waits for a leader, without answering later commands`, () => {
       const world = new GatewayWorld();
       const program = world.program('PING');
       for (const node of [world.leader!, world.followers[0]!]) world.kill(node);
@@ -110,7 +110,7 @@ describe('a clean stop', { skip: slow }, () => {
     assert.match(world.logs.at(-1)!.message, /WATCH or MULTI had no EXEC/);
   });
 
-  test('can first serve new clients while a transaction lingers, but not for busy ones', () => {
+  test('serves new clients while it waits for an idle transaction, and waits for no busy client', () => {
     const world = new GatewayWorld();
     const [idle, busy] = [world.program('WATCH n'), world.program('WATCH n')];
     let isQuiet = false;

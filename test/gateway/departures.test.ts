@@ -75,7 +75,7 @@ describe('during a failure', { skip: slow }, () => {
     });
   }
 
-  test('scripts that send and close one after the other keep their order', () => {
+  test('the writes of successive clients that send and close keep their order', () => {
     const world = new GatewayWorld();
     world.program('DEL list').end();
     const { process } = world.leader!;
@@ -134,7 +134,7 @@ describe('during a failure', { skip: slow }, () => {
     });
   }
 
-  test('a hundred clients that give up together are settled concurrently', () => {
+  test('the writes of a hundred clients that give up together are resolved concurrently', () => {
     const world = distantWorld();
     const steady = world.program('SET n 0');
     const programs = Array.from({ length: 100 }, () => world.program());

@@ -63,7 +63,7 @@ function sweep(fault: string, setup: Setup, stepMs = STEP_MS): void {
   assert.ok((/^(hands|stops)/.test(fault) ? moves : retries) > 0);
 }
 
-describe('a pipeline gets its usual replies, at whichever moment the leader', {
+describe('a pipeline gets the same replies as without a fault, no matter when the leader', {
   skip: slow,
 }, () => {
   for (const [seed, fault] of Object.keys(FAULTS).entries()) {

@@ -62,7 +62,7 @@ describe('the client that has waited longest gets the element', { skip: slow }, 
     }
   });
 
-  test("if a node's own client arrives after the gateway's was woken", () => {
+  test("if a client pops directly at the node after the gateway's client was woken", () => {
     const world = new GatewayWorld();
     const [oldest] = waiting(world, 1);
     const direct = world.client(world.leader!);
@@ -72,8 +72,8 @@ describe('the client that has waited longest gets the element', { skip: slow }, 
   });
 });
 
-describe('a pop behind other waiters', { skip: slow }, () => {
-  test('takes one request if there are enough elements', () => {
+describe('a blocking pop that arrives while other clients wait', { skip: slow }, () => {
+  test('needs only one request if there are enough elements', () => {
     const world = new GatewayWorld();
     const newcomer = world.program('SET n 0');
     const workers = waiting(world, 3);
@@ -87,7 +87,7 @@ describe('a pop behind other waiters', { skip: slow }, () => {
     assert.equal(waits, 0);
   });
 
-  test("gets its earlier copy's element, although it is turned away", () => {
+  test('still gets the element that it had popped before its link broke', () => {
     const world = new GatewayWorld();
     const worker = world.program('RPUSH jobs a');
     worker.pipeline('BLPOP jobs 0');
@@ -98,7 +98,7 @@ describe('a pop behind other waiters', { skip: slow }, () => {
     assert.equal(worker.take(), '[$jobs $a]');
   });
 
-  test('times out with one log entry', () => {
+  test('adds only one log entry if it times out', () => {
     const world = new GatewayWorld();
     waiting(world, 1);
     const worker = world.program('SET n 0');
@@ -145,7 +145,7 @@ describe('CLIENT UNBLOCK ends a pop', { skip: slow }, () => {
     ['TIMEOUT', /^\(nil\)$/],
     ['ERROR', /^-UNBLOCKED /],
   ] as const) {
-    test(`between its attempt and its wait, with ${option}`, () => {
+    test(`that has found no element and isn't waiting at the node yet, with ${option}`, () => {
       const world = new GatewayWorld();
       const worker = world.program('SET n 0');
       const id = worker.call('CLIENT ID').slice(1);

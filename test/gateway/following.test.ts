@@ -7,8 +7,8 @@ import { GatewayWorld } from './gateway-world.ts';
 
 const logOf = ({ logs }: GatewayWorld): string => logs.map(({ message }) => message).join('\n');
 
-describe('the gateway follows', { skip: slow }, () => {
-  test('the leader of the highest term, while a frozen one has not stepped down', () => {
+describe('the gateway', { skip: slow }, () => {
+  test('uses the leader of the highest term, although a frozen leader has not stepped down', () => {
     const world = new GatewayWorld();
     const program = world.program('INCR n');
     const old = world.leader!;
@@ -23,7 +23,7 @@ describe('the gateway follows', { skip: slow }, () => {
     assert.equal(world.gateway.stats.moves, moves);
   });
 
-  test("a leader that only it can't reach through a follower, and returns afterwards", () => {
+  test("uses a follower while only it can't reach the leader, and then returns to the leader", () => {
     const world = new GatewayWorld();
     const program = world.program('INCR n');
     const { leader } = world;
@@ -38,7 +38,7 @@ describe('the gateway follows', { skip: slow }, () => {
     assert.equal(world.untilSent('INCR'), leader);
   });
 
-  test('a leader that no longer hears it through a follower, although waits still end there', () => {
+  test('uses a follower if its packets to the leader are lost, although replies still arrive', () => {
     const world = new GatewayWorld();
     const program = world.program('INCR n');
     for (const seconds of [1, 2, 3]) world.program().pipeline(`BLPOP jobs ${seconds}`);
@@ -48,7 +48,7 @@ describe('the gateway follows', { skip: slow }, () => {
     assert.equal(program.take(1, 2000), ':2');
   });
 
-  test('the members that it has learned from one address', () => {
+  test('learns all members from a single address', () => {
     const world = new GatewayWorld({
       prepare: (early) => Object.assign(early, { seeds: [early.members[0]] }),
     });
@@ -57,7 +57,7 @@ describe('the gateway follows', { skip: slow }, () => {
     assert.equal(program.call('INCR n'), ':2');
   });
 
-  test('the members that it has learned from a node without a leader', () => {
+  test('learns the members from a node without a leader', () => {
     const world = new GatewayWorld({
       prepare: (early) => {
         early.seeds = [early.members[0]!];
@@ -71,7 +71,7 @@ describe('the gateway follows', { skip: slow }, () => {
     assert.equal(world.program().call('INCR n'), ':1');
   });
 
-  test('a cluster whose members are all replaced', () => {
+  test('keeps serving while all members are replaced', () => {
     const world = new GatewayWorld();
     const program = world.program();
     for (const at of [1, 2, 3]) {
@@ -83,7 +83,7 @@ describe('the gateway follows', { skip: slow }, () => {
     assert.equal(program.call('INCR n'), ':4');
   });
 
-  test('a member to its new address', () => {
+  test('follows a member to its new address', () => {
     const world = new GatewayWorld();
     const program = world.program('INCR n');
     const moved = world.followers[0]!;
@@ -100,7 +100,7 @@ describe('the gateway follows', { skip: slow }, () => {
     assert.equal(program.take(), ':2');
   });
 
-  test("nodes that it couldn't reach when it started", () => {
+  test("connects to nodes that it couldn't reach when it started", () => {
     const world = new GatewayWorld({
       prepare: (early) => {
         for (const node of early.nodes) early.cutFromGateway(node);
@@ -113,7 +113,7 @@ describe('the gateway follows', { skip: slow }, () => {
     assert.equal(program.take(1, 2000), ':1');
   });
 
-  test('no cluster with a different id, and says what to do', () => {
+  test('refuses a cluster with a different id, and says what to do', () => {
     const world = new GatewayWorld();
     const program = world.program('INCR n');
     for (const node of world.nodes) {
@@ -129,8 +129,8 @@ describe('the gateway follows', { skip: slow }, () => {
   });
 });
 
-describe('with other builds, the gateway', { skip: slow }, () => {
-  test('names the upgrade while the nodes lack its command, and serves after it', () => {
+describe('with nodes of a different version, the gateway', { skip: slow }, () => {
+  test('asks for an upgrade if the nodes are too old, and serves after the upgrade', () => {
     const tap = (text: string) => text.replaceAll('GATEWAY', 'UNKNOWN');
     const world = new GatewayWorld({ prepare: (early) => Object.assign(early, { tap }) });
     const program = world.program();
@@ -167,7 +167,7 @@ describe('with other builds, the gateway', { skip: slow }, () => {
     return world;
   }
 
-  test("never runs a command twice that it doesn't know", () => {
+  test('never runs an unknown command twice', () => {
     const world = withNewCommand('INCR');
     const program = world.program('NEWER n');
     program.pipeline('NEWER n');
@@ -176,7 +176,7 @@ describe('with other builds, the gateway', { skip: slow }, () => {
     assert.equal(world.direct('GET n'), '$2');
   });
 
-  test("lets a command block that it doesn't know", () => {
+  test('lets an unknown command block', () => {
     const world = withNewCommand('BLPOP');
     const program = world.program();
     program.pipeline('NEWER jobs 0');

@@ -6,7 +6,9 @@ import { GatewayWorld } from './gateway-world.ts';
 const KIB = 1024;
 const ELEMENT = 'x'.repeat(8 * KIB);
 
-test('a departed writer holds up no DEL while the log is kept for deletes', { skip: slow }, () => {
+test('when the disks have room only for deletes, the write of a closed client delays no DEL', {
+  skip: slow,
+}, () => {
   const world = new GatewayWorld({
     limits: { historyBytesMax: 64 * KIB, snapshotLogBytesMin: 512 * KIB },
     prepare({ nodes }) {

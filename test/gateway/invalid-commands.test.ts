@@ -43,7 +43,7 @@ describe('a pipeline with invalid commands', { skip: slow }, () => {
 
   for (const request of [1, 2]) {
     for (const fate of FATES) {
-      test(`runs each valid one once if its request ${request} is ${fate}`, () => {
+      test(`runs each valid command once if request ${request} is ${fate}`, () => {
         const world = new GatewayWorld();
         const program = world.program('DEL n');
         program.pipeline(...mixedWith('SET n 0 NONSENSE'));
@@ -55,7 +55,7 @@ describe('a pipeline with invalid commands', { skip: slow }, () => {
     }
   }
 
-  test('runs a command that an earlier one of the pipeline permits', () => {
+  test('runs a command that becomes valid through an earlier command of the pipeline', () => {
     const world = new GatewayWorld();
     world.direct('ACL SETUSER ann on >secret ~* +@all -incr');
     const ann = world.program('AUTH ann secret');

@@ -18,7 +18,7 @@ function protectedWorld() {
   return { world, admin };
 }
 
-describe('after a move, a connection', { skip: slow }, () => {
+describe('after the gateway has switched nodes, a connection', { skip: slow }, () => {
   test('has its login, protocol, database, name and id', () => {
     const { world, admin } = protectedWorld();
     admin.call('CONFIG SET databases 16', 'HELLO 3 SETNAME worker', 'SELECT 3', 'HSET h f v');
@@ -55,7 +55,7 @@ describe('after a move, a connection', { skip: slow }, () => {
     'ACL SETUSER ann off',
     'ACL DELUSER ann',
   ]) {
-    test(`ends after ${change}, and no password is logged`, () => {
+    test(`is closed after ${change}, and no password is logged`, () => {
       const { world, admin } = protectedWorld();
       const ann = world.program('AUTH ann secret', 'INCR ann:n');
       admin.call(change);

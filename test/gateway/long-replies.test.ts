@@ -9,7 +9,7 @@ import { slow } from '../amount.ts';
 import { GatewayWorld } from './gateway-world.ts';
 
 describe('long replies through a failover', { skip: slow }, () => {
-  it('a pipeline of pops loses no element, although its replies exceed a session', () => {
+  it('a pipeline of pops loses no element, although its replies exceed the room of one session', () => {
     const sessions = { ...defaultLimits.sessions, replyBytesMax: 4096, sessionBytesMax: 16_384 };
     const world = new GatewayWorld({ limits: { sessions } });
     const jobs = Array.from({ length: 40 }, (_, i) =>
@@ -21,7 +21,7 @@ describe('long replies through a failover', { skip: slow }, () => {
     assert.equal(program.take(jobs.length), jobs.map((job) => `$${job}`).join(' '));
   });
 
-  it('an ordered session keeps the longest value, even through a snapshot', () => {
+  it('an ordered session stores a reply with the longest allowed value, even through a snapshot', () => {
     const sessions = new Sessions();
     const command = {
       id: asOrderedId(newSessionId(0, index(1), [1, 2])),
@@ -97,7 +97,7 @@ describe('after a dead gateway has left its replies in the cluster', { skip: slo
     assert.equal(script.take(1, 6000), `$${job}`);
   });
 
-  it('INFO shows how much they store', () => {
+  it('INFO shows the size of the stored replies', () => {
     const [, bytes] = /gateway_reply_bytes:(\d+)/.exec(crowdedWorld().direct('INFO gateways'))!;
     assert.ok(Number(bytes) > sessions.bytesMax && Number(bytes) < 2 * sessions.bytesMax, bytes);
   });

@@ -102,7 +102,7 @@ describe('after a failover, a connection has', { skip: slow }, () => {
 });
 
 describe('a clean stop', { skip: slow }, () => {
-  test('lets a client finish its transaction after MULTI, and takes no new client', () => {
+  test('lets a client finish its transaction after MULTI, and accepts no new client', () => {
     const world = new GatewayWorld();
     const program = world.program('MULTI', 'INCR n');
     let isDone = false;

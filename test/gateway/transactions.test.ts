@@ -4,7 +4,7 @@ import { defaultLimits } from '../../src/base/limits.ts';
 import { slow } from '../amount.ts';
 import { FATES, GatewayWorld, LATE_MS } from './gateway-world.ts';
 
-describe('MULTI', { skip: slow }, () => {
+describe('a transaction', { skip: slow }, () => {
   test('is queued again at the next leader', () => {
     const world = new GatewayWorld();
     const program = world.program('MULTI', 'INCR n');
@@ -34,7 +34,7 @@ describe('MULTI', { skip: slow }, () => {
     }
   }
 
-  test('keeps the database that it has selected, through later moves', () => {
+  test('keeps the database that it has selected, through later failovers', () => {
     const world = new GatewayWorld();
     const program = world.program('CONFIG SET databases 16', 'MULTI', 'SELECT 2', 'INCR n');
     program.pipeline('EXEC');
@@ -46,7 +46,7 @@ describe('MULTI', { skip: slow }, () => {
     assert.equal(world.direct('GET n'), '(nil)');
   });
 
-  test('keeps that database even if the reply to EXEC is lost', () => {
+  test('keeps the selected database even if the reply to EXEC is lost', () => {
     const sessions = { ...defaultLimits.sessions, replyBytesMax: 100, sessionBytesMax: 100 };
     const world = new GatewayWorld({ limits: { sessions } });
     const program = world.program('CONFIG SET databases 16', `SET long ${'x'.repeat(300)}`);
@@ -67,7 +67,7 @@ describe('MULTI', { skip: slow }, () => {
     });
   }
 
-  test('stays failed after a move', () => {
+  test('with an invalid command is still aborted after a failover', () => {
     const world = new GatewayWorld();
     const program = world.program('MULTI', 'INCR n');
     assert.match(program.call('INCR'), /^-ERR wrong number/);
@@ -75,7 +75,7 @@ describe('MULTI', { skip: slow }, () => {
     assert.match(program.call('EXEC', 'GET n'), /^-EXECABORT .* \(nil\)$/);
   });
 
-  test('stays discarded after a move', () => {
+  test('stays discarded after a failover', () => {
     const world = new GatewayWorld();
     const program = world.program('MULTI', 'INCR n');
     program.pipeline('DISCARD', 'INCR n');
@@ -130,7 +130,7 @@ describe('after WATCH', { skip: slow }, () => {
   const lines = ['WATCH n', 'GET n', 'WATCH other', 'MULTI', 'SET n mine', 'EXEC'];
 
   for (let before = 1; before < lines.length; before++) {
-    test(`a move before ${lines[before]} makes EXEC return null, and the next attempt succeeds`, () => {
+    test(`a failover before ${lines[before]} makes EXEC return null, and the next attempt succeeds`, () => {
       const world = new GatewayWorld();
       const program = world.program(...lines.slice(0, before));
       world.kill(world.leader!);
@@ -141,7 +141,7 @@ describe('after WATCH', { skip: slow }, () => {
   }
 
   for (const fate of FATES) {
-    test(`the gateway only asks about an EXEC that is ${fate}`, () => {
+    test(`an EXEC that is ${fate} gets its earlier result or null, and never runs again`, () => {
       const world = new GatewayWorld();
       const program = world.program('WATCH n', 'MULTI', 'INCR n', 'PING');
       program.pipeline('EXEC');
@@ -166,14 +166,14 @@ describe('after WATCH', { skip: slow }, () => {
     assert.equal(program.take(2), '[+OK :1] :2');
   });
 
-  test('UNWATCH ends the effect of a move', () => {
+  test('and a failover, UNWATCH lets the next transaction succeed', () => {
     const world = new GatewayWorld();
     const program = world.program('WATCH n');
     world.kill(world.leader!);
     assert.equal(program.call('UNWATCH', 'MULTI', 'INCR n', 'EXEC'), '+OK +OK +QUEUED [:1]');
   });
 
-  test("was refused without a majority, the transaction doesn't run unguarded", () => {
+  test("has failed for lack of a majority, the transaction doesn't run without its guard", () => {
     const world = new GatewayWorld();
     const program = world.program('PING');
     for (const node of [world.leader!, world.followers[0]!]) world.kill(node);

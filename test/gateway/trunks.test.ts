@@ -137,7 +137,7 @@ describe('a gateway', { skip: slow }, () => {
     assert.match(`${world.gateway.whyNotReady}`, /connection refused/);
   });
 
-  test('says so if it was given its own address', () => {
+  test('reports an error if it was given its own address as a node', () => {
     const world = new GatewayWorld({
       prepare: (early) => {
         early.seeds = [GATEWAY];
@@ -228,9 +228,9 @@ test("a delayed write without a session doesn't run after its link was reset", {
   assert.equal(program.call('GET k'), '$new');
 });
 
-describe('the commands move', { skip: slow }, () => {
+describe('the gateway', { skip: slow }, () => {
   for (const way of ['both', 'lost', 'applied'] as const) {
-    test(`within 0.9 s if only the gateway is cut off from the leader (${way})`, () => {
+    test(`switches nodes within 0.9 s if only it is cut off from the leader (${way})`, () => {
       for (let seed = 1; seed <= 4; seed++) {
         const world = new GatewayWorld({ seed });
         const program = world.program('SET n 0');
@@ -245,7 +245,7 @@ describe('the commands move', { skip: slow }, () => {
     });
   }
 
-  test('nowhere in a delay of a second, if the network has lost packets before', () => {
+  test('stays at its node through a delay of a second, if the network has lost packets before', () => {
     const world = new GatewayWorld();
     const { leader, network, scheduler } = world;
     const program = world.program('SET n 0');
@@ -259,7 +259,7 @@ describe('the commands move', { skip: slow }, () => {
     assert.deepEqual([world.gateway.stats.moves, world.gateway.stats.retries], [0, 0]);
   });
 
-  test('nowhere while long values cross a narrow, distant network', () => {
+  test('stays at its node while long values cross a slow, distant network', () => {
     const world = new GatewayWorld();
     const program = world.program('SET n 0');
     const shape = { megabitsPerSecond: 0.1, roundTripMs: 300 };
@@ -270,7 +270,7 @@ describe('the commands move', { skip: slow }, () => {
     assert.deepEqual([world.gateway.stats.moves, world.gateway.stats.retries], [0, 0]);
   });
 
-  test('nowhere while the leader is busy for 8 s', () => {
+  test('stays at a leader that is busy for 8 s', () => {
     const world = new GatewayWorld();
     const [reader, watcher] = [world.program('SET n 0'), world.program('WATCH n')];
     const { process, replica } = world.leader!;
@@ -287,7 +287,7 @@ describe('the commands move', { skip: slow }, () => {
   });
 });
 
-test("a relayed client's write that a cut has delayed doesn't run after its reset", {
+test("a relayed client's write, delayed by a partition, doesn't run after the client has reset", {
   skip: slow,
 }, () => {
   const world = new GatewayWorld();
@@ -306,7 +306,7 @@ test("a relayed client's write that a cut has delayed doesn't run after its rese
 });
 
 describe('a node', { skip: slow }, () => {
-  test('makes only a new connection a trunk', () => {
+  test('accepts GATEWAY TRUNK only as the first command of a connection', () => {
     const world = new GatewayWorld();
     const GREETING = 'GATEWAY TRUNK 1 name 1';
     const used = world.client(world.leader!);
@@ -340,7 +340,7 @@ describe('a node', { skip: slow }, () => {
     assert.match(raw.text, /\+OK.*\$-1.*-NOAUTH/s);
   });
 
-  test("counts what it holds for paused links as its clients' memory", () => {
+  test("counts the buffered input of paused links as its clients' memory", () => {
     const world = new GatewayWorld();
     const node = world.leader!;
     const { limits } = (node.replica!.service as ClientService)['node'].clients;

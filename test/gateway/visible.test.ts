@@ -104,7 +104,7 @@ describe('a node', { skip: slow }, () => {
     assert.deepEqual(ips, [[], ['app2'], ['app2']]);
   });
 
-  test('shows a gateway without a gap while its connection is replaced', () => {
+  test('keeps showing a gateway while its connection is replaced', () => {
     const world = protectedWorld();
     const admin = loggedIn(world.client(world.leader!));
     startGateway(world, 'app');
@@ -160,7 +160,7 @@ describe('CLIENT', { skip: slow }, () => {
     assert.ok(world.reaches(() => two.closed));
   });
 
-  test('shows a claimed address only after a login, and only if it is harmless', () => {
+  test('shows the address that a gateway reports only after a login, and only if it is valid', () => {
     const world = protectedWorld();
     const admin = loggedIn(world.client(world.leader!));
     const client = world.client(world.leader!);
@@ -223,7 +223,7 @@ describe('a gateway', { skip: slow }, () => {
     assert.deepEqual(Object.values(reachedBy(gateway)), [true, true]);
   });
 
-  test('warns about an address only while its member answers at no other', () => {
+  test('warns about an address only while its member answers at no other address', () => {
     const world = protectedWorld();
     const seeds = world.members.map(({ host, port }) => ({ host: `${host}.far`, port }));
     const resolve = (host: string) => (host.endsWith('.far') ? host.slice(0, -4) : 'nowhere');

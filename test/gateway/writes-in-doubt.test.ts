@@ -18,7 +18,7 @@ function outliveSessions(world: GatewayWorld): void {
 
 describe('a write in doubt', () => {
   for (const fate of FATES) {
-    test(`runs once and in its place if its first copy is ${fate}`, () => {
+    test(`runs once and in order if its first copy is ${fate}`, () => {
       const world = new GatewayWorld();
       const program = world.program('SET n 0');
       program.pipeline('GET n', 'INCR n', 'GET n', 'INCR n', 'GET n');
@@ -30,7 +30,7 @@ describe('a write in doubt', () => {
     });
   }
 
-  test('runs once if it was typed', () => {
+  test('runs once if it was sent in the text protocol', () => {
     const world = new GatewayWorld();
     const program = world.program('SET n 0');
     program.type('INCR n');
@@ -42,7 +42,9 @@ describe('a write in doubt', () => {
     ['applied', /^:1$/, '$1'],
     ['lost', /^-NOPERM /, '$0'],
   ] as const) {
-    test(`gets a true reply if it was ${fate} and its retry is refused`, { skip: slow }, () => {
+    test(`reports its real outcome if it was ${fate} and a new ACL rule forbids its retry`, {
+      skip: slow,
+    }, () => {
       const world = new GatewayWorld();
       world.direct('ACL SETUSER ann on >secret ~* +@all');
       const program = world.program('AUTH ann secret', 'SET n 0');
@@ -55,7 +57,7 @@ describe('a write in doubt', () => {
     });
   }
 
-  test('gets a new number if a leader has cancelled its first, as before a refusal on a full disk', () => {
+  test('gets a new sequence number if the leader has cancelled the first, as on a full disk', () => {
     const world = new GatewayWorld();
     const program = world.program('SET n 0');
     let question = '';
@@ -84,7 +86,7 @@ describe('a write in doubt', () => {
     assert.equal(program.call('GET n'), `$${codes.length}`);
   });
 
-  test('is reported as applied if its reply was too long to keep, and the connection stays', () => {
+  test('is reported as applied if its reply was too long to keep, and the connection stays open', () => {
     const world = new GatewayWorld(sessionsWith({ replyBytesMax: 100, sessionBytesMax: 100 }));
     const program = world.program(`RPUSH jobs ${'x'.repeat(300)} short`);
     program.pipeline('LPOP jobs');
@@ -150,7 +152,7 @@ describe('sessions', { skip: slow }, () => {
 describe('a client that has left', { skip: slow }, () => {
   for (const leave of ['end', 'abandon'] as const) {
     for (const fate of FATES) {
-      test(`with ${leave}() overwrites no later write if its own is ${fate}`, () => {
+      test(`with ${leave}() overwrites no later write if its own write is ${fate}`, () => {
         const world = new GatewayWorld();
         const [first, second] = [world.program('SET k 0'), world.program('SET k 0')];
         first.pipeline('SET k old', 'MULTI', 'SET k older', 'EXEC', 'SET k oldest');
@@ -168,10 +170,10 @@ describe('a client that has left', { skip: slow }, () => {
   }
 
   for (const [what, before] of [
-    ['several rounds', ['INCR n', 'SELECT 0', 'INCR n', 'SELECT 0']],
+    ['several batches', ['INCR n', 'SELECT 0', 'INCR n', 'SELECT 0']],
     ['a blocking pop', ['BLPOP jobs 0']],
   ] as const) {
-    test(`in a short stall overwrites no later write with one that waited behind ${what}`, () => {
+    test(`in a short stall overwrites no later write, although its write was queued after ${what}`, () => {
       const world = new GatewayWorld();
       const [first, second] = [world.program('SET k 0'), world.program('SET k 0')];
       const { process } = world.leader!;
@@ -250,7 +252,7 @@ describe('a client that has left', { skip: slow }, () => {
 });
 
 describe('without a majority', { skip: slow }, () => {
-  test('unsent commands get LOADING and never run, and the connection stays', () => {
+  test('unsent commands get LOADING and never run, and the connection stays open', () => {
     const world = new GatewayWorld();
     const program = world.program('SET n 0');
     for (const node of [world.leader!, world.followers[0]!]) world.kill(node);
@@ -296,7 +298,9 @@ describe('without a majority', { skip: slow }, () => {
   });
 });
 
-test('no reply can reset a closed connection before its last write is sent', { skip: slow }, () => {
+test('the last write of a closed client runs, although any reply would reset its connection', {
+  skip: slow,
+}, () => {
   const world = new GatewayWorld();
   const program = world.program();
   program.onChange = () => program.abandon();

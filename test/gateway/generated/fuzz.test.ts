@@ -85,7 +85,7 @@ function startBystander(front: Front): () => void {
 
 const repeat = (count: number, request: Words): Uint8Array => encode(Array(count).fill(request));
 
-describe('bad bytes and oversized requests get the answers of a node, and harm no other client', {
+describe('bad bytes and oversized requests get the same replies as at a node, and harm no other client', {
   skip: slow,
 }, () => {
   for (const seed of SEEDS) {
@@ -193,7 +193,7 @@ describe('the memory of the gateway', { skip: slow }, () => {
     assert.deepEqual([counts[0], counts.at(-1)], [':1', ':0']);
   });
 
-  it('is not filled by connections: the one too many gets an error', () => {
+  it('is protected by the limit on clients: a further connection gets an error', () => {
     const front = new Front('gateway', { clientsMax: 4 });
     const replies = Array.from({ length: 5 }, () => front.connect().ask('PING'));
     assert.deepEqual([replies[0], replies[4]], ['+PONG', '-ERR max number of clients reached']);

@@ -150,7 +150,7 @@ describe('generated pipelines and transactions give the same replies and data as
   }
 });
 
-it('every command has a class, and none that may write is simply repeated', () => {
+it('every command has a class, and no write is retried without a session', () => {
   for (const spec of commands) {
     const kind = classOf(spec, spec.syntax.split(' ').map(bytesOf));
     assert.equal(typeof kind, 'string', spec.name);

@@ -4,7 +4,7 @@ import { missingLibraries } from './load.ts';
 import { startLocalTrial } from './local-trial.ts';
 import { LIBRARIES } from './users.ts';
 
-test('clients and job queues at the address of dkvs cluster see only a delay', {
+test('clients and job queues at the gateway of dkvs cluster see a fault only as a delay', {
   skip: missingLibraries(),
 }, async (t) => {
   const { trial, faults } = await startLocalTrial(t, LIBRARIES, USUAL_MS);

@@ -5,7 +5,7 @@ import { STEADY_MS } from '../../timing.ts';
 import { startLocalTrial } from './local-trial.ts';
 import { NAMES } from './trial.ts';
 
-test('ioredis and node-redis count exactly while each node is killed, the leader with writes in doubt', {
+test('ioredis and node-redis lose and repeat no INCR while each node is killed, even with writes in doubt', {
   skip: missingTool('perl'),
 }, async (t) => {
   const { trial, faults, infoOf } = await startLocalTrial(t, ['ioredis', 'node-redis'], STEADY_MS);

@@ -9,7 +9,7 @@ const SCRIPT = "return ('a'):rep(100):find(('.-'):rep(20) .. 'b')";
 /** Longer than the gateway waits for a silent node, and for a stuck link. */
 const BUSY_MS = 6000;
 
-test('a long read runs once, and moves no client', async () => {
+test('a read that blocks the leader for seconds runs once, and the gateway stays at that leader', async () => {
   await withCluster({}, async (cluster) => {
     const { addresses, standalonePort } = cluster;
     const leader = await cluster.leader();
