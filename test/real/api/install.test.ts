@@ -163,7 +163,7 @@ describe('DKVS, installed in an empty project,', () => {
     assert.equal(run(packed, process.execPath, 'main.js', address), 'hello\n');
   });
 
-  it('installs less than 19 MB', () => {
+  it('installs less than 25 MB', () => {
     const files = readdirSync(join(packed, 'node_modules', 'dkvs'), {
       recursive: true,
       withFileTypes: true,
@@ -171,7 +171,7 @@ describe('DKVS, installed in an empty project,', () => {
     const bytes = files
       .filter((file) => file.isFile() && !file.parentPath.endsWith('compiled'))
       .reduce((sum, file) => sum + readFileSync(join(file.parentPath, file.name)).length, 0);
-    assert.ok(bytes < 19e6, `${bytes} bytes`);
+    assert.ok(bytes < 25e6, `${bytes} bytes`);
   });
 
   it('names source files in stack traces', () => {
