@@ -1,6 +1,6 @@
 # Three nodes on one machine, for development. docs/operating/containers.md has the steps.
 # They have no TLS and no login, so their ports are published only on the host's loopback.
-# For Redis programs, use compose-one-address.yml, which adds one address, a memory limit and backups.
+# For Redis programs, use compose-one-address.yml, which adds a gateway, a memory limit and backups.
 x-node: &node
   # n1 builds the image for all services, so that they have the same version.
   image: localhost/dkvs-compose

@@ -53,7 +53,7 @@ function anchorOf(heading, { env }) {
 }
 
 /** The languages of the manual's examples that the highlighter knows by another name, or not at all. */
-const LANGUAGES = { mjs: 'js', acl: 'text', haproxy: 'text', nc: 'text', prompt: 'text' };
+const LANGUAGES = { mjs: 'js', acl: 'text', nc: 'text', prompt: 'text' };
 
 /** The HTML that a sentence may contain. */
 const HTML = /^<(!--|\/?(a|b|br|code|details|i|img|kbd|sub|summary|sup)[ />])/;

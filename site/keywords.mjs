@@ -104,7 +104,7 @@ export const KEYWORDS = {
     'missing-commands': 'unknown command, not implemented, compatibility, modules',
   },
   'from-redis/gateway': {
-    gateway: 'single endpoint, URL, host, proxy, avoid MOVED, gateway, sidecar',
+    gateway: 'single endpoint, one address, URL, host, proxy, avoid MOVED, gateway, sidecar',
   },
   'from-redis/packages': {
     packages: 'Express, middleware, adapter, third-party libraries',
@@ -167,7 +167,7 @@ export const KEYWORDS = {
       'all machines destroyed, majority gone, last survivor, restore from backup',
   },
   'operating/security': {
-    'threat-model': 'attacker, internet, untrusted network, encrypted on disk, at rest',
+    'threat-model': 'attacker, internet, untrusted network',
     'users-and-authentication': 'ACL, account, role, grant, revoke, auth',
     'change-the-password-of-admin': 'forgot, lost, reset, locked out, root',
     tls: 'in transit, mutual, mTLS, generate certificates',

@@ -1,13 +1,31 @@
 // Where the pages and headings of released manuals are now. Other sites, and the messages of older
-// versions, link to them. The site redirects by this table (theme.mjs).
+// versions, link to them. The site redirects by this table (theme.mjs), even from its 404 page.
 //
-// If you rename, move or drop a heading, add a line. If a whole page moves, also leave one sentence in its
-// file for readers on GitHub: "This page has moved to …". test/structure/old-links.test.ts checks both.
+// If you rename, move or drop a page or heading, add a line. test/structure/old-links.test.ts checks that.
 
 /** By the old place, as a page below docs/ with an optional anchor: the new place. */
 export const MOVED = {
+  'from-redis/clients#forwarded-commands': 'from-redis/other-modes#forwarded-commands',
+  'from-redis/clients#turn-off-retries-to-avoid-duplicate-writes':
+    'from-redis/other-modes#turn-off-retries-to-avoid-duplicate-writes',
+  'from-redis/clients#what-clients-see-in-a-failover':
+    'from-redis/other-modes#what-clients-see-in-a-failover',
   'from-redis/frameworks#tested-versions': 'from-redis/clients#tested-clients',
+  'from-redis/one-address': 'from-redis/gateway',
+  'from-redis/one-address#in-production': 'from-redis/gateway#in-production',
+  'from-redis/one-address#on-your-machine': 'from-redis/gateway#on-your-machine',
+  'from-redis/one-address#what-isnt-covered': 'from-redis/gateway#what-isnt-covered',
+  'from-redis/one-address#what-the-mode-changes':
+    'from-redis/gateway#commands-that-behave-differently',
+  'from-redis/one-address#with-haproxy': 'from-redis/load-balancer#with-haproxy',
+  'from-redis/other-modes#cluster-and-sentinel-clients': 'from-redis/other-modes',
+  'from-redis/other-modes#what-the-mode-changes':
+    'from-redis/other-modes#differences-from-redis-sentinel',
   'from-redis/sentinel': 'from-redis/other-modes#sentinel-clients',
+  'internals/client#tests': 'internals/client',
+  'internals/exhaustive-search#when-the-core-changes': 'internals/exhaustive-search',
+  'internals/simulation#planted-bugs': 'internals/simulation',
+  'internals/simulation#speed': 'internals/simulation',
   'operating/archive': 'operating/backup#continuous-backup-and-point-in-time-recovery',
   'operating/archive#alerts': 'operating/backup#alerts-for-the-archive',
   'operating/archive#archiver-errors': 'operating/backup#archiver-errors',
@@ -24,6 +42,7 @@ export const MOVED = {
   'operating/cluster#members-and-upgrades': 'operating/cluster',
   'operating/cluster#upgrade': 'operating/production#upgrade-without-downtime',
   'operating/kubernetes#what-the-manifest-needs': 'operating/kubernetes',
+  'operating/kubernetes#without-a-gateway': 'from-redis/load-balancer#limits',
   'operating/production#add-a-node': 'operating/cluster#add-a-member',
   'operating/production#connect-with-a-rediss-url':
     'from-redis/load-balancer#connect-with-a-rediss-url',
@@ -39,6 +58,7 @@ export const MOVED = {
   'operating/versions#upgrade-to-09': 'operating/older-versions#upgrade-to-09',
   'operating/versions#upgrade-to-010': 'operating/older-versions#upgrade-to-010',
   'operating/versions#upgrade-to-011': 'operating/older-versions#upgrade-to-011',
+  'reference/errors#forwarded-writes-that-fail': 'from-redis/other-modes#forwarded-commands',
   'reference/import-and-restore': 'operating/backup#export-and-import',
   'reference/import-and-restore#ids-and-revisions': 'operating/backup#what-a-restore-does',
   'reference/import-and-restore#import-errors': 'operating/backup#import-errors',
@@ -46,12 +66,9 @@ export const MOVED = {
     'operating/undo#read-the-data-of-stopped-nodes',
   'reference/import-and-restore#rdb-files': 'from-redis/migrating#import-an-rdb-file',
   'reference/import-and-restore#skipped-entries': 'operating/undo#rules-of---skip',
+  'reference/performance#the-one-address': 'reference/performance#the-gateway',
+  'reference/sentinel': 'from-redis/other-modes#differences-from-redis-sentinel',
 };
-
-/** The files of the pages that have moved as a whole. */
-export const MOVED_PAGES = Object.keys(MOVED)
-  .filter((place) => !place.includes('#'))
-  .map((page) => `docs/${page}.md`);
 
 /**
  * A heading without a line of its own follows its page.

@@ -1,11 +1,10 @@
-// Collects the pages of the site: the README, moved pages, and all that their links reach. Each file keeps
+// Collects the pages of the site: the README, and all that its links reach. Each file keeps
 // its path in the repository. A file that isn't Markdown, such as an example or a result, becomes a page
 // that shows it.
 
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, posix } from 'node:path';
 import { checkout } from './checkout.mjs';
-import { MOVED_PAGES } from './moved.mjs';
 
 /** Code, which stays as it is, or the target of a link or of a picture's HTML. */
 const CODE_OR_LINK =
@@ -29,7 +28,7 @@ const LANGUAGES = {
  */
 export function collectPages(generated) {
   const files = new Map();
-  const reached = new Set(['README.md', ...MOVED_PAGES]);
+  const reached = new Set(['README.md']);
   for (const path of reached) {
     const follow = (link) => {
       const target = withReadme(posix.join(posix.dirname(path), link).replace(/\/$/, ''));

@@ -27,7 +27,7 @@ const LOADS: Readonly<Record<string, Partial<LoadOrder>>> = {
 
 export const oneAddress: Benchmark = {
   name: 'one-address speed',
-  summary: "How fast is the one address of `dkvs cluster`, beside the leader's own port?",
+  summary: "How fast is the gateway of `dkvs cluster`, beside the leader's own port?",
   options: [
     text('only', 'waits|rates', 'only the waits of an idle cluster, or only the rates under load'),
     count('samples', 'N', 'measurements of each wait', 40),

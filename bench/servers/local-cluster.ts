@@ -18,7 +18,7 @@ export const addressAt = (port: number): string => `127.0.0.1:${port}`;
 
 /** `dkvs cluster` as a user starts it: three nodes, and the gateway in a process of its own. */
 export class LocalCluster {
-  /** The port of the one address. */
+  /** The port of the gateway. */
   readonly standalonePort: number;
   /** The process of the command, which runs the gateway. */
   readonly pid: number;

@@ -30,7 +30,7 @@ export interface ClusterOptions {
   readonly proxied?: boolean;
   /** Members and clients reach the nodes through this relay. The cluster closes it. */
   readonly relay?: SlowRelay;
-  /** `start` also serves the one address of `dkvs cluster`, at `standalonePort`. */
+  /** `start` also serves the gateway of `dkvs cluster`, at `standalonePort`. */
   readonly oneAddress?: boolean;
   /** STEADY_MS by default. */
   readonly electionTimeoutMs?: (name: string) => number;

@@ -14,7 +14,7 @@ export interface PortBlock {
 const RANGE_FIRST = 21_000;
 const BLOCKS = 88;
 const BLOCK_PORTS = 20;
-/** Without the lock and the last port. A `dkvs cluster` at a block's first port has its one address 98
+/** Without the lock and the last port. A `dkvs cluster` at a block's first port has its gateway 98
  *  higher, which is the last port of another block. */
 export const BLOCK_SIZE: number = BLOCK_PORTS - 2;
 

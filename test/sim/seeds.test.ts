@@ -58,7 +58,7 @@ test('so many simulated clusters cover everything that they should', {
   assert.deepEqual(
     all.missing,
     [],
-    'never happened in any run. Give each a directed run (docs/internals/simulation.md#a-round)',
+    'never happened in any run. Give each a directed run (test/README.md#when-the-code-changes)',
   );
 });
 

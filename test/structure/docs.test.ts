@@ -9,7 +9,7 @@ import { ExitCode } from '../../src/host/exit.ts';
 import { errorCode, NOT_APPLIED_CODES, unknownOutcome } from '../../src/protocol/errors.ts';
 import { slow } from '../amount.ts';
 import { FakeIo } from '../cli/fake-io.ts';
-import { allPages, anchorsOf, hasMoved, page } from './documents.ts';
+import { allPages, anchorsOf, page } from './documents.ts';
 import { OWN_TESTS, testOf } from './examples.ts';
 import { ROOT, sourcesBelow } from './sources.ts';
 
@@ -133,9 +133,7 @@ describe('the documentation', () => {
 
   it('lists every page of the manual in its index', () => {
     const { text } = page('docs/README.md');
-    for (const { path } of allPages().filter(
-      (one) => /^docs\/.*\//.test(one.path) && !hasMoved(one),
-    )) {
+    for (const { path } of allPages().filter((one) => /^docs\/.*\//.test(one.path))) {
       assert.ok(text.includes(`](${path.slice('docs/'.length)})`), path);
     }
   });

@@ -32,9 +32,6 @@ const pagesBelow = (directory: string): readonly string[] =>
     .filter(isPage)
     .map((file) => `${directory}/${file}`);
 
-/** Whether the file only says where its content is now. */
-export const hasMoved = ({ text }: Page): boolean => text.startsWith('This page has moved to ');
-
 /** The heading as GitHub makes an anchor of it. */
 export const anchorOf = (heading: string): string =>
   heading
@@ -62,6 +59,7 @@ export function allPages(): readonly Page[] {
     'src/service/forwarding/README.md',
     'test/README.md',
     'test/mutants/results.md',
+    'test/sim/explore/bounds.md',
   ]
     .sort()
     .map(page);

@@ -18,7 +18,7 @@ test('all configurations of HAProxy route alike, keep quiet subscribers, and end
   const rule =
     /(?<=^ {2})(hard-stop|timeout (client|server)|balance|hash|option|use[_-]).*|on-marked.*/gm;
   const rules = page('examples/haproxy.cfg').text.match(rule)!;
-  for (const path of ['examples/compose-haproxy.cfg', 'docs/from-redis/load-balancer.md'])
+  for (const path of ['examples/compose-haproxy.cfg', 'examples/haproxy-plain.cfg'])
     assert.deepEqual(page(path).text.match(rule), rules, path);
   for (const line of ['hard-stop-after 10s', 'timeout client 24d', 'timeout server 24d'])
     assert.ok(rules.includes(line), line);

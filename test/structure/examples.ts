@@ -25,7 +25,7 @@ export const OWN_TESTS: Readonly<Record<string, string>> = {
   'docs/building/recipes.md': 'test/real/redis/recipes.test.ts',
   'docs/from-redis/frameworks.md': 'test/real/redis/sentinel/frameworks.test.ts',
   'docs/from-redis/job-queues.md': 'test/real/redis/sentinel/queues.ts',
-  'docs/from-redis/load-balancer.md': 'test/real/redis/haproxy.ts',
+  'docs/from-redis/load-balancer.md': 'test/real/production/upgrade-main.ts',
   'docs/from-redis/migrating.md': 'test/real/redis/migrating.test.ts',
   'docs/from-redis/gateway.md': 'test/server/gateway/tls.test.ts',
   'docs/from-redis/other-modes.md': 'test/real/redis/job-queue-page.test.ts',
@@ -44,7 +44,7 @@ export const OWN_TESTS: Readonly<Record<string, string>> = {
   'src/raft/README.md': 'test/raft/counter-host.test.ts',
 };
 
-const OWN_LANGUAGES = ['sh', 'mjs', 'ts', 'json', 'python', 'ruby', 'php', 'haproxy', 'yaml'];
+const OWN_LANGUAGES = ['sh', 'mjs', 'ts', 'json', 'python', 'ruby', 'php', 'yaml'];
 
 /** Commands that change the machine or the checkout, take hours, or need containers. */
 const NOT_RUN = /^\s*(npm|git|systemctl|kubectl|docker|dkvs sim .*--minutes)\b/m;

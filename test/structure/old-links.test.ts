@@ -6,18 +6,17 @@ import { test } from 'node:test';
 import { slow } from '../amount.ts';
 import { missingRelease } from '../real/upgrade-build.ts';
 import { RELEASE_TABLE } from '../releases.ts';
-import { allPages, anchorsOf, hasMoved, page } from './documents.ts';
+import { anchorsOf, page } from './documents.ts';
 import { ROOT } from './sources.ts';
 
 /** A *place* is a page below docs/ with an optional anchor: `operating/backup#compress-a-backup`. */
 
 interface Moves {
   readonly MOVED: Readonly<Record<string, string>>;
-  readonly MOVED_PAGES: readonly string[];
   newPlaceOf(place: string): string | null;
 }
 
-const { MOVED, MOVED_PAGES, newPlaceOf }: Moves = await import(join(ROOT, 'site/moved.mjs'));
+const { MOVED, newPlaceOf }: Moves = await import(join(ROOT, 'site/moved.mjs'));
 
 /** The releases whose links must keep working. */
 const RELEASES = RELEASE_TABLE.slice(RELEASE_TABLE.findIndex(({ version }) => version === '0.13'));
@@ -27,7 +26,7 @@ const anchorsByPath = new Map<string, readonly string[]>();
 function exists(place: string): boolean {
   const [name, anchor] = place.split('#');
   const path = `docs/${name}.md`;
-  if (!existsSync(join(ROOT, path)) || MOVED_PAGES.includes(path)) return false;
+  if (!existsSync(join(ROOT, path))) return false;
   if (!anchorsByPath.has(path)) anchorsByPath.set(path, anchorsOf(page(path).text));
   return anchor === undefined || anchorsByPath.get(path)!.includes(anchor);
 }
@@ -46,13 +45,6 @@ test('site/moved.mjs leads from places that are gone to places that exist', () =
     assert.ok(!exists(old), `${old} still exists`);
     assert.ok(exists(now), `${old} leads to ${now}, which doesn't exist`);
   }
-});
-
-test('the file of a moved page says where the page is now', () => {
-  const paths = allPages()
-    .filter(hasMoved)
-    .map(({ path }) => path);
-  assert.deepEqual(paths, MOVED_PAGES.toSorted());
 });
 
 for (const { version, commit } of RELEASES) {

@@ -36,7 +36,7 @@ const tested = rowsOf(CLIENTS, '| client | [gateway]');
 test('the table of tested clients agrees with the table that the failover matrix runs', () => {
   // In the order of the columns.
   const modes = ['gateway', 'standalone', 'redirect', 'sentinel'];
-  const matrix = rowsOf(CLIENTS, '| `--follower` | clients |');
+  const matrix = rowsOf('docs/from-redis/other-modes.md', '| `--follower` | clients |');
   const clientsIn = (rows: typeof matrix) => rows.flatMap(([, clients]) => clients!.split(', '));
   for (const client of new Set(clientsIn(matrix).filter((name) => name !== '`dkvs`'))) {
     const runs = modes.map((mode) =>

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after, afterEach, before, describe, it } from 'node:test';
 import { type Browser, chromium, type Page } from 'playwright-core';
 import { fetchWhole } from '../../fetch-whole.ts';
-import { hasMoved, page as pageOfManual } from '../../structure/documents.ts';
+import { page as pageOfManual } from '../../structure/documents.ts';
 import { ROOT } from '../../structure/sources.ts';
 import { missingTool, pathOfTool } from '../../tools.ts';
 import { PATIENCE_MS } from '../../until.ts';
@@ -144,6 +144,9 @@ describe('the site in a browser', { skip: missingTool('chromium') }, () => {
       await page.locator(`h2#${now.split('#')[1]}`).waitFor();
       assert.equal(page.url(), `${home}docs/${now}`);
     }
+    // Two of these pages are gone, so their redirects come from the site's 404 page.
+    const statuses = offences.splice(0).map((text) => /status of (\d+)/.exec(text)?.[1] ?? text);
+    assert.deepEqual(statuses, ['404', '404']);
   });
 
   it('has no dead link or anchor', () => {
@@ -168,7 +171,6 @@ describe('the site in a browser', { skip: missingTool('chromium') }, () => {
       .evaluateAll((all) => all.map((one) => (one as HTMLAnchorElement).href));
     const files = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' });
     for (const file of files.filter((one) => /\/.*\.md$/.test(one))) {
-      if (hasMoved(pageOfManual(`docs/${file}`))) continue;
       assert.ok(sidebar.includes(`${home}docs/${file.replace(/md$/, 'html')}`), file);
     }
     for (const path of ['SPEC.html', 'CHANGELOG.html', 'src/raft/', 'examples/shop/']) {
@@ -226,6 +228,7 @@ describe('the site in a browser', { skip: missingTool('chromium') }, () => {
     const options = 'building/client.html#connect-options-and-the-default-timeout';
     const sections = {
       authentication: 'operating/security.html#users-and-authentication',
+      gateway: 'from-redis/gateway.html#gateway',
       ECONNREFUSED: 'reference/errors.html#connection-refused',
       KEYS: 'reference/commands.html#keys',
       CAS: guards,

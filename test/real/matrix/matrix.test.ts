@@ -14,14 +14,14 @@ import { RELEASE_CELLS, ReleaseCells } from './release-cells.ts';
 import { documentedRows, isWorse, missingClients, missingGoRedis } from './rows.ts';
 
 // Real clients with their default settings, in each mode and through each fault. The table of
-// docs/from-redis/clients.md says how each has to fare. They are also compared with the last
+// docs/from-redis/other-modes.md says how each has to fare. They are also compared with the last
 // release, or with any other commit: DKVS_MATRIX_AGAINST=COMMIT.
 
 const against = process.env['DKVS_MATRIX_AGAINST'] ?? RELEASES.at(-1)!;
 const rows = documentedRows().filter(({ client }) => client !== 'go-redis' || !missingGoRedis());
 
 const QUEUES = /^(BullMQ|Celery|RQ|Sidekiq)$/;
-/** The clients that never send a write twice, by docs/from-redis/clients.md. */
+/** The clients that never send a write twice, by docs/from-redis/other-modes.md. */
 const SEND_ONCE = /^(dkvs|redis-cli) |^node-redis (?!sentinel)|^redis-py (standalone|sentinel)/;
 /** The clients that resend a write after a timeout of their own. */
 const TIMEOUTS_MS: Readonly<Record<string, number>> = {

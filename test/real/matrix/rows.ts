@@ -29,7 +29,7 @@ export interface Row {
 /** The rows are those of the manual's table, whose columns are the mode, the clients and the faults. */
 export function documentedRows(): readonly Row[] {
   const [table] = /^\| `--follower` \| clients \|.*?\n\n/ms.exec(
-    page('docs/from-redis/clients.md').text,
+    page('docs/from-redis/other-modes.md').text,
   )!;
   const [header, , ...lines] = table
     .trim()

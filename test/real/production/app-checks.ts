@@ -76,7 +76,7 @@ async function rotatePassword(site: Deployment): Promise<void> {
 /** podman's bridge gets the address of Docker's, which appears only with the first container. */
 async function reachFromContainer({ app }: Deployment): Promise<void> {
   const guide = new Guide(page('docs/operating/containers.md').text);
-  await guide.follow(app, "Reach the machine's gateway");
+  await guide.follow(app, "Connect from a container to the machine's gateway");
   await importProgram(app, 'client', '/usr/bin/redis-cli');
   await app.run('podman network create --subnet 172.17.0.0/16 --disable-dns docker');
   const ping = (network: string, url: string) =>

@@ -10,7 +10,7 @@ import { untilSlowly } from './until-slowly.ts';
 
 const sections = new Map(stepsByHeading(page('docs/operating/containers.md').text));
 // app-checks.ts follows this section.
-sections.delete("Reach the machine's gateway");
+sections.delete("Connect from a container to the machine's gateway");
 const unused = new Set([...sections.values()].flat());
 const network = new Network();
 const box = await network.add('box');

@@ -14,7 +14,7 @@ import {
 import { ENTRANCES, type Entrance } from './entrances.ts';
 import { Tap } from './tap.ts';
 
-// Checks what docs/from-redis/clients.md says about the settings of client libraries.
+// Checks what docs/from-redis/other-modes.md says about the settings of client libraries.
 
 /**
  * Recommended by docs/from-redis/other-modes.md. By default, node-redis waits 5 s for a new leader.

@@ -160,8 +160,8 @@ describe('the search', () => {
     }
   });
 
-  it('has the bounds that the manual states', () => {
-    const { text } = page('docs/internals/exhaustive-search.md');
+  it('has the bounds that bounds.md states', () => {
+    const { text } = page('test/sim/explore/bounds.md');
     const rows = Object.entries(PROFILES).map(([name, { usual, deep }]) => {
       const same = describeBounds(usual).split('; ');
       const wider = describeBounds(deep)
@@ -169,6 +169,6 @@ describe('the search', () => {
         .filter((part) => !same.includes(part));
       return `| \`${name}\` | ${same.join('; ')} | ${wider.join('; ')} |\n`;
     });
-    assert.ok(text.includes(`--- |\n${rows.join('')}\n`), `the table must be:\n${rows.join('')}`);
+    assert.ok(text.endsWith(`--- |\n${rows.join('')}`), `the table must be:\n${rows.join('')}`);
   });
 });

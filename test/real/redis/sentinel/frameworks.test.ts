@@ -59,7 +59,9 @@ function startIn(cwd: string, command: Command): Program {
   return new Program(command, { cwd, env });
 }
 
-it('frameworks at one address find their data after kill -9 of the leader', { skip }, async (t) => {
+it('frameworks with a single URL find their data after kill -9 of the leader', {
+  skip,
+}, async (t) => {
   const cluster = await Cluster.start({ oneAddress: true, flags: () => ['--allow-flushdb=1'] });
   const cwd = writeFilesOf('docs/from-redis/frameworks.md', cluster);
   const laravel = readFileSync(join(cwd, 'phpredis.php'), 'utf8');
