@@ -1,7 +1,7 @@
 // Where the pages and headings of released manuals are now. Other sites, and the messages of older
 // versions, link to them. The site redirects by this table (theme.mjs), even from its 404 page.
 //
-// If you rename, move or drop a page or heading, add a line. test/structure/old-links.test.ts checks that.
+// If you rename, move or drop a page or heading, add a line (test/structure/old-links.test.ts).
 
 /** By the old place, as a page below docs/ with an optional anchor: the new place. */
 export const MOVED = {
