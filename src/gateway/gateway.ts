@@ -251,7 +251,6 @@ export class Gateway {
     memory.check();
     sessions.forgetExpired(nowMs);
     for (const connection of this.refused) connection.check(elapsedMs);
-    this.moveSubscribers();
     // Idle clients move gradually, so that they don't delay the busy ones.
     let moves = 0;
     for (const connection of this.connections) {
@@ -260,6 +259,7 @@ export class Gateway {
       moves++;
       connection.requestLink();
     }
+    this.moveSubscribers();
   }
 
   /**

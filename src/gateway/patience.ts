@@ -18,6 +18,7 @@ import {
  *     HOPELESS_MS without a leader or a majority   makes a last attempt for every command
  *     HOPELESS_MS of TRYAGAIN from a working node  makes a last attempt for this client's commands
  *     PATIENCE_MS of any other trouble             does the same
+ *     PATIENCE_MS of failed moves                  closes a subscriber
  *
  * If the last attempt fails, commands that certainly weren't applied get an error. A write in doubt never
  * does: it waits for its result.

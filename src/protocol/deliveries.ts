@@ -43,8 +43,8 @@ export const SUBSCRIPTION_COMMANDS: readonly {
 export interface Position {
   /** The subscriber has got the messages of all entries up to this one. */
   readonly index: number;
-  /** The log's time at that entry, or an earlier time. It only helps to choose a node: a probe needs no
-   *  login, so it reports times instead of indexes. */
+  /** The log's time at that entry; 0 in a replay. It helps to choose a node, because a probe needs no
+   *  login, and therefore reports times instead of indexes. */
   readonly clockMs: number;
 }
 

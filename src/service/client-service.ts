@@ -46,7 +46,7 @@ export class ClientService implements Service {
     this.context = {
       ...replica,
       options,
-      subscriptions: new Subscriptions(machine, () => this.recentMessagesBytesMax),
+      subscriptions: new Subscriptions(machine, options.limits, () => this.recentMessagesBytesMax),
       firstAdministrator: new FirstAdministrator(options, storage, machine, turns),
       traces: new Traces(options.clock, view),
       slowLog: new SlowLog(options.clock, machine),

@@ -21,6 +21,7 @@ const FAULTS: Record<string, (world: GatewayWorld, node: Node) => void> = {
   'is frozen': (_, node) => node.process!.pause(),
   'is cut off from the gateway': (world, node) => world.cutFromGateway(node),
   'is cut off from its peers': (world, node) => world.cutFromPeers(node),
+  'stops hearing the gateway': (world, { place }) => world.network.cutOneWay('gateway', place.host),
   'resets its connections': (world, node) => world.resetLinks(node),
   'hands over its leadership': (world) => void world.direct('TRANSFER'),
   'reboots without a reset'(world, node) {
@@ -189,6 +190,20 @@ describe('a subscriber gets each message once and in order', { skip: slow }, () 
     }
   });
 
+  test('at a follower, while the leader has too many clients', () => {
+    const { world, subscriber } = subscribed({ limits: { clientsMax: 6 } });
+    const next = world.followers[0]!;
+    const publisher = world.client(next);
+    for (let i = 0; i < 4; i++) world.client(next).ask('PING');
+    world.run(500);
+    world.kill(world.followers[1]!);
+    transferTo(world, next);
+    world.run(500);
+    world.resetLinks(world.followers[0]!);
+    assert.equal(publisher.ask('PUBLISH', 'news', 'a'), ':0');
+    assert.equal(heard(subscriber), 'a (waiting)');
+  });
+
   test('through a pause of the gateway itself', () => {
     const { world, subscriber } = subscribed();
     world.gatewayProcess.pause();
@@ -302,6 +317,22 @@ describe('a subscriber is closed', { skip: slow }, () => {
     });
   }
 
+  test('if one entry has more for it than it may have unread', () => {
+    const { world, subscriber } = subscribed({ limits: { subscriberOutputBytesMax: 200 * KIB } });
+    subscriber.call(...Array.from({ length: 30 }, (_, at) => `PSUBSCRIBE n${'*'.repeat(at + 1)}`));
+    assert.ok(Number(world.direct(`PUBLISH news ${'.'.repeat(10 * KIB)}`).slice(1)) < 25);
+    assert.equal(heard(subscriber, 1000), '(closed)');
+  });
+
+  test('if every new link fails for ten seconds', () => {
+    const { world, subscriber } = subscribed();
+    world.tap = (text) => (text.includes('REPLAY') ? '*x\r\n' : text);
+    world.resetLinks(world.leader!);
+    assert.equal(heard(subscriber, 9000), '(waiting)');
+    assert.equal(heard(subscriber, 3000), '(closed)');
+    assert.deepEqual(lost(world), { count: 1, why: 'no node has continued its messages in time' });
+  });
+
   test('by CLIENT KILL', () => {
     const { world, subscriber } = subscribed();
     assert.equal(world.program().call('CLIENT KILL TYPE pubsub'), ':1');
@@ -398,6 +429,19 @@ describe('a subscriber with one link', { skip: slow }, () => {
     assert.equal(publisher.take(), ':1');
   });
 
+  test("doesn't keep the gateway at a leader that sends messages, but doesn't hear it", () => {
+    const { world } = subscribed();
+    const writer = world.program('SET n 0');
+    const publisher = world.client(world.leader!);
+    world.network.cutOneWay('gateway', world.leader!.place.host);
+    writer.pipeline('INCR n');
+    for (let i = 0; i < 20; i++) {
+      publisher.ask('PUBLISH', 'news', 'a');
+      world.run(100);
+    }
+    assert.deepEqual(writer.unread, [':1']);
+  });
+
   test("that gives up on its frozen node doesn't hold up the writers", () => {
     const { world, subscriber } = subscribed();
     const writer = world.program('SET n 0');
@@ -442,6 +486,17 @@ describe('at nodes of 0.14, a subscriber', { skip: slow }, () => {
       assert.match(`${lost(world).why}`, /older than DKVS 0.15/);
     });
   }
+
+  test('misses no message when it changes its protocol', () => {
+    const { world, subscriber } = subscribed(old, 'HELLO 3');
+    const publisher = world.client(world.leader!);
+    subscriber.pipeline('HELLO 2');
+    for (let i = 0; i < 50; i++) {
+      publisher.send('PUBLISH', 'news', 'a');
+      world.run(0.1);
+    }
+    assert.equal(heard(subscriber).match(/\ba\b/g)?.length, 50);
+  });
 
   test('survives its node after its last UNSUBSCRIBE', () => {
     const { world, subscriber } = subscribed(old);

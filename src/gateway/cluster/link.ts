@@ -39,7 +39,8 @@ export class Link implements StreamHandlers {
   readonly node: LinkedNode;
   /** Why the link has closed; null while it is open. */
   closedBy: DialErrorCode | null = null;
-  /** Whether the client can't move, so that the link stays until its node is dead. */
+  /** Whether the client is relayed, or subscribes at a node of 0.14. The link then stays until its node
+   *  is dead. */
   isPinned = false;
   /** Whether the node has sent anything on this link. */
   hasReceived = false;
@@ -105,7 +106,7 @@ export class Link implements StreamHandlers {
     else this.stream.resume();
   }
 
-  /** Called for the time during which the node has answered its probes. */
+  /** Closes the link if it is stuck. Only time in which the node has answered its probes counts. */
   age(elapsedMs: number): void {
     if (!this.owesReplies || this.isPaused) return;
     this.silentMs += elapsedMs;
@@ -143,8 +144,8 @@ export class Link implements StreamHandlers {
     if (this.isClosed) return;
     this.hasReceived = true;
     this.silentMs = 0;
-    // The end of a long wait doesn't show that the node still hears the gateway.
-    if (this.patienceMs < Number.POSITIVE_INFINITY) this.node.heard();
+    // Messages and the replies to blocking commands don't prove that the node still hears the gateway.
+    if (this.listener === null && this.patienceMs < Number.POSITIVE_INFINITY) this.node.heard();
     const bytes = this.owner.isBackedUp ? chunk.slice() : shortLivedCopy(chunk, 0, chunk.length);
     this.split(bytes);
     this.owner.wake();

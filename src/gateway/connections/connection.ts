@@ -363,6 +363,8 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
     this.acknowledge();
     if (this.isInBatch) this.wake();
     if (state === 'closed') return;
+    const hasFailed = this.link?.isClosed && !this.wantsLink && context.cluster.target?.answers;
+    if (hasFailed) this.subscriptions?.failedFor(elapsedMs);
     output.age(elapsedMs);
     const { clientLingerMs, clientStuckMs } = context.cluster.limits;
     const lingerMs = context.phase === 'serving' ? clientLingerMs : STOP_LINGER_MS;

@@ -22,7 +22,7 @@ import {
   stringsIn,
   textOf,
 } from '../cluster/replies.ts';
-import { OBJECT_BYTES } from '../constants.ts';
+import { OBJECT_BYTES, PATIENCE_MS } from '../constants.ts';
 import type { Setup } from './setup.ts';
 
 /** A command that subscribes again ends after names of this size, so that every node accepts it. */
@@ -50,8 +50,10 @@ export class Subscriptions {
   private readonly setup: Setup;
   private readonly send: (reply: RawReply) => void;
   private link: Link | null = null;
-  /** Why a node has refused to continue; null if none has. */
+  /** Why the client can't continue; null if it may. */
   private refusal: string | null = null;
+  /** For how long new links have failed, or ended without progress. */
+  private failingMs = 0;
   /** Whether commands are in flight between two replies to GATEWAY STATE (commands/subscribing.ts). */
   isAsking = false;
   /** All that has arrived since the first of those replies; null outside them. */
@@ -80,7 +82,7 @@ export class Subscriptions {
   // Moving.
 
   /** The node for the client's link: the cluster's destination, unless only a different node has the
-   *  messages that the client needs. */
+   *  messages that the client needs, and room for it. */
   nodeIn(cluster: Cluster): LinkedNode | null {
     const { destination } = cluster;
     const { link, position } = this;
@@ -88,9 +90,10 @@ export class Subscriptions {
     const remembers = ({ report }: LinkedNode) =>
       position !== null &&
       (report?.messagesSinceMs ?? Number.POSITIVE_INFINITY) <= position.clockMs;
-    if (remembers(destination)) return destination;
+    const suits = (node: LinkedNode) => remembers(node) && !node.report?.isFull;
+    if (suits(destination)) return destination;
     if (link?.takesRequests && cluster.isCurrent(link.node)) return link.node;
-    return cluster.nodes.find((node) => cluster.isCurrent(node) && remembers(node)) ?? destination;
+    return cluster.nodes.find((node) => cluster.isCurrent(node) && suits(node)) ?? destination;
   }
 
   /** The commands that make a new link continue. Each has one reply. */
@@ -108,6 +111,12 @@ export class Subscriptions {
     if (textOf(reply) === FORGOTTEN) this.refusal = 'no node has the messages that it has missed';
     else if (codeOf(reply) === 'ERR') this.refusal = 'its next node is older than DKVS 0.15';
     else this.refusal = 'it may no longer subscribe to one of its channels';
+  }
+
+  /** Called for the time during which the cluster works, but the client has no link. */
+  failedFor(elapsedMs: number): void {
+    this.failingMs += elapsedMs;
+    if (this.failingMs > PATIENCE_MS) this.refusal = 'no node has continued its messages in time';
   }
 
   /** Takes the messages from this link, and from no earlier one. */
@@ -168,6 +177,7 @@ export class Subscriptions {
     if (reply[0] !== Type.BulkError) return void this.send(reply);
     const delivery = parseDelivery(reply);
     if (delivery === null) return void this.change(parseNotice(reply));
+    if (delivery.clockMs > 0 || delivery.index !== this.position?.index) this.failingMs = 0;
     const clockMs = Math.max(delivery.clockMs, this.position?.clockMs ?? 0);
     this.position = { index: delivery.index, clockMs };
     this.send(delivery.messages);

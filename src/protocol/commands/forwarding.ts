@@ -29,6 +29,7 @@ export const forwardingCommands = defineConnectionCommands([
     flags: ['admin', 'noscript', 'fast'],
     summary: 'Lets a gateway find the leader, and move its clients there.',
     syntax: 'GATEWAY request [arg ...]',
-    remark: 'Only `dkvs gateway` needs it. Returns no data, so it needs no permission.',
+    remark:
+      'Only `dkvs gateway` needs it. It needs no permission, except those of `SUBSCRIBE` to replay recent messages.',
   },
 ]);

@@ -433,11 +433,9 @@ export class Dispatcher implements RequestEntrance {
   private countReceivers(request: Request, { name }: ReplicatedCommand, args: Args): void {
     const { subscriptions, turns, view } = this.node;
     if (subscriptions.audiences.isEmpty || !isPublish(request.record)) return;
-    if (view.role === 'leader') {
-      if (hidesOnce(this.connection)) countIfRepeated(request, subscriptions, name, args);
-      return;
-    }
-    addOwnReceivers(request, subscriptions, name, args);
+    if (view.role !== 'leader') addOwnReceivers(request, subscriptions, name, args);
+    else if (hidesOnce(this.connection)) countIfRepeated(request, subscriptions, name, args);
+    else return;
     turns.budget.spend(Math.min(subscriptions.audiences.count('pattern'), SLOW_COMMAND_COST));
   }
 

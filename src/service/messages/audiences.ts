@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts';
+import { loopStep } from '../../base/long-loops.ts';
 import { bulk, push, type Reply } from '../../base/reply.ts';
 import { READ } from '../../kv/access/user.ts';
 import type { Publication } from '../../kv/changes/publications.ts';
@@ -11,6 +12,8 @@ import type { Subscriber } from './subscriber.ts';
 const WORK_PER_RECEIVER = 1;
 const BYTES_PER_UNIT = 256;
 const STEPS_PER_UNIT = 256;
+/** Even a pattern that fails at its first character costs this many steps. */
+const STEPS_MIN = 16;
 
 /** The subscribers of one channel or pattern. */
 interface Audience {
@@ -105,9 +108,10 @@ export class Audiences {
     if (isSharded) return receivers;
     for (const { pattern, subscribers } of this.byKind.pattern.values()) {
       if (pattern === null) continue;
+      loopStep();
       const { steps } = pattern;
       const isMatch = pattern.matches(channel);
-      distribution.spend((pattern.steps - steps) / STEPS_PER_UNIT);
+      distribution.spend((STEPS_MIN + pattern.steps - steps) / STEPS_PER_UNIT);
       if (isMatch === 'too costly')
         for (const subscriber of subscribers)
           if (distribution.isFor(subscriber)) subscriber.expel();

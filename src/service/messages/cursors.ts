@@ -33,6 +33,7 @@ export class Cursors {
   /** The position after the last entry that was applied, or that a snapshot has covered. */
   readonly latest: { index: number; clockMs: number } = { index: 0, clockMs: 0 };
   private readonly recent: RecentMessages;
+  private readonly deliveryBytesMax: number;
   /** The subscribers with a cursor, in the order in which they get their positions. */
   private readonly all = new Set<Subscriber>();
   /** Those that are behind, and their subscriptions. */
@@ -44,14 +45,18 @@ export class Cursors {
   private outdated = 0;
   private positionsDueMs = 0;
   private replayDueMs = NEVER;
+  /** The entry that the current pass over the recent messages has reached. */
+  private passIndex = 0;
 
-  constructor(recent: RecentMessages) {
+  /** @param deliveryBytesMax a subscriber that gets more from one entry could never read it in time */
+  constructor(recent: RecentMessages, deliveryBytesMax: number) {
+    this.deliveryBytesMax = deliveryBytesMax;
     this.recent = recent;
   }
 
   /** Gives a subscriber a cursor, unless it has one. */
   open(subscriber: Subscriber, state: 'returning' | 'live'): void {
-    subscriber.cursor ??= { state, index: 0, messages: [] };
+    subscriber.cursor ??= { state, index: 0, messages: [], bytes: 0 };
     this.all.add(subscriber);
   }
 
@@ -66,7 +71,10 @@ export class Cursors {
 
   /** Adds an encoded message to the subscriber's next delivery. */
   load(subscriber: Subscriber, message: Uint8Array): void {
-    if (cursorOf(subscriber).messages.push(message) === 1) this.loaded.push(subscriber);
+    const cursor = cursorOf(subscriber);
+    if (cursor.messages.push(message) === 1) this.loaded.push(subscriber);
+    cursor.bytes += message.length;
+    if (cursor.bytes > this.deliveryBytesMax) subscriber.expel();
   }
 
   /** Called after each entry that is applied, when its messages are loaded. */
@@ -87,14 +95,13 @@ export class Cursors {
       if (cursor === null) continue;
       assert(cursor.index < position.index, () => `entry ${position.index} is delivered twice`);
       cursor.index = position.index;
-      let length = 0;
-      for (const message of cursor.messages) length += message.length;
-      if (length !== headFor) head = deliveryHead(position, length);
-      headFor = length;
+      if (cursor.bytes !== headFor) head = deliveryHead(position, cursor.bytes);
+      headFor = cursor.bytes;
       subscriber.deliver(head);
       for (const message of cursor.messages) subscriber.deliver(message);
       subscriber.deliver(DELIVERY_END);
       cursor.messages.length = 0;
+      cursor.bytes = 0;
     }
   }
 
@@ -164,13 +171,15 @@ export class Cursors {
         this.behindAudiences.delete(subscriber, kind, name);
   }
 
-  /** Continues for the subscribers that have room, from the earliest position among them.
-   *  @returns false if none has room */
+  /** Continues the pass for the subscribers that have room. Those that it has gone by wait for the next
+   *  pass, so that newcomers hold no other back. @returns false if none has room */
   private replay(): boolean {
     const { behind, behindAudiences, latest, recent } = this;
     for (const subscriber of behind)
       if (cursorOf(subscriber).index < recent.since.index) subscriber.shed();
-    const served = new Set([...behind].filter(hasRoom));
+    const ready = [...behind].filter(hasRoom);
+    const ahead = ready.filter((subscriber) => cursorOf(subscriber).index >= this.passIndex);
+    const served = new Set(ahead.length > 0 ? ahead : ready);
     if (served.size === 0) return false;
     let index = NEVER;
     for (const subscriber of served) index = Math.min(index, cursorOf(subscriber).index);
@@ -188,6 +197,7 @@ export class Cursors {
       if (work >= REPLAY_WORK_MAX) break;
     }
     const reached = work < REPLAY_WORK_MAX ? latest.index : index;
+    this.passIndex = reached;
     for (const subscriber of served) {
       const { cursor } = subscriber;
       if (cursor === null) continue;

@@ -37,6 +37,7 @@ export interface Cursor {
   state: CursorState;
   /** The subscriber has got the messages of all entries up to this one, perhaps from a different node. */
   index: number;
-  /** The encoded messages of its next delivery. */
+  /** The encoded messages of its next delivery, and their length. */
   readonly messages: Uint8Array[];
+  bytes: number;
 }

@@ -1,4 +1,5 @@
 import { INDEX_ZERO, type Index } from '../../base/ids.ts';
+import type { Limits } from '../../base/limits.ts';
 import { loopStep } from '../../base/long-loops.ts';
 import type { StateView } from '../../kv/state-view.ts';
 import {
@@ -31,10 +32,10 @@ export class Subscriptions implements Distribution {
   private index: Index = INDEX_ZERO;
 
   /** @param recentBytesMax the memory that recent messages may take at the moment */
-  constructor(machine: StateView, recentBytesMax: () => number) {
+  constructor(machine: StateView, limits: Limits, recentBytesMax: () => number) {
     this.machine = machine;
     this.recent = new RecentMessages(recentBytesMax);
-    this.cursors = new Cursors(this.recent);
+    this.cursors = new Cursors(this.recent, limits.subscriberOutputBytesMax);
     machine.publications.isHeard = true;
     this.restartFromState();
   }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { index, TERM_ZERO, term } from '../../../src/base/ids.ts';
+import { defaultLimits } from '../../../src/base/limits.ts';
 import { StateMachine } from '../../../src/kv/state-machine.ts';
 import { DeliveryStart } from '../../../src/service/messages/delivery-start.ts';
 import { Subscribed } from '../../../src/service/messages/subscribed.ts';
@@ -26,7 +27,7 @@ test('the commit index of a new leader says nothing before it has committed an e
 
 test('a client that subscribes during the replay gets none of its messages', () => {
   const machine = new StateMachine();
-  const subscriptions = new Subscriptions(machine, () => 0);
+  const subscriptions = new Subscriptions(machine, defaultLimits, () => 0);
   let delivered = 0;
   const deliver = () => {
     delivered++;
