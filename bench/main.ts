@@ -24,6 +24,7 @@ import { expiry } from './neighbours/expiry.ts';
 import { manyConnections } from './one-address/connections.ts';
 import { gateways } from './one-address/gateways.ts';
 import { oneAddress } from './one-address/one-address.ts';
+import { subscribers } from './one-address/subscribers.ts';
 import { peers } from './peers/peers.ts';
 import { regions } from './regions/regions.ts';
 import { replication } from './replication/replication.ts';
@@ -44,7 +45,7 @@ const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 /** In the order of the help. The first case of a benchmark runs if the command names none. */
 export const benchmarks: readonly Benchmark[] = [
   peers,
-  ...[oneAddress, gateways, manyConnections],
+  ...[oneAddress, gateways, manyConnections, subscribers],
   regions,
   throughput,
   latency,

@@ -1,25 +1,79 @@
-import { ByteReader, ByteWriter, byteString } from '../../base/bytes.ts';
+import { byteString, viewOf } from '../../base/bytes.ts';
+import { native } from '../../base/native.ts';
 import { Queue } from '../../base/queue.ts';
 import type { Publication } from '../../kv/changes/publications.ts';
 import type { Position } from '../../protocol/deliveries.ts';
 
 const CHUNK_BYTES = 64 * 1024;
-/** An entry begins with its index and its length. */
-const ENTRY_HEAD_BYTES = 8 + 4;
-/** A message begins with its kind, and the lengths of its channel and its text. */
-const MESSAGE_HEAD_BYTES = 1 + 4 + 4;
+/** A message's head has the index of its entry, and the lengths of its channel and its text. The first
+ *  length is negative for a shard channel. */
+const HEAD_BYTES = 8 + 4 + 4;
 
-/** Whole entries, with the position of the last one. */
-interface Chunk {
-  readonly out: ByteWriter;
-  index: number;
-  clockMs: number;
+/** The messages of whole entries. Their texts fill a buffer from its start, and their heads from its end. */
+class Chunk {
+  readonly bytes: Uint8Array;
+  /** The position of the last entry. */
+  index = 0;
+  clockMs = 0;
+  private readonly view: DataView;
+  private textsEnd = 0;
+  private headsStart: number;
+  /** The texts after `copiedEnd`. One copy of all takes far less time than a copy of each. */
+  private uncopied: string[] = [];
+  private copiedEnd = 0;
+
+  constructor(bytes: Uint8Array) {
+    this.bytes = bytes;
+    this.view = viewOf(bytes);
+    this.headsStart = bytes.length;
+  }
+
+  get room(): number {
+    return this.headsStart - this.textsEnd;
+  }
+
+  add(index: number, { channel, isSharded, text }: Publication): void {
+    const { view } = this;
+    const at = (this.headsStart -= HEAD_BYTES);
+    view.setFloat64(at, index, true);
+    view.setInt32(at + 8, isSharded ? ~channel.length : channel.length, true);
+    view.setInt32(at + 12, text.length, true);
+    this.uncopied.push(channel, text);
+    this.textsEnd += channel.length + text.length;
+  }
+
+  copyTexts(): void {
+    if (this.uncopied.length === 0) return;
+    native.writeByteString(this.bytes, this.copiedEnd, this.uncopied.join(''));
+    this.uncopied = [];
+    this.copiedEnd = this.textsEnd;
+  }
+
+  /** The entries after this index, each with its messages. */
+  entriesAfter(index: number): Map<number, Publication[]> {
+    const { bytes, view } = this;
+    const entries = new Map<number, Publication[]>();
+    this.copyTexts();
+    for (let at = bytes.length - HEAD_BYTES, to = 0; at >= this.headsStart; at -= HEAD_BYTES) {
+      const entry = view.getFloat64(at, true);
+      const marked = view.getInt32(at + 8, true);
+      const from = to;
+      const middle = from + (marked < 0 ? ~marked : marked);
+      to = middle + view.getInt32(at + 12, true);
+      if (entry <= index) continue;
+      const [channel, text] = [byteString(bytes, from, middle), byteString(bytes, middle, to)];
+      const messages = entries.get(entry) ?? [];
+      if (messages.push({ isSharded: marked < 0, channel, text }) === 1)
+        entries.set(entry, messages);
+    }
+    return entries;
+  }
 }
 
 /**
  * The messages of the latest entries, for subscribers that arrive from a different node. They aren't part
  * of the replicated state: after a start, a node has those of the entries that it has replayed. They are
- * kept as bytes, so that the garbage collector needn't visit them.
+ * kept in reused buffers, so that they cause no work for the garbage collector.
  */
 export class RecentMessages {
   /** The messages of all entries after this one are here. */
@@ -37,32 +91,28 @@ export class RecentMessages {
   /** Remembers an entry's messages, and forgets the oldest ones to make room. */
   add(index: number, clockMs: number, messages: readonly Publication[]): void {
     let length = 0;
-    for (const { channel, text } of messages)
-      length += MESSAGE_HEAD_BYTES + channel.length + text.length;
-    const chunk = this.chunkWithRoom(ENTRY_HEAD_BYTES + length);
+    for (const { channel, text } of messages) length += HEAD_BYTES + channel.length + text.length;
+    const { newest } = this;
+    const chunk = newest !== null && newest.room >= length ? newest : this.newChunk(length);
     if (chunk === null) {
       this.restartAt({ index, clockMs });
       return;
     }
-    const { out } = chunk;
-    out.u64(index).u32(length);
-    for (const { channel, isSharded, text } of messages)
-      out.u8(Number(isSharded)).u32(channel.length).u32(text.length).rawText(channel).rawText(text);
+    for (const message of messages) chunk.add(index, message);
     chunk.index = index;
     chunk.clockMs = clockMs;
+    if (chunk.room === 0) chunk.copyTexts();
   }
 
   /** @returns null if so many bytes can't be remembered */
-  private chunkWithRoom(length: number): Chunk | null {
-    const { newest } = this;
-    if (newest !== null && newest.out.length + length <= newest.out.bytes.length) return newest;
+  private newChunk(length: number): Chunk | null {
+    this.newest?.copyTexts();
     // A chunk takes at least four entries of this length, or exactly one, so little of it is wasted.
     const size = length > CHUNK_BYTES / 4 ? length : CHUNK_BYTES;
     const othersMax = this.bytesMax() - size;
     if (othersMax < 0) return null;
     const freed = this.shrinkTo(othersMax);
-    const out = new ByteWriter(freed?.length === size ? freed : size);
-    this.newest = { out, index: 0, clockMs: 0 };
+    this.newest = new Chunk(freed?.length === size ? freed : new Uint8Array(size));
     this.chunks.push(this.newest);
     this.bytes += size;
     return this.newest;
@@ -74,7 +124,7 @@ export class RecentMessages {
     while (this.bytes > Math.max(0, bytesMax)) {
       const oldest = this.chunks.shift()!;
       if (oldest === this.newest) this.newest = null;
-      freed = oldest.out.bytes;
+      freed = oldest.bytes;
       this.bytes -= freed.length;
       this.since = { index: oldest.index, clockMs: oldest.clockMs };
     }
@@ -91,29 +141,7 @@ export class RecentMessages {
   *after(index: number): Generator<readonly [number, readonly Publication[]]> {
     for (let at = 0; at < this.chunks.length; at++) {
       const chunk = this.chunks.at(at);
-      if (chunk.index <= index) continue;
-      const reader = new ByteReader(chunk.out.bytes, 0, chunk.out.length);
-      while (reader.remaining > 0) {
-        const entry = reader.u64();
-        const length = reader.u32();
-        if (entry <= index) reader.skip(length);
-        else yield [entry, readMessages(reader, reader.at + length)];
-      }
+      if (chunk.index > index) yield* chunk.entriesAfter(index);
     }
   }
-}
-
-function readMessages(reader: ByteReader, end: number): Publication[] {
-  const messages: Publication[] = [];
-  while (reader.at < end) {
-    const isSharded = reader.u8() === 1;
-    const channelLength = reader.u32();
-    const textLength = reader.u32();
-    const { at, bytes } = reader;
-    const channel = byteString(bytes, at, at + channelLength);
-    const text = byteString(bytes, at + channelLength, at + channelLength + textLength);
-    reader.skip(channelLength + textLength);
-    messages.push({ isSharded, channel, text });
-  }
-  return messages;
 }
