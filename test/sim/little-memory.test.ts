@@ -19,7 +19,11 @@ const LIMIT_BYTES = 1024 * KIB;
 const VALUE_BYTES = 4 * KIB;
 const KEYS = 22;
 /** Founding the cluster and its first election can take over a second. */
-const BURSTS_MS = [2000, 2400, 2800, 4400];
+const FIRST_VALUE_MS = 2000;
+/** A node estimates how much data fits from the data that it had at its last measurement, and a burst is
+ *  faster than that. The workload's tiny keys alone would give an estimate that a burst can exceed. So
+ *  the bursts begin when all nodes have measured a first value, and reported to the leader. */
+const BURSTS_MS = [2300, 2600, 2900, 4400];
 
 function planWithUploads(seed: number): Plan {
   const plan = quietPlan(3, seed);
@@ -44,19 +48,20 @@ for (const seed of seeds(amount(1, 2))) {
     const slices = t.mock.method(SnapshotPace.prototype, 'walked').mock;
     const world = new World(planWithUploads(seed), allCheckers());
     for (const { memory } of world.servers) memory.limit = LIMIT_BYTES;
-    const burst = (outcomes: string[]) => {
-      for (let key = 0; key < KEYS; key++) {
+    const burst = (outcomes: string[], keys = KEYS) => {
+      for (let key = 0; key < keys; key++) {
         const words = ['SET', `fill:${key}`, `${world.nowMs}`.padEnd(VALUE_BYTES, '.')];
         world.workload.sendTo(world.leader!.member, words, 1000, ({ kind }) => outcomes.push(kind));
       }
     };
     const outcomes: string[] = [];
+    world.later(FIRST_VALUE_MS, () => burst(outcomes, 1));
     for (const atMs of BURSTS_MS) world.later(atMs, () => burst(outcomes));
     // The leader restarts in the middle of one more burst.
     world.later(3200, () => burst([]));
     world.later(3205, () => restart(world.leader!));
     world.run();
-    assert.deepEqual(outcomes, Array(KEYS * BURSTS_MS.length).fill('reply'));
+    assert.deepEqual(outcomes, Array(1 + KEYS * BURSTS_MS.length).fill('reply'));
     assert.ok(
       reads.calls.filter(({ result }) => !result).length > KEYS,
       'few requests have waited',

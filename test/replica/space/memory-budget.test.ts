@@ -69,6 +69,14 @@ describe('the budget of the data', () => {
     }
   });
 
+  it('expects new data to be like the present data, until the next measurement', () => {
+    const process = new Process();
+    process.change(1, 4, 4);
+    assert.equal(process.budget.dataBytesMax, process.budget.budgetBytes / 4);
+    process.change(199, 246, 246);
+    assert.equal(Math.round(process.budget.dataBytesMax / MIB), 682);
+  });
+
   it('is reported as full as soon as the rounded limit in an entry refuses writes', () => {
     const process = new Process();
     process.change(800.1, 851.5, 851);
