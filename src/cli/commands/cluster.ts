@@ -24,9 +24,9 @@ import { httpPortOf } from '../local/local-page.ts';
 import {
   checkNoNodeIsLeft,
   checkPorts,
+  GATEWAY_OFFSET,
+  gatewayPortOf,
   localMembers,
-  STANDALONE_OFFSET,
-  standalonePortOf,
 } from '../local/local-ports.ts';
 import { askedSize, sizeToStart } from '../local/local-size.ts';
 import { doneText } from '../local/node-control.ts';
@@ -47,8 +47,8 @@ export const clusterOptions: readonly OptionSpec[] = [
     DEFAULT_DIRECTORY,
   ),
   option(
-    'standalone-port PORT|off',
-    `port of the gateway, at which Redis programs see a single server (default: ${STANDALONE_OFFSET} above --port)`,
+    'gateway-port PORT|off',
+    `port of the gateway, at which Redis programs see a single server (default: ${GATEWAY_OFFSET} above --port)`,
   ),
   followerOption,
   sentinelMastersOption,
@@ -74,6 +74,7 @@ export const clusterOptions: readonly OptionSpec[] = [
     flagOnly: true,
   },
   { ...option('replace NAME', 'the same as dkvs cluster replace NAME'), flagOnly: true },
+  option('standalone-port PORT|off', 'the same as --gateway-port'),
 ];
 
 const clusterCommand: CliCommand = {
@@ -81,7 +82,7 @@ const clusterCommand: CliCommand = {
   group: 'cluster',
   summary: 'Runs a local cluster, and kills, restarts or replaces its nodes.',
   usage:
-    '[start | stop [NAME] | kill NAME | restart NAME | replace NAME] [--background] [--nodes 1|3|5|7] [--port PORT] [--data DIR] [--standalone-port PORT|off] [--reads log|index|stale] [--tls] [--http]',
+    '[start | stop [NAME] | kill NAME | restart NAME | replace NAME] [--background] [--nodes 1|3|5|7] [--port PORT] [--data DIR] [--gateway-port PORT|off] [--reads log|index|stale] [--tls] [--http]',
   description: [
     'Starts one process per node on loopback, and shows their states and warnings until Ctrl-C.',
     'The data is kept. Log files are in DIR/logs, with at most 2 MiB per node.',
@@ -117,7 +118,7 @@ const clusterCommand: CliCommand = {
     await checkNotRunning(directory, controlCommand(io, directory, 'stop'));
     const size = sizeToStart(settings, (text) => io.stderr.write(`dkvs: ${text}\n`));
     const members = clusterMembers(settings, size);
-    const port = standalonePortOf(settings);
+    const port = gatewayPortOf(settings);
     const known = [...(await allCommands()).flatMap(({ options }) => options), ...commonOptions];
     const inherited = resolveSettings(inheritedOptions, known, new Map(), io.env);
     const run = settings.flag('background') ? startInBackground : runCluster;

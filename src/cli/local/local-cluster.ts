@@ -60,7 +60,7 @@ export interface LocalClusterOptions {
   readonly flags?: readonly string[];
   /** The Sentinel port of the first node; 0 or absent: the nodes have none. */
   readonly sentinelPort?: number;
-  /** The one address for Redis programs; null or absent if it is off. */
+  /** The gateway for Redis programs; null or absent if it is off. */
   readonly gateway?: LocalGatewayOptions | null;
   readonly isTls?: boolean;
   /** The port of the live page; null or absent if the page is off. */
@@ -152,15 +152,15 @@ export class LocalCluster {
   }
 
   /**
-   * Opens the one address for Redis programs, or warns if its port is taken.
+   * Opens the gateway for Redis programs, or warns if its port is taken.
    * @param reserved the ports that the nodes are about to open
    */
   async openGateway(options: LocalGatewayOptions, reserved: readonly number[]): Promise<void> {
     const { port } = options;
     const warn = (code: string) => {
       this.io.stderr.write(
-        `dkvs: ${portProblem(port, code)}, so the cluster runs without its address for Redis programs\n` +
-          '  choose another port with --standalone-port\n',
+        `dkvs: ${portProblem(port, code)}, so the cluster runs without its gateway\n` +
+          '  choose another port with --gateway-port\n',
       );
       return null;
     };

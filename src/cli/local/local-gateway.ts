@@ -9,7 +9,7 @@ import {
   maxClientsOption,
 } from '../../server/settings/serve-settings.ts';
 
-/** Settings that the nodes inherit from the environment, and that must hold at the one address too. */
+/** Settings that the nodes inherit from the environment, and that must hold at the gateway too. */
 export const inheritedOptions = [maxClientsOption, clientAuthOption];
 
 export interface LocalGatewayOptions {
@@ -26,7 +26,7 @@ export const localGatewayOptions = (port: number, inherited: Settings): LocalGat
 });
 
 /**
- * Opens the one address of a local cluster: a gateway in this process.
+ * Opens the gateway of a local cluster, in this process.
  * @param files the nodes' certificates, which it uses on both sides; null without TLS
  * @throws ListenError
  */

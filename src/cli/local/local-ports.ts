@@ -27,17 +27,16 @@ export function localMembers(firstPort: number, size: number): readonly MemberAd
   }));
 }
 
-/** The default port of the one address is this much higher than the first client port: 7099. */
-export const STANDALONE_OFFSET = 98;
+/** The default port of the gateway is this much higher than the first client port: 7099. */
+export const GATEWAY_OFFSET = 98;
 /** Programs that expect a real Redis at this port must not write to DKVS by accident. */
 const REDIS_PORT = 6379;
 
-/** The port that --standalone-port selects; 0 if it is off. @throws CliError */
-export function standalonePortOf(settings: Settings): number {
-  if (settings.has('standalone-port')) {
-    return settings.isOff('standalone-port') ? 0 : settings.count('standalone-port', 1, 65_535);
-  }
-  const port = settings.count('port', 1, 65_535) + STANDALONE_OFFSET;
+/** The port that --gateway-port selects; 0 if it is off. @throws CliError */
+export function gatewayPortOf(settings: Settings): number {
+  const name = settings.nameInEffect(['gateway-port', 'standalone-port']);
+  if (name !== null) return settings.isOff(name) ? 0 : settings.count(name, 1, 65_535);
+  const port = settings.count('port', 1, 65_535) + GATEWAY_OFFSET;
   return port === REDIS_PORT ? port - 1 : port;
 }
 

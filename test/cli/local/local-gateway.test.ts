@@ -1,10 +1,14 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, it, type TestContext } from 'node:test';
 import { clusterOptions } from '../../../src/cli/commands/cluster.ts';
 import { openLocalGateway } from '../../../src/cli/local/local-gateway.ts';
-import { standalonePortOf } from '../../../src/cli/local/local-ports.ts';
+import { gatewayPortOf } from '../../../src/cli/local/local-ports.ts';
+import { environmentName } from '../../../src/host/settings/environment.ts';
 import { commonOptions, resolveSettings } from '../../../src/host/settings/settings.ts';
 import { slow } from '../../amount.ts';
 import { ask, GatewayRig, LISTEN, typeAt } from '../../server/gateway/gateway-rig.ts';
@@ -53,12 +57,34 @@ describe('the gateway of a local cluster', () => {
     await node.until(async () => !(await isListed()), 'the close');
   });
 
+  const specs = [...clusterOptions, ...commonOptions];
+  const portWith = (env: Record<string, string>, flags: Record<string, string[]> = {}) =>
+    gatewayPortOf(resolveSettings(specs, specs, new Map(Object.entries(flags)), env));
+
   it('has the port of Redis only if the user asks for it', () => {
-    const specs = [...clusterOptions, ...commonOptions];
-    const portWith = (env: Record<string, string>) =>
-      standalonePortOf(resolveSettings(specs, specs, new Map(), env));
     assert.equal(portWith({}), 7099);
     assert.equal(portWith({ DKVS_PORT: '6281' }), 6378);
-    assert.equal(portWith({ DKVS_STANDALONE_PORT: '6379' }), 6379);
+    assert.equal(portWith({ DKVS_GATEWAY_PORT: '6379' }), 6379);
+  });
+
+  it('takes its port under both names, from flags before variables before the file', (t) => {
+    const folder = mkdtempSync(join(tmpdir(), 'dkvs-port-'));
+    t.after(() => rmSync(folder, { recursive: true }));
+    const config = [join(folder, 'dkvs.json')];
+    for (const [name, other] of [
+      ['gateway-port', 'standalone-port'],
+      ['standalone-port', 'gateway-port'],
+    ] as const) {
+      writeFileSync(config[0]!, JSON.stringify({ [name]: 8001 }));
+      const env = { [environmentName(other)]: '8002' };
+      assert.equal(portWith({}, { config }), 8001);
+      assert.equal(portWith(env, { config }), 8002);
+      assert.equal(portWith(env, { [name]: ['off'] }), 0);
+    }
+  });
+
+  it("ignores the variables of a Kubernetes service, and a program's DKVS_GATEWAY_HOST", () => {
+    const env = { DKVS_GATEWAY_PORT: 'tcp://10.0.0.1:6379', DKVS_GATEWAY_HOST: 'localhost' };
+    assert.equal(portWith(env), 7099);
   });
 });

@@ -32,7 +32,7 @@ export class LocalUser {
     const nodes = [0, 1, 2].map((i) => this.operator.address(i));
     return this.operator.type(
       `export DKVS_ELECTION_TIMEOUT=${STEADY_MS}ms DKVS_CONNECT=${nodes} DKVS_PORT=${this.port}
-      export DKVS_STANDALONE_PORT=${this.redisPort}
+      export DKVS_GATEWAY_PORT=${this.redisPort}
       ${line}`,
     );
   }

@@ -49,7 +49,7 @@ describe('the address of dkvs cluster', { skip: missingTool('redis-cli') }, () =
   });
 
   it('can be set, and turned off', async () => {
-    const first = await start(`--nodes 1 --standalone-port ${port + 5}`);
+    const first = await start(`--nodes 1 --gateway-port ${port + 5}`);
     assert.equal(await operator.run(`redis-cli -p ${port + 5} incr n`), '1\n');
     await first.end('SIGINT');
     const second = await start('--standalone-port off');
@@ -61,7 +61,7 @@ describe('the address of dkvs cluster', { skip: missingTool('redis-cli') }, () =
     const other = createServer().listen(port + 98, '127.0.0.1');
     t.after(() => other.close());
     await once(other, 'listening');
-    for (const flags of ['', `--standalone-port ${port}`]) {
+    for (const flags of ['', `--gateway-port ${port}`]) {
       const cluster = await start(`--nodes 1 ${flags}`);
       assert.match(cluster.stderr, /port \d+ is already in use, so the cluster runs without/);
       assert.doesNotMatch(cluster.stdout, /redis:/);
