@@ -68,7 +68,7 @@ export class LocalCluster {
 
   /** Restarts the killed node, and waits until it follows the leader. */
   async restartNodes(): Promise<void> {
-    while (!this.hasEnded && !this.printed.includes('USR2')) await sleep(POLL_MS);
+    while (!this.hasEnded && !this.printed.includes('To restart it')) await sleep(POLL_MS);
     process.kill(this.pid, 'SIGUSR2');
     await this.leader();
   }

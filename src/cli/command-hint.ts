@@ -24,6 +24,7 @@ const SYNONYMS: ReadonlyMap<string, string> = new Map([
 /** What people type to control a local cluster, with its action of `dkvs cluster`. */
 const CLUSTER_ACTIONS: ReadonlyMap<string, string> = new Map([
   ...['stop', 'kill', 'restart', 'replace'].map((word) => [word, word] as const),
+  ...['freeze', 'continue', 'cut-off', 'reconnect'].map((word) => [word, word] as const),
   ['down', 'stop'],
 ]);
 

@@ -80,9 +80,9 @@ export const clusterOptions: readonly OptionSpec[] = [
 const clusterCommand: CliCommand = {
   name: 'cluster',
   group: 'cluster',
-  summary: 'Runs a local cluster, and kills, restarts or replaces its nodes.',
+  summary: 'Runs a local cluster, and breaks or repairs its nodes.',
   usage:
-    '[start | stop [NAME] | kill NAME | restart NAME | replace NAME] [--background] [--nodes 1|3|5|7] [--port PORT] [--data DIR] [--gateway-port PORT|off] [--reads log|index|stale] [--tls] [--http]',
+    '[start | stop [NAME] | kill|restart|freeze|continue|cut-off|reconnect|replace NAME] [--background] [--nodes 1|3|5|7] [--port PORT] [--data DIR] [--gateway-port PORT|off] [--reads log|index|stale] [--tls] [--http]',
   description: [
     'Starts one process per node on loopback, and shows their states and warnings until Ctrl-C.',
     'The data is kept. Log files are in DIR/logs, with at most 2 MiB per node.',
@@ -90,7 +90,9 @@ const clusterCommand: CliCommand = {
     'If that port is in use, the cluster warns and runs without it.',
     'The other actions control the cluster that runs with the same --data, and return when done.',
     '"stop" ends the cluster or one node cleanly, and "kill" ends a node with SIGKILL. "restart" starts',
-    'a node, after stopping it if it runs. For these three, the NAME "leader" means the current leader.',
+    'a node, after stopping it if it runs. "freeze" suspends a node, with its connections open, until',
+    '"continue". "cut-off" separates a node from the other nodes, but not from clients, until',
+    '"reconnect". For all these, the NAME "leader" means the current leader.',
     '"replace" gives a node whose data directory is lost a new copy of the data.',
     'If the cluster has users, --user names one who may see the state of the nodes, or replace one.',
   ],
@@ -99,6 +101,7 @@ const clusterCommand: CliCommand = {
     'dkvs cluster --background --nodes 5 --port 8001 --data /tmp/five',
     'dkvs cluster kill leader',
     'dkvs cluster restart n1',
+    'dkvs cluster cut-off leader',
     'dkvs cluster stop',
   ],
   options: [...clusterOptions, ...loginOptions],

@@ -11,7 +11,7 @@ export interface StartedCluster {
   readonly members: readonly MemberAddress[];
   readonly directory: string;
   /** Null if it is unknown. */
-  readonly leader: (MemberAddress & { readonly pid: number | null }) | null;
+  readonly leader: MemberAddress | null;
   readonly survivesFailure: boolean;
   readonly gateway: { readonly url: string; readonly port: number } | null;
   readonly pageUrl: string | null;
@@ -29,17 +29,17 @@ export function greeting(cluster: StartedCluster, io: Io): readonly string[] {
     [`DKVS: ${nodes} at ${members.map(formatAddress).join(' ')}, data in ${directory}`],
     pageUrl && ['  Watch it in a browser, and see what happens when nodes fail:', `    ${pageUrl}`],
     gateway && [
-      `  Give Redis programs this URL${survivesFailure ? ', which works whichever node fails' : ''}:`,
+      `  Give Redis programs the gateway's URL${survivesFailure ? ', which works whichever node fails' : ''}:`,
       `    ${gateway.url}`,
     ],
     [
       isInBackground ? '  Try it:' : '  Try it from another terminal, in the same folder:',
       ...examples(cluster, io).map((line) => `    ${line}`),
     ],
-    leader?.pid &&
+    leader &&
       survivesFailure && [
         `  To see a failover, kill the leader: ${control(`kill ${leader.name}`)}`,
-        `    or with a signal: kill -9 ${leader.pid}`,
+        '    In place of kill, you can also use freeze or cut-off.',
       ],
     [
       `  Log files are in ${logFolder(directory)}.`,

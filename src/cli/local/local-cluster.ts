@@ -48,9 +48,8 @@ const FIRST_LEADER_LOOK_MS = 50;
 const SERVING_MS = 60_000;
 /** After Ctrl-C, the gateway gets this long to finish its commands before the nodes stop. */
 const GATEWAY_STOP_MS = 500;
-/** Restarts the nodes that are down. A key can't do that: a background job that reads its terminal
- *  stops. */
-const RESTART_SIGNAL = 'USR2';
+/** Restarts the nodes that are down, for scripts that have only the process id. */
+const RESTART_SIGNAL = 'SIGUSR2';
 
 export interface LocalClusterOptions {
   readonly members: readonly MemberAddress[];
@@ -203,7 +202,7 @@ export class LocalCluster {
       await this.supervisor.stopAll();
       this.oneAddress?.close();
       this.logs.close();
-      process.off(`SIG${RESTART_SIGNAL}`, this.restartNodes);
+      process.off(RESTART_SIGNAL, this.restartNodes);
       release();
       this.announcement?.withdraw();
     }
@@ -264,7 +263,8 @@ export class LocalCluster {
       throw new CliError(ExitCode.Unavailable, 'the cluster is still starting', hint);
     }
     const node = await this.nodes.act(action, name);
-    if (action === 'restart') this.panel.say(doneText(action, node));
+    // `nodeEnded` reports the end of a node.
+    if (action !== 'kill' && action !== 'stop') this.panel.say(doneText(action, node));
     return node;
   };
 
@@ -329,7 +329,7 @@ export class LocalCluster {
     const started = {
       members: supervisor.members,
       directory: this.directory,
-      leader: leader && { ...leader, pid: supervisor.pid(leader.name) },
+      leader,
       survivesFailure: this.lost.spare > 0,
       gateway: oneAddress && { url: redisUrl!, port: oneAddress.port },
       pageUrl: this.page?.url ?? null,
@@ -374,9 +374,10 @@ export class LocalCluster {
       const line = `${start}${paint(this.io, this.io.stdout, 'red', 'down')}  ${reason}`;
       return { name, eventText: `${start}down`, line };
     }
-    const reply = await ask(this.client, address, LOOK_MS);
+    const reply = this.supervisor.isFrozen(name) ? '' : await ask(this.client, address, LOOK_MS);
     if (typeof reply === 'string') {
-      const text = isAccessError(reply) ? 'runs; to see its state, use --user' : 'no answer';
+      const silence = this.supervisor.isFrozen(name) ? 'frozen' : 'no answer';
+      const text = isAccessError(reply) ? 'runs; to see its state, use --user' : silence;
       return {
         name,
         eventText: start + text,
@@ -387,10 +388,11 @@ export class LocalCluster {
     const role = status.role.padEnd(9);
     const painted = status.role === 'leader' ? paint(this.io, this.io.stdout, 'green', role) : role;
     const pid = this.supervisor.pid(name) ?? '-';
+    const fault = this.supervisor.isCutOff(name) ? '  cut off' : '';
     return {
       name,
-      eventText: `${start}${status.role}  term ${status.term}`,
-      line: `${start}${painted}  ${progressText(status)}  pid ${pid}`,
+      eventText: `${start}${status.role}  term ${status.term}${fault}`,
+      line: `${start}${painted}  ${progressText(status)}  pid ${pid}${fault}`,
     };
   }
 
@@ -457,12 +459,10 @@ export class LocalCluster {
 
   /** Until the first offer, the signal ends this process as usual, which nodemon relies on. */
   private offerRestart(name: string): void {
-    const signal = `SIG${RESTART_SIGNAL}` as const;
-    if (!process.listeners(signal).includes(this.restartNodes))
-      process.on(signal, this.restartNodes);
+    if (!process.listeners(RESTART_SIGNAL).includes(this.restartNodes))
+      process.on(RESTART_SIGNAL, this.restartNodes);
     const button = this.page === null ? '' : 'press Start in the live page, or ';
     this.panel.say(`  To restart it, ${button}run: ${this.commandTo(`restart ${name}`)}`);
-    this.panel.say(`    or with a signal: kill -${RESTART_SIGNAL} ${process.pid}`);
   }
 
   private readonly restartNodes = (): void => {

@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { listed } from '../../base/texts.ts';
 import type { Client } from '../../client/client.ts';
 import {
   ASK_MS,
@@ -23,13 +24,33 @@ const DONE: Readonly<Record<Action, string>> = {
   stop: 'has stopped',
   restart: 'has restarted',
   replace: 'was replaced, and has the data again',
+  freeze: 'is frozen',
+  continue: 'runs again',
+  'cut-off': 'is cut off from the other nodes',
+  reconnect: 'is reconnected',
+};
+
+/** The supervisor's method for each action on a running node. */
+const METHODS = {
+  kill: 'kill',
+  stop: 'stop',
+  freeze: 'freeze',
+  continue: 'thaw',
+  'cut-off': 'cutOff',
+  reconnect: 'reconnect',
+} as const satisfies Partial<Record<Action, keyof Supervisor>>;
+
+/** The actions that end a fault: the fault's name, and the supervisor's test for it. */
+const REMEDIES: Partial<Record<Action, readonly [string, 'isFrozen' | 'isCutOff']>> = {
+  continue: ['frozen', 'isFrozen'],
+  reconnect: ['cut off', 'isCutOff'],
 };
 
 /** @param name null for the whole cluster */
 export const doneText = (action: Action, name: string | null): string =>
   `${name ?? 'The cluster'} ${DONE[action]}.`;
 
-/** Kills, stops and restarts the nodes of a local cluster for commands from another terminal. */
+/** Acts on the nodes of a local cluster, for commands from another terminal. */
 export class NodeControl {
   private readonly supervisor: Supervisor;
   private readonly lost: LostNodes;
@@ -57,9 +78,30 @@ export class NodeControl {
       throw new CliError(ExitCode.Other, `${name} is ${state}`, 'wait until that is done');
     }
     if (action === 'restart') await this.restart(name);
-    else if (supervisor.isRunning(name)) await supervisor[action](name);
-    else throw new CliError(ExitCode.Other, `${name} is down already`);
+    else {
+      this.checkPossible(action, name);
+      await supervisor[METHODS[action]](name);
+    }
     return name;
+  }
+
+  /** @throws CliError if the node is down, or lacks the fault that the action would end */
+  private checkPossible(action: keyof typeof METHODS, name: string): void {
+    const { supervisor } = this;
+    if (!supervisor.isRunning(name)) {
+      if (action === 'kill' || action === 'stop')
+        throw new CliError(ExitCode.Other, `${name} is down already`);
+      const hint = `to start it: dkvs cluster restart ${name}`;
+      throw new CliError(ExitCode.Other, `${name} is down`, hint);
+    }
+    const remedy = REMEDIES[action];
+    if (remedy === undefined) return;
+    // After a failover, `reconnect leader` names the wrong node, and must not seem to succeed.
+    const [fault, has] = remedy;
+    const faulty = supervisor.names.filter((one) => supervisor[has](one));
+    if (faulty.includes(name)) return;
+    const hint = `${listed(faulty)} ${faulty.length === 1 ? 'is' : 'are'} ${fault}`;
+    throw new CliError(ExitCode.Other, `${name} isn't ${fault}`, faulty.length > 0 ? hint : '');
   }
 
   /** After this, no node is started. */

@@ -21,7 +21,16 @@ const NODE_HEADER = 'dkvs-node';
 /** A cluster that hasn't accepted a request after this long is taken to be suspended. */
 const ACCEPT_MS = 10_000;
 
-export const ACTIONS = ['kill', 'restart', 'replace', 'stop'] as const;
+export const ACTIONS = [
+  'kill',
+  'restart',
+  'replace',
+  'stop',
+  'freeze',
+  'continue',
+  'cut-off',
+  'reconnect',
+] as const;
 export type Action = (typeof ACTIONS)[number];
 
 /** The tokens of this process's clusters. Without /proc, `isRunning` doesn't recognize its own process. */

@@ -219,6 +219,15 @@ export class Supervisor {
     node.child.stdin.write(`${isCutOff ? CUT_OFF : CONNECT}\n`);
   }
 
+  /** Whether `freeze` has suspended the node. It may be cut off as well. */
+  isFrozen(name: string): boolean {
+    return this.conditionOf(name) === 'frozen';
+  }
+
+  isCutOff(name: string): boolean {
+    return this.nodes.get(name)?.isCutOff === true;
+  }
+
   /** Whether the node was stopped, frozen or cut off; null if it runs normally. */
   conditionOf(name: string): LocalCondition | null {
     const node = this.nodes.get(name);

@@ -32,8 +32,8 @@ function slowVoteHints({ details, status }: MemberReport): readonly string[] {
 export function peerPortHint(reports: readonly MemberReport[]): string | null {
   const simulated = reports.filter(({ details }) => details?.simulatedPartition === true);
   if (simulated.length > 0) {
-    const names = listed(simulated.map(({ status }) => status.name ?? status.address));
-    return `The live page has cut off ${names}. Press Reconnect there.`;
+    const names = simulated.map(({ status }) => status.name ?? status.address);
+    return `A simulated partition cuts off ${listed(names)}. Press Reconnect in the live page, or run "dkvs cluster reconnect ${names[0]}".`;
   }
   // These problems already explain why a node lacks connections.
   const causes = ['files-missing', 'certificate-server-only'];

@@ -94,7 +94,7 @@ export interface StatusDetails {
   readonly unreachedVoters?: readonly string[] | null;
   /** Why its handshakes with those voters fail, as sentences. */
   readonly peerRefusals?: readonly string[] | null;
-  /** Whether the live page has cut the member off from the others. */
+  /** Whether `dkvs cluster` has cut the member off from the others. */
   readonly simulatedPartition?: boolean | null;
   readonly peerPort: number | null;
   /** The address that clients are told, if the member announces one. */

@@ -17,6 +17,8 @@ describe('a mistaken command for a local cluster', () => {
     ['restart n1', /run `dkvs cluster restart n1`/],
     ['start n2', /run `dkvs cluster restart n2`/],
     ['kill leader', /run `dkvs cluster kill leader`/],
+    ['freeze n1', /run `dkvs cluster freeze n1`/],
+    ['cluster cutoff n1', /did you mean `cut-off`/],
     ['replace', /run `dkvs cluster replace NAME`/],
     ['start', /did you mean `cluster`/],
     ['cluster restrat n1', /did you mean `restart`/],

@@ -76,6 +76,39 @@ test('a script starts a cluster in the background, breaks it by name, and stops 
   assert.ok(!existsSync(user.path('')));
 });
 
+for (const [fault, remedy, state] of [
+  ['freeze', 'continue', 'frozen'],
+  ['cut-off', 'reconnect', 'cut off'],
+] as const) {
+  test(`${fault} takes the leader out of service until ${remedy}, and the gateway serves`, async (t) => {
+    const user = await LocalUser.create(t);
+    await user.start();
+    assert.match(await user.run(`dkvs cluster ${fault} leader`), new RegExp(`^n1 is ${state}`));
+    await user.shows(state, ['n1']);
+    await user.shows('leader', ['n2', 'n3']);
+    assert.equal(await ask(user.redisPort, 'INCR visits'), ':1\r\n');
+    assert.match(
+      await user.run(`dkvs cluster ${remedy} leader`, 1),
+      new RegExp(`n[23] isn't ${state}\n +n1 is ${state}\n`),
+    );
+    await user.run(`dkvs cluster ${remedy} n1`);
+    await until(
+      async () => /follower(?!.*cut off)/.test(user.rowOf('n1')!),
+      () => 'n1 to follow',
+    );
+    // Without this follower, a write needs n1.
+    const follower = await user.shows('follower', ['n2', 'n3']);
+    await user.run(`dkvs cluster kill ${follower}`);
+    await until(
+      async () => (await ask(user.redisPort, 'SET again 1')) === '+OK\r\n',
+      () => 'a majority with n1',
+    );
+    assert.match(await user.run(`dkvs cluster ${fault} ${follower}`, 1), /is down\n.*restart/);
+    await user.run(`dkvs cluster ${fault} n1`);
+    await user.stop();
+  });
+}
+
 test('a start in the background reports its failure, and leaves nothing running', async (t) => {
   const user = await LocalUser.create(t);
   const blocker = createServer().listen(user.port + 1, '127.0.0.1');

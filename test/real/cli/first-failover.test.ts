@@ -4,11 +4,11 @@ import { until } from '../../until.ts';
 import { Operator } from '../operator.ts';
 import { STEADY_MS } from '../timing.ts';
 
-for (const [way, kill, reason, restart] of [
-  ['commands', /kill the leader: (.*)\n/, 'on request', /To restart it, run: (.*)\n/],
-  ['signals', /(kill -9 .*)\n/, 'by SIGKILL', /(kill -USR2 .*)\n/],
+for (const [way, reason] of [
+  ['the printed commands', 'on request'],
+  ['signals', 'by SIGKILL'],
 ] as const) {
-  test(`the ${way} that dkvs cluster prints kill the leader and restart it, with its data`, async (t) => {
+  test(`${way} kill the leader of dkvs cluster and restart it, with its data`, async (t) => {
     const operator = await Operator.create();
     t.after(() => operator.close());
     const dkvs = (line: string, node: number) =>
@@ -21,19 +21,29 @@ for (const [way, kill, reason, restart] of [
       await cluster.prints(command);
       await operator.run(command.exec(cluster.stdout)![1]!);
     }
+    async function kill(): Promise<void> {
+      if (way !== 'signals') return await runPrinted(/kill the leader: (.*)\n/);
+      const [, pid] = /process_id:(\d+)/.exec(await dkvs('info server', 0))!;
+      process.kill(Number(pid), 'SIGKILL');
+    }
+    async function restart(): Promise<void> {
+      if (way === 'signals') cluster.process.kill('SIGUSR2');
+      else await runPrinted(/To restart it, run: (.*)\n/);
+    }
     await cluster.prints(/Ctrl-C/);
     await dkvs('set greeting hello', 0);
-    await runPrinted(kill);
+    await kill();
     await cluster.prints(new RegExp(`n1 has ended: killed ${reason}.*n[23] +\\S+ +leader`, 's'));
     assert.match(await dkvs('getset greeting again', 1), /hello/);
-    await runPrinted(restart);
+    await restart();
     await cluster.prints(/n1 has ended.*n1 +\S+ +follower/s);
     // A repetition must not end the cluster.
-    await runPrinted(restart);
+    await restart();
     await until(
       async () => /again/.test(await dkvs('mget greeting --reads stale', 0)),
       () => 'n1 to catch up',
     );
     assert.ok(!cluster.hasEnded);
+    assert.doesNotMatch(cluster.stdout, /signal|kill -/);
   });
 }

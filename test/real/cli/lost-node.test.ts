@@ -48,8 +48,9 @@ test('a local cluster serves without a deleted node, and replaces it only when a
 test('a node whose directory was moved away is restarted only when the directory is back', async (t) => {
   const user = await LocalUser.create(t);
   await user.start();
-  await user.run(await user.printed(/kill -9 \d+/));
-  const restart = await user.printed(/kill -USR2 \d+/);
+  await user.run('dkvs cluster kill n1');
+  await user.printed(/To restart it/);
+  const restart = `kill -USR2 ${user.cluster.process.pid}`;
   renameSync(user.path('n1'), user.path('moved'));
   await user.printed(/n1 IS DOWN/);
   await user.run(restart);
