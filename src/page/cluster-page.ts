@@ -7,6 +7,7 @@ import { Tour } from './state/tour.ts';
 import { showCharts } from './views/charts.ts';
 import { byId, setText } from './views/dom.ts';
 import { showEvents } from './views/event-list.ts';
+import { showGateway } from './views/gateway-row.ts';
 import { showHeadline } from './views/headline.ts';
 import { NodeList } from './views/node-list.ts';
 import { actionTexts } from './views/node-row.ts';
@@ -34,6 +35,7 @@ function show(cluster: LiveCluster): void {
   latest = cluster;
   setConnected(true);
   showHeadline(cluster);
+  showGateway(cluster);
   nodes.update(cluster, nowMs);
   minute.add(cluster, nowMs);
   showEvents(events.compare(cluster, nowMs));
@@ -130,6 +132,10 @@ setInterval(() => {
 for (const id of ['to-data', 'see-data']) byId<HTMLAnchorElement>(id).hash = location.hash;
 reloadOnNewToken();
 openPrompt(run);
-offerTraffic(server, () => isConnected);
+offerTraffic(
+  server,
+  () => isConnected,
+  () => latest?.gateway !== undefined,
+);
 server.follow(show, () => setConnected(false)).then(showRefusal);
 showSlowest();

@@ -4,10 +4,21 @@ import type { Problem } from '../protocol/status.ts';
 export interface LiveCluster {
   /** The nodes, sorted by name. */
   readonly nodes: readonly LiveNode[];
+  /** Present only for a local cluster that has a gateway. */
+  readonly gateway?: LiveGateway;
   /** Whether the page may act on the nodes: only for a local cluster, and with the token of its link. */
   readonly canAct: boolean;
   /** Present if the page could act, but the visitor's link has no valid token. */
   readonly needsToken?: true;
+}
+
+export interface LiveGateway {
+  /** The URL for Redis programs. */
+  readonly url: string;
+  /** The name of the node that gets the commands; null while the gateway knows no leader. */
+  readonly leader: string | null;
+  /** Whether a follower forwards the commands to that node. */
+  readonly isForwarded: boolean;
 }
 
 /** Whether a node runs, or why not. `frozen`, `cut-off` and `stopped` are results of the page's own
@@ -19,6 +30,8 @@ export interface LiveNode {
   readonly name: string;
   readonly address: string;
   readonly condition: LiveCondition;
+  /** Present if the node is `stopped` because of SIGKILL. */
+  readonly wasKilled?: true;
   /** Why the node doesn't answer, as a sentence for an operator; null if it answers. */
   readonly trouble: string | null;
   readonly role: 'leader' | 'follower' | 'candidate' | null;
@@ -70,6 +83,12 @@ export interface CommandReply {
   /** Whether the command is one that can change data. */
   readonly isWrite: boolean;
 }
+
+/** The reply to `POST /gateway/command`. It has a text only if the command has failed. */
+export type TrafficReply = Pick<CommandReply, 'text' | 'outcome' | 'strings'>;
+
+/** An event in the response to `POST /gateway/subscribe`: the reply to SUBSCRIBE, or a message. */
+export type SubscriberEvent = { readonly reply: TrafficReply } | { readonly message: string };
 
 /** What the page can do to a node: `POST /nodes/NAME/ACTION`. An error is answered as plain text. */
 export type NodeAction =

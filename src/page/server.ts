@@ -1,6 +1,13 @@
 import type { Explanation } from '../protocol/explain.ts';
 import type { TOKEN_HEADER } from './delivery.ts';
-import type { CommandReply, LiveCluster, NodeAction, PastEvent } from './live-cluster.ts';
+import type {
+  CommandReply,
+  LiveCluster,
+  NodeAction,
+  PastEvent,
+  SubscriberEvent,
+  TrafficReply,
+} from './live-cluster.ts';
 
 const RETRY_MS = 500;
 /**
@@ -60,18 +67,15 @@ export class Server {
       signal: silence.signal,
     });
     if (response.status === 401) return 'refused';
-    if (!response.ok || response.body === null) throw new Error(await errorOf(response));
-    const parser = new EventStreamParser();
-    const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
-    for (;;) {
-      const { done, value } = await reader.read();
+    for await (const events of eventsIn(response)) {
       clearTimeout(timer);
-      if (done) return 'ended';
       timer = setTimeout(() => silence.abort(), SILENT_MS);
       // If several states arrive at once, as after a pause, only the newest is shown.
-      const newest = parser.push(value).at(-1);
+      const newest = events.at(-1);
       if (newest !== undefined) onCluster(JSON.parse(newest));
     }
+    clearTimeout(timer);
+    return 'ended';
   }
 
   /** The slowest recent commands, the slowest first. */
@@ -93,10 +97,34 @@ export class Server {
    * Runs a command. The promise never rejects.
    * @param keepalive whether the request outlives the page
    */
-  async command(line: string, keepalive = false): Promise<CommandReply> {
+  command(line: string, keepalive = false): Promise<CommandReply> {
+    return this.run('command', line, keepalive);
+  }
+
+  /** Runs a command on a plain connection to the gateway. The promise never rejects. */
+  gatewayCommand(line: string): Promise<TrafficReply> {
+    return this.run('gateway/command', line, false);
+  }
+
+  /** Subscribes through the gateway. Resolves when the connection has ended, and never rejects. */
+  async subscribe(
+    channel: string,
+    onEvent: (event: SubscriberEvent) => void,
+    signal: AbortSignal,
+  ): Promise<void> {
+    try {
+      const init = { method: 'POST', headers: this.headers, body: channel, signal };
+      for await (const events of eventsIn(await fetch(at('gateway/subscribe'), init)))
+        for (const data of events) onEvent(JSON.parse(data));
+    } catch (error) {
+      if (!signal.aborted) console.info('The subscription ended:', error);
+    }
+  }
+
+  private async run(path: string, line: string, keepalive: boolean): Promise<CommandReply> {
     const unparsed = { words: [], strings: [], isWrite: true };
     try {
-      const response = await this.post('command', line, keepalive);
+      const response = await this.post(path, line, keepalive);
       if (response.ok) return await response.json();
       const outcome = response.status < 500 ? 'error' : 'unknown';
       return { ...unparsed, outcome, text: await errorOf(response) };
@@ -123,6 +151,15 @@ export class Server {
 export async function errorOf(response: Response): Promise<string> {
   const text = (await response.text()).trim();
   return text === '' ? `The server answered ${response.status}.` : text;
+}
+
+/** For each piece of a stream of server-sent events, the data of the events that it completes. */
+async function* eventsIn(response: Response): AsyncGenerator<readonly string[]> {
+  if (!response.ok || response.body === null) throw new Error(await errorOf(response));
+  const parser = new EventStreamParser();
+  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+  for (let piece = await reader.read(); !piece.done; piece = await reader.read())
+    yield parser.push(piece.value);
 }
 
 /** Splits a stream of server-sent events, which arrives in pieces, into the data of the events. */

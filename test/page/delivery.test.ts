@@ -23,10 +23,10 @@ describe('the files of the page', () => {
     assert.deepEqual(listed.sort(), [...needed].sort());
   });
 
-  it('are smaller than 60 KB for the cluster, and 150 KB with the data page', () => {
+  it('are smaller than 70 KB for the cluster, and 150 KB with the data page', () => {
     const sizeOf = (files: typeof pageFiles) =>
       files.reduce((sum, { file }) => sum + statSync(join(ROOT, file)).size, 0);
-    assert.ok(sizeOf(clusterPageFiles) < 60 * 1024, `${sizeOf(clusterPageFiles)} bytes`);
+    assert.ok(sizeOf(clusterPageFiles) < 70 * 1024, `${sizeOf(clusterPageFiles)} bytes`);
     assert.ok(sizeOf(pageFiles) < 150 * 1024, `${sizeOf(pageFiles)} bytes`);
   });
 

@@ -41,6 +41,11 @@ describe('the summary', () => {
   const cases: readonly (readonly [LiveCluster, string | null, string])[] = [
     [calm, 'n2', 'All 3 nodes work. Any one of them may fail.'],
     [election, null, 'n2 is stopped. The others are electing a leader.'],
+    [
+      clusterOf(node('n1'), { ...down('n2', 'stopped'), wasKilled: true }, node('n3')),
+      null,
+      'n2 was killed. The others are electing a leader.',
+    ],
     [elected, 'n3', 'n2 is stopped. Writes go on, but no other node may fail.'],
     [fullDisk, 'n2', 'n1 is out of disk space. Writes go on, but no other node may fail.'],
     [

@@ -12,6 +12,7 @@ import { type LocalTls, localTls, NO_TLS } from '../../host/tls/local-certificat
 import { isAccessError } from '../../protocol/access-errors.ts';
 import { ListenError } from '../../server/gateway/gateway-listeners.ts';
 import type { OpenGateway } from '../../server/gateway/open-gateway.ts';
+import type { LocalGateway } from '../../server/http/site.ts';
 import type { MemberAddress } from '../../server/settings/member-addresses.ts';
 import { localPeerSecret, NO_OTHER_SECRETS } from '../../server/settings/peer-secret.ts';
 import { secureClient } from '../connect.ts';
@@ -144,7 +145,12 @@ export class LocalCluster {
     this.page = await openLocalPage(
       port,
       this.directory,
-      { supervisor: this.supervisor, lost: this.lost, replace: (name) => this.replace(name, null) },
+      {
+        supervisor: this.supervisor,
+        lost: this.lost,
+        gateway: () => this.gatewayOfPage,
+        replace: (name) => this.replace(name, null),
+      },
       this.tls.client,
       this.client,
     );
@@ -271,6 +277,16 @@ export class LocalCluster {
   private get redisUrl(): string | null {
     const scheme = this.tls.authority === null ? 'redis' : 'rediss';
     return this.oneAddress && `${scheme}://${HOST}:${this.oneAddress.port}`;
+  }
+
+  private get gatewayOfPage(): LocalGateway | undefined {
+    const { oneAddress, redisUrl: url } = this;
+    if (oneAddress === null || url === null) return undefined;
+    const state = () => {
+      const { isForwarded, leader } = oneAddress.gateway.stats;
+      return { url, leader, isForwarded };
+    };
+    return { address: { host: HOST, port: oneAddress.port }, state };
   }
 
   private get places(): readonly string[] {

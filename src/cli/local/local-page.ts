@@ -18,7 +18,7 @@ import type { ClientTls } from '../../host/tls/settings.ts';
 import type { NodeAction } from '../../page/live-cluster.ts';
 import { isAccessError } from '../../protocol/access-errors.ts';
 import { type HttpServer, listenHttp } from '../../server/http/http-server.ts';
-import type { LocalCluster, Site } from '../../server/http/site.ts';
+import type { LocalCluster, LocalGateway, Site } from '../../server/http/site.ts';
 import { runTypedLine } from '../prompt/typed-line.ts';
 import { portProblem } from './local-ports.ts';
 import type { LostNodes } from './lost-nodes.ts';
@@ -73,10 +73,12 @@ const methods = {
   connect: 'reconnect',
 } as const satisfies Record<Exclude<NodeAction, 'replace'>, keyof Supervisor>;
 
-/** The nodes that the page controls. */
+/** The nodes that the page controls, and their gateway. */
 export interface PageNodes {
   readonly supervisor: Supervisor;
   readonly lost: LostNodes;
+  /** Undefined until the gateway is open, and if there is none. */
+  gateway(): LocalGateway | undefined;
   /** @throws CliError */
   replace(name: string): Promise<void>;
 }
@@ -94,8 +96,15 @@ function tokenIn(directory: string): string {
 }
 
 /** Gives the live page control over the nodes of a local cluster. */
-const localNodes = ({ supervisor, lost, replace }: PageNodes, token: string): LocalCluster => ({
+const localNodes = (
+  { supervisor, lost, gateway, replace }: PageNodes,
+  token: string,
+): LocalCluster => ({
   token,
+  get gateway() {
+    return gateway();
+  },
+  wasKilled: (name) => supervisor.wasKilled(name),
   conditionOf: (name) => (lost.names.includes(name) ? 'lost' : supervisor.conditionOf(name)),
   async act(name, action) {
     if (action === 'replace') {

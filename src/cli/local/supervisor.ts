@@ -74,6 +74,8 @@ const LAST_LINES = 20;
 export class Supervisor {
   private readonly options: SupervisorOptions;
   private readonly nodes: Map<string, NodeProcess> = new Map();
+  /** The signal that has ended each node's last process; null after an exit. */
+  private readonly lastSignals: Map<string, string | null> = new Map();
 
   constructor(options: SupervisorOptions) {
     this.options = options;
@@ -115,6 +117,11 @@ export class Supervisor {
 
   isRunning(name: string): boolean {
     return this.nodes.has(name);
+  }
+
+  /** Whether the node is down because of SIGKILL. */
+  wasKilled(name: string): boolean {
+    return !this.isRunning(name) && this.lastSignals.get(name) === 'SIGKILL';
   }
 
   /** The process id of a node, or null if it isn't running. */
@@ -289,6 +296,7 @@ export class Supervisor {
       exited: new Promise((resolve) => {
         const ended = (code: number | null, signal: string | null) => {
           if (!this.nodes.delete(name)) return;
+          this.lastSignals.set(name, signal);
           node.thaw?.();
           const exit = { code, signal, wanted: node.wanted, lastLines };
           this.options.onExit?.(name, exit);

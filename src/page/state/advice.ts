@@ -12,7 +12,7 @@ export function adviceFor(node: LiveNode, behind: number, canAct: boolean): Advi
   switch (node.condition) {
     case 'stopped':
       return {
-        meaning: 'Its process was killed. Every write that it has acknowledged is on its disk.',
+        meaning: `Its process ${node.wasKilled ? 'was killed' : 'has ended'}. Every write that it has acknowledged is on its disk.`,
         todo: 'Start it. It catches up by itself.',
       };
     case 'lost':

@@ -113,7 +113,8 @@ function changesOf(before: LiveNode, node: LiveNode): readonly Omit<ClusterEvent
   // A stopped node doesn't answer while it starts again. That isn't reported as a failure.
   const isStarting = before.condition !== 'runs' && node.condition === 'unreachable';
   if (before.condition !== node.condition && !isStarting) {
-    add(node.condition === 'runs' ? 'recovery' : 'trouble', changes[node.condition]);
+    const words = node.wasKilled ? 'was killed' : changes[node.condition];
+    add(node.condition === 'runs' ? 'recovery' : 'trouble', words);
   }
   if (node.role === 'candidate' && (before.role !== 'candidate' || before.term !== node.term)) {
     // STATUS also calls a node a candidate during a pre-vote, which doesn't raise its term.

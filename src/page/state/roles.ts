@@ -29,6 +29,7 @@ const conditions = {
 
 /** Why a node can't help to store a write; null if it can. */
 export function defectOf(node: LiveNode): string | null {
+  if (node.wasKilled) return 'killed';
   if (node.condition !== 'runs') return conditions[node.condition];
   if (node.problems.some(({ code }) => code === 'files-missing')) return 'without its files';
   if (node.storage === 'full') return 'out of disk space';

@@ -56,7 +56,7 @@ function workOf(cluster: LiveCluster): Summary {
   return { leader, text, tone: 'good' };
 }
 
-/** Describes the nodes that have a problem, as in `n1 is stopped. n2 and n3 are frozen.` */
+/** Describes the nodes that have a problem, as in `n1 was killed. n2 and n3 are frozen.` */
 function defectsOf(nodes: readonly LiveNode[]): string {
   const byDefect = new Map<string, string[]>();
   for (const node of nodes) {
@@ -65,8 +65,9 @@ function defectsOf(nodes: readonly LiveNode[]): string {
     byDefect.set(defect, [...(byDefect.get(defect) ?? []), node.name]);
   }
   return [...byDefect]
-    .map(
-      ([defect, names]) => `${formatList(names)} ${names.length === 1 ? 'is' : 'are'} ${defect}.`,
-    )
+    .map(([defect, names]) => {
+      const [one, several] = defect === 'killed' ? ['was', 'were'] : ['is', 'are'];
+      return `${formatList(names)} ${names.length === 1 ? one : several} ${defect}.`;
+    })
     .join(' ');
 }

@@ -23,6 +23,7 @@ export class NodeList {
     for (const node of cluster.nodes) if (node.log !== null) this.logs.set(node.name, node.log);
     for (const node of cluster.nodes) this.rows.get(node.name)!.update(cluster, node);
     this.link(cluster);
+    this.route(cluster);
     this.tapes.update(this.logs, nowMs);
     const entries = this.tapes.entriesPerCell;
     setText(
@@ -72,6 +73,17 @@ export class NodeList {
       classList.toggle('linked', isLinked[i]!);
       classList.toggle('link-up', first >= 0 && i > first && i <= last);
       classList.toggle('link-down', first >= 0 && i >= first && i < last);
+    });
+  }
+
+  /** Draws the arrow from the gateway to the node that gets its commands. */
+  private route({ gateway, nodes }: LiveCluster): void {
+    const end = nodes.findIndex(({ name }) => name === gateway?.leader);
+    byId('gateway').classList.toggle('routed', end >= 0);
+    nodes.forEach((node, i) => {
+      const { classList } = this.rows.get(node.name)!.element;
+      classList.toggle('route-past', i < end);
+      classList.toggle('route-end', i === end);
     });
   }
 }

@@ -1,5 +1,6 @@
-import { formatCount } from '../format.ts';
+import { formatCount, formatMs } from '../format.ts';
 import type { Server } from '../server.ts';
+import { Messages } from '../state/messages.ts';
 import { Traffic } from '../state/traffic.ts';
 import { byId, setText } from './dom.ts';
 
@@ -7,16 +8,22 @@ const LABELS = { writing: 'Stop traffic', stopping: 'Cleaning up …', ended: 'S
 
 let traffic: Traffic | null = null;
 
+const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+
 /** Attaches the button that starts and stops test traffic. */
-export function offerTraffic(server: Server, isConnected: () => boolean): void {
+export function offerTraffic(
+  server: Server,
+  isConnected: () => boolean,
+  hasGateway: () => boolean,
+): void {
   byId('toggle-traffic').addEventListener('click', () => {
     if (traffic === null || traffic.phase === 'ended') {
-      traffic = new Traffic({
-        command: (line) => server.command(line),
-        isConnected,
-        nowMs: Date.now,
-        sleep: (ms) => new Promise((resolve) => setTimeout(resolve, ms)),
-      });
+      // The cluster may be started again without its gateway, while the traffic runs.
+      const command = (line: string) =>
+        hasGateway() ? server.gatewayCommand(line) : server.command(line);
+      const subscribe = server.subscribe.bind(server);
+      const messages = hasGateway() ? new Messages({ subscribe, sleep }) : null;
+      traffic = new Traffic({ command, isConnected, nowMs: Date.now, sleep }, messages);
       void traffic.run();
     } else traffic.stop();
     showTraffic();
@@ -31,16 +38,35 @@ export function offerTraffic(server: Server, isConnected: () => boolean): void {
 
 export function showTraffic(): void {
   if (traffic === null) return;
-  const { acknowledged, checked, lost, phase, problem, refused, unknown } = traffic;
-  const counts = {
+  const { acknowledged, checked, doubled, lost, messages, problem, refused, unknown } = traffic;
+  setText(byId('toggle-traffic'), LABELS[traffic.phase]);
+  setText(byId('wait'), `Longest wait: ${formatMs(traffic.longestWaitMs)}`);
+  const writes = {
     acknowledged: acknowledged.length,
     lost: lost.size,
+    doubled: doubled.size,
     refused,
     unknown,
     'not checked yet': acknowledged.length - checked,
   };
-  const texts = Object.entries(counts).map(([name, count]) => `${formatCount(count)} ${name}`);
-  setText(byId('toggle-traffic'), LABELS[phase]);
-  setText(byId('writes'), `Writes: ${texts.join(' · ')}${problem && `. Stopped: ${problem}`}`);
-  byId('writes').className = lost.size > 0 || problem !== '' ? 'failure' : '';
+  showCounts('writes', 'Writes', writes, lost.size + doubled.size, problem);
+  byId('messages').hidden = messages === null;
+  if (messages === null) return;
+  const { missed, published, received, reconnects, repeated } = messages;
+  const counts = { published: published.length, received, missed, repeated };
+  const more = reconnects === 0 ? {} : { [`reconnect${reconnects > 1 ? 's' : ''}`]: reconnects };
+  showCounts('messages', 'Messages', { ...counts, ...more }, missed + repeated, messages.problem);
+}
+
+function showCounts(
+  id: string,
+  title: string,
+  counts: Readonly<Record<string, number>>,
+  failures: number,
+  problem: string,
+): void {
+  // A line is never broken between a number and its name.
+  const texts = Object.entries(counts).map(([name, count]) => `${formatCount(count)}\u00a0${name}`);
+  setText(byId(id), `${title}: ${texts.join(' · ')}${problem && `. Stopped: ${problem}`}`);
+  byId(id).className = failures > 0 || problem !== '' ? 'failure' : '';
 }

@@ -8,6 +8,8 @@ export const httpLimits = {
   headerBytesMax: 8 * 1024,
   headersMax: 64,
   bodyBytesMax: 64 * 1024,
+  /** A page that leaves this much of its subscriber's messages unread is disconnected. */
+  unreadBytesMax: 1024 * 1024,
   /** A request must arrive within this time. */
   requestMs: 5000,
   idleMs: 5000,

@@ -35,7 +35,7 @@ export class LiveFeed {
   private members: readonly NamedMember[];
   private round: NodeJS.Timeout | null = null;
   private late: NodeJS.Timeout | null = null;
-  /** The JSON of the nodes that was last sent to the pages. */
+  /** The JSON of the nodes and the gateway that was last sent to the pages. */
   private sent = '';
 
   constructor(site: Site, visit: Visit) {
@@ -96,16 +96,17 @@ export class LiveFeed {
       this.look();
       return;
     }
-    const nodes = JSON.stringify(this.members.map((member) => this.liveNode(member)));
-    if (nodes === this.sent) return;
-    this.sent = nodes;
+    const nodes = this.members.map((member) => this.liveNode(member));
+    const state = JSON.stringify({ nodes, gateway: this.site.local?.gateway?.state() });
+    if (state === this.sent) return;
+    this.sent = state;
     for (const [page, canAct] of this.pages) this.sendTo(page, canAct);
   }
 
   private sendTo(page: LivePage, canAct: boolean): void {
     const needsToken = !canAct && this.site.local !== null;
     const rest: Omit<LiveCluster, 'nodes'> = needsToken ? { canAct, needsToken } : { canAct };
-    page.send(`{"nodes":${this.sent},${JSON.stringify(rest).slice(1)}`);
+    page.send(`${this.sent.slice(0, -1)},${JSON.stringify(rest).slice(1)}`);
   }
 
   /**
@@ -155,6 +156,7 @@ export class LiveFeed {
         ...unknownNode,
         vote,
         trouble: CONDITION_TEXTS[condition],
+        ...(condition === 'stopped' && this.site.local?.wasKilled?.(name) && { wasKilled: true }),
       };
     }
     const lastStatus = this.watches.get(this.near(member))?.lastStatus ?? unknownNode;

@@ -3,6 +3,7 @@ import type { Client } from '../../client/client.ts';
 import { PLAYGROUND_POLICY, TOKEN_HEADER } from '../../page/delivery.ts';
 import type { NodeAction } from '../../page/live-cluster.ts';
 import { DataRoutes } from './data/data-routes.ts';
+import { gatewayHandler } from './gateway-routes.ts';
 import { httpLimits } from './limits.ts';
 import { LiveFeed } from './live-feed.ts';
 import { LivePage } from './live-page.ts';
@@ -284,6 +285,9 @@ export class Routes {
         sendJson(response, reply);
       });
     }
+    const address = local.gateway?.address;
+    const handler = address && gatewayHandler(path, address, this.visitors);
+    if (handler) return post(handler);
     const [, name, action = ''] = /^\/nodes\/([\w.-]+)\/([\w-]+)$/.exec(path) ?? [];
     const isKnown = this.site.nodes.some((node) => node.name === name);
     if (name === undefined || !isKnown || !isAction(action)) return null;

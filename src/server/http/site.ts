@@ -1,6 +1,12 @@
 import type { Client } from '../../client/client.ts';
 import type { Transport } from '../../client/transport.ts';
-import type { CommandReply, LiveCondition, NodeAction } from '../../page/live-cluster.ts';
+import type {
+  CommandReply,
+  LiveCondition,
+  LiveGateway,
+  NodeAction,
+} from '../../page/live-cluster.ts';
+import type { Address } from '../../platform/network.ts';
 
 /** What an HTTP server shows: one node and its cluster, or a local cluster. */
 export interface Site {
@@ -30,8 +36,12 @@ export interface SiteNode {
 /** What visitors with the token may do to the processes of a local cluster. */
 export interface LocalCluster {
   readonly token: string;
+  /** Absent if the cluster runs without a gateway. */
+  readonly gateway?: LocalGateway | undefined;
   /** Why this node can't work; null if its process runs normally. */
   conditionOf(name: string): LocalCondition | null;
+  /** Whether this node is down because of SIGKILL. */
+  wasKilled?(name: string): boolean;
   /**
    * Carries out a visitor's action on a node's process.
    * @throws Error with a reason for the visitor
@@ -39,6 +49,11 @@ export interface LocalCluster {
   act(name: string, action: NodeAction): Promise<void>;
   /** Runs a typed line. */
   command(client: Client, line: string): Promise<CommandReply>;
+}
+
+export interface LocalGateway {
+  readonly address: Address;
+  state(): LiveGateway;
 }
 
 export type LocalCondition = Extract<LiveCondition, 'frozen' | 'cut-off' | 'stopped' | 'lost'>;

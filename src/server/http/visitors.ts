@@ -2,7 +2,9 @@ import type { IncomingMessage } from 'node:http';
 import { Client } from '../../client/client.ts';
 import { ReplyError } from '../../client/errors.ts';
 import { DEFAULT_USER, givenLogin } from '../../client/nodes/login.ts';
-import type { Login } from '../../client/transport.ts';
+import type { Login, Transport } from '../../client/transport.ts';
+import type { Address } from '../../platform/network.ts';
+import { GatewayConnection } from './gateway-connection.ts';
 import { httpLimits } from './limits.ts';
 import { HttpError } from './reply.ts';
 import type { Site } from './site.ts';
@@ -19,6 +21,10 @@ interface Access {
 export interface Visit extends Omit<Access, 'login'> {
   /** A client with the same login in this database. */
   clientIn(database: number): Client;
+  /** The transport with the same login. */
+  readonly transport: Transport;
+  /** The connection with the same login to the site's gateway. A new one replaces a closed one. */
+  connectionTo(gateway: Address): GatewayConnection;
   /** Must be called once, when the visitor no longer needs the client. */
   release(): void;
 }
@@ -28,6 +34,8 @@ interface Entry {
   readonly access: Promise<Access>;
   /** The clients in other databases than 0, which are opened on demand. */
   readonly others: Map<number, Client>;
+  /** Opened on demand. */
+  gateway: GatewayConnection | null;
   users: number;
   isForgotten: boolean;
   readonly timer: NodeJS.Timeout;
@@ -66,7 +74,13 @@ export class Visitors {
           entry.others.set(database, this.clientWith(login, database));
         return entry.others.get(database)!;
       };
-      return { client, clientIn, user, release };
+      const transport = { ...this.site.transport, login };
+      const connectionTo = (gateway: Address) => {
+        if (entry.gateway === null || entry.gateway.isClosed)
+          entry.gateway = new GatewayConnection(transport, gateway);
+        return entry.gateway;
+      };
+      return { client, clientIn, transport, connectionTo, user, release };
     } catch (error) {
       this.forget(authorization);
       release();
@@ -101,7 +115,7 @@ export class Visitors {
         ? Promise.resolve({ client: this.clientWith(null), login, user: null })
         : this.logIn(login);
     const timer = setTimeout(() => this.forget(authorization), httpLimits.loginMs).unref();
-    const entry = { access, others: new Map(), users: 0, isForgotten: false, timer };
+    const entry = { access, others: new Map(), gateway: null, users: 0, isForgotten: false, timer };
     this.entries.set(authorization, entry);
     return entry;
   }
@@ -164,7 +178,8 @@ function closeIfUnused(entry: Entry): void {
 }
 
 /** Closes a visitor's clients. If its login was refused, the client is closed already. */
-const close = ({ access, others }: Entry): Promise<void> => {
+const close = ({ access, gateway, others }: Entry): Promise<void> => {
+  gateway?.close();
   for (const client of others.values()) client.close();
   return access.then(
     ({ client }) => client.close(),

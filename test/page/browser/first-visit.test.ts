@@ -36,7 +36,7 @@ describe('a first visit to the live page of real nodes', { skip: missingTool('ch
 
   async function countOf(name: string): Promise<number> {
     const text = (await page.textContent('#writes'))!.replaceAll(',', '');
-    return Number(new RegExp(`(\\d+) ${name}`).exec(text)![1]);
+    return Number(new RegExp(`(\\d+)\\s${name}`).exec(text)![1]);
   }
 
   async function rises(name: string): Promise<void> {
@@ -92,7 +92,8 @@ describe('a first visit to the live page of real nodes', { skip: missingTool('ch
     await rises('acknowledged');
     await killLeader();
     await page.click('#anyway');
-    await rises('refused');
+    // The gateway refuses writes, unless one may have been applied. That write waits for a majority.
+    await shows('#wait', /: [\d.]+ s$/);
     await page.click('#toggle-traffic');
     await accept('Start');
     await shows('#toggle-traffic', 'Start traffic');
@@ -147,10 +148,6 @@ describe('a first visit to the live page of real nodes', { skip: missingTool('ch
     await page.click('#to-cluster');
     await page.click('#toggle-traffic');
     await rises('acknowledged');
-    // A write that arrives after the deletion is left to its TTL. So the page's next pause never ends.
-    await page.evaluate(`new Promise((paused) => {
-      window.setTimeout = (_, ms) => ms === 100 && paused();
-    })`);
     await page.click('#to-data');
     await shows('#found', 'No keys yet');
   });

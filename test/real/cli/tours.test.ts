@@ -82,21 +82,31 @@ function stepsFor(user: LocalUser): readonly Step[] {
     ],
     [/\*\*Start\*\*/g, () => press('start').then(recovered)],
     [
-      /\*\*Cut off\*\*/g,
-      async () => {
+      /\*\*Cut off\*\*|`npx (dkvs cluster cut-off leader)`/g,
+      async (line) => {
         fail(await leader());
-        await press('cut-off');
+        await (line ? user.run(line) : press('cut-off'));
         await leader();
         assert.match(await ask(portOf(down), 'GET greeting'), /^-/);
         const status = await user.run('dkvs status');
-        assert.match(status, /Press Reconnect/);
+        assert.match(status, new RegExp(`Press Reconnect.*dkvs cluster reconnect ${down}`));
         assert.doesNotMatch(status, /firewall/);
       },
     ],
     [
-      /\*\*Reconnect\*\*/g,
-      async () => {
-        await press('connect');
+      /`npx (dkvs cluster freeze leader)`/g,
+      async (line) => {
+        fail(await leader());
+        await user.run(line);
+        await user.shows('frozen', [down]);
+        await leader();
+      },
+    ],
+    [/`npx (dkvs cluster continue) NAME`/g, (line) => user.run(`${line} ${down}`).then(recovered)],
+    [
+      /\*\*Reconnect\*\*|`npx (dkvs cluster reconnect) NAME`/g,
+      async (line) => {
+        await (line ? user.run(`${line} ${down}`) : press('connect'));
         // A leader that is cut off also becomes a follower, but stays in its term.
         const termOf = (name: string) => /term \d+/.exec(user.rowOf(name)!)?.[0];
         await until(
@@ -125,9 +135,9 @@ function stepsFor(user: LocalUser): readonly Step[] {
 
 for (const [path, count] of [
   ['README.md', 7],
-  ['docs/start/getting-started.md', 13],
+  ['docs/start/getting-started.md', 15],
 ] as const) {
-  test(`the address for Redis programs takes writes after each step of ${path}`, async (t) => {
+  test(`the gateway takes writes after each step of ${path}`, async (t) => {
     let user: LocalUser;
     // A cluster in the background isn't a job of the user's terminal.
     t.after(() => user.type('dkvs cluster stop').ended());

@@ -79,7 +79,10 @@ describe('the live page of a local cluster', () => {
     const first = await leader();
     await post(`nodes/${first}/kill`);
     await shows('a stopped node', () => node(first)?.condition === 'stopped');
-    await leader(first);
+    assert.equal(node(first)?.wasKilled, true);
+    const next = await leader(first);
+    await shows('the gateway at the new leader', () => latest?.gateway?.leader === next);
+    assert.deepEqual(JSON.parse(await post('gateway/command', 'GET greeting')).strings, ['hello']);
     assert.equal(await command('GET greeting'), '"hello"');
     await post(`nodes/${first}/start`);
     await shows('all nodes', (nodes) =>
@@ -107,5 +110,19 @@ describe('the live page of a local cluster', () => {
     await leader(name);
     await post(`nodes/${name}/continue`);
     await shows('a follower', () => node(name)?.role === 'follower');
+  });
+
+  it("doesn't report a clean stop as a kill", async () => {
+    await operator.run('dkvs cluster stop n3');
+    await shows('a stopped node', () => node('n3')?.condition === 'stopped');
+    assert.equal(node('n3')?.wasKilled, undefined);
+  });
+
+  it("uses the visitor's login at the gateway", async () => {
+    assert.equal(await command('ACL SETUSER reader on >secret ~* +@read'), 'OK');
+    headers = { ...headers, Authorization: `Basic ${btoa('reader:secret')}` };
+    assert.equal(JSON.parse(await post('gateway/command', 'GET greeting')).outcome, 'ok');
+    assert.match(await post('gateway/command', 'SET greeting again'), /"error".*NOPERM/);
+    assert.match(await post('gateway/subscribe', 'news'), /"error".*NOPERM/);
   });
 });

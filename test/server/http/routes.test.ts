@@ -191,6 +191,11 @@ describe('the HTTP server of a local cluster', () => {
   const local: LocalCluster = {
     token: TOKEN,
     conditionOf: () => null,
+    gateway: {
+      // No test passes the guard of these routes, so nothing connects to this address.
+      address: { host: '127.0.0.1', port: 0 },
+      state: () => ({ url: 'redis://127.0.0.1:0', leader: null, isForwarded: false }),
+    },
     act: async (name, action) => {
       if (action === 'start') throw new Error('n1 runs already.');
       done.push(`${action} ${name}`);
@@ -232,10 +237,8 @@ describe('the HTTP server of a local cluster', () => {
     ];
     for (const headers of wrong) {
       assert.equal((await post('/nodes/n1/kill', headers as Record<string, string>)).status, 403);
-      assert.equal(
-        (await post('/command', headers as Record<string, string>, 'GET a')).status,
-        403,
-      );
+      for (const path of ['/command', '/gateway/command', '/gateway/subscribe'])
+        assert.equal((await post(path, headers as Record<string, string>, 'GET a')).status, 403);
     }
     assert.deepEqual(done, []);
   });
