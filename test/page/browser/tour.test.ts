@@ -68,6 +68,16 @@ describe("the README's tour of the live page", { skip: missingTool('chromium') }
     await repair('Start', 'n1');
   });
 
+  it("receives messages again after the subscriber's node was killed", async () => {
+    // The gateway keeps the subscriber at one of the followers.
+    for (const name of await page.locator('[data-kind=follower] .opener').allTextContents()) {
+      await page.getByLabel(`Kill ${name}`).click();
+      await shows('#summary', `${name} was killed.`);
+      await flows();
+      await repair('Start', name);
+    }
+  });
+
   it('has no write lost, doubled, refused or unknown after a cut-off and a freeze', async (t) => {
     await repair('Reconnect', await breakLeader('Cut off'));
     await repair('Continue', await breakLeader('Freeze'));
