@@ -8,7 +8,7 @@ import { type ClientTls, connect } from '../../src/api/client.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
 import { Writers } from '../../src/cli/demo/writers.ts';
 import { openLocalGateway } from '../../src/cli/local/local-gateway.ts';
-import { STANDALONE_OFFSET } from '../../src/cli/local/local-ports.ts';
+import { GATEWAY_OFFSET } from '../../src/cli/local/local-ports.ts';
 import { type NodeExit, Supervisor } from '../../src/cli/local/supervisor.ts';
 import { formatAddress } from '../../src/client/address.ts';
 import type { Client } from '../../src/client/client.ts';
@@ -174,7 +174,7 @@ export class Cluster extends Supervisor {
   }
 
   get standalonePort(): number {
-    return this.ports.first + STANDALONE_OFFSET;
+    return this.ports.first + GATEWAY_OFFSET;
   }
 
   private async openOneAddress(): Promise<void> {
