@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import type { Page } from 'playwright-core';
+import { STEADY_MS } from '../../real/timing.ts';
 import { missingTool } from '../../tools.ts';
 import { until } from '../../until.ts';
 import { checkAccessibility } from '../accessibility.ts';
@@ -10,6 +11,8 @@ describe("the README's tour of the live page", { skip: missingTool('chromium') }
   let site: DataSite;
   let page: Page;
   before(async () => {
+    // On a busy machine, only the visitor's faults must cause elections.
+    process.env['DKVS_ELECTION_TIMEOUT'] = `${STEADY_MS}ms`;
     site = await DataSite.start(3);
     page = await site.open(`/#${site.token}`);
   });
@@ -53,19 +56,19 @@ describe("the README's tour of the live page", { skip: missingTool('chromium') }
   it('shows the gateway with its URL, and the node that it uses', async () => {
     const port = Number(site.address.split(':')[1]) + 98;
     await shows('#gateway', `redis://127.0.0.1:${port}`);
-    await shows('#gateway-use', 'sends commands to n1');
-    await shows('.route-end', 'n1');
+    const leader = await page.textContent('.route-end[data-kind=leader] .opener');
+    await shows('#gateway-use', `sends commands to ${leader}`);
   });
 
   it('reports a killed leader as killed', async () => {
     await page.click('#toggle-traffic');
     await flows();
-    await breakLeader('Kill');
-    await shows('#summary', 'n1 was killed.');
-    await shows('#events', 'n1 was killed');
+    const name = await breakLeader('Kill');
+    await shows('#summary', `${name} was killed.`);
+    await shows('#events', `${name} was killed`);
     await shows('[data-kind=down] .role', 'killed');
     await checkAccessibility(page);
-    await repair('Start', 'n1');
+    await repair('Start', name);
   });
 
   it("receives messages again after the subscriber's node was killed", async () => {
