@@ -46,16 +46,18 @@ export class DataSite {
     this.client = connect([this.address], { deadlineMs: PATIENCE_MS });
   }
 
-  static async start(nodes = 1): Promise<DataSite> {
+  /** @param variables the environment of the cluster's first start, as `NAME=value` */
+  static async start(nodes = 1, variables = ''): Promise<DataSite> {
     const options = { executablePath: pathOfTool('chromium')!, timeout: PATIENCE_MS };
     const site = new DataSite(await Operator.create(), await chromium.launch(options));
-    await site.startCluster(`--nodes ${nodes}`);
+    await site.startCluster(`--nodes ${nodes}`, variables);
     return site;
   }
 
-  async startCluster(flags = ''): Promise<void> {
+  async startCluster(flags = '', variables = ''): Promise<void> {
     const { operator, port } = this;
-    this.cluster = operator.type(`dkvs cluster --port ${port} --http=${port + 5} ${flags}`);
+    const line = `dkvs cluster --port ${port} --http=${port + 5} ${flags}`;
+    this.cluster = operator.type(variables === '' ? line : `export ${variables}\n${line}`);
     await this.cluster.prints(/Ctrl-C stops/);
     this.token = /http:\S+#(\S+)/.exec(this.cluster.output)![1]!;
   }

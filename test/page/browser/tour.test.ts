@@ -1,19 +1,20 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import type { Page } from 'playwright-core';
-import { STEADY_MS } from '../../real/timing.ts';
+import { USUAL_MS } from '../../real/timing.ts';
 import { missingTool } from '../../tools.ts';
 import { until } from '../../until.ts';
 import { checkAccessibility } from '../accessibility.ts';
 import { DataSite } from '../data-site.ts';
 
+/** Long enough for a busy machine, but even two elections end before the gateway refuses commands. */
+const ELECTION_MS = 4 * USUAL_MS;
+
 describe("the README's tour of the live page", { skip: missingTool('chromium') }, () => {
   let site: DataSite;
   let page: Page;
   before(async () => {
-    // On a busy machine, only the visitor's faults must cause elections.
-    process.env['DKVS_ELECTION_TIMEOUT'] = `${STEADY_MS}ms`;
-    site = await DataSite.start(3);
+    site = await DataSite.start(3, `DKVS_ELECTION_TIMEOUT=${ELECTION_MS}ms`);
     page = await site.open(`/#${site.token}`);
   });
   after(() => site?.close());
