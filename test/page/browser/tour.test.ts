@@ -100,6 +100,10 @@ describe("the README's tour of the live page", { skip: missingTool('chromium') }
     assert.equal(counted, await countOf('published'));
   });
 
+  it('has no message missed or repeated', async () => {
+    assert.deepEqual([await countOf('missed'), await countOf('repeated')], [0, 0]);
+  });
+
   it('fits on a phone', async () => {
     await page.setViewportSize({ width: 360, height: 740 });
     assert.equal(await page.evaluate('document.documentElement.scrollWidth'), 360);
