@@ -74,7 +74,7 @@ async function run(context: BenchContext): Promise<Report> {
     terms.set(cluster, term);
     columns.push(
       { title: `${prefix}leader's port`, port, isRelayed: false },
-      { title: `${prefix}one address`, port: cluster.standalonePort, isRelayed: true },
+      { title: `${prefix}gateway`, port: cluster.standalonePort, isRelayed: true },
     );
   }
   const parts: Part[] = [];
@@ -167,7 +167,7 @@ async function measureRates(context: BenchContext, columns: readonly Column[]): 
     const share = (other: readonly number[]) =>
       Math.round(100 * median(relayed!.map((value, round) => value / other[round]!)));
     const ofBefore = before === undefined ? '' : `, and ${share(before)} % of its rate before`;
-    return `${title}: the one address reaches ${share(direct!)} % of the leader's rate${ofBefore}.`;
+    return `${title}: the gateway reaches ${share(direct!)} % of the leader's rate${ofBefore}.`;
   });
   return {
     lines: [

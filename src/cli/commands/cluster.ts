@@ -24,9 +24,9 @@ import { httpPortOf } from '../local/local-page.ts';
 import {
   checkNoNodeIsLeft,
   checkPorts,
+  GATEWAY_OFFSET,
+  gatewayPortOf,
   localMembers,
-  STANDALONE_OFFSET,
-  standalonePortOf,
 } from '../local/local-ports.ts';
 import { askedSize, sizeToStart } from '../local/local-size.ts';
 import { doneText } from '../local/node-control.ts';
@@ -47,8 +47,8 @@ export const clusterOptions: readonly OptionSpec[] = [
     DEFAULT_DIRECTORY,
   ),
   option(
-    'standalone-port PORT|off',
-    `port of the gateway, at which Redis programs see a single server (default: ${STANDALONE_OFFSET} above --port)`,
+    'gateway-port PORT|off',
+    `port of the gateway, at which Redis programs see a single server (default: ${GATEWAY_OFFSET} above --port)`,
   ),
   followerOption,
   sentinelMastersOption,
@@ -74,14 +74,15 @@ export const clusterOptions: readonly OptionSpec[] = [
     flagOnly: true,
   },
   { ...option('replace NAME', 'the same as dkvs cluster replace NAME'), flagOnly: true },
+  option('standalone-port PORT|off', 'the same as --gateway-port'),
 ];
 
 const clusterCommand: CliCommand = {
   name: 'cluster',
   group: 'cluster',
-  summary: 'Runs a local cluster, and kills, restarts or replaces its nodes.',
+  summary: 'Runs a local cluster, and breaks or repairs its nodes.',
   usage:
-    '[start | stop [NAME] | kill NAME | restart NAME | replace NAME] [--background] [--nodes 1|3|5|7] [--port PORT] [--data DIR] [--standalone-port PORT|off] [--reads log|index|stale] [--tls] [--http]',
+    '[start | stop [NAME] | kill|restart|freeze|continue|cut-off|reconnect|replace NAME] [--background] [--nodes 1|3|5|7] [--port PORT] [--data DIR] [--gateway-port PORT|off] [--reads log|index|stale] [--tls] [--http]',
   description: [
     'Starts one process per node on loopback, and shows their states and warnings until Ctrl-C.',
     'The data is kept. Log files are in DIR/logs, with at most 2 MiB per node.',
@@ -89,15 +90,19 @@ const clusterCommand: CliCommand = {
     'If that port is in use, the cluster warns and runs without it.',
     'The other actions control the cluster that runs with the same --data, and return when done.',
     '"stop" ends the cluster or one node cleanly, and "kill" ends a node with SIGKILL. "restart" starts',
-    'a node, after stopping it if it runs. For these three, the NAME "leader" means the current leader.',
+    'a node, after stopping it if it runs. "freeze" suspends a node, with its connections open, until',
+    '"continue". "cut-off" separates a node from the other nodes, but not from clients, until',
+    '"reconnect". For all these, the NAME "leader" means the current leader.',
     '"replace" gives a node whose data directory is lost a new copy of the data.',
     'If the cluster has users, --user names one who may see the state of the nodes, or replace one.',
+    'Then n1 becomes the first leader only if that user may run STATUS and TRANSFER.',
   ],
   examples: [
     'dkvs cluster',
     'dkvs cluster --background --nodes 5 --port 8001 --data /tmp/five',
     'dkvs cluster kill leader',
     'dkvs cluster restart n1',
+    'dkvs cluster cut-off leader',
     'dkvs cluster stop',
   ],
   options: [...clusterOptions, ...loginOptions],
@@ -117,7 +122,7 @@ const clusterCommand: CliCommand = {
     await checkNotRunning(directory, controlCommand(io, directory, 'stop'));
     const size = sizeToStart(settings, (text) => io.stderr.write(`dkvs: ${text}\n`));
     const members = clusterMembers(settings, size);
-    const port = standalonePortOf(settings);
+    const port = gatewayPortOf(settings);
     const known = [...(await allCommands()).flatMap(({ options }) => options), ...commonOptions];
     const inherited = resolveSettings(inheritedOptions, known, new Map(), io.env);
     const run = settings.flag('background') ? startInBackground : runCluster;
