@@ -90,7 +90,10 @@ export class Subscriptions {
       (report?.messagesSinceMs ?? Number.POSITIVE_INFINITY) <= position.clockMs;
     if (remembers(destination)) return destination;
     if (link?.takesRequests && cluster.isCurrent(link.node)) return link.node;
-    return cluster.nodes.find((node) => cluster.isCurrent(node) && remembers(node)) ?? destination;
+    const others = cluster.nodes.filter((node) => node.answers && remembers(node));
+    // The gateway may hear of a new leader before its followers have reported the new term.
+    const mayFollow = ({ report }: LinkedNode) => !report?.lacksMajority;
+    return others.find((node) => cluster.isCurrent(node)) ?? others.find(mayFollow) ?? destination;
   }
 
   /** The commands that make a new link continue. Each has one reply. */
