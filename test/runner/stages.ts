@@ -40,12 +40,13 @@ export const STAGES: Readonly<Record<string, TestStage>> = {
   ),
   nodes: stage(['real/']),
   library: stage(['real/api/', 'real/client/', 'real/service/']),
-  redis: stage(['real/redis/']),
+  redis: stage(['real/redis/', 'real/gateway/subscribers/']),
   browser: stage(['page/browser/', 'real/page/']),
   timing: stage(
     [
       'real/cli/explain',
       'real/client/held-keys',
+      'real/gateway/subscribers/crowd',
       'real/gateway/trunks/busy-leader',
       'real/health/memory-collections',
       'real/health/memory-elections',

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { until } from '../../../until.ts';
 import { missingPackage } from '../../redis/sentinel/programs.ts';
 import { missingQueues } from '../../redis/sentinel/queues.ts';
-import { type Library, startUser, type User } from './users.ts';
+import type { Library, User } from './users.ts';
 import { Witness } from './witness.ts';
 
 /** As `missingTool`, for all libraries of a load. */
@@ -11,7 +11,7 @@ export const missingLibraries = (): string | false =>
 
 /** Libraries with default settings that use one gateway. They may notice a fault only as a delay. */
 export class Load {
-  private readonly users = new Map<Library, User>();
+  private readonly users = new Map<string, User>();
   private readonly witnesses: Witness[] = [];
   /** How often each problem has occurred since the last verdict. */
   private readonly problems = new Map<string, number>();
@@ -19,15 +19,15 @@ export class Load {
 
   /** Resolves when all libraries work. */
   async start(libraries: readonly Library[], gateway: URL): Promise<void> {
-    for (const library of libraries) {
+    for (const { name, start } of libraries) {
       const problem = (text: string) => {
-        const key = `${library}: ${text}`;
+        const key = `${name}: ${text}`;
         this.problems.set(key, (this.problems.get(key) ?? 0) + 1);
       };
       const waited = (ms: number) => (this.longestWaitMs = Math.max(this.longestWaitMs, ms));
       const witness = new Witness(gateway, problem);
       this.witnesses.push(witness);
-      this.users.set(library, startUser(library, await witness.listen(), { problem, waited }));
+      this.users.set(name, start(await witness.listen(), { problem, waited }));
     }
     await this.verdict();
   }

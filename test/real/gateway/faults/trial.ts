@@ -15,8 +15,15 @@ export interface Fault {
   readonly isSilent: boolean;
 }
 
-/** Longer than the timeouts of Sidekiq, and than the gateway waits for the node of a subscriber. */
+/** Longer than the timeouts of Sidekiq, and than the gateway waits for the node of a relayed client. */
 const SILENCE_MS = 6500;
+
+/** Writes measured results to a file in build/ci/. */
+export function record(file: string, text: string): void {
+  const folder = join(ROOT, 'build', 'ci');
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(join(folder, file), text);
+}
 
 /** Puts three nodes through faults while a load uses their gateway. */
 export class Trial {
@@ -68,7 +75,7 @@ export class Trial {
     this.waits.push(`${title}, ${role} ${name}: ${await this.load.verdict()} ms\n`);
   }
 
-  /** Hits both followers, one of which has the subscribers, and then each of `leaders` while it leads. */
+  /** Hits both followers, and then each of `leaders` while it leads. */
   async sufferInTurn(title: string, fault: Fault, leaders = NAMES): Promise<void> {
     const first = leaders[0]!;
     await this.makeLeader(first);
@@ -81,9 +88,7 @@ export class Trial {
 
   /** Writes the longest wait of a call in each fault to a file in build/ci/. */
   recordWaits(file: string): void {
-    const folder = join(ROOT, 'build', 'ci');
-    mkdirSync(folder, { recursive: true });
-    writeFileSync(join(folder, file), this.waits.join(''));
+    record(file, this.waits.join(''));
   }
 
   async close(): Promise<void> {

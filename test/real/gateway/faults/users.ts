@@ -29,13 +29,26 @@ const COUNTERS = {
 } satisfies Record<string, Command>;
 type CounterName = keyof typeof COUNTERS;
 
-export type Library = CounterName | QueueName;
-export const LIBRARIES = Object.keys({ ...COUNTERS, ...QUEUES }) as readonly Library[];
+export interface Library {
+  readonly name: string;
+  start(url: URL, reports: Reports): User;
+}
 
-export const startUser = (library: Library, url: URL, reports: Reports): User =>
-  library in QUEUES
-    ? new JobQueue(library as QueueName, url, reports)
-    : new Counter(library as CounterName, url, reports);
+const counter = (name: CounterName): Library => ({
+  name,
+  start: (url, reports) => new Counter(name, url, reports),
+});
+const jobQueue = (name: QueueName): Library => ({
+  name,
+  start: (url, reports) => new JobQueue(name, url, reports),
+});
+
+export const NODE_LIBRARIES: readonly Library[] = [counter('ioredis'), counter('node-redis')];
+export const LIBRARIES: readonly Library[] = [
+  ...NODE_LIBRARIES,
+  counter('redis-py'),
+  ...(Object.keys(QUEUES) as QueueName[]).map(jobQueue),
+];
 
 const FORMS = ['single', 'pipeline', 'multi', 'watch', 'overwrite', 'push', 'pop'];
 const COUNT_PAUSE_MS = 100;

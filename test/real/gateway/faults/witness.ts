@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 
 const SUBSCRIBES = /\r\n[ps]?subscribe\r\n/i;
-/** Without the normal replies to a script that isn't loaded yet, and to the handshake of node-redis. */
-const ERRORS = /^-(?!NOSCRIPT|.*'MAINT_NOTIFICATIONS')[A-Z]+ .*/gm;
+/** Without the normal replies to a script that isn't loaded, and to the handshakes of some libraries. */
+const ERRORS = /^-(?!NOSCRIPT|.*'(?:MAINT_NOTIFICATIONS|maint_notifications)')[A-Z]+ .*/gm;
 
 /**
  * Passes bytes between one library and the gateway. It reports closed connections and error replies,
@@ -30,14 +30,18 @@ export class Witness {
 
   private pass(client: Socket): void {
     const gateway = connect({ host: '127.0.0.1', port: Number(this.gateway.port), noDelay: true });
-    // A subscriber is closed when its node fails, so that it knows of the gap in its messages.
-    let mayClose = false;
-    client.on('data', (chunk) => (mayClose ||= SUBSCRIBES.test(chunk.toString('latin1'))));
+    let isSubscriber = false;
+    let isOpen = true;
+    client.on('data', (chunk) => (isSubscriber ||= SUBSCRIBES.test(chunk.toString('latin1'))));
     for (const event of ['end', 'error']) {
-      client.on(event, () => (mayClose = true));
+      client.on(event, () => {
+        // A library that gives up on a subscriber's connection may miss messages.
+        if (isOpen && isSubscriber) this.report('the library has closed a subscriber');
+        isOpen = false;
+      });
       gateway.on(event, () => {
-        if (!mayClose) this.report('a connection for commands was closed');
-        mayClose = true;
+        if (isOpen) this.report(`${isSubscriber ? 'a subscriber' : 'a connection'} was closed`);
+        isOpen = false;
       });
     }
     gateway.on('data', (chunk) => {

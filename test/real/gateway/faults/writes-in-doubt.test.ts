@@ -4,11 +4,12 @@ import { until } from '../../../until.ts';
 import { STEADY_MS } from '../../timing.ts';
 import { startLocalTrial } from './local-trial.ts';
 import { NAMES } from './trial.ts';
+import { NODE_LIBRARIES } from './users.ts';
 
 test('ioredis and node-redis count exactly while each node is killed, the leader with writes in doubt', {
   skip: missingTool('perl'),
 }, async (t) => {
-  const { trial, faults, infoOf } = await startLocalTrial(t, ['ioredis', 'node-redis'], STEADY_MS);
+  const { trial, faults, infoOf } = await startLocalTrial(t, NODE_LIBRARIES, STEADY_MS);
   const { freeze, kill } = faults;
   const followersOf = (leader: string) => NAMES.filter((name) => name !== leader);
 

@@ -7,14 +7,16 @@ import { withCluster } from '../../cluster.ts';
 import { DKVS } from '../../program.ts';
 import { buildRelease, missingRelease } from '../../upgrade-build.ts';
 import { Load } from '../faults/load.ts';
+import { NODE_LIBRARIES } from '../faults/users.ts';
 import { startGateway } from '../gateway-program.ts';
+import { Audience } from './audience.ts';
 import { connectionsTo } from './connections.ts';
 
 /** The only release whose gateway has a connection for each link. */
 const RELEASE = commitOf('0.14');
 
 for (const build of ['0.14', 'this build'] as const) {
-  test(`a gateway of ${build} serves each command once while nodes of 0.14 are upgraded`, {
+  test(`a gateway of ${build} serves each command and message once while nodes of 0.14 are upgraded`, {
     skip: missingRelease(RELEASE) || missingFile('/proc/self'),
   }, async () => {
     const old = await buildRelease(RELEASE);
@@ -28,6 +30,8 @@ for (const build of ['0.14', 'this build'] as const) {
         build === '0.14' ? old : DKVS,
       );
       const load = new Load();
+      const audience = new Audience(standalonePort);
+      const originOf = (name: string) => `${name} of ${upgraded.has(name) ? 'this build' : '0.14'}`;
       const connections = (name: string) =>
         connectionsTo(gateway.process.pid!, cluster.member(name).port);
       /** The node leads, so that it has the links of all clients. */
@@ -40,21 +44,34 @@ for (const build of ['0.14', 'this build'] as const) {
           () => `${name} has ${connections(name)} connections of the gateway`,
         );
         await load.verdict();
+        await audience.join(originOf(name));
+        await audience.verify();
+      };
+      /** Subscribers can't leave a node of 0.14. A gateway of 0.14 keeps them at a follower of its choice. */
+      const restart = async (name: string, how: 'kill' | 'stop') => {
+        const stranded = upgraded.has(name) ? null : originOf(name);
+        await cluster[how](name);
+        upgraded.add(name);
+        await cluster.start(name);
+        await cluster.caughtUp();
+        await audience.verify((origin) => build === '0.14' || origin === stranded);
       };
       try {
-        await load.start(['ioredis', 'node-redis'], new URL(`redis://127.0.0.1:${standalonePort}`));
+        await load.start(NODE_LIBRARIES, new URL(`redis://127.0.0.1:${standalonePort}`));
+        // These subscribers stay at a follower of 0.14 while the other nodes are upgraded.
+        await serveAt(names.at(-1)!);
         for (const [at, name] of names.entries()) {
           await serveAt(name);
-          await (at === 1 ? cluster.kill(name) : cluster.stop(name));
-          upgraded.add(name);
-          await cluster.start(name);
-          await cluster.caughtUp();
+          await restart(name, at === 1 ? 'kill' : 'stop');
           await serveAt(name);
         }
         await cluster.levelRaised();
         await serveAt(names[0]!);
+        await restart(names[0]!, 'kill');
+        await serveAt(names[1]!);
         assert.equal(gateway.hasEnded, false);
       } finally {
+        audience.close();
         await load.close();
         await gateway.end('SIGKILL');
       }

@@ -23,6 +23,7 @@ const PROBES = {
   'php-nrk-predis': [PHP, '-r', 'require "Predis/Autoloader.php";'],
   'php-redis': [PHP, '-r', 'new Redis;'],
   'python3-django-redis': [PYTHON, '-c', 'import django_redis'],
+  'ruby-actioncable': [RUBY, '-e', 'require "action_cable/version"'],
   'ruby-activesupport': [RUBY, '-e', 'require "active_support/version"'],
   celery: [CELERY_PYTHON, '-c', 'import celery, redis; assert celery.VERSION >= (5, 6)'],
   'python3-redis': [PYTHON, '-c', 'import redis'],

@@ -1,0 +1,60 @@
+import assert from 'node:assert/strict';
+import { connect, type Socket } from 'node:net';
+import { RespReader, type RespValue } from '../../../../src/protocol/resp/reply-reader.ts';
+import { encodeRequest } from '../../../../src/protocol/resp/request-writer.ts';
+
+/** The channel whose messages are 1, 2, 3 and so on. */
+export const NUMBERS = 'numbers';
+
+const textOf = (value: RespValue | undefined): string =>
+  value?.kind === 'bulk' ? Buffer.from(value.bytes).toString() : '';
+
+/** A subscriber of NUMBERS without a library, so nothing reconnects it. */
+export class RawSubscriber {
+  /** Its messages of NUMBERS. */
+  readonly heard: number[] = [];
+  /** Everything else that it has got after its confirmations, apart from other channels' messages. */
+  readonly unexpected: string[] = [];
+  readonly socket: Socket;
+  private readonly reader = new RespReader();
+  private readonly waiting: ((reply: RespValue | null) => void)[] = [];
+  private readonly messageKind: 'array' | 'push';
+
+  /** Resolves when NUMBERS and the other channel are confirmed. */
+  static async open(port: number, protocol: 2 | 3, other: string): Promise<RawSubscriber> {
+    const subscriber = new RawSubscriber(port, protocol);
+    if (protocol === 3) assert.equal((await subscriber.ask('HELLO', '3'))?.kind, 'map');
+    for (const channel of [NUMBERS, other])
+      assert.equal((await subscriber.ask('SUBSCRIBE', channel))?.kind, subscriber.messageKind);
+    return subscriber;
+  }
+
+  private constructor(port: number, protocol: 2 | 3) {
+    this.messageKind = protocol === 2 ? 'array' : 'push';
+    this.socket = connect(port, '127.0.0.1')
+      .on('data', (chunk) => this.read(chunk))
+      .on('error', () => {})
+      .on('close', () => {
+        for (const resolve of this.waiting.splice(0)) resolve(null);
+      });
+  }
+
+  /** @returns null if the connection closes first */
+  ask(...words: string[]): Promise<RespValue | null> {
+    if (this.socket.closed) return Promise.resolve(null);
+    this.socket.write(encodeRequest(words));
+    return new Promise((resolve) => this.waiting.push(resolve));
+  }
+
+  private read(chunk: Buffer): void {
+    this.reader.feed(chunk);
+    for (let value = this.reader.next(); value !== 'more'; value = this.reader.next()) {
+      assert.ok('kind' in value, 'a reply is not valid RESP');
+      const [word, channel, text] = value.kind === this.messageKind ? value.items.map(textOf) : [];
+      if (word === 'message') {
+        if (channel === NUMBERS) this.heard.push(Number(text));
+      } else if (this.waiting.length > 0) this.waiting.shift()!(value);
+      else this.unexpected.push(`${value.kind} ${word}`);
+    }
+  }
+}
