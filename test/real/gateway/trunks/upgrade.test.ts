@@ -47,7 +47,7 @@ for (const build of ['0.14', 'this build'] as const) {
         await audience.join(originOf(name));
         await audience.verify();
       };
-      /** Subscribers can't leave a node of 0.14. A gateway of 0.14 keeps them at a follower of its choice. */
+      /** Subscribers can't leave a node of 0.14. A gateway of 0.14 keeps them at any follower. */
       const restart = async (name: string, how: 'kill' | 'stop') => {
         const stranded = upgraded.has(name) ? null : originOf(name);
         await cluster[how](name);

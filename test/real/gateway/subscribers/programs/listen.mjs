@@ -1,4 +1,4 @@
-// Node.js clients with default settings that hear their own numbers. ../listeners.ts describes the output.
+// Node.js clients that hear their own numbers. ../listeners.ts describes the output.
 //
 // Usage: listen.mjs URL PAUSE_MS ioredis|node-redis-resp2|node-redis-resp3|socket.io
 
