@@ -3,6 +3,7 @@ import type { SessionPool } from './batches/sessions.ts';
 import type { Cluster } from './cluster/cluster.ts';
 import type { Departures } from './connections/departures.ts';
 import type { Memory } from './connections/memory.ts';
+import type { PinnedSubscribers } from './connections/pinned-subscribers.ts';
 import type { Scheduler, Semaphore } from './tasks.ts';
 
 export type Phase =
@@ -21,6 +22,7 @@ export interface Context {
   readonly sessions: SessionPool;
   readonly departures: Departures;
   readonly memory: Memory;
+  readonly pinned: PinnedSubscribers;
   /** A link needs a permit while it opens. */
   readonly openings: Semaphore;
   /** The link of an idle client needs one of these permits first. */

@@ -12,6 +12,7 @@ import { serve } from './commands/serve.ts';
 import { Connection } from './connections/connection.ts';
 import { Departures } from './connections/departures.ts';
 import { Memory } from './connections/memory.ts';
+import { PinnedSubscribers } from './connections/pinned-subscribers.ts';
 import { RefusedClients } from './connections/refused-clients.ts';
 import type { Setup } from './connections/setup.ts';
 import {
@@ -86,6 +87,7 @@ export class Gateway {
       sessions: new SessionPool(),
       departures: new Departures(options.clock),
       memory: new Memory(cluster.limits),
+      pinned: new PinnedSubscribers(),
       openings: new Semaphore(OPENING_LINKS_MAX),
       idleMoves: new Semaphore(IDLE_MOVES_MAX),
       counts: {

@@ -12,8 +12,8 @@ import { byteString, bytesOf } from '../base/bytes.ts';
  *
  * That is a RESP bulk error, which no reply ever is. These subcommands of GATEWAY belong to it:
  *
- *     STATE SUBSCRIBING              precedes SUBSCRIBE and its kin. It waits until the link has got the
- *                                    messages of all committed entries, and sends its position
+ *     STATE SUBSCRIBING              precedes each change of subscriptions. It waits until the link has
+ *                                    got the messages of all committed entries, and sends its position
  *     RESUBSCRIBE command name …     gives a new link the subscriptions of an earlier one
  *     REPLAY index                   then sends the messages after that entry, or answers FORGOTTEN
  *

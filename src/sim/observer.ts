@@ -197,8 +197,8 @@ export interface SimSubscription {
   readonly client: string;
   /** The host of the node or the gateway. */
   readonly node: string;
-  /** Whether each confirmation follows the messages of all entries that were committed before its command,
-   *  as through a gateway (R23). */
+  /** Whether each confirmation follows all messages that were committed before its command, as
+   *  through a gateway (R23). */
   readonly isExact?: boolean;
   /** The user that the client logged in as; null for `default`. */
   readonly user: string | null;

@@ -453,6 +453,18 @@ describe('a subscriber with one link', { skip: slow }, () => {
     assert.equal(writer.take(1, 2000), ':1');
   });
 
+  test('is counted by PUBLISH while it is relayed to a follower', () => {
+    const { world, subscriber } = subscribed({}, 'CLIENT REPLY ON');
+    const publisher = world.program();
+    assert.equal(publisher.call('PUBLISH news a', 'SPUBLISH news a'), ':1 :0');
+    subscriber.call('PSUBSCRIBE n*');
+    world.run(100);
+    assert.equal(publisher.call('PUBLISH news a'), ':2');
+    subscriber.end();
+    world.run(100);
+    assert.equal(publisher.call('PUBLISH news a'), ':0');
+  });
+
   test('keeps its messages when it begins to be relayed', () => {
     const { world, subscriber } = subscribed({}, 'HELLO 3');
     whileAway(world, () => {
@@ -478,7 +490,8 @@ describe('at nodes of 0.14, a subscriber', { skip: slow }, () => {
       const node = world.leader!;
       assert.equal(world.program().call('PUBLISH news a'), ':1');
       transferTo(world, world.followers[0]!);
-      world.direct('PUBLISH news b');
+      world.run(500);
+      assert.equal(world.program().call('PUBLISH news b'), ':1');
       assert.equal(heard(subscriber), 'a b (waiting)');
       assert.match(subscriber.call('SUBSCRIBE more'), /\[\$subscribe \$more :2\]/);
       world.kill(node);
@@ -503,6 +516,24 @@ describe('at nodes of 0.14, a subscriber', { skip: slow }, () => {
     assert.equal(subscriber.call('UNSUBSCRIBE'), '[$unsubscribe $news :0]');
     world.kill(world.leader!);
     assert.equal(subscriber.call('INCR n'), ':1');
+  });
+
+  test("isn't sent to an older leader before the followers have reported its term", () => {
+    const world = new GatewayWorld({
+      prepare({ nodes }) {
+        nodes[0]!.featureLevel = 13;
+      },
+    });
+    const [older, ...upgraded] = world.nodes;
+    transferTo(world, upgraded[0]!);
+    world.run(500);
+    const subscriber = world.program('SUBSCRIBE news');
+    for (const node of upgraded) world.cutFromGateway(node);
+    transferTo(world, older!);
+    world.run(400);
+    world.network.healAll();
+    world.direct('PUBLISH news a');
+    assert.equal(heard(subscriber), 'a (waiting)');
   });
 
   test('continues at an upgraded follower if an older node becomes the leader', () => {

@@ -28,6 +28,8 @@ export interface Command {
 const NAME_BYTES_MAX = 32;
 const NO_ARGS: readonly Uint8Array[] = [];
 
+export const isPublish = (name: string): boolean => name === 'publish' || name === 'spublish';
+
 /** Whether a node checks later commands differently once this one is applied. */
 export const changesChecks = ({ name }: Command): boolean =>
   name.startsWith('acl|') || name === 'config|set';
@@ -59,7 +61,7 @@ export function commandOf(args: readonly Uint8Array[], encoded: Uint8Array | nul
   const spec = resolveCommand(args);
   const kind = 'kind' in spec ? 'unknown' : classOf(spec, args);
   const name = 'kind' in spec ? '' : spec.name;
-  const needsArgs = kind !== 'read' && kind !== 'write';
+  const needsArgs = kind !== 'read' && (kind !== 'write' || isPublish(name));
   const bytes = encoded ?? encodeRequest(args);
   return { kind, name, bytes, args: needsArgs ? args : NO_ARGS, isTyped, verdict: null };
 }

@@ -65,7 +65,7 @@ function* copy(connection: Connection, link: Link): Task<boolean> {
   if (parsed === null) return true;
   setup.update({ ...setup.state, isWatching: false, transaction: 'none' });
   const subscriptions = subscriptionsOf(connection);
-  link.isPinned = true;
+  subscriptions.pin(true);
   link.listener = (reply) => {
     if (!subscriptions.take(reply)) connection.send(reply);
     return true;

@@ -39,7 +39,7 @@ export function* serve(connection: Connection): Task {
       if (input.isExhausted && connection.hasInputEnded) break;
       if (input.isExhausted || connection.isOutputFull) {
         batches = 0;
-        // A subscriber replaces a broken link immediately. If that keeps failing, the checks set the pace.
+        // A subscriber replaces a broken link immediately, but not again before the next check.
         const isDeaf = connection.subscriptions !== null && connection.needsMove;
         if (connection.wantsLink || (isDeaf && clock.now() > followedAtMs + CHECK_MS)) {
           followedAtMs = clock.now();

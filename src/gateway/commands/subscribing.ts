@@ -16,9 +16,9 @@ const STATE = ownCommand('local', ['GATEWAY', 'STATE']);
 export const AWAIT_MESSAGES: Command = ownCommand('local', ['GATEWAY', 'STATE', SUBSCRIBING]);
 
 /**
- * Runs SUBSCRIBE and its kin, or any commands of a subscriber with RESP2. They have any number of replies,
- * so they go between two commands that have one. The client gets all that arrives between these two, or
- * else the whole step is repeated on a new link.
+ * Runs commands that change subscriptions, or any commands of a subscriber with RESP2. These have any
+ * number of replies, so they are sent between two commands with one reply each. The client gets all that
+ * arrives between those two replies, or else the whole step is repeated on a new link.
  */
 export function* subscribe(connection: Connection, commands: readonly Command[]): Task {
   const subscriptions = subscriptionsOf(connection);
@@ -36,9 +36,9 @@ export function* subscribe(connection: Connection, commands: readonly Command[])
 }
 
 export function subscriptionsOf(connection: Connection): Subscriptions {
-  const { link, send, setup } = connection;
+  const { context, link, send, setup } = connection;
   if (connection.subscriptions !== null) return connection.subscriptions;
-  connection.subscriptions = new Subscriptions(setup, send);
+  connection.subscriptions = new Subscriptions(setup, context.pinned, send);
   if (link !== null) connection.subscriptions.listenTo(link);
   return connection.subscriptions;
 }

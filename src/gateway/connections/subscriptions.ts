@@ -23,6 +23,7 @@ import {
   textOf,
 } from '../cluster/replies.ts';
 import { OBJECT_BYTES, PATIENCE_MS } from '../constants.ts';
+import type { PinnedSubscribers } from './pinned-subscribers.ts';
 import type { Setup } from './setup.ts';
 
 /** A command that subscribes again ends after names of this size, so that every node accepts it. */
@@ -48,6 +49,7 @@ export class Subscriptions {
   };
   private namesBytes = 0;
   private readonly setup: Setup;
+  private readonly pinned: PinnedSubscribers;
   private readonly send: (reply: RawReply) => void;
   private link: Link | null = null;
   /** Why the client can't continue; null if it may. */
@@ -60,7 +62,8 @@ export class Subscriptions {
   private held: RawReply[] | null = null;
   private heldRepliesBytes = 0;
 
-  constructor(setup: Setup, send: (reply: RawReply) => void) {
+  constructor(setup: Setup, pinned: PinnedSubscribers, send: (reply: RawReply) => void) {
+    this.pinned = pinned;
     this.setup = setup;
     this.send = send;
   }
@@ -132,8 +135,17 @@ export class Subscriptions {
 
   stopListening(): void {
     if (this.link !== null) this.link.listener = null;
+    this.pinned.update(this.names, null);
     this.held = null;
     this.heldRepliesBytes = 0;
+  }
+
+  /** Says whether the client has to stay on its present link. */
+  pin(isPinned: boolean): void {
+    const { link, names, pinned } = this;
+    if (link === null) return;
+    link.isPinned = isPinned;
+    pinned.update(names, isPinned && !this.isEmpty ? link.node : null);
   }
 
   // Receiving.
@@ -173,13 +185,17 @@ export class Subscriptions {
       this.pass(reply);
       if (reply[0] === Type.Array || reply[0] === Type.Push) this.noteConfirmation(reply);
     }
-    if (this.link !== null) this.link.isPinned = this.position === null && !this.isEmpty;
+    this.pin(this.position === null && !this.isEmpty);
   }
 
   private pass(reply: RawReply): void {
     if (reply[0] !== Type.BulkError) return void this.send(reply);
     const delivery = parseDelivery(reply);
-    if (delivery === null) return void this.change(parseNotice(reply));
+    if (delivery === null) {
+      this.change(parseNotice(reply));
+      this.pin(true);
+      return;
+    }
     if (delivery.clockMs > 0 || delivery.index !== this.position?.index) this.failingMs = 0;
     const clockMs = Math.max(delivery.clockMs, this.position?.clockMs ?? 0);
     this.position = { index: delivery.index, clockMs };

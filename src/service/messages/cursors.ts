@@ -25,9 +25,9 @@ const cursorOf = ({ cursor }: Subscriber): Cursor => present(cursor, "a subscrib
 const hasRoom = ({ output }: Subscriber): boolean => output.unsentBytes < REPLAY_UNSENT_BYTES;
 
 /**
- * The node's side of protocol/deliveries.ts. It sends the deliveries of gateways' subscribers, and replays
- * what they have missed. After a failover, thousands arrive with almost the same position, so they share
- * one pass over the recent messages.
+ * The node's side of protocol/deliveries.ts. It sends the deliveries of gateways' subscribers, and
+ * replays what they have missed. After a failover, thousands arrive with almost the same position, so
+ * they share one pass over the recent messages.
  */
 export class Cursors {
   /** The position after the last entry that was applied, or that a snapshot has covered. */

@@ -9,7 +9,7 @@ const CHUNK_BYTES = 64 * 1024;
  *  length is negative for a shard channel. */
 const HEAD_BYTES = 8 + 4 + 4;
 
-/** The messages of whole entries. Their texts fill a buffer from its start, and their heads from its end. */
+/** The messages of whole entries. Texts fill a buffer from its start, and heads from its end. */
 class Chunk {
   readonly bytes: Uint8Array;
   /** The position of the last entry. */
