@@ -21,7 +21,7 @@ import {
  *     PATIENCE_MS of failed moves                  closes a subscriber
  *
  * If the last attempt fails, commands that certainly weren't applied get an error. A write in doubt never
- * does: it waits for its result.
+ * does: it waits for its result. So does a change of subscriptions (commands/subscribing.ts).
  */
 
 /** How an attempt has ended. */

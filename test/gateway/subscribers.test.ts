@@ -355,10 +355,10 @@ describe('a subscriber is closed', { skip: slow }, () => {
     assert.equal(lost(world).why, 'it has not read its messages');
   });
 
-  test('after an error, if SUBSCRIBE finds no majority', () => {
+  test('after an error, if its first SUBSCRIBE finds no node at all', () => {
     const world = new GatewayWorld();
     const subscriber = world.program('PING');
-    for (const node of world.followers) world.kill(node);
+    for (const node of world.nodes) world.kill(node);
     subscriber.pipeline('SUBSCRIBE news');
     assert.match(subscriber.take(2, 15_000), /^-LOADING .* \(closed\)$/);
   });
@@ -402,6 +402,20 @@ describe('a subscriber with one link', { skip: slow }, () => {
     world.repair();
     world.direct('PUBLISH news a');
     assert.equal(heard(subscriber), 'a (waiting)');
+  });
+
+  test('waits for a majority to subscribe or unsubscribe, and gets no error', () => {
+    const { world, subscriber } = subscribed();
+    const [newcomer, leaver] = [world.program('PING'), world.program('PING')];
+    for (const node of world.followers) world.kill(node);
+    subscriber.pipeline('SUBSCRIBE sports', 'UNSUBSCRIBE news');
+    for (const program of [newcomer, leaver]) program.pipeline('SUBSCRIBE news');
+    assert.equal(heard(subscriber, 15_000), '(waiting)');
+    leaver.end();
+    assert.match(leaver.take(2), /^-LOADING .* \(closed\)$/);
+    world.repair();
+    assert.equal(subscriber.take(2), '[$subscribe $sports :2] [$unsubscribe $news :1]');
+    assert.equal(newcomer.take(), '[$subscribe $news :1]');
   });
 
   test('needs no new link and no new login to subscribe and unsubscribe', () => {

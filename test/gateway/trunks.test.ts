@@ -145,6 +145,22 @@ describe('a gateway', { skip: slow }, () => {
     assert.match(`${world.gateway.whyNotReady}`, /^.{0,60}that is this gateway.{0,60}$/);
     assert.ok(world.logs.length <= 2, logOf(world));
   });
+
+  test('logs that a node hangs, and that it answers again', () => {
+    const world = new GatewayWorld();
+    const node = world.followers[0]!;
+    const { length } = world.logs;
+    node.process!.pause();
+    world.run(12_000);
+    node.process!.resume();
+    world.run(1000);
+    assert.deepEqual(
+      world.logs.slice(length).map(({ message }) => message),
+      ["hasn't answered for 5 s", 'answers'].map(
+        (what) => `The node at ${node.place.host}:7001 ${what}`,
+      ),
+    );
+  });
 });
 
 describe('if a firewall forgets the connections', { skip: slow }, () => {

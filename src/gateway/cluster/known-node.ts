@@ -62,6 +62,8 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
   private hasProbeAnswered = false;
   private hasJustAnswered = false;
   private isProbeInTrunk = false;
+  /** Whether its present silence has been logged. */
+  private hasHung = false;
   /** Whether the last trunk has arrived at the gateway's own port. */
   private isOwnAddress = false;
   private isClosed = false;
@@ -105,6 +107,10 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
 
   tick(elapsedMs: number): void {
     this.silentMs += elapsedMs;
+    if (this.report !== null && this.silentMs >= DEAD_MS && !this.hasHung) {
+      this.hasHung = true;
+      this.log('warn', `hasn't answered for ${DEAD_MS / 1000} s`);
+    }
     this.silence.tick(elapsedMs);
     this.connector.tick();
   }
@@ -211,7 +217,8 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
   }
 
   private reported(report: NodeReport): void {
-    if (this.problem !== null) this.log('info', 'answers');
+    if (this.problem !== null || this.hasHung) this.log('info', 'answers');
+    this.hasHung = false;
     this.problem = null;
     this.report = report;
     this.name = report.name;

@@ -15,17 +15,14 @@ import { type Command, isPublish } from './command.ts';
 /** Some clients ignore an error of these commands, and would then write to the wrong database. */
 const MUST_SUCCEED: ReadonlySet<string> = new Set(['auth', 'hello', 'reset', 'select']);
 
-/** After an ignored error of SUBSCRIBE, a client would wait for messages in vain. */
-const mustSucceed = ({ kind, name }: Command): boolean =>
-  kind === 'subscription' || MUST_SUCCEED.has(name);
-
 /** Gives the client the reply to one of its commands. */
 export function answer(connection: Connection, command: Command, reply: RawReply): void {
   connection.context.counts.commands++;
   const lacksReceivers =
     !connection.context.pinned.isEmpty && isPublish(command.name) && isInteger(reply);
   connection.send(lacksReceivers ? withPinnedReceivers(connection, command, reply) : reply);
-  if (isError(reply) && mustSucceed(command) && isTemporary(codeOf(reply))) connection.finish();
+  if (isError(reply) && MUST_SUCCEED.has(command.name) && isTemporary(codeOf(reply)))
+    connection.finish();
 }
 
 function withPinnedReceivers(

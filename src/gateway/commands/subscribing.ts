@@ -4,8 +4,9 @@ import { encodeRequests } from '../../protocol/resp/request-writer.ts';
 import { ask } from '../batches/batch.ts';
 import { refusalFor } from '../batches/refusals.ts';
 import { Step } from '../batches/step.ts';
-import { isError } from '../cluster/replies.ts';
+import { isError, type RawReply } from '../cluster/replies.ts';
 import type { Connection } from '../connections/connection.ts';
+import { nap } from '../connections/links.ts';
 import { Subscriptions } from '../connections/subscriptions.ts';
 import type { Task } from '../tasks.ts';
 import { type Command, ownCommand } from './command.ts';
@@ -21,18 +22,40 @@ export const AWAIT_MESSAGES: Command = ownCommand('local', ['GATEWAY', 'STATE', 
  * arrives between those two replies, or else the whole step is repeated on a new link.
  */
 export function* subscribe(connection: Connection, commands: readonly Command[]): Task {
+  const { cluster, counts } = connection.context;
   const subscriptions = subscriptionsOf(connection);
-  const first = present(commands[0], 'a command').kind === 'subscription' ? AWAIT_MESSAGES : STATE;
+  const isChange = present(commands[0], 'a command').kind === 'subscription';
+  // Redis never refuses a change, so libraries crash after an error, or forget their subscriptions. A
+  // change therefore waits for a majority. Only a new subscriber is told if no node answers at all.
+  const mustWait = () =>
+    isChange &&
+    connection.state === 'open' &&
+    (cluster.destination !== null || !subscriptions.isEmpty);
+  let refusal: RawReply | null;
+  do {
+    while (cluster.isRefusing && mustWait()) yield* nap(connection);
+    refusal = yield* enclosed(connection, isChange ? AWAIT_MESSAGES : STATE, commands);
+  } while (refusal !== null && mustWait());
+  if (refusal === null) counts.commands += commands.length;
+  else for (const command of commands) answer(connection, command, refusalFor(command, refusal));
+  if (refusal !== null && isChange) connection.finish();
+  if (subscriptions.isEmpty) forgetSubscriptions(connection);
+}
+
+/** @returns the error if the cluster couldn't serve the commands; otherwise null */
+function* enclosed(
+  connection: Connection,
+  first: Command,
+  commands: readonly Command[],
+): Task<RawReply | null> {
+  const subscriptions = subscriptionsOf(connection);
   const bytes = encodeRequests([...commands, STATE].map((command) => command.bytes));
-  subscriptions.isAsking = true;
   // As a typed command, the step gets a refusal with its code.
   const step = new Step({ ...STATE, bytes, isTyped: true }, 'local', [first]);
+  subscriptions.isAsking = true;
   const last = yield* ask(connection, step);
   subscriptions.isAsking = false;
-  if (last !== null && isError(last))
-    for (const command of commands) answer(connection, command, refusalFor(command, last));
-  else if (last !== null) connection.context.counts.commands += commands.length;
-  if (subscriptions.isEmpty) forgetSubscriptions(connection);
+  return last !== null && isError(last) ? last : null;
 }
 
 export function subscriptionsOf(connection: Connection): Subscriptions {
