@@ -190,6 +190,23 @@ describe('a subscriber gets each message once and in order', { skip: slow }, () 
     }
   });
 
+  test('if new messages are published during a long replay', () => {
+    const { world, subscriber } = subscribed();
+    const { place } = world.leader!;
+    const publisher = world.client(world.leader!);
+    const publish = (number: number) =>
+      publisher.ask('PUBLISH', 'news', `${number}`.padEnd(8 * KIB, '.'));
+    world.network.shape(place.host, ['gateway'], { roundTripMs: 1, megabitsPerSecond: 100 });
+    whileAway(world, () => {
+      for (let i = 0; i < 300; i++) publish(i);
+    });
+    world.until(() => subscriber.unread.length > 0);
+    for (let i = 300; i < 310; i++) publish(i);
+    assert.ok(subscriber.unread.length < 200, 'the replay is still running');
+    const numbers = Array.from({ length: 310 }, (_, at) => at);
+    assert.equal(heard(subscriber).replaceAll('.', ''), `${numbers.join(' ')} (waiting)`);
+  });
+
   test('at a follower, while the leader has too many clients', () => {
     const { world, subscriber } = subscribed({ limits: { clientsMax: 6 } });
     const next = world.followers[0]!;
