@@ -141,8 +141,9 @@ describe('a subscriber gets each message once and in order', { skip: slow }, () 
     test(`if the new leader has installed a snapshot ${isInTime ? 'in time' : 'too late'}`, () => {
       const { world, subscriber } = subscribed({ limits: SMALL_LOGS });
       const next = world.followers[0]!;
-      const install = () => {
+      const install = (...lines: readonly string[]) => {
         world.kill(next);
+        for (const line of lines) world.direct(line);
         writeMuch(world);
         world.start(next);
         world.until(() => next.logs.some(({ event }) => event === 'snapshot-installed'), 20_000);
@@ -150,8 +151,8 @@ describe('a subscriber gets each message once and in order', { skip: slow }, () 
       };
       if (isInTime) install();
       whileAway(world, () => {
-        world.direct('PUBLISH news a');
-        if (!isInTime) install();
+        if (isInTime) world.direct('PUBLISH news a');
+        else install('PUBLISH news a');
         transferTo(world, next);
       });
       assert.equal(heard(subscriber), 'a (waiting)');

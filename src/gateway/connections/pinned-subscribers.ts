@@ -4,30 +4,39 @@ import type { LinkedNode } from '../cluster/link.ts';
 
 export type Names = Readonly<Record<SubscriptionKind, ReadonlySet<string>>>;
 
+/** The subscribers at one node, each with its compiled patterns once they were needed. */
+type Group = Map<Names, readonly ChannelPattern[] | null>;
+
 /** The subscribers that stay at their node, because they are relayed or that node is of 0.14. The leader
- *  doesn't know them, so the gateway adds them to the reply to PUBLISH. */
+ *  knows only its own, so the gateway adds the others to the reply to PUBLISH. */
 export class PinnedSubscribers {
-  private readonly all = new Map<Names, { node: LinkedNode; patterns: ChannelPattern[] | null }>();
+  private readonly groups = new Map<LinkedNode, Group>();
 
   get isEmpty(): boolean {
-    return this.all.size === 0;
+    return this.groups.size === 0;
   }
 
-  /** Called after each change of a subscriber. @param node null if it is no longer pinned */
-  update(names: Names, node: LinkedNode | null): void {
-    if (node === null) this.all.delete(names);
-    else this.all.set(names, { node, patterns: null });
+  /** Called after each change of a subscriber at this node. */
+  update(node: LinkedNode, names: Names, isPinned: boolean): void {
+    const group: Group = this.groups.get(node) ?? new Map();
+    if (isPinned) group.set(names, null);
+    else group.delete(names);
+    if (group.size > 0) this.groups.set(node, group);
+    else this.groups.delete(node);
   }
 
   /** @param via the node that has answered PUBLISH. It has counted its own subscribers and its leader's */
   receiversOf(channel: string, isSharded: boolean, via: LinkedNode): number {
     let receivers = 0;
-    for (const [names, one] of this.all) {
-      if (one.node.name === via.name || one.node.name === via.report?.leader) continue;
-      if (names[isSharded ? 'shard' : 'channel'].has(channel)) receivers++;
-      if (isSharded) continue;
-      one.patterns ??= [...names.pattern].map((text) => new ChannelPattern(text));
-      for (const pattern of one.patterns) if (pattern.matches(channel) === true) receivers++;
+    for (const [{ name }, group] of this.groups) {
+      if (name === via.name || name === via.report?.leader) continue;
+      for (const [names, compiled] of group) {
+        if (names[isSharded ? 'shard' : 'channel'].has(channel)) receivers++;
+        if (isSharded || names.pattern.size === 0) continue;
+        const patterns = compiled ?? [...names.pattern].map((text) => new ChannelPattern(text));
+        group.set(names, patterns);
+        for (const pattern of patterns) if (pattern.matches(channel) === true) receivers++;
+      }
     }
     return receivers;
   }

@@ -134,8 +134,11 @@ export class Subscriptions {
   }
 
   stopListening(): void {
-    if (this.link !== null) this.link.listener = null;
-    this.pinned.update(this.names, null);
+    const { link } = this;
+    if (link !== null) {
+      link.listener = null;
+      this.pinned.update(link.node, this.names, false);
+    }
     this.held = null;
     this.heldRepliesBytes = 0;
   }
@@ -145,7 +148,7 @@ export class Subscriptions {
     const { link, names, pinned } = this;
     if (link === null) return;
     link.isPinned = isPinned;
-    pinned.update(names, isPinned && !this.isEmpty ? link.node : null);
+    pinned.update(link.node, names, isPinned && !this.isEmpty);
   }
 
   // Receiving.

@@ -74,8 +74,8 @@ export function checkEnvironment(env: Environment, options: readonly string[]): 
   const known = [...options.map(variableSuffix), ...RESERVED];
   for (const name of othersThan(env, options)) {
     const suffix = name.slice(PREFIX.length);
-    // A program's own DKVS_GATEWAY_HOST is no misspelling of DKVS_GATEWAY_PORT.
-    if (suffix === 'GATEWAY_HOST') continue;
+    // Programs have their own variables for their gateway, such as DKVS_GATEWAY_HOST.
+    if (suffix.startsWith('GATEWAY_')) continue;
     const slipsMax = suffix.length < 6 ? 1 : 2;
     const meant = known.find((candidate) => editDistance(suffix, candidate) <= slipsMax);
     if (meant === undefined) continue;

@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import type { SubscriberEvent } from '../../page/live-cluster.ts';
+import type { SubscriberEvent, TrafficReply } from '../../page/live-cluster.ts';
 import type { Address } from '../../platform/network.ts';
 import { GatewayConnection } from './gateway-connection.ts';
 import { httpLimits } from './limits.ts';
@@ -15,6 +15,14 @@ export function gatewayHandler(path: string, gateway: Address, visitors: Visitor
   return handle ? (request, response) => handle(request, response, gateway, visitors) : null;
 }
 
+/** All requests with the same login share a connection, so a command must neither change nor block it. */
+const SHAREABLE = /^(READS INDEX )?(DEL|EXPIRE|GET|LRANGE|PUBLISH|RPUSHX?|SET) /;
+const NOT_SHAREABLE: TrafficReply = {
+  outcome: 'error',
+  text: "ERR this route takes only the commands of the page's traffic",
+  strings: [],
+};
+
 /** Runs the command in the body, whose words are separated by spaces. */
 async function command(
   request: IncomingMessage,
@@ -22,7 +30,9 @@ async function command(
   gateway: Address,
   visitors: Visitors,
 ): Promise<void> {
-  const words = (await bodyOf(request)).split(' ');
+  const line = await bodyOf(request);
+  if (!SHAREABLE.test(line)) return sendJson(response, NOT_SHAREABLE);
+  const words = line.split(' ');
   const visit = await visitors.visit(loginOf(request));
   sendJson(response, await visit.connectionTo(gateway).send(words).finally(visit.release));
 }

@@ -83,8 +83,9 @@ describe('the gateway of a local cluster', () => {
     }
   });
 
-  it("ignores the variables of a Kubernetes service, and a program's DKVS_GATEWAY_HOST", () => {
+  it("ignores the variables of a Kubernetes service, and a program's own variables", () => {
     const env = { DKVS_GATEWAY_PORT: 'tcp://10.0.0.1:6379', DKVS_GATEWAY_HOST: 'localhost' };
-    assert.equal(portWith(env), 7099);
+    assert.equal(portWith({ ...env, DKVS_GATEWAY_CERT: 'a.pem', DKVS_GATEWAY_POOL: '5' }), 7099);
+    assert.equal(portWith({ DKVS_GATEWAY_PORT: '6379', DKVS_STANDALONE_PORT: '8001' }), 8001);
   });
 });

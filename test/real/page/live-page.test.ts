@@ -82,6 +82,7 @@ describe('the live page of a local cluster', () => {
     assert.equal(node(first)?.wasKilled, true);
     const next = await leader(first);
     await shows('the gateway at the new leader', () => latest?.gateway?.leader === next);
+    assert.match(await post('gateway/command', 'SELECT 1'), /takes only the commands/);
     assert.deepEqual(JSON.parse(await post('gateway/command', 'GET greeting')).strings, ['hello']);
     assert.equal(await command('GET greeting'), '"hello"');
     await post(`nodes/${first}/start`);
