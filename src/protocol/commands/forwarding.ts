@@ -30,6 +30,6 @@ export const forwardingCommands = defineConnectionCommands([
     summary: 'Lets a gateway find the leader, and move its clients there.',
     syntax: 'GATEWAY request [arg ...]',
     remark:
-      'Only `dkvs gateway` needs it. It needs no permission, except those of `SUBSCRIBE` to replay recent messages.',
+      'Only `dkvs gateway` needs it. Returns no keys or values, so it needs no permission. A replay of messages needs that of `SUBSCRIBE`.',
   },
 ]);
