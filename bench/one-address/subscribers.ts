@@ -23,7 +23,7 @@ const PORTS_APART = 10;
 
 export const subscribers: Benchmark = {
   name: 'one-address subscribers',
-  summary: "What does a message cost for many subscribers of a gateway, and who pays?",
+  summary: 'What does a message cost for many subscribers of a gateway, and who pays?',
   options: [
     count('subscribers', 'N', 'subscribers of one channel', 1000),
     count('messages', 'N', 'messages of a measurement', 100),
