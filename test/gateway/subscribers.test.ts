@@ -153,7 +153,9 @@ describe('a subscriber gets each message once and in order', { skip: slow }, () 
       whileAway(world, () => {
         if (isInTime) world.direct('PUBLISH news a');
         else install('PUBLISH news a');
+        const old = world.leader!;
         transferTo(world, next);
+        world.kill(old);
       });
       assert.equal(heard(subscriber), 'a (waiting)');
       assert.equal(world.direct('PUBLISH news b'), ':1', 'the subscriber is at the leader');
