@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import process from 'node:process';
 import { describe, it } from 'node:test';
-import { cachedDataVersionTag } from 'node:v8';
-import { INLINING_FLAGS, inlineMore } from '../../src/host/inlining.ts';
+import { INLINING_FLAGS } from '../../src/host/inlining.ts';
 import { slow } from '../amount.ts';
 
 describe('the limits on inlining', () => {
@@ -14,12 +13,19 @@ describe('the limits on inlining', () => {
     assert.deepEqual({ status, stderr }, { status: 0, stderr: '' });
   });
 
-  it('are raised only for a node that can spare the memory', () => {
+  // In a process of its own, because an earlier test may have started a node in this one.
+  it('are raised only for a node that can spare the memory', { skip: slow }, () => {
+    const module = new URL('../../src/host/inlining.js', import.meta.url).href;
     // The tag depends on V8's flags.
-    const before = cachedDataVersionTag();
-    inlineMore(256 * 2 ** 20);
-    assert.equal(cachedDataVersionTag(), before);
-    inlineMore(512 * 2 ** 20);
-    assert.notEqual(cachedDataVersionTag(), before);
+    const program = `
+      import { cachedDataVersionTag as tag } from 'node:v8';
+      import { inlineMore } from ${JSON.stringify(module)};
+      const before = tag();
+      for (const mib of [256, 512]) {
+        inlineMore(mib * 2 ** 20);
+        console.log(tag() === before ? 'same' : 'raised');
+      }`;
+    const printed = execFileSync(process.execPath, ['--input-type=module', '-e', program]);
+    assert.equal(`${printed}`, 'same\nraised\n');
   });
 });
