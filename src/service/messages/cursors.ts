@@ -9,7 +9,7 @@ import { Audiences, type Distribution } from './audiences.ts';
 import type { RecentMessages } from './recent-messages.ts';
 import type { Cursor, Subscriber } from './subscriber.ts';
 
-/** Quiet subscribers get their position this often, but only so many at a time. */
+/** The interval at which quiet subscribers get their position, and the most subscribers in one round. */
 const POSITIONS_MS = 250;
 const POSITIONS_MAX = 1000;
 /** The most work of a replay in one turn, in the unit of `StateView.work`. Reading a message costs 1. */

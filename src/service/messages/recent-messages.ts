@@ -104,7 +104,7 @@ export class RecentMessages {
     if (chunk.room === 0) chunk.copyTexts();
   }
 
-  /** @returns null if so many bytes can't be remembered */
+  /** @returns null if an entry of this length exceeds the memory limit */
   private newChunk(length: number): Chunk | null {
     this.newest?.copyTexts();
     // A chunk takes at least four entries of this length, or exactly one, so little of it is wasted.
