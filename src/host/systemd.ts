@@ -40,10 +40,13 @@ export class StartNotice {
   }
 }
 
+/** Whether systemd has started this very process. Its children inherit the variable. */
+export const isMainProcess = (env: Environment): boolean =>
+  env['SYSTEMD_EXEC_PID'] === String(process.pid);
+
 /** The system service whose main process this is, such as `dkvs`; null if there is none. */
 export function ownService(env: Environment): string | null {
-  // The children of a service inherit the variable and the cgroup.
-  if (env['SYSTEMD_EXEC_PID'] !== String(process.pid)) return null;
+  if (!isMainProcess(env)) return null;
   try {
     return serviceIn(readFileSync('/proc/self/cgroup', 'utf8'));
   } catch {

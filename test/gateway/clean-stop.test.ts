@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { CleanStop } from '../../src/server/gateway/clean-stop.ts';
+import { SimClock } from '../../src/sim/platform/clock.ts';
 import { slow } from '../amount.ts';
 import { GatewayWorld } from './gateway-world.ts';
 
@@ -124,6 +126,25 @@ describe('a clean stop', { skip: slow }, () => {
     assert.equal(idle.call('MULTI', 'INCR n', 'EXEC'), '+OK +QUEUED (nil)');
     work(world.scheduler.nowMs + 210);
     assert.ok(isQuiet);
+  });
+
+  test('gives the whole timeout to a write that arrives while it waits for a forgotten WATCH', () => {
+    const world = new GatewayWorld();
+    world.program('WATCH forgotten');
+    const clock = new SimClock(world.scheduler, world.gatewayProcess);
+    const cleanStop = new CleanStop(world.gateway, { close: () => {}, graceMs: 0 }, clock);
+    const ends: boolean[] = [];
+    cleanStop.begin({ timeoutMs: 10_000, successorWaits: true }, (isClean) => ends.push(isClean));
+    world.run(8800);
+    const late = world.program('SET n 0');
+    for (const node of world.nodes) world.cutFromGateway(node);
+    late.pipeline('INCR n');
+    world.run(3000);
+    assert.deepEqual(ends, []);
+    world.network.healAll();
+    assert.equal(late.take(2), ':1 (closed)');
+    world.until(() => ends.length > 0);
+    assert.deepEqual(ends, [true]);
   });
 
   test('cancels the write of a client that has left', () => {

@@ -1,5 +1,4 @@
 import { ExitCode, usageError } from '../../host/exit.ts';
-import { inheritedSockets } from '../../host/inherited-sockets.ts';
 import { StartNotice } from '../../host/systemd.ts';
 import { reportChangesOnReload } from '../../server/changed-settings.ts';
 import { gatewayOptions } from '../../server/gateway/gateway-settings.ts';
@@ -15,7 +14,7 @@ import { StopRequests } from '../output/stop-requests.ts';
 const gatewayCommand: CliCommand = {
   name: 'gateway',
   group: 'cluster',
-  summary: "Gives Redis programs one address, at which a node's failure is only a delay.",
+  summary: "Runs a gateway, through which Redis programs see a node's failure only as a delay.",
   usage: '[--connect NODES] [--listen [HOST:]PORT|PATH] [--http [HOST:]PORT]',
   description: [
     'Run this on each machine that has Redis programs. To them, it is a single Redis master. It sends',
@@ -46,10 +45,9 @@ const gatewayCommand: CliCommand = {
     onLostLogLines((count, reason) => log(linesLost(count, reason)));
     const stops = new StopRequests(io, false);
     const notice = new StartNotice(io.env, log);
-    const sockets = inheritedSockets(io.env);
-    const endReports = reportChangesOnReload(settings, log, (next) => checkSettings(next, sockets));
+    const endReports = reportChangesOnReload(settings, log, (next) => checkSettings(next, io.env));
     try {
-      const isClean = await runGateway(settings, sockets, log, stops, {
+      const isClean = await runGateway(settings, io.env, log, stops, {
         listens: (address) => io.stdout.write(`ready gateway ${address}\n`),
         // At a boot, the network may come up after the gateway. Programs shouldn't start before that.
         serves: () => notice.send(),

@@ -90,7 +90,7 @@ export class LocalCluster {
   /** The lost nodes that the user has been told about. */
   private readonly reported: Set<string> = new Set();
   private page: LocalPage | null = null;
-  private oneAddress: (OpenGateway & { readonly port: number }) | null = null;
+  private localGateway: (OpenGateway & { readonly port: number }) | null = null;
   /** Why nodes have ended, by name. */
   private readonly down: Map<string, string> = new Map();
   /** The nodes that have ended by themselves, and weren't started again. */
@@ -172,7 +172,7 @@ export class LocalCluster {
     this.logs.open([GATEWAY]);
     const log = this.logs.logOf(GATEWAY);
     const { supervisor, tls } = this;
-    this.oneAddress = reserved.includes(port)
+    this.localGateway = reserved.includes(port)
       ? warn('EADDRINUSE')
       : await openLocalGateway(options, supervisor.members, tls.files, log).then(
           (open) => ({ ...open, port }),
@@ -204,9 +204,9 @@ export class LocalCluster {
       this.stop();
       this.client.close();
       this.page?.close();
-      await this.oneAddress?.stop(GATEWAY_STOP_MS);
+      await this.localGateway?.stop({ timeoutMs: GATEWAY_STOP_MS, successorWaits: false });
       await this.supervisor.stopAll();
-      this.oneAddress?.close();
+      this.localGateway?.close();
       this.logs.close();
       process.off(RESTART_SIGNAL, this.restartNodes);
       release();
@@ -276,17 +276,17 @@ export class LocalCluster {
 
   private get redisUrl(): string | null {
     const scheme = this.tls.authority === null ? 'redis' : 'rediss';
-    return this.oneAddress && `${scheme}://${HOST}:${this.oneAddress.port}`;
+    return this.localGateway && `${scheme}://${HOST}:${this.localGateway.port}`;
   }
 
   private get gatewayOfPage(): LocalGateway | undefined {
-    const { oneAddress, redisUrl: url } = this;
-    if (oneAddress === null || url === null) return undefined;
+    const { localGateway, redisUrl: url } = this;
+    if (localGateway === null || url === null) return undefined;
     const state = () => {
-      const { isForwarded, leader } = oneAddress.gateway.stats;
+      const { isForwarded, leader } = localGateway.gateway.stats;
       return { url, leader, isForwarded };
     };
-    return { address: { host: HOST, port: oneAddress.port }, state };
+    return { address: { host: HOST, port: localGateway.port }, state };
   }
 
   private get places(): readonly string[] {
@@ -337,9 +337,9 @@ export class LocalCluster {
     this.isStarted = true;
     const leader = await this.firstLeader();
     if (this.isStopping) return;
-    const { oneAddress, redisUrl, supervisor, background } = this;
+    const { localGateway, redisUrl, supervisor, background } = this;
     // The gateway keeps subscribers at a follower, so it must not start before the leader is settled.
-    oneAddress?.gateway.start();
+    localGateway?.gateway.start();
     if (background !== undefined) await this.untilServing();
     if (this.isStopping) return;
     const started = {
@@ -347,7 +347,7 @@ export class LocalCluster {
       directory: this.directory,
       leader,
       survivesFailure: this.lost.spare > 0,
-      gateway: oneAddress && { url: redisUrl!, port: oneAddress.port },
+      gateway: localGateway && { url: redisUrl!, port: localGateway.port },
       pageUrl: this.page?.url ?? null,
       authority: this.tls.authority,
       isInBackground: background !== undefined,
@@ -362,7 +362,7 @@ export class LocalCluster {
     const endMs = performance.now() + SERVING_MS;
     while (!this.isStopping) {
       const reports = await askAll(this.client, this.supervisor.addresses, LOOK_MS);
-      const reason = whyNotReady(reports) ?? this.oneAddress?.gateway.whyNotReady ?? null;
+      const reason = whyNotReady(reports) ?? this.localGateway?.gateway.whyNotReady ?? null;
       if (reason === null) return;
       if (this.hasFailed || performance.now() > endMs)
         throw new CliError(ExitCode.Unavailable, `the cluster doesn't serve: ${reason}`);

@@ -13,6 +13,7 @@ import type { Address } from '../../platform/network.ts';
 import { LogThrottle } from '../../replica/reports/log-throttle.ts';
 import { withDescriptors } from '../open-files.ts';
 import { loadTls, type ServerTlsFiles } from '../server-tls.ts';
+import { CleanStop, type StopTerms } from './clean-stop.ts';
 import { reportBug } from './gateway-bugs.ts';
 import {
   type Endpoint,
@@ -21,14 +22,8 @@ import {
   type ListenSettings,
 } from './gateway-listeners.ts';
 
-/** Each client has its own connection to a node. */
+/** At a node of 0.14, each client has a connection of its own, besides that to the gateway. */
 const SOCKETS_PER_CLIENT = 2;
-
-/** The end of a stop's time is kept for closing the clients that are still inside a transaction. */
-const CLOSING_MS = 500;
-
-/** systemd starts the next gateway only when this one has ended. Elsewhere, it may need the port now. */
-const successorWaits = (): boolean => 'INVOCATION_ID' in process.env;
 
 export interface GatewaySettings extends ListenSettings {
   readonly nodes: readonly Address[];
@@ -49,7 +44,7 @@ export interface OpenGateway {
    * Takes no more clients, and finishes the commands in flight. `close` must follow.
    * @returns whether they have finished in time
    */
-  stop(timeoutMs: number): Promise<boolean>;
+  stop(terms: StopTerms): Promise<boolean>;
   /** Ends all connections immediately. */
   close(): void;
 }
@@ -87,7 +82,10 @@ export async function openGateway(settings: GatewaySettings): Promise<OpenGatewa
       identity: {
         id: randomBytes(6).toString('hex'),
         host: hostname(),
-        listen: formatListen(settings.listen),
+        // The sockets of systemd can replace the setting, and open before the first probe.
+        get listen() {
+          return formatListen(listeners.endpoints[0]!);
+        },
         version: VERSION,
       },
       nodes,
@@ -99,22 +97,12 @@ export async function openGateway(settings: GatewaySettings): Promise<OpenGatewa
       limits,
     });
     cleanUps.push(() => gateway.close());
-    const listeners = new GatewayListeners(settings, toClients);
+    const listeners: GatewayListeners = new GatewayListeners(settings, toClients);
     cleanUps.push(() => listeners.close());
     await listeners.open(gateway.accept);
-    const stop = (timeoutMs: number) =>
-      new Promise<boolean>((resolve) => {
-        const timer = setTimeout(resolve, timeoutMs, false);
-        cleanUps.push(() => clearTimeout(timer));
-        const closeAtMs = clock.now() + Math.max(timeoutMs - CLOSING_MS, timeoutMs / 2);
-        const patienceMs = successorWaits() ? closeAtMs - clock.now() - CLOSING_MS : 0;
-        gateway.awaitTransactions(patienceMs, () => {
-          listeners.close();
-          const finish = () => gateway.stop(() => resolve(true), closeAtMs - clock.now());
-          const grace = setTimeout(finish, listeners.graceMs);
-          cleanUps.push(() => clearTimeout(grace));
-        });
-      });
+    const cleanStop = new CleanStop(gateway, listeners, clock);
+    cleanUps.push(() => cleanStop.cancel());
+    const stop = (terms: StopTerms) => new Promise<boolean>((done) => cleanStop.begin(terms, done));
     return { gateway, endpoints: listeners.endpoints, clientsMax: limits.clientsMax, stop, close };
   } catch (error) {
     close();

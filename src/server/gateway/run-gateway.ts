@@ -1,8 +1,10 @@
 import { version } from '../../host/build-version.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
-import type { InheritedSocket } from '../../host/inherited-sockets.ts';
+import { inheritedSockets } from '../../host/inherited-sockets.ts';
 import { SOCKET_PATH_BYTES_MAX } from '../../host/lock/beacon.ts';
+import type { Environment } from '../../host/settings/environment.ts';
 import type { Settings } from '../../host/settings/settings.ts';
+import { isMainProcess } from '../../host/systemd.ts';
 import type { Log, LogLine } from '../../platform/log.ts';
 import { formatAddress } from '../../platform/network.ts';
 import type { HttpServer } from '../http/http-server.ts';
@@ -26,13 +28,17 @@ const LOOK_MS = 50;
  */
 export async function runGateway(
   given: Settings,
-  sockets: readonly InheritedSocket[],
+  env: Environment,
   log: Log,
   stops: NodeOwner<unknown>['stops'],
   events: { listens(address: string): void; serves(): void },
 ): Promise<boolean> {
   const httpAddress = httpAddressOf(given);
-  const stopTimeoutMs = given.duration('stop-timeout', 1);
+  const sockets = inheritedSockets(env);
+  const terms = {
+    timeoutMs: given.duration('stop-timeout', 1),
+    successorWaits: sockets.length > 0 || isMainProcess(env),
+  };
   const settings = gatewaySettings(given, log, sockets);
   const open = await openGateway(settings).catch((error) => {
     throw error instanceof ListenError ? listenFailure(settings, error.code) : error;
@@ -55,7 +61,7 @@ export async function runGateway(
     log(stopping(await stops.first));
     // A successor can have both ports while this process finishes its commands.
     http?.close();
-    const isClean = await Promise.race([open.stop(stopTimeoutMs), stops.second.then(() => false)]);
+    const isClean = await Promise.race([open.stop(terms), stops.second.then(() => false)]);
     log(isClean ? stopped('Stopped') : CUT_SHORT);
     return isClean;
   } finally {
@@ -66,14 +72,11 @@ export async function runGateway(
 }
 
 /** @throws CliError if a start would reject these settings, or their certificates */
-export async function checkSettings(
-  given: Settings,
-  sockets: readonly InheritedSocket[],
-): Promise<void> {
+export async function checkSettings(given: Settings, env: Environment): Promise<void> {
   const quiet: Log = () => {};
   httpAddressOf(given);
   given.duration('stop-timeout', 1);
-  const { listenTls, tls } = gatewaySettings(given, quiet, sockets);
+  const { listenTls, tls } = gatewaySettings(given, quiet, inheritedSockets(env));
   for (const [files, role] of [
     [tls, 'client'],
     [listenTls, 'server'],

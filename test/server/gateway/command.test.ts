@@ -86,6 +86,35 @@ describe('dkvs gateway', { skip: slow }, () => {
   });
 });
 
+describe('a stop of dkvs gateway with a forgotten WATCH', { skip: slow }, () => {
+  async function stopping(t: TestContext, servicePid: number) {
+    const rig = await GatewayRig.create(t);
+    await rig.alone();
+    const flags = [`--connect=${rig.address(1)}`, `--listen=${rig.port(LISTEN)}`];
+    const env = { INVOCATION_ID: '1', SYSTEMD_EXEC_PID: String(servicePid) };
+    const gateway = await rig.run([...flags, '--stop-timeout=1h'], env).listens();
+    const watcher = rig.dial();
+    assert.equal(await ask(watcher, 'WATCH n'), '+OK');
+    const exitCode = gateway.stop();
+    await gateway.logs(/Stopping: SIGTERM/);
+    return { rig, watcher, exitCode };
+  }
+
+  it('keeps serving new clients if it is the main process of a systemd service', async (t) => {
+    const { rig, watcher, exitCode } = await stopping(t, process.pid);
+    assert.equal(await typeAt(rig.dial(), 'INCR n'), ':1');
+    watcher.destroy();
+    assert.equal(await exitCode, 0);
+  });
+
+  it('frees its port if a supervisor runs it, even if that runs under systemd', async (t) => {
+    const { rig, watcher, exitCode } = await stopping(t, process.ppid);
+    await rig.gateway().listens();
+    watcher.destroy();
+    assert.equal(await exitCode, 0);
+  });
+});
+
 describe('a stop of dkvs gateway with a write in flight', { skip: slow }, () => {
   /** The write is in the leader's log, and can't be committed until `heal`. */
   async function stopping(t: TestContext, timeout: string) {

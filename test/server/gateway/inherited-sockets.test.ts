@@ -56,6 +56,17 @@ describe('a gateway with the sockets of systemd', {
     assert.deepEqual((await replies).sort(), [':2', ':3']);
   });
 
+  it('tells the nodes their address, instead of the default of --listen', async (t) => {
+    const rig = await GatewayRig.create(t);
+    await rig.alone();
+    await activate(t, rig, [rig.address(LISTEN)]);
+    const [, listen] = await until(
+      async () => /listen=([^,\s]+)/.exec(await typeAt(rig.dial(), 'INFO gateways')),
+      () => 'the gateway in INFO',
+    );
+    assert.equal(listen, rig.address(LISTEN));
+  });
+
   for (const host of ['127.0.0.1', 'localhost']) {
     it(`finds --listen=${host} among them`, async (t) => {
       const rig = await GatewayRig.create(t);
