@@ -16,6 +16,7 @@ class Rig {
   close: () => void = () => {};
   readonly messages = new Messages({
     sleep: () => turn(),
+    alone: (task) => task(),
     subscribe: (_, onEvent, signal) =>
       new Promise((resolve) => {
         this.tell = onEvent;

@@ -12,6 +12,8 @@ export interface MessagesHost {
     onEvent: (event: SubscriberEvent) => void,
     signal: AbortSignal,
   ): Promise<void>;
+  /** Runs a task when no other tab is running one. Rejects if the signal comes first. */
+  alone(task: () => Promise<void>, signal: AbortSignal): Promise<unknown>;
   sleep(ms: number): Promise<unknown>;
 }
 
@@ -24,6 +26,8 @@ export class Messages {
   reconnects = 0;
   /** Why no messages are sent; empty if there is no such reason. */
   problem = '';
+  /** False while a different tab has the browser's subscriber. */
+  isListening = false;
   private readonly host: MessagesHost;
   private readonly arrived = new Set<number>();
   /** Messages arrive in order, so one with a lower number isn't expected any more. */
@@ -48,9 +52,21 @@ export class Messages {
     return this.published.filter((n) => n < this.newest && !this.arrived.has(n)).length;
   }
 
-  /** Stays subscribed until `finish`. */
+  /**
+   * Stays subscribed until `finish`. A subscriber holds one of the browser's six connections to the server,
+   * and so does each tab. So only one tab subscribes at a time.
+   */
   async listen(channel: string): Promise<void> {
     const { signal } = this.end;
+    try {
+      await this.host.alone(() => this.staySubscribed(channel, signal), signal);
+    } catch (error) {
+      if (!signal.aborted) throw error;
+    }
+  }
+
+  private async staySubscribed(channel: string, signal: AbortSignal): Promise<void> {
+    this.isListening = true;
     while (!signal.aborted && this.problem === '') {
       await this.host.subscribe(channel, (event) => this.take(event), signal);
       await this.host.sleep(PAUSE_MS);

@@ -1,6 +1,6 @@
 import { formatCount, formatMs } from '../format.ts';
 import type { Server } from '../server.ts';
-import { Messages } from '../state/messages.ts';
+import { Messages, type MessagesHost } from '../state/messages.ts';
 import { Traffic } from '../state/traffic.ts';
 import { byId, setText } from './dom.ts';
 
@@ -10,6 +10,10 @@ let traffic: Traffic | null = null;
 
 const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 
+/** Browsers have locks only for pages at loopback or with TLS. */
+const alone: MessagesHost['alone'] = (task, signal) =>
+  isSecureContext ? navigator.locks.request('dkvs-subscriber', { signal }, task) : task();
+
 /** Attaches the button that starts and stops test traffic. */
 export function offerTraffic(
   server: Server,
@@ -18,11 +22,14 @@ export function offerTraffic(
 ): void {
   byId('toggle-traffic').addEventListener('click', () => {
     if (traffic === null || traffic.phase === 'ended') {
-      // The cluster may be started again without its gateway, while the traffic runs.
-      const command = (line: string) =>
-        hasGateway() ? server.gatewayCommand(line) : server.command(line);
       const subscribe = server.subscribe.bind(server);
-      const messages = hasGateway() ? new Messages({ subscribe, sleep }) : null;
+      const messages = hasGateway() ? new Messages({ subscribe, alone, sleep }) : null;
+      const command = (line: string) => {
+        if (hasGateway()) return server.gatewayCommand(line);
+        if (messages !== null)
+          messages.problem ||= 'The cluster has restarted without its gateway.';
+        return server.command(line);
+      };
       traffic = new Traffic({ command, isConnected, nowMs: Date.now, sleep }, messages);
       void traffic.run();
     } else traffic.stop();
@@ -50,7 +57,7 @@ export function showTraffic(): void {
     'not checked yet': acknowledged.length - checked,
   };
   showCounts('writes', 'Writes', writes, lost.size + doubled.size, problem);
-  byId('messages').hidden = messages === null;
+  byId('messages').hidden = !messages?.isListening;
   if (messages === null) return;
   const { missed, published, received, reconnects, repeated } = messages;
   const counts = { published: published.length, received, missed, repeated };

@@ -110,6 +110,28 @@ describe("the README's tour of the live page", { skip: missingTool('chromium') }
     assert.deepEqual(site.offences, []);
   });
 
+  it('runs traffic in four tabs, of which one subscribes', async () => {
+    const tabs = [page];
+    while (tabs.length < 4) {
+      const opened = page.waitForEvent('popup');
+      await page.evaluate(`void open('/#${site.token}')`);
+      tabs.push(await opened);
+    }
+    const writes = { hasText: /Writes: \d\d\sacknowledged/ };
+    for (const tab of tabs) {
+      await tab.locator('#gateway').waitFor();
+      await tab.click('#toggle-traffic');
+      await tab.locator('#writes', writes).waitFor();
+    }
+    const subscribes = await Promise.all(tabs.map((tab) => tab.isVisible('#messages')));
+    assert.deepEqual(subscribes, [true, false, false, false]);
+    for (const tab of tabs) {
+      await tab.click('#toggle-traffic');
+      await tab.locator('#toggle-traffic', { hasText: 'Start traffic' }).waitFor();
+      if (tab !== page) await tab.close();
+    }
+  });
+
   it('counts only writes if the cluster has no gateway', async () => {
     await site.stopCluster();
     await site.startCluster('--gateway-port off');
