@@ -93,6 +93,7 @@ const clusterCommand: CliCommand = {
     'a node, after stopping it if it runs. "freeze" suspends a node, with its connections open, until',
     '"continue". "cut-off" separates a node from the other nodes, but not from clients, until',
     '"reconnect". For all these, the NAME "leader" means the current leader.',
+    'SIGUSR2 to the cluster starts all nodes that have stopped.',
     '"replace" gives a node whose data directory is lost a new copy of the data.',
     'If the cluster has users, --user names one who may see the state of the nodes, or replace one.',
     'Then n1 becomes the first leader only if that user may run STATUS and TRANSFER.',
