@@ -22,36 +22,40 @@ export const RETRY_PAUSE_MAX_MS = 200;
 export const HOPELESS_MS = 1500;
 /** In any other trouble, they are refused after this time. */
 export const PATIENCE_MS = 10_000;
-/** A node that has let a command wait for a key for this time has worked. */
+/** If a command has waited at a node for a key for this long, the node counts as having worked. */
 export const LONG_WAIT_MS = 1500;
 /** As at a node, a client that has closed its side is served through an outage of this length. */
 export const SHORT_OUTAGE_MS = 900;
-/** A wait for a reply is usual up to this time plus twice the average, but never beyond the maximum. */
+/** A wait for a reply is normal up to this time plus twice the average wait, but at most the maximum. */
 export const USUAL_WAIT_MIN_MS = 5;
 export const USUAL_WAIT_MAX_MS = 200;
-/** A client that sends and closes is normally done within this time. Later writes wait for it. */
+/** A client that sends and closes is normally done within this time. Writes that arrive after this time
+ *  wait for it. */
 export const SCRIPT_MS = 500;
 /** The longest time for which replies are withheld from a client that has closed its side. */
 export const WITHHOLD_MS = 2000;
-/** A transaction that lasts longer may be forgotten, so a stop must not let new clients wait for it. */
+/** A transaction that stays open longer may have been forgotten by its client. A stop must not make new
+ *  clients wait for such a transaction. */
 export const LINGERING_TRANSACTION_MS = 100;
 /** In a clean stop, an idle client has this time to close its side. */
 export const STOP_LINGER_MS = 100;
 
-/** The batches of all clients share this many commands. That limits the replies that sessions store. */
+/** The limit on the commands in the batches of all clients. It bounds the replies that sessions store. */
 export const ALL_BATCHES_COMMANDS = 8192;
 export const BATCH_COMMANDS_MIN = 32;
 /** The most sessions in use. A cluster has room for those of 64 gateways. */
 export const SESSIONS_MAX = 512;
 /** An idle session may keep this many bytes of replies in the memory of the nodes. */
 export const IDLE_SESSION_BYTES = 2048;
-/** Up to this size, more replies wait a moment, because a next batch would acknowledge them for free. */
+/** Above this size, stored replies are acknowledged immediately. Up to it, the acknowledgement waits a
+ *  moment, because the session's next batch would carry it for free. */
 export const BUSY_SESSION_BYTES = 128 * 1024;
-/** No replies wait for this time after the sessions have lacked room. */
+/** For this time after the sessions have lacked room, acknowledgements aren't delayed. */
 export const CROWDED_MS = 1000;
 /** The most links that open concurrently. A node accepts them one by one, so more could time out. */
 export const OPENING_LINKS_MAX = 256;
-/** The most idle clients that move concurrently, and in one check unless they are subscribers. */
+/** The most idle clients that move concurrently. It also limits the moves per check, except for
+ *  subscribers. */
 export const IDLE_MOVES_MAX = 128;
 
 /** A client may always buffer this much in each direction, even if memory is scarce. */

@@ -25,7 +25,7 @@ export interface Context {
   readonly pinned: PinnedSubscribers;
   /** A link needs a permit while it opens. */
   readonly openings: Semaphore;
-  /** The link of an idle client needs one of these permits first. */
+  /** An idle client needs one of these permits before it moves to a new link. */
   readonly idleMoves: Semaphore;
   readonly counts: Counts;
   /** Only `Gateway` changes it. */
@@ -33,7 +33,8 @@ export interface Context {
 }
 
 export interface Counts {
-  /** The running batches, without those that wait for a key, and their unanswered commands. */
+  /** The number of running batches, except those that wait for a key; and of their unanswered
+   *  commands. */
   batches: number;
   waitingCommands: number;
   // Since the start:

@@ -118,7 +118,8 @@ export class Gateway {
     return this.isFull ? 'the gateway has too many clients' : this.context.cluster.whyNotReady;
   }
 
-  /** Whether a new client would be refused. One that hasn't logged in would make room for it. */
+  /** Whether a new client would be refused. A client that hasn't logged in would be closed to make
+   *  room. */
   private get isFull(): boolean {
     const { connections, context } = this;
     if (connections.size < context.cluster.limits.clientsMax) return false;
@@ -154,7 +155,8 @@ export class Gateway {
     };
   }
 
-  /** Describes what the gateway still holds for its clients. Once they have all left, that is nothing. */
+  /** Describes what the gateway still holds for its clients. The list is empty once they have all
+   *  left. */
   leftovers(): string[] {
     const { counts, departures, idleMoves, memory, openings, sessions } = this.context;
     const held = {
@@ -264,10 +266,8 @@ export class Gateway {
     this.moveSubscribers();
   }
 
-  /**
-   * Serves all clients as usual until no transaction lingers, as after a forgotten WATCH. A stop would
-   * have to wait for such a transaction, while no new client is served.
-   */
+  /** Serves all clients as usual until no transaction stays open for long, as one does after a forgotten
+   *  WATCH. Otherwise, a stop would have to wait for that transaction while it serves no new client. */
   awaitTransactions(timeoutMs: number, done: () => void): void {
     const { clock } = this.context;
     const untilMs = clock.now() + timeoutMs;

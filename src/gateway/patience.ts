@@ -48,14 +48,15 @@ const NEVER = Number.POSITIVE_INFINITY;
 export const isOutOfPatience = (leaderlessMs: number, isHopeless: boolean): boolean =>
   leaderlessMs >= (isHopeless ? HOPELESS_MS : PATIENCE_MS);
 
-/** The patience with one client's current work. Any progress renews it. */
+/** Decides when to give up on one client's current work. Any progress restarts its timeouts. */
 export class Patience {
   /** How long a link may be silent while its node answers probes. */
   replyTimeoutMs: number = STUCK_MS;
   private readonly clock: Clock;
   /** When the work began or last made progress. */
   private renewedAtMs: number;
-  /** The first attempt since then that achieved nothing, and the first of a series that was declined. */
+  /** The time of the first fruitless attempt since `renewedAtMs`; and of the first in a row of declined
+   *  attempts. */
   private stalledAtMs = NEVER;
   private declinedAtMs = NEVER;
   private failures = 0;
@@ -74,7 +75,8 @@ export class Patience {
     return this.isLast && !this.hasWaitedLong;
   }
 
-  /** A node that has let a command wait has worked, so its failure begins a new outage. */
+  /** Whether the attempt has long waited for a key. The node worked meanwhile, so a failure begins a new
+   *  outage. */
   private get hasWaitedLong(): boolean {
     return this.blockedAtMs !== NEVER && this.clock.now() - this.blockedAtMs > LONG_WAIT_MS;
   }

@@ -30,7 +30,7 @@ export interface ProbedMembers {
 export class Reach {
   private readonly members: ProbedMembers;
   private readonly log: Log;
-  /** The warnings that wait until their member answers at no other address either. */
+  /** The warnings that are held back for as long as their member answers at a different address. */
   private readonly held = new Map<Probed, LogLine>();
   private readonly warned = new WeakSet<Probed>();
 
@@ -44,7 +44,7 @@ export class Reach {
     const { listed, nodes } = this.members;
     const found = new Map<string, boolean>();
     for (const node of nodes) {
-      // A given address may be that of a member that was removed.
+      // An address that the gateway was started with may belong to a member that was removed since.
       const name = listed.length === 0 || this.entryOf(node) ? this.memberAt(node) : null;
       if (name !== null) found.set(name, false);
     }
@@ -63,7 +63,7 @@ export class Reach {
     if (this.warned.delete(node)) this.log(line);
   }
 
-  /** Logs the warnings that have become relevant. */
+  /** Logs each held warning whose member no longer answers at any other address. */
   check(): void {
     for (const [node, line] of this.held) {
       const isInUse = this.members.nodes.includes(node);

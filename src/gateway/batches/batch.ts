@@ -28,9 +28,9 @@ const UNLIMITED = Number.POSITIVE_INFINITY;
 
 export type BatchKind =
   | 'plain'
-  /** Its only step may change the state of the link, which is fetched with it. */
+  /** The batch has one step, which may change the link's state. That state is fetched with the reply. */
   | 'stateful'
-  /** Its only step waits at the node, and takes nothing. */
+  /** The batch has one step, which waits at the node and removes no element. */
   | 'blocked';
 
 /** The possible next actions of a batch. `nextAction` has the conditions, in this order. */
@@ -64,7 +64,7 @@ export class Batch implements Work, Sender {
   private readonly kind: BatchKind;
   /** The batch's writes come after those of the clients that have left before this moment. */
   private readonly arrival: Moment;
-  /** Null until the batch has its turn, and while it has no write. */
+  /** Null until the batch may start writing, and if it has no write. */
   private session: Session | null = null;
   /** The bytes of this batch's replies that the session stores. */
   private storedBytes = 0;
@@ -168,7 +168,7 @@ export class Batch implements Work, Sender {
 
   // The session.
 
-  /** A batch that waits for departed clients holds no permit, because they may need one. */
+  /** A batch that waits for departed clients holds no session permit, because they may need it. */
   private takeTurn(): boolean {
     const { connection } = this;
     const { departures, sessions } = connection.context;
@@ -243,7 +243,7 @@ export class Batch implements Work, Sender {
     if (isGone) return 'prepared';
     if (code !== 'ONCEFULL') return code === 'TRYAGAIN' ? 'declined' : 'failed';
     context.sessions.crowdedUntilMs = context.clock.now() + CROWDED_MS;
-    // Later writers wait for a client that has given up, so it must not wait for long.
+    // Later writers wait for a client that has given up, so that client must not wait long for room.
     return state === 'givenUp' ? 'failed' : 'crowded';
   }
 
@@ -274,7 +274,7 @@ export class Batch implements Work, Sender {
       this.session = null;
       this.storedBytes = 0;
     } else if (meaning === 'cancelled') {
-      // A leader with a full disk cancels a number before it refuses the command. No later one has run.
+      // A leader with a full disk cancels a number before it refuses the command. No later step has run.
       for (const step of steps.unanswered) if (step.state === 'inDoubt') step.enter('unsent');
     }
     const needsNumbers = meaning === 'cancelled' || (hasRejected && meaning !== 'noSession');

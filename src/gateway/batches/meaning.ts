@@ -4,7 +4,7 @@ import type { Step } from './step.ts';
 
 /** The meaning of the replies to one *copy* of a step. Each retry sends a new copy. */
 export type Meaning =
-  /** The command has run, as this copy or an earlier one. Its own errors are results too. */
+  /** The command has run, as this copy or an earlier one. An error of the command itself is a result. */
   | 'result'
   /** The command has run, but its session hasn't stored the result. */
   | 'lostResult'

@@ -57,7 +57,7 @@ export class Session {
 export class SessionPool {
   /** A batch needs a permit before it takes or creates a session. */
   readonly permits: Semaphore = new Semaphore(SESSIONS_MAX);
-  /** Until this time, the cluster is short of room for replies. */
+  /** Until this time, the cluster is assumed to be short of room for stored replies. */
   crowdedUntilMs: number = Number.NEGATIVE_INFINITY;
   /** The idle sessions of each user, with the most recently used one last. */
   private readonly idle = new Map<string, Session[]>();

@@ -8,7 +8,7 @@ export type Effect = 'local' | 'read' | 'write' | 'unrepeatable';
 export type StepState =
   /** No copy has been applied, and none can be. Only such a step may be refused, or get a new number. */
   | 'unsent'
-  /** Its only copy is in flight. */
+  /** Exactly one copy can be applied, and that copy is in flight. */
   | 'sent'
   /** A copy may have been applied, or still may be. Only its session can tell. */
   | 'inDoubt'

@@ -7,7 +7,7 @@ import type { Step } from './step.ts';
 
 export type Receiver = (command: Command, reply: RawReply) => void;
 
-/** The steps of a batch. Only the first unanswered one can get a reply, so each gets one, in order. */
+/** The steps of a batch. Only the first unanswered step can be answered, so replies stay in order. */
 export class Steps {
   /** How many steps are answered. */
   answered = 0;

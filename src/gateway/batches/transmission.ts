@@ -21,7 +21,7 @@ export interface Sender {
   readonly steps: Steps;
   /** Whether the state of the link is fetched after this step. */
   changesState(step: Step): boolean;
-  /** Called when such a step is answered. */
+  /** Called when a step for which `changesState` holds is answered. */
   noteState(state: ConnectionState | null): void;
   noteRefusal(): void;
 }

@@ -36,7 +36,7 @@ export interface ClusterOwner {
 
 /** An upper bound on the length of a trunk's greeting. */
 const GREETING_BYTES_MAX = 128;
-/** The possible error when the silences of two nodes are compared, because both are counted in ticks. */
+/** The margin of error when the silences of two nodes are compared. Both are counted in ticks. */
 const UNCERTAIN_MS = 2 * TICK_MS;
 
 const leads = ({ report }: KnownNode): boolean => report !== null && report.leader === report.name;
@@ -118,14 +118,15 @@ export class Cluster implements NodeWatcher {
     return this.lastFollower ?? this.destination;
   }
 
-  /** Whether the node can finish its pending commands: it answers, and knows the latest term's leader. */
+  /** Whether the node can finish its pending commands: it answers, and it knows the leader of the latest
+   *  term. */
   isCurrent(node: LinkedNode): boolean {
     const { answers, report } = node;
     if (!answers || report === null || this.cutOff.includes(node)) return false;
     return report.term === this.term && report.leader !== null;
   }
 
-  /** Whether a new client is one of the gateway's own trunks. The `KnownNode` then reports that. */
+  /** Whether a new client is this gateway itself, dialing its own port. `KnownNode` then reports that. */
   isOwnTrunk(firstChunk: Uint8Array): boolean {
     if (firstChunk.length > GREETING_BYTES_MAX) return false;
     const text = byteString(firstChunk);
@@ -207,7 +208,8 @@ export class Cluster implements NodeWatcher {
     return ready.find(leads) ?? forwarder ?? null;
   }
 
-  /** Whether only the gateway has lost this leader: a follower has heard it since the overdue probe. */
+  /** Whether the leader is alive but cut off from the gateway: a follower has heard from it since the
+   *  overdue probe was sent. */
   private isCutOff({ name, silence }: KnownNode): boolean {
     if (!silence.isOverdue) return false;
     return this.nodes.some(({ report, silentMs }) => {

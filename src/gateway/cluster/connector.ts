@@ -7,7 +7,7 @@ import type { Silence } from './silence.ts';
 
 /** How new links reach the node. */
 type Way =
-  /** The next link dials a trunk. */
+  /** There is no trunk yet. The next link dials one. */
   | { readonly kind: 'none' }
   | { readonly kind: 'trunk'; readonly dialed: DialedTrunk }
   /** The node has refused a trunk, because it is older or was full. Each link is a connection. */
@@ -16,7 +16,8 @@ type Way =
 /** A second trunk, dialed while the first is silent. It carries no links. */
 interface Spare {
   readonly dialed: DialedTrunk;
-  /** When the silence reaches this length, an answered spare takes over, and any other is closed. */
+  /** When the silence has lasted this long, the spare replaces the trunk if the node has answered on the
+   *  spare. Otherwise, the spare is closed. */
   dueMs: number;
   isAnswered: boolean;
 }
@@ -31,7 +32,7 @@ export interface ConnectorOwner {
   readonly silence: Silence;
   /** For how long the node has sent nothing. That includes the time before the unanswered probe. */
   readonly silentMs: number;
-  /** Whether it has clients that can't move. */
+  /** Whether the node has links that can't move to a different node (`Link.isPinned`). */
   readonly hasPinnedLinks: boolean;
   heard(): void;
   /** Called when a spare couldn't connect. */
@@ -54,7 +55,7 @@ export class Connector implements TrunkWatcher {
   private readonly owner: ConnectorOwner;
   private way: Way = NONE;
   private spare: Spare | null = null;
-  /** The number of trunks so far, and that number when the current silence began. */
+  /** The number of trunks dialed so far, and that number when the current silence began. */
   private dials = 0;
   private dialsBeforeSilence = 0;
 
@@ -138,7 +139,7 @@ export class Connector implements TrunkWatcher {
     const { spare } = this;
     const { refusal } = dialed;
     if (spare?.dialed === dialed) {
-      // TCP doubles its waits, so it retransmits before the silence has lasted twice as long.
+      // TCP doubles its retransmission timeout, so it retransmits before the silence has doubled.
       const { silence, silentMs } = this.owner;
       const dueMs = Math.min(silence.ms + silentMs + FIRST_RETRANSMISSION_MS, DEAD_MS + TICK_MS);
       spare.dueMs = Math.max(silence.ms + TICK_MS, dueMs);

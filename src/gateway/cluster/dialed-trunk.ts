@@ -7,7 +7,7 @@ import { Trunk, type TrunkOwner } from '../../protocol/trunk/trunk.ts';
 import { CONNECT_MS } from '../constants.ts';
 
 const LF = 0x0a;
-/** No node's answer to the greeting is longer. */
+/** The maximum length of a node's answer to the greeting. */
 const ANSWER_BYTES_MAX = 1024;
 /** The links of one node may borrow this share of the clients' memory. */
 const OFFERED_SHARE = 1 / 8;

@@ -16,7 +16,8 @@ const TOO_OLD = 'it is older than DKVS 0.14: upgrade the nodes to use a gateway'
 const OTHER_CLUSTER =
   'it belongs to a different cluster, as after a restore: restart the gateway to use that cluster';
 const OWN_ADDRESS = 'that is this gateway: give it the client addresses of the nodes';
-/** A gateway's errors quote its problems, so two gateways could quote each other without end. */
+/** A gateway's errors quote the errors that it gets. Without a limit, two gateways could quote each other
+ *  endlessly. */
 const QUOTE_LENGTH_MAX = 300;
 
 /** The `Cluster`, as its nodes see it. */
@@ -52,13 +53,13 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
   name: string | null = null;
   /** For how long the node has sent nothing. A pause of the gateway doesn't count. */
   silentMs = 0;
-  /** The part of that time in which a probe was unanswered. */
+  /** The part of `silentMs` during which a probe was unanswered. */
   readonly silence: Silence;
   private readonly watcher: NodeWatcher;
   private readonly connector: Connector;
   private run: string | null = null;
   private probeLink: Link | null = null;
-  /** Whether a probe was answered on the current probe link, and whether one was since the last `age`. */
+  /** Whether a probe was answered on the current probe link; and whether any was since the last `age`. */
   private hasProbeAnswered = false;
   private hasJustAnswered = false;
   private isProbeInTrunk = false;
@@ -115,7 +116,7 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
     this.connector.tick();
   }
 
-  /** The node accepts no connection, so this fails the links that have received nothing yet. */
+  /** Called when the node accepts no connection. Closes the links that have received nothing yet. */
   unreachable(): void {
     for (const link of [...this.links])
       if (link !== this.probeLink && !link.hasReceived) link.close('unreachable');

@@ -30,7 +30,7 @@ type Receiver = (bytes: Uint8Array) => void;
 
 const ignore: Receiver = () => {};
 
-/** Whether this answers no command. */
+/** Whether this is a push message or a bulk error, which isn't the reply to any command. */
 const isAside = (reply: Uint8Array): boolean =>
   reply[0] === Type.Push || reply[0] === Type.BulkError;
 
@@ -44,7 +44,7 @@ export class Link implements StreamHandlers {
   isPinned = false;
   /** Whether the node has sent anything on this link. */
   hasReceived = false;
-  /** Sees all input first, and returns whether it has taken it. */
+  /** Gets all input first. Returns true if it has consumed the input. */
   listener: ((reply: Uint8Array) => boolean) | null = null;
   private readonly owner: LinkOwner;
   private readonly stream: Stream;

@@ -3,7 +3,8 @@ import { SILENT_MS } from '../constants.ts';
 
 /** A probe is overdue after this time on a good network. TCP can retransmit twice within it. */
 const OVERDUE_MS = 600;
-/** TCP doubles its wait after each loss, so three losses in a row take seven times as long as one. */
+/** A probe is overdue only after this multiple of the longest recent delay. TCP doubles its timeout after
+ *  each lost packet, so three losses in a row take seven times as long as one. */
 const DELAYS_TOLERATED = 8;
 const DELAY_MEMORY_MS = 30_000;
 

@@ -57,8 +57,8 @@ function wait(
 
 /**
  * A pop alternates between an attempt, which is an ordinary write, and a wait that takes nothing. So a
- * node takes no element for a gateway that is dead or cut off. It keeps the client's position among the
- * waiting clients throughout (service/waiting/tickets.ts).
+ * node takes no element for a gateway that is dead or cut off. The node keeps the client's position among
+ * the waiting clients throughout (service/waiting/tickets.ts).
  */
 function* pop(connection: Connection, command: Command): Task<RawReply | null> {
   const words = wordsOf(connection, command);

@@ -92,7 +92,7 @@ const CLASSES: Readonly<Record<Name, CommandClass>> = {
 
 const FIRST_WORDS = [...new Set(Object.keys(CLASSES).map((name) => name.replace(/\|.*/, '')))];
 
-/** Whether some command with this first word isn't replicated. */
+/** Whether any command that begins with this word isn't replicated. */
 export const mayConcernConnection = (name: Uint8Array): boolean =>
   FIRST_WORDS.some((word) => isWord(name, word));
 

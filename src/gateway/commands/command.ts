@@ -21,7 +21,8 @@ export interface Command {
   readonly args: readonly Uint8Array[];
   /** A client that types its commands gets DKVS's error codes instead of LOADING. */
   readonly isTyped: boolean;
-  /** What a node has said about an `unknown` command ahead of its turn: its error, or that it is new. */
+  /** For an `unknown` command, a node's answer to GATEWAY CLASSIFY if that was asked in advance: the
+   *  error, or 'new' if the node knows the command. */
   verdict: RawReply | 'new' | null;
 }
 
@@ -34,7 +35,7 @@ export const isPublish = (name: string): boolean => name === 'publish' || name =
 export const changesChecks = ({ name }: Command): boolean =>
   name.startsWith('acl|') || name === 'config|set';
 
-/** The parser returns no command without a word. */
+/** The command's name. It always exists, because the parser returns no empty command. */
 export const nameIn = (args: readonly Uint8Array[]): Uint8Array => present(args[0], 'a name');
 
 export const memoryOf = ({ args, bytes }: Command): number =>

@@ -9,13 +9,14 @@ import { type CommandClass, mayConcernConnection } from './classes.ts';
 import { type Command, nameIn, questionAbout } from './command.ts';
 import { answer } from './replying.ts';
 
-// The commands that share a batch. Every other command goes alone, or with its own kind.
+// Selects the commands that share a batch. Any other command is sent alone, or with commands of its
+// class.
 
 const isPlain = (kind: CommandClass): kind is 'write' | 'read' | 'local' =>
   kind === 'write' || kind === 'read' || kind === 'local';
 
-/** An invalid command before a SELECT costs the link, and with it the watched keys, or the
- *  subscriptions at a node of 0.14. */
+/** Whether SELECT may join a batch. An invalid command before it would force a new link. That would lose
+ *  the watched keys, or the subscriptions at a node of 0.14. */
 export const mayPipelineSelect = ({ link, setup }: Connection): boolean =>
   !setup.state.isWatching && !link?.isPinned;
 
@@ -66,9 +67,10 @@ function takeStep(connection: Connection): Step | null {
 }
 
 /**
- * A batch ends before an unknown command, which may be newer than the gateway. It asks the node about all
- * such commands ahead, so that those that are merely invalid don't end the next batch too.
- * @returns the commands by their questions
+ * A batch ends before an unknown command, which may be newer than the gateway. The batch also asks the
+ * node about all such commands in advance, so that those that are merely invalid don't end the next batch
+ * too.
+ * @returns a map from each question (GATEWAY CLASSIFY) to the command that it is about
  */
 function questionsFor({ commands }: Input): ReadonlyMap<Command, Command> {
   if (commands.length === 0) return NO_QUESTIONS;

@@ -12,7 +12,7 @@ import {
 import type { Connection } from '../connections/connection.ts';
 import { type Command, isPublish } from './command.ts';
 
-/** Some clients ignore an error of these commands, and would then write to the wrong database. */
+/** Some clients ignore an error from these commands, and would then write to the wrong database. */
 const MUST_SUCCEED: ReadonlySet<string> = new Set(['auth', 'hello', 'reset', 'select']);
 
 /** Gives the client the reply to one of its commands. */

@@ -17,12 +17,13 @@ import { answer } from './replying.ts';
 import { changeState, classify } from './stateful.ts';
 import { forgetSubscriptions, subscribe } from './subscribing.ts';
 
-/** A client lets the others run after this many batches without a pause. Some batches need no node. */
+/** After this many batches in a row, a client yields to other clients. Some batches never wait for a
+ *  node. */
 const BATCHES_PER_TURN = 8;
 /** A node ignores this capability, but checks the permission for it. */
 const NO_CAPABILITY = ownCommand('local', ['CLIENT', 'CAPA', 'none']);
 
-/** The life of a connection: it serves the client's commands in order, one batch at a time. */
+/** The main loop of a connection. It serves the client's commands in order, one batch at a time. */
 export function* serve(connection: Connection): Task {
   const {
     context: { clock, cluster, counts },
@@ -69,7 +70,8 @@ function* nextTurn(connection: Connection): Task {
   while (!isNext) yield;
 }
 
-/** Moves an idle client. Only a few do that at a time, so that clients with commands needn't queue. */
+/** Moves an idle client to a new link. Only a few move concurrently, so that clients with commands
+ *  needn't queue. */
 function* followLeader(connection: Connection): Task {
   const { context, input } = connection;
   connection.wantsLink = true;

@@ -32,7 +32,7 @@ export function* changeState(
   else missed(connection, commands);
   if (batch.state === null && effect === 'write' && hasQueuedSetup) connection.finish();
   if (setup.login !== login) {
-    // No other writer has waited for a client that left before its login (connections/departures.ts).
+    // The client left before its login, so no other writer has waited for it (connections/departures.ts).
     if (!connection.isAdmitted && connection.hasInputEnded && connection.hasJustFailed)
       connection.abandon();
     admit(connection);

@@ -25,8 +25,9 @@ export function* subscribe(connection: Connection, commands: readonly Command[])
   const { cluster, counts } = connection.context;
   const subscriptions = subscriptionsOf(connection);
   const isChange = present(commands[0], 'a command').kind === 'subscription';
-  // Redis never refuses a change, so libraries crash after an error, or forget their subscriptions. A
-  // change therefore waits for a majority. Only a new subscriber is told if no node answers at all.
+  // Redis never refuses a change of subscriptions, so after an error, libraries crash or forget their
+  // subscriptions. A change therefore waits for a majority. Only a new subscriber gets an error, and only
+  // if no node answers at all.
   const mustWait = () =>
     isChange &&
     connection.state === 'open' &&
@@ -50,7 +51,7 @@ function* enclosed(
 ): Task<RawReply | null> {
   const subscriptions = subscriptionsOf(connection);
   const bytes = encodeRequests([...commands, STATE].map((command) => command.bytes));
-  // As a typed command, the step gets a refusal with its code.
+  // With `isTyped`, a refusal keeps its error code instead of becoming LOADING.
   const step = new Step({ ...STATE, bytes, isTyped: true }, 'local', [first]);
   subscriptions.isAsking = true;
   const last = yield* ask(connection, step);

@@ -16,16 +16,15 @@ import type { Subscriptions } from './subscriptions.ts';
 /** What a connection's task is doing. */
 export type Activity = 'idle' | 'reading' | 'writing' | 'blocked' | 'relayed';
 
-/** A client that has closed its whole connection answers a reply with a reset, within this many
- *  batches. */
+/** If a client has closed both directions, a reply causes a TCP reset. That reset arrives within this
+ *  many batches. */
 const RESET_BATCHES = 2;
 
 /**
  * One client: its socket, its link to a node, and the task that serves it (commands/serve.ts).
  *
  * Every event only changes the state (lifecycle.ts) and wakes the task. After each run of the task,
- * `step` derives what the client holds of the shared parts: its memory, and its entry among the
- * departures.
+ * `step` updates the shared records of this client: its memory use, and its entry in `Departures`.
  */
 export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer {
   readonly context: Context;
@@ -36,7 +35,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
   readonly setup: Setup = new Setup();
 
   // Only the task changes these.
-  /** It may have closed. */
+  /** The client's latest link, which may have closed since. */
   link: Link | null = null;
   subscriptions: Subscriptions | null = null;
   activity: Activity = 'idle';
@@ -60,7 +59,8 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
   private task: Task | null = null;
   private currentState: ClientState = 'open';
   private batchesAfterEnd = 0;
-  /** The last batch, if its session stores many replies. */
+  /** The session and the last number of the latest batch, if its stored replies are large enough to need
+   *  an acknowledgement. */
   private unacknowledged: { readonly session: Session; readonly sequence: number } | null = null;
   private isDue = false;
   private isPaused = false;
@@ -118,8 +118,8 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
     if (!this.takesReplies) this.input.clear();
   }
 
-  /** Dismisses the client if the gateway stops, or if its subscriptions are lost. A client that a stop
-   *  closes after WATCH would reconnect, and run its transaction unguarded. */
+  /** Dismisses the client if the gateway is stopping, or if its subscriptions are lost. A stop spares a
+   *  client in a transaction: after WATCH, it would reconnect and run the transaction unguarded. */
   review(): void {
     const { context, setup, state, subscriptions } = this;
     const whyLost = this.activity === 'relayed' ? null : (subscriptions?.whyLost ?? null);
@@ -192,7 +192,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
     return this.subscriptions === null ? cluster.destination : this.subscriptions.nodeIn(cluster);
   }
 
-  /** Whether the client is idle, and its link isn't where messages, CLIENT LIST and changes of users
+  /** Whether the client is idle and needs a new link, so that messages, CLIENT LIST and changes of users
    *  reach it. */
   get needsMove(): boolean {
     const { context, link, setup } = this;
@@ -226,32 +226,32 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
       onBug(error as Error);
     }
     const isLinkPaused = this.limitBuffers();
-    // Other clients must not wait until this one reads.
+    // Other clients must not have to wait for this client to read its replies.
     if (this.state !== 'open' || departures.size > 0)
       departures.update(this, isLinkPaused ? null : this.departure);
     if (this.task === null && this.state === 'closed') this.onGone(this);
   };
 
-  /** Null unless the client has left, and later writers may have to wait for a write of it. */
+  /** How the client has left, if later writers may have to wait for one of its writes; otherwise null. */
   private get departure(): Departure | null {
     const { activity, input } = this;
     const { departure, unsent } = traitsOf[this.state];
     if (departure === null) return null;
     const hasMore = unsent === 'run' && activity !== 'relayed' && input.mayWrite;
-    // A client without a login can't write, and must not hold up those that can.
+    // A client that isn't logged in can't write, so it must not delay the clients that can.
     const mayBeUser = this.isAdmitted || this.link === null;
     const mayWrite = this.task !== null && mayBeUser && (activity === 'writing' || hasMore);
     return mayWrite && !this.isBulkLoad ? departure : null;
   }
 
-  /** A client that takes its replies after closing its side hasn't given up, and may need
-   *  minutes more. */
+  /** Whether the client still reads replies after closing its side, and has much input left. It hasn't
+   *  given up, and may need several more minutes. */
   private get isBulkLoad(): boolean {
     const isReading = this.batchesAfterEnd > RESET_BATCHES && !this.hasJustFailed;
     return isReading && this.input.backlogBytes > SMALL_BYTES;
   }
 
-  /** @returns the time */
+  /** @returns the time at which the batch begins */
   beginBatch(activity: Activity): number {
     assert(this.activity === 'idle', () => 'rule 1: a client has two batches in flight');
     this.activity = activity;
@@ -278,7 +278,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
     this.unacknowledged = { session, sequence: session.lastSequence };
   }
 
-  /** Frees the stored replies of the last batch, unless its session has had a later one. */
+  /** Frees the stored replies of the last batch, unless a later batch has used its session. */
   acknowledge(): void {
     const { link, unacknowledged } = this;
     if (unacknowledged === null || this.activity === 'relayed') return;
@@ -356,8 +356,8 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
     else this.stream.resume();
   }
 
-  /** Called regularly. Lets a waiting batch look at its patience, and ends a connection that is stuck, or
-   *  that its client doesn't close. */
+  /** Called regularly. Wakes a waiting batch so that it checks its timeouts. Ends a connection that is
+   *  stuck, or that its client doesn't close. */
   check(elapsedMs: number): void {
     const { context, output, state } = this;
     this.acknowledge();

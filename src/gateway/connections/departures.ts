@@ -12,10 +12,10 @@ import type { Waiter } from '../tasks.ts';
  *     waited unusually long, or is gone   always
  *     only sent and closed                if a failure or a stall has come since, or after `SCRIPT_MS`
  *
- * Scripts would then run one per round trip. So those that send at about the same time don't wait for
- * each other.
+ * After a failure, that rule alone would run one script per round trip. So scripts that send at about the
+ * same time don't wait for each other.
  *
- * A write waits only for clients that left before it arrived. So nothing starves, or waits in a circle.
+ * A write waits only for clients that left before it arrived. So no write starves or deadlocks.
  */
 
 export type Departure = 'halfClosed' | 'givenUp';
@@ -64,7 +64,7 @@ export class Departures {
     return givenUp.size + halfClosed.size + this.waiters.size;
   }
 
-  /** The longest wait for a reply that suggests no failure. */
+  /** The longest wait for a reply that is still normal. A longer wait suggests a failure. */
   get usualWaitMs(): number {
     return Math.min(USUAL_WAIT_MIN_MS + 2 * (this.writeMs ?? 0), USUAL_WAIT_MAX_MS);
   }

@@ -55,7 +55,7 @@ export class Input {
     return !this.needsChunk || this.chunks.length > 0;
   }
 
-  /** The command that `take` will return. The caller knows that there is one. */
+  /** The command that `take` will return. There must be one. */
   get next(): Command {
     return present(this.commands.peek(), 'the next command');
   }

@@ -5,20 +5,22 @@ export type ClientState =
   | 'open'
   /** The client has sent its commands and closed its side, as scripts do. It is served like any other. */
   | 'halfClosed'
-  /** The client has closed its side after waiting in vain. It is still served, but before later
-   *  writers. */
+  /** The client has closed its side after an unusually long wait for a reply. It is still served, and
+   *  later writers wait for it. */
   | 'givenUp'
-  /** Nothing more is applied for a client that has closed its side. Its commands get true replies. */
+  /** The client has closed its side, and no more of its commands are applied. Its replies still say
+   *  truthfully which were applied. */
   | 'abandoned'
   /** The gateway will close the connection, once the writes in flight are answered. */
   | 'dismissed'
-  /** The same, but its writes in doubt are cancelled, as after CLIENT KILL. */
+  /** Like `dismissed`, but the client's writes in doubt are cancelled, as after CLIENT KILL. */
   | 'expelled'
   /** The last replies are on their way. */
   | 'ending'
   | 'closed';
 
-/** The states that may follow each state. A stop spares a client whose WATCH turns out to have run. */
+/** The states that may follow each state. `dismissed` returns to `open` if, during a stop, the client's
+ *  WATCH turns out to have run. */
 export const legalEdges: Readonly<Record<ClientState, readonly ClientState[]>> = {
   open: ['halfClosed', 'givenUp', 'dismissed', 'expelled', 'ending', 'closed'],
   halfClosed: ['abandoned', 'expelled', 'ending', 'closed'],

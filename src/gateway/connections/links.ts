@@ -87,7 +87,7 @@ export function admit(connection: Connection): void {
 /**
  * Opens a link, when it is the client's turn.
  * @param choose returns the node, which may change during the wait
- * @param subscriptions those that the link continues
+ * @param subscriptions the subscriptions to restore on the link
  * @returns null if that has failed
  * @throws Rejected
  */

@@ -46,7 +46,8 @@ export class Output {
     this.withheldMs = 0;
   }
 
-  /** Called regularly, because a client that does read mustn't wait for long. */
+  /** Called regularly. Sends the withheld replies after `WITHHOLD_MS`, because the client may be
+   *  reading. */
   age(elapsedMs: number): void {
     if (this.withheld !== null) this.withheldMs += elapsedMs;
     if (this.withheldMs > WITHHOLD_MS) this.flush();

@@ -7,8 +7,8 @@ export type Names = Readonly<Record<SubscriptionKind, ReadonlySet<string>>>;
 /** The subscribers at one node, each with its compiled patterns once they were needed. */
 type Group = Map<Names, readonly ChannelPattern[] | null>;
 
-/** The subscribers that stay at their node, because they are relayed or that node is of 0.14. The leader
- *  knows only its own, so the gateway adds the others to the reply to PUBLISH. */
+/** The subscribers that stay at their node, because they are relayed or that node runs 0.14. The leader
+ *  counts only its own subscribers, so the gateway adds the others to the reply to PUBLISH. */
 export class PinnedSubscribers {
   private readonly groups = new Map<LinkedNode, Group>();
 
@@ -25,7 +25,10 @@ export class PinnedSubscribers {
     else this.groups.delete(node);
   }
 
-  /** @param via the node that has answered PUBLISH. It has counted its own subscribers and its leader's */
+  /**
+   * Counts the pinned subscribers that the reply to PUBLISH doesn't include.
+   * @param via the node that has answered. It has counted its own subscribers and those at its leader
+   */
   receiversOf(channel: string, isSharded: boolean, via: LinkedNode): number {
     let receivers = 0;
     for (const [{ name }, group] of this.groups) {

@@ -6,7 +6,7 @@ const PAUSE_MS = 60_000;
 
 /** Counts and logs the clients above the limit, because some libraries silently reconnect. */
 export class RefusedClients {
-  /** Since the start. */
+  /** The number of clients refused since the gateway started. */
   count = 0;
   private readonly clock: Clock;
   private readonly log: Log;

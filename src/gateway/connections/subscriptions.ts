@@ -26,7 +26,8 @@ import { OBJECT_BYTES, PATIENCE_MS } from '../constants.ts';
 import type { PinnedSubscribers } from './pinned-subscribers.ts';
 import type { Setup } from './setup.ts';
 
-/** A command that subscribes again ends after names of this size, so that every node accepts it. */
+/** The names to resubscribe to are split into commands of about this size, so that every node accepts
+ *  them. */
 const RESUBSCRIBE_BYTES = 16 * 1024;
 
 const isState = (reply: RawReply): boolean =>
@@ -35,9 +36,9 @@ const isState = (reply: RawReply): boolean =>
 const bytesOfName = (name: string): number => OBJECT_BYTES + name.length;
 
 /**
- * What a client has subscribed to, and how far in the log it has got its messages. Both change only when
- * the client is sent the bytes that say so. Therefore a new link can always continue from them
- * (protocol/deliveries.ts).
+ * A client's subscriptions, and the log position up to which it has received their messages. Both change
+ * only when the confirmation or message is sent to the client. Therefore a new link can always continue
+ * from them (protocol/deliveries.ts).
  */
 export class Subscriptions {
   /** Null while there is no subscription, and at a node of 0.14. The client then can't move. */
@@ -56,9 +57,10 @@ export class Subscriptions {
   private refusal: string | null = null;
   /** For how long new links have failed, or ended without progress. */
   private failingMs = 0;
-  /** Whether commands are in flight between two replies to GATEWAY STATE (commands/subscribing.ts). */
+  /** Whether commands are in flight that two GATEWAY STATE commands enclose (commands/subscribing.ts). */
   isAsking = false;
-  /** All that has arrived since the first of those replies; null outside them. */
+  /** The input since the reply to the first GATEWAY STATE; null before that reply and after the
+   *  second. */
   private held: RawReply[] | null = null;
   private heldRepliesBytes = 0;
 
@@ -84,8 +86,8 @@ export class Subscriptions {
 
   // Moving.
 
-  /** The node for the client's link: the cluster's destination, unless only a different node has the
-   *  messages that the client needs, and room for it. */
+  /** The node for the client's link. That is the cluster's destination, unless it is full or lacks the
+   *  messages that the client needs, and a different node can serve the client. */
   nodeIn(cluster: Cluster): LinkedNode | null {
     const { destination } = cluster;
     const { link, position } = this;
@@ -102,7 +104,8 @@ export class Subscriptions {
     return others.find((node) => cluster.isCurrent(node)) ?? others.find(mayFollow) ?? destination;
   }
 
-  /** The commands that make a new link continue. Each has one reply. */
+  /** The commands that restore the subscriptions on a new link and replay missed messages. Each has one
+   *  reply. */
   get commands(): readonly Uint8Array[] {
     if (this.position === null || this.isEmpty) return [];
     const commands = SUBSCRIPTION_COMMANDS.flatMap(({ begin, kind }) =>
@@ -143,7 +146,7 @@ export class Subscriptions {
     this.heldRepliesBytes = 0;
   }
 
-  /** Says whether the client has to stay on its present link. */
+  /** Sets whether the client has to stay on its current link. */
   pin(isPinned: boolean): void {
     const { link, names, pinned } = this;
     if (link === null) return;
@@ -174,7 +177,8 @@ export class Subscriptions {
     return true;
   }
 
-  /** With RESP2, a node of 0.14 sends arrays. A subscriber gets no other array unless it asks. */
+  /** With RESP2, a node of 0.14 sends messages as arrays. A subscriber gets other arrays only as
+   *  replies. */
   private isMessage([type]: RawReply): boolean {
     if (type === Type.BulkError || type === Type.Push) return true;
     return type === Type.Array && this.setup.state.protocol === 2 && !this.isEmpty;
