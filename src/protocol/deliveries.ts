@@ -17,7 +17,8 @@ import { byteString, bytesOf } from '../base/bytes.ts';
  *     RESUBSCRIBE command name …     gives a new link the subscriptions of an earlier one
  *     REPLAY index                   then sends the messages after that entry, or answers FORGOTTEN
  *
- * A node of 0.14 takes the first for STATE CURRENT, rejects the others, and sends plain messages.
+ * A node of 0.14 treats STATE SUBSCRIBING as STATE CURRENT, rejects the other two, and sends plain
+ * messages.
  */
 
 /** The feature level of the first build that sends deliveries. The cluster's level doesn't matter. */
@@ -43,8 +44,8 @@ export const SUBSCRIPTION_COMMANDS: readonly {
 export interface Position {
   /** The subscriber has got the messages of all entries up to this one. */
   readonly index: number;
-  /** The log's time at that entry; 0 in a replay. It helps to choose a node, because a probe needs no
-   *  login, and therefore reports times instead of indexes. */
+  /** The log's time at that entry; 0 in a replay. The gateway chooses a node by this time. Probes report
+   *  times instead of indexes, because they need no login. */
   readonly clockMs: number;
 }
 

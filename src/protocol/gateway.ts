@@ -55,9 +55,10 @@ export interface NodeReport {
   readonly lacksMajority: boolean;
   /** Whether the node would refuse one more client. Nodes of 0.14 don't say. */
   readonly isFull?: boolean;
-  /** The node has heard its leader within this time; null if unknown. Nodes of 0.14 lack it too. */
+  /** The node has heard from its leader within this time; null if unknown. Nodes of 0.14 omit it. */
   readonly leaderSilentMs?: number | null;
-  /** The log's time from which on the node can replay messages. Nodes of 0.14 can't. */
+  /** The node can replay the messages since this time of the log. Nodes of 0.14 can't replay, and omit
+   *  it. */
   readonly messagesSinceMs?: number | undefined;
   /** A hash that changes with the reply to MEMBERS. */
   readonly members: string;

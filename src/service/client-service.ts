@@ -66,7 +66,7 @@ export class ClientService implements Service {
     return this.node.connections.size;
   }
 
-  /** Recent messages borrow from the memory for clients, and leave them half of what is free. */
+  /** Recent messages use the clients' memory, but at most half of what the clients leave free. */
   private get recentMessagesBytesMax(): number {
     const { bytesMax, usedBytes } = this.node.clients.limits;
     return Math.min(this.node.limits.recentMessagesBytesMax, (bytesMax - usedBytes) / 2);

@@ -9,7 +9,7 @@ export interface Publication {
 /** The pub/sub messages that entries have published since the last `take`, in order. They aren't part of
  *  the state. */
 export class Publications {
-  /** Whether anything takes the messages. If not, they aren't collected. */
+  /** Whether the messages have a consumer. If not, they aren't collected. */
   isHeard = false;
   private waiting: Publication[] = [];
 

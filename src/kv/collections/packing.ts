@@ -4,7 +4,7 @@
  * longer block than many short ones. No result of a command may depend on any of this.
  */
 
-/** Any number of entries share a block up to this length. */
+/** Up to this length, a block may have any number of entries. */
 export const BLOCK_BYTES = 2048;
 /** A longer block has at most this many entries. */
 export const FEW_ENTRIES = 32;
@@ -14,7 +14,7 @@ const SPARSE_SHARE = 1 / 4;
 const MERGED_SHARE_MAX = 3 / 4;
 
 export class Packing {
-  /** A few entries share a block up to this length. A longer entry has a block of its own. */
+  /** Up to this length, a block may have `FEW_ENTRIES` entries. A longer entry has a block of its own. */
   readonly longBytes: number;
 
   constructor(longBytes: number) {
@@ -35,9 +35,9 @@ export class Packing {
   }
 
   /**
-   * The share of `LargeCollection.blocks` for a block with this many entries. A snapshot cuts long
-   * blocks into chunks, and the loading node joins them differently. So where blocks can be long, each of
-   * a few entries counts as a fixed part of a block, and the sum is the same after a restart.
+   * How much a block with this many entries adds to `LargeCollection.blocks`. A snapshot splits long
+   * blocks into chunks, and the loading node joins them differently. So where blocks can be long, each
+   * entry adds 1 / `FEW_ENTRIES`, up to 1 per block. The sum is then the same after a restart.
    */
   weigh(count: number): number {
     return Math.min(1, this.longBytes > BLOCK_BYTES ? count / FEW_ENTRIES : count);

@@ -52,7 +52,7 @@ export class CellUndo implements Savepoint {
   private readonly entryRevision: number;
   /** The kept cells, oldest first. A key may have two. */
   private readonly kept: CellList;
-  /** The trees of those that hold large collections, or the cells of their resting hashes. */
+  /** For each kept cell of a large collection: its tree, or the cell of its resting hash. */
   private trees: Map<Address, LargeCollection | Address | undefined> | null = null;
   /** Those that were edited in place, and what takes that back. */
   private edits: Map<Address, EditUndo> | null = null;
@@ -120,7 +120,7 @@ export class CellUndo implements Savepoint {
     return tree;
   }
 
-  /** Lets go of the tree of a kept cell. @returns the tree; of a resting hash, a short-lived copy */
+  /** Releases the tree of a kept cell. @returns the tree, or a short-lived copy of a resting hash */
   private restoreTree(address: Address): LargeCollection | null {
     const tree = this.takeTree(address) ?? null;
     if (typeof tree !== 'number') return tree;

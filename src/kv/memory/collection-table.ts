@@ -18,7 +18,7 @@ export class CollectionTable {
   count = 0;
   /** The sum of `LargeCollection.memoryBytes` for the trees. */
   treeBytes = 0;
-  /** The large hashes that have no tree. */
+  /** The large hashes that are stored in a cell instead of a tree. */
   readonly resting = new RestingHashes();
   /** When the first field of any hash expires, in ms since 1970; Infinity if none does. */
   earliestMs = Number.POSITIVE_INFINITY;
@@ -55,7 +55,8 @@ export class CollectionTable {
     return typeof large === 'number' ? this.resting.copyOf(large, epoch, allocate) : large;
   }
 
-  /** The tree of a key, or the cell of its resting hash, which the caller must then free. */
+  /** The tree of a key, or the cell of its resting hash. The caller shares that cell, and must free
+   *  it. */
   hold(serial: number): LargeCollection | Address | undefined {
     const large = this.large.get(serial);
     if (typeof large === 'number') this.resting.share(large);
@@ -121,7 +122,7 @@ export class CollectionTable {
     });
   }
 
-  /** Empties sparse pages of resting hashes as fast as new ones are taken. */
+  /** Compacts sparse pages of resting hashes as fast as new pages are allocated. */
   keepPace(workMax: number): void {
     const { owedWork } = this.resting.slab;
     if (owedWork > 0) this.compact(Math.min(owedWork, workMax));

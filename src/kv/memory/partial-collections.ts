@@ -17,8 +17,8 @@ interface PartialCollection {
 }
 
 /**
- * The large collections of a snapshot whose chunks haven't all arrived. Each goes to its table with its
- * last chunk, so that a loading node doesn't hold a tree for every hash that will rest.
+ * The large collections of a snapshot whose chunks haven't all arrived. Each moves to its table as soon
+ * as its last chunk arrives, so that a loading node doesn't hold a tree for every future resting hash.
  */
 export class PartialCollections {
   private readonly treeContext: TreeContext;

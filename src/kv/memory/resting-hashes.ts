@@ -15,8 +15,8 @@ const OVERHEAD_BYTES = 40;
 /** A copy has room for a few more short fields. */
 const SPARE_BYTES = 96;
 
-/** Whether a large hash rests. That depends only on its content, so a restart doesn't change it. Each
- *  command copies such a hash, which would slow down longer ones too much. */
+/** Whether a large hash is stored as a resting hash. That depends only on its content, so a restart
+ *  doesn't change it. Each command copies a resting hash, which would be too slow for longer hashes. */
 export const canRest = ({ bytes, index }: LargeCollection): boolean =>
   index === null && bytes <= BLOCK_BYTES;
 
@@ -26,7 +26,7 @@ export const canRest = ({ bytes, index }: LargeCollection): boolean =>
  *
  * A hash is only copied in and out. So nothing else refers to its cell, which can be overwritten, moved
  * or freed at any time. A change of a copy has no effect until the copy is put back. Only a savepoint
- * shares a cell, until its entry ends, because no limit would count its copies.
+ * shares a cell, until its log entry ends. If it made copies instead, no memory limit would count them.
  */
 export class RestingHashes {
   readonly slab = new Slab();
@@ -41,7 +41,7 @@ export class RestingHashes {
 
   /**
    * Stores a hash for which `canRest` holds.
-   * @param serial that of its key
+   * @param serial the serial of the hash's key
    * @param before the cell that it replaces, which is reused or freed
    */
   put(serial: number, { bytes, digest, root }: LargeCollection, before: Address | null): Address {
@@ -86,7 +86,7 @@ export class RestingHashes {
     return { root, index: null, bytes: length, blocks: 1, digest, memoryBytes: cellBytes };
   }
 
-  /** Keeps a cell as it is until a further `free`. */
+  /** Adds an owner to a cell. The cell stays unchanged until that owner calls `free`. */
   share(address: Address): void {
     this.shares.set(address, (this.shares.get(address) ?? 0) + 1);
   }

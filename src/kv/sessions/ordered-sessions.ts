@@ -7,25 +7,29 @@ import { REPLY_BYTES, SHORT_REPLY_BYTES } from './follower-sessions.ts';
  *
  * - Ordered sessions have their own room, and don't crowd out the sessions of other clients.
  * - A command whose reply doesn't fit is undone and refused. A session takes at most half of the room
- * that
- *   the others leave, so shorter replies still fit. The shortest have a reserve.
+ *   that the others leave, so shorter replies still fit. The shortest replies have a reserve.
  * - A gateway acknowledges its replies immediately, unless it is dead or cut off. So a command that needs
- *   room takes it from sessions that have been idle for `ABANDONED_MS`. Together they keep `keptBytes`.
+ *   room takes it from sessions that have been idle for `ABANDONED_MS`. Those sessions may keep
+ *   `keptBytes` in total.
  */
 
-/** Longer than a failover, and shorter than a gateway's patience. */
+/** The idle time after which a session may lose its replies. It is longer than a failover, and shorter
+ *  than the time for which a gateway retries. */
 export const ABANDONED_MS = 5000;
-/** Of a longer pause between two entries, only this much counts as idle. The cluster may have
- *  been down. */
+/** A pause between two entries counts as at most this much idle time, because the cluster may have been
+ *  down. */
 export const PAUSE_MS = 1000;
 
 export const keptBytes = ({ bytesMax }: SessionLimits): number => bytesMax / 2;
 
-/** A longer reply isn't stored, and its command doesn't wait. It is above the longest value. */
+/** A longer reply is never stored, so its command doesn't wait for room. The longest value fits. */
 export const longestReply = (limits: SessionLimits): number =>
   Math.min(limits.sessionBytesMax + limits.replyBytesMax, limits.bytesMax / 2);
 
-/** The longest reply that fits into an ordered session now. @param allBytes of all ordered sessions */
+/**
+ * The longest reply that fits into an ordered session now.
+ * @param allBytes the stored replies of all ordered sessions
+ */
 export function orderedRoom(
   { bytesMax }: SessionLimits,
   ownBytes: number,
@@ -34,7 +38,10 @@ export function orderedRoom(
   return Math.max((1.5 * bytesMax - allBytes - ownBytes) / 2, SHORT_REPLY_BYTES);
 }
 
-/** Below feature level 14, a longer reply is dropped. @param allBytes of all sessions */
+/**
+ * The room below feature level 14, where a longer reply is dropped.
+ * @param allBytes the stored replies of all sessions
+ */
 export function earlierOrderedRoom(limits: SessionLimits, allBytes: number): number {
   const room = Math.max(limits.bytesMax / 2 - allBytes - REPLY_BYTES, SHORT_REPLY_BYTES);
   return Math.min(limits.sessionBytesMax + limits.replyBytesMax, room);

@@ -165,13 +165,14 @@ export class Sessions {
     return orderedRoom(this.limits, this.recent!.bytes, this.orderedBytes);
   }
 
-  /** Whether the command that `replyTo` has allowed must be undone unless `makeRoomFor` its reply. */
+  /** Whether the reply to the command that `replyTo` has allowed might not fit. If so, the command must
+   *  be undone unless `makeRoomFor` succeeds. */
   isShortOfRoom(rules: Rules): boolean {
     if (!rules.orderedReplyRoom || !isOrderedId(this.recent!.id)) return false;
     return this.room < longestReply(this.limits);
   }
 
-  /** @returns false if that command has to wait, because its reply doesn't fit yet */
+  /** @returns false if the reply doesn't fit yet, so that its command has to wait */
   makeRoomFor(reply: Reply, clockMs: number): boolean {
     const bytes = lengthOf(reply);
     if (bytes > longestReply(this.limits)) return true;
@@ -179,8 +180,8 @@ export class Sessions {
     return bytes <= this.room;
   }
 
-  /** Drops the replies of idle sessions, as if they were acknowledged. Those that hold the most for the
-   *  longest time go first. */
+  /** Drops the replies of idle sessions, as if they were acknowledged. Sessions with the highest product
+   *  of stored bytes and idle time go first. */
   private releaseAbandoned(clockMs: number): void {
     const abandoned = this.holders.filter(({ lastUsedMs }) => clockMs - lastUsedMs > ABANDONED_MS);
     let excess = abandoned.reduce((sum, { bytes }) => sum + bytes, -keptBytes(this.limits));
@@ -189,7 +190,7 @@ export class Sessions {
     for (const session of abandoned.sort((one, other) => cost(other) - cost(one))) {
       if (excess <= 0) return;
       excess -= session.bytes;
-      // A cancelled number stays, so that no late copy of a later one can run.
+      // A cancelled number isn't acknowledged, so that no delayed copy of a later command can run.
       let last = session.acknowledged;
       while (mayFollow(session, last + 1)) last++;
       this.acknowledge(session, last);

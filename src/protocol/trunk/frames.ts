@@ -14,7 +14,7 @@ export const Frame = {
   Credit: 5,
   /** From now on, all links together may borrow `value` bytes beyond their windows. */
   Offer: 6,
-  /** Asks for a `Pong` with the same value: the length of the piece before it, or 0. */
+  /** Asks for a `Pong` with the same value. The value is the length of the preceding piece, or 0. */
   Ping: 7,
   Pong: 8,
   /** The node is reading, or is busy with a long command. */
@@ -44,7 +44,7 @@ export class FrameWriter {
   /** The number of bytes that `take` will return. */
   length = 0;
   private parts: Uint8Array[] = [];
-  /** The bytes after the parts are block[start, end). */
+  /** The bytes that follow `parts` are block[start, end). */
   private block: Uint8Array = EMPTY_BYTES;
   private start = 0;
   private end = 0;
@@ -100,7 +100,7 @@ export class FrameWriter {
 }
 
 export interface FrameHandlers {
-  /** The kind may be unknown. @returns false to stop reading after this head */
+  /** Gets each frame's head, even if its kind is unknown. @returns false to stop reading after it */
   onHead(kind: number, link: number, value: number): boolean;
   /** A part of the last `Data` frame. It is only valid until this returns. */
   onData(bytes: Uint8Array): void;

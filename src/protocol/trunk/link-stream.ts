@@ -17,9 +17,9 @@ export interface Carrier {
   readonly remoteIp: string | undefined;
   /** Whether the node has accepted the trunk. */
   readonly hasOpened: boolean;
-  /** Whether the latest input follows a silence, so that a `Reset` may still cancel it. */
+  /** Whether the latest input arrived after a silence, so that a `Reset` may still cancel it. */
   readonly isInputInDoubt: boolean;
-  /** Calls `proceed` when the current call has returned. */
+  /** Calls the link's `proceed` later, after the current call has returned. */
   wake(link: LinkStream): void;
   /** Called once, when no further frame concerns the link. */
   forget(link: LinkStream): void;

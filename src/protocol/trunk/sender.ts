@@ -42,7 +42,8 @@ export class Outflow {
   backlogBytes = 0;
   /** How many bytes of the first write in the backlog have been sent. */
   offset = 0;
-  /** The bytes sent without a `Credit` so far. They are in flight, or buffered at the other side. */
+  /** The bytes sent that no `Credit` has confirmed yet. They are in flight, or buffered at the other
+   *  side. */
   uncreditedBytes = 0;
   /** Whether it is in the sender's queue. */
   awaitsTurn = false;
@@ -183,7 +184,7 @@ export class Sender {
     flow.awaitsTurn = false;
     const length = Math.min(PIECE_BYTES, flow.backlogBytes - flow.offset);
     const freeBytes = Math.max(0, this.offeredBytes - this.borrowedBytes);
-    // A link without room awaits credit for over a piece, so a `Credit` will come and queue it again.
+    // A link without room has over a piece uncredited, so a `Credit` will come and queue the link again.
     const hasRoom = flow.uncreditedBytes + length <= WINDOW_BYTES + BORROWED_SHARE * freeBytes;
     if (length === 0 || !hasRoom) return;
     this.sendPiece(flow, length);

@@ -55,9 +55,11 @@ import { Sender } from './sender.ts';
 const LINKS_PER_PASS = 512;
 /** Link numbers wrap around after this one, so that they stay small integers. */
 const LINK_MAX = 2 ** 30 - 1;
-/** Above this, the trunk closes. It is reached only if the other side sends frames but never reads. */
+/** The trunk closes if more bytes are unsent. That happens only if the other side sends but never
+ *  reads. */
 const UNSENT_BYTES_MAX = 4 * 1024 * 1024;
-/** Only longer frames are signs of life. A short one may answer a command from before the failure. */
+/** Only a longer `Data` frame is a sign of life. A short one may answer a command from before the
+ *  failure. */
 const SHORT_FRAME_BYTES = 1024;
 
 /** The behavior that differs between the gateway's end and the node's. */
@@ -108,7 +110,7 @@ export class Trunk implements StreamHandlers, FrameHandlers, Carrier {
   /** This side's last `Offer`, and its largest. */
   private offeredBytes = 0;
   private offeredBytesMax = 0;
-  /** The unanswered pings of `doubtInput`. */
+  /** The number of pings from `doubtInput` that are still unanswered. */
   private doubts = 0;
 
   private readonly reader: FrameReader = new FrameReader(this);

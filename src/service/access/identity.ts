@@ -17,7 +17,7 @@ const FREE: ReadonlySet<string> = new Set([
 
 export const isFree = ({ name }: CommandSpec): boolean => FREE.has(name);
 
-/** Whether a user needs a password, and has added a different one last. @param password a stored hash */
+/** Whether the user needs a password, and this isn't the newest one. @param password a stored hash */
 export function isOldPassword({ permissions }: Account, password: string | null): boolean {
   const { needsNoPassword, passwords } = permissions.user;
   return !needsNoPassword && passwords.at(-1) !== password;

@@ -206,7 +206,7 @@ export class Logins {
       const login = host.logins.find(({ isRepeated }) => isRepeated) ?? host.logins[0];
       if (login === undefined) continue;
       this.hosts.set(address, host); // as the last one
-      // The cache is checked again, because the password may have been right from a different host.
+      // The cache is checked again, because a login from a different host may have added this password.
       const known = this.recognized(login);
       if (known !== null) {
         this.conclude(host, login, known);
@@ -281,7 +281,7 @@ export class Logins {
   }
 }
 
-/** Shows the programs that don't stay connected, which CLIENT LIST would miss. */
+/** Reveals programs that use an old password but don't stay connected. CLIENT LIST would miss them. */
 const oldPassword = (user: string, host: string): LogLine => ({
   level: 'info',
   event: 'old-password',

@@ -3,11 +3,12 @@ import type { GatewayStatus } from '../../protocol/status.ts';
 
 /** A gateway probes four times a second. It stays listed while it replaces its connection. */
 export const GATEWAY_FORGOTTEN_MS = 5000;
-/** A probe needs no login. So one machine must not fill the list, nor a monitor with labels. */
+/** A probe needs no login. These limits keep one machine from filling the list, or from flooding a
+ *  monitoring system with labels. */
 export const GATEWAYS_MAX = 512;
 export const GATEWAYS_PER_IP_MAX = 64;
 
-/** The only release whose gateways don't introduce themselves. */
+/** The status of a gateway of 0.14, the only release whose gateways don't introduce themselves. */
 const UNINTRODUCED = { listen: null, version: '0.14.0', clients: null } as const;
 
 interface Entry {
@@ -24,7 +25,7 @@ export class Gateways {
     const said =
       args.length === 0 ? { id: ip, host: ip, ...UNINTRODUCED } : parseIntroduction(args);
     if (said === null) return;
-    // A gateway probes a node at each of its addresses, and so may come from several.
+    // A gateway probes each address of a node, so its probes may come from several IP addresses.
     const firstIp = this.byId.get(said.id)?.status.ip;
     if (firstIp === undefined && !this.hasRoomFor(ip, nowMs)) return;
     this.byId.set(said.id, { status: { ...said, ip: firstIp ?? ip }, heardMs: nowMs });

@@ -9,12 +9,13 @@ type Addressed = Pick<ListedClient, 'gateway' | 'identity' | 'remote'>;
 
 const LOOPBACK = /^(::1$|(::ffff:)?127\.)/;
 
-/** A client that hasn't logged in must not pass for a different one. */
+/** The address that the gateway reports. It counts only after a login, so that an unauthenticated client
+ *  can't pose as a different client. */
 const claimedBy = ({ gateway, identity }: Addressed): Address | null =>
   identity.account === null ? null : (gateway?.program ?? null);
 
-/** Programs beside their gateways all have the same host, so they get that of their gateway. At a Unix
- *  socket they have no port either, and get their id. */
+/** A program on its gateway's machine has a loopback address, so it is shown with the gateway's host. A
+ *  program at a Unix socket has no port either, so its client id serves as the port. */
 export function addressOf(client: Addressed): Address {
   const { gateway, remote } = client;
   const program = claimedBy(client);
@@ -24,7 +25,7 @@ export function addressOf(client: Addressed): Address {
   return LOOPBACK.test(program.host) ? { host: remote.host, port: program.port } : program;
 }
 
-/** Programs on the same machine see the address that the program's own socket has. */
+/** A caller on the same machine as the program sees the address of the program's own socket. */
 export function addressShownTo(caller: Addressed, client: Addressed): string {
   const program = claimedBy(client);
   const isOwn = program?.host !== UNIX_HOST && caller.remote.host === client.remote.host;

@@ -100,7 +100,7 @@ export class ClientLimits {
     return false;
   }
 
-  /** Whether `hasRoom` would stay false, even after the unauthenticated connections have had their time. */
+  /** Whether `hasRoom` would stay false, even after the grace period of unauthenticated connections. */
   isFull(count: number): boolean {
     return count - this.unauthenticated.size >= this.limits.clientsMax;
   }

@@ -28,7 +28,7 @@ const ARGUMENTS_PER_COMMAND = 16;
 
 const EXPELLED_LINE = bytesOf(`-${EXPELLED}\r\n`);
 
-/** The new user of a stream that is no longer a client's. */
+/** The new owner of a stream that no longer belongs to a client. */
 export interface Successor extends StreamHandlers {
   destroy(): void;
 }
@@ -148,7 +148,8 @@ export class ClientSocket implements StreamHandlers, SocketControl {
 
   // Gateways.
 
-  /** Whether the stream is a connection of its own, and nothing has followed the current command. */
+  /** Whether the stream is a real connection and not a link, and no input has followed the current
+   *  command. */
   get mayHandOver(): boolean {
     return !(this.stream instanceof LinkStream) && this.unparsedBytes === 0 && !this.hasInputEnded;
   }
@@ -166,7 +167,8 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     if (this.stream instanceof LinkStream) this.stream.distrustsLateInput = true;
   }
 
-  /** Whether the input may have been delayed by a network fault, and its gateway may have given it up. */
+  /** Whether a network fault may have delayed the input, so that its gateway may have reset the link
+   *  since. */
   get mayBeReset(): boolean {
     return this.stream instanceof LinkStream && this.stream.mayBeReset;
   }

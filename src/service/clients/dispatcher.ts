@@ -228,7 +228,8 @@ export class Dispatcher implements RequestEntrance {
     return mustWait === null;
   }
 
-  /** Whether a gateway may have given up a command that no session protects, such as INDB (trunk.ts). */
+  /** Whether the command has no session to protect it, as with INDB, and its gateway may have given up on
+   *  it (rule 4 in trunk.ts). */
   private mayBeLate({ name, where }: CommandSpec): boolean {
     const isProtected = where !== 'connection' || name === 'once' || name === 'gateway';
     return !isProtected && hidesOnce(this.connection) && this.connection.socket.mayBeReset;

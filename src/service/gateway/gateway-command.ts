@@ -47,7 +47,7 @@ type Handler = ConnectionHandler<
   ListedClient & RequestingClient
 >;
 
-/** No word of a gateway is longer, except in CLASSIFY and RESUBSCRIBE. */
+/** The longest argument that a gateway sends, except in CLASSIFY and RESUBSCRIBE. */
 const WORD_BYTES_MAX = 2048;
 /** An id from the future, which opens no session. A real one would tell how long the log is. */
 const ID_WITHOUT_LOGIN = simple('ff'.repeat(SESSION_ID_BYTES));

@@ -26,9 +26,9 @@ export const sendsDeliveries = (view: NodeView): boolean =>
   view.featureLevel >= DELIVERIES_FROM_LEVEL;
 
 /**
- * Waits until the client has got the messages of all committed entries. Even a leader asks a majority
- * first. With the position of a deposed one, the next node would replay messages from before SUBSCRIBE.
- * If no majority answers, the link is closed, because the commands that follow must not run.
+ * Waits until the client has received the messages of all committed entries. Even a leader asks a
+ * majority first: from the position of a deposed leader, the next node would replay messages from before
+ * SUBSCRIBE. If no majority answers, the link is closed, because the commands that follow must not run.
  */
 export function awaitMessages(
   client: ConnectedClient,

@@ -9,12 +9,16 @@ import { Trunk, type TrunkOwner } from '../../protocol/trunk/trunk.ts';
 
 /** A node that reads or is busy sends a sign of life this often. */
 const PULSE_MS = 100;
-/** A gateway probes more often, so input after this silence may have been delayed. */
+/** A gateway probes more often than this. So input after such a long silence may have been delayed. */
 const LATE_MS = 500;
-/** A trunk may borrow this share of the clients' memory that is free below half of their limit. */
+/** A trunk's links may borrow this share of the spare memory: half of the clients' memory limit, minus
+ *  what the clients use. */
 const OFFERED_SHARE = 1 / 4;
-/** Like a socket's buffer in the kernel, so much of a trunk's output counts for no client. Otherwise a
- *  congested trunk would hold more than any of its links, and be the first to go when memory is full. */
+/**
+ * This much of a trunk's output counts toward no client's memory, like a socket's buffer in the kernel.
+ * Otherwise, a congested trunk would hold more than any of its links, and be closed first when memory is
+ * full.
+ */
 const FREE_BYTES_PER_LINK = 4096;
 const FREE_BYTES_MAX = 1024 * 1024;
 
@@ -41,7 +45,7 @@ export interface TrunkConnection {
 export class Trunks {
   readonly node: TrunkNode;
   readonly all: Set<AcceptedTrunk> = new Set();
-  /** A trunk without links takes the place of one client. Its first link takes that place over. */
+  /** The trunks without links. Each counts as one client, until its first link counts instead. */
   readonly unused: Set<AcceptedTrunk> = new Set();
   /** The last trunk that has opened a link, by the host and name of its gateway. */
   readonly current: Map<string, AcceptedTrunk> = new Map();
@@ -110,8 +114,11 @@ export class AcceptedTrunk implements StreamHandlers, TrunkOwner {
     return this.connection.accept(link);
   };
 
-  /** A gateway's reset of a silent trunk may never arrive. Its links would keep their places, and their
-   *  waits, until TCP gives up. @returns false if this trunk itself has been replaced */
+  /**
+   * Closes the gateway's previous trunk, because the gateway's reset of a silent trunk may never arrive.
+   * Its links would count as clients, and keep waiting, until TCP gives up.
+   * @returns false if this trunk itself has been replaced
+   */
   private becomeCurrent(): boolean {
     const { current } = this.trunks;
     const other = current.get(this.gateway) ?? this;
@@ -171,7 +178,7 @@ export class AcceptedTrunk implements StreamHandlers, TrunkOwner {
   onBytes(chunk: Uint8Array): void {
     const { trunk } = this;
     const nowMs = this.trunks.node.clock.now();
-    // A node that is always busy must still come to the end of a doubt.
+    // No new ping is sent while one is unanswered. Otherwise, a busy node could hold input forever.
     if (nowMs - this.readAtMs > LATE_MS && !trunk.isInputInDoubt) trunk.doubtInput();
     this.readAtMs = nowMs;
     if (nowMs - this.pulsedAtMs >= PULSE_MS) {

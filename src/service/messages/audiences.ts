@@ -22,9 +22,9 @@ interface Audience {
   readonly pattern: ChannelPattern | null;
 }
 
-/** What becomes of a message that matches a subscription. */
+/** Decides what happens to a message that matches a subscription. */
 export interface Distribution {
-  /** Whether the subscriber's turn for this message is now. */
+  /** Whether the subscriber gets this message now. If not, it is only counted as a receiver. */
   isFor(subscriber: Subscriber): boolean;
   give(subscriber: Subscriber, encoded: Uint8Array): void;
   spend(work: number): void;
@@ -90,7 +90,7 @@ export class Audiences {
     return this.publish(message, ONLY_COUNTED);
   }
 
-  /** Distributes a message from the log. @returns the number of its receivers, now or later */
+  /** Distributes a message from the log. @returns how many clients get it, now or in a later replay */
   publish(message: Publication, distribution: Distribution): number {
     const isForged = !message.isSharded && this.reserved.has(message.channel);
     return isForged ? 0 : this.distribute(message, distribution);

@@ -14,7 +14,7 @@ const POSITIONS_MS = 250;
 const POSITIONS_MAX = 1000;
 /** The most work of a replay in one turn, in the unit of `StateView.work`. Reading a message costs 1. */
 const REPLAY_WORK_MAX = 4096;
-/** A subscriber that is behind gets more messages when less than this is unsent. */
+/** A subscriber that is behind gets more messages when it has fewer unsent bytes than this. */
 const REPLAY_UNSENT_BYTES = 16 * 1024;
 const REPLAY_CHECK_MS = 5;
 
@@ -36,19 +36,20 @@ export class Cursors {
   private readonly deliveryBytesMax: number;
   /** The subscribers with a cursor, in the order in which they get their positions. */
   private readonly all = new Set<Subscriber>();
-  /** Those that are behind, and their subscriptions. */
+  /** The subscribers that are behind, and their subscriptions. */
   private readonly behind = new Set<Subscriber>();
   private readonly behindAudiences = new Audiences();
-  /** Those that have messages for a delivery. */
+  /** The subscribers that have messages waiting for their next delivery. */
   private readonly loaded: Subscriber[] = [];
-  /** How many may lack their latest position. */
+  /** How many subscribers may not have been sent their latest position. */
   private outdated = 0;
   private positionsDueMs = 0;
   private replayDueMs = NEVER;
   /** The entry that the current pass over the recent messages has reached. */
   private passIndex = 0;
 
-  /** @param deliveryBytesMax a subscriber that gets more from one entry could never read it in time */
+  /** @param deliveryBytesMax a subscriber that gets more bytes from one entry is disconnected, because it
+   *  could never read them in time */
   constructor(recent: RecentMessages, deliveryBytesMax: number) {
     this.deliveryBytesMax = deliveryBytesMax;
     this.recent = recent;
@@ -85,9 +86,10 @@ export class Cursors {
     if (this.loaded.length > 0) this.send(this.latest);
   }
 
-  /** Sends the loaded messages, which are all that their subscribers lack up to this position. */
+  /** Sends each subscriber the messages that `load` has collected. It then has all messages up to this
+   *  position. */
   private send(position: Position): void {
-    // The subscribers of one channel share their head.
+    // Deliveries of the same length, as for the subscribers of one channel, share one encoded head.
     let head = DELIVERY_END;
     let headFor = -1;
     for (const subscriber of this.loaded.splice(0)) {
@@ -131,7 +133,8 @@ export class Cursors {
     this.sendPositions(POSITIONS_MAX);
   }
 
-  /** Without its position, a quiet subscriber would ask the next node for messages of long ago. */
+  /** Sends quiet subscribers their position. Otherwise, they would ask the next node for very old
+   *  messages. */
   sendPositions(countMax: number): void {
     const { all, latest } = this;
     let count = Math.min(this.outdated, all.size, countMax);
@@ -171,8 +174,12 @@ export class Cursors {
         this.behindAudiences.delete(subscriber, kind, name);
   }
 
-  /** Continues the pass for the subscribers that have room. Those that it has gone by wait for the next
-   *  pass, so that newcomers hold no other back. @returns false if none has room */
+  /**
+   * Continues the pass over the recent messages, for the subscribers that have room for more output. A
+   * subscriber whose position the pass has already left behind waits for the next pass, so that newcomers
+   * don't delay the others.
+   * @returns false if no subscriber has room
+   */
   private replay(): boolean {
     const { behind, behindAudiences, latest, recent } = this;
     for (const subscriber of behind)

@@ -18,7 +18,8 @@ class Chunk {
   private readonly view: DataView;
   private textsEnd = 0;
   private headsStart: number;
-  /** The texts after `copiedEnd`. One copy of all takes far less time than a copy of each. */
+  /** The texts that are still to be copied to `copiedEnd`. Copying them together is far faster than one
+   *  by one. */
   private uncopied: string[] = [];
   private copiedEnd = 0;
 

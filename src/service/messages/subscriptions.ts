@@ -63,8 +63,8 @@ export class Subscriptions implements Distribution {
     }
   }
 
-  /** Called when `start` has become known. Earlier subscribers may have missed messages, unless they have
-   *  a cursor. Their clients connect again, and learn in this way that there is a gap. */
+  /** Called when `start` has become known. Disconnects the earlier subscribers without a cursor, because
+   *  they may have missed messages. The reconnect tells their clients that there is a gap. */
   startFound(): void {
     for (const subscriber of this.audiences.subscribers())
       if (subscriber.cursor === null) subscriber.shed();
@@ -116,7 +116,7 @@ export class Subscriptions implements Distribution {
     return receivers > 0 && this.start.isBefore(index) ? receivers : 0;
   }
 
-  // The members of `Distribution`, for the entry that was just applied.
+  // The methods of the interface `Distribution`. They deliver the messages of the entry just applied.
 
   isFor({ cursor }: Subscriber): boolean {
     const { index } = this;

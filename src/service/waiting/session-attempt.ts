@@ -45,7 +45,7 @@ export function attemptInSession(
   request.addConversion((given) => {
     const isUntried = isTurnedAway && isCancellation(given);
     const reply = isUntried ? NULL_ARRAY : given;
-    // If this node has applied the question, its keys are as current as an attempt would find them.
+    // If this node has applied the outcome request, its keys are as current as an attempt would see them.
     if (isUntried) ticket.hasFoundNothing ||= request.index !== INDEX_ZERO && ticket.areKeysEmpty;
     else ticket.hasFoundNothing ||= isNothing(reply);
     tickets.answered(client, ticket, isNothing(reply) || clusterErrorCode(reply) === 'ONCEFULL');

@@ -15,7 +15,8 @@ import type { Waiter, WaitQueue, WaitQueues } from './wait-queues.ts';
  * whether an earlier copy was applied, and otherwise gets null.
  */
 
-/** How long an element is left to a client that ONCE WAIT has woken, before the next one is woken. */
+/** How long an element is reserved for a client that ONCE WAIT has woken. Then the next client is
+ *  woken. */
 export const TAKE_MS = 250;
 
 /** The connection that holds a ticket. */
@@ -35,9 +36,10 @@ interface Scheduler {
 export class Ticket implements Waiter {
   readonly demand: Demand;
   queues: readonly WaitQueue[] = [];
-  /** Whether the keys were seen empty, which a null reply at the timeout needs. */
+  /** Whether the keys were seen empty. Only then may the pop return null at its timeout. */
   hasFoundNothing = false;
-  /** Whether the pop has timed out without that, so that its next attempt must not be turned away. */
+  /** Whether the pop has timed out before the keys were seen empty. Its next attempt must then not be
+   *  turned away. */
   isDue = false;
   /** The reply with which CLIENT UNBLOCK has ended the pop, if it came between two requests. */
   unblockedWith: Reply | null = null;
@@ -89,8 +91,8 @@ export class Ticket implements Waiter {
     this.scheduler.recheck(this);
   }
 
-  /** The gateway may be dead, with many more tickets. So each lapse wakes two, and they all
-   *  lapse soon. */
+  /** Called when the gateway's next request hasn't come in time. The gateway may be dead and hold many
+   *  more tickets. So each lapse wakes two waiters, which makes all those tickets lapse soon. */
   private lapse(): void {
     const stocked = this.queues.filter((queue) => this.supplyOf(queue) > 0);
     this.leave();
@@ -116,7 +118,7 @@ export class Ticket implements Waiter {
     return this.hasPosition && this.queues.every((queue) => this.isEmpty(queue));
   }
 
-  /** Whether earlier waiters will take all that the key has, and the next element. */
+  /** Whether earlier waiters will take all elements of the key, or its next element if it is empty. */
   private isReserved(queue: WaitQueue): boolean {
     if (queue.want.kind !== 'elements' || this.hasOtherType(queue)) return false;
     let left = Math.max(this.supplyOf(queue), 1);

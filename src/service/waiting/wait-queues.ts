@@ -10,7 +10,7 @@ import type { Demand } from './demand.ts';
 /** A blocking command, or the ticket of a gateway's client. */
 export interface Waiter {
   readonly demand: Demand;
-  /** How much of a key's supply is left to this waiter when it is woken. */
+  /** How many of a key's elements are reserved for this waiter when it is woken. */
   readonly portion: number;
   /** The queues that it has joined. `WaitQueues` sets them. */
   queues: readonly WaitQueue[];

@@ -30,7 +30,7 @@ export interface BlockingCommand {
   readonly demand: Demand;
   /** False in ONCE WAIT: the client makes the attempts itself. */
   readonly takes: boolean;
-  /** What stands for a gateway's ONCE WAIT in the queues; otherwise null. */
+  /** For a gateway's ONCE WAIT, the ticket that represents it in the queues; otherwise null. */
   readonly ticket: Ticket | null;
 }
 
