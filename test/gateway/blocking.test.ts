@@ -25,7 +25,7 @@ describe('a blocking pop', { skip: slow }, () => {
   }
 
   for (const fate of FATES) {
-    test(`takes one element if its attempt is ${fate}`, () => {
+    test(`pops exactly one element if its attempt is ${fate}`, () => {
       const world = new GatewayWorld();
       const worker = world.program('RPUSH jobs a b');
       worker.pipeline('BLPOP jobs 1');
@@ -57,7 +57,7 @@ describe('a blocking pop', { skip: slow }, () => {
   });
 
   for (const leave of ['end', 'abandon'] as const) {
-    test(`takes nothing after its client has left with ${leave}()`, () => {
+    test(`pops no element after its client has left with ${leave}()`, () => {
       const world = new GatewayWorld();
       const worker = world.program();
       worker.pipeline('BLPOP jobs 0');

@@ -110,7 +110,7 @@ describe('a clean stop', { skip: slow }, () => {
     assert.match(world.logs.at(-1)!.message, /WATCH or MULTI had no EXEC/);
   });
 
-  test('serves new clients while it waits for an idle transaction, and waits for no busy client', () => {
+  test('waits for an idle transaction but not for short ones, and serves new clients meanwhile', () => {
     const world = new GatewayWorld();
     const [idle, busy] = [world.program('WATCH n'), world.program('WATCH n')];
     let isQuiet = false;

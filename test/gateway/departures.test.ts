@@ -110,7 +110,7 @@ describe('during a failure', { skip: slow }, () => {
     ['gives up with QUIT', 100, ['QUIT']],
     ['has only sent and closed', 0, []],
   ] as const) {
-    test(`a client that ${who} overwrites no later write, if only its own link stalls`, () => {
+    test(`a client that ${who} doesn't overwrite a later write if only its own link stalls`, () => {
       const world = new GatewayWorld();
       const [first, second] = [world.program('SET k 0'), world.program('SET k 0')];
       const busy = world.program('SET other 1');

@@ -21,7 +21,7 @@ describe('the client that has waited longest gets the element', { skip: slow }, 
     ['RPUSH token t', 'BLMPOP 0 2 none token LEFT'],
   ] as const) {
     for (const isForwarded of [false, true]) {
-      test(`if each sends ${pop} right after ${push}${isForwarded ? ', at a follower' : ''}`, () => {
+      test(`if each client sends ${pop} right after ${push}${isForwarded ? ', at a follower' : ''}`, () => {
         const world = new GatewayWorld();
         if (isForwarded) world.cutFromGateway(world.leader!);
         world.program('DEL token');
@@ -108,7 +108,7 @@ describe('a blocking pop that arrives while other clients wait', { skip: slow },
     assert.equal(world.leader!.replica!.view.lastIndex - before, 1);
   });
 
-  /** The first link of a gateway that has frozen: it waits, and never takes what it is woken for. */
+  /** Imitates a link of a frozen gateway: it waits for an element, but never pops it when it is woken. */
   function frozenWaiter(world: GatewayWorld, attach: string): void {
     const link = world.client(world.leader!);
     link.raw(Uint8Array.from(attach, (char) => char.charCodeAt(0)));
@@ -128,7 +128,7 @@ describe('a blocking pop that arrives while other clients wait', { skip: slow },
     return { world, worker };
   }
 
-  test("doesn't time out while an element waits for a frozen gateway", () => {
+  test('gets an element that was reserved for a frozen gateway, instead of timing out', () => {
     const { worker } = withFrozenWaiters(1);
     assert.equal(worker.call('RPUSH jobs a', 'BLPOP jobs 0.05'), ':1 [$jobs $a]');
   });

@@ -23,7 +23,7 @@ describe('the gateway', { skip: slow }, () => {
     assert.equal(world.gateway.stats.moves, moves);
   });
 
-  test("uses a follower while only it can't reach the leader, and then returns to the leader", () => {
+  test('uses a follower while it alone is cut off from the leader, and then returns to the leader', () => {
     const world = new GatewayWorld();
     const program = world.program('INCR n');
     const { leader } = world;

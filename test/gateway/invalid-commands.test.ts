@@ -3,7 +3,7 @@ import { describe, test } from 'node:test';
 import { slow } from '../amount.ts';
 import { FATES, GatewayWorld } from './gateway-world.ts';
 
-/** A hundred commands, of which every fifth is this one. */
+/** A hundred commands. Every fifth is the invalid one, and the others are INCR. */
 const mixedWith = (invalid: string): string[] =>
   Array.from({ length: 100 }, (_, at) => (at % 5 === 1 ? invalid : 'INCR n'));
 
@@ -24,7 +24,7 @@ describe('a pipeline with invalid commands', { skip: slow }, () => {
     ['SET secret 1', /^-NOPERM /],
     ['GETRANGE n x y', /^-ERR value is not an integer/],
   ] as const) {
-    test(`takes two round trips: ${invalid}`, () => {
+    test(`takes only two round trips if every fifth command is ${invalid}`, () => {
       const world = new GatewayWorld();
       world.direct('ACL SETUSER ann on >secret ~n +@all');
       const program = world.program('AUTH ann secret', 'DEL n');

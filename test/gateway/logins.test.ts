@@ -104,7 +104,7 @@ test('a user who was deleted and created again can write through a failover', {
   assert.equal(ann.call('INCR ann:n'), ':3');
 });
 
-test('a connection is not closed for a login that arrives while the cluster restarts', {
+test('a connection stays open if the gateway repeats its login while the cluster restarts', {
   skip: slow,
 }, () => {
   const { world } = protectedWorld();
@@ -115,7 +115,7 @@ test('a connection is not closed for a login that arrives while the cluster rest
   assert.equal(ann.take(), ':2');
 });
 
-test('a client that leaves during slow logins holds up no writer', { skip: slow }, () => {
+test("a client that leaves during slow logins doesn't delay other writers", { skip: slow }, () => {
   const world = new GatewayWorld();
   const [leaver, writer] = [world.program('PING'), world.program('PING')];
   leaver.pipeline(...Array(12).fill('AUTH nobody wrong'), 'PING');
@@ -125,11 +125,11 @@ test('a client that leaves during slow logins holds up no writer', { skip: slow 
   assert.equal(writer.take(1, 50), ':1');
 });
 
-describe('after a failover, a program that was logged in waits for no wrong password', {
+describe("after a failover, a logged-in program isn't delayed by the wrong passwords of others", {
   skip: slow,
 }, () => {
   for (const kind of ['the same', 'different ones'] as const) {
-    test(`while thirty connections retry ${kind}`, () => {
+    test(`while thirty connections retry wrong passwords (${kind})`, () => {
       const { world } = protectedWorld();
       const ann = world.program('AUTH ann secret', 'INCR ann:n');
       for (let at = 0; at < 30; at++) {
@@ -146,7 +146,7 @@ describe('after a failover, a program that was logged in waits for no wrong pass
     });
   }
 
-  test('while three hundred connections lose their removed password', () => {
+  test('while three hundred connections repeat their login with a removed password', () => {
     const { world, admin } = protectedWorld();
     const earlier = Array.from({ length: 300 }, () => world.program('AUTH ann secret'));
     admin.call('ACL SETUSER ann resetpass >new');

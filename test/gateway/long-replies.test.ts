@@ -88,7 +88,7 @@ describe('after a dead gateway has left its replies in the cluster', { skip: slo
     });
   }
 
-  it('a client that sends a pop and closes its side waits for room too', () => {
+  it('a client that sends a pop and closes its side gets its job once there is room for the reply', () => {
     const world = crowdedWorld();
     const job = 'j'.repeat(15 * KIB);
     const script = world.program(`RPUSH jobs ${job}`);
@@ -102,7 +102,7 @@ describe('after a dead gateway has left its replies in the cluster', { skip: slo
     assert.ok(Number(bytes) > sessions.bytesMax && Number(bytes) < 2 * sessions.bytesMax, bytes);
   });
 
-  it("short writes and other clients' sessions don't wait", () => {
+  it("short writes and the sessions of direct clients aren't delayed", () => {
     const world = crowdedWorld();
     const program = world.program();
     program.pipeline(...Array.from({ length: 200 }, () => 'INCR n'));

@@ -4,7 +4,7 @@ import { defaultLimits } from '../../src/base/limits.ts';
 import { slow } from '../amount.ts';
 import { FATES, GatewayWorld, LATE_MS, type Program } from './gateway-world.ts';
 
-// The rules of the gateway that no usual failover needs.
+// Tests of the gateway's rules that an ordinary failover doesn't exercise.
 
 function assertRests(world: GatewayWorld, programs: readonly Program[]): void {
   for (const program of programs) program.end();
@@ -131,7 +131,7 @@ test('a pause of the gateway does not count as an outage of the cluster', { skip
   assert.deepEqual([world.gateway.stats.retries, world.gateway.stats.moves], [0, 0]);
 });
 
-test('a client is closed if its SELECT is refused in an outage, as it may ignore the error', {
+test('a client whose SELECT is refused in an outage is closed, because it may ignore the error', {
   skip: slow,
 }, () => {
   const world = new GatewayWorld();

@@ -40,7 +40,8 @@ function subscribed(setup: Setup = {}, ...before: readonly string[]) {
   return { world, subscriber };
 }
 
-/** The texts of the messages that arrive within this time, and what else happens. */
+/** The texts of the messages that arrive within this time, with any other replies and the connection's
+ *  state. */
 const heard = (subscriber: Program, withinMs = 4000): string =>
   subscriber.take(1e6, withinMs).replace(/>?\[\$[ps]?message (?:\$\S+ )+\$(\S*)\]/g, '$1');
 
@@ -51,7 +52,7 @@ const lost = (world: GatewayWorld) => ({
     ?.message.split('because ')[1],
 });
 
-/** Lets the gateway reach no node while `act` runs, and then resets its connections. */
+/** Cuts the gateway off from all nodes while `act` runs, and then resets its connections. */
 function whileAway(world: GatewayWorld, act: () => void): void {
   for (const node of world.nodes) world.cutFromGateway(node);
   act();
@@ -111,7 +112,7 @@ describe('a subscriber gets each message once and in order', { skip: slow }, () 
     assert.equal(heard(subscriber).replaceAll('.', ''), '1 2 3 4 5 6 7 8 9 (waiting)');
   });
 
-  test('after it has been quiet for longer than the nodes remember', () => {
+  test('after its channel has been quiet for longer than the nodes keep messages', () => {
     const { world, subscriber } = subscribed({ limits: { recentMessagesBytesMax: 128 * KIB } });
     const publisher = world.client(world.leader!);
     for (let i = 0; i < 100; i++) {
@@ -163,7 +164,7 @@ describe('a subscriber gets each message once and in order', { skip: slow }, () 
     });
   }
 
-  test('if it has more names than one command can carry', () => {
+  test('if it has more channel names than fit into one command', () => {
     const { world, subscriber } = subscribed();
     const names = Array.from({ length: 300 }, (_, at) => `${at}`.padEnd(500, '.'));
     subscriber.call(...names.map((name) => `SUBSCRIBE ${name}`));
@@ -172,7 +173,7 @@ describe('a subscriber gets each message once and in order', { skip: slow }, () 
     assert.equal(heard(subscriber), '0 150 299 (waiting)');
   });
 
-  test('while a hundred others move with it, from different positions', () => {
+  test('if a hundred subscribers move together, from different log positions', () => {
     const world = new GatewayWorld();
     const subscribers = Array.from({ length: 100 }, (_, at) =>
       world.program(`SUBSCRIBE c${at % 7}`),
@@ -235,7 +236,7 @@ describe('a subscriber gets each message once and in order', { skip: slow }, () 
   });
 });
 
-describe('a subscription begins and ends in the log', { skip: slow }, () => {
+describe('a subscription begins and ends at a definite log position', { skip: slow }, () => {
   for (const fate of FATES) {
     test(`SUBSCRIBE and UNSUBSCRIBE are confirmed once if they are ${fate}`, () => {
       const { world, subscriber } = subscribed();
@@ -253,7 +254,7 @@ describe('a subscription begins and ends in the log', { skip: slow }, () => {
     });
   }
 
-  test('a link that breaks between two confirmations repeats neither', () => {
+  test('if the link breaks between two confirmations, the client gets each once', () => {
     const { world, subscriber } = subscribed();
     const node = world.leader!;
     world.network.shape(node.place.host, ['gateway'], { roundTripMs: 1, megabitsPerSecond: 1 });
@@ -267,7 +268,7 @@ describe('a subscription begins and ends in the log', { skip: slow }, () => {
     assert.equal(subscriber.unread.length, 30);
   });
 
-  test("a deposed leader doesn't give a position from before SUBSCRIBE", () => {
+  test('a SUBSCRIBE that reaches a deposed leader gets no message that was published before it', () => {
     const world = new GatewayWorld();
     const subscriber = world.program('PING');
     const old = world.leader!;
@@ -294,7 +295,7 @@ describe('a subscription begins and ends in the log', { skip: slow }, () => {
     assert.equal(heard(subscriber), 'news [$subscribe $sports :2] (waiting)');
   });
 
-  test('RESET ends it', () => {
+  test('RESET ends the subscription, and a failover does not restore it', () => {
     const { world, subscriber } = subscribed();
     assert.equal(subscriber.call('RESET'), '+RESET');
     world.kill(world.leader!);
@@ -304,7 +305,7 @@ describe('a subscription begins and ends in the log', { skip: slow }, () => {
 });
 
 describe('a subscriber is closed', { skip: slow }, () => {
-  test('if it has missed more than the nodes remember, with a log line and a count', () => {
+  test('if it has missed more messages than the nodes keep, which is logged and counted', () => {
     const { world, subscriber } = subscribed({ limits: { recentMessagesBytesMax: 128 * KIB } });
     whileAway(world, () => {
       world.direct('PUBLISH news a');
@@ -314,7 +315,7 @@ describe('a subscriber is closed', { skip: slow }, () => {
     assert.deepEqual(lost(world), { count: 1, why: 'no node has the messages that it has missed' });
   });
 
-  test('after the result of its write in flight', () => {
+  test('for missed messages only after it has received the result of its write in flight', () => {
     const { world, subscriber } = subscribed({ limits: { recentMessagesBytesMax: 0 } }, 'HELLO 3');
     subscriber.pipeline('INCR n');
     const node = world.doubt('INCR', 'applied');
@@ -324,7 +325,7 @@ describe('a subscriber is closed', { skip: slow }, () => {
   });
 
   for (const isAway of [false, true]) {
-    test(`if its user loses the channel${isAway ? ' during a move' : ''}`, () => {
+    test(`if its user loses access to the channel${isAway ? ' during a move' : ''}`, () => {
       const user = 'ACL SETUSER u on nopass +@all &news';
       const { world, subscriber } = subscribed({}, user, 'AUTH u any');
       const revoke = () => {
@@ -337,7 +338,7 @@ describe('a subscriber is closed', { skip: slow }, () => {
     });
   }
 
-  test('if one entry has more for it than it may have unread', () => {
+  test('if the messages of one log entry exceed its output limit', () => {
     const { world, subscriber } = subscribed({ limits: { subscriberOutputBytesMax: 200 * KIB } });
     subscriber.call(...Array.from({ length: 30 }, (_, at) => `PSUBSCRIBE n${'*'.repeat(at + 1)}`));
     assert.ok(Number(world.direct(`PUBLISH news ${'.'.repeat(10 * KIB)}`).slice(1)) < 25);
@@ -359,7 +360,7 @@ describe('a subscriber is closed', { skip: slow }, () => {
     assert.equal(heard(subscriber), '(closed)');
   });
 
-  test("if it doesn't read, while the others are served and the leader holds nothing", () => {
+  test("if it doesn't read, while others are served and its messages don't pile up at the leader", () => {
     const { world, subscriber } = subscribed({
       limits: { subscriberOutputBytesMax: 2048 * KIB, clientPauseOutputBytes: 64 * KIB },
     });
@@ -384,7 +385,7 @@ describe('a subscriber is closed', { skip: slow }, () => {
   });
 });
 
-describe('a subscriber with one link', { skip: slow }, () => {
+describe('a subscriber', { skip: slow }, () => {
   test("gets no replayed event of a key that its user mustn't read", () => {
     const world = new GatewayWorld();
     world.direct('CONFIG SET notify-keyspace-events E$');
@@ -396,7 +397,7 @@ describe('a subscriber with one link', { skip: slow }, () => {
     assert.equal(heard(subscriber), 'mine (waiting)');
   });
 
-  test('keeps its writes and its wait for a key through a failover, with RESP3', () => {
+  test('continues its writes and its blocking command through a failover, with RESP3', () => {
     const { world, subscriber } = subscribed({}, 'HELLO 3');
     subscriber.pipeline('INCR n', 'BLPOP jobs 0');
     const node = world.doubt('INCR', 'applied');
@@ -414,7 +415,7 @@ describe('a subscriber with one link', { skip: slow }, () => {
     assert.match(heard(subscriber), /^\[\$pong \$a\] -ERR Can't execute 'set'.* \(waiting\)$/);
   });
 
-  test('stays without a majority, and continues when one is back', () => {
+  test('stays connected while there is no majority, and gets messages again afterwards', () => {
     const { world, subscriber } = subscribed();
     for (const node of world.followers) world.kill(node);
     world.run(15_000);
@@ -453,7 +454,7 @@ describe('a subscriber with one link', { skip: slow }, () => {
     }
   });
 
-  test('is counted by a PUBLISH that uses no gateway, or is repeated', () => {
+  test('is counted by a PUBLISH sent directly to a node, and by one retried after a failover', () => {
     const { world } = subscribed();
     assert.equal(world.direct('PUBLISH news a'), ':1');
     const publisher = world.program('PING');
@@ -463,7 +464,7 @@ describe('a subscriber with one link', { skip: slow }, () => {
     assert.equal(publisher.take(), ':1');
   });
 
-  test("doesn't keep the gateway at a leader that sends messages, but doesn't hear it", () => {
+  test("doesn't keep the gateway at a leader that still sends messages but receives nothing from it", () => {
     const { world } = subscribed();
     const writer = world.program('SET n 0');
     const publisher = world.client(world.leader!);
@@ -499,7 +500,7 @@ describe('a subscriber with one link', { skip: slow }, () => {
     assert.equal(publisher.call('PUBLISH news a'), ':0');
   });
 
-  test('keeps its messages when it begins to be relayed', () => {
+  test('misses no message when the gateway begins to relay it', () => {
     const { world, subscriber } = subscribed({}, 'HELLO 3');
     whileAway(world, () => {
       world.direct('PUBLISH news a');
@@ -545,14 +546,14 @@ describe('at nodes of 0.14, a subscriber', { skip: slow }, () => {
     assert.equal(heard(subscriber).match(/\ba\b/g)?.length, 50);
   });
 
-  test('survives its node after its last UNSUBSCRIBE', () => {
+  test('survives the failure of its node after its last UNSUBSCRIBE', () => {
     const { world, subscriber } = subscribed(old);
     assert.equal(subscriber.call('UNSUBSCRIBE'), '[$unsubscribe $news :0]');
     world.kill(world.leader!);
     assert.equal(subscriber.call('INCR n'), ':1');
   });
 
-  test("isn't sent to an older leader before the followers have reported its term", () => {
+  test('misses no message if an older node becomes the leader before the followers report its term', () => {
     const world = new GatewayWorld({
       prepare({ nodes }) {
         nodes[0]!.featureLevel = 13;

@@ -56,7 +56,7 @@ describe('a transaction', { skip: slow }, () => {
   });
 
   for (const end of ['EXEC', 'PING']) {
-    test(`lets no command before ${end} run twice if the user may not use MULTI`, () => {
+    test(`doesn't run the command between MULTI and ${end} twice if the user may not use MULTI`, () => {
       const world = new GatewayWorld();
       world.direct('ACL SETUSER ann on >secret ~* +@all -multi');
       const program = world.program('AUTH ann secret', 'SET n 0');
@@ -84,7 +84,7 @@ describe('a transaction', { skip: slow }, () => {
   });
 
   for (const before of [0, 1, 2, 3]) {
-    test(`runs whole or not at all if the majority is missing for its command ${before + 1}`, () => {
+    test(`runs completely or not at all if there is no majority during command ${before + 1} of 4`, () => {
       const world = new GatewayWorld();
       const lines = ['MULTI', 'INCR a', 'INCR b', 'EXEC'];
       const program = world.program('PING', ...lines.slice(0, before));
@@ -99,7 +99,7 @@ describe('a transaction', { skip: slow }, () => {
   }
 
   for (const queued of [[], ['SET a 1']]) {
-    test(`is rejected as at a node if no node answers it, with ${queued.length} queued`, () => {
+    test(`is aborted if no node answers its MULTI and ${queued.length} queued commands`, () => {
       const world = new GatewayWorld();
       const program = world.program('PING');
       for (const node of world.nodes) world.kill(node);
@@ -114,7 +114,7 @@ describe('a transaction', { skip: slow }, () => {
     });
   }
 
-  test('gets its result if it has run, although its user may no longer queue its commands', () => {
+  test('returns its result after a lost reply, even if an ACL change now forbids its commands', () => {
     const world = new GatewayWorld();
     world.direct('ACL SETUSER ann on >secret ~* +@all');
     const program = world.program('AUTH ann secret', 'MULTI', 'INCR n');
@@ -166,14 +166,14 @@ describe('after WATCH', { skip: slow }, () => {
     assert.equal(program.take(2), '[+OK :1] :2');
   });
 
-  test('and a failover, UNWATCH lets the next transaction succeed', () => {
+  test('an UNWATCH that follows a failover lets the next transaction succeed', () => {
     const world = new GatewayWorld();
     const program = world.program('WATCH n');
     world.kill(world.leader!);
     assert.equal(program.call('UNWATCH', 'MULTI', 'INCR n', 'EXEC'), '+OK +OK +QUEUED [:1]');
   });
 
-  test("has failed for lack of a majority, the transaction doesn't run without its guard", () => {
+  test("the transaction doesn't run unguarded if WATCH has failed for lack of a majority", () => {
     const world = new GatewayWorld();
     const program = world.program('PING');
     for (const node of [world.leader!, world.followers[0]!]) world.kill(node);

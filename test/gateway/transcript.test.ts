@@ -24,7 +24,9 @@ function commandsIn(bytes: Uint8Array): string[] {
   );
 }
 
-test("the guide's transcript is what a pipeline does in a failover", { skip: slow }, (t) => {
+test("a pipeline in a failover matches the transcript in the gateway's README", {
+  skip: slow,
+}, (t) => {
   const world = new GatewayWorld();
   // Over this link, the pipeline arrives in one piece.
   world.network.shapeAll(['program1', GATEWAY.host], { roundTripMs: 1, megabitsPerSecond: 1000 });

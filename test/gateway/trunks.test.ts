@@ -16,7 +16,7 @@ const connectionsTo = ({ network }: GatewayWorld, { place }: Node) =>
 
 const clientsAt = ({ replica }: Node): number => replica!.service.clients;
 
-/** Drops all packets of the gateway's present connections, as a firewall does that has forgotten them. */
+/** Drops all packets of the gateway's current connections, like a firewall that has forgotten them. */
 function forgetConnections(world: GatewayWorld): void {
   for (const { place } of world.nodes) {
     for (const [host, peer] of [
@@ -123,7 +123,7 @@ describe('a gateway', { skip: slow }, () => {
     assert.equal(world.gateway.whyNotReady, null);
   });
 
-  test("is ready, and serves new clients, as long as it can't dial but has its connections", () => {
+  test("stays ready and serves new clients over its open connections while it can't open new ones", () => {
     const world = new GatewayWorld();
     for (const { place } of world.nodes) world.network.refuse(place.host, Number.POSITIVE_INFINITY);
     world.run(12_000);

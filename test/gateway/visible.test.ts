@@ -120,7 +120,7 @@ describe('a node', { skip: slow }, () => {
 });
 
 describe('CLIENT', { skip: slow }, () => {
-  test('knows a program by its own address, also after a failover', () => {
+  test('identifies a program by its own address, even after a failover', () => {
     const world = protectedWorld();
     const program = startGateway(world, 'app').program();
     const address = addressIn(program.ask('CLIENT', 'INFO'));
@@ -186,7 +186,7 @@ describe('a gateway', { skip: slow }, () => {
   const reachedBy = ({ stats }: Gateway) => Object.fromEntries(stats.reached);
   const ALL = { n1: true, n2: true, n3: true };
 
-  test('logs its limit of clients once a minute, and counts all refusals', () => {
+  test('logs once a minute that it is at its client limit, and counts all refused clients', () => {
     const world = protectedWorld();
     const { gateway, program, stranger, warnings } = startGateway(world, 'app', { clientsMax: 1 });
     program();

@@ -152,7 +152,7 @@ describe('sessions', { skip: slow }, () => {
 describe('a client that has left', { skip: slow }, () => {
   for (const leave of ['end', 'abandon'] as const) {
     for (const fate of FATES) {
-      test(`with ${leave}() overwrites no later write if its own write is ${fate}`, () => {
+      test(`with ${leave}() doesn't overwrite a later write if its own write is ${fate}`, () => {
         const world = new GatewayWorld();
         const [first, second] = [world.program('SET k 0'), world.program('SET k 0')];
         first.pipeline('SET k old', 'MULTI', 'SET k older', 'EXEC', 'SET k oldest');
@@ -173,7 +173,7 @@ describe('a client that has left', { skip: slow }, () => {
     ['several batches', ['INCR n', 'SELECT 0', 'INCR n', 'SELECT 0']],
     ['a blocking pop', ['BLPOP jobs 0']],
   ] as const) {
-    test(`in a short stall overwrites no later write, although its write was queued after ${what}`, () => {
+    test(`during a short stall doesn't overwrite a later write with a write queued after ${what}`, () => {
       const world = new GatewayWorld();
       const [first, second] = [world.program('SET k 0'), world.program('SET k 0')];
       const { process } = world.leader!;
@@ -218,11 +218,11 @@ describe('a client that has left', { skip: slow }, () => {
     });
   }
 
-  test('has no write run after an earlier one of its pipeline was cancelled', () => {
+  test('has the rest of its pipeline cancelled once one of its writes is cancelled', () => {
     const world = new GatewayWorld();
     const program = world.program('SET n 0');
     const numbers = Array.from({ length: 50 }, (_, at) => at);
-    // The first round must have several commands.
+    // The first batch must have several commands.
     Object.assign(world.network.options, { splitChance: 0 });
     program.pipeline(...numbers.map((n) => `RPUSH list ${n}`));
     const arrive = world.holdBack('RPUSH');
@@ -298,7 +298,7 @@ describe('without a majority', { skip: slow }, () => {
   });
 });
 
-test('the last write of a closed client runs, although any reply would reset its connection', {
+test('the last write of a client that closed without reading runs, although a reply would cause a reset', {
   skip: slow,
 }, () => {
   const world = new GatewayWorld();
@@ -310,7 +310,9 @@ test('the last write of a closed client runs, although any reply would reset its
   assert.equal(world.direct('GET n'), '$1');
 });
 
-test('a client soon learns why the leader keeps declining its write', { skip: slow }, () => {
+test('if the leader keeps declining a write, the client soon gets LOADING with the reason', {
+  skip: slow,
+}, () => {
   const world = new GatewayWorld();
   const program = world.program('INCR n');
   // A gap in the session's numbers gives TRYAGAIN each time.

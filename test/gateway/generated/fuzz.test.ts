@@ -112,7 +112,7 @@ describe('bad bytes and oversized requests get the same replies as at a node, an
 describe('the memory of the gateway', { skip: slow }, () => {
   const value = 'v'.repeat(16_000);
 
-  it('lets a client send a whole pipeline before it reads', () => {
+  it('buffers a whole pipeline for a client that reads only after sending it', () => {
     const front = new Front('gateway', TIGHT);
     const client = front.connect();
     client.pause();
@@ -193,7 +193,7 @@ describe('the memory of the gateway', { skip: slow }, () => {
     assert.deepEqual([counts[0], counts.at(-1)], [':1', ':0']);
   });
 
-  it('is protected by the limit on clients: a further connection gets an error', () => {
+  it('is protected by the client limit: a connection above the limit gets an error', () => {
     const front = new Front('gateway', { clientsMax: 4 });
     const replies = Array.from({ length: 5 }, () => front.connect().ask('PING'));
     assert.deepEqual([replies[0], replies[4]], ['+PONG', '-ERR max number of clients reached']);

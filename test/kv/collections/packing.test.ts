@@ -37,7 +37,7 @@ test('jobs in a list share long blocks, also after a restart, but short elements
   }
 });
 
-test('a list whose blocks were split takes the memory that it takes after a restart', () => {
+test('a list whose blocks were split takes the same memory before and after a restart', () => {
   const kv = machineAfter(`RPUSH jobs ${words(60, (at) => at + JOB)}`);
   for (const at of [7, 22, 37]) kv.run(`LINSERT jobs AFTER ${at}${JOB} ${JOB}`);
   const restarted = { machine: restoreMachine(takeAll(kv.machine.beginSnapshot())) };
@@ -59,7 +59,7 @@ test('long blocks are merged when most of their elements are removed', () => {
   assert.equal(blocksIn(kv, 'jobs').length, 1);
 });
 
-test('a snapshot has no chunk that a released build would take for one long entry', () => {
+test('a snapshot has no chunk that a released build would mistake for one long entry', () => {
   const lengths = [5, 700, 700, 700, 3000, 1030, 9, 1030];
   const kv = machineAfter(`RPUSH jobs ${words(80, (at) => 'j'.repeat(lengths[at % 8]!))}`);
   const reader = new StateItemReader();
@@ -75,7 +75,7 @@ test('a snapshot has no chunk that a released build would take for one long entr
   assert.equal(entries, 80);
 });
 
-test('a write to a large hash during a snapshot keeps only a short block alive', () => {
+test('after a write to a large hash, a running snapshot retains only one short block', () => {
   const kv = machineAfter(`HSET jobs ${words(100, (at) => `f${at} ${JOB}`)}`);
   const snapshot = kv.machine.beginSnapshot();
   kv.run('HDEL jobs f50');
@@ -83,7 +83,7 @@ test('a write to a large hash during a snapshot keeps only a short block alive',
   snapshot.end();
 });
 
-test('a stored union takes the memory that it takes after a restart', () => {
+test('a stored union takes the same memory before and after a restart', () => {
   const { machine } = machineAfter(`SADD a ${words(2000, (at) => `m${at}`)}`, 'SUNIONSTORE b a');
   assert.equal(restoreMachine(takeAll(machine.beginSnapshot())).memoryBytes, machine.memoryBytes);
 });

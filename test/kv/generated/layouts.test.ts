@@ -26,7 +26,7 @@ import { checksForSuite } from './suite.ts';
 
 const build = await loadBuild(THIS_BUILD);
 const SEEDS = seeds(amount(4, 12), 0);
-/** At this level, an undo restores copies of keys, and shares no code with today's. */
+/** At this feature level, an undo restores copies of keys. It shares no code with the current undo. */
 const COPYING_LEVEL = 8;
 const FORMS = ['small', 'resting', 'tree'] as const;
 
@@ -98,7 +98,8 @@ function compare({ limits: own, steps }: Scenario, level: number): void {
 }
 
 describe('collections that cross the bounds of their layouts', { skip: slow }, () => {
-  // Whatever still reads a freed cell gets garbage. The slab's own list is in the first four bytes.
+  // Overwrites freed cells, so that a read after free gets garbage. The slab's free list uses the first
+  // four bytes.
   const { free } = Slab.prototype;
   before(() => {
     Slab.prototype.free = function (this: Slab, address) {

@@ -9,7 +9,7 @@ import { pick } from './syntax.ts';
 export const HASHES = ['a', 'b', 'c'];
 /** One or two fields of these lengths take a hash across 512, 1,024 or 2,048 bytes. */
 const FIELD_LENGTHS = [1, 1, 8, 90, 400, 500, 1000, 1030, 2040];
-/** Around the lengths of which 32, two or one fill a short or a long block. */
+/** Lengths near those at which 32, two or one element fill a short or a long block. */
 const ELEMENT_LENGTHS = [1, 60, 70, 510, 1030, 1030, 1030, 2100, 8200, 16_400];
 const STEPS = 120;
 
@@ -89,7 +89,7 @@ export function drawLayouts(seed: number): Scenario {
     afterMs: pick(random, [0, 0, 1, 40]),
     ...(random.chance(0.15) ? { snapshot: pick(random, actions) } : {}),
   }));
-  // With little work for an entry, commands are stopped halfway.
+  // With a low limit on the work per entry, commands are stopped halfway.
   const limits = { replyBytesMax: 1_000_000, entryWorkMax: seed % 4 === 3 ? 60 : 50_000 };
   return { limits, steps };
 }

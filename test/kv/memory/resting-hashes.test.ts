@@ -53,7 +53,7 @@ test('jobs in hashes and lists take far fewer objects than there are jobs, even 
   }
 });
 
-test('a hash that has shrunk takes the memory that it takes after a restart', () => {
+test('a hash that has shrunk takes the same memory before and after a restart', () => {
   const kv = withJobs(1);
   for (const length of [1900, 1100, 5000, 700]) {
     kv.run(`HSET job0 data ${payloadOf(0, length)}`);
@@ -90,7 +90,7 @@ test('a script that deletes hashes or sets their TTLs copies none for its undo',
   assert.equal(kv.machine.memoryBytes, 0);
 });
 
-test('a failed script restores the hashes that it has deleted, and keeps no further cell', () => {
+test('a failed script restores the hashes that it has deleted, and leaks no memory', () => {
   const kv = withJobs(3);
   const before = kv.machine.memoryBytes;
   const changes = ["'DEL', 'job0'", "'EXPIRE', 'job1', 9", "'HSET', 'job1', 'a', 1", "'FLUSHALL'"];
@@ -100,7 +100,9 @@ test('a failed script restores the hashes that it has deleted, and keeps no furt
   assert.equal(kv.machine.memoryBytes, before);
 });
 
-test('the gaps of deleted hashes are closed, during a snapshot too', { skip: slow }, () => {
+test('the gaps that deleted hashes leave are compacted, even during a snapshot', {
+  skip: slow,
+}, () => {
   const kv = withJobs(2000);
   const { machine } = kv;
   const [hash, snapshot] = [machine.hash(), machine.beginSnapshot()];
@@ -115,7 +117,7 @@ test('the gaps of deleted hashes are closed, during a snapshot too', { skip: slo
   assert.equal(restoreMachine(takeAll(snapshot)).hash(), hash);
 });
 
-test('a node that is never idle closes the gaps as it needs pages of a different size', {
+test('a node that is never idle compacts the gaps while it allocates cells of a different size', {
   skip: slow,
 }, () => {
   const kv = withJobs(4000);
@@ -125,7 +127,7 @@ test('a node that is never idle closes the gaps as it needs pages of a different
   assert.ok(kv.machine.gapBytes < before / 2, `${kv.machine.gapBytes} of ${before} bytes`);
 });
 
-test('a snapshot counts the hashes that change before it has reached them as copies', () => {
+test('hashes that change before a snapshot has reached them count as its copied bytes', () => {
   const kv = withJobs(20);
   const snapshot = kv.machine.beginSnapshot();
   kv.run(`DEL ${words(10, (at) => `job${at}`)}`);

@@ -45,7 +45,7 @@ class Crowded {
     return { id: asOrderedId(id), sequence: 1, acknowledged: 0 };
   }
 
-  /** @returns the reply; of an error, only its code */
+  /** @returns the reply, or only its code if it is an error */
   run(line: string, session: CommandSession | null = null): string {
     const { machine } = this;
     const args = line.split(' ').map(bytes);
@@ -83,7 +83,7 @@ describe('if an ordered session has no room for a reply', () => {
     assert.equal(crowded.kept, 22);
   });
 
-  test('it takes the room of sessions that have been idle for five seconds, but not all', () => {
+  test('some, but not all, of the sessions that have been idle for five seconds lose their replies', () => {
     const crowded = new Crowded();
     const session = crowded.session();
     crowded.work(5000);
@@ -94,14 +94,14 @@ describe('if an ordered session has no room for a reply', () => {
     assert.equal(crowded.run('INCR n', crowded.dead[0]), '-ACKNOWLEDGED');
   });
 
-  test('an outage of the cluster makes no session idle', () => {
+  test('an outage of the cluster does not count as idle time of the other sessions', () => {
     const crowded = new Crowded();
     crowded.timeMs += 120_000;
     assert.equal(crowded.run('LPOP jobs', crowded.session()), '-ONCEFULL');
     assert.equal(crowded.kept, 22);
   });
 
-  test('a dead gateway loses its replies even if entries are rare', () => {
+  test('the replies of a dead gateway are dropped even if log entries are rare', () => {
     const crowded = new Crowded();
     for (let i = 0; i < 6; i++) {
       crowded.timeMs += 30_000;
@@ -110,7 +110,7 @@ describe('if an ordered session has no room for a reply', () => {
     assert.equal(crowded.run('LPOP jobs', crowded.session()), `$${JOB}`);
   });
 
-  test('a snapshot knows how much these sessions store', () => {
+  test('the size of the stored replies is the same after loading a snapshot', () => {
     const { machine } = new Crowded();
     const restored = restoreMachine(takeAll(machine.beginSnapshot()), machine.lastApplied);
     assert.ok(machine.gatewayReplyBytes > 44 * KIB);

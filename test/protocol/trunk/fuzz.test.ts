@@ -81,7 +81,9 @@ class End implements StreamHandlers {
 
 describe('links that write, pause and close at random', () => {
   for (const seed of seeds(8)) {
-    test(`get their own bytes, within their memory (seed ${seed})`, { skip: slow }, () => {
+    test(`get only their own bytes, and stay within their memory limits (seed ${seed})`, {
+      skip: slow,
+    }, () => {
       const random = new Prng(seed);
       const world = new TrunkWorld(seed, 8 * OFFER_BYTES);
       const dialed: End[] = [];
@@ -109,7 +111,7 @@ describe('links that write, pause and close at random', () => {
           broken.add(ends.indexOf(end));
         }
         const beyond = ({ stream }: End) => Math.max(0, stream.heldBytes! - WINDOW_BYTES);
-        // A link that has closed at the sender has given its loan back.
+        // A link that the sender has closed has returned its borrowed memory.
         const open = ends.filter((_, at) => !dialed[at]!.closed && !accepted[at]?.closed);
         peakBytes = Math.max(
           peakBytes,
@@ -147,7 +149,7 @@ function framesOf(heads: readonly Head[]): Uint8Array {
   return concatBytes(writer.take());
 }
 
-/** A real end of a trunk with the paused link 1, and a raw connection in place of the other end. */
+/** Sets up one real end of a trunk, whose link 1 is paused. A raw connection plays the other end. */
 function rawPeerOf(victim: 'gateway' | 'node', world: TrunkWorld) {
   const raw = new Recorder();
   const links = victim === 'node' ? world.accepted : [new Recorder()];
@@ -209,7 +211,9 @@ for (const victim of ['gateway', 'node'] as const) {
       });
     }
 
-    test('closes a trunk that asks for answers and never reads them', { skip: slow }, () => {
+    test('closes a trunk whose other side asks for replies and never reads them', {
+      skip: slow,
+    }, () => {
       const world = new TrunkWorld().listen();
       const { raw } = rawPeerOf(victim, world);
       raw.stream.pause();

@@ -9,7 +9,7 @@ import { lengthOf, TrunkWorld } from './trunk-world.ts';
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-test('the late replies to a closed link reach no other', () => {
+test('late replies to a closed link do not reach a different link', () => {
   const world = new TrunkWorld().listen();
   const [[closed, closedEnd], [old, oldEnd]] = [world.pair(), world.pair()];
   oldEnd.stream.write(bytesOf('mine'));
@@ -21,7 +21,7 @@ test('the late replies to a closed link reach no other', () => {
 });
 
 describe('a paused link', () => {
-  test('stops no other, and all of them hold at most the offer and their windows', () => {
+  test('blocks no other link, and paused links hold at most the offered memory plus their windows', () => {
     const offerBytes = 256 * KIB;
     const world = new TrunkWorld(1, 8 * offerBytes).listen();
     const stuck = Array.from({ length: 20 }, () => world.pair());
@@ -39,7 +39,7 @@ describe('a paused link', () => {
     world.msUntil(() => lengthOf(reader) === piece.length, 50);
   });
 
-  test('gives back what it has borrowed when it closes', () => {
+  test('returns its borrowed memory when it closes', () => {
     const world = new TrunkWorld(1, 2 * MIB).listen();
     const held = Array.from({ length: 5 }, () => {
       const [gateway, node] = world.pair();
@@ -54,7 +54,7 @@ describe('a paused link', () => {
   });
 
   for (const closer of ['link', 'trunk'] as const) {
-    test(`keeps a complete stream, although the other side closes the ${closer}`, () => {
+    test(`can still read input that had arrived completely when the other side closed the ${closer}`, () => {
       const world = new TrunkWorld().listen();
       const [gateway, node] = world.pair();
       gateway.stream.pause();
@@ -119,7 +119,7 @@ describe('a long transfer', { skip: slow }, () => {
     });
   }
 
-  test("isn't slowed down further by a node whose turns are long", () => {
+  test("doesn't mistake the long event loop turns of a busy node for a slow network", () => {
     const world = new TrunkWorld().listen();
     Object.assign(world.tcp.options, { windowBytes: 6 * MIB });
     const [gateway, node] = world.pair();

@@ -28,7 +28,7 @@ export interface Side {
  *  ends, but neither a gateway nor a node. */
 export class TrunkNetwork implements Network {
   readonly logs: LogLine[] = [];
-  /** The rules that a node has broken, as the dialing side has found. */
+  /** The protocol violations that the dialing side has found in a node's frames. */
   readonly violations: string[] = [];
   readonly trunks: Trunks;
   private readonly dialing: Side;
@@ -36,7 +36,7 @@ export class TrunkNetwork implements Network {
   private readonly clientsBytesMax: number;
   private readonly dialed = new Map<string, Trunk>();
 
-  /** @param clientsBytesMax each side offers an eighth of it */
+  /** @param clientsBytesMax the clients' memory limit. Each side offers an eighth of it to the links */
   constructor(dialing: Side, listening: Side, clientsBytesMax = defaultLimits.clientsBytesMax) {
     const { clock } = listening;
     this.dialing = dialing;

@@ -127,7 +127,9 @@ describe('ACL SETUSER', () => {
     assert.doesNotMatch(wrong, /hunter2/);
   });
 
-  test("doesn't call a password old that was stored with two salts", { skip: slow }, () => {
+  test("doesn't report the newest password as old if it was stored with two salts", {
+    skip: slow,
+  }, () => {
     const { world, leader } = worldWith(5);
     const clients = [1, 2].map(() => world.client(leader));
     for (const client of clients) client.send('ACL', 'SETUSER', 'ann', 'on', '>pw');

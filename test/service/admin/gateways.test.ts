@@ -34,7 +34,7 @@ test('an introduction is ignored if a word could break a line, a label or a term
   assert.equal(gateways.list(0)[0]!.listen, '/run/dkvs.sock');
 });
 
-test('strangers neither displace a gateway nor fill the list from one address', () => {
+test('probes with new ids neither displace a known gateway nor fill the list from one address', () => {
   const gateways = new Gateways();
   gateways.probed('10.0.0.1', withId(0), 0);
   for (let id = 1; id < 200; id++) gateways.probed('10.6.6.6', withId(id), 0);

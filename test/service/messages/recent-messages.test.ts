@@ -7,7 +7,7 @@ import { RecentMessages } from '../../../src/service/messages/recent-messages.ts
 
 const KIB = 1024;
 
-test('recent messages are exactly those after the position that they state, within their limit', () => {
+test('RecentMessages has exactly the messages after its `since` position, and stays within its limit', () => {
   const random = new Prng(1);
   let bytesMax = 0;
   const recent = new RecentMessages(() => bytesMax);

@@ -31,7 +31,7 @@ function startNoise(cluster: Cluster) {
   return noise;
 }
 
-test('10,000 subscribers move after kill -9 of the leader, and miss nothing beside 1 MB/s', async () => {
+test('10,000 subscribers miss nothing after kill -9 of the leader, with 1 MB/s on other channels', async () => {
   const flags = () => [`--max-clients=${SUBSCRIBERS + 100}`];
   await withCluster({ program: () => DKVS, flags }, async (cluster) => {
     // The block's ports after those of the nodes are free.
