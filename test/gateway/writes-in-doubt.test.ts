@@ -230,7 +230,8 @@ describe('a client that has left', { skip: slow }, () => {
     for (let i = 0; i < 2; i++) world.untilSent('OUTCOME');
     arrive();
     world.until(() => program.closed);
-    assert.match(world.direct('LINDEX list 0'), /^(\$0|\(nil\))$/);
+    const applied = numbers.slice(0, Number(world.direct('LLEN list').slice(1)));
+    assert.equal(world.direct('LRANGE list 0 -1'), `[${applied.map((n) => `$${n}`).join(' ')}]`);
   });
 
   test('has its write cancelled, not repeated', () => {
