@@ -106,9 +106,20 @@ describe('the role of a node', () => {
     const traffic = { ...leader.traffic!, commandsPerSecond: 100 };
     const busy = { ...leader, log: logAt(120), traffic };
     const cluster = clusterOf(node('n1'), busy);
-    assert.equal(entriesBehind(cluster, cluster.nodes[0]!, logAt(100)), 0);
-    assert.equal(entriesBehind(cluster, cluster.nodes[0]!, logAt(90)), 30);
-    assert.equal(entriesBehind(cluster, down('n1', 'stopped'), logAt(119)), 1);
+    assert.equal(entriesBehind(cluster, cluster.nodes[0]!, new Map([['n1', logAt(100)]])), 0);
+    assert.equal(entriesBehind(cluster, cluster.nodes[0]!, new Map([['n1', logAt(90)]])), 30);
+    assert.equal(entriesBehind(cluster, down('n1', 'stopped'), new Map([['n1', logAt(119)]])), 1);
+  });
+
+  it('counts the committed entries that a node lacks, while there is no leader', () => {
+    const cluster = clusterOf(down('n1', 'stopped'), down('n2', 'frozen'), node('n3'));
+    const logs = new Map([
+      ['n1', { ...logAt(52), committed: 50 }],
+      ['n2', logAt(17)],
+      ['n3', logAt(50)],
+    ]);
+    const behind = cluster.nodes.map((one) => entriesBehind(cluster, one, logs));
+    assert.deepEqual(behind, [0, 33, 0]);
   });
 });
 

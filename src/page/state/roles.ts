@@ -64,12 +64,19 @@ export function roleOf(cluster: LiveCluster, node: LiveNode): NodeRole {
 }
 
 /**
- * The number of entries that the leader has, and this node doesn't; 0 if that isn't known.
- * @param log the last known log of the node
+ * The number of the leader's entries that a node lacks. Without a leader, the committed entries count.
+ * @param logs the last known log of each node, by its name
  */
-export function entriesBehind(cluster: LiveCluster, node: LiveNode, log: LiveLog | null): number {
+export function entriesBehind(
+  cluster: LiveCluster,
+  node: LiveNode,
+  logs: ReadonlyMap<string, LiveLog>,
+): number {
   const leader = leaderOf(cluster);
-  if (leader === null || leader.log === null || log === null || node === leader) return 0;
+  const log = logs.get(node.name);
+  if (log === undefined || node === leader) return 0;
+  if (leader === null || leader.log === null)
+    return Math.max(0, ...[...logs.values()].map(({ committed }) => committed - log.appended));
   const behind = leader.log.appended - log.appended;
   // The nodes are polled one after the other, so under load a healthy node seems slightly behind.
   const isNoise = behind <= (leader.traffic?.commandsPerSecond ?? 0) / 4;

@@ -35,10 +35,8 @@ export class NodeList {
   }
 
   updateStats(cluster: LiveCluster): void {
-    for (const node of cluster.nodes) {
-      const log = this.logs.get(node.name) ?? null;
-      this.rows.get(node.name)!.updateStats(cluster, node, log);
-    }
+    for (const node of cluster.nodes)
+      this.rows.get(node.name)!.updateStats(cluster, node, this.logs);
   }
 
   /** Makes and removes rows, so that there is one for each node, in order. */

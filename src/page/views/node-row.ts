@@ -63,8 +63,9 @@ export class NodeRow {
     this.showActions(cluster.canAct ? possibleActions[node.condition] : []);
   }
 
-  updateStats(cluster: LiveCluster, node: LiveNode, log: LiveLog | null): void {
-    const behind = entriesBehind(cluster, node, log);
+  updateStats(cluster: LiveCluster, node: LiveNode, logs: ReadonlyMap<string, LiveLog>): void {
+    const log = logs.get(node.name) ?? null;
+    const behind = entriesBehind(cluster, node, logs);
     setText(this.position, positionOf(node, log, behind));
     setText(this.stats, statsOf(node));
     this.details.update(node, log, behind, cluster.canAct);
