@@ -96,7 +96,7 @@ const clusterCommand: CliCommand = {
     'SIGUSR2 to the cluster starts all nodes that have stopped.',
     '"replace" gives a node whose data directory is lost a new copy of the data.',
     'If the cluster has users, --user names one who may see the state of the nodes, or replace one.',
-    'Then n1 becomes the first leader only if that user may run STATUS and TRANSFER.',
+    'In such a cluster, n1 becomes the first leader only if that user may run STATUS and TRANSFER.',
   ],
   examples: [
     'dkvs cluster',

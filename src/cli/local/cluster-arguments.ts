@@ -9,6 +9,17 @@ import { ACTIONS, type ControlRequest } from './running-cluster.ts';
 
 export const CLUSTER_ACTIONS: readonly string[] = ['start', ...ACTIONS];
 
+/** Words that users try, and what they mean. By its spelling, `unfreeze` would suggest `freeze`. */
+const MEANINGS: ReadonlyMap<string, string> = new Map([
+  ['status', 'dkvs status'],
+  ['unfreeze', 'continue'],
+  ['thaw', 'continue'],
+  ['resume', 'continue'],
+  ['disconnect', 'cut-off'],
+  ['partition', 'cut-off'],
+  ['heal', 'reconnect'],
+]);
+
 /** The flags that mean something to a command that only controls a running cluster. */
 const CONTROL_FLAGS = ['data', 'user', 'password-file', 'replace'];
 
@@ -60,8 +71,8 @@ function unknownAction([first = '', ...rest]: readonly string[]): CliError {
   const isCommand = commands.some(({ name }) => name === `cluster|${first.toLowerCase()}`);
   const hint = isCommand
     ? `to send it to a node: ${pipedCommand(['CLUSTER', first.toUpperCase(), ...rest])}`
-    : first === 'status'
-      ? 'did you mean `dkvs status`?'
+    : MEANINGS.has(first)
+      ? `did you mean \`${MEANINGS.get(first)}\`?`
       : portHint(first) ||
         didYouMean(first, CLUSTER_ACTIONS) ||
         `its actions are ${CLUSTER_ACTIONS.join(', ')}`;

@@ -14,6 +14,9 @@ const STYLES: ReadonlyMap<unknown, Style> = new Map([
  *  thousands of clients, and its gateway starts before the nodes. */
 const HARMLESS_EVENTS: ReadonlySet<unknown> = new Set(['max-clients', 'gateway-node']);
 
+/** The gateway logs this event whenever it changes its node. The next one ends a warning. */
+const ROUTE_EVENT = 'gateway-leader';
+
 export type ShowProblem = (text: string, style: Style) => void;
 
 /** Keeps the log lines of a local cluster's nodes and gateway in files, and shows warnings and errors. */
@@ -21,6 +24,7 @@ export class ClusterLogs {
   private readonly directory: string;
   private readonly show: ShowProblem;
   private readonly files: Map<string, LogFile> = new Map();
+  private isRouteWarned = false;
 
   constructor(directory: string, show: ShowProblem) {
     this.directory = directory;
@@ -36,7 +40,11 @@ export class ClusterLogs {
   add(name: string, line: string): void {
     this.files.get(name)?.write(`${line}\n`);
     const { level, event, message } = recordIn(line);
-    const style = STYLES.get(level);
+    let style = STYLES.get(level);
+    if (event === ROUTE_EVENT) {
+      if (this.isRouteWarned) style ??= 'green';
+      this.isRouteWarned = level === 'warn';
+    }
     const isHarmless = level === 'warn' && HARMLESS_EVENTS.has(event);
     if (style !== undefined && !isHarmless && typeof message === 'string')
       this.show(`${name}: ${harmless(message)}`, style);

@@ -40,8 +40,11 @@ const METHODS = {
   reconnect: 'reconnect',
 } as const satisfies Partial<Record<Action, keyof Supervisor>>;
 
-/** The actions that end a fault: the fault's name, and the supervisor's test for it. */
-const REMEDIES: Partial<Record<Action, readonly [string, 'isFrozen' | 'isCutOff']>> = {
+/** A fault's name, and the supervisor's test for it. */
+type Fault = readonly [name: string, test: 'isFrozen' | 'isCutOff'];
+
+/** The actions that end a fault. */
+const REMEDIES: Partial<Record<Action, Fault>> = {
   continue: ['frozen', 'isFrozen'],
   reconnect: ['cut off', 'isCutOff'],
 };
@@ -94,14 +97,17 @@ export class NodeControl {
       const hint = `to start it: dkvs cluster restart ${name}`;
       throw new CliError(ExitCode.Other, `${name} is down`, hint);
     }
-    const remedy = REMEDIES[action];
-    if (remedy === undefined) return;
+    const fault = REMEDIES[action];
     // After a failover, `reconnect leader` names the wrong node, and must not seem to succeed.
-    const [fault, has] = remedy;
-    const faulty = supervisor.names.filter((one) => supervisor[has](one));
-    if (faulty.includes(name)) return;
-    const hint = `${listed(faulty)} ${faulty.length === 1 ? 'is' : 'are'} ${fault}`;
-    throw new CliError(ExitCode.Other, `${name} isn't ${fault}`, faulty.length > 0 ? hint : '');
+    if (fault !== undefined && !supervisor[fault[1]](name))
+      throw new CliError(ExitCode.Other, `${name} isn't ${fault[0]}`, this.whoHas(fault));
+  }
+
+  /** Such as "n1 is frozen"; empty if no node has this fault. */
+  private whoHas([fault, has]: Fault): string {
+    const faulty = this.supervisor.names.filter((name) => this.supervisor[has](name));
+    if (faulty.length === 0) return '';
+    return `${listed(faulty)} ${faulty.length === 1 ? 'is' : 'are'} ${fault}`;
   }
 
   /** After this, no node is started. */
@@ -142,8 +148,11 @@ export class NodeControl {
           hint,
         );
       }
-      if (this.isClosed || performance.now() > endMs)
-        throw new CliError(ExitCode.Unavailable, whyNoLeader(reports));
+      if (this.isClosed || performance.now() > endMs) {
+        const faults = Object.values(REMEDIES).map((fault) => this.whoHas(fault));
+        const hint = faults.filter((text) => text !== '').join('; ');
+        throw new CliError(ExitCode.Unavailable, whyNoLeader(reports), hint);
+      }
       await sleep(LOOK_MS);
     }
   }

@@ -19,6 +19,8 @@ describe('a mistaken command for a local cluster', () => {
     ['kill leader', /run `dkvs cluster kill leader`/],
     ['freeze n1', /run `dkvs cluster freeze n1`/],
     ['cluster cutoff n1', /did you mean `cut-off`/],
+    ['cluster unfreeze n1', /did you mean `continue`/],
+    ['cluster disconnect n1', /did you mean `cut-off`/],
     ['replace', /run `dkvs cluster replace NAME`/],
     ['start', /did you mean `cluster`/],
     ['cluster restrat n1', /did you mean `restart`/],

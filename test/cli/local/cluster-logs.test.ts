@@ -44,6 +44,14 @@ describe('the logs of a local cluster', () => {
     assert.equal(statSync(file).mode & 0o777, 0o600);
   });
 
+  it('show that the gateway uses the leader again, but only after a warning', (t) => {
+    const { logs, shown } = open(t);
+    const routes = { first: 'info', forwarded: 'warn', direct: 'info', moved: 'info' };
+    for (const [message, level] of Object.entries(routes))
+      logs.add('gateway', lineOf(level, message, 'gateway-leader'));
+    assert.deepEqual(shown, ['yellow gateway: forwarded', 'green gateway: direct']);
+  });
+
   it('keep the newest lines in two files of limited size, also over several starts', (t) => {
     const directory = newDirectory();
     const line = (number: number) => `${number}`.padEnd(LOG_FILE_BYTES_MAX / 4 - 1);

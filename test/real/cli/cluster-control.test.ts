@@ -76,6 +76,15 @@ test('a script starts a cluster in the background, breaks it by name, and stops 
   assert.ok(!existsSync(user.path('')));
 });
 
+test('a command for the leader names the faulty nodes if there is no leader', async (t) => {
+  const user = await LocalUser.create(t);
+  await user.start();
+  await user.run('dkvs cluster freeze n1');
+  await user.run('dkvs cluster cut-off n2');
+  const output = await user.run('dkvs cluster continue leader', 5);
+  assert.match(output, /\n +n1 is frozen; n2 is cut off\n/);
+});
+
 for (const [fault, remedy, state] of [
   ['freeze', 'continue', 'frozen'],
   ['cut-off', 'reconnect', 'cut off'],
