@@ -43,6 +43,7 @@ interface Emitter {
 }
 
 interface Client {
+  readonly status: string;
   disconnect(): void;
   xrange(...args: readonly (string | number)[]): Promise<readonly Event[]>;
 }
@@ -103,6 +104,16 @@ test('BullMQ completes every job once while leaders are killed', { skip }, async
     clients.push(client);
     return { connection: client, prefix: '{jobs}' };
   };
+  /** Retries a call until it succeeds, because an election can make any call fail. */
+  const retried = async <T>(action: () => Promise<T>): Promise<T> => {
+    const attempt = () =>
+      action().then(
+        (result) => ({ result }),
+        (error) => void ignore(error),
+      );
+    const what = () => `a call to succeed: ${JSON.stringify([...errors])}`;
+    return (await until(async () => (await attempt()) ?? sleep(50, null), what)).result;
+  };
   /** BullMQ doesn't tell it if the reply to the last command of a job is lost. */
   const done = new Set<string>();
   const work = async (job: Job) => {
@@ -118,17 +129,22 @@ test('BullMQ completes every job once while leaders are killed', { skip }, async
       const lock = { lockDuration: LOCK_MS, stalledInterval: LOCK_MS };
       workers.push(watched(new Worker('work', work, { ...shared(), ...settings, ...lock })));
     }
-    const killing = killLeaders(cluster, done);
-    for (let from = 0; from < JOBS; from += BATCH) {
-      const [parent, ...others] = jobsFrom(from);
-      const [children, rest] = [others.slice(0, 2), others.slice(2)];
-      const flow = { ...parent, queueName: 'work', children: children.map(inQueue) };
-      // Each job has an id of its own, so it may be added again.
-      await retried(() => flows.add(flow));
-      if (rest.length > 0) await retried(() => queue.addBulk(rest));
-      while (from - done.size > AHEAD_MAX) await sleep(20);
-    }
-    await killing;
+    let added = 0;
+    const add = async () => {
+      for (; added < JOBS; added += BATCH) {
+        const [parent, ...others] = jobsFrom(added);
+        const [children, rest] = [others.slice(0, 2), others.slice(2)];
+        const flow = { ...parent, queueName: 'work', children: children.map(inQueue) };
+        // Each job has an id of its own, so it may be added again.
+        await retried(() => flows.add(flow));
+        if (rest.length > 0) await retried(() => queue.addBulk(rest));
+        while (added - done.size > AHEAD_MAX) await sleep(20);
+      }
+    };
+    await unlessStalled(Promise.all([killLeaders(cluster, done), add()]), () => ({
+      progress: `${added} jobs are added, and ${done.size} done`,
+      details: JSON.stringify([clients.map(({ status }) => status), ...errors]),
+    }));
     const counts = () => queue.getJobCounts().catch(() => null);
     let last = await counts();
     await until(
@@ -178,15 +194,22 @@ const jobsFrom = (from: number): readonly object[] =>
     },
   }));
 
-/** Retries a call until it succeeds, because an election can make any call fail. */
-async function retried<T>(action: () => Promise<T>): Promise<T> {
-  for (;;) {
-    try {
-      return await action();
-    } catch {
-      await sleep(50);
-    }
+/** Waits for some work, and fails if its progress stops. */
+async function unlessStalled(
+  work: Promise<unknown>,
+  look: () => { readonly progress: string; readonly details: string },
+): Promise<void> {
+  let hasEnded = false;
+  const end = () => (hasEnded = true);
+  work.then(end, end);
+  while (!hasEnded) {
+    const { progress } = look();
+    await until(
+      () => hasEnded || look().progress !== progress,
+      () => `progress; ${progress}: ${look().details}`,
+    );
   }
+  await work;
 }
 
 /** Spread over the jobs. */
