@@ -151,6 +151,7 @@ function stemOf(word) {
   return lower
     .replace(/(?<=...)ie[sd]$/, 'y')
     .replace(/(?<=..[^su])s$/, '')
+    .replace(/(?<=...[cp]t)ion$/, '')
     .replace(/(?<=..([gmnpt]))\1(ing|ed)$|(?<=[aeiouy].*[^e])(ing|ed)$|(?<=...)e$/, '');
 }
 

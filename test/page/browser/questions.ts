@@ -91,5 +91,8 @@ export const QUESTIONS: Readonly<Record<string, RegExp>> = {
   'connect from a docker container': /#connect-from-a-container/,
   'which timeout should my client have': /clients.html#timeouts/,
   'does it work with Sentinel': /#sentinel-clients/,
+  'is the backup encrypted': /#encryption-at-rest/,
+  'upgrade the gateway': /#upgrade-or-restart-the-gateway/,
+  'which port does the gateway use': /#the-gateways-port/,
   'rotate a password': /#rotate-a-programs-password/,
 };
