@@ -58,7 +58,9 @@ describe('a pipeline with invalid commands', { skip: slow }, () => {
   test('runs a command that becomes valid through an earlier command of the pipeline', () => {
     const world = new GatewayWorld();
     world.direct('ACL SETUSER ann on >secret ~* +@all -incr');
-    const ann = world.program('AUTH ann secret');
+    const ann = world.program('AUTH ann secret', 'DEL n');
+    // All commands must arrive together, to be in one batch.
+    Object.assign(world.network.options, { splitChance: 0 });
     const replies = ann.call('INCR n', 'ACL SETUSER ann +incr', 'INCR n', 'SET n 5');
     assert.match(replies, /^-NOPERM .* \+OK :1 \+OK$/);
   });
