@@ -49,8 +49,8 @@ export class Packing {
   }
 }
 
-/** For lists and streams, which change at their ends. */
-export const APPENDED = new Packing(16 * 1024);
+/** For lists and streams, which change at their ends. jemalloc adds a page to each longer allocation. */
+export const APPENDED = new Packing(14 * 1024);
 
 /** For hashes, sets and sorted sets, which change anywhere. During a snapshot, each such change copies a
  *  block and keeps the old one, so long blocks would soon use up the memory for old data. */
