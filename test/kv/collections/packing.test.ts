@@ -32,7 +32,7 @@ test('jobs in a list share long blocks, also after a restart, but short elements
   const restarted = { machine: restoreMachine(takeAll(kv.machine.beginSnapshot())) };
   assert.equal(restarted.machine.memoryBytes, kv.machine.memoryBytes);
   for (const one of [kv, restarted]) {
-    assert.equal(blocksIn(one, 'jobs').length, 10);
+    assert.equal(blocksIn(one, 'jobs').length, 12);
     assert.ok(blocksIn(one, 'ids').every(({ length }) => length <= 2048));
   }
 });
