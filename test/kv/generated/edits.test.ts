@@ -37,6 +37,20 @@ const valuesOf = (machine: StateMachine) =>
 
 const feedOf = (machine: StateMachine) => machine.changesFrom(EMPTY_BYTES, machine.revision, 1, 1);
 
+/**
+ * Keys that expire together are removed oldest first. A key that one entry deletes and creates again keeps
+ * its age only from level 11 on (`stableSerials`). So between levels, such keys are compared by name.
+ */
+function feedAcrossLevels(machine: StateMachine) {
+  const feed = feedOf(machine);
+  if (!('changes' in feed)) return feed;
+  const expired = feed.changes
+    .filter(({ kind }) => kind === 'expired')
+    .sort((a, b) => a.revision - b.revision || a.key.localeCompare(b.key));
+  const changes = feed.changes.map((one) => (one.kind === 'expired' ? expired.shift() : one));
+  return { ...feed, changes };
+}
+
 const seen = { pendingEntries: 0, pendingUndos: 0, pendingSnapshots: 0 };
 
 /** `lazy` keeps its hashes pending. `eager` hashes after each entry, and often restarts from a snapshot,
@@ -74,7 +88,12 @@ function check(scenario: Scenario): void {
     assert.ok(Math.abs(own!.work - twin!.work) < 1e-3, 'work depends on pending hashes');
     assertSameReply(own!.reply, earlier!.reply, 'a reply differs from that with copies');
     assert.deepEqual(valuesOf(machine), valuesOf(copying.machine), 'values differ from copies');
-    assert.deepEqual(feedOf(machine), feedOf(copying.machine), 'the feeds differ');
+    assert.deepEqual(feedOf(machine), feedOf(eager.machine), 'the feed depends on pending hashes');
+    assert.deepEqual(
+      feedAcrossLevels(machine),
+      feedAcrossLevels(copying.machine),
+      'the feeds differ',
+    );
     assert.equal(machine.dataBytes, copying.machine.dataBytes, 'the sizes differ');
     machine.arrange(1000);
     for (const one of [machine, eager.machine]) {
