@@ -38,8 +38,8 @@ const valuesOf = (machine: StateMachine) =>
 const feedOf = (machine: StateMachine) => machine.changesFrom(EMPTY_BYTES, machine.revision, 1, 1);
 
 /**
- * Keys that expire together are removed oldest first. A key that one entry deletes and creates again keeps
- * its age only from level 11 on (`stableSerials`). So between levels, such keys are compared by name.
+ * Keys that expire together are removed oldest first. A key that one entry deletes and creates again
+ * keeps its age only from level 11 on (`stableSerials`). So between levels, they are compared by name.
  */
 function feedAcrossLevels(machine: StateMachine) {
   const feed = feedOf(machine);
