@@ -83,6 +83,7 @@ test('a command for the leader names the faulty nodes if there is no leader', as
   await user.run('dkvs cluster cut-off n2');
   const output = await user.run('dkvs cluster continue leader', 5);
   assert.match(output, /\n +n1 is frozen; n2 is cut off\n/);
+  await user.run('dkvs cluster continue n1');
 });
 
 for (const [fault, remedy, state] of [
