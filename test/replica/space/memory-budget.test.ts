@@ -182,6 +182,8 @@ describe('the budget of the data', () => {
   it('tolerates less garbage close to the limit', () => {
     for (const [resident, garbage, left] of [
       [900, 25, 25],
+      [900, 40, 0],
+      [1005, 33, 33],
       [1020, 25, 0],
       [1020, 8, 8],
       [1100, 25, 0],
