@@ -176,8 +176,10 @@ export class Counter extends User {
     const busy = [...this.pending.values()];
     for (const part of ['old', 'overwrite', 'watch'] as const)
       if (this.parts.includes(part) && !busy.includes(part)) this.send(part);
-    // A new client that hangs keeps no later one from starting.
-    if (busy.length > 20 || performance.now() < this.newAtMs + NEW_CLIENT_EVERY_MS) return;
+    // New clients that hang only delay the next one. At a fixed rate, they would pile up on a busy
+    // machine, and slow each other down until none of them finishes in time.
+    const unfinished = busy.filter((part) => part === 'new').length;
+    if (performance.now() < this.newAtMs + NEW_CLIENT_EVERY_MS * Math.max(1, unfinished)) return;
     this.newAtMs = performance.now();
     this.send('new');
   }
