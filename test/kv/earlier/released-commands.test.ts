@@ -20,7 +20,7 @@ import { argumentsOf, bytes } from '../commands.ts';
 
 const RELEASED_LEVEL = LAST_RELEASE.level;
 /** The SHA-1 of the file up to the line that names the released level. */
-const RELEASED_SHA = '274420d08f9f5a4e7e0a2b604b3c05dee1947a33';
+const RELEASED_SHA = 'c2d489cfc18a612cb859832e66820ce8b9cda56d';
 
 const file = readFileSync(
   new URL('../../../../test/kv/earlier/released-commands.txt', import.meta.url),
