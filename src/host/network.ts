@@ -17,7 +17,8 @@ import { BACKLOG, NodeListener } from './listener.ts';
 import { SharedLookup } from './lookup.ts';
 import { idleClock, pauseAwareClock } from './pause-aware-clock.ts';
 import { realTimers } from './real-timers.ts';
-import { NodeStream } from './stream.ts';
+import { PLAINTEXT, readInto, readingInto } from './shared-reads.ts';
+import { NodeStream, plain, type Sockets } from './stream.ts';
 import type { TlsPolicy } from './tls/policy.ts';
 
 /**
@@ -38,13 +39,6 @@ const socketOptions = {
   keepAliveInitialDelay: KEEP_ALIVE_AFTER_MS,
 };
 
-/**
- * The size of the buffer that all sockets read into. They can share it, because a read and its callback
- * are one step of the event loop. (On Windows they can't: a pending read holds its buffer.)
- */
-const READ_BYTES = 64 * 1024;
-const sharesMemory = process.platform !== 'win32';
-
 /** TCP with Node's sockets, and TLS over it. Everything that is written in one callback is sent in one
  *  system call. */
 export class NodeNetwork implements Network {
@@ -56,7 +50,6 @@ export class NodeNetwork implements Network {
   /** Whether open connections keep the process running. */
   readonly keepsRunning: boolean;
   private readonly written: Stream[] = [];
-  private readonly memory = new Uint8Array(READ_BYTES);
 
   /**
    * @param onListenerError for the log: a connection could not be accepted. (At the limit of open files
@@ -95,12 +88,12 @@ export class NodeNetwork implements Network {
       const remote = { host: accepted.remoteAddress ?? '', port: accepted.remotePort ?? 0 };
       const stream = this.newStream(null, closes);
       if (this.tls === null) {
-        stream.attach(this.withSharedMemory(accepted, stream));
+        attachShared(stream, plain(accepted));
       } else {
         stream.hold(accepted);
-        this.tls.admit(accepted, handshakes, (socket) => {
+        this.tls.admit(accepted, handshakes, (sockets) => {
           connectionWork.note();
-          stream.attach(socket, accepted);
+          attachShared(stream, sockets);
         });
       }
       stream.reportTo(accept(stream, remote));
@@ -131,7 +124,8 @@ export class NodeNetwork implements Network {
 
   private dialPlain(address: Address, dial: Dial, stream: NodeStream): void {
     dial.beginStep();
-    stream.attach(net.connect({ ...this.optionsFor(address, dial), ...this.reading(stream) }));
+    const reading = readingInto(PLAINTEXT, (bytes) => stream.onLent(bytes));
+    stream.attach(plain(net.connect({ ...this.optionsFor(address, dial), ...reading })));
   }
 
   private dialSecurely(address: Address, dial: Dial, stream: NodeStream, tls: TlsPolicy): void {
@@ -140,12 +134,13 @@ export class NodeNetwork implements Network {
     stream.hold(socket);
     socket.once('connect', () => {
       dial.beginStep();
-      const secured = tls.secure(socket, address, (errorCode, isPlain) => {
+      const sockets = tls.secure(socket, address, (errorCode, isPlain) => {
         if (stream.isOver) return;
         if (isPlain) this.dialPlain(address, dial, stream);
         else dial.noteTlsError(errorCode);
       });
-      stream.attach(secured, socket);
+      if (tls.sharesReads) attachShared(stream, sockets);
+      else stream.attach(sockets);
     });
   }
 
@@ -153,35 +148,6 @@ export class NodeNetwork implements Network {
     const host = ip ?? name;
     const lookup = dial.whileResolving(this.names.lookup);
     return { ...socketOptions, autoSelectFamilyAttemptTimeout: dial.addressMs, host, port, lookup };
-  }
-
-  /**
-   * Node's `onread` option, which makes a socket read into the shared buffer. A read then needs neither
-   * an allocation nor Node's stream machinery.
-   */
-  private reading(stream: NodeStream): { onread: net.OnReadOpts } | null {
-    if (!sharesMemory) return null;
-    const callback = (length: number): boolean => {
-      stream.onLent(this.memory.subarray(0, length));
-      return true;
-    };
-    return { onread: { buffer: this.memory, callback } };
-  }
-
-  /**
-   * Node creates accepted sockets without that option. So the handle is moved to a new socket, as
-   * Node's own cluster module does it. If a version of Node keeps the handle elsewhere, the socket
-   * stays as it is, and is only slower.
-   */
-  private withSharedMemory(accepted: net.Socket, stream: NodeStream): net.Socket {
-    const holder = accepted as unknown as { _handle: { useUserBuffer?: unknown } | null };
-    const onread = this.reading(stream);
-    const handle = holder._handle;
-    if (onread === null || typeof handle?.useUserBuffer !== 'function') return accepted;
-    holder._handle = null;
-    accepted.destroy();
-    const options = { handle, allowHalfOpen: true, ...onread };
-    return new net.Socket(options as net.SocketConstructorOpts);
   }
 
   /** Flushes the stream when the current callback has returned. */
@@ -194,4 +160,9 @@ export class NodeNetwork implements Network {
     for (const stream of this.written) stream.flush();
     this.written.length = 0;
   }
+}
+
+function attachShared(stream: NodeStream, sockets: Sockets): void {
+  readInto(sockets.socket, PLAINTEXT, (bytes) => stream.onLent(bytes));
+  stream.attach(sockets);
 }

@@ -5,12 +5,28 @@ import type { Pacer } from './connection-work.ts';
 import type { Dial } from './dial.ts';
 import { realTimers } from './real-timers.ts';
 import { NEXT_STATES, type StreamState } from './stream-state.ts';
+import type { Bridge } from './tls/bridge.ts';
 
 /** Up to this size, pieces written in one turn are joined into one buffer. */
 const JOIN_BYTES_MAX = 64 * 1024;
 
 /** A connection that this side ends before the other has sent anything is closed after this time. */
 const HELD_END_MS = 2000;
+
+/** The layers of one connection. */
+export interface Sockets {
+  /** The socket that carries the stream's bytes. */
+  readonly socket: Socket;
+  /** The same socket, or the one underneath TLS. */
+  readonly tcp: Socket;
+  /** Null without TLS, and if TLS runs directly on `tcp`. */
+  readonly bridge: Bridge | null;
+}
+
+export const plain = (tcp: Socket): Sockets => ({ socket: tcp, tcp, bridge: null });
+
+/** The socket in which bytes wait until the kernel takes them. */
+const queueOf = ({ socket, tcp, bridge }: Sockets): Socket => (bridge === null ? socket : tcp);
 
 /** What a stream needs of its network. */
 export interface StreamOwner {
@@ -29,8 +45,7 @@ export class NodeStream implements Stream {
   /** The attempt to open the connection; null once it has opened, or if the other side has dialed. */
   private dial: Dial | null;
   private handlers: StreamHandlers | null = null;
-  /** The socket that carries the bytes, and the TCP socket: the same one, or the one underneath TLS. */
-  private sockets!: { readonly socket: Socket; readonly tcp: Socket };
+  private sockets!: Sockets;
   /** The bytes that were written, and are not flushed yet. */
   private pending: Uint8Array[] = [];
   private pendingBytes = 0;
@@ -72,29 +87,29 @@ export class NodeStream implements Stream {
   /** Holds back writes until `attach` names the socket that will carry them. */
   hold(tcp: Socket): void {
     this.enter('held');
-    this.use(tcp, tcp);
+    this.use(plain(tcp));
   }
 
-  /** Makes the stream read and write this socket. @param tcp the socket underneath TLS */
-  attach(socket: Socket, tcp: Socket = socket): void {
+  /** Makes the stream read and write these sockets. */
+  attach(sockets: Sockets): void {
+    const { socket, tcp } = sockets;
     const opening = socket === tcp ? 'connecting' : 'securing';
     if (!this.isOver) this.enter(this.dial === null ? 'open' : opening);
-    const isCurrent = this.use(socket, tcp);
+    const isCurrent = this.use(sockets);
     socket.on(socket === tcp ? 'connect' : 'secureConnect', () => isCurrent() && this.onConnect());
     socket.on('data', (chunk) => this.onData(chunk));
     const end = () => isCurrent() && this.onEnd();
     socket.on('end', () => (this.closes === null ? end() : this.closes(end)));
-    socket.on('drain', () => this.handlers?.onDrain());
-    // Reading must be started explicitly. A socket normally starts when it gets a data listener, but one
-    // that reads into the shared buffer has none.
+    queueOf(sockets).on('drain', () => this.handlers?.onDrain());
+    // A data listener doesn't start a socket that was paused.
     if (this.isPaused) socket.pause();
     else socket.resume();
     this.release();
   }
 
   /** @returns a test of whether the socket's events still count, because nothing has replaced it */
-  private use(socket: Socket, tcp: Socket): () => boolean {
-    const sockets = { socket, tcp };
+  private use(sockets: Sockets): () => boolean {
+    const { socket } = sockets;
     const isCurrent = () => this.sockets === sockets && this.state !== 'closed';
     this.sockets = sockets;
     this.paceReset(socket);
@@ -135,7 +150,8 @@ export class NodeStream implements Stream {
   }
 
   get bufferedBytes(): number {
-    return this.pendingBytes + this.sockets.socket.writableLength;
+    const { socket, bridge } = this.sockets;
+    return this.pendingBytes + (bridge === null ? socket.writableLength : bridge.bufferedBytes);
   }
 
   get writingBytes(): number {
@@ -171,7 +187,7 @@ export class NodeStream implements Stream {
     this.pendingBytes = 0;
     // Node never closes a socket that is reset just after `end`. No reset is needed then, because
     // everything was sent.
-    const hasEnded = this.isEnding && socket.writableLength === 0;
+    const hasEnded = this.isEnding && queueOf(this.sockets).writableLength === 0;
     if (this.dial === null && !hasEnded) this.reset(tcp);
     else socket.destroy();
   }
@@ -193,21 +209,15 @@ export class NodeStream implements Stream {
   flush(): void {
     const { pending, pendingBytes } = this;
     if (pending.length === 0 || this.isWaiting || this.isOver) return;
-    const { socket } = this.sockets;
+    const { socket, bridge } = this.sockets;
     this.pending = [];
     this.pendingBytes = 0;
-    if (pending.length === 1) {
-      socket.write(pending[0]!);
-    } else if (pendingBytes <= JOIN_BYTES_MAX) {
-      socket.write(Buffer.concat(pending, pendingBytes));
-    } else {
-      socket.cork();
-      for (const bytes of pending) socket.write(bytes);
-      socket.uncork();
-    }
+    if (bridge === null) writeAll(socket, pending, pendingBytes);
+    else bridge.carry(pendingBytes, () => writeAll(socket, pending, pendingBytes));
+    const queue = queueOf(this.sockets);
     // Node emits no drain event if the system has taken all bytes during `write`, so the stream reports
     // the drain itself.
-    if (pendingBytes >= socket.writableHighWaterMark && !socket.writableNeedDrain) {
+    if (pendingBytes >= queue.writableHighWaterMark && !queue.writableNeedDrain) {
       realTimers().nextTick(() => this.isOver || this.handlers?.onDrain());
     }
   }
@@ -258,5 +268,18 @@ export class NodeStream implements Stream {
     this.handlers = null;
     if (dial !== null) dial.fail(handlers);
     else handlers?.onClose(haveBothEnded ? 'closed' : 'reset', false, null);
+  }
+}
+
+/** Writes the pieces with one system call. */
+function writeAll(socket: Socket, pieces: readonly Uint8Array[], length: number): void {
+  if (pieces.length === 1) {
+    socket.write(pieces[0]!);
+  } else if (length <= JOIN_BYTES_MAX) {
+    socket.write(Buffer.concat(pieces, length));
+  } else {
+    socket.cork();
+    for (const bytes of pieces) socket.write(bytes);
+    socket.uncork();
   }
 }

@@ -2,6 +2,7 @@ import { formatAddress } from '../client/address.ts';
 import { usageError } from '../host/exit.ts';
 import type { TlsFiles } from '../host/settings/tls-options.ts';
 import { Credentials } from '../host/tls/credentials.ts';
+import { findJsStream } from '../host/tls/js-stream.ts';
 import { readPemFiles } from '../host/tls/pem-files.ts';
 import { TlsPolicy } from '../host/tls/policy.ts';
 import { CertificateReloader, type Uses } from '../host/tls/reload.ts';
@@ -55,7 +56,10 @@ export async function loadTls(
     const identity = await readPemFiles(files);
     const credentials = new Credentials(identity);
     const onNotice = (notice: TlsNotice) => log(noticeLine(notice));
-    const policy = new TlsPolicy({ mode, credentials, needsClientCertificate, onNotice });
+    // Only a node sends signs of life while its thread is blocked.
+    const jsStream = uses.owner === 'node' ? findJsStream() : null;
+    if (uses.owner === 'node' && jsStream === null) log(NO_BRIDGE);
+    const policy = new TlsPolicy({ mode, credentials, needsClientCertificate, onNotice, jsStream, sharesReads: true });
     const reloader = new CertificateReloader(files, identity, credentials, uses, log);
     if (mode === 'optional') log(stillOptional(uses.owner));
     const policyWith = (names: ReadonlyMap<string, string>) =>
@@ -80,6 +84,15 @@ const stillOptional = (owner: string): LogLine => ({
     `${owner} with --tls=required`,
   fields: {},
 });
+
+const NO_BRIDGE: LogLine = {
+  level: 'warn',
+  event: 'tls-heartbeats',
+  message:
+    `With Node.js ${process.version}, this node can't send heartbeats through TLS during a slow ` +
+    'command, so such a command can cause an election. Use Node.js 20, 22, 24 or 26, or upgrade DKVS',
+  fields: {},
+};
 
 function noticeLine(notice: TlsNotice): LogLine {
   const { kind, detail } = notice;

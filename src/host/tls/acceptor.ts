@@ -2,8 +2,11 @@ import type { Socket } from 'node:net';
 import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { CERTIFICATE_NEEDED, TLS_NEEDED } from '../../protocol/errors.ts';
 import type { Pacer } from '../connection-work.ts';
+import { plain, type Sockets } from '../stream.ts';
+import { Bridge } from './bridge.ts';
 import type { Credentials } from './credentials.ts';
 import { tlsDetail } from './error-code.ts';
+import type { JsStreamClass } from './js-stream.ts';
 import type { TlsMode, TlsNotice } from './settings.ts';
 
 /** A refused client gets this long to read the reason before its connection is closed. */
@@ -19,6 +22,11 @@ export interface TlsPolicyOptions {
   readonly onNotice?: (notice: TlsNotice) => void;
   /** Maps an address that is dialed to the host name that its certificate must have. */
   readonly names?: ReadonlyMap<string, string>;
+  /** With this class, every connection gets a `Bridge`. */
+  readonly jsStream?: JsStreamClass | null;
+  /** Whether dialed connections read into the shared buffer. A library leaves the sockets of its host's
+   *  runtime as they are. */
+  readonly sharesReads?: boolean;
 }
 
 /**
@@ -52,9 +60,9 @@ export class TlsAcceptor {
 
   /**
    * @param socket a new connection, paused.
-   * @param ready called once with the socket to use, unless the connection is refused or ends first
+   * @param ready called once with the sockets to use, unless the connection is refused or ends first
    */
-  admit(socket: Socket, handshakes: Pacer, ready: (socket: Socket) => void): void {
+  admit(socket: Socket, handshakes: Pacer, ready: (sockets: Sockets) => void): void {
     this.look(socket, Buffer.alloc(0), handshakes, ready);
   }
 
@@ -62,7 +70,7 @@ export class TlsAcceptor {
     socket: Socket,
     before: Buffer,
     handshakes: Pacer,
-    ready: (socket: Socket) => void,
+    ready: (sockets: Sockets) => void,
   ): void {
     socket.once('readable', () => {
       const more: Buffer | null = socket.read();
@@ -82,7 +90,7 @@ export class TlsAcceptor {
       if (first.length === 0 || this.options.mode === 'optional') {
         // `ready` is deferred, because Node resumes the socket later in this tick, after its `readable`
         // listener was removed.
-        process.nextTick(ready, socket);
+        process.nextTick(ready, plain(socket));
       } else {
         this.notice(socket, 'it does not use TLS');
         refuse(socket, isText(first) ? TLS_NEEDED : null);
@@ -90,14 +98,16 @@ export class TlsAcceptor {
     });
   }
 
-  private beginHandshake(socket: Socket, first: Buffer, ready: (socket: Socket) => void): void {
+  private beginHandshake(tcp: Socket, first: Buffer, ready: (sockets: Sockets) => void): void {
     // The client may have given up while it waited.
-    if (!socket.readable) return;
-    socket.unshift(first);
-    const key = endsOf(socket);
-    this.pending.set(key, ready);
-    socket.once('close', () => this.pending.delete(key));
-    this.server.emit('connection', socket);
+    if (!tcp.readable) return;
+    tcp.unshift(first);
+    const { jsStream } = this.options;
+    const bridge = jsStream ? new Bridge(tcp, jsStream) : null;
+    const key = endsOf(tcp);
+    this.pending.set(key, (socket) => ready({ socket, tcp, bridge }));
+    tcp.once('close', () => this.pending.delete(key));
+    this.server.emit('connection', bridge?.socket ?? tcp);
   }
 
   private secured(socket: TLSSocket): void {

@@ -1,8 +1,10 @@
 import { isIP, type Socket } from 'node:net';
-import { connect, type TLSSocket } from 'node:tls';
+import { connect } from 'node:tls';
 import type { Address, TlsErrorCode } from '../../platform/network.ts';
 import type { Pacer } from '../connection-work.ts';
+import type { Sockets } from '../stream.ts';
 import { TlsAcceptor, type TlsPolicyOptions } from './acceptor.ts';
+import { Bridge } from './bridge.ts';
 import { tlsDetail, tlsErrorCodeOf } from './error-code.ts';
 
 /** The receiver sees no byte of a record before its end. A full one of 16 KiB exceeds TCP's first window,
@@ -18,8 +20,12 @@ export class TlsPolicy {
     this.options = options;
   }
 
+  get sharesReads(): boolean {
+    return this.options.sharesReads === true;
+  }
+
   /** Accepts an incoming connection, with or without TLS (`TlsAcceptor.admit`). */
-  admit(socket: Socket, handshakes: Pacer, ready: (socket: Socket) => void): void {
+  admit(socket: Socket, handshakes: Pacer, ready: (sockets: Sockets) => void): void {
     this.acceptor ??= new TlsAcceptor(this.options);
     this.acceptor.admit(socket, handshakes, ready);
   }
@@ -30,14 +36,15 @@ export class TlsPolicy {
    *   again, without TLS.
    */
   secure(
-    socket: Socket,
+    tcp: Socket,
     address: Address,
     failed: (errorCode: TlsErrorCode, isPlain: boolean) => void,
-  ): TLSSocket {
-    const { credentials, mode, names, onNotice } = this.options;
+  ): Sockets {
+    const { credentials, jsStream, mode, names, onNotice } = this.options;
     const host = names?.get(address.host) ?? address.host;
+    const bridge = jsStream ? new Bridge(tcp, jsStream) : null;
     const secured = connect({
-      socket,
+      socket: bridge?.socket ?? tcp,
       host,
       secureContext: credentials.secureContext,
       // SNI is sent only for host names: the standard doesn't allow IP addresses in it.
@@ -55,6 +62,6 @@ export class TlsPolicy {
       onNotice?.({ kind: 'dialed', address, errorCode, detail: tlsDetail(error), isPlain });
       failed(errorCode, isPlain);
     });
-    return secured;
+    return { socket: secured, tcp, bridge };
   }
 }

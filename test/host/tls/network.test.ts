@@ -7,6 +7,7 @@ import { SharedLookup } from '../../../src/host/lookup.ts';
 import { NodeNetwork } from '../../../src/host/network.ts';
 import type { TlsPolicyOptions } from '../../../src/host/tls/acceptor.ts';
 import { Credentials } from '../../../src/host/tls/credentials.ts';
+import { findJsStream } from '../../../src/host/tls/js-stream.ts';
 import { TlsPolicy } from '../../../src/host/tls/policy.ts';
 import type { TlsIdentity, TlsNotice } from '../../../src/host/tls/settings.ts';
 import type { Address, Listener, TlsErrorCode } from '../../../src/platform/network.ts';
@@ -20,12 +21,13 @@ const HOST = '127.0.0.1';
 const authority = newAuthority();
 const ca = authority.cert;
 const node: TlsIdentity = { ca, ...issue(authority, HOST, 'localhost') };
+const jsStream = findJsStream();
 const fail = (error: Error) => assert.fail(error);
 
 type Options = Partial<TlsPolicyOptions> & { readonly identity?: TlsIdentity };
 
 function network({ identity = node, mode = 'required', ...more }: Options = {}): NodeNetwork {
-  const policy = new TlsPolicy({ mode, credentials: new Credentials(identity), ...more });
+  const policy = new TlsPolicy({ mode, credentials: new Credentials(identity), jsStream, sharesReads: true, ...more });
   return new NodeNetwork(fail, new SharedLookup(), policy);
 }
 

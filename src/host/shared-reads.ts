@@ -1,0 +1,63 @@
+import { type OnReadOpts, Socket, type SocketConstructorOpts } from 'node:net';
+
+/*
+ * With Node's option `onread`, a socket reads into a given buffer, and needs neither an allocation nor
+ * Node's stream machinery. All sockets can share that buffer, because a read and its callback are one step
+ * of the event loop. (On Windows they can't: a pending read holds its buffer.)
+ */
+
+const sharesMemory = process.platform !== 'win32';
+
+/** The buffer for the bytes that a stream's handlers get. */
+export const PLAINTEXT: Uint8Array = new Uint8Array(64 * 1024);
+/** TLS fills `PLAINTEXT` while it still reads from this one. */
+export const CIPHERTEXT: Uint8Array = new Uint8Array(64 * 1024);
+
+/** Gets bytes that the next read will overwrite. */
+type Receiver = (bytes: Uint8Array) => void;
+
+/** The option for a new TCP socket; null where sockets can't share a buffer. */
+export function readingInto(buffer: Uint8Array, receive: Receiver): { onread: OnReadOpts } | null {
+  const callback = (length: number): boolean => {
+    receive(buffer.subarray(0, length));
+    return true;
+  };
+  return sharesMemory ? { onread: { buffer, callback } } : null;
+}
+
+/**
+ * Gives that option to an existing socket. Node offers no way to set it for accepted sockets and for TLS on
+ * a given socket. The caller must still listen for `data`, which carries all bytes if this version of Node
+ * keeps the option elsewhere, and those that TLS decrypts after a pause.
+ */
+export function readInto(socket: Socket, buffer: Uint8Array, receive: Receiver): void {
+  const { _handle } = socket as { _handle?: { useUserBuffer?(buffer: Uint8Array): void } | null };
+  if (!sharesMemory || _handle?.useUserBuffer === undefined) return;
+  keys ??= findKeys();
+  if (keys.buffer === undefined || keys.callback === undefined) return;
+  const callback = (length: number): boolean => {
+    const bytes = buffer.subarray(0, length);
+    const mustQueue = socket.readableFlowing !== true || socket.readableLength > 0;
+    if (mustQueue) return socket.push(Buffer.from(bytes));
+    receive(bytes);
+    return true;
+  };
+  Object.assign(socket, { [keys.buffer]: buffer, [keys.callback]: callback });
+  _handle.useUserBuffer(buffer);
+}
+
+/** The private properties in which a socket keeps the two parts of the option. */
+interface Keys {
+  readonly buffer: symbol | undefined;
+  readonly callback: symbol | undefined;
+}
+
+let keys: Keys | null = null;
+
+function findKeys(): Keys {
+  const onread = { buffer: PLAINTEXT, callback: () => true };
+  const sample = new Socket({ onread } as SocketConstructorOpts);
+  const keyOf = (value: unknown) =>
+    Object.getOwnPropertySymbols(sample).find((key) => Reflect.get(sample, key) === value);
+  return { buffer: keyOf(onread.buffer), callback: keyOf(onread.callback) };
+}
