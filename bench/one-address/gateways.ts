@@ -13,8 +13,8 @@ import { startGateway } from '../servers/gateway.ts';
 import { SlowRelay } from '../servers/slow-relay.ts';
 import { connectAndSet } from './programs.ts';
 
-const KEYS = 10_000;
-const USER = ['app', 'the password of app'] as const;
+export const KEYS = 10_000;
+export const USER = ['app', 'the password of app'] as const;
 /** The gateways listen this far above the first node. Behind a relay, so do the nodes twice. */
 const PORTS_APART = 10;
 const MEGABITS_PER_SECOND = 1000;
@@ -59,11 +59,11 @@ export const gateways: Benchmark = {
 };
 
 /** A port through which a load reaches the leader. */
-interface Way {
+export interface Way {
   readonly title: string;
   readonly port: number;
   readonly access: LoadAccess;
-  /** The leader, and the gateway if there is one. */
+  /** The processes whose time counts. */
   readonly pids: readonly number[];
 }
 
@@ -77,10 +77,7 @@ interface Sample {
 
 async function run(context: BenchContext): Promise<Report> {
   const { settings } = context;
-  const only = new RegExp(settings.has('only') ? settings.text('only') : '');
-  const titles = Object.keys(LOADS).filter((title) => only.test(title));
-  if (titles.length === 0)
-    throw usageError(`--only matches none of: ${Object.keys(LOADS).join('; ')}`);
+  const titles = chosenLoads(context);
   const rounds = settings.count('rounds', 1, 1000);
   const seconds = settings.count('seconds', 1, 600);
   const { cluster, relay, term, ways } = await prepare(context);
@@ -116,6 +113,15 @@ async function run(context: BenchContext): Promise<Report> {
     results: { ways: ways.map(({ title }) => title), samples },
     failures: hasElected ? ['an election has disturbed the run'] : [],
   };
+}
+
+/** The titles of the loads that `--only` selects. @throws CliError */
+export function chosenLoads({ settings }: BenchContext): string[] {
+  const only = new RegExp(settings.has('only') ? settings.text('only') : '');
+  const titles = Object.keys(LOADS).filter((title) => only.test(title));
+  if (titles.length === 0)
+    throw usageError(`--only matches none of: ${Object.keys(LOADS).join('; ')}`);
+  return titles;
 }
 
 const isShaped = ({ settings }: BenchContext): boolean =>
@@ -165,18 +171,28 @@ async function prepare(context: BenchContext) {
   return { cluster, relay, term, ways };
 }
 
-async function measure(
+/** Runs a load, and measures what it costs each process of the way. */
+export function runLoad(
   context: BenchContext,
   { access, pids, port }: Way,
   title: string,
   seconds: number,
-): Promise<Sample> {
+) {
   const order = LOADS[title] ?? null;
-  const { costs, result } = await costOf(pids, () =>
+  return costOf(pids, () =>
     order === null
       ? connectAndSet(port, access, seconds)
       : runClean(context, { access, keys: KEYS, port, seconds, ...order }),
   );
+}
+
+async function measure(
+  context: BenchContext,
+  way: Way,
+  title: string,
+  seconds: number,
+): Promise<Sample> {
+  const { costs, result } = await runLoad(context, way, title, seconds);
   const [leaderUs = 0, gatewayUs = 0] = costs.map((cost) => (1000 * cpuMs(cost)) / result.requests);
   return {
     perSecond: result.perSecond,

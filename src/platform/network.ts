@@ -90,7 +90,8 @@ export interface Stream {
   readonly isResolving?: boolean;
   /** Sends the bytes, which must not change afterwards. Does nothing if the stream is closed. */
   write(bytes: Uint8Array): void;
-  /** Sends written bytes now, rather than when the current callback has returned. */
+  /** Sends written bytes now, rather than when the current callback has returned. On a node's
+   *  connections, that works any number of times while the thread is blocked. */
   flush(): void;
   /** Sends the buffered bytes, then closes. */
   end(): void;

@@ -23,6 +23,16 @@ export interface NetworkWorld {
   until(done: () => boolean, what: string): Promise<void>;
   /** Waits for this long. */
   pass(ms: number): Promise<void>;
+  /** Opens a way to this listener. Null for a network that carries no signs of life of a blocked node. */
+  readonly tap: ((listener: Address) => Promise<Tap>) | null;
+}
+
+/** Watches the connections that are dialed to its address. */
+export interface Tap {
+  readonly address: Address;
+  /** Calls `send`, and tells whether bytes travel before the sender's event loop runs again. */
+  passesWhileBlocked(send: () => void, receiver: Recorder): boolean;
+  close(): unknown;
 }
 
 /** Handlers that record their calls. */
@@ -280,7 +290,7 @@ export function networkConformance(name: string, world: NetworkWorld): void {
       await world.pass(10);
       assert.equal(server.chunks.length, before, 'paused is paused');
       assert.equal(client.drained, 0);
-      server.stream.resume();
+      server.calling(() => server.stream.resume());
       await world.until(() => client.drained > 0, 'the drain');
       assert.equal(client.stream.bufferedBytes, 0);
       const total = () => server.chunks.reduce((sum, chunk) => sum + chunk.length, 0);
@@ -306,6 +316,35 @@ export function networkConformance(name: string, world: NetworkWorld): void {
       }
       await settle(client, server);
     });
+
+    const { tap } = world;
+    if (tap !== null)
+      it('delivers the writes of a blocked thread', async (t) => {
+        const way = await tap({ ...listener.address, host: world.serverHost });
+        t.after(() => way.close());
+        accepted.length = 0;
+        const client = new Recorder();
+        client.stream = world.client.connect(way.address, client, 60_000);
+        client.stream.write(bytes('>'));
+        await world.until(() => accepted[0]?.text === '>', 'a connection');
+        const server = accepted[0]!;
+        server.stream.write(bytes('>'));
+        await world.until(() => client.text === '>', 'the answer');
+        for (const [from, to] of [
+          [client, server],
+          [server, client],
+        ] as const) {
+          for (const digit of '12345') {
+            const send = () => {
+              from.stream.write(bytes(digit));
+              from.stream.flush();
+            };
+            assert.ok(way.passesWhileBlocked(() => from.calling(send), to), `write ${digit}`);
+          }
+          await world.until(() => to.text === '>12345', 'the bytes');
+        }
+        await settle(client, server);
+      });
 
     it('delivers chunks as plain Uint8Arrays', async () => {
       const [client, server] = await pair();

@@ -5,6 +5,7 @@ import { NodeNetwork } from '../../src/host/network.ts';
 import type { Network } from '../../src/platform/network.ts';
 import { networkConformance, Recorder } from '../conformance/network.ts';
 import { pass, until } from './host.ts';
+import { tap } from './tap.ts';
 
 const fail = (error: Error) => assert.fail(error);
 const cuttable = () => new CutOffNetwork(0, fail);
@@ -17,6 +18,7 @@ networkConformance('node that can be cut off', {
   unreachable: { host: '255.255.255.255', port: 9 },
   until,
   pass,
+  tap,
 });
 
 /** Two ends of one connection. */

@@ -11,6 +11,7 @@ import { missingStrace } from '../real/strace/strace.ts';
 import { Stopwatch } from '../stopwatch.ts';
 import { missingAddress } from '../tools.ts';
 import { pass, until } from './host.ts';
+import { tap } from './tap.ts';
 
 const fail = (error: Error) => assert.fail(error);
 
@@ -22,6 +23,7 @@ networkConformance('node', {
   unreachable: { host: '255.255.255.255', port: 9 },
   until,
   pass,
+  tap,
 });
 
 const missingIpv6 = await missingAddress('::1');

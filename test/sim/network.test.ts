@@ -10,13 +10,24 @@ import { TestWorld } from './world.ts';
 for (let seed = 1; seed <= 5; seed++) {
   const { scheduler, until, pass } = new TestWorld(seed);
   const net = new SimNetwork(scheduler);
+  const [server, client] = [new SimProcess(scheduler), new SimProcess(scheduler)];
+  const passesWhileBlocked = (send: () => void, receiver: Recorder) => {
+    const sender = receiver.opened > 0 ? server : client;
+    const before = receiver.chunks.length;
+    send();
+    sender.pause();
+    const hasArrived = scheduler.runUntil(() => receiver.chunks.length > before, scheduler.nowMs + 1000);
+    sender.resume();
+    return hasArrived;
+  };
   networkConformance(`sim, seed ${seed}`, {
-    server: net.attach('server', new SimProcess(scheduler)),
-    client: net.attach('client', new SimProcess(scheduler)),
+    server: net.attach('server', server),
+    client: net.attach('client', client),
     serverHost: 'server',
     unreachable: { host: 'missing', port: 9 },
     until,
     pass,
+    tap: async (address) => ({ address, passesWhileBlocked, close() {} }),
   });
 }
 

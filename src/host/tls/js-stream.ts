@@ -4,7 +4,7 @@ import { createSecureContext, TLSSocket } from 'node:tls';
 /*
  * All that bridge.ts uses of Node.js's private API. `JSStream` is the native handle under a TLS socket
  * whose transport is written in JavaScript. It is the same in Node.js 20 to 26, and
- * test/host/tls/versions.test.ts tries each of them.
+ * test/real/server/node-versions.test.ts tries each of them.
  */
 
 /** A write or a shutdown that TLS has begun. */

@@ -40,7 +40,6 @@ import { Sender } from './sender.ts';
  *    the network, and only as many pieces are in flight as arrive in two round trips and 100 ms
  *    (base/transfer-window.ts). So the kernel's buffers never hold seconds of data before a short write.
  * 3. **Silence means failure.** A node sends a `Pulse` while it reads, and during a long command.
- *    (With TLS, Node.js lets a blocked thread write only once. That also stops a leader's heartbeats.)
  * 4. **A reset can overtake late input.** TCP's reset discards the bytes that a broken network hasn't
  *    delivered, but a `Reset` frame arrives after those bytes. A late command is harmless only in a
  *    session. After a silence, the node therefore holds commands without a session, and all input of

@@ -7,6 +7,7 @@ import { CLOSES_PER_PASS, HANDSHAKES_PER_PASS } from '../../../src/base/shares.t
 import { SharedLookup } from '../../../src/host/lookup.ts';
 import { NodeNetwork } from '../../../src/host/network.ts';
 import { Credentials } from '../../../src/host/tls/credentials.ts';
+import { findJsStream } from '../../../src/host/tls/js-stream.ts';
 import { TlsPolicy } from '../../../src/host/tls/policy.ts';
 import { slow } from '../../amount.ts';
 import { Recorder } from '../../conformance/network.ts';
@@ -26,13 +27,14 @@ async function mostPerPass(count: () => number): Promise<number> {
   return most;
 }
 
-test('handshakes and resets that arrive at once are spread over many passes', {
+for (const [owner, jsStream] of [['node', findJsStream()], ['gateway', null]] as const)
+test(`a ${owner} spreads handshakes and resets that arrive at once over many passes`, {
   skip: slow,
 }, async (t) => {
   const authority = newAuthority();
   const ca = authority.cert;
   const credentials = new Credentials({ ca, ...issue(authority, host) });
-  const policy = new TlsPolicy({ mode: 'required', credentials });
+  const policy = new TlsPolicy({ mode: 'required', credentials, jsStream });
   const counts = { accepted: 0, closed: 0 };
   const accept = () => {
     counts.accepted++;

@@ -15,6 +15,7 @@ import { PING } from '../../../src/protocol/peer/frame-encoder.ts';
 import { slow } from '../../amount.ts';
 import { networkConformance, Recorder } from '../../conformance/network.ts';
 import { pass, until } from '../host.ts';
+import { tap } from '../tap.ts';
 import { expired, issue, newAuthority } from './certificates.ts';
 
 const HOST = '127.0.0.1';
@@ -35,13 +36,17 @@ const plain = new NodeNetwork(fail);
 // TCP has no broadcasts, so the kernel reports ENETUNREACH.
 const unreachable = { host: '255.255.255.255', port: 9 };
 
-const pairs: Record<string, readonly [NodeNetwork, NodeNetwork]> = {
-  'TLS on both sides': [network(), network()],
-  'a plain client of an optional server': [network({ mode: 'optional' }), plain],
+const pairs = {
+  'TLS between nodes': { server: network(), client: network(), tap },
+  'TLS from the library to a gateway': {
+    server: network({ jsStream: null }),
+    client: network({ jsStream: null, sharesReads: false }),
+    tap: null,
+  },
+  'a plain client of an optional server': { server: network({ mode: 'optional' }), client: plain, tap },
 };
-for (const [name, [server, client]] of Object.entries(pairs)) {
-  networkConformance(name, { server, client, serverHost: HOST, unreachable, until, pass });
-}
+for (const [name, pair] of Object.entries(pairs))
+  networkConformance(name, { ...pair, serverHost: HOST, unreachable, until, pass });
 
 /** A server that answers everything with `hello`. */
 async function greeter(server: NodeNetwork): Promise<Listener> {
@@ -81,6 +86,7 @@ describe('TLS: connections', () => {
     const rows: [string, NodeNetwork, NodeNetwork][] = [
       ['hello', network(), network({ identity: { ca } })],
       ['not-tls', plain, network()],
+      ['not-tls', plain, network({ jsStream: null })],
       ['-ERR this port only accepts connections with TLS\r\n', network(), plain],
       ['unknown-authority', network(), network({ identity: { ca: foreign.cert } })],
       ['wrong-host', network({ identity: { ca, ...issue(authority, 'n2') } }), network()],

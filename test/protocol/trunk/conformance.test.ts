@@ -16,6 +16,8 @@ import { TrunkWorld } from './trunk-world.ts';
     unreachable: { host: 'missing', port: 9 },
     until,
     pass,
+    // A link's bytes leave with those of its trunk, which has the signs of life.
+    tap: null,
   });
 }
 
@@ -41,5 +43,6 @@ describe('with real sockets', () => {
     unreachable: { host: '127.0.0.1', port: 0 },
     until,
     pass,
+    tap: null,
   });
 });
