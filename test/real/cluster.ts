@@ -4,39 +4,44 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { SlowRelay } from '../../bench/servers/slow-relay.ts';
-import { type ClientTls, connect } from '../../src/api/client.ts';
+import { type ClientTls, type ConnectOptions, connect } from '../../src/api/client.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
 import { Writers } from '../../src/cli/demo/writers.ts';
-import { openLocalGateway } from '../../src/cli/local/local-gateway.ts';
 import { GATEWAY_OFFSET } from '../../src/cli/local/local-ports.ts';
 import { type NodeExit, Supervisor } from '../../src/cli/local/supervisor.ts';
 import { formatAddress } from '../../src/client/address.ts';
 import type { Client } from '../../src/client/client.ts';
 import { UnknownOutcomeError } from '../../src/client/errors.ts';
 import type { RespValue } from '../../src/protocol/resp/reply-reader.ts';
-import type { OpenGateway } from '../../src/server/gateway/open-gateway.ts';
+import { type OpenGateway, openGateway } from '../../src/server/gateway/open-gateway.ts';
 import { PEER_PORT_OFFSET, parseMembers } from '../../src/server/settings/member-addresses.ts';
 import { explainFailures } from '../runner/evidence.ts';
 import { until } from '../until.ts';
+import { defaultProfile } from './default-profile.ts';
+import { Endpoint } from './endpoint.ts';
+import { startGateway } from './gateway/gateway-program.ts';
 import { LinkProxy } from './link-proxy.ts';
 import { type PortBlock, reservePorts } from './ports.ts';
-import { type Command, lastLines } from './program.ts';
+import { libraryOptions, type Profile, type User } from './profile.ts';
+import { type Command, lastLines, type Program } from './program.ts';
 import { STEADY_MS, USUAL_MS } from './timing.ts';
 
 export interface ClusterOptions {
+  /** By default that of the test file (default-profile.ts). */
+  readonly profile?: Profile;
   /** The number of nodes: n1, n2, … Three by default. */
   readonly size?: number;
-  /** Connects the nodes through a LinkProxy. */
+  /** Connects the nodes through a LinkProxy. The test needs `missingProxy`. */
   readonly proxied?: boolean;
   /** Members and clients reach the nodes through this relay. The cluster closes it. */
   readonly relay?: SlowRelay;
-  /** `start` also serves the gateway of `dkvs cluster`, at `standalonePort`. */
+  /** `start` also serves a gateway in this process, at `standalonePort`. */
   readonly oneAddress?: boolean;
   /** STEADY_MS by default. */
   readonly electionTimeoutMs?: (name: string) => number;
-  /** Additional flags of a node's `serve`. */
+  /** Additional flags of a node's `serve`. They override those of the profile. */
   readonly flags?: (name: string) => readonly string[];
-  /** How clients connect with TLS. */
+  /** How clients connect to nodes whose `flags` name certificates of the test's own. */
   readonly tls?: ClientTls;
   /** Called with the cluster's directory before the first start. */
   readonly prepare?: (directory: string) => void;
@@ -45,6 +50,14 @@ export interface ClusterOptions {
    * SMALL_DKVS.
    */
   readonly program?: (name: string, directory: string) => Command | null;
+}
+
+export interface GatewayOptions {
+  /** `standalonePort` by default. */
+  readonly port?: number;
+  readonly flags?: readonly string[];
+  /** This build by default. */
+  readonly dkvs?: Command;
 }
 
 /** The fields of STATUS that these tests use. */
@@ -96,6 +109,8 @@ const WRITER_PAUSE_MS = 2;
  */
 export class Cluster extends Supervisor {
   readonly directory: string;
+  readonly profile: Profile;
+  /** Logged in as `admin`, if the profile has users. */
   readonly client: Client;
   /** Null without `proxied`. */
   readonly proxy: LinkProxy | null;
@@ -106,10 +121,11 @@ export class Cluster extends Supervisor {
   /** Loads must stop now. */
   isClosed = false;
   private readonly loads: Writers[] = [];
+  private readonly gateways: Program[] = [];
   private readonly relay: SlowRelay | null;
   private oneAddress: OpenGateway | null = null;
   private readonly ports: PortBlock;
-  private readonly tls: ClientTls | false;
+  private readonly tls: ClientTls | undefined;
   private readonly isOver: () => void;
 
   /** Starts all nodes; resolves after the first successful write, when all features of their
@@ -120,6 +136,7 @@ export class Cluster extends Supervisor {
       await cluster.startAll();
       await cluster.firstWrite();
       await cluster.levelRaised();
+      await cluster.setUp();
       if (options.oneAddress) await cluster.openOneAddress();
       return cluster;
     } catch (error) {
@@ -128,7 +145,7 @@ export class Cluster extends Supervisor {
     }
   }
 
-  /** Like `start`, without starting a node. */
+  /** Like `start`, without starting a node. The user `app` exists only after `setUp`. */
   static async create(options: ClusterOptions = {}): Promise<Cluster> {
     const ports = await reservePorts();
     const { size = 3 } = options;
@@ -141,7 +158,7 @@ export class Cluster extends Supervisor {
   }
 
   private constructor(options: ClusterOptions, ports: PortBlock, proxy: LinkProxy | null) {
-    const { prepare, relay = null, size = 3, tls = false } = options;
+    const { prepare, profile = defaultProfile(), relay = null, size = 3, tls } = options;
     const directory = mkdtempSync(join(tmpdir(), 'dkvs-real-'));
     prepare?.(directory);
     const places = Array.from({ length: size }, (_, i) => `n${i + 1}=127.0.0.1:${ports.first + i}`);
@@ -155,13 +172,16 @@ export class Cluster extends Supervisor {
         ...(proxy === null ? [] : [`--listen=127.0.0.1:${port}@${peerPort + BEHIND_PROXY}`]),
         ...(relay === null ? [] : [`--listen=127.0.0.1:${port + BEHIND_PROXY}`]),
         `--election-timeout=${options.electionTimeoutMs?.(name) ?? STEADY_MS}ms`,
+        ...profile.nodeFlags,
         ...(options.flags?.(name) ?? []),
       ],
       program: (name) => options.program?.(name, directory) ?? SMALL_DKVS,
+      onPid: (name, pid) => proxy?.pids.set(members.findIndex((one) => one.name === name) + 1, pid),
       onLogLine: (name, line) => logs.get(name)!.push(line),
       onExit: (name, exit) => exits.set(name, exit),
     });
     this.directory = directory;
+    this.profile = profile;
     this.ports = ports;
     this.proxy = proxy;
     this.relay = relay;
@@ -178,10 +198,49 @@ export class Cluster extends Supervisor {
   }
 
   private async openOneAddress(): Promise<void> {
-    const { clientsMax } = defaultLimits;
-    const options = { port: this.standalonePort, clientsMax, needsClientCertificate: false };
-    this.oneAddress = await openLocalGateway(options, this.members, null, () => {});
+    const { authority } = this.profile;
+    this.oneAddress = await openGateway({
+      nodes: this.members,
+      tls: authority && { mode: 'required', files: { ca: authority.file } },
+      listen: { host: '127.0.0.1', port: this.standalonePort },
+      listenTls: null,
+      clientsMax: defaultLimits.clientsMax,
+      log: () => {},
+    });
     this.oneAddress.gateway.start();
+  }
+
+  /** Starts `dkvs gateway`. It ends with the cluster, at the latest. */
+  async startGateway({
+    port = this.standalonePort,
+    flags = [],
+    dkvs,
+  }: GatewayOptions = {}): Promise<Program> {
+    const all = [...this.profile.gatewayFlags, ...flags];
+    const gateway = await startGateway(this.addresses, port, all, dkvs);
+    this.gateways.push(gateway);
+    return gateway;
+  }
+
+  /** How a Redis client reaches a node. */
+  atNode(name: string, user: User = 'app'): Endpoint {
+    const { authority, logins } = this.profile;
+    return new Endpoint(this.member(name).port, authority, logins?.[user]);
+  }
+
+  /** How a Redis client reaches a gateway, which has no TLS on loopback. */
+  atGateway(user: User = 'app', port: number = this.standalonePort): Endpoint {
+    return new Endpoint(port, null, this.profile.logins?.[user]);
+  }
+
+  /** For `connect` and `open` of the client library. */
+  libraryOptions(user: User = 'app'): ConnectOptions {
+    return { ...libraryOptions(this.profile, user), ...(this.tls && { tls: this.tls }) };
+  }
+
+  /** The flags with which a command of `dkvs` reaches the nodes, as `admin`. */
+  get cliFlags(): readonly string[] {
+    return [`--connect=${this.addresses.join()}`, ...this.profile.cliFlags];
   }
 
   /** Replaces the ports of `dkvs cluster` in an example with the ports of this cluster. */
@@ -192,21 +251,30 @@ export class Cluster extends Supervisor {
     );
   }
 
+  private firstWrite(): Promise<void> {
+    return this.insist(['SET', 'started', 'yes']);
+  }
+
+  /** Creates the users of the profile. */
+  async setUp(): Promise<void> {
+    for (const command of this.profile.setup) await this.insist(command);
+  }
+
   /** The first leader may lose its office before it answers. */
-  private async firstWrite(): Promise<void> {
+  private async insist(command: readonly string[]): Promise<void> {
     const isLost = (error: unknown) => {
       if (error instanceof UnknownOutcomeError) return null;
       throw error;
     };
     await until(
-      () => this.client.command(['SET', 'started', 'yes']).catch(isLost),
-      () => 'the first write',
+      () => this.client.command(command).catch(isLost),
+      () => `the reply to ${command[0]}`,
     );
   }
 
   /** A client with its own connections. */
-  connect(deadlineMs: number = PATIENCE_MS): Client {
-    return connect(this.addresses, { deadlineMs, tls: this.tls });
+  connect(deadlineMs: number = PATIENCE_MS, user: User = 'admin'): Client {
+    return connect(this.addresses, { ...this.libraryOptions(user), deadlineMs });
   }
 
   /** Starts writers that remember every outcome. They stop with the cluster, at the latest. */
@@ -324,6 +392,7 @@ export class Cluster extends Supervisor {
     this.isOver();
     for (const writers of this.loads) writers.stop().catch(() => {});
     this.client.close();
+    await Promise.all(this.gateways.map((gateway) => gateway.end('SIGKILL')));
     await this.killAll();
     this.proxy?.close();
     this.relay?.close();

@@ -1,10 +1,13 @@
 import { createConnection, createServer, type Server, type Socket } from 'node:net';
-import { defaultLimits } from '../../src/base/limits.ts';
-import { FrameReader } from '../../src/protocol/peer/frame-reader.ts';
 import { resetSocket } from '../reset-socket.ts';
+import { missingFile } from '../tools.ts';
+import { localPortsTo } from './connections.ts';
 
 /** A narrow link forwards this many ms of its bandwidth at a time. */
 const PACKET_MS = 20;
+
+/** As `missingTool`, for a test with a LinkProxy. */
+export const missingProxy = (): string | false => missingFile('/proc/self');
 
 /** Listens at one address for the peers of a node, and connects them to its real port. */
 export interface ProxiedPort {
@@ -16,10 +19,12 @@ export interface ProxiedPort {
 
 /**
  * Connects the nodes of a cluster and can cut or narrow single links in either direction. It learns
- * the sender from the first frame, a Hello. A cut closes nothing: bytes in flight are held and
- * delivered after the link is restored, as TCP would retransmit them.
+ * the sender from the process that owns the socket, so TLS passes through unchanged. A cut closes nothing:
+ * bytes in flight are held and delivered after the link is restored, as TCP would retransmit them.
  */
 export class LinkProxy {
+  /** The process of each node that has started, by the node's id. */
+  readonly pids = new Map<number, number>();
   private readonly servers: Server[] = [];
   private readonly streams = new Set<ProxiedStream>();
   /** The bytes per ms of impaired directions, by `from>to`; 0 for a cut. */
@@ -66,7 +71,9 @@ export class LinkProxy {
 
   private serve({ node, listen, target }: ProxiedPort): Promise<void> {
     const server = createServer((socket) => {
-      const stream = new ProxiedStream(socket, node, target, this.rates);
+      const from = this.senderOf(socket, listen);
+      if (from === null) return void socket.destroy();
+      const stream = new ProxiedStream(socket, from, node, target, this.rates);
       this.streams.add(stream);
       stream.onGone = () => this.streams.delete(stream);
     });
@@ -77,6 +84,19 @@ export class LinkProxy {
     });
   }
 
+  /** Null if the sender has already closed the connection. */
+  private senderOf({ remotePort }: Socket, port: number): number | null {
+    for (const [node, pid] of this.pids) {
+      try {
+        if (localPortsTo(pid, port).includes(remotePort!)) return node;
+      } catch (error) {
+        // The node has ended.
+        if (!/^(ENOENT|ESRCH|EACCES)$/.test((error as NodeJS.ErrnoException).code!)) throw error;
+      }
+    }
+    return null;
+  }
+
   private changed(): void {
     for (const stream of this.streams) stream.ratesChanged();
   }
@@ -84,69 +104,44 @@ export class LinkProxy {
 
 /** A connection from the dialing node to the listening one. */
 class ProxiedStream {
-  /** 0 until its Hello has arrived. */
-  from = 0;
+  readonly from: number;
   readonly to: number;
   onGone: () => void = () => {};
-  private readonly targetPort: number;
   private readonly rates: ReadonlyMap<string, number>;
-  private readonly dialer: Socket;
-  private there: Half | null = null;
-  private back: Half | null = null;
+  private readonly there: Half;
+  private readonly back: Half;
 
-  constructor(dialer: Socket, to: number, targetPort: number, rates: ReadonlyMap<string, number>) {
-    this.dialer = dialer.setNoDelay(true);
+  constructor(
+    dialer: Socket,
+    from: number,
+    to: number,
+    targetPort: number,
+    rates: ReadonlyMap<string, number>,
+  ) {
+    this.from = from;
     this.to = to;
-    this.targetPort = targetPort;
     this.rates = rates;
-    dialer.on('error', () => {});
-    dialer.on('close', () => {
-      if (this.there === null) this.onGone();
-    });
-    this.awaitHello();
-  }
-
-  ratesChanged(): void {
-    this.there?.setRate(this.rates.get(`${this.from}>${this.to}`));
-    this.back?.setRate(this.rates.get(`${this.to}>${this.from}`));
-  }
-
-  destroy(): void {
-    this.dialer.destroy();
-    this.there?.to.destroy();
-  }
-
-  private awaitHello(): void {
-    const reader = new FrameReader(defaultLimits);
-    const chunks: Buffer[] = [];
-    const onData = (chunk: Buffer) => {
-      chunks.push(chunk);
-      reader.feed(chunk);
-      const frame = reader.next();
-      if (frame === null) return;
-      this.dialer.off('data', onData).pause();
-      if (frame.kind !== 'Hello') {
-        this.dialer.destroy();
-        return;
-      }
-      this.from = frame.introduction.fromNode;
-      this.connect(chunks);
-    };
-    this.dialer.on('data', onData);
-  }
-
-  private connect(said: readonly Buffer[]): void {
-    const target = createConnection({ host: '127.0.0.1', port: this.targetPort, noDelay: true });
-    target.on('error', () => {});
-    this.there = new Half(this.dialer, target, said);
-    this.back = new Half(target, this.dialer, []);
+    const target = createConnection({ host: '127.0.0.1', port: targetPort });
+    this.there = new Half(dialer, target);
+    this.back = new Half(target, dialer);
     let open = 2;
-    for (const socket of [this.dialer, target]) {
+    for (const socket of [dialer, target]) {
+      socket.setNoDelay(true).on('error', () => {});
       socket.on('close', () => {
         if (--open === 0) this.onGone();
       });
     }
     this.ratesChanged();
+  }
+
+  ratesChanged(): void {
+    this.there.setRate(this.rates.get(`${this.from}>${this.to}`));
+    this.back.setRate(this.rates.get(`${this.to}>${this.from}`));
+  }
+
+  destroy(): void {
+    this.there.from.destroy();
+    this.there.to.destroy();
   }
 }
 
@@ -154,7 +149,6 @@ class ProxiedStream {
 class Half {
   readonly from: Socket;
   readonly to: Socket;
-  private held: readonly Buffer[];
   private bytesPerMs = Number.POSITIVE_INFINITY;
   /** Whether the last packet is still crossing a narrow link. */
   private isBusy = false;
@@ -162,10 +156,9 @@ class Half {
   /** The sender has closed the connection, but the cut hides that from the receiver. */
   private ending: 'end' | 'reset' | null = null;
 
-  constructor(from: Socket, to: Socket, held: readonly Buffer[]) {
+  constructor(from: Socket, to: Socket) {
     this.from = from;
     this.to = to;
-    this.held = held;
     from.pause();
     from.on('data', (chunk: Buffer) => {
       const packet = chunk.subarray(0, PACKET_MS * this.bytesPerMs);
@@ -188,11 +181,7 @@ class Half {
 
   setRate(bytesPerMs = Number.POSITIVE_INFINITY): void {
     this.bytesPerMs = bytesPerMs;
-    if (!this.isCut) {
-      for (const chunk of this.held) this.to.write(chunk);
-      this.held = [];
-      if (this.ending !== null) this.end(this.ending);
-    }
+    if (!this.isCut && this.ending !== null) this.end(this.ending);
     this.flow();
   }
 

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Redis } from 'ioredis';
 import { withCluster } from '../../cluster.ts';
-import { startGateway } from '../gateway-program.ts';
 
 /** It runs until its steps are used up. */
 const SCRIPT = "return ('a'):rep(100):find(('.-'):rep(20) .. 'b')";
@@ -11,10 +10,9 @@ const BUSY_MS = 6000;
 
 test('a read that blocks the leader for seconds runs once, and the gateway stays at that leader', async () => {
   await withCluster({}, async (cluster) => {
-    const { addresses, standalonePort } = cluster;
     const leader = await cluster.leader();
-    const gateway = await startGateway(addresses, standalonePort);
-    const open = () => new Redis(standalonePort, '127.0.0.1');
+    const gateway = await cluster.startGateway();
+    const open = () => new Redis(cluster.atGateway().ioredis);
     const [reader, watcher] = [open(), open()] as const;
     try {
       await watcher.watch('count');
@@ -32,7 +30,6 @@ test('a read that blocks the leader for seconds runs once, and the gateway stays
       assert.equal(gateway.output, output);
     } finally {
       for (const client of [reader, watcher]) client.disconnect();
-      await gateway.end('SIGKILL');
     }
   });
 });

@@ -8,9 +8,9 @@ import { encodeRequest } from '../../../../src/protocol/resp/request-writer.ts';
 import { missingFile } from '../../../tools.ts';
 import { until } from '../../../until.ts';
 import { withCluster } from '../../cluster.ts';
+import { connectionsTo } from '../../connections.ts';
 import { DKVS } from '../../program.ts';
 import { startGateway } from '../gateway-program.ts';
-import { connectionsTo } from './connections.ts';
 
 const MIB = 1024 * 1024;
 /** As many as a gateway takes if it may open 20,000 files. */

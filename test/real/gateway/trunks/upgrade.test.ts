@@ -4,13 +4,13 @@ import { commitOf } from '../../../releases.ts';
 import { missingFile } from '../../../tools.ts';
 import { until } from '../../../until.ts';
 import { withCluster } from '../../cluster.ts';
+import { connectionsTo } from '../../connections.ts';
 import { DKVS } from '../../program.ts';
 import { buildRelease, missingRelease } from '../../upgrade-build.ts';
 import { Load } from '../faults/load.ts';
 import { NODE_LIBRARIES } from '../faults/users.ts';
 import { startGateway } from '../gateway-program.ts';
 import { Audience } from './audience.ts';
-import { connectionsTo } from './connections.ts';
 
 /** The only release whose gateway has a connection for each link. */
 const RELEASE = commitOf('0.14');

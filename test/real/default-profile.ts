@@ -1,0 +1,23 @@
+import { relative } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { PLAIN, type Profile, production } from './profile.ts';
+
+const TESTS = fileURLToPath(new URL('..', import.meta.url));
+
+/** The tests whose clusters have the production profile, as beginnings of paths below test/. */
+export const IN_PRODUCTION: readonly string[] = [];
+
+/** With the value `production`, the clusters of all other tests have that profile too. */
+const EVERYWHERE = process.env['DKVS_TEST_PROFILE'];
+if (EVERYWHERE !== undefined && EVERYWHERE !== 'production')
+  throw new Error('DKVS_TEST_PROFILE can only be production');
+
+/** @param file a test file, below test/ */
+export const isInProduction = (file: string): boolean =>
+  IN_PRODUCTION.some((path) => file.startsWith(path));
+
+/** The profile for the test file that runs now, which the runner puts into `process.argv`. */
+export function defaultProfile(): Profile {
+  const file = relative(TESTS, process.argv[1]!);
+  return EVERYWHERE !== undefined || isInProduction(file) ? production() : PLAIN;
+}
