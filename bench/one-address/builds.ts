@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { localTls } from '../../src/host/tls/local-certificates.ts';
 import { fill, VALUE_BYTES } from '../load/load.ts';
+import { warmUp } from '../load/warm-up.ts';
 import { medianInterval } from '../measure/confidence.ts';
 import { cpuMs } from '../measure/processes.ts';
 import { median } from '../measure/statistics.ts';
@@ -47,7 +48,10 @@ async function run(context: BenchContext): Promise<Report> {
   const through = new RegExp(settings.has('through') ? settings.text('through') : '');
   const rounds = settings.count('rounds', 1, 1000);
   const seconds = settings.count('seconds', 1, 600);
-  const other = await checkOut(context, settings.has('against') ? settings.text('against') : 'HEAD');
+  const other = await checkOut(
+    context,
+    settings.has('against') ? settings.text('against') : 'HEAD',
+  );
   const [before, now] = [await start(context, other, 0), await start(context, here, 1)];
   const sample = async (way: Way, title: string, time: number): Promise<Sample> => {
     const { costs, result } = await runLoad(context, way, title, time);
@@ -109,6 +113,7 @@ async function start(all: BenchContext, checkout: Checkout, number: number) {
   const flags = [`--tls-ca=${tls.authority}`];
   const gateway = await startGateway(context, port, cluster.supervisor.addresses, flags, checkout);
   await fill(context, port, KEYS, VALUE_BYTES);
+  await warmUp(context, { port, access: { ca: null, login: USER }, keys: KEYS });
   const { ca } = tls.client as { readonly ca: string };
   const pids = [...cluster.pids, gateway];
   const ways: readonly Way[] = [

@@ -234,7 +234,7 @@ export class NodeStream implements Stream {
     // For a name with several addresses, Node has created a new socket while connecting.
     this.unref();
     if (wasWaiting) this.release();
-    this.handlers?.onOpen();
+    this.report(() => this.handlers?.onOpen());
   }
 
   /** Receives data from a socket that doesn't read into the shared buffer. */
@@ -246,7 +246,13 @@ export class NodeStream implements Stream {
 
   /** Receives data in a buffer that the next read will overwrite. */
   onLent(bytes: Uint8Array): void {
-    if (!this.isOver) this.handlers?.onBytes(bytes);
+    if (!this.isOver) this.report(() => this.handlers?.onBytes(bytes));
+  }
+
+  private report(call: () => void): void {
+    const { bridge } = this.sockets;
+    if (bridge === null) call();
+    else bridge.report(call);
   }
 
   private onEnd(): void {

@@ -59,7 +59,14 @@ export async function loadTls(
     // Only a node sends signs of life while its thread is blocked.
     const jsStream = uses.owner === 'node' ? findJsStream() : null;
     if (uses.owner === 'node' && jsStream === null) log(NO_BRIDGE);
-    const policy = new TlsPolicy({ mode, credentials, needsClientCertificate, onNotice, jsStream, sharesReads: true });
+    const policy = new TlsPolicy({
+      mode,
+      credentials,
+      needsClientCertificate,
+      onNotice,
+      jsStream,
+      sharesReads: true,
+    });
     const reloader = new CertificateReloader(files, identity, credentials, uses, log);
     if (mode === 'optional') log(stillOptional(uses.owner));
     const policyWith = (names: ReadonlyMap<string, string>) =>

@@ -180,6 +180,19 @@ export function networkConformance(name: string, world: NetworkWorld): void {
       await settle(client, accepted[0]!);
     });
 
+    it('sends long writes that both sides made before the connection was open', async () => {
+      const sent = new Prng(2).bytes(300_000);
+      accepted.length = 0;
+      onAccept = (recorder) => recorder.stream.write(sent);
+      const client = dial();
+      client.stream.write(sent);
+      const isComplete = (end?: Recorder) => end?.bytes.length === sent.length;
+      await world.until(() => isComplete(client) && isComplete(accepted[0]), 'the bytes');
+      onAccept = () => {};
+      assert.deepEqual([client.bytes, accepted[0]!.bytes], [sent, sent]);
+      await settle(client, accepted[0]!);
+    });
+
     it('reports "refused" if no process listens', async () => {
       const closed = await listen();
       const port = closed.listener.address.port;
@@ -339,7 +352,10 @@ export function networkConformance(name: string, world: NetworkWorld): void {
               from.stream.write(bytes(digit));
               from.stream.flush();
             };
-            assert.ok(way.passesWhileBlocked(() => from.calling(send), to), `write ${digit}`);
+            assert.ok(
+              way.passesWhileBlocked(() => from.calling(send), to),
+              `write ${digit}`,
+            );
           }
           await world.until(() => to.text === '>12345', 'the bytes');
         }

@@ -33,7 +33,9 @@ function relay(target: Address, chunks: Int32Array): void {
     far.on('data', count).pipe(near);
     for (const socket of [near, far]) socket.on('error', () => {});
   });
-  server.listen(0, target.host, () => parentPort!.postMessage((server.address() as { port: number }).port));
+  server.listen(0, target.host, () =>
+    parentPort!.postMessage((server.address() as { port: number }).port),
+  );
 }
 
 if (!isMainThread && workerData?.chunks) relay(workerData.target, workerData.chunks);

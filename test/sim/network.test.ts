@@ -16,7 +16,10 @@ for (let seed = 1; seed <= 5; seed++) {
     const before = receiver.chunks.length;
     send();
     sender.pause();
-    const hasArrived = scheduler.runUntil(() => receiver.chunks.length > before, scheduler.nowMs + 1000);
+    const hasArrived = scheduler.runUntil(
+      () => receiver.chunks.length > before,
+      scheduler.nowMs + 1000,
+    );
     sender.resume();
     return hasArrived;
   };

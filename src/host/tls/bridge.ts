@@ -19,6 +19,9 @@ export class Bridge {
   /** The write that TLS has begun, until `complete`. */
   private request: Request | null = null;
   private isWriting = false;
+  private isReading = false;
+  /** What a handler has thrown during the present read. */
+  private failure: { readonly error: unknown } | null = null;
   /** The length of all plaintext so far, and of the part whose ciphertext the kernel has taken. */
   private writtenBytes = 0;
   private takenBytes = 0;
@@ -34,7 +37,7 @@ export class Bridge {
 
     const early: Buffer | null = tcp.readableLength > 0 ? tcp.read() : null;
     if (early !== null) socket.unshift(early);
-    const receive = (ciphertext: Uint8Array) => socket.destroyed || handle.readBuffer(ciphertext);
+    const receive = (ciphertext: Uint8Array) => this.receive(ciphertext);
     tcp.allowHalfOpen = true;
     tcp.pause().on('data', receive);
     readInto(tcp, CIPHERTEXT, receive);
@@ -60,6 +63,30 @@ export class Bridge {
     this.complete();
     tcp.uncork();
     this.isWriting = false;
+  }
+
+  /**
+   * Calls a handler of the stream. Within a read, Node.js would go on with the next record after an
+   * exception. A failed assertion must stop the node, so no handler runs until it is rethrown.
+   */
+  report(call: () => void): void {
+    if (this.failure !== null) return;
+    try {
+      call();
+    } catch (error) {
+      if (!this.isReading) throw error;
+      this.failure = { error };
+    }
+  }
+
+  private receive(ciphertext: Uint8Array): void {
+    if (this.socket.destroyed) return;
+    this.isReading = true;
+    this.handle.readBuffer(ciphertext);
+    this.isReading = false;
+    const { failure } = this;
+    this.failure = null;
+    if (failure !== null) throw failure.error;
   }
 
   /** Completing a write can begin the next one. */

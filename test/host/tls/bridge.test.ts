@@ -22,6 +22,8 @@ async function connected(t: TestContext) {
   const options = { ...listener.address, ca, allowHalfOpen: true };
   const client = connect(options).on('error', () => {});
   await once(client, 'session');
+  // That event comes from within OpenSSL, where Node.js 20 to 24 can lose the end of a long write.
+  await pass(0);
   t.after(async () => {
     listener.close();
     client.destroy();
@@ -80,11 +82,12 @@ test('a paused stream keeps its last input after both sides have ended', async (
   const sent = new Prng(1).bytes(3000);
   client.setMaxSendFragment(512);
   client.end(sent);
-  for (let chunks = 1; server.bytes.length < sent.length; chunks++) {
-    server.calling(() => server.stream.resume());
+  for (let chunks = 1; ; chunks++) {
     await until(() => server.chunks.length >= chunks, 'a chunk');
-    await pass(2);
+    await pass(5);
     assert.equal(server.chunks.length, chunks);
+    if (server.bytes.length === sent.length) break;
+    server.calling(() => server.stream.resume());
   }
   server.stream.resume();
   await until(() => server.closed.length > 0, 'the end');

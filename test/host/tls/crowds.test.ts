@@ -27,42 +27,47 @@ async function mostPerPass(count: () => number): Promise<number> {
   return most;
 }
 
-for (const [owner, jsStream] of [['node', findJsStream()], ['gateway', null]] as const)
-test(`a ${owner} spreads handshakes and resets that arrive at once over many passes`, {
-  skip: slow,
-}, async (t) => {
-  const authority = newAuthority();
-  const ca = authority.cert;
-  const credentials = new Credentials({ ca, ...issue(authority, host) });
-  const policy = new TlsPolicy({ mode: 'required', credentials, jsStream });
-  const counts = { accepted: 0, closed: 0 };
-  const accept = () => {
-    counts.accepted++;
-    return Object.assign(new Recorder(), { onClose: () => counts.closed++ });
-  };
-  const network = new NodeNetwork(assert.ifError, new SharedLookup(), policy);
-  const listener = network.listen({ host, port: 0 }, accept, assert.ifError);
-  t.after(() => listener.close());
-  const port = await until(
-    async () => listener.address.port || null,
-    () => 'the port',
-  );
-  const sockets = Array.from({ length: CLIENTS }, () => connect(port, host));
-  await until(
-    async () => counts.accepted === CLIENTS || null,
-    () => 'all connections',
-  );
+for (const [owner, jsStream] of [
+  ['node', findJsStream()],
+  ['gateway', null],
+] as const)
+  test(`a ${owner} spreads handshakes and resets that arrive at once over many passes`, {
+    skip: slow,
+  }, async (t) => {
+    const authority = newAuthority();
+    const ca = authority.cert;
+    const credentials = new Credentials({ ca, ...issue(authority, host) });
+    const policy = new TlsPolicy({ mode: 'required', credentials, jsStream });
+    const counts = { accepted: 0, closed: 0 };
+    const accept = () => {
+      counts.accepted++;
+      return Object.assign(new Recorder(), { onClose: () => counts.closed++ });
+    };
+    const network = new NodeNetwork(assert.ifError, new SharedLookup(), policy);
+    const listener = network.listen({ host, port: 0 }, accept, assert.ifError);
+    t.after(() => listener.close());
+    const port = await until(
+      async () => listener.address.port || null,
+      () => 'the port',
+    );
+    const sockets = Array.from({ length: CLIENTS }, () => connect(port, host));
+    await until(
+      async () => counts.accepted === CLIENTS || null,
+      () => 'all connections',
+    );
 
-  const { mock } = t.mock.method(Server.prototype, 'emit');
-  const begun = () =>
-    mock.calls.filter((call) => String(call.arguments[0]) === 'connection').length;
-  const { secureContext } = credentials;
-  const secured = sockets.map((socket) => once(secure({ socket, host, secureContext }), 'session'));
-  const handshakes = await mostPerPass(begun);
-  await Promise.all(secured);
-  for (const socket of sockets) socket.resetAndDestroy();
-  const closes = await mostPerPass(() => counts.closed);
-  // The first share runs with the events, and the second at the end of their pass.
-  assert.ok(handshakes <= 2 * HANDSHAKES_PER_PASS, `${handshakes} handshakes`);
-  assert.ok(closes <= 2 * CLOSES_PER_PASS, `${closes} closes`);
-});
+    const { mock } = t.mock.method(Server.prototype, 'emit');
+    const begun = () =>
+      mock.calls.filter((call) => String(call.arguments[0]) === 'connection').length;
+    const { secureContext } = credentials;
+    const secured = sockets.map((socket) =>
+      once(secure({ socket, host, secureContext }), 'session'),
+    );
+    const handshakes = await mostPerPass(begun);
+    await Promise.all(secured);
+    for (const socket of sockets) socket.resetAndDestroy();
+    const closes = await mostPerPass(() => counts.closed);
+    // The first share runs with the events, and the second at the end of their pass.
+    assert.ok(handshakes <= 2 * HANDSHAKES_PER_PASS, `${handshakes} handshakes`);
+    assert.ok(closes <= 2 * CLOSES_PER_PASS, `${closes} closes`);
+  });

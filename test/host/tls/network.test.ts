@@ -28,7 +28,13 @@ const fail = (error: Error) => assert.fail(error);
 type Options = Partial<TlsPolicyOptions> & { readonly identity?: TlsIdentity };
 
 function network({ identity = node, mode = 'required', ...more }: Options = {}): NodeNetwork {
-  const policy = new TlsPolicy({ mode, credentials: new Credentials(identity), jsStream, sharesReads: true, ...more });
+  const policy = new TlsPolicy({
+    mode,
+    credentials: new Credentials(identity),
+    jsStream,
+    sharesReads: true,
+    ...more,
+  });
   return new NodeNetwork(fail, new SharedLookup(), policy);
 }
 
@@ -43,7 +49,11 @@ const pairs = {
     client: network({ jsStream: null, sharesReads: false }),
     tap: null,
   },
-  'a plain client of an optional server': { server: network({ mode: 'optional' }), client: plain, tap },
+  'a plain client of an optional server': {
+    server: network({ mode: 'optional' }),
+    client: plain,
+    tap,
+  },
 };
 for (const [name, pair] of Object.entries(pairs))
   networkConformance(name, { ...pair, serverHost: HOST, unreachable, until, pass });

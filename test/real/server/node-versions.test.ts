@@ -23,8 +23,9 @@ for (const [variable, tool] of Object.entries(VERSIONS)) {
     for (const name of FILES) {
       const file = fileURLToPath(new URL(`../../${name}.test.js`, import.meta.url));
       const env = { PATH: process.env['PATH'] };
-      const { stdout } = await promisify(execFile)(node!, ['--test-reporter=tap', file], { env })
-        .catch((error) => assert.fail(`${name}:\n${error.stdout}${error.stderr}`));
+      const { stdout } = await promisify(execFile)(node!, ['--test-reporter=tap', file], {
+        env,
+      }).catch((error) => assert.fail(`${name}:\n${error.stdout}${error.stderr}`));
       assert.match(stdout, /^# pass [1-9]/m);
     }
   });

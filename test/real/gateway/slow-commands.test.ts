@@ -1,0 +1,189 @@
+import assert from 'node:assert/strict';
+import { after, before, describe, it, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fileURLToPath } from 'node:url';
+import { Redis } from 'ioredis';
+import { commitOf } from '../../releases.ts';
+import { Cluster, type ClusterOptions, USUAL_TIMING, withCluster } from '../cluster.ts';
+import { production } from '../profile.ts';
+import { type Command, DKVS, type Program } from '../program.ts';
+import { USUAL_MS } from '../timing.ts';
+import { buildRelease, missingRelease } from '../upgrade-build.ts';
+
+const KEYS = 400_000;
+const MGET_KEYS = 130_000;
+const MEMBERS = 300_000;
+const AT_ONCE = 20_000;
+/** It runs until its steps are used up. */
+const SCRIPT = "return ('a'):rep(100):find(('.-'):rep(20) .. 'b')";
+/** Longer than every election timeout, and than the gateway waits for a silent node. */
+const SCRIPT_MS = 2000;
+
+const options: ClusterOptions = { ...USUAL_TIMING, profile: production(), program: () => DKVS };
+const names = (from: number, count: number) =>
+  Array.from({ length: count }, (_, i) => `key:${from + i}`);
+
+/** A program that sends slow commands through a gateway, and a second one that keeps writing. */
+class Programs {
+  readonly careless: Redis;
+  private readonly polite: Redis;
+  private readonly cluster: Cluster;
+  private readonly gateway: Program;
+  private count = 0;
+
+  static async start(cluster: Cluster, dkvs: Command = DKVS): Promise<Programs> {
+    const gateway = await cluster.startGateway({ dkvs });
+    await gateway.prints(/Sends commands to the leader/);
+    return new Programs(cluster, gateway);
+  }
+
+  private constructor(cluster: Cluster, gateway: Program) {
+    const open = () => new Redis({ ...cluster.atGateway('admin').ioredis, retryStrategy: null });
+    this.careless = open();
+    this.polite = open();
+    this.cluster = cluster;
+    this.gateway = gateway;
+  }
+
+  /** Runs one command. Fails if it runs twice, or if anything moves meanwhile. */
+  async call(name: string, args: readonly (string | number)[]): Promise<unknown> {
+    const { careless, cluster, gateway, polite } = this;
+    const leader = await cluster.leader();
+    const { term } = await cluster.runningStatus(leader);
+    const { output } = gateway;
+    const calls = await this.callsOf(name);
+    let isOver = false;
+    const write = async () => {
+      for (; !isOver; await sleep(10)) assert.equal(await polite.incr('count'), ++this.count);
+    };
+    const [reply] = await Promise.all([
+      careless
+        .call(name, [...args])
+        .catch((error: Error) => error)
+        .finally(() => (isOver = true)),
+      write(),
+    ]);
+    await cluster.caughtUp();
+    for (const node of cluster.names)
+      assert.equal((await cluster.runningStatus(node)).term, term, `an election during ${name}`);
+    assert.equal(await cluster.leader(), leader);
+    assert.equal(gateway.output, output);
+    assert.equal(await this.callsOf(name), calls + 1);
+    return reply;
+  }
+
+  /** Makes `SCRIPT` longer until it has taken `SCRIPT_MS`. */
+  async runScripts(name: 'EVAL' | 'EVAL_RO'): Promise<void> {
+    for (let steps = 2e7, tookMs = 0; tookMs < SCRIPT_MS; steps *= 2) {
+      await this.careless.config('SET', 'script-steps-max', `${steps}`);
+      const beganMs = performance.now();
+      assert.match(String(await this.call(name, [SCRIPT, 0])), /takes more than \d+ steps/);
+      tookMs = performance.now() - beganMs;
+    }
+  }
+
+  private async callsOf(name: string): Promise<number> {
+    const line = new RegExp(`^cmdstat_${name}:calls=(\\d+),`, 'im');
+    return Number(line.exec(await this.polite.info('commandstats'))?.[1] ?? 0);
+  }
+
+  close(): void {
+    this.careless.disconnect();
+    this.polite.disconnect();
+  }
+}
+
+describe('with TLS, a slow command runs once, and moves neither leader nor gateway', () => {
+  let cluster: Cluster;
+  let programs: Programs;
+  const lengthOf = async (name: string, args: readonly string[]) => {
+    const reply = await programs.call(name, args);
+    assert.ok(Array.isArray(reply), String(reply));
+    return reply.length;
+  };
+
+  before(async () => {
+    cluster = await Cluster.start(options);
+    programs = await Programs.start(cluster);
+    const { careless } = programs;
+    for (let from = 0; from < KEYS; from += AT_ONCE) {
+      const some = names(from, AT_ONCE);
+      await careless.mset(some.flatMap((key) => [key, 'v']));
+      if (from < MEMBERS) await careless.sadd('set', some);
+    }
+  });
+
+  after(async () => {
+    programs?.close();
+    await cluster?.close();
+  });
+
+  it('KEYS', async () => {
+    for (let time = 0; time < 3; time++) assert.equal(await lengthOf('KEYS', ['key:*']), KEYS);
+  });
+
+  it('MGET', async () => assert.equal(await lengthOf('MGET', names(0, MGET_KEYS)), MGET_KEYS));
+
+  it('SMEMBERS', async () => assert.equal(await lengthOf('SMEMBERS', ['set']), MEMBERS));
+
+  it('SORT', async () => assert.equal(await lengthOf('SORT', ['set', 'ALPHA']), MEMBERS));
+
+  it('SUNIONSTORE', async () =>
+    assert.equal(await programs.call('SUNIONSTORE', ['copy', 'set', 'set']), MEMBERS));
+
+  it('a script that only the leader runs', () => programs.runScripts('EVAL_RO'));
+
+  it('a script that blocks all nodes', () => programs.runScripts('EVAL'));
+});
+
+const RELEASE = commitOf('0.15');
+
+test('followers and a gateway of 0.15 get the signs of life too', {
+  skip: missingRelease(RELEASE),
+}, async () => {
+  const old = await buildRelease(RELEASE);
+  const program = (name: string) => (name === 'n1' ? DKVS : old);
+  await withCluster({ ...options, program }, async (cluster) => {
+    await cluster.makeLeader('n1');
+    const programs = await Programs.start(cluster, old);
+    try {
+      await programs.runScripts('EVAL_RO');
+    } finally {
+      programs.close();
+    }
+  });
+});
+
+for (const fault of ['freeze', 'kill'] as const) {
+  test(`a leader that fails during a slow command is replaced in time (${fault})`, async () => {
+    await withCluster(options, async (cluster) => {
+      const leader = await cluster.leader();
+      const others = cluster.others(leader);
+      const { term } = await cluster.runningStatus(leader);
+      await cluster.ask(leader, 'CONFIG', 'SET', 'script-steps-max', '2000000000');
+      const script = cluster.ask(leader, 'EVAL_RO', SCRIPT, '0');
+      assert.equal(await Promise.race([script, sleep(4 * USUAL_MS, 'running')]), 'running');
+      for (const name of others) assert.equal((await cluster.runningStatus(name)).term, term);
+      const failedMs = performance.now();
+      await cluster[fault](leader);
+      await cluster.leader(others);
+      const tookMs = performance.now() - failedMs;
+      // The longest election timeout, and a second one for a split vote.
+      assert.ok(tookMs < (fault === 'kill' ? 2 : 5) * USUAL_MS, `${tookMs} ms`);
+    });
+  });
+}
+
+test('without the private class of Node.js, a node serves TLS and logs the risk', async () => {
+  const preload = fileURLToPath(new URL('without-js-stream.js', import.meta.url));
+  const program = (): Command => [DKVS[0], '--import', preload, DKVS[1]];
+  await withCluster({ profile: production(), program }, async (cluster) => {
+    const programs = await Programs.start(cluster);
+    try {
+      assert.equal(await programs.call('SET', ['key', 'value']), 'OK');
+    } finally {
+      programs.close();
+    }
+    for (const name of cluster.names) assert.match(cluster.log(name), /"tls-heartbeats"/);
+  });
+});
