@@ -16,8 +16,11 @@ const MEMBERS = 300_000;
 const AT_ONCE = 20_000;
 /** It runs until its steps are used up. */
 const SCRIPT = "return ('a'):rep(100):find(('.-'):rep(20) .. 'b')";
+/** The pattern nearly matches such a key at each of its first 500 positions. */
+const LONG = 'a'.repeat(1000);
+const PATTERN = `*${'a?'.repeat(250)}b*`;
 /** Longer than every election timeout, and than the gateway waits for a silent node. */
-const SCRIPT_MS = 2000;
+const SLOW_MS = 2000;
 
 const options: ClusterOptions = { ...USUAL_TIMING, profile: production(), program: () => DKVS };
 const names = (from: number, count: number) =>
@@ -28,7 +31,7 @@ class Programs {
   readonly careless: Redis;
   private readonly polite: Redis;
   private readonly cluster: Cluster;
-  private readonly gateway: Program;
+  readonly gateway: Program;
   private count = 0;
 
   static async start(cluster: Cluster, dkvs: Command = DKVS): Promise<Programs> {
@@ -72,14 +75,34 @@ class Programs {
     return reply;
   }
 
-  /** Makes `SCRIPT` longer until it has taken `SCRIPT_MS`. */
-  async runScripts(name: 'EVAL' | 'EVAL_RO'): Promise<void> {
-    for (let steps = 2e7, tookMs = 0; tookMs < SCRIPT_MS; steps *= 2) {
-      await this.careless.config('SET', 'script-steps-max', `${steps}`);
+  /** Runs a command again and again, with twice the work each time, until it has taken `SLOW_MS`. */
+  private async slowDown(
+    enlarge: (factor: number) => Promise<unknown>,
+    run: () => Promise<void>,
+  ): Promise<void> {
+    for (let factor = 1, tookMs = 0; tookMs < SLOW_MS; factor *= 2) {
+      await enlarge(factor);
       const beganMs = performance.now();
-      assert.match(String(await this.call(name, [SCRIPT, 0])), /takes more than \d+ steps/);
+      await run();
       tookMs = performance.now() - beganMs;
     }
+  }
+
+  /** Blocks all nodes. */
+  runScripts(): Promise<void> {
+    return this.slowDown(
+      (factor) => this.careless.config('SET', 'script-steps-max', `${factor * 2e7}`),
+      async () => assert.match(`${await this.call('EVAL', [SCRIPT, 0])}`, /takes more than/),
+    );
+  }
+
+  /** Blocks only the leader, because the followers skip reads. */
+  runReads(): Promise<void> {
+    const longKeys = (count: number) => names(0, count).flatMap((name) => [LONG + name, 'v']);
+    return this.slowDown(
+      (factor) => this.careless.mset(longKeys(factor * 100)),
+      async () => assert.deepEqual(await this.call('KEYS', [PATTERN]), []),
+    );
   }
 
   private async callsOf(name: string): Promise<number> {
@@ -131,9 +154,9 @@ describe('with TLS, a slow command runs once, and moves neither leader nor gatew
   it('SUNIONSTORE', async () =>
     assert.equal(await programs.call('SUNIONSTORE', ['copy', 'set', 'set']), MEMBERS));
 
-  it('a script that only the leader runs', () => programs.runScripts('EVAL_RO'));
+  it('a read of seconds', () => programs.runReads());
 
-  it('a script that blocks all nodes', () => programs.runScripts('EVAL'));
+  it('a script of seconds', () => programs.runScripts());
 });
 
 const RELEASE = commitOf('0.15');
@@ -142,12 +165,20 @@ test('followers and a gateway of 0.15 get the signs of life too', {
   skip: missingRelease(RELEASE),
 }, async () => {
   const old = await buildRelease(RELEASE);
-  const program = (name: string) => (name === 'n1' ? DKVS : old);
+  const upgraded = new Set(['n1']);
+  const program = (name: string) => (upgraded.has(name) ? DKVS : old);
   await withCluster({ ...options, program }, async (cluster) => {
     await cluster.makeLeader('n1');
     const programs = await Programs.start(cluster, old);
     try {
-      await programs.runScripts('EVAL_RO');
+      await programs.runReads();
+      // A script also blocks the followers, and the leader must hear one of them.
+      upgraded.add('n2');
+      await cluster.stop('n2');
+      await cluster.start('n2');
+      await cluster.caughtUp();
+      await programs.gateway.prints(/The node at \S+ answers/);
+      await programs.runScripts();
     } finally {
       programs.close();
     }
@@ -155,19 +186,21 @@ test('followers and a gateway of 0.15 get the signs of life too', {
 });
 
 for (const fault of ['freeze', 'kill'] as const) {
-  test(`a leader that fails during a slow command is replaced in time (${fault})`, async () => {
+  test(`a leader that fails during a slow command is replaced in time (${fault})`, async (t) => {
     await withCluster(options, async (cluster) => {
       const leader = await cluster.leader();
       const others = cluster.others(leader);
       const { term } = await cluster.runningStatus(leader);
-      await cluster.ask(leader, 'CONFIG', 'SET', 'script-steps-max', '2000000000');
-      const script = cluster.ask(leader, 'EVAL_RO', SCRIPT, '0');
-      assert.equal(await Promise.race([script, sleep(4 * USUAL_MS, 'running')]), 'running');
+      const programs = await Programs.start(cluster);
+      await programs.runReads().finally(() => programs.close());
+      const read = cluster.ask(leader, 'KEYS', PATTERN);
+      assert.equal(await Promise.race([read, sleep(3 * USUAL_MS, 'running')]), 'running');
       for (const name of others) assert.equal((await cluster.runningStatus(name)).term, term);
       const failedMs = performance.now();
       await cluster[fault](leader);
       await cluster.leader(others);
       const tookMs = performance.now() - failedMs;
+      t.diagnostic(`replaced after ${Math.round(tookMs)} ms`);
       // The longest election timeout, and a second one for a split vote.
       assert.ok(tookMs < (fault === 'kill' ? 2 : 5) * USUAL_MS, `${tookMs} ms`);
     });
