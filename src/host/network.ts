@@ -139,7 +139,7 @@ export class NodeNetwork implements Network {
         if (isPlain) this.dialPlain(address, dial, stream);
         else dial.noteTlsError(errorCode);
       });
-      if (tls.sharesReads) attachShared(stream, sockets);
+      if (tls.sharesDialedReads) attachShared(stream, sockets);
       else stream.attach(sockets);
     });
   }

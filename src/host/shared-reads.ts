@@ -1,4 +1,5 @@
 import { type OnReadOpts, Socket, type SocketConstructorOpts } from 'node:net';
+import { Duplex } from 'node:stream';
 
 /*
  * With Node's option `onread`, a socket reads into a given buffer, and needs neither an allocation nor
@@ -44,6 +45,10 @@ export function readInto(socket: Socket, buffer: Uint8Array, receive: Receiver):
   };
   Object.assign(socket, { [keys.buffer]: buffer, [keys.callback]: callback });
   _handle.useUserBuffer(buffer);
+  // With the option, a socket's own `read` and `resume` start reading even if its queue is full. And its
+  // `pause` stops at once, so a paused TLS connection would no longer notice that its client has left.
+  const { pause, read, resume } = Duplex.prototype;
+  Object.assign(socket, 'encrypted' in socket ? { pause, read, resume } : { read });
 }
 
 /** The private properties in which a socket keeps the two parts of the option. */

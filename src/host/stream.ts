@@ -25,9 +25,6 @@ export interface Sockets {
 
 export const plain = (tcp: Socket): Sockets => ({ socket: tcp, tcp, bridge: null });
 
-/** The socket in which bytes wait until the kernel takes them. */
-const queueOf = ({ socket, tcp, bridge }: Sockets): Socket => (bridge === null ? socket : tcp);
-
 /** What a stream needs of its network. */
 export interface StreamOwner {
   readonly keepsRunning: boolean;
@@ -52,6 +49,7 @@ export class NodeStream implements Stream {
   /** `end` and `pause` can be called in any state, and also apply to a later socket. */
   private isEnding = false;
   private isPaused = false;
+  private isFlushing = false;
 
   constructor(network: StreamOwner, dial: Dial | null, closes: Pacer | null) {
     this.network = network;
@@ -100,7 +98,7 @@ export class NodeStream implements Stream {
     socket.on('data', (chunk) => this.onData(chunk));
     const end = () => isCurrent() && this.onEnd();
     socket.on('end', () => (this.closes === null ? end() : this.closes(end)));
-    queueOf(sockets).on('drain', () => this.handlers?.onDrain());
+    for (const layer of new Set([socket, tcp])) layer.on('drain', () => this.onDrain());
     // A data listener doesn't start a socket that was paused.
     if (this.isPaused) socket.pause();
     else socket.resume();
@@ -151,7 +149,8 @@ export class NodeStream implements Stream {
 
   get bufferedBytes(): number {
     const { socket, bridge } = this.sockets;
-    return this.pendingBytes + (bridge === null ? socket.writableLength : bridge.bufferedBytes);
+    // With a bridge, bytes wait in the TLS socket only while the other side renegotiates.
+    return this.pendingBytes + Math.max(socket.writableLength, bridge?.bufferedBytes ?? 0);
   }
 
   get writingBytes(): number {
@@ -187,7 +186,7 @@ export class NodeStream implements Stream {
     this.pendingBytes = 0;
     // Node never closes a socket that is reset just after `end`. No reset is needed then, because
     // everything was sent.
-    const hasEnded = this.isEnding && queueOf(this.sockets).writableLength === 0;
+    const hasEnded = this.isEnding && socket.writableLength + tcp.writableLength === 0;
     if (this.dial === null && !hasEnded) this.reset(tcp);
     else socket.destroy();
   }
@@ -212,17 +211,29 @@ export class NodeStream implements Stream {
     const { socket, bridge } = this.sockets;
     this.pending = [];
     this.pendingBytes = 0;
+    const owesDrain = socket.writableNeedDrain || pendingBytes >= socket.writableHighWaterMark;
+    this.isFlushing = true;
     if (bridge === null) writeAll(socket, pending, pendingBytes);
     else bridge.carry(pendingBytes, () => writeAll(socket, pending, pendingBytes));
-    const queue = queueOf(this.sockets);
+    this.isFlushing = false;
     // Node emits no drain event if the system has taken all bytes during `write`, so the stream reports
     // the drain itself.
-    if (pendingBytes >= queue.writableHighWaterMark && !queue.writableNeedDrain) {
+    if (owesDrain && !this.awaitsDrain) {
       realTimers().nextTick(() => this.isOver || this.handlers?.onDrain());
     }
   }
 
+  private get awaitsDrain(): boolean {
+    const { socket, tcp } = this.sockets;
+    return socket.writableNeedDrain || tcp.writableNeedDrain;
+  }
+
   // The events of the socket.
+
+  /** Above a bridge, the TLS socket drains within `flush`, which reports that later. */
+  private onDrain(): void {
+    if (!this.isFlushing && !this.awaitsDrain) this.report(() => this.handlers?.onDrain());
+  }
 
   private onConnect(): void {
     // The other side can repeat this event, by renegotiating TLS.

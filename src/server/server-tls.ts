@@ -65,7 +65,7 @@ export async function loadTls(
       needsClientCertificate,
       onNotice,
       jsStream,
-      sharesReads: true,
+      sharesDialedReads: true,
     });
     const reloader = new CertificateReloader(files, identity, credentials, uses, log);
     if (mode === 'optional') log(stillOptional(uses.owner));

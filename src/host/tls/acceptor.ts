@@ -26,7 +26,7 @@ export interface TlsPolicyOptions {
   readonly jsStream?: JsStreamClass | null;
   /** Whether dialed connections read into the shared buffer. A library leaves the sockets of its host's
    *  runtime as they are. */
-  readonly sharesReads?: boolean;
+  readonly sharesDialedReads?: boolean;
 }
 
 /**

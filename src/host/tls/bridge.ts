@@ -44,7 +44,9 @@ export class Bridge {
     tcp.on('end', () => socket.destroyed || handle.emitEOF());
     tcp.on('error', (error) => socket.destroy(error));
     // If both sides have ended, TLS closes by itself, once its reader has taken the last plaintext.
-    tcp.on('close', () => (tcp.readableEnded && tcp.writableFinished) || socket.destroy());
+    tcp.on('close', () => {
+      if (!tcp.readableEnded || !tcp.writableFinished) socket.destroy();
+    });
   }
 
   /** The length of the plaintext whose ciphertext the kernel hasn't taken completely. */
@@ -66,7 +68,7 @@ export class Bridge {
   }
 
   /**
-   * Calls a handler of the stream. Within a read, Node.js would go on with the next record after an
+   * Calls a handler that a read can cause. Within a read, Node.js would go on with the next record after an
    * exception. A failed assertion must stop the node, so no handler runs until it is rethrown.
    */
   report(call: () => void): void {
@@ -103,6 +105,7 @@ export class Bridge {
     const taken = () => {
       this.takenBytes = Math.max(this.takenBytes, writtenBytes);
     };
+    // Otherwise the connection has failed, or has ended and TLS only says goodbye.
     if (tcp.writable) for (const bytes of ciphertext) tcp.write(bytes, taken);
   }
 

@@ -20,8 +20,8 @@ export class TlsPolicy {
     this.options = options;
   }
 
-  get sharesReads(): boolean {
-    return this.options.sharesReads === true;
+  get sharesDialedReads(): boolean {
+    return this.options.sharesDialedReads === true;
   }
 
   /** Accepts an incoming connection, with or without TLS (`TlsAcceptor.admit`). */

@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
+import { connect as connectTcp } from 'node:net';
+import { Duplex, PassThrough } from 'node:stream';
 import { type TestContext, test } from 'node:test';
-import { connect } from 'node:tls';
+import { type ConnectionOptions, connect } from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import { Prng } from '../../../src/base/prng.ts';
 import { findJsStream } from '../../../src/host/tls/js-stream.ts';
@@ -14,23 +16,31 @@ import { bridgedNetwork, ca, HOST } from './bridged-network.ts';
 const MIB = 1024 * 1024;
 
 /** A bridged stream, and an ordinary TLS socket at its other end. */
-async function connected(t: TestContext) {
+async function connected(t: TestContext, more: ConnectionOptions = {}) {
   const server = new Recorder();
   const accept = (stream: Recorder['stream']) => Object.assign(server, { stream });
   const listener = bridgedNetwork().listen({ host: HOST, port: 0 }, accept, assert.ifError);
   await until(() => listener.address.port > 0, 'listening');
-  const options = { ...listener.address, ca, allowHalfOpen: true };
-  const client = connect(options).on('error', () => {});
+  const tcp = connectTcp({ ...listener.address, allowHalfOpen: true }).on('error', () => {});
+  const input = tcp.pipe(new PassThrough());
+  const socket = Duplex.from({ readable: input, writable: tcp }).on('error', () => {});
+  const client = connect({ socket, host: HOST, ca, ...more }).on('error', () => {});
   await once(client, 'session');
   // That event comes from within OpenSSL, where Node.js 20 to 24 can lose the end of a long write.
   await pass(0);
   t.after(async () => {
     listener.close();
     client.destroy();
+    tcp.destroy();
     server.stream.destroy();
     await until(() => server.closed.length > 0, 'the end');
   });
-  return { client, server };
+  /** Holds back what the server sends, until the returned function is called. */
+  const deafen = () => {
+    tcp.unpipe(input);
+    return () => tcp.pipe(input);
+  };
+  return { client, deafen, server, tcp };
 }
 
 test('this Node.js has the private class that a bridge needs', () => {
@@ -108,6 +118,42 @@ test('a handler can write and flush while TLS still has records for it', async (
   client.write(sent);
   await until(() => Buffer.concat(echoed).length === sent.length, 'the echo');
   assert.deepEqual(Buffer.concat(echoed), sent);
+});
+
+test('output that waits for a renegotiation counts as unsent', { skip: slow }, async (t) => {
+  const { client, deafen, server } = await connected(t, { maxVersion: 'TLSv1.2' });
+  const hear = deafen();
+  client.renegotiate({}, assert.ifError);
+  await pass(100);
+  server.stream.write(new Uint8Array(MIB));
+  await pass(20);
+  assert.deepEqual([server.stream.bufferedBytes, server.drained], [MIB, 0]);
+  let read = 0;
+  client.on('data', (chunk) => (read += chunk.length));
+  hear();
+  await until(() => read === MIB && server.drained > 0, 'the bytes and the drain');
+  assert.equal(server.stream.bufferedBytes, 0);
+});
+
+test('a stream that is resumed and paused at once reads no further', { skip: slow }, async (t) => {
+  const { client, server } = await connected(t);
+  server.stream.pause();
+  client.write(new Uint8Array(16 * MIB));
+  for (let time = 0; time < 100; time++) {
+    server.stream.resume();
+    server.stream.pause();
+    await pass(1);
+  }
+  const { bytesRead } = Reflect.get(server.stream, 'sockets').tcp;
+  assert.ok(bytesRead - server.bytes.length < MIB / 2, `${bytesRead} bytes were read`);
+});
+
+test('a paused stream notices a reset', async (t) => {
+  const { server, tcp } = await connected(t);
+  server.stream.pause();
+  tcp.resetAndDestroy();
+  await until(() => server.closed.length > 0, 'the reset');
+  assert.deepEqual(server.closed, ['reset']);
 });
 
 const runMain = (name: string) =>

@@ -14,6 +14,11 @@ export const ca: string = authority.cert;
 export function bridgedNetwork(): NodeNetwork {
   const credentials = new Credentials({ ca, ...issue(authority, HOST) });
   const jsStream = findJsStream();
-  const policy = new TlsPolicy({ mode: 'required', credentials, jsStream, sharesReads: true });
+  const policy = new TlsPolicy({
+    mode: 'required',
+    credentials,
+    jsStream,
+    sharesDialedReads: true,
+  });
   return new NodeNetwork(assert.ifError, new SharedLookup(), policy);
 }

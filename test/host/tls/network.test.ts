@@ -32,7 +32,7 @@ function network({ identity = node, mode = 'required', ...more }: Options = {}):
     mode,
     credentials: new Credentials(identity),
     jsStream,
-    sharesReads: true,
+    sharesDialedReads: true,
     ...more,
   });
   return new NodeNetwork(fail, new SharedLookup(), policy);
@@ -46,7 +46,7 @@ const pairs = {
   'TLS between nodes': { server: network(), client: network(), tap },
   'TLS from the library to a gateway': {
     server: network({ jsStream: null }),
-    client: network({ jsStream: null, sharesReads: false }),
+    client: network({ jsStream: null, sharesDialedReads: false }),
     tap: null,
   },
   'a plain client of an optional server': {
