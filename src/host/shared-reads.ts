@@ -27,9 +27,9 @@ export function readingInto(buffer: Uint8Array, receive: Receiver): { onread: On
 }
 
 /**
- * Gives that option to an existing socket. Node offers no way to set it for accepted sockets and for TLS on
- * a given socket. The caller must still listen for `data`, which carries all bytes if this version of Node
- * keeps the option elsewhere, and those that TLS decrypts after a pause.
+ * Gives that option to an existing socket. Node offers no way to set it for accepted sockets, or for TLS
+ * on a given socket. The caller must still listen for `data`. It carries the bytes that arrive during a
+ * pause, and all bytes if this version of Node keeps the option elsewhere.
  */
 export function readInto(socket: Socket, buffer: Uint8Array, receive: Receiver): void {
   const { _handle } = socket as { _handle?: { useUserBuffer?(buffer: Uint8Array): void } | null };

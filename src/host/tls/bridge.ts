@@ -1,7 +1,11 @@
+import { writeSync } from 'node:fs';
 import { type AddressInfo, Socket, type SocketConstructorOpts } from 'node:net';
 import { realTimers } from '../real-timers.ts';
 import { CIPHERTEXT, readInto } from '../shared-reads.ts';
 import type { JsStream, JsStreamCallbacks, JsStreamClass, Request } from './js-stream.ts';
+
+/** Up to this length, a write is cheaper without the TCP socket's stream. */
+const SHORT_BYTES = 4096;
 
 /**
  * Carries the ciphertext between TLS and a TCP socket, so that a blocked thread can write through TLS.
@@ -106,7 +110,11 @@ export class Bridge {
       this.takenBytes = Math.max(this.takenBytes, writtenBytes);
     };
     // Otherwise the connection has failed, or has ended and TLS only says goodbye.
-    if (tcp.writable) for (const bytes of ciphertext) tcp.write(bytes, taken);
+    if (!tcp.writable) return;
+    for (const bytes of ciphertext) {
+      const sentBytes = bytes.length <= SHORT_BYTES ? tryWrite(tcp, bytes) : 0;
+      if (sentBytes < bytes.length) tcp.write(bytes.subarray(sentBytes), taken);
+    }
   }
 
   private callbacks(): JsStreamCallbacks {
@@ -140,6 +148,18 @@ export class Bridge {
         realTimers().setImmediate(done);
       },
     };
+  }
+}
+
+/** Writes to the socket's descriptor, if no earlier bytes wait. @returns how many the kernel has taken */
+function tryWrite(tcp: Socket, bytes: Uint8Array): number {
+  const { fd = -1 } = (tcp as { _handle?: { fd?: number } | null })._handle ?? {};
+  if (fd < 0 || tcp.writableLength > 0) return 0;
+  try {
+    return writeSync(fd, bytes);
+  } catch {
+    // The buffer is full, or the connection has failed. The socket's own write handles both.
+    return 0;
   }
 }
 

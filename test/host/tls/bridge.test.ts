@@ -80,6 +80,20 @@ test('only a reader that reads changes what the kernel has taken', { skip: slow 
   assert.equal(stream.bufferedBytes, 0);
 });
 
+test('short writes keep their order when they fill the kernel', { skip: slow }, async (t) => {
+  const { client, server } = await connected(t);
+  const random = new Prng(3);
+  const sent: Uint8Array[] = [];
+  while (server.stream.bufferedBytes < 100_000) {
+    sent.push(random.bytes(1 + random.below(4000)));
+    server.stream.write(sent.at(-1)!);
+    server.stream.flush();
+  }
+  const received = client.toArray();
+  server.stream.end();
+  assert.ok(Buffer.concat(await received).equals(Buffer.concat(sent)));
+});
+
 test('a paused stream keeps its last input after both sides have ended', async (t) => {
   const { client, server } = await connected(t);
   const record = server.onBytes.bind(server);
