@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { SlowRelay } from '../../bench/servers/slow-relay.ts';
-import { type ClientTls, type ConnectOptions, connect } from '../../src/api/client.ts';
+import { type ClientTls, connect } from '../../src/api/client.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
 import { Writers } from '../../src/cli/demo/writers.ts';
 import { GATEWAY_OFFSET } from '../../src/cli/local/local-ports.ts';
@@ -22,7 +22,7 @@ import { Endpoint } from './endpoint.ts';
 import { startGateway } from './gateway/gateway-program.ts';
 import { LinkProxy } from './link-proxy.ts';
 import { type PortBlock, reservePorts } from './ports.ts';
-import { libraryOptions, type Profile, type User } from './profile.ts';
+import { type LibraryOptions, libraryOptions, type Profile, type User } from './profile.ts';
 import { type Command, lastLines, type Program } from './program.ts';
 import { STEADY_MS, USUAL_MS } from './timing.ts';
 
@@ -31,7 +31,7 @@ export interface ClusterOptions {
   readonly profile?: Profile;
   /** The number of nodes: n1, n2, … Three by default. */
   readonly size?: number;
-  /** Connects the nodes through a LinkProxy. The test needs `missingProxy`. */
+  /** Connects the nodes through a LinkProxy. */
   readonly proxied?: boolean;
   /** Members and clients reach the nodes through this relay. The cluster closes it. */
   readonly relay?: SlowRelay;
@@ -175,8 +175,10 @@ export class Cluster extends Supervisor {
         ...profile.nodeFlags,
         ...(options.flags?.(name) ?? []),
       ],
-      program: (name) => options.program?.(name, directory) ?? SMALL_DKVS,
-      onPid: (name, pid) => proxy?.pids.set(members.findIndex((one) => one.name === name) + 1, pid),
+      program: (name) => {
+        const program = options.program?.(name, directory) ?? SMALL_DKVS;
+        return proxy?.around(members.findIndex((one) => one.name === name) + 1, program) ?? program;
+      },
       onLogLine: (name, line) => logs.get(name)!.push(line),
       onExit: (name, exit) => exits.set(name, exit),
     });
@@ -228,19 +230,28 @@ export class Cluster extends Supervisor {
     return new Endpoint(this.member(name).port, authority, logins?.[user]);
   }
 
+  atNodes(user: User = 'app'): readonly Endpoint[] {
+    return this.names.map((name) => this.atNode(name, user));
+  }
+
   /** How a Redis client reaches a gateway, which has no TLS on loopback. */
   atGateway(user: User = 'app', port: number = this.standalonePort): Endpoint {
     return new Endpoint(port, null, this.profile.logins?.[user]);
   }
 
-  /** For `connect` and `open` of the client library. */
-  libraryOptions(user: User = 'app'): ConnectOptions {
+  /** For `connect` of the client library. */
+  libraryOptions(user: User = 'app'): LibraryOptions {
     return { ...libraryOptions(this.profile, user), ...(this.tls && { tls: this.tls }) };
   }
 
   /** The flags with which a command of `dkvs` reaches the nodes, as `admin`. */
   get cliFlags(): readonly string[] {
     return [`--connect=${this.addresses.join()}`, ...this.profile.cliFlags];
+  }
+
+  /** The same as variables, which the client library reads too. */
+  get environment(): Readonly<Record<string, string>> {
+    return { DKVS_CONNECT: this.addresses.join(), ...this.profile.cliEnvironment };
   }
 
   /** Replaces the ports of `dkvs cluster` in an example with the ports of this cluster. */
@@ -417,8 +428,8 @@ export async function withCluster(
 function listenProxy(firstPort: number, size: number): Promise<LinkProxy> {
   return LinkProxy.listen(
     Array.from({ length: size }, (_, i) => {
-      const listen = firstPort + i + PEER_PORT_OFFSET;
-      return { node: i + 1, listen, target: listen + BEHIND_PROXY };
+      const known = firstPort + i + PEER_PORT_OFFSET;
+      return { node: i + 1, known, target: known + BEHIND_PROXY };
     }),
   );
 }

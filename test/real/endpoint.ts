@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { setImmediate } from 'node:timers/promises';
 import { connect as connectTls } from 'node:tls';
+import type { ClusterNode, Cluster as IoredisCluster } from 'ioredis';
 import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
 import type { Login, Profile } from './profile.ts';
 
@@ -26,7 +27,7 @@ export class Endpoint {
     return Object.assign(url, this.login);
   }
 
-  /** For `new Redis`, and for `redisOptions` of a `Cluster`. */
+  /** For `new Redis`. */
   get ioredis() {
     const { authority, login, port } = this;
     return { host, port, ...login, ...(authority && { tls: { ca: authority.pem } }) };
@@ -78,4 +79,25 @@ export class Endpoint {
     await setImmediate();
     return socket;
   }
+}
+
+type IoredisClusterOptions = NonNullable<ConstructorParameters<typeof IoredisCluster<'legacy'>>[1]>;
+
+/** The arguments of ioredis's `Cluster` for these nodes. */
+export function forIoredisCluster(
+  nodes: readonly Endpoint[],
+  options: IoredisClusterOptions = {},
+): [ClusterNode[], IoredisClusterOptions] {
+  const { host: _host, port: _port, ...access } = nodes[0]!.ioredis;
+  const all = { ...options, redisOptions: { ...access, ...options.redisOptions } };
+  return [nodes.map(({ port }) => ({ host, port })), all];
+}
+
+/** For node-redis's `createCluster`. */
+export function forNodeRedisCluster(nodes: readonly Endpoint[]) {
+  const { authority, login } = nodes[0]!;
+  return {
+    rootNodes: nodes.map(({ port }) => ({ socket: { host, port } })),
+    defaults: { ...login, ...(authority && { socket: { tls: true as const, ca: authority.pem } }) },
+  };
 }

@@ -1,30 +1,35 @@
-import { createConnection, createServer, type Server, type Socket } from 'node:net';
+import { once } from 'node:events';
+import {
+  type AddressInfo,
+  createConnection,
+  createServer,
+  type Server,
+  type Socket,
+} from 'node:net';
 import { resetSocket } from '../reset-socket.ts';
-import { missingFile } from '../tools.ts';
-import { localPortsTo } from './connections.ts';
+import type { Command } from './program.ts';
 
 /** A narrow link forwards this many ms of its bandwidth at a time. */
 const PACKET_MS = 20;
 
-/** As `missingTool`, for a test with a LinkProxy. */
-export const missingProxy = (): string | false => missingFile('/proc/self');
-
-/** Listens at one address for the peers of a node, and connects them to its real port. */
+/** The peer port of a node. */
 export interface ProxiedPort {
   /** The node's id in peer messages. */
   readonly node: number;
-  readonly listen: number;
+  /** The port that the other members know. Nothing listens there, so no link can bypass the proxy. */
+  readonly known: number;
+  /** The port at which the node listens. */
   readonly target: number;
 }
 
 /**
- * Connects the nodes of a cluster and can cut or narrow single links in either direction. It learns
- * the sender from the process that owns the socket, so TLS passes through unchanged. A cut closes nothing:
+ * Connects the nodes of a cluster and can cut or narrow single links in either direction. It reads
+ * no bytes, so TLS passes through unchanged: each link has its own port (dial-proxy.ts). A cut closes nothing:
  * bytes in flight are held and delivered after the link is restored, as TCP would retransmit them.
  */
 export class LinkProxy {
-  /** The process of each node that has started, by the node's id. */
-  readonly pids = new Map<number, number>();
+  /** By the dialing node: the port of each link, by the known port of its other end. */
+  private readonly routes = new Map<number, URLSearchParams>();
   private readonly servers: Server[] = [];
   private readonly streams = new Set<ProxiedStream>();
   /** The bytes per ms of impaired directions, by `from>to`; 0 for a cut. */
@@ -32,8 +37,19 @@ export class LinkProxy {
 
   static async listen(ports: readonly ProxiedPort[]): Promise<LinkProxy> {
     const proxy = new LinkProxy();
-    await Promise.all(ports.map((port) => proxy.serve(port)));
+    for (const from of ports) {
+      const routes = new URLSearchParams();
+      proxy.routes.set(from.node, routes);
+      for (const to of ports.filter((port) => port !== from))
+        routes.set(`${to.known}`, `${await proxy.serve(from.node, to)}`);
+    }
     return proxy;
+  }
+
+  /** Changes the command of a node, which must begin with Node.js, so that it uses this proxy. */
+  around(node: number, [program, ...args]: Command): Command {
+    const module = new URL(`dial-proxy.js?${this.routes.get(node)}`, import.meta.url);
+    return [program, `--import=${module}`, ...args];
   }
 
   /** Cuts both directions between two nodes. */
@@ -69,32 +85,16 @@ export class LinkProxy {
     for (const stream of this.streams) stream.destroy();
   }
 
-  private serve({ node, listen, target }: ProxiedPort): Promise<void> {
+  /** @returns the port of the link */
+  private async serve(from: number, { node, target }: ProxiedPort): Promise<number> {
     const server = createServer((socket) => {
-      const from = this.senderOf(socket, listen);
-      if (from === null) return void socket.destroy();
       const stream = new ProxiedStream(socket, from, node, target, this.rates);
       this.streams.add(stream);
       stream.onGone = () => this.streams.delete(stream);
     });
     this.servers.push(server);
-    return new Promise((resolve, reject) => {
-      server.on('error', reject);
-      server.listen(listen, '127.0.0.1', resolve);
-    });
-  }
-
-  /** Null if the sender has already closed the connection. */
-  private senderOf({ remotePort }: Socket, port: number): number | null {
-    for (const [node, pid] of this.pids) {
-      try {
-        if (localPortsTo(pid, port).includes(remotePort!)) return node;
-      } catch (error) {
-        // The node has ended.
-        if (!/^(ENOENT|ESRCH|EACCES)$/.test((error as NodeJS.ErrnoException).code!)) throw error;
-      }
-    }
-    return null;
+    await once(server.listen(0, '127.0.0.1'), 'listening');
+    return (server.address() as AddressInfo).port;
   }
 
   private changed(): void {

@@ -1,7 +1,7 @@
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { ConnectOptions } from '../../src/api/client.ts';
+import type { ClientTls } from '../../src/api/client.ts';
 import {
   certificateFiles,
   createSecrets,
@@ -31,6 +31,8 @@ export interface Profile {
   readonly cliEnvironment: Readonly<Record<string, string>>;
   /** The authority of the nodes' certificates; null without TLS. */
   readonly authority: { readonly file: string; readonly pem: string } | null;
+  /** The nodes' certificate and key, as PEM; null without TLS. */
+  readonly identity: { readonly cert: Buffer; readonly key: Buffer } | null;
   /** Null if clients don't log in. */
   readonly logins: Readonly<Record<User, Login>> | null;
   /** The commands that `admin` sends to a new cluster. */
@@ -44,13 +46,14 @@ export const PLAIN: Profile = {
   cliFlags: [],
   cliEnvironment: {},
   authority: null,
+  identity: null,
   logins: null,
   setup: [],
 };
 
 /** As in docs/operating/production.md. */
 export const APP_RULES = 'allkeys allchannels +@all -@admin -@dangerous +info +keys +client|list';
-export const MEMORY_LIMIT = '2560mb';
+const MEMORY_LIMIT = '2560mb';
 
 const LOGINS = {
   admin: { username: 'admin', password: 'secret-of-admin' },
@@ -83,6 +86,7 @@ export function productionFor(hosts: readonly string[]): Profile {
       DKVS_PASSWORD_FILE: adminPassword,
     },
     authority: { file: authority.cert, pem: readFileSync(authority.cert, 'latin1') },
+    identity: { cert: readFileSync(node.cert), key: readFileSync(node.key) },
     logins: LOGINS,
     setup: [['ACL', 'SETUSER', 'app', 'on', `>${LOGINS.app.password}`, ...APP_RULES.split(' ')]],
   };
@@ -96,8 +100,14 @@ let onLoopback: Profile | undefined;
  */
 export const production = (): Profile => (onLoopback ??= productionFor(LOCAL_HOSTS));
 
+export interface LibraryOptions {
+  readonly tls?: ClientTls;
+  readonly user?: string;
+  readonly password?: string;
+}
+
 /** For `connect` of the client library. */
-export function libraryOptions({ authority, logins }: Profile, user: User): ConnectOptions {
+export function libraryOptions({ authority, logins }: Profile, user: User): LibraryOptions {
   return {
     ...(authority && { tls: { ca: authority.pem } }),
     ...(logins && { user, password: logins[user].password }),

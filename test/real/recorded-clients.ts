@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { type Client, connect } from '../../src/api/client.ts';
+import type { Client, ConnectOptions } from '../../src/api/client.ts';
 import { UnavailableError, UnknownOutcomeError } from '../../src/client/errors.ts';
 import type { Operation } from '../../src/sim/linearizability/history.ts';
 import { keyspace } from '../../src/sim/linearizability/keyspace-model.ts';
@@ -36,9 +36,9 @@ export class RecordedClients {
   /** Numbers the invocations and replies of all clients in their order. */
   private now = 0;
 
-  constructor(nodes: readonly string[], count: number) {
+  constructor(connect: (options: ConnectOptions) => Client, count: number) {
     this.clients = Array.from({ length: count }, (_, i) =>
-      connect(nodes, { deadlineMs: DEADLINE_MS, exactlyOnce: i % 2 === 0 }),
+      connect({ deadlineMs: DEADLINE_MS, exactlyOnce: i % 2 === 0 }),
     );
   }
 

@@ -37,8 +37,6 @@ async function offline(...argv: string[]): Promise<string> {
   return io.stdout.text;
 }
 
-const connectTo = (cluster: Cluster): string => `--connect=${cluster.addresses.join(',')}`;
-
 /** Sets keys, one at a time, and remembers the acknowledged ones. */
 class Writer {
   readonly acknowledged = new Map<string, string>();
@@ -113,7 +111,7 @@ describe('a backup of a running cluster', () => {
           () => 'some writes',
         );
         for (const writer of writers) for (const pair of writer.acknowledged) before.set(...pair);
-        facts = JSON.parse(await dkvs('backup', file, '--json', connectTo(cluster)));
+        facts = JSON.parse(await dkvs('backup', file, '--json', ...cluster.cliFlags));
         assert.notEqual(facts.node, await cluster.leader(), 'the leader is not burdened');
         await cluster.client.command(['SET', 'late', 'x']);
         for (const writer of writers) await writer.stop();
@@ -201,10 +199,10 @@ describe('a backup of a running cluster', () => {
         const odd = Uint8Array.of(0xff, 0, 10);
         await client.command(['SET', odd, odd]);
         await client.command(['SET', 'a', 'old']);
-        await dkvs('export', file, connectTo(cluster));
+        await dkvs('export', file, ...cluster.cliFlags);
         await client.command(['DEL', odd]);
         await client.command(['SET', 'a', 'new']);
-        const kept = await dkvs('import', file, '--nx', '--json', connectTo(cluster));
+        const kept = await dkvs('import', file, '--nx', '--json', ...cluster.cliFlags);
         assert.deepEqual(JSON.parse(kept), {
           set: 1,
           kept: 2,
@@ -216,7 +214,7 @@ describe('a backup of a running cluster', () => {
         assert.equal(await stored(client, 'a'), 'new');
         const restored = await client.command(['GET', odd]);
         assert.deepEqual(restored.kind === 'bulk' && [...restored.bytes], [...odd]);
-        await dkvs('import', file, connectTo(cluster));
+        await dkvs('import', file, ...cluster.cliFlags);
         assert.equal(await stored(client, 'a'), 'old');
         // All members are killed, so the export reads their data directories.
         await cluster.killAll();
@@ -243,7 +241,7 @@ for (const level of ['index', 'stale']) {
       await cluster.ask('n1', 'BACKUP', 'BEGIN');
       await cluster.client.command(['SET', 'later', 'yes']);
       const io = new FakeIo();
-      const options = ['--json', '--timeout=60s', `--connect=${cluster.address('n1')}`];
+      const options = ['--json', '--timeout=60s', ...cluster.cliFlags];
       assert.equal(await main(['backup', join(cluster.directory, 'backup'), ...options], io), 0);
       assert.equal(JSON.parse(io.stdout.text).keys, 2);
     });

@@ -24,7 +24,7 @@ class Person {
         ...process.env,
         NO_COLOR: '1',
         TERM: 'xterm',
-        DKVS_CONNECT: cluster.addresses.join(','),
+        ...cluster.environment,
         DKVS_HISTORY_FILE: historyFile,
         // The last command of the test waits for all of this time.
         DKVS_TIMEOUT: '8s',

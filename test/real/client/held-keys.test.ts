@@ -9,9 +9,9 @@ const TTL_MS = 10_000;
 
 it('10,000 held keys of one client survive a failover, and go with end()', () =>
   withCluster(USUAL_TIMING, async (cluster) => {
-    const nodes = cluster.names.map((name) => cluster.address(name));
-    await using db = connect(nodes, { timeout: '1m' });
-    await using other = connect(nodes, { timeout: '1m' });
+    const open = () => connect(cluster.addresses, { ...cluster.libraryOptions(), timeout: '1m' });
+    await using db = open();
+    await using other = open();
     const countKeys = async () => (await other.call<string[]>('KEYS', 'instance:*')).length;
     const problems: string[] = [];
     const options = { ttl: TTL_MS, onProblem: ({ message }: Error) => problems.push(message) };

@@ -151,7 +151,7 @@ db.close();
 describe('a program of a few lines', () => {
   it('holds a lock through a failover', () =>
     withCluster({}, async (cluster) => {
-      const env = { ...process.env, DKVS_CONNECT: cluster.addresses.join(',') };
+      const env = { ...process.env, ...cluster.environment };
       const command = [process.execPath, '--input-type=module', '--eval', HOLDER] as const;
       const holder = new Program(command, { env });
       await holder.prints(/held with token \d+/);
@@ -173,11 +173,10 @@ describe('a program of a few lines', () => {
 
 /** Starts a `dkvs lock` whose command reports itself, and then runs until it is stopped. */
 function contend(cluster: Cluster, file: string): { child: ChildProcess; exited: Promise<number> } {
-  const nodes = cluster.addresses.join(',');
   const child = spawn(
     DKVS[0],
     [
-      ...[DKVS[1], 'lock', 'job', `--ttl=${STEADY_TTL_MS}ms`, `--connect=${nodes}`, '--'],
+      ...[DKVS[1], 'lock', 'job', `--ttl=${STEADY_TTL_MS}ms`, ...cluster.cliFlags, '--'],
       ...['sh', '-c', 'echo "$PPID $$ $DKVS_LOCK_TOKEN" >> "$0"; exec sleep 60', file],
     ],
     { stdio: 'ignore' },

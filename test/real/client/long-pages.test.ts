@@ -18,7 +18,7 @@ async function countOf(items: AsyncIterable<unknown>): Promise<number> {
 it('the library shortens pages that are too long for a reply', (t) =>
   withCluster({ size: 1 }, async (cluster) => {
     await cluster.levelRaised();
-    const options = { timeout: PATIENCE_MS };
+    const options = { ...cluster.libraryOptions(), timeout: PATIENCE_MS };
     await using writer = current.connect(cluster.addresses, options);
     for (const [i, value] of VALUES.entries()) {
       await writer.map('map:').set(`${i}`, value);

@@ -19,7 +19,11 @@ describe('writes while the leader is killed', () => {
   it('end with their results, and each has one effect', async () => {
     await withCluster({}, async (cluster) => {
       const nodes = cluster.addresses;
-      const client = connect(nodes, { deadlineMs: 120_000, exactlyOnce: true });
+      const client = connect(nodes, {
+        ...cluster.libraryOptions(),
+        deadlineMs: 120_000,
+        exactlyOnce: true,
+      });
       const leader = await cluster.leader();
       const calls = [];
       for (let i = 0; i < INCREMENTS; i++) {
@@ -41,9 +45,8 @@ describe('writes while the leader is killed', () => {
 
   it('end with their results for the dkvs command, too', async () => {
     await withCluster({}, async (cluster) => {
-      const nodes = cluster.addresses.join(',');
       const [program, ...first] = DKVS;
-      const args = [...first, 'incr', 'n', '--timeout', '10s', '--connect', nodes];
+      const args = [...first, 'incr', 'n', '--timeout', '10s', ...cluster.cliFlags];
       const leader = await cluster.leader();
       const killed = sleep(300).then(() => cluster.kill(leader));
       const run = promisify(execFile);

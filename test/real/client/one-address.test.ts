@@ -85,7 +85,7 @@ it('a blocking pop leaves a leader that was stopped by a signal', (t) =>
   withCluster({}, async (cluster) => {
     await cluster.levelRaised();
     const leader = await cluster.leader();
-    const db = connect(cluster.address(leader), { timeout: '1m' });
+    const db = connect(cluster.address(leader), { ...cluster.libraryOptions(), timeout: '1m' });
     t.after(() => db.close());
     const popped = db.call('BLPOP', 'list', 0);
     await until(

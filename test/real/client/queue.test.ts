@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { connect } from '../../../src/api/index.ts';
 import { until } from '../../until.ts';
-import { withCluster } from '../cluster.ts';
+import { type Cluster, withCluster } from '../cluster.ts';
 import { Program } from '../program.ts';
 
 const JOBS = 1000;
@@ -10,12 +10,12 @@ const KILLS = 3;
 const LIBRARY = new URL('../../../src/api/index.js', import.meta.url).href;
 
 /** Every seventh job fails twice after its write. Each worker has its own idea of the date. */
-const workerSource = (nodes: readonly string[], skewMs: number) => `
+const workerSource = (cluster: Cluster, skewMs: number) => `
   import { setTimeout as sleep } from 'node:timers/promises';
   const realNow = Date.now;
   Date.now = () => realNow() + ${skewMs};
   const { connect } = await import(${JSON.stringify(LIBRARY)});
-  const db = connect(${JSON.stringify(nodes)});
+  const db = connect(${JSON.stringify(cluster.addresses)}, ${JSON.stringify(cluster.libraryOptions())});
   const queue = db.queue('jobs', { attempts: 1000, backoff: 20, lease: '3s' });
   queue.work(async (n, { attempt, tx }) => {
     tx.increment('counter');
@@ -26,11 +26,10 @@ const workerSource = (nodes: readonly string[], skewMs: number) => `
 
 it('each job is counted once, through kills of leaders and workers', () =>
   withCluster({}, async (cluster) => {
-    const nodes = cluster.names.map((name) => cluster.address(name));
-    const db = connect(nodes, { timeout: '2m' });
+    const db = connect(cluster.addresses, { ...cluster.libraryOptions(), timeout: '2m' });
     const queue = db.queue<number>('jobs');
     const startWorker = (i: number) => {
-      const source = workerSource(nodes, ((i % 3) - 1) * 86_400_000);
+      const source = workerSource(cluster, ((i % 3) - 1) * 86_400_000);
       return new Program([process.execPath, '--input-type=module', '--eval', source]);
     };
     const counted = async () => Number(await db.get('counter'));

@@ -2,18 +2,22 @@ import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync } from 'node:fs';
-import { connect, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { it, type TestContext } from 'node:test';
+import { connect } from '../../../src/api/client.ts';
 import { VERSION } from '../../../src/base/version.ts';
 import type { GatewayStatus } from '../../../src/protocol/status.ts';
-import { fetchWhole } from '../../fetch-whole.ts';
 import { commitOf } from '../../releases.ts';
 import { ask } from '../../server/gateway/gateway-rig.ts';
 import { missingTool } from '../../tools.ts';
 import { until } from '../../until.ts';
+import { defaultProfile } from '../default-profile.ts';
+import { Endpoint } from '../endpoint.ts';
+import { httpGet } from '../http-get.ts';
 import { reservePorts } from '../ports.ts';
+import { libraryOptions } from '../profile.ts';
 import { type Command, DKVS, PATIENT, Program } from '../program.ts';
 import { buildRelease, missingRelease } from '../upgrade-build.ts';
 import { startGateway } from './gateway-program.ts';
@@ -22,6 +26,7 @@ const RELEASE = commitOf('0.14');
 
 /** One node, a gateway, and one program at the gateway. */
 async function start(t: TestContext, nodeBuild: Command, gatewayBuild: Command) {
+  const profile = defaultProfile();
   const ports = await reservePorts();
   const programs: Program[] = [];
   const sockets: Socket[] = [];
@@ -33,7 +38,13 @@ async function start(t: TestContext, nodeBuild: Command, gatewayBuild: Command) 
   const [port, listen, http] = [1, 5, 6].map((i) => ports.first + i) as [number, number, number];
   const address = `127.0.0.1:${port}`;
   const data = mkdtempSync(join(tmpdir(), 'dkvs-visible-'));
-  const flags = ['--name=n1', `--cluster=n1=${address}`, `--data=${data}`, `--http=${http}`];
+  const flags = [
+    '--name=n1',
+    `--cluster=n1=${address}`,
+    `--data=${data}`,
+    `--http=${http}`,
+    ...profile.nodeFlags,
+  ];
   const serve = async (build: Command) => {
     const node = new Program([...build, 'serve', ...flags]);
     programs.push(node);
@@ -41,24 +52,30 @@ async function start(t: TestContext, nodeBuild: Command, gatewayBuild: Command) 
     return node;
   };
   const node = await serve(nodeBuild);
-  const gateway = await startGateway([address], listen, [], gatewayBuild);
+  const gateway = await startGateway([address], listen, profile.gatewayFlags, gatewayBuild);
   programs.push(gateway);
-  const dial = (to: number) => {
-    sockets.push(connect(to, '127.0.0.1').on('error', () => {}));
+  const dial = async (endpoint: Endpoint) => {
+    sockets.push((await endpoint.dial()).on('error', () => {}));
     return sockets.at(-1)!;
   };
-  const program = dial(listen);
+  const { authority, logins } = profile;
+  await using client = connect([address], {
+    ...libraryOptions(profile, 'admin'),
+    deadlineMs: 120_000,
+  });
+  for (const command of profile.setup) await client.command(command);
+  const program = await dial(new Endpoint(listen, null, logins?.app));
   assert.equal(await ask(program, 'INCR n'), ':1');
   const status = async (...more: readonly string[]) => {
     const words = ['status', `--connect=${address}`, `--timeout=${PATIENT.DKVS_TIMEOUT}`, ...more];
-    const run = new Program([...DKVS, ...words]);
+    const run = new Program([...DKVS, ...words, ...profile.cliFlags]);
     assert.equal(await run.ended(), 0, run.output);
     return run.stdout;
   };
   const gateways = async (): Promise<readonly GatewayStatus[] | null> =>
     JSON.parse(await status('--json')).gateways;
-  const metrics = async () => (await fetchWhole(`http://127.0.0.1:${http}/metrics`)).text;
-  const admin = () => dial(port);
+  const metrics = async () => (await httpGet(profile, http, '/metrics')).text;
+  const admin = () => dial(new Endpoint(port, authority, logins?.admin));
   return { admin, gateway, gateways, listen, metrics, node, program, serve, status };
 }
 
@@ -89,7 +106,7 @@ it('a gateway works with a node of 0.14, and is visible after its upgrade', {
   const own = `127.0.0.1:${program.localPort}`;
   assert.ok((await ask(program, 'CLIENT INFO')).includes(` addr=${own} `));
   const closed = once(program, 'close').catch(() => {});
-  assert.equal(await ask(rig.admin(), `CLIENT KILL ${own}`), '+OK');
+  assert.equal(await ask(await rig.admin(), `CLIENT KILL ${own}`), '+OK');
   await closed;
 
   await rig.gateway.end('SIGKILL');

@@ -37,7 +37,7 @@ test('a node keeps to a container below its setting; a replay stops there, and w
   await cluster.client.command(['DEL', 'k0']);
   assert.match(cluster.log('n1'), /may use 256 MiB, the limit of its cgroup, although .* 2560 MiB/);
   const historyIn = (cage: string) => {
-    const command: Command = [...dkvs, 'history', 'k0', `--connect=${cluster.address('n1')}`];
+    const command: Command = [...dkvs, 'history', 'k0', ...cluster.cliFlags];
     programs.push(new Program(cages.around(cage, command)));
     return programs.at(-1)!;
   };

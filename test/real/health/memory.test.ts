@@ -19,13 +19,14 @@ const WRITERS = 8;
 const runtime = RUNTIMES[0]!;
 const skip = runtime.skip || missingHosts();
 
-/** Three nodes with default settings, each under a limit as in a container. */
+/** Three nodes that each find their limit by themselves, as in a container. */
 async function cagedCluster(t: TestContext): Promise<Cluster> {
   const directory = mkdtempSync(join(tmpdir(), 'dkvs-memory-'));
   const real = realCgroups(['n1', 'n2', 'n3'], LIMIT_BYTES);
   t.diagnostic(real === null ? 'the cgroups are imitated' : 'the cgroups are real');
   const cages = real ?? imitatedCgroups(directory, LIMIT_BYTES);
   const cluster = await Cluster.create({
+    flags: () => ['--memory-limit=auto'],
     program: (name) => cages.around(name, [...runtime.node, DKVS[1]]),
   });
   t.after(async () => {

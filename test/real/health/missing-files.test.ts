@@ -13,9 +13,9 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { TRUST_MS } from '../../../src/host/lock/directory-lock.ts';
 import { acquireDirectoryLock } from '../../../src/host/lock.ts';
-import { fetchWhole } from '../../fetch-whole.ts';
 import { until } from '../../until.ts';
 import { withCluster } from '../cluster.ts';
+import { httpGet } from '../http-get.ts';
 import { reservePorts } from '../ports.ts';
 import { dkvsStatus, statusOf, untilProblem } from './reports.ts';
 
@@ -51,7 +51,7 @@ for (const [what, lose] of Object.entries(LOSSES)) {
       lose(cluster.dataDirectory('n1'));
       await untilProblem(cluster, 'n1', 'files-missing');
       assert.match((await cluster.ask('n1', 'SET', 'a', 'b')).text, /^CLUSTERDOWN/);
-      const health = (path: string) => fetchWhole(`http://127.0.0.1:${ports.first}/health/${path}`);
+      const health = (path: string) => httpGet(cluster.profile, ports.first, `/health/${path}`);
       const checks = await Promise.all(['live', 'ready', 'voter'].map(health));
       assert.deepEqual(
         checks.map(({ status }) => status),

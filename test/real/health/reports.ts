@@ -17,6 +17,6 @@ export async function untilProblem(cluster: Cluster, name: string, code: string,
 
 export async function dkvsStatus(cluster: Cluster, ...flags: readonly string[]) {
   const io = new FakeIo();
-  const args = ['status', `--connect=${cluster.addresses.join()}`, '--timeout=60s', ...flags];
+  const args = ['status', ...cluster.cliFlags, '--timeout=60s', ...flags];
   return { code: await main(args, io), out: io.stdout.text, err: io.stderr.text };
 }

@@ -1,5 +1,6 @@
 import { Cluster, type ClusterOptions, Redis, type RedisOptions } from 'ioredis';
 import { createClient, createCluster } from 'redis';
+import { type Endpoint, forIoredisCluster, forNodeRedisCluster } from '../endpoint.ts';
 
 /** A client of one library, with what these tests need. */
 export interface Driver {
@@ -23,7 +24,6 @@ export function closeDrivers(): void {
 }
 
 const HOST = '127.0.0.1';
-const url = (port: number): string => `redis://${HOST}:${port}`;
 /** Maps the address of a node to the port of a proxy in front of it. */
 export type PortMap = ReadonlyMap<number, number>;
 
@@ -33,12 +33,12 @@ type IoredisOptions = Pick<
   'autoResendUnfulfilledCommands' | 'commandTimeout' | 'maxRetriesPerRequest'
 >;
 
-export function ioredis(port: number, options: IoredisOptions = {}): Driver {
-  return ofIoredis('ioredis', new Redis(port, HOST, options));
+export function ioredis(at: Endpoint, options: IoredisOptions = {}): Driver {
+  return ofIoredis('ioredis', new Redis({ ...at.ioredis, ...options }));
 }
 
 export function ioredisCluster(
-  ports: readonly number[],
+  nodes: readonly Endpoint[],
   options: Partial<
     Pick<ClusterOptions, 'retryDelayOnFailover' | 'scaleReads' | 'slotsRefreshInterval'>
   > = {},
@@ -47,8 +47,9 @@ export function ioredisCluster(
   const natMap = Object.fromEntries(
     [...map].map(([from, to]) => [`${HOST}:${from}`, { host: HOST, port: to }]),
   );
-  const nodes = ports.map((port) => ({ host: HOST, port }));
-  const cluster = new Cluster(nodes, { ...options, ...(map.size === 0 ? {} : { natMap }) });
+  const cluster = new Cluster(
+    ...forIoredisCluster(nodes, { ...options, ...(map.size === 0 ? {} : { natMap }) }),
+  );
   return ofIoredis('ioredis Cluster', cluster);
 }
 
@@ -79,8 +80,8 @@ function ofIoredis(name: string, client: Redis | Cluster): Driver {
 type NodeRedisOptions = Parameters<typeof createClient>[0];
 type NodeRedisClusterOptions = Partial<Parameters<typeof createCluster>[0]>;
 
-export async function nodeRedis(port: number, options: NodeRedisOptions = {}): Promise<Driver> {
-  const client = createClient({ ...options, url: url(port) });
+export async function nodeRedis(at: Endpoint, options: NodeRedisOptions = {}): Promise<Driver> {
+  const client = createClient({ ...options, ...at.nodeRedis });
   client.on('error', () => {});
   closing.push(() => client.destroy());
   await client.connect();
@@ -99,15 +100,14 @@ export async function nodeRedis(port: number, options: NodeRedisOptions = {}): P
 }
 
 export async function nodeRedisCluster(
-  ports: readonly number[],
+  nodes: readonly Endpoint[],
   options: NodeRedisClusterOptions = {},
   map: PortMap = new Map(),
 ): Promise<Driver> {
   const nodeAddressMap = Object.fromEntries(
     [...map].map(([from, to]) => [`${HOST}:${from}`, { host: HOST, port: to }]),
   );
-  const rootNodes = ports.map((port) => ({ url: url(port) }));
-  const cluster = closableCluster({ ...options, rootNodes, nodeAddressMap });
+  const cluster = closableCluster({ ...options, ...forNodeRedisCluster(nodes), nodeAddressMap });
   cluster.on('error', () => {});
   closing.push(() => cluster.destroy());
   await cluster.connect();
@@ -133,7 +133,10 @@ export async function nodeRedisCluster(
 export function closableCluster(options: Parameters<typeof createCluster>[0]) {
   let isClosed = false;
   const reconnectStrategy = (retries: number) => !isClosed && Math.min(50 * 2 ** retries, 2000);
-  const defaults = { ...options.defaults, socket: { reconnectStrategy } };
+  const defaults = {
+    ...options.defaults,
+    socket: { ...options.defaults?.socket, reconnectStrategy },
+  };
   const cluster = createCluster({ ...options, defaults });
   const destroy = cluster.destroy.bind(cluster);
   cluster.destroy = () => {

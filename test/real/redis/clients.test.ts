@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { after, afterEach, before, describe, it } from 'node:test';
 import { PATIENCE_MS, sleep, until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
+import { Endpoint } from '../endpoint.ts';
 import {
   closeDrivers,
   type Driver,
@@ -105,15 +106,15 @@ async function verify(cluster: Cluster, workload: Workload): Promise<void> {
 
 describe('ioredis and node-redis', () => {
   let cluster: Cluster;
-  const portOf = (name: string) => cluster.member(name).port;
+  const at = (name: string) => cluster.atNode(name);
   before(async () => {
     cluster = await Cluster.start({ oneAddress: true });
   });
   after(() => cluster.close());
 
   it('start from any node as cluster clients', async () => {
-    for (const { name, port } of cluster.members) {
-      for (const driver of [ioredisCluster([port]), await nodeRedisCluster([port])]) {
+    for (const name of cluster.names) {
+      for (const driver of [ioredisCluster([at(name)]), await nodeRedisCluster([at(name)])]) {
         assert.equal(await driver.set(`from-${name}`, driver.name), 'OK');
         assert.equal(await driver.get(`from-${name}`), driver.name);
       }
@@ -121,10 +122,10 @@ describe('ioredis and node-redis', () => {
   });
 
   it('run a transaction as a whole, or nothing of it, also through the gateway', async () => {
-    const port = portOf(await cluster.leader());
-    const drivers = [ioredis(port), await nodeRedis(port)];
-    drivers.push(ioredisCluster([port]), await nodeRedisCluster([port]));
-    drivers.push(ioredis(cluster.standalonePort), await nodeRedis(cluster.standalonePort));
+    const node = at(await cluster.leader());
+    const drivers = [ioredis(node), await nodeRedis(node)];
+    drivers.push(ioredisCluster([node]), await nodeRedisCluster([node]));
+    drivers.push(ioredis(cluster.atGateway()), await nodeRedis(cluster.atGateway()));
     for (const [i, driver] of drivers.entries()) {
       const [count, text] = ['count', 'text'].map((name) => `{${i}}${name}`);
       const replies = await driver.transaction(
@@ -145,21 +146,21 @@ describe('ioredis and node-redis', () => {
     const leader = await cluster.leader();
     const [follower] = cluster.others(leader) as [string];
     for (const open of [ioredis, nodeRedis]) {
-      const driver = await open(portOf(leader));
+      const driver = await open(at(leader));
       assert.equal(await driver.set('plain', driver.name), 'OK');
       assert.equal(await driver.get('plain'), driver.name);
-      const lost = await open(portOf(follower));
+      const lost = await open(at(follower));
       await assert.rejects(lost.set('plain', 'x'), /MOVED \d+ 127\.0\.0\.1:\d+/);
     }
   });
 
   it('survive the death of the leader as cluster clients', async (t) => {
-    const ports = cluster.members.map((member) => member.port);
+    const nodes = cluster.atNodes();
     const workloads = [
       // With default settings, it starts from any node and retries pending commands itself.
-      new Workload(ioredisCluster(ports.slice(0, 1)), false),
+      new Workload(ioredisCluster(nodes.slice(0, 1)), false),
       // It remembers the leader and the other nodes, but the caller must retry pending commands.
-      new Workload(await nodeRedisCluster(ports, quickRefresh), true),
+      new Workload(await nodeRedisCluster(nodes, quickRefresh), true),
     ];
     for (const workload of workloads) workload.start();
     await Promise.all(workloads.map((workload) => workload.progress()));
@@ -183,40 +184,40 @@ describe('ioredis and node-redis', () => {
    */
   const lostAnswers: [
     name: string,
-    open: (port: number, map: PortMap) => Driver | Promise<Driver>,
+    open: (node: Endpoint, map: PortMap) => Driver | Promise<Driver>,
     heard: RegExp,
     count: string,
   ][] = [
-    ['ioredis, as it is', (port) => ioredis(port), /^2$/, '2'],
+    ['ioredis, as it is', (node) => ioredis(node), /^2$/, '2'],
     [
       'ioredis, autoResendUnfulfilledCommands: false',
-      (port) => ioredis(port, { autoResendUnfulfilledCommands: false }),
+      (node) => ioredis(node, { autoResendUnfulfilledCommands: false }),
       /^nothing, ever$/,
       '1',
     ],
     [
       'ioredis, autoResendUnfulfilledCommands: false, commandTimeout: 500',
-      (port) => ioredis(port, { autoResendUnfulfilledCommands: false, commandTimeout: 500 }),
+      (node) => ioredis(node, { autoResendUnfulfilledCommands: false, commandTimeout: 500 }),
       /^Error: Command timed out$/,
       '1',
     ],
     [
       'ioredis, maxRetriesPerRequest: 0',
-      (port) => ioredis(port, { maxRetriesPerRequest: 0 }),
+      (node) => ioredis(node, { maxRetriesPerRequest: 0 }),
       /^MaxRetriesPerRequestError: /,
       '1',
     ],
-    ['ioredis Cluster, as it is', (port, map) => ioredisCluster([port], {}, map), /^2$/, '2'],
+    ['ioredis Cluster, as it is', (node, map) => ioredisCluster([node], {}, map), /^2$/, '2'],
     [
       'ioredis Cluster, retryDelayOnFailover: 0',
-      (port, map) => ioredisCluster([port], { retryDelayOnFailover: 0 }, map),
+      (node, map) => ioredisCluster([node], { retryDelayOnFailover: 0 }, map),
       /^Error: Connection is closed\.$/,
       '1',
     ],
-    ['node-redis, as it is', (port) => nodeRedis(port), /Socket closed unexpectedly/, '1'],
+    ['node-redis, as it is', (node) => nodeRedis(node), /Socket closed unexpectedly/, '1'],
     [
       'node-redis cluster, as it is',
-      (port, map) => nodeRedisCluster([port], {}, map),
+      (node, map) => nodeRedisCluster([node], {}, map),
       /Socket closed unexpectedly/,
       '1',
     ],
@@ -232,10 +233,14 @@ describe('ioredis and node-redis', () => {
     const times = count === '1' ? 'once' : 'twice';
     it(`an answer to ${command} is lost: ${name}: counted ${times}`, async () => {
       const leader = await cluster.leader();
-      const tap = await Tap.open(portOf(leader));
+      const { authority, login, port } = at(leader);
+      const tap = await Tap.open(port, cluster.profile);
       const key = `${command} ${name}`.replaceAll(/\W/g, '-');
       try {
-        const driver = await open(tap.port, new Map([[portOf(leader), tap.port]]));
+        const driver = await open(
+          new Endpoint(tap.port, authority, login),
+          new Map([[port, tap.port]]),
+        );
         // With a `commandTimeout`, this read fails if the node is held up.
         assert.equal(await retried(() => driver.get(key), []), null);
         tap.loseAnswerTo(key);
@@ -259,7 +264,7 @@ describe('ioredis and node-redis', () => {
   }
 });
 
-function testPlainClients({ isGateway, options, portOf }: Entrance): void {
+function testPlainClients({ isGateway, options, endpointOf }: Entrance): void {
   let cluster: Cluster;
   before(async () => {
     cluster = await Cluster.start({ ...options, flags: () => ['--follower=proxy'] });
@@ -268,7 +273,7 @@ function testPlainClients({ isGateway, options, portOf }: Entrance): void {
 
   it('survive the death of the leader; only a follower may report pending writes as unknown', async (t) => {
     const victim = await cluster.leader();
-    const [a, b] = cluster.others(victim).map((name) => portOf(cluster, name));
+    const [a, b] = cluster.others(victim).map((name) => endpointOf(cluster, name));
     const workloads = [new Workload(ioredis(a!), true), new Workload(await nodeRedis(b!), true)];
     const counters = [ioredis(b!), await nodeRedis(a!)].map((driver) => new Counter(driver));
     for (const each of [...workloads, ...counters]) each.start();

@@ -1,6 +1,8 @@
 import { Front } from '../../gateway/generated/front.ts';
 import { type SimClient, World } from '../../replica/world.ts';
 import type { Cluster, ClusterOptions } from '../cluster.ts';
+import type { Endpoint } from '../endpoint.ts';
+import type { User } from '../profile.ts';
 
 /** A way for a plain Redis client to reach a cluster. */
 export interface Entrance {
@@ -9,8 +11,8 @@ export interface Entrance {
   readonly isGateway: boolean;
   /** The cluster must start with these options. */
   readonly options: ClusterOptions;
-  /** The port for a client that would otherwise connect to this node. */
-  portOf(cluster: Cluster, node: string): number;
+  /** For a client that would otherwise connect to this node. */
+  endpointOf(cluster: Cluster, node: string, user?: User): Endpoint;
   /** Starts a cluster in memory instead of a real one. */
   simulate(seed: number): { readonly world: World; connect(): SimClient };
 }
@@ -21,7 +23,7 @@ export const ENTRANCES: readonly Entrance[] = [
     title: 'at a node',
     isGateway: false,
     options: {},
-    portOf: (cluster, node) => cluster.member(node).port,
+    endpointOf: (cluster, node, user) => cluster.atNode(node, user),
     simulate(seed) {
       const world = new World(seed, 1);
       world.startAll();
@@ -34,7 +36,7 @@ export const ENTRANCES: readonly Entrance[] = [
     title: 'through the gateway',
     isGateway: true,
     options: { oneAddress: true },
-    portOf: (cluster) => cluster.standalonePort,
+    endpointOf: (cluster, _, user) => cluster.atGateway(user),
     simulate() {
       const world = new Front('gateway');
       return { world, connect: () => world.connect() };

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { type ChildProcess, spawn } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
-import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { missingTool } from '../../tools.ts';
 import { PATIENCE_MS, untilWhile } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
+import { Endpoint } from '../endpoint.ts';
 import { type PortBlock, reservePorts } from '../ports.ts';
 import { ENTRANCES, type Entrance } from './entrances.ts';
 import { hostileBytes, refusedAlone, stricter } from './hostile-bytes.ts';
@@ -22,10 +22,10 @@ const PROBE = 'ECHO that-was-all\r\n';
 const PROBED = '$12\r\nthat-was-all\r\n';
 
 /** Sends the bytes and the probe. @returns the replies before that of the probe. */
-function exchange(port: number, bytes: string): Promise<Heard> {
-  return new Promise((resolve, reject) => {
+async function exchange(at: Endpoint, bytes: string): Promise<Heard> {
+  const socket = await at.dial();
+  return await new Promise((resolve, reject) => {
     let text = '';
-    const socket = connect({ port, host: '127.0.0.1' });
     const end = (isClosed: boolean) => {
       socket.destroy();
       resolve({ text: isClosed ? text : text.slice(0, -PROBED.length), isClosed });
@@ -50,10 +50,10 @@ function exchange(port: number, bytes: string): Promise<Heard> {
 
 function testInvalidInput(entrance: Entrance): void {
   let cluster: Cluster;
-  let dkvsPort: number;
+  let dkvs: Endpoint;
   before(async () => {
     cluster = await Cluster.start(entrance.options);
-    dkvsPort = entrance.portOf(cluster, await cluster.leader());
+    dkvs = entrance.endpointOf(cluster, await cluster.leader());
   });
   after(() => cluster.close());
 
@@ -66,7 +66,7 @@ function testInvalidInput(entrance: Entrance): void {
       directory = mkdtempSync(join(tmpdir(), 'dkvs-redis-'));
       const args = ['--port', `${ports.first}`, '--bind', '127.0.0.1', '--save', ''];
       redis = spawn('redis-server', [...args, '--dir', directory], { stdio: 'ignore' });
-      const isUp = () => exchange(ports.first, '').then(Boolean, () => null);
+      const isUp = () => exchange(new Endpoint(ports.first), '').then(Boolean, () => null);
       await untilWhile(new Promise((ended) => redis.on('exit', ended)), isUp, () => 'redis-server');
     });
     after(() => {
@@ -78,8 +78,8 @@ function testInvalidInput(entrance: Entrance): void {
     for (const [name, bytes] of hostileBytes) {
       it(name, async () => {
         const [theirs, ours] = await Promise.all([
-          exchange(ports.first, bytes),
-          exchange(dkvsPort, bytes),
+          exchange(new Endpoint(ports.first), bytes),
+          exchange(dkvs, bytes),
         ]);
         assert.deepEqual(ours, theirs);
       });
@@ -88,13 +88,13 @@ function testInvalidInput(entrance: Entrance): void {
 
   for (const [name, bytes, text] of stricter) {
     it(`is rejected although Redis accepts it: ${name}`, async () => {
-      assert.deepEqual(await exchange(dkvsPort, bytes), { text, isClosed: true });
+      assert.deepEqual(await exchange(dkvs, bytes), { text, isClosed: true });
     });
   }
 
   for (const [name, bytes, text] of refusedAlone) {
     it(`is rejected on a connection that stays open: ${name}`, async () => {
-      assert.deepEqual(await exchange(dkvsPort, bytes), { text, isClosed: false });
+      assert.deepEqual(await exchange(dkvs, bytes), { text, isClosed: false });
     });
   }
 }

@@ -5,6 +5,7 @@ import { describe, it } from 'node:test';
 import { ROOT } from '../../structure/sources.ts';
 import { mayMiss } from '../../tools.ts';
 import { Cluster } from '../cluster.ts';
+import type { Endpoint } from '../endpoint.ts';
 import { DKVS, Program } from '../program.ts';
 import { ENTRANCES, type Entrance } from './entrances.ts';
 
@@ -14,11 +15,11 @@ const skip =
   !existsSync(join(cwd, 'node_modules', 'bullmq')) &&
   mayMiss('bullmq', 'npm run packages -- --install was not run');
 
-const preamble = (port: number) => `
+const preamble = (at: Endpoint) => `
   import assert from 'node:assert/strict';
   import { FlowProducer, Queue, Worker } from 'bullmq';
   import Redis from 'ioredis';
-  const connection = { host: '127.0.0.1', port: ${port} };
+  const connection = ${JSON.stringify(at.ioredis)};
   const redis = new Redis(connection);
   const queue = new Queue('q', { connection });
   /** Runs a worker until it has completed this many jobs. */
@@ -40,7 +41,7 @@ async function runWithNode(entrance: Entrance, source: string): Promise<void> {
   let program: Program | null = null;
   try {
     await cluster.levelRaised();
-    const whole = `${preamble(entrance.portOf(cluster, 'n1'))} ${source} process.exit(0);`;
+    const whole = `${preamble(entrance.endpointOf(cluster, 'n1', 'admin'))} ${source} process.exit(0);`;
     program = new Program([node, '--input-type=module', '-e', whole], { cwd });
     assert.equal(await program.ended(), 0);
   } finally {

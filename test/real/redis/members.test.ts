@@ -16,11 +16,11 @@ describe('a client of Redis Cluster', () => {
       await machines.join('n2');
       await machines.join('n3');
       await areVoters(machines, 'n1,n2,n3');
-      const ports = machines.addresses.map((address) => Number(address.split(':')[1]));
+      const { endpoints } = machines;
       const drivers = [
-        ioredisCluster(ports, { slotsRefreshInterval: REFRESH_MS }),
+        ioredisCluster(endpoints, { slotsRefreshInterval: REFRESH_MS }),
         // docs/from-redis/other-modes.md recommends it.
-        await nodeRedisCluster(ports, { topologyRefreshOnReconnectionAttemptStrategy: 50 }),
+        await nodeRedisCluster(endpoints, { topologyRefreshOnReconnectionAttemptStrategy: 50 }),
       ];
       const work = (round: string) => Promise.all(drivers.map((driver) => writes(driver, round)));
       await work('the first members');

@@ -15,6 +15,7 @@ import Leader from 'redis-leader';
 import { fetchWhole } from '../../fetch-whole.ts';
 import { until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
+import { forIoredisCluster, forNodeRedisCluster } from '../endpoint.ts';
 import { closableCluster } from './client-drivers.ts';
 import { ENTRANCES, type Entrance } from './entrances.ts';
 
@@ -32,20 +33,22 @@ function testPackages(entrance: Entrance): void {
 
   before(async () => {
     cluster = await Cluster.start({ ...entrance.options, flags: () => ['--follower=proxy'] });
-    const urls = cluster.members.map(({ port }) => `redis://127.0.0.1:${port}`);
+    const nodes = cluster.atNodes();
     // A plain client knows one node, which must survive the kill.
     const [follower] = cluster.others(await cluster.leader());
-    const url = `redis://127.0.0.1:${entrance.portOf(cluster, follower!)}`;
+    const at = entrance.endpointOf(cluster, follower!);
     const whole = () =>
       closableCluster({
-        rootNodes: urls.map((url) => ({ url })),
+        ...forNodeRedisCluster(nodes),
         topologyRefreshOnReconnectionAttemptStrategy: 50,
       });
     const ofNodeRedis = {
-      createClient: createClient({ url }),
+      createClient: createClient(at.nodeRedis),
       ...(entrance.isGateway ? {} : { createCluster: whole() }),
     };
-    const ioredis = entrance.isGateway ? new Redis(url) : new IoredisCluster(urls);
+    const ioredis = entrance.isGateway
+      ? new Redis(at.ioredis)
+      : new IoredisCluster(...forIoredisCluster(nodes));
     closing.push(() => ioredis.disconnect());
     clients.push(...Object.values(ofNodeRedis), ioredis);
     for (const client of clients) client.on('error', () => {});

@@ -44,7 +44,7 @@ describe('the recipes', {
     env = {
       ...process.env,
       PATH: directory + delimiter + process.env['PATH'],
-      DKVS_CONNECT: cluster.addresses.join(','),
+      ...cluster.environment,
     };
     const blocks = page('docs/building/recipes.md').blocks.map(({ lines }) => lines);
     for (const lines of blocks) {
@@ -155,7 +155,7 @@ describe('the recipes', {
       await own.close();
     });
     const begin = (name: string) => {
-      const options = { cwd: directory, env: { ...env, DKVS_CONNECT: own.addresses.join(',') } };
+      const options = { cwd: directory, env: { ...env, ...own.environment } };
       instances.set(name, new Program([process.execPath, 'instance.mjs', name, name], options));
     };
     const end = async (name: string, signal: NodeJS.Signals) => {
@@ -175,7 +175,7 @@ describe('the recipes', {
         },
         () => `the instances ${[...instances.keys()]}`,
       );
-    await using db = connect(own.addresses, { timeout: '2m' });
+    await using db = connect(own.addresses, { ...own.libraryOptions(), timeout: '2m' });
     // A leader without a value, as an instance of 0.10 is.
     const older = await db.lock('scheduler', { ttl: '10m' });
     for (const name of ['a', 'b', 'c']) begin(name);
@@ -195,7 +195,7 @@ describe('the recipes', {
   });
 
   it('run a schedule by a cron expression', async (t) => {
-    const db = connect(cluster.addresses, { timeout: '2m' });
+    const db = connect(cluster.addresses, { ...cluster.libraryOptions(), timeout: '2m' });
     t.after(() => db.close());
     // The schedule last ran a week ago, so it makes up for that at once.
     await db.call('HSET', 'digest:schedule', 'done', Date.now() - 7 * 86_400_000);

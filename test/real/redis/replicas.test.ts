@@ -5,19 +5,20 @@ import { missingTool } from '../../tools.ts';
 import { sleep, until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
 import { commandsOf } from '../commands-of.ts';
+import type { Endpoint } from '../endpoint.ts';
 import { closeDrivers, type Driver, ioredisCluster, nodeRedisCluster } from './client-drivers.ts';
 
 /** Clients that send reads to followers, and whether they also send them to the leader. */
 const clients: readonly [
   name: string,
-  open: (ports: readonly number[]) => Driver | Promise<Driver>,
+  open: (nodes: readonly Endpoint[]) => Driver | Promise<Driver>,
   leaderReads: boolean,
 ][] = [
-  ['ioredis, scaleReads: slave', (ports) => ioredisCluster(ports, { scaleReads: 'slave' }), false],
-  ['ioredis, scaleReads: all', (ports) => ioredisCluster(ports, { scaleReads: 'all' }), true],
+  ['ioredis, scaleReads: slave', (nodes) => ioredisCluster(nodes, { scaleReads: 'slave' }), false],
+  ['ioredis, scaleReads: all', (nodes) => ioredisCluster(nodes, { scaleReads: 'all' }), true],
   [
     'node-redis, useReplicas',
-    (ports) => nodeRedisCluster(ports, { useReplicas: true, ...quickRefresh }),
+    (nodes) => nodeRedisCluster(nodes, { useReplicas: true, ...quickRefresh }),
     true,
   ],
 ];
@@ -30,7 +31,6 @@ afterEach(closeDrivers);
 
 describe('Redis clients that read from followers', () => {
   let cluster: Cluster;
-  const ports = () => cluster.members.map(({ port }) => port);
   before(async () => {
     cluster = await Cluster.start();
   });
@@ -38,7 +38,7 @@ describe('Redis clients that read from followers', () => {
 
   for (const [name, open, leaderReads] of clients) {
     it(`${name}: every follower answers, and sees every earlier write`, async () => {
-      const driver = await open(ports());
+      const driver = await open(cluster.atNodes());
       const leader = await cluster.leader();
       const counts = () => Promise.all(cluster.names.map((node) => commandsOf(cluster, node)));
       const earlier = await counts();
@@ -56,7 +56,7 @@ describe('Redis clients that read from followers', () => {
     });
 
     it(`${name}: no read is older than an earlier one while nodes die and start`, async () => {
-      const driver = await open(ports());
+      const driver = await open(cluster.atNodes());
       let written = 0;
       let reads = 0;
       let isOver = false;
@@ -113,9 +113,11 @@ describe('Redis clients that read from followers', () => {
   }, async () => {
     await cluster.client.command(['SET', 'greeting', 'hello']);
     const [follower] = cluster.others(await cluster.leader());
-    const port = String(cluster.member(follower!).port);
     const input = 'GET greeting\nREADONLY\nGET greeting\nSET greeting x\nREADWRITE\nGET greeting\n';
-    const output = execFileSync('redis-cli', ['-p', port], { input, encoding: 'utf8' });
+    const output = execFileSync('redis-cli', cluster.atNode(follower!).redisCli, {
+      input,
+      encoding: 'utf8',
+    });
     const lines = output.split('\n').filter((line) => line !== '');
     const moved = /^MOVED \d+ 127\.0\.0\.1:\d+$/;
     assert.equal(lines.length, 6, output);

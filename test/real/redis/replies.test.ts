@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { connect } from 'node:net';
 import { after, describe, it } from 'node:test';
 import { parseDecimal } from '../../../src/base/decimal.ts';
 import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
@@ -218,7 +217,7 @@ describe('the replies of DKVS and Redis', () => {
     after(() => cluster.close());
     await cluster.start('n1');
     await cluster.levelRaised();
-    const link = new RawLink(connect(cluster.member('n1').port, '127.0.0.1'));
+    const link = new RawLink(await cluster.atNode('n1', 'admin').dial());
     const generator = new CommandGenerator(firstSeed);
     const node = new InProcess(FEATURE_LEVEL);
     for (let asked = 0; asked < LIVE_COUNT; asked += BATCH) {

@@ -1,16 +1,17 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { withCluster } from '../cluster.ts';
+import type { Endpoint } from '../endpoint.ts';
 import { DKVS, Program } from '../program.ts';
 import { ENTRANCES, type Entrance } from './entrances.ts';
 import { missingPackage, PYTHON } from './sentinel/programs.ts';
 
 const skip = missingPackage('python3-rq');
 
-const preamble = (port: number) => `
+const preamble = ({ authority, url }: Endpoint) => `
 from redis import Redis
 from rq import Queue, SimpleWorker
-redis = Redis('127.0.0.1', ${port})
+redis = Redis.from_url('${url}'${authority ? `, ssl_ca_certs=${JSON.stringify(authority.file)}` : ''})
 queue = Queue(connection=redis)
 
 def enqueue_many(count, **options):
@@ -43,8 +44,8 @@ function runProgram(entrance: Entrance, source: string, ...flags: string[]): Pro
   };
   return withCluster(options, async (cluster) => {
     const leader = await cluster.leader();
-    const port = entrance.portOf(cluster, cluster.others(leader)[0]!);
-    const program = new Program([PYTHON, '-c', preamble(port) + source]);
+    const at = entrance.endpointOf(cluster, cluster.others(leader)[0]!);
+    const program = new Program([PYTHON, '-c', preamble(at) + source]);
     try {
       assert.equal(await program.ended(), 0);
     } finally {

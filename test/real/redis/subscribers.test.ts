@@ -4,6 +4,7 @@ import { Cluster as IoredisCluster, Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { sleep, until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
+import { forIoredisCluster, forNodeRedisCluster } from '../endpoint.ts';
 import { DKVS, Program } from '../program.ts';
 import { closableCluster } from './client-drivers.ts';
 
@@ -52,8 +53,7 @@ describe('subscribers', () => {
   after(() => cluster.close());
 
   const publish = async (text: string) => {
-    const leader = cluster.member(await cluster.leader());
-    const client = new Redis(leader.port, leader.host);
+    const client = new Redis(cluster.atNode(await cluster.leader()).ioredis);
     client.on('error', () => {});
     await client.publish(CHANNEL, text);
     client.disconnect();
@@ -61,23 +61,29 @@ describe('subscribers', () => {
 
   it('of ioredis, node-redis and dkvs get messages at any node and through the gateway, also after a restart', async () => {
     const follower = cluster.others(await cluster.leader())[0]!;
-    const { host, port } = cluster.member(follower);
-    const nodes = cluster.members.map((member) => ({ host: member.host, port: member.port }));
-    const url = `redis://${host}:${port}`;
-    const gateway = `redis://${host}:${cluster.standalonePort}`;
-    const rootNodes = nodes.map((node) => ({ url: `redis://${node.host}:${node.port}` }));
+    const [node, nodes, gateway] = [
+      cluster.atNode(follower),
+      cluster.atNodes(),
+      cluster.atGateway(),
+    ];
     const listeners = [
-      await ofIoredis('ioredis', new Redis(port, host)),
-      await ofIoredis('ioredis Cluster', new IoredisCluster(nodes)),
-      await ofNodeRedis('node-redis', createClient({ url })),
-      await ofNodeRedis('node-redis with RESP3', createClient({ url, RESP: 3 })),
-      await ofNodeRedis('node-redis cluster', closableCluster({ rootNodes })),
-      await ofIoredis('ioredis at the gateway', new Redis(gateway)),
-      await ofNodeRedis('RESP2 at the gateway', createClient({ url: gateway, RESP: 2 })),
-      await ofNodeRedis('RESP3 at the gateway', createClient({ url: gateway, RESP: 3 })),
+      await ofIoredis('ioredis', new Redis(node.ioredis)),
+      await ofIoredis('ioredis Cluster', new IoredisCluster(...forIoredisCluster(nodes))),
+      await ofNodeRedis('node-redis', createClient(node.nodeRedis)),
+      await ofNodeRedis('node-redis with RESP3', createClient({ ...node.nodeRedis, RESP: 3 })),
+      await ofNodeRedis('node-redis cluster', closableCluster(forNodeRedisCluster(nodes))),
+      await ofIoredis('ioredis at the gateway', new Redis(gateway.ioredis)),
+      await ofNodeRedis('RESP2 at the gateway', createClient({ ...gateway.nodeRedis, RESP: 2 })),
+      await ofNodeRedis('RESP3 at the gateway', createClient({ ...gateway.nodeRedis, RESP: 3 })),
     ];
     const [program, ...first] = DKVS;
-    const args = ['subscribe', CHANNEL, '--connect', `${host}:${port}`];
+    const args = [
+      'subscribe',
+      CHANNEL,
+      '--connect',
+      cluster.address(follower),
+      ...cluster.profile.cliFlags,
+    ];
     const dkvs = new Program([program, ...first, ...args]);
     await until(
       async () => {
@@ -123,8 +129,7 @@ describe('subscribers', () => {
   });
 
   it('get the messages of SPUBLISH from a cluster client', async () => {
-    const rootNodes = cluster.members.map(({ host, port }) => ({ url: `redis://${host}:${port}` }));
-    const client = closableCluster({ rootNodes });
+    const client = closableCluster(forNodeRedisCluster(cluster.atNodes()));
     client.on('error', () => {});
     await client.connect();
     const heard: string[] = [];

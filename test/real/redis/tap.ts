@@ -1,4 +1,7 @@
-import { createConnection, createServer, type Server, type Socket } from 'node:net';
+import { createServer, type Server, type Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
+import { Endpoint } from '../endpoint.ts';
+import { PLAIN, type Profile } from '../profile.ts';
 
 /**
  * A proxy between a client and a node that can lose a reply: the node applies the command, and the
@@ -15,19 +18,37 @@ export class Tap {
   private readonly sockets: Set<Socket>;
   private awaited: string | null = null;
 
-  static async open(target: number): Promise<Tap> {
+  /** With TLS, it shows the nodes' own certificate, because it must read the commands. */
+  static async open(target: number, profile: Profile = PLAIN): Promise<Tap> {
     const sockets = new Set<Socket>();
     const server = createServer();
     await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
     const address = server.address();
-    return new Tap(server, sockets, target, typeof address === 'object' ? address!.port : 0);
+    return new Tap(
+      server,
+      sockets,
+      target,
+      typeof address === 'object' ? address!.port : 0,
+      profile,
+    );
   }
 
-  private constructor(server: Server, sockets: Set<Socket>, target: number, port: number) {
+  private constructor(
+    server: Server,
+    sockets: Set<Socket>,
+    target: number,
+    port: number,
+    { authority, identity }: Profile,
+  ) {
     this.server = server;
     this.sockets = sockets;
     this.port = port;
-    server.on('connection', (client) => this.join(client, createConnection(target, '127.0.0.1')));
+    server.on('connection', (client) =>
+      this.join(
+        identity ? new TLSSocket(client, { isServer: true, ...identity }) : client,
+        new Endpoint(target, authority).open(),
+      ),
+    );
   }
 
   /** Loses the reply to the next command that contains this text, and the connection. */

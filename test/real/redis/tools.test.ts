@@ -6,6 +6,7 @@ import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { missingTool } from '../../tools.ts';
 import { until } from '../../until.ts';
 import { Cluster, USUAL_TIMING, withCluster } from '../cluster.ts';
+import type { Endpoint } from '../endpoint.ts';
 import { Program } from '../program.ts';
 import { ENTRANCES, type Entrance } from './entrances.ts';
 
@@ -19,11 +20,10 @@ describe('the tools of Redis', { skip }, () => {
   });
   after(() => cluster.close());
 
-  const redisCli = (name: string, ...args: string[]) =>
-    redisCliAt(cluster.member(name).port, ...args);
+  const redisCli = (name: string, ...args: string[]) => redisCliAt(cluster.atNode(name), ...args);
 
-  async function redisCliAt(port: number, ...args: string[]): Promise<string> {
-    const { stdout } = await run('redis-cli', ['-h', '127.0.0.1', '-p', String(port), ...args]);
+  async function redisCliAt(at: Endpoint, ...args: string[]): Promise<string> {
+    const { stdout } = await run('redis-cli', [...at.redisCli, ...args]);
     return stdout.trimEnd();
   }
 
@@ -39,13 +39,13 @@ describe('the tools of Redis', { skip }, () => {
     assert.match(await redisCli(leader, 'NONSENSE'), /^ERR unknown command/);
   });
 
-  for (const { options, portOf, title } of ENTRANCES) {
+  for (const { endpointOf, options, title } of ENTRANCES) {
     it(`redis-cli uses RESP3 with -3 and gets its hints from COMMAND DOCS, ${title}`, async () => {
-      const port = portOf(cluster, await cluster.leader());
-      assert.equal(await redisCliAt(port, '-3', 'CONFIG', 'GET', 'appendonly'), 'appendonly yes');
-      assert.match(await redisCliAt(port, '-3', 'INFO', 'raft'), /^# Raft\r\nraft_name:/);
-      assert.equal(await redisCliAt(port, 'WAIT', '2', '5000'), '2');
-      const shell = run('redis-cli', ['-p', String(port)], {
+      const at = endpointOf(cluster, await cluster.leader(), 'admin');
+      assert.equal(await redisCliAt(at, '-3', 'CONFIG', 'GET', 'appendonly'), 'appendonly yes');
+      assert.match(await redisCliAt(at, '-3', 'INFO', 'raft'), /^# Raft\r\nraft_name:/);
+      assert.equal(await redisCliAt(at, 'WAIT', '2', '5000'), '2');
+      const shell = run('redis-cli', at.redisCli, {
         env: { ...process.env, FAKETTY: '1', TERM: 'dumb' },
       });
       shell.child.stdin!.end('help set\nhelp client setinfo\nhelp @cluster\n');
@@ -61,8 +61,9 @@ describe('the tools of Redis', { skip }, () => {
         const leader = await cluster.leader();
         const before = await cluster.runningStatus(leader);
         const args = ['-t', 'set,get,incr', '-c', '64', '-n', '5000', '-d', '256', '-r', '10000'];
-        const port = String(portOf(cluster, leader));
-        const { stdout, stderr } = await run('redis-benchmark', ['-p', port, '-q', ...args]);
+        // It also sends CONFIG GET, and warns if that is refused.
+        const { redisBenchmark } = endpointOf(cluster, leader, 'admin');
+        const { stdout, stderr } = await run('redis-benchmark', [...redisBenchmark, '-q', ...args]);
         assert.equal(stderr, '');
         assert.deepEqual(stdout.match(/^(SET|GET|INCR): [\d.]+ requests per second/gm)?.length, 3);
         const now = await cluster.runningStatus(leader);
@@ -75,8 +76,8 @@ describe('the tools of Redis', { skip }, () => {
 
 /** A program of Redis that runs, with pipes for input and output. */
 class Piped extends Program {
-  constructor(program: string, port: number, ...args: string[]) {
-    super([program, '-h', '127.0.0.1', '-p', String(port), ...args]);
+  constructor(program: 'redis-cli' | 'redis-benchmark', at: Endpoint, ...args: string[]) {
+    super([program, ...(program === 'redis-cli' ? at.redisCli : at.redisBenchmark), ...args]);
   }
 
   get lines(): readonly string[] {
@@ -97,7 +98,7 @@ class Piped extends Program {
 /** n1 leads, n2 redirects, and n3 forwards. */
 function testTools(entrance: Entrance): void {
   let cluster: Cluster;
-  const portOf = (name: string) => entrance.portOf(cluster, name);
+  const at = (name: string) => entrance.endpointOf(cluster, name);
   before(async () => {
     cluster = await Cluster.start({
       ...entrance.options,
@@ -108,7 +109,7 @@ function testTools(entrance: Entrance): void {
   after(() => cluster.close());
 
   it('redis-cli -3 prints maps', async () => {
-    const cli = new Piped('redis-cli', portOf('n1'), '-3', '--no-raw');
+    const cli = new Piped('redis-cli', at('n1'), '-3', '--no-raw');
     cli.type('HELLO\nGET nothing\n');
     await cli.finish();
     assert.match(cli.output, /^1# "server" => "dkvs"\n/);
@@ -118,7 +119,7 @@ function testTools(entrance: Entrance): void {
 
   it('redis-cli --pipe sends a thousand commands at once', async () => {
     for (const name of ['n1', 'n3']) {
-      const cli = new Piped('redis-cli', portOf(name), '--pipe');
+      const cli = new Piped('redis-cli', at(name), '--pipe');
       for (let i = 0; i < 1000; i++) cli.type(encodeRequest(['SET', `${name}-${i}`, `${i}`]));
       assert.equal(await cli.finish(), 0, cli.output);
       assert.match(cli.output, /errors: 0, replies: 1000/);
@@ -129,22 +130,22 @@ function testTools(entrance: Entrance): void {
   it('redis-cli --scan and --bigkeys read all keys', async () => {
     for (const key of ['scan-1', 'scan-2', 'scan-3']) await cluster.ask('n1', 'SET', key, 'x');
     for (const name of ['n1', 'n2', 'n3']) {
-      const cli = new Piped('redis-cli', portOf(name), '--scan', '--pattern', 'scan-*');
+      const cli = new Piped('redis-cli', at(name), '--scan', '--pattern', 'scan-*');
       assert.equal(await cli.finish(), 0, cli.output);
       assert.deepEqual([...cli.lines].sort(), ['scan-1', 'scan-2', 'scan-3']);
     }
     // Here redis-cli doesn't follow redirects, even with -c, but it prints the leader.
-    const redirected = new Piped('redis-cli', cluster.member('n2').port, '-c', '--bigkeys');
+    const redirected = new Piped('redis-cli', cluster.atNode('n2'), '-c', '--bigkeys');
     assert.equal(await redirected.finish(), 1);
     assert.match(redirected.output, new RegExp(`MOVED \\d+ ${cluster.address('n1')}`));
     await cluster.ask('n1', 'SET', 'scan-big', 'x'.repeat(5000));
-    const cli = new Piped('redis-cli', portOf('n3'), '--bigkeys');
+    const cli = new Piped('redis-cli', at('n3'), '--bigkeys');
     assert.equal(await cli.finish(), 0, cli.output);
     assert.match(cli.output, /Biggest string found so far .*scan-big.* with 5000 bytes/);
   });
 
   it('redis-cli --stat reads INFO', async () => {
-    const cli = new Piped('redis-cli', portOf('n3'), '--stat', '-i', '0.05');
+    const cli = new Piped('redis-cli', at('n3'), '--stat', '-i', '0.05');
     await until(
       () => cli.lines.length >= 4 || null,
       () => cli.output,
@@ -155,7 +156,7 @@ function testTools(entrance: Entrance): void {
   });
 
   it('redis-cli continues after the leader dies', async (t) => {
-    const cli = new Piped('redis-cli', portOf('n3'));
+    const cli = new Piped('redis-cli', at('n3'));
     const typed = async (count: number) => {
       for (let i = 0; i < count; i++) {
         const before = cli.lines.length;
@@ -168,7 +169,7 @@ function testTools(entrance: Entrance): void {
     };
     // Few connections: a busy machine may hold up a node for a second while fifty arrive.
     const load = ['-t', 'get', '-c', '8', '-n', '2000', '-q', '-l'];
-    const read = new Piped('redis-benchmark', portOf('n3'), ...load);
+    const read = new Piped('redis-benchmark', at('n3'), ...load);
     // The reader starts round after round, and exits at the first error.
     const rounds = () => read.output.match(/GET: [\d.]+ requests per second/g)?.length ?? 0;
     const readsOn = async (count: number) => {
@@ -195,7 +196,7 @@ function testTools(entrance: Entrance): void {
     await readsOn(2);
     assert.equal(read.code, null, 'reads are asked again: redis-benchmark hears of nothing');
     // With -c, it finds the new leader through a follower that redirects.
-    const { stdout } = await run('redis-cli', ['-p', String(portOf('n2')), '-c', 'GET', 'typed']);
+    const { stdout } = await run('redis-cli', [...at('n2').redisCli, '-c', 'GET', 'typed']);
     assert.equal(Number(stdout), counts.at(-1));
   });
 }

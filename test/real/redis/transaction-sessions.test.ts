@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict';
-import { connect } from 'node:net';
 import { after, describe, it } from 'node:test';
 import { DATABASES } from '../../../src/base/limits.ts';
 import { firstSeed } from '../../seeds.ts';
@@ -112,8 +111,8 @@ function compareSessions(entrance: Entrance): void {
       for (const link of links) link.close();
       await Promise.all([redis.stop(), cluster.close()]);
     });
-    const node = () => new RawLink(connect(entrance.portOf(cluster, 'n1'), '127.0.0.1'));
-    const ours = [node(), node()];
+    const node = async () => new RawLink(await entrance.endpointOf(cluster, 'n1', 'admin').dial());
+    const ours = [await node(), await node()];
     const theirs = [await redis.connect(), await redis.connect()];
     links.push(...ours, ...theirs);
     const sessions = new SessionGenerator(firstSeed);

@@ -8,6 +8,7 @@ import { firstSeed } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';
 import { until } from '../../until.ts';
 import { type Cluster, withCluster } from '../cluster.ts';
+import { forIoredisCluster } from '../endpoint.ts';
 import type { Words } from './generated-commands.ts';
 import { RedisServer } from './redis-server.ts';
 
@@ -93,16 +94,15 @@ describe('transactions', () => {
 
   it('of ioredis and node-redis work, also with WATCH', () =>
     withCluster({}, async (cluster) => {
-      const leader = cluster.member(await cluster.leader());
-      const nodes = cluster.members.map(({ host, port }) => ({ host, port }));
-      const ioredis = new IoredisCluster(nodes);
+      const leader = cluster.atNode(await cluster.leader());
+      const ioredis = new IoredisCluster(...forIoredisCluster(cluster.atNodes()));
       assert.deepEqual(await ioredis.multi().set('{a}1', '1').incr('{a}1').exec(), [
         [null, 'OK'],
         [null, 2],
       ]);
       ioredis.disconnect();
       const [client, other] = await Promise.all(
-        [0, 1].map(() => createClient({ url: `redis://${leader.host}:${leader.port}` }).connect()),
+        [0, 1].map(() => createClient(leader.nodeRedis).connect()),
       );
       assert.deepEqual(await client!.multi().set('k', '1').get('k').exec(), ['OK', '1']);
       await client!.watch('k');
@@ -116,8 +116,7 @@ describe('transactions', () => {
 
   it('of ioredis find the next leader, each as a whole', () =>
     withCluster({}, async (cluster) => {
-      const nodes = cluster.members.map(({ host, port }) => ({ host, port }));
-      const ioredis = new IoredisCluster(nodes);
+      const ioredis = new IoredisCluster(...forIoredisCluster(cluster.atNodes()));
       ioredis.on('error', () => {});
       const increment = () => ioredis.multi().incr('{k}1').incr('{k}2').exec();
       assert.deepEqual((await increment())?.at(-1), [null, 1]);

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { connect } from 'node:net';
 import { after, before, describe, it } from 'node:test';
 import { Redis, Cluster as RedisCluster } from 'ioredis';
 import { missingTool } from '../../tools.ts';
 import { sleep, until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
+import { forIoredisCluster, forNodeRedisCluster } from '../endpoint.ts';
 import { closableCluster } from './client-drivers.ts';
 import { ENTRANCES } from './entrances.ts';
 import type { Words } from './generated-commands.ts';
@@ -76,13 +76,13 @@ describe('clients that wait', () => {
   });
   after(() => cluster.close());
 
-  for (const { title, portOf } of ENTRANCES) {
+  for (const { title, endpointOf } of ENTRANCES) {
     it(`get what redis-server gives them, byte for byte, ${title}`, {
       skip: missingTool('redis-server'),
     }, async () => {
       const redis = await RedisServer.startNewest();
-      const port = portOf(cluster, await cluster.leader());
-      const openHere = async () => new RawLink(connect(port, '127.0.0.1'));
+      const at = endpointOf(cluster, await cluster.leader(), 'admin');
+      const openHere = async () => new RawLink(await at.dial());
       try {
         for (const scene of scenes) {
           const [ours, theirs] = [
@@ -98,8 +98,7 @@ describe('clients that wait', () => {
   }
 
   it('go on when their leader is killed, and get each element once', async () => {
-    const ports = cluster.members.map(({ port }) => port);
-    const nodes = ports.map((port) => ({ host: '127.0.0.1', port }));
+    const nodes = cluster.atNodes();
     const pushed = new Set<string>();
     const taken: string[] = [];
     /** A connection that breaks may have lost an element. */
@@ -107,14 +106,12 @@ describe('clients that wait', () => {
     let isOver = false;
     // Without a delay, it sends no element twice.
     const open = () => {
-      const client = new RedisCluster(nodes, { retryDelayOnFailover: 0 });
+      const client = new RedisCluster(...forIoredisCluster(nodes, { retryDelayOnFailover: 0 }));
       client.on('error', () => {});
       return client;
     };
     const workers = Array.from({ length: 4 }, open);
-    const other = closableCluster({
-      rootNodes: ports.map((port) => ({ url: `redis://127.0.0.1:${port}` })),
-    });
+    const other = closableCluster(forNodeRedisCluster(nodes));
     other.on('error', () => {});
     await other.connect();
     const takes: readonly (() => Promise<unknown>)[] = [
@@ -145,7 +142,7 @@ describe('clients that wait', () => {
         await cluster.start(leader);
       }
     }
-    const plain = new Redis(cluster.member(await cluster.leader()).port, '127.0.0.1');
+    const plain = new Redis(cluster.atNode(await cluster.leader()).ioredis);
     await until(
       async () => (await plain.exists('queue')) === 0,
       () => 'the queue is never empty',

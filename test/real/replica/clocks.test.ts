@@ -35,13 +35,15 @@ async function dkvs(...argv: readonly string[]): Promise<string> {
   return io.stdout.text + io.stderr.text;
 }
 
-const connectTo = (cluster: Cluster, names = cluster.names): string =>
-  `--connect=${names.map((name) => cluster.address(name)).join()}`;
+const connectTo = (cluster: Cluster, names = cluster.names): readonly string[] => [
+  `--connect=${names.map((name) => cluster.address(name)).join()}`,
+  ...cluster.profile.cliFlags,
+];
 
 async function statusShows(cluster: Cluster, text: RegExp): Promise<void> {
   let shown = '';
   const shows = async () => {
-    shown = await dkvs('status', connectTo(cluster)).catch(String);
+    shown = await dkvs('status', ...connectTo(cluster)).catch(String);
     return text.test(shown) || null;
   };
   await until(shows, () => `${text} in\n${shown}`);
@@ -129,7 +131,7 @@ describe('nodes with wrong clocks', () => {
       );
       const db = connect(
         names.map((name) => cluster.address(name)),
-        { timeout: '2m' },
+        { ...cluster.libraryOptions(), timeout: '2m' },
       );
       try {
         const rate = { count: 1, per: '10m' } as const;
@@ -137,7 +139,7 @@ describe('nodes with wrong clocks', () => {
         await db.queue('mail').add('hello');
         await send(cluster, 'SET key 1 EX 600');
         const backup = join(directory, 'future.backup');
-        await dkvs('backup', backup, connectTo(cluster), '--timeout=120s');
+        await dkvs('backup', backup, ...connectTo(cluster), '--timeout=120s');
         await cluster.killAll();
         const members = names.map((name) => `${name}=${cluster.address(name)}`).join();
         const flags = [`--cluster=${members}`, `--reset-clock=${new Date().toISOString()}`];
@@ -165,7 +167,7 @@ describe('nodes with wrong clocks', () => {
       const file = join(cluster.directory, 'keys.jsonl');
       writeFileSync(file, `{"key":"live","value":"1","expiresAtMs":${Date.now() + 600_000}}\n`);
       assert.equal(
-        await dkvs('import', file, connectTo(cluster, follower), '--timeout=120s'),
+        await dkvs('import', file, ...connectTo(cluster, follower), '--timeout=120s'),
         '1 key set\n',
       );
       await assertTtl(cluster, 'live', 600);

@@ -15,7 +15,7 @@ const PROXIED = { proxied: true, electionTimeoutMs: () => 2000 };
 
 async function dkvs(cluster: Cluster, ...args: string[]): Promise<string> {
   const [file, ...first] = DKVS;
-  const all = [...first, ...args, `--connect=${cluster.addresses.join()}`, '--timeout=60s'];
+  const all = [...first, ...args, ...cluster.cliFlags, '--timeout=60s'];
   const { stderr, stdout } = await promisify(execFile)(file, all);
   return stdout + stderr;
 }

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { connect } from 'node:net';
 import { test } from 'node:test';
 import { defaultLimits } from '../../../src/base/limits.ts';
 import { commandsMaxOf, guardsMaxOf } from '../../../src/kv/commands/transaction.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { USUAL_TIMING, withCluster } from '../cluster.ts';
+import type { Endpoint } from '../endpoint.ts';
 import { DKVS } from '../program.ts';
 
 const { argumentsMax, commandKeysMax } = defaultLimits;
@@ -31,8 +31,8 @@ function largestRequests(): readonly (readonly [requests: string[][], end: strin
   ];
 }
 
-async function repliesTo(port: number, requests: readonly string[][]): Promise<string> {
-  const socket = connect(port, '127.0.0.1').setEncoding('latin1');
+async function repliesTo(node: Endpoint, requests: readonly string[][]): Promise<string> {
+  const socket = (await node.dial()).setEncoding('latin1');
   socket.end(Buffer.concat(requests.map(encodeRequest)));
   return (await socket.toArray()).join('');
 }
@@ -48,12 +48,10 @@ for (const role of ['leader', 'follower']) {
     await withCluster(options, async (cluster) => {
       const leader = await cluster.leader();
       const { term } = await cluster.runningStatus(leader);
-      const { port } = cluster.members.find(
-        ({ name }) => (name === leader) === (role === 'leader'),
-      )!;
+      const node = cluster.atNode(role === 'leader' ? leader : cluster.others(leader)[0]!);
       for (const [requests, end] of largestRequests()) {
         const name = requests.at(-1)![0];
-        const replies = await repliesTo(port, requests);
+        const replies = await repliesTo(node, requests);
         await cluster.caughtUp();
         const now = await cluster.runningStatus(leader);
         assert.deepEqual([now.role, now.term], ['leader', term], `an election during ${name}`);

@@ -31,7 +31,7 @@ test('clients of forwarding followers wait for a long read, which only the leade
     const leader = await cluster.leader();
     const clients = cluster.names
       .filter((name) => name !== leader)
-      .map((name) => new Redis(`redis://${cluster.address(name)}`));
+      .map((name) => new Redis(cluster.atNode(name).ioredis));
     try {
       let longestMs = 0;
       let writes = 0;

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { connect } from '../../../src/api/client.ts';
 import { Writers } from '../../../src/cli/demo/writers.ts';
 import { askStatus } from '../../../src/client/members/member-reports.ts';
 import { listMembers } from '../../../src/server/joining/member-list.ts';
@@ -14,7 +13,7 @@ const CLIENTS = 4;
 
 /** Waits until exactly these nodes are members with a vote. */
 async function areVoters(machines: Machines, ...names: readonly string[]): Promise<void> {
-  const client = connect(machines.addresses);
+  const client = machines.connect();
   const wanted = names.map((name) => `${name} voter`).sort();
   let found: readonly string[] = [];
   try {
@@ -34,7 +33,7 @@ async function areVoters(machines: Machines, ...names: readonly string[]): Promi
 /** Waits until the node has everything that the cluster had committed: the others can do without one
  *  more. */
 async function hasCaughtUp(machines: Machines, name: string): Promise<void> {
-  const client = connect(machines.addresses);
+  const client = machines.connect();
   const statuses = () =>
     Promise.all(machines.addresses.map((node) => askStatus(client, node, 1000)));
   try {
@@ -63,9 +62,11 @@ describe('a cluster under load', () => {
       await areVoters(machines, 'n1', 'n2', 'n3');
       // They only know the first members, and must find the others.
       const seeds = machines.addresses;
-      writers = new Writers(() => connect(seeds, { deadlineMs: 1000 }), WRITERS, { pauseMs: 2 });
+      writers = new Writers(() => machines.connect({ deadlineMs: 1000 }, seeds), WRITERS, {
+        pauseMs: 2,
+      });
       writers.start();
-      clients = new RecordedClients(seeds, CLIENTS);
+      clients = new RecordedClients((options) => machines.connect(options, seeds), CLIENTS);
       clients.start();
       for (const [old, name] of [1, 2, 3].map((n) => [`n${n}`, `n${n + 3}`] as const)) {
         await machines.lose(old);
@@ -94,7 +95,7 @@ describe('a cluster under load', () => {
       assertLinearizable(history);
       const quickly = { ...defaultCheckLimits, windowStepsMax: 0 };
       assert.throws(() => assertLinearizable(withStaleRead(history), quickly), /not linearizable/);
-      const client = connect(machines.addresses, { deadlineMs: 120_000 });
+      const client = machines.connect({ deadlineMs: 120_000 });
       assert.deepEqual((await writers.verify(client)).faults, []);
       client.close();
     } finally {

@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { promisify } from 'node:util';
 import { SlowRelay } from '../../../bench/servers/slow-relay.ts';
-import { certificateFiles, writeCertificates } from '../../../src/host/tls/local-certificates.ts';
 import { until } from '../../until.ts';
 import { Cluster, type ClusterOptions, USUAL_TIMING, withCluster } from '../cluster.ts';
+import { PLAIN } from '../profile.ts';
 import { DKVS } from '../program.ts';
 
 const KIB = 1024;
@@ -16,18 +16,12 @@ const MIB = KIB * KIB;
 
 const directory = mkdtempSync(join(tmpdir(), 'dkvs-slow-links-'));
 after(() => rmSync(directory, { recursive: true }));
-writeCertificates(directory, { hosts: ['127.0.0.1'], days: 30 });
-const { authority, node } = certificateFiles(directory);
-const WITH_TLS: ClusterOptions = {
-  flags: () => [`--tls-ca=${authority.cert}`, `--tls-cert=${node.cert}`, `--tls-key=${node.key}`],
-  tls: { ca: readFileSync(authority.cert, 'latin1') },
-};
 /** With the limits of the product, which allow large values. */
 const WHOLE: ClusterOptions = { program: () => DKVS };
 
 async function dkvs(cluster: Cluster, ...args: string[]): Promise<string> {
   const [file, ...first] = DKVS;
-  const all = [...first, ...args, `--connect=${cluster.addresses.join()}`, '--timeout=60s'];
+  const all = [...first, ...args, ...cluster.cliFlags, '--timeout=60s'];
   return (await promisify(execFile)(file, all)).stdout;
 }
 
@@ -38,8 +32,8 @@ const untilHealth = (cluster: Cluster, name: string, health: string) =>
   );
 
 for (const [title, options] of [
-  ['without TLS', {}],
-  ['with TLS', WITH_TLS],
+  ['without TLS', { profile: PLAIN }],
+  ['with TLS', {}],
 ] as const) {
   describe(`L16: one large write causes no election, ${title}`, () => {
     const relay = new SlowRelay();

@@ -3,12 +3,16 @@ import { writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
+import { connect as connectTls } from 'node:tls';
 import { encodeHandshake, FrameEncoder } from '../../../src/protocol/peer/frame-encoder.ts';
+import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { attackLive, check, watched } from '../../fuzz/live.ts';
 import { coup, introduction } from '../../fuzz/peer-sample.ts';
 import { resetSocket } from '../../reset-socket.ts';
 import { sleep, until } from '../../until.ts';
 import { type Cluster, withCluster } from '../cluster.ts';
+import type { Endpoint } from '../endpoint.ts';
+import { PLAIN } from '../profile.ts';
 import { DKVS } from '../program.ts';
 
 const SECRET = 'a secret of sixteen or more';
@@ -17,6 +21,8 @@ const LIMITED = ['sh', '-c', 'ulimit -n 380; exec "$0" "$@"', ...DKVS] as const;
 let secretFile = '';
 const withSecret = {
   ...watched,
+  // With TLS, the node would refuse each of these connections at its first byte.
+  profile: PLAIN,
   prepare: (directory: string) => {
     secretFile = join(directory, 'secret');
     writeFileSync(secretFile, SECRET);
@@ -34,9 +40,9 @@ async function cpuTicks(cluster: Cluster, name: string): Promise<number> {
 
 const REFUSED = '-ERR max number of clients reached\r\n';
 
-function firstWords(port: number): Promise<string> {
+function firstWords(node: Endpoint): Promise<string> {
   return new Promise((resolve, reject) => {
-    const socket = connect(port, '127.0.0.1');
+    const socket = node.open();
     socket.on('error', reject);
     socket.once('data', (chunk) => {
       socket.destroy();
@@ -74,10 +80,15 @@ describe('a live cluster under attack', () => {
       const leader = await cluster.leader();
       const [follower] = cluster.others(leader) as [string];
       assert.match(cluster.log(leader), /Accepts at most 60 clients, not 10000/);
+      const node = cluster.atNode(leader);
+      const auth = encodeRequest(['AUTH', node.login!.username, node.login!.password]);
       for (let i = 0; i < 600; i++) {
-        const socket = connect(cluster.member(leader).port, '127.0.0.1');
-        socket.on('error', () => {});
-        socket.resume().write('PING\r\n');
+        const socket = connect(node.port, '127.0.0.1');
+        const secured = connectTls({ socket, host: '127.0.0.1', ca: node.authority!.pem });
+        secured
+          .on('error', () => {})
+          .resume()
+          .write(auth);
         crowded.push(socket);
       }
       await sleep(300);
@@ -87,7 +98,7 @@ describe('a live cluster under attack', () => {
       await sleep(700);
       const busy = (await cpuTicks(cluster, leader)) - before;
       assert.ok(busy < 70, `${busy * 10} ms of CPU time in more than a second`);
-      assert.equal(await firstWords(cluster.member(leader).port), REFUSED);
+      assert.equal(await firstWords(node), REFUSED);
       assert.equal(
         (await cluster.ask(leader, 'PING')).text,
         'PONG',

@@ -4,6 +4,7 @@ import { after, before, describe, it, type TestContext } from 'node:test';
 import { connect as connectClient } from '../../../src/api/client.ts';
 import { connect } from '../../../src/api/index.ts';
 import { Session } from '../../../src/cli/prompt/session.ts';
+import { loginOf } from '../../../src/host/client-transport.ts';
 import { show } from '../../replica/world.ts';
 import { Cluster } from '../cluster.ts';
 import { DKVS } from '../program.ts';
@@ -13,7 +14,11 @@ describe('a database is chosen', () => {
   before(async () => {
     cluster = await Cluster.start({ flags: () => ['--allow-flushdb=4'] });
     for (const database of [0, 1, 2, 3]) {
-      const client = connectClient(cluster.addresses, { database, deadlineMs: 30_000 });
+      const client = connectClient(cluster.addresses, {
+        ...cluster.libraryOptions(),
+        database,
+        deadlineMs: 30_000,
+      });
       await client.command(['SET', 'where', `${database}`]).finally(() => client.close());
     }
   });
@@ -24,13 +29,17 @@ describe('a database is chosen', () => {
   function dkvs(words: string, path: string, env: object = {}, input = ''): string {
     const [file, ...first] = DKVS;
     const args = [...first, ...words.split(' '), '--timeout=30s', `--connect=${url(path)}`];
-    const options = { env: { ...process.env, ...env }, input, encoding: 'utf8' } as const;
+    const options = {
+      env: { ...process.env, ...cluster.profile.cliEnvironment, ...env },
+      input,
+      encoding: 'utf8',
+    } as const;
     const { stdout, stderr } = spawnSync(file, args, options);
     return stdout + stderr;
   }
 
   function open(t: TestContext, path: string, options: object = {}) {
-    const db = connect(url(path), { timeout: '30s', ...options });
+    const db = connect(url(path), { ...cluster.libraryOptions(), timeout: '30s', ...options });
     t.after(() => db.close());
     return db;
   }
@@ -59,7 +68,9 @@ describe('a database is chosen', () => {
   });
 
   it('also by a SELECT that got no reply', async (t) => {
-    const session = new Session(cluster.addresses, 30_000, 'raw');
+    const { password, tls, user } = cluster.libraryOptions();
+    const security = { tls: tls, login: loginOf(user, password) };
+    const session = new Session(cluster.addresses, 30_000, 'raw', security);
     t.after(() => session.close());
     const words = (line: string) => line.split(' ').map((word) => Buffer.from(word));
     await assert.rejects(session.run(words('SELECT 2'), AbortSignal.abort()));

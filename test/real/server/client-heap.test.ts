@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { connect, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { describe, test } from 'node:test';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { until } from '../../until.ts';
@@ -33,8 +33,7 @@ const floods: Record<string, readonly [clients: number, () => readonly Uint8Arra
 };
 
 async function opened(cluster: Cluster): Promise<Socket> {
-  const socket = connect(cluster.members[0]!.port, '127.0.0.1');
-  await once(socket, 'connect');
+  const socket = await cluster.atNode('n1').dial();
   return socket.on('error', () => {}).resume();
 }
 

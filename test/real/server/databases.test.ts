@@ -15,7 +15,11 @@ type Copy = (input: Uint8Array | string, ...flags: string[]) => Promise<[number,
 const withCopy = (use: (copy: Copy, connect: string[]) => Promise<void>) =>
   withCluster({ size: 1, flags: () => ['--allow-flushall'] }, async (cluster) => {
     await cluster.levelRaised();
-    const connect = [`--connect=${cluster.addresses}`, '--timeout=120s'];
+    const connect = [
+      `--connect=${cluster.addresses}`,
+      '--timeout=120s',
+      ...cluster.profile.cliFlags,
+    ];
     const copy: Copy = async (input, ...flags) => {
       await cluster.client.command(['FLUSHALL']);
       const { code, err } = await runImport(input, ...connect, ...flags);
@@ -40,7 +44,11 @@ it('export and import keep the databases of files apart', async () => {
     const [ab, xy] = ['"list":["a","b"]', '"list":["x","y"]'];
     assert.deepEqual(await copy(chunks), [0, [line(15, xy), line(0, ab)], '2 keys set\n']);
     assert.equal((await dkvs('export', ...connect, '--database=15')).out, `${line(15, xy)}\n`);
-    const byUrl = await dkvs('export', `${connect[0]!.replace('=', '=redis://')}/15`, connect[1]!);
+    const byUrl = await dkvs(
+      'export',
+      `${connect[0]!.replace('=', '=redis://')}/15`,
+      ...connect.slice(1),
+    );
     assert.equal(byUrl.out, `${line(15, xy)}\n`);
     assert.match(byUrl.err, /only database 15/);
     assert.deepEqual((await copy(chunks, '--db=15', '--database=2'))[1], [line(2, xy)]);

@@ -15,7 +15,11 @@ describe('reads without a log entry', () => {
   let cluster: Cluster;
   const clients: Client[] = [];
   const open = (reads: 'index' | 'stale', addresses = cluster.addresses) => {
-    const client = connect(addresses, { reads, deadlineMs: PATIENCE_MS });
+    const client = connect(addresses, {
+      ...cluster.libraryOptions(),
+      reads,
+      deadlineMs: PATIENCE_MS,
+    });
     clients.push(client);
     return client;
   };
@@ -116,7 +120,7 @@ describe('reads without a log entry', () => {
       await sleep(500);
       for (const name of cluster.names) {
         const address = cluster.address(name);
-        const alone = connect([address], { deadlineMs: PATIENCE_MS });
+        const alone = connect([address], { ...cluster.libraryOptions(), deadlineMs: PATIENCE_MS });
         clients.push(alone);
         const sinceMs = performance.now() - cutMs;
         const { value, ageMs } = await alone.readStale(['GET', 'k']);

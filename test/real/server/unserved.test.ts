@@ -29,14 +29,14 @@ async function redisCli(...args: readonly (string | number)[]): Promise<string> 
 
 test('redis-cli -c gets the reason when two of five nodes are left, or one', { skip }, async () => {
   await withCluster({ ...USUAL_TIMING, size: 5 }, async (cluster) => {
-    const { port } = cluster.member('n1');
+    const flags = cluster.atNode('n1').redisCli;
     for (const names of [['n3', 'n4', 'n5'], ['n2']]) {
       await Promise.all(names.map((name) => cluster.kill(name)));
       const isAlone = async () =>
         /knows of no leader/.test((await cluster.ask('n1', 'GET', 'a')).text);
       await until(isAlone, () => 'n1 to miss its leader');
       assert.match(
-        await redisCli('-c', '-p', port, 'SET', 'a', 1),
+        await redisCli('-c', ...flags, 'SET', 'a', 1),
         /^CLUSTERDOWN .*nothing was applied$/,
       );
     }

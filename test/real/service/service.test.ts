@@ -72,7 +72,7 @@ describe('a service with three instances', () => {
     await withCluster(USUAL_TIMING, async (cluster) => {
       const nodes = cluster.addresses;
       const instances = Array.from({ length: INSTANCES }, () =>
-        connect(nodes, { timeout: TIMEOUT }),
+        connect(nodes, { ...cluster.libraryOptions(), timeout: TIMEOUT }),
       );
       test.after(() => instances.map((db) => db.close()));
       const tasks: Readonly<Record<string, Task>> = {

@@ -109,7 +109,11 @@ describe('a full disk', { skip: missingMount() }, () => {
 async function fillLog(cluster: Cluster): Promise<void> {
   const value = Buffer.alloc(MIB, 'x');
   // The leader steps down meanwhile, and the write that it has begun is repeated.
-  const client = connect(cluster.members, { exactlyOnce: true, deadlineMs: 120_000 });
+  const client = connect(cluster.members, {
+    ...cluster.libraryOptions(),
+    exactlyOnce: true,
+    deadlineMs: 120_000,
+  });
   for (let i = 0; i < 18; i++) await client.command(['SET', `big-${i}`, value]);
   client.close();
 }

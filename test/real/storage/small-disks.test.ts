@@ -20,7 +20,7 @@ describe('three nodes on disks of 60 MB', { skip: missingMount() }, () => {
     try {
       await withCluster({ prepare, program: () => DKVS }, async (cluster) => {
         // A busy machine may change its leader meanwhile. A session knows what became of a command.
-        const options = { deadlineMs: 30_000, exactlyOnce: true };
+        const options = { ...cluster.libraryOptions(), deadlineMs: 30_000, exactlyOnce: true };
         const client = connect(cluster.addresses, options);
         let keys: string[] = [];
         for (let round = 0; round < 3; round++) {

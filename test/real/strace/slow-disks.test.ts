@@ -32,7 +32,7 @@ describe('if every fsync is slow', { skip: missingStrace() }, () => {
       const status = async () => {
         const io = new FakeIo();
         Object.assign(io.env, PATIENT);
-        await main(['status', `--connect=${cluster.addresses.join(',')}`], io);
+        await main(['status', ...cluster.cliFlags], io);
         return io;
       };
       // A busy machine may stall a disk for a moment.

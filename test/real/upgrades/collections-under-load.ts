@@ -154,7 +154,12 @@ export function describeUpgrade({ commit, version, level }: ReleaseRow): void {
         assert.equal(show(await once(1)), ':1');
         const workers = Array.from(
           { length: WORKERS },
-          (_, at) => new Worker(connect(cluster.addresses, ONCE), `worker${at}`, sha),
+          (_, at) =>
+            new Worker(
+              connect(cluster.addresses, { ...cluster.libraryOptions(), ...ONCE }),
+              `worker${at}`,
+              sha,
+            ),
         );
         t.after(() => {
           for (const worker of workers) worker.close();

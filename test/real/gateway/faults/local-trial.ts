@@ -56,5 +56,5 @@ export async function startLocalTrial(
     restart: { begin: signal('SIGTERM'), repair: button('start'), isSilent: false },
     replacement: { begin: lose, repair: button('replace'), isSilent: false },
   } satisfies Record<string, Fault>;
-  return { trial, faults, infoOf };
+  return { trial, faults };
 }

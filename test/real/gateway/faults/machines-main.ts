@@ -1,5 +1,4 @@
-import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { connect } from '../../../../src/api/client.ts';
@@ -16,7 +15,9 @@ import {
   setCable,
   type Way,
 } from '../../cut-off/hosts.ts';
-import { DKVS, Program } from '../../program.ts';
+import { Endpoint } from '../../endpoint.ts';
+import { libraryOptions, productionFor } from '../../profile.ts';
+import { DKVS, type Program } from '../../program.ts';
 import { startGateway } from '../gateway-program.ts';
 import { type Fault, NAMES, Trial } from './trial.ts';
 import { LIBRARIES } from './users.ts';
@@ -24,23 +25,15 @@ import { LIBRARIES } from './users.ts';
 // Run by machines.test.ts in separate namespaces. Each node has a host of its own, and the gateway shares
 // a fourth with its clients. Prints each fault that the clients have seen only as a delay.
 
-const GATEWAY = new URL('redis://app:secret-of-app@127.0.0.1:6400');
-/** The permissions of `app` in docs/operating/production.md. */
-const RULES = 'on allkeys allchannels +@all -@admin -@dangerous +info +keys +client|list';
+const profile = productionFor([...HOSTS.values()]);
+const GATEWAY = new Endpoint(6400, null, profile.logins!.app);
 
 const directory = mkdtempSync(join(tmpdir(), 'dkvs-gateway-'));
-const secret = (name: string) => join(directory, 'secrets', name);
 const nodes = new Supervisor({
   members: parseMembers([...HOSTS].map(([name, host]) => `${name}=${host}:7401`).join()),
   directory,
   program: (name) => ['ip', 'netns', 'exec', name, ...DKVS],
-  flags: () => [
-    `--tls-ca=${secret('ca.pem')}`,
-    `--tls-cert=${secret('node.pem')}`,
-    `--tls-key=${secret('node-key.pem')}`,
-    `--peer-secret-file=${secret('peer-secret')}`,
-    `--admin-password-file=${secret('admin-password')}`,
-  ],
+  flags: () => profile.nodeFlags,
 });
 
 const dropping = (ways: (name: string) => readonly Way[]): Fault => ({
@@ -70,26 +63,19 @@ const faults: Readonly<Record<string, Fault>> = {
 };
 
 makeHosts();
-const hosts = `--hosts=${[...HOSTS.values()]}`;
-const certificates = new Program([...DKVS, 'certificates', secret(''), hosts]);
-assert.equal(await certificates.ended(), 0, certificates.output);
-const admin = connect(nodes.addresses, {
-  tls: { ca: readFileSync(secret('ca.pem')) },
-  user: 'admin',
-  password: readFileSync(secret('admin-password'), 'utf8').trim(),
-});
+const admin = connect(nodes.addresses, libraryOptions(profile, 'admin'));
 const trial = new Trial(admin, nodes.addresses);
 let gateway: Program | null = null;
 try {
   await nodes.startAll();
-  const addUser = ['ACL', 'SETUSER', GATEWAY.username, `>${GATEWAY.password}`, ...RULES.split(' ')];
-  await until(
-    () => admin.command(addUser).catch(() => null),
-    () => 'the user of the clients',
-  );
-  const flags = [`--tls-ca=${secret('ca.pem')}`];
-  gateway = await startGateway(nodes.addresses, Number(GATEWAY.port), flags);
-  await trial.load.start(LIBRARIES, GATEWAY);
+  for (const command of profile.setup) {
+    await until(
+      () => admin.command(command).catch(() => null),
+      () => 'the user of the clients',
+    );
+  }
+  gateway = await startGateway(nodes.addresses, GATEWAY.port, profile.gatewayFlags);
+  await trial.load.start(LIBRARIES, GATEWAY.url);
   for (const [i, [title, fault]] of Object.entries(faults).entries()) {
     await trial.sufferInTurn(title, fault, [NAMES[i % NAMES.length]!]);
     console.log(title);

@@ -2,14 +2,14 @@ import { test } from 'node:test';
 import { missingTool } from '../../../tools.ts';
 import { until } from '../../../until.ts';
 import { STEADY_MS } from '../../timing.ts';
-import { startLocalTrial } from './local-trial.ts';
+import { startTrial } from './cluster-trial.ts';
 import { NAMES } from './trial.ts';
 import { NODE_LIBRARIES } from './users.ts';
 
 test('ioredis and node-redis lose and repeat no INCR while each node is killed, even with writes in doubt', {
   skip: missingTool('perl'),
 }, async (t) => {
-  const { trial, faults, infoOf } = await startLocalTrial(t, NODE_LIBRARIES, STEADY_MS);
+  const { cluster, trial, faults } = await startTrial(t, NODE_LIBRARIES, STEADY_MS);
   const { freeze, kill } = faults;
   const followersOf = (leader: string) => NAMES.filter((name) => name !== leader);
 
@@ -17,9 +17,9 @@ test('ioredis and node-redis lose and repeat no INCR while each node is killed, 
   async function killBeforeCommit(leader: string): Promise<void> {
     await Promise.all(followersOf(leader).map(freeze.begin));
     const hasEntriesInDoubt = async () => {
-      const info = await infoOf(leader);
+      const { commitIndex, lastIndex } = await cluster.runningStatus(leader);
       // Each library has three connections whose commands all write.
-      return info['raft_last_index']! - info['raft_commit_index']! >= 6;
+      return lastIndex - commitIndex >= 6;
     };
     await until(hasEntriesInDoubt, () => 'entries that are not committed');
     await kill.begin(leader);

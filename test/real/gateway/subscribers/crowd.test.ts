@@ -4,11 +4,11 @@ import { Redis } from 'ioredis';
 import { defaultLimits } from '../../../../src/base/limits.ts';
 import { until } from '../../../until.ts';
 import { type Cluster, withCluster } from '../../cluster.ts';
-import { DKVS, type Program } from '../../program.ts';
+import { DKVS } from '../../program.ts';
 import { record } from '../faults/trial.ts';
-import { startGateway } from '../gateway-program.ts';
-import { NUMBERS, RawSubscriber } from './raw-subscriber.ts';
+import { RawSubscriber } from './raw-subscriber.ts';
 
+const NUMBERS = 'numbers';
 const SUBSCRIBERS = 10_000;
 /** One gateway takes fewer clients if it may open 20,000 files. */
 const GATEWAYS = 2;
@@ -36,14 +36,16 @@ test('10,000 subscribers miss nothing after kill -9 of the leader, with 1 MB/s o
   await withCluster({ program: () => DKVS, flags }, async (cluster) => {
     // The block's ports after those of the nodes are free.
     const ports = Array.from({ length: GATEWAYS }, (_, at) => cluster.member('n3').port + 1 + at);
-    const gateways: Program[] = [];
+    const gateways = ports.map((port) => cluster.atGateway('app', port));
     const subscribers: RawSubscriber[] = [];
-    const writer = new Redis(ports[0]!, '127.0.0.1', { lazyConnect: true });
+    const writer = new Redis({ ...gateways[0]!.ioredis, lazyConnect: true });
     let noise: ReturnType<typeof startNoise> | null = null;
 
     const open = async (at: number) => {
       const protocol = at < SUBSCRIBERS / 2 ? 2 : 3;
-      subscribers.push(await RawSubscriber.open(ports[at % GATEWAYS]!, protocol, `user:${at}`));
+      subscribers.push(
+        await RawSubscriber.open(gateways[at % GATEWAYS]!, protocol, NUMBERS, `user:${at}`),
+      );
     };
     const publish = async (node: string, number: number) =>
       Number((await cluster.ask(node, 'PUBLISH', NUMBERS, `${number}`)).text);
@@ -57,7 +59,7 @@ test('10,000 subscribers miss nothing after kill -9 of the leader, with 1 MB/s o
     };
 
     try {
-      for (const port of ports) gateways.push(await startGateway(cluster.addresses, port));
+      for (const port of ports) await cluster.startGateway({ port });
       while (subscribers.length < SUBSCRIBERS)
         await Promise.all(Array.from({ length: 200 }, (_, at) => open(subscribers.length + at)));
       const killed = await cluster.leader();
@@ -98,7 +100,6 @@ test('10,000 subscribers miss nothing after kill -9 of the leader, with 1 MB/s o
       noise?.stop();
       writer.disconnect();
       for (const { socket } of subscribers) socket.destroy();
-      for (const gateway of gateways) await gateway.end('SIGKILL');
     }
   });
 });

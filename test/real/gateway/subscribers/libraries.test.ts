@@ -1,13 +1,13 @@
 import { test } from 'node:test';
 import { USUAL_MS } from '../../timing.ts';
-import { startLocalTrial } from '../faults/local-trial.ts';
+import { startTrial } from '../faults/cluster-trial.ts';
 import { NAMES } from '../faults/trial.ts';
 import { LISTENERS, missingListeners } from './listeners.ts';
 
 test('subscribers of clients and frameworks stay connected, and get each message once', {
   skip: missingListeners(),
 }, async (t) => {
-  const { trial, faults } = await startLocalTrial(t, LISTENERS, USUAL_MS);
+  const { trial, faults } = await startTrial(t, LISTENERS, USUAL_MS);
   // After a lost message, every later fault could wait for it in vain.
   let isIntact = true;
   for (const title of ['kill', 'freeze', 'partition', 'restart'] as const) {

@@ -1,37 +1,43 @@
 import assert from 'node:assert/strict';
-import { connect, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { RespReader, type RespValue } from '../../../../src/protocol/resp/reply-reader.ts';
 import { encodeRequest } from '../../../../src/protocol/resp/request-writer.ts';
-
-/** The channel whose messages are 1, 2, 3 and so on. */
-export const NUMBERS = 'numbers';
+import type { Endpoint } from '../../endpoint.ts';
 
 const textOf = (value: RespValue | undefined): string =>
   value?.kind === 'bulk' ? Buffer.from(value.bytes).toString() : '';
 
-/** A subscriber of NUMBERS without a library, so nothing reconnects it. */
+/** A subscriber without a library, so nothing reconnects it. */
 export class RawSubscriber {
-  /** Its messages of NUMBERS. */
+  /** Its messages of the channel `numbers`. */
   readonly heard: number[] = [];
   /** Everything else that it has got after its confirmations, apart from other channels' messages. */
   readonly unexpected: string[] = [];
   readonly socket: Socket;
+  /** The channel whose messages are 1, 2, 3 and so on. */
+  private readonly numbers: string;
   private readonly reader = new RespReader();
   private readonly waiting: ((reply: RespValue | null) => void)[] = [];
   private readonly messageKind: 'array' | 'push';
 
-  /** Resolves when NUMBERS and the other channel are confirmed. */
-  static async open(port: number, protocol: 2 | 3, other: string): Promise<RawSubscriber> {
-    const subscriber = new RawSubscriber(port, protocol);
+  /** Resolves when both channels are confirmed. */
+  static async open(
+    gateway: Endpoint,
+    protocol: 2 | 3,
+    numbers: string,
+    other: string,
+  ): Promise<RawSubscriber> {
+    const subscriber = new RawSubscriber(await gateway.dial(), protocol, numbers);
     if (protocol === 3) assert.equal((await subscriber.ask('HELLO', '3'))?.kind, 'map');
-    for (const channel of [NUMBERS, other])
+    for (const channel of [numbers, other])
       assert.equal((await subscriber.ask('SUBSCRIBE', channel))?.kind, subscriber.messageKind);
     return subscriber;
   }
 
-  private constructor(port: number, protocol: 2 | 3) {
+  private constructor(socket: Socket, protocol: 2 | 3, numbers: string) {
+    this.numbers = numbers;
     this.messageKind = protocol === 2 ? 'array' : 'push';
-    this.socket = connect(port, '127.0.0.1')
+    this.socket = socket
       .on('data', (chunk) => this.read(chunk))
       .on('error', () => {})
       .on('close', () => {
@@ -52,7 +58,7 @@ export class RawSubscriber {
       assert.ok('kind' in value, 'a reply is not valid RESP');
       const [word, channel, text] = value.kind === this.messageKind ? value.items.map(textOf) : [];
       if (word === 'message') {
-        if (channel === NUMBERS) this.heard.push(Number(text));
+        if (channel === this.numbers) this.heard.push(Number(text));
       } else if (this.waiting.length > 0) this.waiting.shift()!(value);
       else this.unexpected.push(`${value.kind} ${word}`);
     }

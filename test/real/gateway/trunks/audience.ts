@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { Redis } from 'ioredis';
 import { sleep, until } from '../../../until.ts';
-import { NUMBERS, RawSubscriber } from '../subscribers/raw-subscriber.ts';
+import type { Endpoint } from '../../endpoint.ts';
+import { RawSubscriber } from '../subscribers/raw-subscriber.ts';
 
 const PAUSE_MS = 20;
 
@@ -17,32 +18,35 @@ interface Member {
 
 /** Subscribers of one gateway, and a client of it that publishes numbers all the time. */
 export class Audience {
-  private readonly port: number;
+  private readonly gateway: Endpoint;
+  /** Each audience has its own channels and keys. */
+  private readonly name: string;
   private readonly publisher: Redis;
   private readonly publishing: Promise<void>;
   private readonly members = new Set<Member>();
   private published = 0;
   private joins = 0;
 
-  constructor(port: number) {
-    this.port = port;
-    this.publisher = new Redis(port, '127.0.0.1', { retryStrategy: null });
+  constructor(gateway: Endpoint, name: string) {
+    this.gateway = gateway;
+    this.name = name;
+    this.publisher = new Redis({ ...gateway.ioredis, retryStrategy: null });
     this.publishing = this.publish();
     this.publishing.catch(() => {});
   }
 
   private async publish(): Promise<void> {
     for (;;) {
-      await this.publisher.publish(NUMBERS, `${++this.published}`);
+      await this.publisher.publish(this.name, `${++this.published}`);
       await sleep(PAUSE_MS);
     }
   }
 
   /** Adds a subscriber for each protocol. PUBLISH must count them. */
   async join(origin: string): Promise<void> {
-    const channel = `pair:${++this.joins}`;
+    const channel = `${this.name}:pair:${++this.joins}`;
     for (const protocol of [2, 3] as const) {
-      const subscriber = await RawSubscriber.open(this.port, protocol, channel);
+      const subscriber = await RawSubscriber.open(this.gateway, protocol, this.name, channel);
       this.members.add({ subscriber, protocol, origin, first: this.published + 1, writes: 0 });
     }
     assert.equal(await this.publisher.publish(channel, 'hello'), 2, `the count at ${origin}`);
@@ -54,7 +58,7 @@ export class Audience {
     for (const member of this.members) {
       const { first, origin, protocol, subscriber } = member;
       const { heard, socket, unexpected } = subscriber;
-      const title = `the subscriber with RESP${protocol} from ${origin}`;
+      const title = `the subscriber of ${this.name} with RESP${protocol} from ${origin}`;
       const hears = until(
         () => socket.closed || heard.at(-1)! >= last,
         () => `${title} to get ${last} after ${heard.at(-1)}`,
@@ -68,7 +72,7 @@ export class Audience {
         assert.ok(mayBeClosed(origin), `${title} was closed`);
         this.members.delete(member);
       } else if (protocol === 3) {
-        const reply = await subscriber.ask('INCR', `writes:${first}:${origin}`);
+        const reply = await subscriber.ask('INCR', `${this.name}:writes:${first}:${origin}`);
         assert.deepEqual(reply, { kind: 'integer', value: ++member.writes }, title);
       }
     }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { connect, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { test } from 'node:test';
 import { peakResidentBytes, residentBytes } from '../../../../bench/measure/processes.ts';
 import { defaultLimits } from '../../../../src/base/limits.ts';
@@ -8,9 +8,8 @@ import { encodeRequest } from '../../../../src/protocol/resp/request-writer.ts';
 import { missingFile } from '../../../tools.ts';
 import { until } from '../../../until.ts';
 import { withCluster } from '../../cluster.ts';
-import { connectionsTo } from '../../connections.ts';
 import { DKVS } from '../../program.ts';
-import { startGateway } from '../gateway-program.ts';
+import { connectionsTo } from './connections.ts';
 
 const MIB = 1024 * 1024;
 /** As many as a gateway takes if it may open 20,000 files. */
@@ -30,17 +29,22 @@ test('9,800 idle clients, a stuck one and 100 MiB of replies starve no other cli
   skip: missingFile('/proc/self'),
 }, async (t) => {
   await withCluster({ size: 1, program: () => DKVS }, async (cluster) => {
-    const { addresses, standalonePort } = cluster;
-    const gateway = await startGateway(addresses, standalonePort);
+    const gateway = await cluster.startGateway();
     const pids = [gateway.process.pid!, cluster.pid('n1')];
     const sockets: Socket[] = [];
-    const open = () => sockets[sockets.push(connect(standalonePort, '127.0.0.1')) - 1]!;
+    const open = async () => {
+      const socket = await cluster.atGateway().dial();
+      sockets.push(socket);
+      return socket;
+    };
     try {
-      const [other, stuck, reader] = [open(), open(), open()] as const;
+      const [other, stuck, reader] = await Promise.all([open(), open(), open()]);
       assert.equal(await ask(other, 'SET', 'long', VALUE), '+OK');
       while (sockets.length < IDLE)
         await Promise.all(
-          Array.from({ length: 200 }, async () => assert.equal(await ask(open(), 'PING'), '+PONG')),
+          Array.from({ length: 200 }, async () =>
+            assert.equal(await ask(await open(), 'PING'), '+PONG'),
+          ),
         );
       assert.equal(connectionsTo(pids[0]!, cluster.member('n1').port), 1);
       const before = pids.map(residentBytes);
@@ -69,7 +73,6 @@ test('9,800 idle clients, a stuck one and 100 MiB of replies starve no other cli
       );
     } finally {
       for (const socket of sockets) socket.destroy();
-      await gateway.end('SIGKILL');
     }
   });
 });

@@ -1,80 +1,152 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { commitOf } from '../../../releases.ts';
+import { commitOf, LAST_RELEASE } from '../../../releases.ts';
 import { missingFile } from '../../../tools.ts';
 import { until } from '../../../until.ts';
-import { withCluster } from '../../cluster.ts';
-import { connectionsTo } from '../../connections.ts';
-import { DKVS } from '../../program.ts';
+import { type Cluster, withCluster } from '../../cluster.ts';
+import { type Command, DKVS, type Program } from '../../program.ts';
 import { buildRelease, missingRelease } from '../../upgrade-build.ts';
 import { Load } from '../faults/load.ts';
 import { NODE_LIBRARIES } from '../faults/users.ts';
-import { startGateway } from '../gateway-program.ts';
 import { Audience } from './audience.ts';
+import { connectionsTo } from './connections.ts';
 
 /** The only release whose gateway has a connection for each link. */
-const RELEASE = commitOf('0.14');
+const WITHOUT_TRUNKS = '0.14';
+const THIS_BUILD = 'this build';
 
-for (const build of ['0.14', 'this build'] as const) {
-  test(`a gateway of ${build} serves each command and message once while nodes of 0.14 are upgraded`, {
-    skip: missingRelease(RELEASE) || missingFile('/proc/self'),
+/** A gateway with programs that write, pop and subscribe all the time. */
+class AppMachine {
+  readonly build: string;
+  readonly gateway: Program;
+  readonly load = new Load();
+  readonly audience: Audience;
+
+  constructor(build: string, gateway: Program, audience: Audience) {
+    this.build = build;
+    this.gateway = gateway;
+    this.audience = audience;
+  }
+
+  async stopPrograms(): Promise<void> {
+    this.audience.close();
+    await this.load.close();
+  }
+}
+
+/** Upgrades one gateway, then each node, and then the other gateway. */
+class Upgrade {
+  private readonly cluster: Cluster;
+  private readonly version: string;
+  private readonly upgraded: Set<string>;
+  /** By the port of the gateway. */
+  private readonly machines = new Map<number, AppMachine>();
+  /** The programs count from 1, so each start of them gets a database of its own. */
+  private databases = 0;
+
+  constructor(cluster: Cluster, version: string, upgraded: Set<string>) {
+    this.cluster = cluster;
+    this.version = version;
+    this.upgraded = upgraded;
+  }
+
+  async run(old: Command): Promise<void> {
+    const { cluster } = this;
+    const { names } = cluster;
+    // The block's ports after those of the nodes are free.
+    const [early, late] = [1, 2].map((at) => cluster.member('n3').port + at) as [number, number];
+    await Promise.all([early, late].map((port) => this.startMachine(port, this.version, old)));
+    await this.upgradeGateway(early);
+    // These subscribers stay at an old follower while the other nodes are upgraded.
+    await this.serveAt(names.at(-1)!);
+    for (const [at, name] of names.entries()) {
+      await this.serveAt(name);
+      await this.restart(name, at === 1 ? 'kill' : 'stop');
+      await this.serveAt(name);
+    }
+    await cluster.levelRaised();
+    await this.serveAt(names[0]!);
+    await this.restart(names[0]!, 'kill');
+    await this.serveAt(names[1]!);
+    await this.upgradeGateway(late);
+    await this.serveAt(names[2]!);
+  }
+
+  private async startMachine(port: number, build: string, dkvs: Command): Promise<void> {
+    const database = this.databases++;
+    const gateway = await this.cluster.startGateway({ port, dkvs });
+    const endpoint = this.cluster.atGateway('app', port);
+    const machine = new AppMachine(build, gateway, new Audience(endpoint, `machine-${database}`));
+    this.machines.set(port, machine);
+    await machine.load.start(NODE_LIBRARIES, new URL(`/${database}`, endpoint.url));
+  }
+
+  /** A gateway's restart closes its connections, so only the programs of the other one keep running. */
+  private async upgradeGateway(port: number): Promise<void> {
+    const machine = this.machines.get(port)!;
+    await machine.load.verdict();
+    await machine.stopPrograms();
+    assert.equal(await machine.gateway.end('SIGTERM'), 0);
+    await this.startMachine(port, THIS_BUILD, DKVS);
+  }
+
+  private buildOf(name: string): string {
+    return this.upgraded.has(name) ? THIS_BUILD : this.version;
+  }
+
+  private originOf(name: string): string {
+    return `${name} of ${this.buildOf(name)}`;
+  }
+
+  /** The node leads, so that it has the links of all clients. */
+  private async serveAt(name: string): Promise<void> {
+    await this.cluster.makeLeader(name);
+    await this.atEachMachine(async ({ audience, build, gateway, load }) => {
+      const connections = () => connectionsTo(gateway.process.pid!, this.cluster.member(name).port);
+      const hasTrunk = ![build, this.buildOf(name)].includes(WITHOUT_TRUNKS);
+      await load.continues();
+      await until(
+        () => (hasTrunk ? connections() === 1 : connections() > 10),
+        () => `${name} has ${connections()} connections of the gateway of ${build}`,
+      );
+      await load.verdict();
+      await audience.join(this.originOf(name));
+      await audience.verify();
+      assert.equal(gateway.hasEnded, false);
+    });
+  }
+
+  /** Subscribers can't leave a node of 0.14. A gateway of 0.14 keeps them at any follower. */
+  private async restart(name: string, how: 'kill' | 'stop'): Promise<void> {
+    const { cluster } = this;
+    const stranded = this.buildOf(name) === WITHOUT_TRUNKS ? this.originOf(name) : null;
+    await cluster[how](name);
+    this.upgraded.add(name);
+    await cluster.start(name);
+    await cluster.caughtUp();
+    await this.atEachMachine(({ audience, build }) =>
+      audience.verify((origin) => build === WITHOUT_TRUNKS || origin === stranded),
+    );
+  }
+
+  private async atEachMachine(action: (machine: AppMachine) => Promise<void>): Promise<void> {
+    await Promise.all([...this.machines.values()].map(action));
+  }
+
+  close(): Promise<void> {
+    return this.atEachMachine((machine) => machine.stopPrograms());
+  }
+}
+
+for (const version of [WITHOUT_TRUNKS, LAST_RELEASE.version] as const) {
+  test(`an upgrade from ${version}, with a gateway before the nodes and one after them, serves each command and message once`, {
+    skip: missingRelease(commitOf(version)) || missingFile('/proc/self'),
   }, async () => {
-    const old = await buildRelease(RELEASE);
+    const old = await buildRelease(commitOf(version));
     const upgraded = new Set<string>();
     await withCluster({ program: (name) => (upgraded.has(name) ? DKVS : old) }, async (cluster) => {
-      const { addresses, names, standalonePort } = cluster;
-      const gateway = await startGateway(
-        addresses,
-        standalonePort,
-        [],
-        build === '0.14' ? old : DKVS,
-      );
-      const load = new Load();
-      const audience = new Audience(standalonePort);
-      const originOf = (name: string) => `${name} of ${upgraded.has(name) ? 'this build' : '0.14'}`;
-      const connections = (name: string) =>
-        connectionsTo(gateway.process.pid!, cluster.member(name).port);
-      /** The node leads, so that it has the links of all clients. */
-      const serveAt = async (name: string) => {
-        await cluster.makeLeader(name);
-        const hasTrunk = upgraded.has(name) && build !== '0.14';
-        await load.continues();
-        await until(
-          () => (hasTrunk ? connections(name) === 1 : connections(name) > 10),
-          () => `${name} has ${connections(name)} connections of the gateway`,
-        );
-        await load.verdict();
-        await audience.join(originOf(name));
-        await audience.verify();
-      };
-      /** Subscribers can't leave a node of 0.14. A gateway of 0.14 keeps them at any follower. */
-      const restart = async (name: string, how: 'kill' | 'stop') => {
-        const stranded = upgraded.has(name) ? null : originOf(name);
-        await cluster[how](name);
-        upgraded.add(name);
-        await cluster.start(name);
-        await cluster.caughtUp();
-        await audience.verify((origin) => build === '0.14' || origin === stranded);
-      };
-      try {
-        await load.start(NODE_LIBRARIES, new URL(`redis://127.0.0.1:${standalonePort}`));
-        // These subscribers stay at a follower of 0.14 while the other nodes are upgraded.
-        await serveAt(names.at(-1)!);
-        for (const [at, name] of names.entries()) {
-          await serveAt(name);
-          await restart(name, at === 1 ? 'kill' : 'stop');
-          await serveAt(name);
-        }
-        await cluster.levelRaised();
-        await serveAt(names[0]!);
-        await restart(names[0]!, 'kill');
-        await serveAt(names[1]!);
-        assert.equal(gateway.hasEnded, false);
-      } finally {
-        audience.close();
-        await load.close();
-        await gateway.end('SIGKILL');
-      }
+      const upgrade = new Upgrade(cluster, version, upgraded);
+      await upgrade.run(old).finally(() => upgrade.close());
     });
   });
 }

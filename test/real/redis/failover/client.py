@@ -1,6 +1,6 @@
 """Runs the commands that arrive as lines of JSON, with redis-py as a client of Redis Cluster.
 
-Usage: client.py PORT...
+Usage: client.py CA_FILE USER PASSWORD PORT...
 """
 
 import json
@@ -31,8 +31,15 @@ def transaction(client, commands):
 
 
 def main():
-    nodes = [ClusterNode("127.0.0.1", int(port)) for port in sys.argv[1:]]
-    client = RedisCluster(startup_nodes=nodes, decode_responses=True)
+    ca_file, username, password, *ports = sys.argv[1:]
+    client = RedisCluster(
+        startup_nodes=[ClusterNode("127.0.0.1", int(port)) for port in ports],
+        ssl=True,
+        ssl_ca_certs=ca_file,
+        username=username,
+        password=password,
+        decode_responses=True,
+    )
     for line in sys.stdin:
         commands = json.loads(line)
         try:

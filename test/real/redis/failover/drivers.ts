@@ -4,11 +4,12 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { Cluster as IoredisCluster } from 'ioredis';
+import { type Endpoint, forIoredisCluster, forNodeRedisCluster } from '../../endpoint.ts';
 import { closableCluster } from '../client-drivers.ts';
 
 type Words = readonly [name: string, key: string, ...args: string[]];
 
-/** A client of Redis Cluster with default settings. It knows the addresses of all nodes. */
+/** A client of Redis Cluster with TLS, a login, and otherwise default settings. It knows the addresses of all nodes. */
 export interface ClusterClient {
   readonly name: string;
   /** Several commands are a transaction. @returns the last reply */
@@ -18,8 +19,8 @@ export interface ClusterClient {
 
 const SOURCES = fileURLToPath(new URL('../../../../../test/real/redis/failover/', import.meta.url));
 
-export function ioredis(ports: readonly number[]): ClusterClient {
-  const client = new IoredisCluster(ports.map((port) => ({ host: '127.0.0.1', port })));
+export function ioredis(nodes: readonly Endpoint[]): ClusterClient {
+  const client = new IoredisCluster(...forIoredisCluster(nodes));
   client.on('error', () => {}); // those from which it recovers
   return {
     name: 'ioredis',
@@ -36,9 +37,8 @@ export function ioredis(ports: readonly number[]): ClusterClient {
   };
 }
 
-export async function nodeRedis(ports: readonly number[]): Promise<ClusterClient> {
-  const rootNodes = ports.map((port) => ({ url: `redis://127.0.0.1:${port}` }));
-  const client = closableCluster({ rootNodes });
+export async function nodeRedis(nodes: readonly Endpoint[]): Promise<ClusterClient> {
+  const client = closableCluster(forNodeRedisCluster(nodes));
   client.on('error', () => {}); // those from which it recovers
   await client.connect();
   return {
@@ -54,11 +54,16 @@ export async function nodeRedis(ports: readonly number[]): Promise<ClusterClient
   };
 }
 
-export const redisPy = (python: string, ports: readonly number[]): ClusterClient =>
-  new Program('redis-py', spawn(python, [join(SOURCES, 'client.py'), ...ports.map(String)]));
+function argumentsFor(nodes: readonly Endpoint[]): string[] {
+  const { authority, login } = nodes[0]!;
+  return [authority!.file, login!.username, login!.password, ...nodes.map(({ port }) => `${port}`)];
+}
 
-export const goRedis = (program: string, ports: readonly number[]): ClusterClient =>
-  new Program('go-redis', spawn(program, ports.map(String)));
+export const redisPy = (python: string, nodes: readonly Endpoint[]): ClusterClient =>
+  new Program('redis-py', spawn(python, [join(SOURCES, 'client.py'), ...argumentsFor(nodes)]));
+
+export const goRedis = (program: string, nodes: readonly Endpoint[]): ClusterClient =>
+  new Program('go-redis', spawn(program, argumentsFor(nodes)));
 
 /**
  * Builds the client in Go from Debian's package golang-github-redis-go-redis-dev, or from the same files

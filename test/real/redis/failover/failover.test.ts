@@ -30,9 +30,9 @@ describe('clients of Redis Cluster with default settings, which reach every node
 
   before(async () => {
     cluster = await Cluster.start({ ...USUAL_TIMING, proxied: true });
-    const ports = cluster.members.map(({ port }) => port);
-    clients = [ioredis(ports), await nodeRedis(ports), redisPy(python!, ports)];
-    if (goProgram !== null) clients.push(goRedis(goProgram, ports));
+    const nodes = cluster.atNodes();
+    clients = [ioredis(nodes), await nodeRedis(nodes), redisPy(python!, nodes)];
+    if (goProgram !== null) clients.push(goRedis(goProgram, nodes));
   });
   after(async () => {
     for (const client of clients) client.close();

@@ -9,6 +9,7 @@ import { amount, setting } from '../../../amount.ts';
 import { mayMiss } from '../../../tools.ts';
 import { until } from '../../../until.ts';
 import { Cluster, USUAL_TIMING } from '../../cluster.ts';
+import { forIoredisCluster } from '../../endpoint.ts';
 import { DKVS } from '../../program.ts';
 
 // BullMQ, with the settings of docs/from-redis/other-modes.md, while the leader is killed repeatedly.
@@ -100,7 +101,9 @@ test('BullMQ completes every job once while leaders are killed', { skip }, async
     return emitter;
   };
   const shared = () => {
-    const client = watched(new IoredisCluster(nodesOf(cluster), clientSettings));
+    const client = watched(
+      new IoredisCluster(...forIoredisCluster(cluster.atNodes(), clientSettings)),
+    );
     clients.push(client);
     return { connection: client, prefix: '{jobs}' };
   };
@@ -167,8 +170,6 @@ test('BullMQ completes every job once while leaders are killed', { skip }, async
     await cluster.close();
   }
 });
-
-const nodesOf = ({ members }: Cluster) => members.map(({ host, port }) => ({ host, port }));
 
 const clientSettings = {
   redisOptions: {

@@ -13,7 +13,7 @@ test('without a gateway, a frozen follower discards the writes of clients that h
     const leader = await cluster.leader();
     const follower = cluster.others(leader)[0]!;
     const clientAt = (name: string, connectionName: string) => {
-      const client = new Redis(`redis://${cluster.address(name)}`, { connectionName });
+      const client = new Redis({ ...cluster.atNode(name).ioredis, connectionName });
       t.after(() => client.disconnect());
       return client.on('error', () => {});
     };

@@ -1,13 +1,8 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
+import { mkdtempSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { connect } from '../../../../src/api/client.ts';
-import {
-  certificateFiles,
-  writeCertificates,
-} from '../../../../src/host/tls/local-certificates.ts';
 import { page } from '../../../structure/documents.ts';
 import { mayMiss } from '../../../tools.ts';
 import { Cluster } from '../../cluster.ts';
@@ -26,27 +21,14 @@ const skip = missingPackage('python3-redis') || missingPackage('ruby-redis');
 
 describe('clients of Sentinel with TLS and a login', { skip }, () => {
   let cluster: Cluster;
-  let ca: string;
   const programs = new Map<string, Program>();
 
   before(async () => {
-    const { authority, node } = certificateFiles(directory);
-    writeCertificates(directory, { hosts: ['127.0.0.1'], days: 30 });
-    const secret = join(directory, 'secret');
-    writeFileSync(secret, 'a secret that all members of this test know', { mode: 0o600 });
-    ca = readFileSync(authority.cert, 'latin1');
-    const flags = () => [
-      ...[`--tls-ca=${authority.cert}`, `--tls-cert=${node.cert}`, `--tls-key=${node.key}`],
-      ...[`--peer-secret-file=${secret}`, '--follower=sentinel', '--sentinel-masters=one,listed'],
-    ];
-    cluster = await Cluster.start({ flags, tls: { ca } });
+    const flags = () => ['--follower=sentinel', '--sentinel-masters=one,listed'];
+    cluster = await Cluster.start({ flags });
     const { blocks } = page('docs/from-redis/other-modes.md');
     const [user] = blocks.find(({ language }) => language === 'acl')!.lines;
     await cluster.client.command(user!.split(' '));
-    await cluster.client.command('ACL SETUSER admin on >pw ~* &* +@all'.split(' '));
-    // The test itself goes on as `default`, which may only watch and move the leader.
-    const rules = 'reset on nopass +status +transfer +@connection +cluster';
-    await cluster.client.command(`ACL SETUSER default ${rules}`.split(' '));
     await cluster.caughtUp();
     const commands: Record<string, Command> = {
       ioredis: [process.execPath, join(CLIENTS, 'client.mjs'), 'ioredis'],
@@ -57,7 +39,7 @@ describe('clients of Sentinel with TLS and a login', { skip }, () => {
     };
     const ports = cluster.members.map(({ port }) => String(port));
     for (const [name, command] of Object.entries(commands)) {
-      programs.set(name, new Program([...command, authority.cert, ...ports]));
+      programs.set(name, new Program([...command, cluster.profile.authority!.file, ...ports]));
     }
   });
   after(async () => {
@@ -68,9 +50,7 @@ describe('clients of Sentinel with TLS and a login', { skip }, () => {
   async function allWrite(when: string): Promise<void> {
     await Promise.all([...programs].map(([name, program]) => hasDone(program, `${name}:${when}`)));
     const keys = [...programs.keys()].map((name) => `${name}:${when}`);
-    const login = { user: 'admin', password: 'pw' };
-    const admin = connect(cluster.addresses, { tls: { ca }, deadlineMs: 120_000, ...login });
-    const found = await admin.command(['EXISTS', ...keys]).finally(() => admin.close());
+    const found = await cluster.client.command(['EXISTS', ...keys]);
     assert.deepEqual(found, { kind: 'integer', value: keys.length });
   }
 

@@ -1,11 +1,13 @@
 // Runs the commands that arrive as lines of JSON, with go-redis as a client of Redis Cluster.
 //
-// Usage: go-redis PORT...
+// Usage: go-redis CA_FILE USER PASSWORD PORT...
 package main
 
 import (
 	"bufio"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -35,11 +37,22 @@ func run(client *redis.ClusterClient, commands [][]any) (any, error) {
 }
 
 func main() {
-	addresses := make([]string, 0, len(os.Args)-1)
-	for _, port := range os.Args[1:] {
+	addresses := make([]string, 0, len(os.Args)-4)
+	for _, port := range os.Args[4:] {
 		addresses = append(addresses, "127.0.0.1:"+port)
 	}
-	client := redis.NewClusterClient(&redis.ClusterOptions{Addrs: addresses})
+	authority, err := os.ReadFile(os.Args[1])
+	if err != nil {
+		panic(err)
+	}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(authority)
+	client := redis.NewClusterClient(&redis.ClusterOptions{
+		Addrs:     addresses,
+		TLSConfig: &tls.Config{RootCAs: roots},
+		Username:  os.Args[2],
+		Password:  os.Args[3],
+	})
 	answers := json.NewEncoder(os.Stdout)
 	lines := bufio.NewScanner(os.Stdin)
 	for lines.Scan() {
