@@ -7,6 +7,7 @@ import { SharedLookup } from '../../../src/host/lookup.ts';
 import { NodeNetwork } from '../../../src/host/network.ts';
 import type { TlsPolicyOptions } from '../../../src/host/tls/acceptor.ts';
 import { Credentials } from '../../../src/host/tls/credentials.ts';
+import { findJsStream } from '../../../src/host/tls/js-stream.ts';
 import { TlsPolicy } from '../../../src/host/tls/policy.ts';
 import type { TlsIdentity, TlsNotice } from '../../../src/host/tls/settings.ts';
 import type { Address, Listener, TlsErrorCode } from '../../../src/platform/network.ts';
@@ -14,18 +15,26 @@ import { PING } from '../../../src/protocol/peer/frame-encoder.ts';
 import { slow } from '../../amount.ts';
 import { networkConformance, Recorder } from '../../conformance/network.ts';
 import { pass, until } from '../host.ts';
+import { tap } from '../tap.ts';
 import { expired, issue, newAuthority } from './certificates.ts';
 
 const HOST = '127.0.0.1';
 const authority = newAuthority();
 const ca = authority.cert;
 const node: TlsIdentity = { ca, ...issue(authority, HOST, 'localhost') };
+const jsStream = findJsStream();
 const fail = (error: Error) => assert.fail(error);
 
 type Options = Partial<TlsPolicyOptions> & { readonly identity?: TlsIdentity };
 
 function network({ identity = node, mode = 'required', ...more }: Options = {}): NodeNetwork {
-  const policy = new TlsPolicy({ mode, credentials: new Credentials(identity), ...more });
+  const policy = new TlsPolicy({
+    mode,
+    credentials: new Credentials(identity),
+    jsStream,
+    sharesReads: true,
+    ...more,
+  });
   return new NodeNetwork(fail, new SharedLookup(), policy);
 }
 
@@ -33,13 +42,21 @@ const plain = new NodeNetwork(fail);
 // TCP has no broadcasts, so the kernel reports ENETUNREACH.
 const unreachable = { host: '255.255.255.255', port: 9 };
 
-const pairs: Record<string, readonly [NodeNetwork, NodeNetwork]> = {
-  'TLS on both sides': [network(), network()],
-  'a plain client of an optional server': [network({ mode: 'optional' }), plain],
+const pairs = {
+  'TLS between nodes': { server: network(), client: network(), tap },
+  'TLS from the library to a gateway': {
+    server: network({ jsStream: null }),
+    client: network({ jsStream: null, sharesReads: false }),
+    tap: null,
+  },
+  'a plain client of an optional server': {
+    server: network({ mode: 'optional' }),
+    client: plain,
+    tap,
+  },
 };
-for (const [name, [server, client]] of Object.entries(pairs)) {
-  networkConformance(name, { server, client, serverHost: HOST, unreachable, until, pass });
-}
+for (const [name, pair] of Object.entries(pairs))
+  networkConformance(name, { ...pair, serverHost: HOST, unreachable, until, pass });
 
 /** A server that answers everything with `hello`. */
 async function greeter(server: NodeNetwork): Promise<Listener> {
@@ -79,6 +96,7 @@ describe('TLS: connections', () => {
     const rows: [string, NodeNetwork, NodeNetwork][] = [
       ['hello', network(), network({ identity: { ca } })],
       ['not-tls', plain, network()],
+      ['not-tls', plain, network({ jsStream: null })],
       ['-ERR this port only accepts connections with TLS\r\n', network(), plain],
       ['unknown-authority', network(), network({ identity: { ca: foreign.cert } })],
       ['wrong-host', network({ identity: { ca, ...issue(authority, 'n2') } }), network()],
