@@ -69,7 +69,7 @@ describe('a database is chosen', () => {
 
   it('also by a SELECT that got no reply', async (t) => {
     const { password, tls, user } = cluster.libraryOptions();
-    const security = { tls: tls, login: loginOf(user, password) };
+    const security = { tls: tls ?? (false as const), login: loginOf(user, password) };
     const session = new Session(cluster.addresses, 30_000, 'raw', security);
     t.after(() => session.close());
     const words = (line: string) => line.split(' ').map((word) => Buffer.from(word));
