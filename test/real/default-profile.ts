@@ -26,17 +26,38 @@ export const IN_PRODUCTION: readonly string[] = [
   'real/gateway/',
 ];
 
+/** The tests that can't have the profile, even with DKVS_TEST_PROFILE. */
+export const NEVER_IN_PRODUCTION: readonly string[] = [
+  // They set up their own certificates, secrets or users.
+  'real/cli/login',
+  'real/cli/secrets',
+  'real/health/advice',
+  'real/health/certificates',
+  'real/health/secrets',
+  'real/page/http-permissions',
+  'real/redis/sentinel/port-tls',
+  'real/replica/peer-secret',
+  'real/server/administrator',
+  'real/server/tls',
+  // They run the manual's examples as they are, which have no TLS and no login.
+  'real/basic/readme',
+  'real/matrix/',
+  'real/redis/job-queue-page',
+  'real/redis/sentinel/frameworks',
+  'real/redis/sentinel/job-queues',
+  // The oldest releases lack the profile's flags.
+  'real/upgrades/upgrade',
+];
+
 /** With the value `production`, the clusters of all other tests have that profile too. */
 const EVERYWHERE = process.env['DKVS_TEST_PROFILE'];
 if (EVERYWHERE !== undefined && EVERYWHERE !== 'production')
   throw new Error('DKVS_TEST_PROFILE can only be production');
 
-/** @param file a test file, below test/ */
-export const isInProduction = (file: string): boolean =>
-  IN_PRODUCTION.some((path) => file.startsWith(path));
-
 /** The profile for the test file that runs now, which the runner puts into `process.argv`. */
 export function defaultProfile(): Profile {
   const file = relative(TESTS, process.argv[1]!);
-  return EVERYWHERE !== undefined || isInProduction(file) ? production() : PLAIN;
+  const isIn = (paths: readonly string[]) => paths.some((path) => file.startsWith(path));
+  const isAsked = EVERYWHERE !== undefined && !isIn(NEVER_IN_PRODUCTION);
+  return isAsked || isIn(IN_PRODUCTION) ? production() : PLAIN;
 }

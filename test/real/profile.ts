@@ -53,7 +53,7 @@ export const PLAIN: Profile = {
 
 /** As in docs/operating/production.md. */
 export const APP_RULES = 'allkeys allchannels +@all -@admin -@dangerous +info +keys +client|list';
-const MEMORY_LIMIT = '2560mb';
+export const MEMORY_LIMIT = '2560mb';
 
 const LOGINS = {
   admin: { username: 'admin', password: 'secret-of-admin' },

@@ -10,6 +10,7 @@ import { text } from 'node:stream/consumers';
 import { certificateFiles, writeCertificates } from '../../../src/host/tls/local-certificates.ts';
 import { fetchWhole } from '../../fetch-whole.ts';
 import { sleep, until } from '../../until.ts';
+import { production } from '../profile.ts';
 import { DKVS, Program } from '../program.ts';
 import { startGateway } from './gateway-program.ts';
 
@@ -18,6 +19,8 @@ import { startGateway } from './gateway-program.ts';
 
 const NAME = 'db.far.example';
 const NAME_SERVER = '127.0.0.53';
+/** The test replaces its certificates. */
+const profile = production();
 const directory = mkdtempSync(join(tmpdir(), 'dkvs-names-'));
 
 /** The address of NAME; null while the name server hangs. */
@@ -52,7 +55,8 @@ function certificates(folder: string, hosts: readonly string[]) {
 async function startNode(at: string, { authority, node } = trusted): Promise<Program> {
   const program = new Program([
     ...DKVS,
-    ...['serve', '--name=n1', '--cluster=n1=db:7001', `--data=${directory}/n1`, '--insecure'],
+    ...['serve', '--name=n1', '--cluster=n1=db:7001', `--data=${directory}/n1`],
+    ...profile.nodeFlags,
     ...[`--listen=${at}:7001`, `--announce=${NAME}:7001`],
     ...[`--tls-ca=${authority.cert}`, `--tls-cert=${node.cert}`, `--tls-key=${node.key}`],
   ]);
@@ -68,8 +72,8 @@ async function increment(what: string): Promise<void> {
   const isReady = async () => /^dkvs_gateway_ready 1$/m.test(await metrics());
   await until(isReady, () => `a leader ${what}:\n${gateway.output}`, 10_000);
   const client = connect(6379, '127.0.0.1');
-  client.write('INCR n\r\nQUIT\r\n');
-  assert.equal(await text(client), `:${++count}\r\n+OK\r\n`, `${what}\n${gateway.output}`);
+  client.write(`AUTH admin ${profile.logins!.admin.password}\r\nINCR n\r\nQUIT\r\n`);
+  assert.equal(await text(client), `+OK\r\n:${++count}\r\n+OK\r\n`, `${what}\n${gateway.output}`);
   console.log(`${what}: served after ${Math.round(performance.now() - startMs)} ms`);
 }
 
