@@ -375,3 +375,6 @@ export const tooMuchInput: ErrorReply = error(
   `UNBLOCKED more than ${BLOCKED_INPUT_BYTES_MAX} bytes were sent while this command waited: give blocking ` +
     'commands a connection of their own',
 );
+
+/** Why a node of a new cluster answers a login with TRYAGAIN. */
+export const NO_FIRST_USER = 'the first user of this cluster is being created';

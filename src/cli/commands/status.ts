@@ -15,6 +15,7 @@ import { START_NODES } from '../../client/nodes/findings.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
 import { option } from '../../host/settings/options.ts';
 import { DIAL_ERROR_TEXTS } from '../../protocol/dial-error.ts';
+import { NO_FIRST_USER } from '../../protocol/errors.ts';
 import { checkNoArguments } from '../arguments/positionals.ts';
 import type { CliCommand } from '../command.ts';
 import { nodeOptions, nodesOf, withClient } from '../connect.ts';
@@ -146,8 +147,7 @@ function hintFor(reports: readonly MemberReport[]): string {
     return FEWER_CLIENTS;
   const expiry = expiryHint(reports);
   if (expiry !== null) return expiry;
-  const isUnresolved = reports.some(({ error }) => error === DIAL_ERROR_TEXTS.unresolved);
-  if (reachable.length === 0) return isUnresolved ? CHECK_NAMES : START_NODES;
+  if (reachable.length === 0) return hintWithoutStatus(reports.map(({ error }) => error ?? ''));
   if (reachable.some(({ status }) => status.leader !== null)) {
     return 'A node still names a leader. Check the network between here and the leader, and try again.';
   }
@@ -179,4 +179,17 @@ function hintFor(reports: readonly MemberReport[]): string {
   return reachable.some(({ status }) => status.storage === 'full')
     ? "Free disk space: a node whose disk is full can't lead."
     : 'An election takes about a second. If there is still no leader then, see the logs of the nodes.';
+}
+
+/** @param errors why each node has given no status */
+function hintWithoutStatus(errors: readonly string[]): string {
+  const newCluster =
+    'A new cluster accepts no login until its members reach each other. Start all nodes, and open their ' +
+    'peer ports in the firewall. Their logs name the missing connections.';
+  if (errors.some((error) => error.includes(NO_FIRST_USER))) return newCluster;
+  if (errors.includes(DIAL_ERROR_TEXTS.unresolved)) return CHECK_NAMES;
+  // A login waits longer for the first user than this command does by default.
+  if (errors.includes(DIAL_ERROR_TEXTS.silent))
+    return `A node runs, but hasn't answered: try a longer --timeout. ${newCluster}`;
+  return START_NODES;
 }

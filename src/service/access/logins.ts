@@ -6,7 +6,7 @@ import type { StateView } from '../../kv/state-view.ts';
 import type { Log, LogLine } from '../../platform/log.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Passwords } from '../../platform/passwords.ts';
-import { tryAgain, wrongPassword } from '../../protocol/errors.ts';
+import { NO_FIRST_USER, tryAgain, wrongPassword } from '../../protocol/errors.ts';
 import type { NodeView } from '../../replica/node-view.ts';
 import { AwaitedReply } from '../clients/awaited-reply.ts';
 import type { Deferred } from '../clients/deferred-reply.ts';
@@ -21,7 +21,7 @@ const WRONG_MS = 250;
 /** The longest time that a login waits for this node to apply recent changes of users, before it is
  *  refused. */
 const USERS_MS = 1000;
-const tooEarly = tryAgain('the first user of this cluster is being created');
+const tooEarly = tryAgain(NO_FIRST_USER);
 const usersUnknown = tryAgain('this node is behind, and may not know the user yet');
 const KNOWN_MAX = 10_000;
 /** How long a login waits for the first user of a new cluster. That takes a second on a busy machine. */

@@ -8,7 +8,7 @@ import {
   unreachable,
   whyNoLeader,
 } from '../../../src/client/members/member-reports.ts';
-import { TOO_MANY_CLIENTS } from '../../../src/protocol/errors.ts';
+import { NO_FIRST_USER, TOO_MANY_CLIENTS } from '../../../src/protocol/errors.ts';
 import { problemsOf } from '../../../src/protocol/problems.ts';
 import { until } from '../../until.ts';
 import { FakeIo } from '../fake-io.ts';
@@ -238,6 +238,24 @@ describe('dkvs status', () => {
     assert.match(await errorAt(followers[0]!), /works, .* n1, has too many .*--max-clients/s);
     [leader, isProven] = [dead, false];
     assert.match(await errorAt(followers[0]!), /No leader answers: the others name n1 .*network/s);
+  });
+
+  it('names the peer ports if a new cluster refuses or delays the login', async (t) => {
+    const refusing = await FakeServer.listen(() => `-TRYAGAIN ${NO_FIRST_USER}\r\n`);
+    const silent = await FakeServer.listen(() => null);
+    t.after(() => Promise.all([refusing.close(), silent.close()]));
+    const errorAt = async ({ address }: FakeServer, timeout: string) => {
+      const io = new FakeIo();
+      io.env['DKVS_PASSWORD'] = 'password';
+      const flags = [`--connect=${address}`, '--user=admin', `--timeout=${timeout}`];
+      assert.equal(await main(['status', ...flags], io), 5);
+      return io.stderr.text;
+    };
+    assert.match(
+      await errorAt(refusing, '60s'),
+      /\n {2}A new cluster accepts no login.*peer ports/,
+    );
+    assert.match(await errorAt(silent, '200ms'), /longer --timeout\. A new cluster .*peer ports/);
   });
 
   it('shows that a member is stopping, although it has a warning', async (t) => {

@@ -2,30 +2,42 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { Cluster } from '../cluster.ts';
 import { missingHosts, UNSHARE } from '../cut-off/namespaces.ts';
 import { reservePorts } from '../ports.ts';
+import { PLAIN, type Profile, production } from '../profile.ts';
 import { DKVS, DKVS_IN_SHELL, Program, shellWord } from '../program.ts';
 import { dkvsStatus } from './reports.ts';
 
-test('dkvs status names the peer ports if the members run, but none reaches another', async (t) => {
+/** @returns what `dkvs status` says about members that listen at other peer ports than the known ones */
+async function statusWhenApart(t: TestContext, profile: Profile) {
   const elsewhere = await reservePorts();
   t.after(() => elsewhere.release());
   const flags = (name: string) => {
     const peerPort = elsewhere.first + cluster.id(name);
     return [`--listen=${cluster.address(name)}@${peerPort}`];
   };
-  const cluster: Cluster = await Cluster.create({ flags });
+  const cluster: Cluster = await Cluster.create({ flags, profile });
   t.after(() => cluster.close());
   await cluster.startAll();
   const { code, err } = await dkvsStatus(cluster);
   assert.equal(code, 5);
+  return { cluster, err };
+}
+
+test('dkvs status names the peer ports if the members run, but none reaches another', async (t) => {
+  const { cluster, err } = await statusWhenApart(t, PLAIN);
   assert.match(
     err,
     new RegExp(`peer ports: n1 \\(${cluster.member('n1').peerPort}\\), n2 .*firewall`),
   );
   assert.doesNotMatch(err, /An election takes/);
+});
+
+test('it also blames them if that keeps a new cluster from creating its first user', async (t) => {
+  const { err } = await statusWhenApart(t, production());
+  assert.match(err, /A new cluster accepts no login.*peer ports in the firewall/);
 });
 
 test('a node whose name resolves only to loopback warns, and names --listen', {
