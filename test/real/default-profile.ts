@@ -40,11 +40,16 @@ export const NEVER_IN_PRODUCTION: readonly string[] = [
   'real/server/administrator',
   'real/server/tls',
   // They run the manual's examples as they are, which have no TLS and no login.
+  'real/backup/undo',
   'real/basic/readme',
   'real/matrix/',
   'real/redis/job-queue-page',
+  'real/redis/migrating',
   'real/redis/sentinel/frameworks',
   'real/redis/sentinel/job-queues',
+  'real/redis/sharding',
+  // It compares a port without a login with that of a real Sentinel.
+  'real/redis/sentinel/comparison',
   // The oldest releases lack the profile's flags.
   'real/upgrades/upgrade',
 ];

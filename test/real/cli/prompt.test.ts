@@ -84,7 +84,10 @@ async function useIt(cluster: Cluster, person: Person): Promise<void> {
   await person.sees(/SET greet.*hello/);
   person.types('\x03');
   person.types('AUTH hunter2\r');
-  await person.sees(/\(error\) ERR AUTH <password> called without/, false);
+  const refusal = cluster.profile.logins
+    ? /\(error\) WRONGPASS /
+    : /\(error\) ERR AUTH <password> called without/;
+  await person.sees(refusal, false);
   person.types('SET greeting "hello world"\r');
   await person.sees(/^OK$/, false);
   // Tab completes only keys that the cluster names within a moment. The mark appears after that.

@@ -48,7 +48,7 @@ it('the page "Migrating" brings data from Redis, and back', {
   const cluster = await Cluster.start({ size: 1, flags: () => ['--allow-flushall'] });
   t.after(() => cluster.close());
   const PATH = cwd + delimiter + process.env['PATH'];
-  const env = { ...process.env, PATH, ...cluster.environment };
+  const env = { ...process.env, PATH, DKVS_CONNECT: cluster.addresses.join(',') };
   const follow = async (section: string) => {
     const [step] = page.stepsOf(section, 1);
     const script = step!.script.replace('10.0.0.5:6379', `127.0.0.1:${ports.first}`);

@@ -34,16 +34,21 @@ export interface Library {
   start(url: URL, reports: Reports): User;
 }
 
-const counter = (name: CounterName): Library => ({
+const COUNT_PAUSE_MS = 100;
+
+const counter = (name: CounterName, pauseMs = COUNT_PAUSE_MS): Library => ({
   name,
-  start: (url, reports) => new Counter(name, url, reports),
+  start: (url, reports) => new Counter(name, pauseMs, url, reports),
 });
 const jobQueue = (name: QueueName): Library => ({
   name,
   start: (url, reports) => new JobQueue(name, url, reports),
 });
 
-export const NODE_LIBRARIES: readonly Library[] = [counter('ioredis'), counter('node-redis')];
+/** For one of several gateways. Together, they load the nodes as much as a single one. */
+export const nodeLibrariesAmong = (gateways: number): readonly Library[] =>
+  (['ioredis', 'node-redis'] as const).map((name) => counter(name, gateways * COUNT_PAUSE_MS));
+export const NODE_LIBRARIES: readonly Library[] = nodeLibrariesAmong(1);
 export const LIBRARIES: readonly Library[] = [
   ...NODE_LIBRARIES,
   counter('redis-py'),
@@ -51,7 +56,6 @@ export const LIBRARIES: readonly Library[] = [
 ];
 
 const FORMS = ['single', 'pipeline', 'multi', 'watch', 'overwrite', 'push', 'pop'];
-const COUNT_PAUSE_MS = 100;
 /** More numbers than one step has in flight. */
 const NEW_NUMBERS = 4;
 
@@ -64,8 +68,8 @@ class Counter implements User {
   readonly programs: readonly [Program];
   private readonly latest = new Map(FORMS.map((form) => [form, 0]));
 
-  constructor(name: CounterName, url: URL, reports: Reports) {
-    const command: Command = [...COUNTERS[name], url.href, `${COUNT_PAUSE_MS}`, ...FORMS];
+  constructor(name: CounterName, pauseMs: number, url: URL, reports: Reports) {
+    const command: Command = [...COUNTERS[name], url.href, `${pauseMs}`, ...FORMS];
     this.programs = [startInGroup(command, ROOT)];
     eachLine(this.programs[0].process.stdout!, (line) => {
       const [, form, ms, number] = /^(\w+) (\d+) (\d+)$/.exec(line) ?? [];

@@ -7,7 +7,7 @@ import { type Cluster, withCluster } from '../../cluster.ts';
 import { type Command, DKVS, type Program } from '../../program.ts';
 import { buildRelease, missingRelease } from '../../upgrade-build.ts';
 import { Load } from '../faults/load.ts';
-import { NODE_LIBRARIES } from '../faults/users.ts';
+import { nodeLibrariesAmong } from '../faults/users.ts';
 import { Audience } from './audience.ts';
 import { connectionsTo } from './connections.ts';
 
@@ -78,7 +78,7 @@ class Upgrade {
     const endpoint = this.cluster.atGateway('app', port);
     const machine = new AppMachine(build, gateway, new Audience(endpoint, `machine-${database}`));
     this.machines.set(port, machine);
-    await machine.load.start(NODE_LIBRARIES, new URL(`/${database}`, endpoint.url));
+    await machine.load.start(nodeLibrariesAmong(2), new URL(`/${database}`, endpoint.url));
   }
 
   /** A gateway's restart closes its connections, so only the programs of the other one keep running. */

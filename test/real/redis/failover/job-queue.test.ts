@@ -133,6 +133,8 @@ test('BullMQ completes every job once while leaders are killed', { skip }, async
       workers.push(watched(new Worker('work', work, { ...shared(), ...settings, ...lock })));
     }
     let added = 0;
+    // On a busy machine, the last restarts come after the last job.
+    let restarts = 0;
     const add = async () => {
       for (; added < JOBS; added += BATCH) {
         const [parent, ...others] = jobsFrom(added);
@@ -144,8 +146,8 @@ test('BullMQ completes every job once while leaders are killed', { skip }, async
         while (added - done.size > AHEAD_MAX) await sleep(20);
       }
     };
-    await unlessStalled(Promise.all([killLeaders(cluster, done), add()]), () => ({
-      progress: `${added} jobs are added, and ${done.size} done`,
+    await unlessStalled(Promise.all([killLeaders(cluster, done, () => restarts++), add()]), () => ({
+      progress: `${added} jobs are added and ${done.size} done, with ${restarts} restarts`,
       details: JSON.stringify([clients.map(({ status }) => status), ...errors]),
     }));
     const counts = () => queue.getJobCounts().catch(() => null);
@@ -214,12 +216,17 @@ async function unlessStalled(
 }
 
 /** Spread over the jobs. */
-async function killLeaders(cluster: Cluster, done: ReadonlySet<string>): Promise<void> {
+async function killLeaders(
+  cluster: Cluster,
+  done: ReadonlySet<string>,
+  onRestart: () => void,
+): Promise<void> {
   for (let i = 0; i < KILLS; i++) {
     while (done.size < ((i + 0.5) * JOBS) / KILLS) await sleep(10);
     const leader = await cluster.leader();
     await cluster.kill(leader);
     await cluster.start(leader);
     await cluster.caughtUp([leader], REPLAY_MAX_MS);
+    onRestart();
   }
 }
