@@ -1,23 +1,68 @@
 import { relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { STAGES } from '../runner/stages.ts';
 import { PLAIN, type Profile, production } from './profile.ts';
 
 const TESTS = fileURLToPath(new URL('..', import.meta.url));
 
-/** The tests whose clusters have the production profile, as beginnings of paths below test/. */
-export const IN_PRODUCTION: readonly string[] = [];
+/**
+ * The tests whose clusters have the production profile, as beginnings of paths below test/. TLS, logins
+ * and the memory limit all change what a node does under load and in a fault.
+ */
+export const IN_PRODUCTION: readonly string[] = [
+  // Time, busy nodes, largest commands and slow links.
+  ...STAGES['timing']!.paths,
+  'real/server/large-pipelines',
+  'real/strace/slow-disks',
+  // Failovers.
+  'real/redis/failover/',
+  'real/replica/kills',
+  'real/replica/partition',
+  'real/service/',
+  // Memory.
+  'real/health/memory',
+  'real/server/client-heap',
+  // Gateways.
+  'real/gateway/',
+];
+
+/** The tests that can't have the profile, even with DKVS_TEST_PROFILE. */
+export const NEVER_IN_PRODUCTION: readonly string[] = [
+  // They set up their own certificates, secrets or users.
+  'real/cli/login',
+  'real/cli/secrets',
+  'real/health/advice',
+  'real/health/certificates',
+  'real/health/secrets',
+  'real/page/http-permissions',
+  'real/redis/sentinel/port-tls',
+  'real/replica/peer-secret',
+  'real/server/administrator',
+  'real/server/tls',
+  // They run the manual's examples as they are, which have no TLS and no login.
+  'real/backup/undo',
+  'real/basic/readme',
+  'real/matrix/',
+  'real/redis/job-queue-page',
+  'real/redis/migrating',
+  'real/redis/sentinel/frameworks',
+  'real/redis/sentinel/job-queues',
+  'real/redis/sharding',
+  // It compares a port without a login with that of a real Sentinel.
+  'real/redis/sentinel/comparison',
+  // The oldest releases lack the profile's flags.
+  'real/upgrades/upgrade',
+];
 
 /** With the value `production`, the clusters of all other tests have that profile too. */
 const EVERYWHERE = process.env['DKVS_TEST_PROFILE'];
 if (EVERYWHERE !== undefined && EVERYWHERE !== 'production')
   throw new Error('DKVS_TEST_PROFILE can only be production');
 
-/** @param file a test file, below test/ */
-export const isInProduction = (file: string): boolean =>
-  IN_PRODUCTION.some((path) => file.startsWith(path));
-
 /** The profile for the test file that runs now, which the runner puts into `process.argv`. */
 export function defaultProfile(): Profile {
   const file = relative(TESTS, process.argv[1]!);
-  return EVERYWHERE !== undefined || isInProduction(file) ? production() : PLAIN;
+  const isIn = (paths: readonly string[]) => paths.some((path) => file.startsWith(path));
+  const isAsked = EVERYWHERE !== undefined && !isIn(NEVER_IN_PRODUCTION);
+  return isAsked || isIn(IN_PRODUCTION) ? production() : PLAIN;
 }

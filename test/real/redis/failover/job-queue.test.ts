@@ -9,6 +9,7 @@ import { amount, setting } from '../../../amount.ts';
 import { mayMiss } from '../../../tools.ts';
 import { until } from '../../../until.ts';
 import { Cluster, USUAL_TIMING } from '../../cluster.ts';
+import { forIoredisCluster } from '../../endpoint.ts';
 import { DKVS } from '../../program.ts';
 
 // BullMQ, with the settings of docs/from-redis/other-modes.md, while the leader is killed repeatedly.
@@ -100,7 +101,9 @@ test('BullMQ completes every job once while leaders are killed', { skip }, async
     return emitter;
   };
   const shared = () => {
-    const client = watched(new IoredisCluster(nodesOf(cluster), clientSettings));
+    const client = watched(
+      new IoredisCluster(...forIoredisCluster(cluster.atNodes(), clientSettings)),
+    );
     clients.push(client);
     return { connection: client, prefix: '{jobs}' };
   };
@@ -130,6 +133,8 @@ test('BullMQ completes every job once while leaders are killed', { skip }, async
       workers.push(watched(new Worker('work', work, { ...shared(), ...settings, ...lock })));
     }
     let added = 0;
+    // On a busy machine, the last restarts come after the last job.
+    let restarts = 0;
     const add = async () => {
       for (; added < JOBS; added += BATCH) {
         const [parent, ...others] = jobsFrom(added);
@@ -141,8 +146,8 @@ test('BullMQ completes every job once while leaders are killed', { skip }, async
         while (added - done.size > AHEAD_MAX) await sleep(20);
       }
     };
-    await unlessStalled(Promise.all([killLeaders(cluster, done), add()]), () => ({
-      progress: `${added} jobs are added, and ${done.size} done`,
+    await unlessStalled(Promise.all([killLeaders(cluster, done, () => restarts++), add()]), () => ({
+      progress: `${added} jobs are added and ${done.size} done, with ${restarts} restarts`,
       details: JSON.stringify([clients.map(({ status }) => status), ...errors]),
     }));
     const counts = () => queue.getJobCounts().catch(() => null);
@@ -167,8 +172,6 @@ test('BullMQ completes every job once while leaders are killed', { skip }, async
     await cluster.close();
   }
 });
-
-const nodesOf = ({ members }: Cluster) => members.map(({ host, port }) => ({ host, port }));
 
 const clientSettings = {
   redisOptions: {
@@ -213,12 +216,17 @@ async function unlessStalled(
 }
 
 /** Spread over the jobs. */
-async function killLeaders(cluster: Cluster, done: ReadonlySet<string>): Promise<void> {
+async function killLeaders(
+  cluster: Cluster,
+  done: ReadonlySet<string>,
+  onRestart: () => void,
+): Promise<void> {
   for (let i = 0; i < KILLS; i++) {
     while (done.size < ((i + 0.5) * JOBS) / KILLS) await sleep(10);
     const leader = await cluster.leader();
     await cluster.kill(leader);
     await cluster.start(leader);
     await cluster.caughtUp([leader], REPLAY_MAX_MS);
+    onRestart();
   }
 }
