@@ -9,6 +9,7 @@ import { SessionPool } from './batches/sessions.ts';
 import { Cluster, type ClusterOptions } from './cluster/cluster.ts';
 import { lineReply } from './cluster/replies.ts';
 import { serve } from './commands/serve.ts';
+import { Capacity } from './connections/capacity.ts';
 import { Connection } from './connections/connection.ts';
 import { Departures } from './connections/departures.ts';
 import { Memory } from './connections/memory.ts';
@@ -33,10 +34,14 @@ export interface GatewayOptions extends ClusterOptions {
   readonly onBug: (error: Error) => void;
   /** What the nodes show about this gateway. */
   readonly identity?: GatewayIdentity;
+  /** How many sockets the process may open for its clients; no limit by default. */
+  readonly socketsMax?: number;
 }
 
 export interface GatewayStats extends Readonly<Omit<Counts, 'batches'>> {
   readonly connections: number;
+  /** Lower than the setting if the process may not open enough files. */
+  readonly clientsMax: number;
   readonly relayedConnections: number;
   readonly subscribers: number;
   readonly sessions: number;
@@ -59,6 +64,7 @@ export class Gateway {
   private readonly connections = new Set<Connection>();
   private readonly refused = new Set<Connection>();
   private readonly refusedClients: RefusedClients;
+  private readonly capacity: Capacity;
   /** Random, so that the clients of two gateways have different ids. */
   private readonly firstId: number;
   private timer: Timer | null = null;
@@ -78,6 +84,7 @@ export class Gateway {
       probeRequest,
     });
     this.refusedClients = new RefusedClients(options.clock, options.log);
+    this.capacity = new Capacity(cluster, options.socketsMax);
     this.firstId = GATEWAY_CLIENT_ID_MIN + options.random.u32() * 2 ** 16;
     this.context = {
       clock: options.clock,
@@ -121,8 +128,8 @@ export class Gateway {
   /** Whether a new client would be refused. A client that hasn't logged in would be closed to make
    *  room. */
   private get isFull(): boolean {
-    const { connections, context } = this;
-    if (connections.size < context.cluster.limits.clientsMax) return false;
+    const { capacity, connections } = this;
+    if (connections.size < capacity.clientsMax) return false;
     return [...connections].every(({ isAdmitted }) => isAdmitted);
   }
 
@@ -143,6 +150,7 @@ export class Gateway {
     return {
       ...counts,
       connections: open.length,
+      clientsMax: this.capacity.clientsMax,
       relayedConnections: open.filter(({ activity }) => activity === 'relayed').length,
       subscribers: open.filter(({ subscriptions }) => subscriptions?.isEmpty === false).length,
       sessions: sessions.size,
@@ -195,16 +203,16 @@ export class Gateway {
       clock,
       cluster: { limits },
     } = this.context;
-    if (this.connections.size < limits.clientsMax) return true;
+    const { clientsMax } = this.capacity;
+    if (this.connections.size < clientsMax) return true;
     const beforeMs = clock.now() - limits.clientStrangerGraceMs;
     for (const connection of this.connections) {
-      const { activity, connectedMs, isAdmitted, isGone, link } = connection;
-      if (isAdmitted || isGone || link === null || activity === 'relayed' || connectedMs > beforeMs)
-        continue;
+      const { connectedMs, isAdmitted, isGone, link } = connection;
+      if (isAdmitted || isGone || link === null || connectedMs > beforeMs) continue;
       connection.destroy();
       return true;
     }
-    this.refusedClients.add(limits.clientsMax);
+    this.refusedClients.add(clientsMax);
     return false;
   }
 
@@ -252,6 +260,7 @@ export class Gateway {
     const elapsedMs = this.uncheckedMs;
     this.uncheckedMs = 0;
     cluster.check(elapsedMs);
+    this.capacity.check();
     memory.check();
     sessions.forgetExpired(nowMs);
     for (const connection of this.refused) connection.check(elapsedMs);

@@ -17,16 +17,15 @@ export function acceptLogger(log: Log): (error: Error) => void {
   };
 }
 
-/**
- * Lowers the limit of clients if the process may not open enough files. So clients never use the
- * descriptors that files and peers need. (Node has already raised the soft limit to the hard one.)
- */
-export function withDescriptors(limits: Limits, socketsPerClient: number, log: Log): Limits {
+/** How many sockets the process may open for its clients; infinity if it is unknown. So clients never use
+ *  the descriptors that files and peers need. (Node has already raised the soft limit to the hard one.) */
+export const socketsMaxOf = ({ descriptorsReserved }: Limits): number =>
+  Math.max(1, descriptorLimit() - descriptorsReserved);
+
+/** Lowers the limit of clients if the process may not open a socket for each. */
+export function withDescriptors(limits: Limits, log: Log): Limits {
   const descriptors = descriptorLimit();
-  const room = Math.max(
-    1,
-    Math.floor((descriptors - limits.descriptorsReserved) / socketsPerClient),
-  );
+  const room = socketsMaxOf(limits);
   if (limits.clientsMax <= room) return limits;
   log({
     level: 'warn',

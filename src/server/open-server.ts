@@ -29,7 +29,7 @@ import { Storage } from '../storage/storage.ts';
 import { type OpenDirectory, openDataDirectory } from './directory/data-directory.ts';
 import { clearLeftDirectory, hasLeft } from './directory/left-mark.ts';
 import { listenFailure } from './listen-error.ts';
-import { acceptLogger, withDescriptors } from './open-files.ts';
+import { acceptLogger, socketsMaxOf, withDescriptors } from './open-files.ts';
 import { ProblemLog } from './problem-log.ts';
 import { showLoading } from './show-loading.ts';
 
@@ -245,13 +245,14 @@ async function openReplica(
   onFatal: (reason: Failure) => void,
 ): Promise<Replica> {
   const seed = randomBytes(8);
-  const limits = withDescriptors(settings.limits ?? defaultLimits, 1, settings.log);
+  const limits = withDescriptors(settings.limits ?? defaultLimits, settings.log);
   const options: NodeOptions = {
     raftTiming: defaultTiming,
     requestTiming: defaultRequestTiming,
     trace: null,
     ...settings,
     limits,
+    socketsMax: socketsMaxOf(limits),
     adminUser: byteString(utf8Encode(settings.adminUser ?? 'admin')),
     joined,
     disk,

@@ -60,6 +60,8 @@ export interface NodeProbe extends Probe {
 /** The settings of a node: those of its replica, and how it serves clients. */
 export interface NodeOptions extends ReplicaOptions {
   readonly passwords: Passwords;
+  /** How many sockets of clients the process may open; no limit by default. */
+  readonly socketsMax?: number;
   /** Creates the user `admin` if the cluster is new (access/first-administrator.ts); null or absent: no
    *  user is created. */
   readonly adminPassword?: Uint8Array | null;

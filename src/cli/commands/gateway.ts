@@ -23,7 +23,7 @@ const gatewayCommand: CliCommand = {
     'The --tls flags are for the connections to the nodes. Programs connect without TLS, unless you give',
     '--listen-cert. Changed certificate files are loaded without a restart.',
     'An address other than loopback needs --listen-cert, and with --tls-cert also --listen-ca. Each',
-    'client takes two open files, and counts towards --max-clients of the leader.',
+    'client takes one open file, and counts towards --max-clients of the leader.',
     'Under systemd, it serves the addresses of its socket unit in place of the default of --listen.',
     'With --http, /health/live passes while the gateway runs, /health/ready while it can reach a leader,',
     'and /metrics is for Prometheus.',

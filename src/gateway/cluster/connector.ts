@@ -51,6 +51,8 @@ export interface ConnectorOwner {
 export class Connector implements TrunkWatcher {
   /** The `Greeting.name` of its trunks. */
   readonly name: string;
+  /** Whether the node's last answer to a greeting showed that it knows no trunks. */
+  lacksTrunks = false;
   private readonly dialer: Dialer;
   private readonly owner: ConnectorOwner;
   private way: Way = NONE;
@@ -138,14 +140,15 @@ export class Connector implements TrunkWatcher {
   answered(dialed: DialedTrunk): void {
     const { spare } = this;
     const { refusal } = dialed;
+    const wasFull = refusal === `-${TOO_MANY_CLIENTS}`;
+    if (!wasFull) this.lacksTrunks = refusal !== null;
     if (spare?.dialed === dialed) {
       // TCP doubles its retransmission timeout, so it retransmits before the silence has doubled.
       const { silence, silentMs } = this.owner;
       const dueMs = Math.min(silence.ms + silentMs + FIRST_RETRANSMISSION_MS, DEAD_MS + TICK_MS);
       spare.dueMs = Math.max(silence.ms + TICK_MS, dueMs);
       spare.isAnswered = true;
-    } else if (refusal !== null && this.isCurrent(dialed))
-      this.way = { kind: 'separate', wasFull: refusal === `-${TOO_MANY_CLIENTS}` };
+    } else if (refusal !== null && this.isCurrent(dialed)) this.way = { kind: 'separate', wasFull };
   }
 
   heard(dialed: DialedTrunk): void {

@@ -80,6 +80,11 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
     return this.report !== null && this.silentMs < SILENT_MS;
   }
 
+  /** Whether this is a node of 0.14, at which each link is a connection. */
+  get lacksTrunks(): boolean {
+    return this.name !== null && this.connector.lacksTrunks;
+  }
+
   get hasClients(): boolean {
     return this.links.size > Number(this.probeLink !== null);
   }

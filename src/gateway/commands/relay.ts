@@ -1,12 +1,13 @@
 import { present } from '../../base/assert.ts';
 import { clusterDown } from '../../protocol/errors.ts';
+import { Type } from '../../protocol/resp/reply-reader.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import { ask } from '../batches/batch.ts';
 import { refusalFor } from '../batches/refusals.ts';
 import { retry } from '../batches/retry.ts';
 import { Step } from '../batches/step.ts';
 import type { Link } from '../cluster/link.ts';
-import { errorReply } from '../cluster/replies.ts';
+import { errorReply, isError, type RawReply, textOf } from '../cluster/replies.ts';
 import type { Connection } from '../connections/connection.ts';
 import { attachCommand, exchange, openLink, usableLink } from '../connections/links.ts';
 import { SHORT_OUTAGE_MS, SMALL_BYTES } from '../constants.ts';
@@ -17,6 +18,11 @@ import { AWAIT_MESSAGES, subscriptionsOf } from './subscribing.ts';
 // A relayed client stays at one node, usually a follower, and is disconnected if that node fails.
 
 const CATCH_UP = encodeRequest(['GATEWAY', 'STATE', 'CURRENT']);
+
+/** The gateway doesn't parse a relayed client's commands. Before a login, that client gets only errors and
+ *  texts, as from GATEWAY PROBE. AUTH returns OK, and HELLO a list. */
+const provesLogin = (reply: RawReply): boolean =>
+  reply[0] === Type.Simple ? textOf(reply) === 'OK' : !isError(reply) && reply[0] !== Type.Bulk;
 
 /** Copies bytes in both directions, as a load balancer does, from the client's next command on. */
 export function* relay(connection: Connection): Task {
@@ -67,6 +73,7 @@ function* copy(connection: Connection, link: Link): Task<boolean> {
   const subscriptions = subscriptionsOf(connection);
   subscriptions.pin(true);
   link.listener = (reply) => {
+    connection.isAdmitted ||= provesLogin(reply);
     if (!subscriptions.take(reply)) connection.send(reply);
     return true;
   };

@@ -40,7 +40,7 @@ export const gatewayMetrics: readonly Metric[] = [
   gauge(
     'dkvs_gateway_clients_limit',
     'The limit of connected clients.',
-    (_, open) => open.clientsMax,
+    (stats) => stats.clientsMax,
   ),
   gauge(
     'dkvs_gateway_relayed_clients',

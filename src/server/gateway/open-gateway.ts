@@ -11,7 +11,7 @@ import { RememberingNetwork } from '../../host/remembering-network.ts';
 import type { TlsFiles } from '../../host/settings/tls-options.ts';
 import type { Address } from '../../platform/network.ts';
 import { LogThrottle } from '../../replica/reports/log-throttle.ts';
-import { withDescriptors } from '../open-files.ts';
+import { socketsMaxOf, withDescriptors } from '../open-files.ts';
 import { loadTls, type ServerTlsFiles } from '../server-tls.ts';
 import { CleanStop, type StopTerms } from './clean-stop.ts';
 import { reportBug } from './gateway-bugs.ts';
@@ -21,9 +21,6 @@ import {
   GatewayListeners,
   type ListenSettings,
 } from './gateway-listeners.ts';
-
-/** At a node of 0.14, each client has a connection of its own, besides that to the gateway. */
-const SOCKETS_PER_CLIENT = 2;
 
 export interface GatewaySettings extends ListenSettings {
   readonly nodes: readonly Address[];
@@ -38,8 +35,6 @@ export interface GatewaySettings extends ListenSettings {
 export interface OpenGateway {
   readonly gateway: Pick<Gateway, 'start' | 'stats' | 'whyNotReady'>;
   readonly endpoints: readonly Endpoint[];
-  /** Lower than the setting if the process may not open enough files. */
-  readonly clientsMax: number;
   /**
    * Takes no more clients, and finishes the commands in flight. `close` must follow.
    * @returns whether they have finished in time
@@ -69,7 +64,7 @@ export async function openGateway(settings: GatewaySettings): Promise<OpenGatewa
   try {
     const toNodes = await policyOf(settings.tls, 'client');
     const toClients = await policyOf(settings.listenTls, 'server');
-    const limits = withDescriptors({ ...defaultLimits, clientsMax }, SOCKETS_PER_CLIENT, log);
+    const limits = withDescriptors({ ...defaultLimits, clientsMax }, log);
     const clock = new NodeClock();
     const idleClock = new NodeClock(false);
     const network = new RememberingNetwork(toNodes, {
@@ -95,6 +90,7 @@ export async function openGateway(settings: GatewaySettings): Promise<OpenGatewa
       log,
       onBug: (error) => reportBug(log, error),
       limits,
+      socketsMax: socketsMaxOf(limits),
     });
     cleanUps.push(() => gateway.close());
     const listeners: GatewayListeners = new GatewayListeners(settings, toClients);
@@ -103,7 +99,7 @@ export async function openGateway(settings: GatewaySettings): Promise<OpenGatewa
     const cleanStop = new CleanStop(gateway, listeners, clock);
     cleanUps.push(() => cleanStop.cancel());
     const stop = (terms: StopTerms) => new Promise<boolean>((done) => cleanStop.begin(terms, done));
-    return { gateway, endpoints: listeners.endpoints, clientsMax: limits.clientsMax, stop, close };
+    return { gateway, endpoints: listeners.endpoints, stop, close };
   } catch (error) {
     close();
     throw error;

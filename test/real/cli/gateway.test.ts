@@ -60,7 +60,7 @@ describe('the process of dkvs gateway', { skip: missingFile('/proc/self') }, () 
       const gateway = await start('ulimit -n 1400;');
       await gateway.prints(/Accepts at most \d+ clients/);
       const clientsMax = Number(/at most (\d+)/.exec(gateway.stderr)![1]);
-      assert.equal(clientsMax, 540);
+      assert.equal(clientsMax, 1080);
       for (let count = 0; count < clientsMax; count++) {
         const client = dial();
         assert.equal(await ask(client, 'EXISTS none'), ':0');
