@@ -126,7 +126,7 @@ export interface Limits extends CommandLimits {
   readonly pendingRequestsMax: number;
   /** The total length of the pending requests. */
   readonly pendingBytesMax: number;
-  /** The most connected clients. */
+  /** The most connected clients of one gateway or host. A node takes up to twice as many in all. */
   readonly clientsMax: number;
   /** Rejected connections that stay open to receive an error. Further ones are closed silently. */
   readonly clientRefusalsMax: number;

@@ -53,7 +53,7 @@ export interface NodeReport {
   readonly isReady: boolean;
   /** Whether the node reaches too few members for an election. */
   readonly lacksMajority: boolean;
-  /** Whether the node would refuse one more client. Nodes of 0.14 don't say. */
+  /** Whether the node would refuse one more client of this gateway. Nodes of 0.14 don't say. */
   readonly isFull?: boolean;
   /** The node has heard from its leader within this time; null if unknown. Nodes of 0.14 omit it. */
   readonly leaderSilentMs?: number | null;

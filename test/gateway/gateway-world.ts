@@ -14,8 +14,16 @@ import { type Node, SimClient, show, smallLimits, World } from '../replica/world
 export interface Setup {
   readonly seed?: number;
   readonly limits?: Partial<Limits>;
+  /** See `GatewayOptions`. */
+  readonly socketsMax?: number;
   /** Called before anything starts. */
   readonly prepare?: (world: GatewayWorld) => void;
+}
+
+/** The limits in which a gateway may differ from the nodes. */
+interface OwnLimits {
+  readonly clientsMax?: number;
+  readonly socketsMax?: number | undefined;
 }
 
 /** What becomes of a request without a reply: it has run, it never arrives, or it arrives late. */
@@ -38,27 +46,39 @@ export class GatewayWorld extends World {
   tap: (text: string, to: Node) => string = (text) => text;
   private programs = 0;
 
-  constructor({ seed = 1, limits, prepare }: Setup = {}) {
+  constructor({ seed = 1, limits, prepare, socketsMax }: Setup = {}) {
     super(seed, 3, { ...smallLimits, ...limits });
     prepare?.(this);
     this.startAll();
     this.elect();
     this.upgraded();
-    const network = new LendingNetwork(this.network.attach(GATEWAY.host, this.gatewayProcess));
-    this.gateway = new Gateway({
+    this.gateway = this.openGateway(GATEWAY, this.gatewayProcess, { socketsMax });
+  }
+
+  /** Starts a further gateway. `program` reaches the first one, and `programAt` any. */
+  addGateway(address: Address, own: OwnLimits = {}): Gateway {
+    return this.openGateway(address, new SimProcess(this.scheduler), own);
+  }
+
+  private openGateway(address: Address, process: SimProcess, own: OwnLimits): Gateway {
+    const { clientsMax = this.limits.clientsMax, socketsMax = Number.POSITIVE_INFINITY } = own;
+    const network = new LendingNetwork(this.network.attach(address.host, process));
+    const gateway = new Gateway({
       nodes: this.seeds.map(({ host, port }) => ({ host, port })),
-      network: { connect: (address, handlers) => this.dial(network, address, handlers) },
-      onLink: (stream, address) => this.tapLink(stream, address),
-      clock: new SimClock(this.scheduler, this.gatewayProcess),
+      network: { connect: (to, handlers) => this.dial(network, to, handlers) },
+      onLink: (stream, to) => this.tapLink(stream, to),
+      clock: new SimClock(this.scheduler, process),
       random: this.scheduler.random.fork(),
       log: (line) => this.logs.push(line),
       onBug: (error) => {
         throw error;
       },
-      limits: this.limits,
+      limits: { ...this.limits, clientsMax },
+      socketsMax,
     });
-    network.listen(GATEWAY, this.gateway.accept, () => this.gateway.start());
+    network.listen(address, gateway.accept, () => gateway.start());
     this.run(300);
+    return gateway;
   }
 
   private nodeAt({ host }: Address): Node {
@@ -81,7 +101,12 @@ export class GatewayWorld extends World {
 
   /** Connects a program to the gateway, and runs these commands, which must succeed. */
   program(...lines: readonly string[]): Program {
-    const program = new Program(this, `program${++this.programs}`);
+    return this.programAt(GATEWAY, ...lines);
+  }
+
+  /** The same for any gateway or node. */
+  programAt(address: Address, ...lines: readonly string[]): Program {
+    const program = new Program(this, `program${++this.programs}`, address);
     for (const line of lines) assert.doesNotMatch(program.call(line), /^(-|\(closed)/, line);
     return program;
   }
@@ -92,6 +117,14 @@ export class GatewayWorld extends World {
     const reply = client.ask(...line.split(' '));
     client.end();
     return reply;
+  }
+
+  /** Takes all places of a node, with a client on each of many hosts. @returns those clients */
+  fill(node: Node): readonly SimClient[] {
+    const clients: SimClient[] = [];
+    do clients.push(this.client(node));
+    while (clients.at(-1)!.ask('PING') === '+PONG');
+    return clients.slice(0, -1);
   }
 
   /** Runs until the gateway sends this word, and calls `act` just before. @returns the receiver */
@@ -177,8 +210,8 @@ export class Program extends SimClient {
   private readonly cluster: World;
   private taken = 0;
 
-  constructor(world: World, host: string) {
-    super(world, host, { place: GATEWAY }, GATEWAY.port);
+  constructor(world: World, host: string, place: Address = GATEWAY) {
+    super(world, host, { place }, place.port);
     this.cluster = world;
   }
 

@@ -215,7 +215,8 @@ describe('a subscriber gets each message once and in order', { skip: slow }, () 
     const { world, subscriber } = subscribed({ limits: { clientsMax: 6 } });
     const next = world.followers[0]!;
     const publisher = world.client(next);
-    for (let i = 0; i < 4; i++) world.client(next).ask('PING');
+    world.run(1000);
+    world.fill(next);
     world.run(500);
     world.kill(world.followers[1]!);
     transferTo(world, next);

@@ -90,10 +90,10 @@ describe('a gateway', { skip: slow }, () => {
     world.cutFromGateway(leader);
     world.network.breakOff(GATEWAY.host, leader.place.host, () => true);
     world.run(5);
-    const others = Array.from({ length: 4 }, () => world.client(leader));
-    for (const other of others) assert.equal(other.ask('PING'), '+PONG');
+    const others = world.fill(leader);
     world.network.healAll();
     world.run(3000);
+    assert.ok(world.gateway.stats.isForwarded);
     for (const other of others) other.end();
     world.run(1000);
     world.program('INCR n');
@@ -102,8 +102,8 @@ describe('a gateway', { skip: slow }, () => {
 
   test("isn't ready while the leader has no room for a new client", () => {
     const world = new GatewayWorld({ limits: { clientsMax: 4 } });
-    const others = Array.from({ length: 3 }, () => world.client(world.leader!));
-    for (const other of others) assert.equal(other.ask('PING'), '+PONG');
+    world.program('PING');
+    const others = world.fill(world.leader!);
     world.run(500);
     assert.equal(world.program().call('PING'), '-ERR max number of clients reached');
     assert.match(`${world.gateway.whyNotReady}`, /too many clients/);
@@ -329,13 +329,13 @@ describe('a node', { skip: slow }, () => {
     assert.match(raw.text, /^\+TRUNK\r\n.*-ERR .* new connection/s);
   });
 
-  test('counts each link as a client, and a trunk without links as one', () => {
+  test('limits the links of each trunk', () => {
     const world = new GatewayWorld({ limits: { clientsMax: 5 } });
     const node = world.leader!;
     const idle = rawTrunk(world, node, 'idle');
     const { open, raw } = rawTrunk(world, node);
     open(2000, 'PING\r\n');
-    assert.equal(raw.text.match(/\+PONG/g)!.length, 3);
+    assert.equal(raw.text.match(/\+PONG/g)!.length, 5);
     assert.match(raw.text, /max number of clients/);
     idle.open(1, 'PING\r\n');
     assert.match(idle.raw.text, /\+PONG/);

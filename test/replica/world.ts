@@ -115,6 +115,8 @@ export class World {
   secret: Uint8Array | null = null;
   /** The secret before a change. */
   oldSecret: Uint8Array | null = null;
+  /** The host of the clients that connect from now on; null: each has its own. */
+  clientHost: string | null = null;
   private clients = 0;
 
   constructor(seed: number, size: number, limits: Limits = smallLimits) {
@@ -283,7 +285,7 @@ export class World {
 
   client(to: Node, port: number = to.place.port): SimClient {
     this.clients++;
-    return new SimClient(this, `client${this.clients}`, to, port);
+    return new SimClient(this, this.clientHost ?? `client${this.clients}`, to, port);
   }
 }
 

@@ -61,8 +61,6 @@ export class DialedTrunk implements StreamHandlers, TrunkOwner {
     this.watcher.heard(this);
   }
 
-  unused(): void {}
-
   closed(violation: string | null): void {
     this.watcher.closed(this, violation);
   }

@@ -72,8 +72,6 @@ export interface TrunkOwner {
   flushLater(): void;
   /** Called for each sign that the other side is running, and receives this side's frames. */
   heard(): void;
-  /** Called when the last link has closed. */
-  unused(): void;
   /** Called once. @param violation the rule that the other side has broken, if any */
   closed(violation: string | null): void;
 }
@@ -249,7 +247,6 @@ export class Trunk implements StreamHandlers, FrameHandlers, Carrier {
 
   forget(link: LinkStream): void {
     assert(this.links.delete(link.id), () => `link ${link.id} is forgotten twice`);
-    if (this.links.size === 0 && !this.isClosed) this.owner.unused();
     if (this.state === 'ending') this.flushLater();
   }
 

@@ -25,10 +25,11 @@ import { ClientRequester } from './client-requester.ts';
 import { ClientSocket } from './client-socket.ts';
 import { Dispatcher } from './dispatcher.ts';
 import type { NodeServices } from './node-services.ts';
+import type { Occupant } from './places.ts';
 import { RejectedModes } from './rejected-modes.ts';
 
 /** One client, as command handlers get it (client.ts). Its parts own the state. */
-export class ClientConnection implements ListedClient, RequestingClient {
+export class ClientConnection implements ListedClient, RequestingClient, Occupant {
   readonly id: number;
   readonly remote: Address;
   readonly activity: Readonly<ClientActivity>;
@@ -113,9 +114,26 @@ export class ClientConnection implements ListedClient, RequestingClient {
   }
 
   get isInternal(): boolean {
-    return (
-      this.gateway === null && (this.isMember || this.activity.lastCommand?.name === 'gateway')
-    );
+    return this.isProbe || (this.gateway === null && this.isMember);
+  }
+
+  /** Whether the connection has only sent GATEWAY, and is no client's link. */
+  private get isProbe(): boolean {
+    return this.gateway === null && this.activity.lastCommand?.name === 'gateway';
+  }
+
+  probed(): boolean {
+    const { places } = this.node.clients;
+    if (this.isProbe) places.usedByGateway(this);
+    return places.isFullFor(this);
+  }
+
+  /** See `Occupant`. A probe proves nothing, even where no login is needed. */
+  get isInUse(): boolean {
+    const { activity, identity, node } = this;
+    if (identity.isMember) return true;
+    if (this.isProbe) return node.clients.places.servesUsers(this);
+    return activity.lastCommand !== null && identity.account !== null;
   }
 
   get kind(): ClientKind {

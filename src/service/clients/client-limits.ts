@@ -17,7 +17,6 @@ const TOO_MUCH = {
 
 /** A connection that has sent no command yet. */
 interface Unauthenticated {
-  readonly acceptedMs: number;
   /** When its time for the first command began. */
   sinceMs: number;
 }
@@ -31,13 +30,12 @@ interface Ending {
 }
 
 /**
- * Limits the number of client connections and the memory that they use together.
+ * Limits the memory that client connections use together. places.ts limits their number.
  *
- * A connection that has sent a command is a client, and may be idle without a limit. Before that it
- * counts as unauthenticated, and such connections are closed first: the oldest when all places are taken,
- * the one that uses most memory when they use too much, and every one at a deadline. A client is
- * disconnected only when all connections together use too much memory, and then the one that uses
- * most. A connection that this node has ended is closed if the client does not close it.
+ * A connection that has sent a command is a client. Before that it counts as unauthenticated, and such
+ * connections are closed first: the one that uses most memory when they use too much, and every one at a
+ * deadline. A client is disconnected only when all connections together use too much memory, and then the
+ * one that uses most. A connection that this node has ended is closed if the client does not close it.
  *
  * Pools open connections long before they use them. So the deadline counts from the first byte, unless
  * a login is required.
@@ -88,26 +86,8 @@ export class ClientLimits {
     return Math.max(0, this.limits.clientRefusalsMax - this.endings.size);
   }
 
-  /** Whether there is room for another connection besides `count`. Closes an unauthenticated one if
-   *  necessary. */
-  hasRoom(count: number): boolean {
-    if (count < this.limits.clientsMax) return true;
-    for (const [oldest, { acceptedMs }] of this.unauthenticated) {
-      if (this.clock.now() - acceptedMs < this.limits.clientStrangerGraceMs) return false;
-      oldest.shed();
-      return true;
-    }
-    return false;
-  }
-
-  /** Whether `hasRoom` would stay false, even after the grace period of unauthenticated connections. */
-  isFull(count: number): boolean {
-    return count - this.unauthenticated.size >= this.limits.clientsMax;
-  }
-
   entered(connection: ClientConnection): void {
-    const nowMs = this.clock.now();
-    this.unauthenticated.set(connection, { acceptedMs: nowMs, sinceMs: nowMs });
+    this.unauthenticated.set(connection, { sinceMs: this.clock.now() });
     this.lookLater();
   }
 

@@ -139,6 +139,8 @@ export interface ListedClient extends ConnectedClient {
   attach(link: GatewayLink): void;
   /** Gives the connection to a gateway's trunk. @returns false if it has been used for anything else */
   becomeTrunk(greeting: Greeting): boolean;
+  /** Called for GATEWAY PROBE. @returns whether one more client of that gateway would be refused */
+  probed(): boolean;
   /** Whether this is a gateway's probe or another member, rather than a client. */
   readonly isInternal: boolean;
 }
@@ -244,8 +246,6 @@ export interface NodeParts {
   readonly peerAuth: PeerAuth | null;
   /** The open connections, oldest first. */
   readonly connections: ReadonlySet<ListedClient>;
-  /** Whether one more client would be refused. */
-  readonly isFull: boolean;
   readonly stats: ClientStats;
   /** The time when this turn began or input last arrived. */
   now(): number;

@@ -12,6 +12,7 @@ import { ClientLimits } from './client-limits.ts';
 import { LargeRequests } from './large-requests.ts';
 import { MemberPlaces } from './member-places.ts';
 import type { NodeServices } from './node-services.ts';
+import { type Extra, type Occupant, type Origin, Places } from './places.ts';
 import { ReadAhead } from './read-ahead.ts';
 
 /** Each member has a range of this many ids. Behind one address, CLIENT UNBLOCK and CLIENT KILL may reach
@@ -23,6 +24,7 @@ type Port = readonly [ServerMode, Address];
 /** The open connections of one node. It accepts them, and releases what they hold when they close. */
 export class Clients {
   readonly limits: ClientLimits;
+  readonly places: Places;
   readonly readAhead: ReadAhead;
   readonly largeRequests: LargeRequests;
   readonly trunks: Trunks;
@@ -39,6 +41,7 @@ export class Clients {
 
   constructor(options: NodeOptions, node: NodeServices, memory: MemoryBudget) {
     this.limits = new ClientLimits(options, memory);
+    this.places = new Places(options.limits, options.clock, options.socketsMax);
     this.largeRequests = new LargeRequests(node, memory);
     this.readAhead = new ReadAhead(options, this.limits);
     this.memberPlaces = new MemberPlaces(options.limits, options.clock);
@@ -46,6 +49,7 @@ export class Clients {
       clock: options.clock,
       log: options.log,
       memory: this.limits,
+      places: this.places,
       flushLater: (trunk) => node.turns.flushLater(trunk),
     });
     this.options = options;
@@ -60,15 +64,6 @@ export class Clients {
   /** The open connections, oldest first. */
   get connections(): ReadonlySet<ClientConnection> {
     return this.open;
-  }
-
-  /** How much of `clientsMax` is in use. */
-  private get placesTaken(): number {
-    return this.open.size + this.trunks.unused.size - this.memberPlaces.taken.size;
-  }
-
-  get isFull(): boolean {
-    return this.limits.isFull(this.placesTaken);
   }
 
   /** The id of the newest connection. */
@@ -93,7 +88,7 @@ export class Clients {
   /** Opens the ports in order, and stops at the first error. */
   private listenAt([first, ...rest]: readonly Port[], done: Listening): void {
     const [mode, address] = first!;
-    const accept = (stream: Stream, remote: Address) => this.accept(stream, remote, mode);
+    const accept = (stream: Stream, remote: Address) => this.accept(stream, remote, mode, null);
     const listener = this.options.network.listen(address, accept, (error) => {
       if (error !== null || rest.length === 0) done(error, address);
       else this.listenAt(rest, done);
@@ -101,16 +96,31 @@ export class Clients {
     this.listeners.push(listener);
   }
 
-  private accept(stream: Stream, remote: Address, mode: ServerMode): StreamHandlers {
-    const { limits, node } = this;
+  /** @param trunk carries the stream; null if that is a socket */
+  private accept(
+    stream: Stream,
+    remote: Address,
+    mode: ServerMode,
+    trunk: Occupant | null,
+  ): StreamHandlers {
+    const { node } = this;
     this.count++;
     const connection = new ClientConnection(stream, node, this.lastId, remote, mode);
     const { socket } = connection;
+    const origin = { host: remote.host, trunk };
     // Lettuce asks the next Sentinel only if it can't connect to this one.
     if (mode === 'sentinel' && node.sentinel!.isCutOff) socket.shed();
-    else if (limits.hasRoom(this.placesTaken)) this.admit(connection);
-    else return this.acceptBeyondLimit(connection);
+    else if (!this.tryPlace(connection, origin, null))
+      return this.acceptBeyondLimit(connection, origin);
     return socket;
+  }
+
+  /** Admits the connection if there is a place for it. */
+  private tryPlace(connection: ClientConnection, origin: Origin, extra: Extra | null): boolean {
+    if (!this.places.makeRoom(origin, extra)) return false;
+    this.places.enter(connection, origin, extra);
+    this.admit(connection);
+    return true;
   }
 
   private admit(connection: ClientConnection): void {
@@ -119,16 +129,16 @@ export class Clients {
     this.limits.entered(connection);
   }
 
-  private acceptBeyondLimit(connection: ClientConnection): StreamHandlers {
-    const { limits, memberPlaces, node } = this;
-    const handlers = memberPlaces.examine(connection, node.view.members, (isMember) => {
-      if (isMember) this.admit(connection);
-      else {
+  private acceptBeyondLimit(connection: ClientConnection, origin: Origin): StreamHandlers {
+    const { limits, memberPlaces, node, places } = this;
+    const handlers = memberPlaces.examine(connection, node.view.members, (kind) => {
+      if (kind === 'member') this.admit(connection);
+      else if (kind === null || !this.tryPlace(connection, origin, kind)) {
         node.stats.refused++;
         connection.socket.refuse();
       }
     });
-    if (memberPlaces.undecided.size > limits.refusalsLeft) {
+    if (memberPlaces.undecided.size > Math.max(0, limits.refusalsLeft - places.borrowedSockets)) {
       node.stats.refused++;
       const [oldest] = memberPlaces.undecided.keys();
       oldest!.shed();
@@ -144,7 +154,8 @@ export class Clients {
     greeting: Greeting,
   ): AcceptedTrunk {
     const { remote } = former;
-    const accept = (link: Stream) => (this.isListening ? this.accept(link, remote, mode) : null);
+    const accept = (link: Stream, trunk: Occupant) =>
+      this.isListening ? this.accept(link, remote, mode, trunk) : null;
     const charge = (bytes: number) =>
       bytes === 0 ? this.limits.left(former) : this.limits.charge(former, bytes, 0);
     return new AcceptedTrunk(this.trunks, { stream, host: remote.host, accept, charge }, greeting);
@@ -210,6 +221,7 @@ export class Clients {
   closed(connection: ClientConnection): void {
     if (this.open.delete(connection)) this.commandsOfClosed += connection.activity.commands;
     this.limits.left(connection);
+    this.places.leave(connection);
     this.memberPlaces.left(connection);
     this.readAhead.release(connection);
     this.largeRequests.release(connection);

@@ -5,6 +5,8 @@ import type { StreamHandlers } from '../../platform/network.ts';
 import type { Member } from '../../raft/configuration.ts';
 import { isMemberHandshake, mayBecomeMemberHandshake } from '../forwarding/member-connection.ts';
 import type { ClientConnection } from './client-connection.ts';
+import { extraFor, mayBecomeOwn } from './own-handshakes.ts';
+import type { Extra } from './places.ts';
 
 /** Two connections for each other member of the largest cluster, and some that are being replaced. */
 const PLACES = 16;
@@ -13,7 +15,7 @@ const HANDSHAKE_BYTES = 128;
 /**
  * Lets other members connect when clients have taken all places, because a follower needs a connection to
  * forward. Only its first bytes tell it from a client, so a connection beyond the limit is refused when
- * it has sent others, or nothing for a while.
+ * it has sent others, or nothing for a while. Those bytes also show whether it may take an extra place.
  */
 export class MemberPlaces {
   /** The members that were admitted beyond the limit, oldest first. */
@@ -32,7 +34,7 @@ export class MemberPlaces {
   examine(
     connection: ClientConnection,
     members: readonly Member[],
-    decided: (isMember: boolean) => void,
+    decided: (kind: 'member' | Extra | null) => void,
   ): StreamHandlers {
     const { clock, limits, undecided } = this;
     const { socket } = connection;
@@ -40,7 +42,7 @@ export class MemberPlaces {
       if (!this.forget(connection)) return;
       const isMember = isMemberHandshake(firstBytes);
       if (isMember) this.admit(connection);
-      decided(isMember);
+      decided(isMember ? 'member' : extraFor(firstBytes));
     };
     /** The network may split the handshake. */
     let begun = '';
@@ -55,7 +57,8 @@ export class MemberPlaces {
         if (undecided.has(connection)) {
           const earlier = begun;
           begun += byteString(chunk.subarray(0, HANDSHAKE_BYTES));
-          if (!isMemberHandshake(begun) && mayBecomeMemberHandshake(begun, members)) return;
+          const mayBeMember = mayBecomeMemberHandshake(begun, members);
+          if (!isMemberHandshake(begun) && (mayBeMember || mayBecomeOwn(begun))) return;
           decide(begun);
           if (earlier !== '') socket.onBytes(bytesOf(earlier));
         }

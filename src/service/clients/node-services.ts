@@ -136,10 +136,6 @@ export class NodeServices implements NodeParts {
     return this.clients.connections;
   }
 
-  get isFull(): boolean {
-    return this.clients.isFull;
-  }
-
   now(): number {
     return this.turns.now();
   }

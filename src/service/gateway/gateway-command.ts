@@ -36,14 +36,7 @@ import { awaitMessages, replay, resubscribe, sendsDeliveries } from './resubscri
 // The node's side of protocol/gateway.ts.
 
 type Handler = ConnectionHandler<
-  | RequestParts
-  | 'gateways'
-  | 'isFull'
-  | 'isolation'
-  | 'random'
-  | 'runId'
-  | 'subscriptions'
-  | 'waiting',
+  RequestParts | 'gateways' | 'isolation' | 'random' | 'runId' | 'subscriptions' | 'waiting',
   ListedClient & RequestingClient
 >;
 
@@ -132,7 +125,7 @@ const HANDLERS: ReadonlyMap<string, Handler> = new Map(
   Object.entries<Handler>({
     PROBE(client, services, args) {
       services.gateways.probed(client.remote.host, args, services.now());
-      return simple(JSON.stringify(reportOf(services)));
+      return simple(JSON.stringify(reportOf(services, client.probed())));
     },
     MEMBERS: ({ identity }, { view }) =>
       identity.account === null ? notLoggedIn : simple(addressesOf(view)),

@@ -35,7 +35,8 @@ export function addressesOf(view: NodeView): string {
 }
 
 export function reportOf(
-  services: Services<'isFull' | 'isolation' | 'router' | 'runId' | 'subscriptions'>,
+  services: Services<'isolation' | 'router' | 'runId' | 'subscriptions'>,
+  isFull: boolean,
 ): NodeReport {
   const { fullLimits, subscriptions, view } = services;
   const isReady =
@@ -51,7 +52,7 @@ export function reportOf(
     leader: view.leader?.name ?? null,
     isReady,
     lacksMajority: view.leader === null && view.reachableMembers !== null,
-    isFull: services.isFull,
+    isFull,
     leaderSilentMs: view.stateAgeMs,
     messagesSinceMs: sendsDeliveries(view) ? subscriptions.recent.since.clockMs : undefined,
     members: hashMembers(view.clusterId + addressesOf(view)),

@@ -4,6 +4,7 @@ import type { Log } from '../../platform/log.ts';
 import type { Stream, StreamHandlers } from '../../platform/network.ts';
 import { ACCEPTED, type Greeting } from '../../protocol/trunk/greeting.ts';
 import { Trunk, type TrunkOwner } from '../../protocol/trunk/trunk.ts';
+import type { Occupant, Places } from '../clients/places.ts';
 
 // The node's end of protocol/trunk/trunk.ts.
 
@@ -27,6 +28,7 @@ export interface TrunkNode {
   readonly clock: Clock;
   readonly log: Log;
   readonly memory: { readonly bytesMax: number; readonly usedBytes: number };
+  readonly places: Places;
   /** Has `flush` called when the clients have written the replies of this turn. */
   flushLater(trunk: { flush(): void }): void;
 }
@@ -36,7 +38,7 @@ export interface TrunkConnection {
   readonly stream: Stream;
   readonly host: string;
   /** Makes a link a client. @returns null if the node takes no new ones */
-  accept(link: Stream): StreamHandlers | null;
+  accept(link: Stream, trunk: Occupant): StreamHandlers | null;
   /** Counts the connection's unsent bytes as a client's memory. May disconnect any client. */
   charge(bytes: number): void;
 }
@@ -45,8 +47,6 @@ export interface TrunkConnection {
 export class Trunks {
   readonly node: TrunkNode;
   readonly all: Set<AcceptedTrunk> = new Set();
-  /** The trunks without links. Each counts as one client, until its first link counts instead. */
-  readonly unused: Set<AcceptedTrunk> = new Set();
   /** The last trunk that has opened a link, by the host and name of its gateway. */
   readonly current: Map<string, AcceptedTrunk> = new Map();
   isClosed = false;
@@ -70,7 +70,7 @@ export class Trunks {
   }
 }
 
-export class AcceptedTrunk implements StreamHandlers, TrunkOwner {
+export class AcceptedTrunk implements StreamHandlers, TrunkOwner, Occupant {
   readonly trunk: Trunk;
   private readonly trunks: Trunks;
   private readonly connection: TrunkConnection;
@@ -81,7 +81,7 @@ export class AcceptedTrunk implements StreamHandlers, TrunkOwner {
   private chargedBytes = 0;
 
   constructor(trunks: Trunks, connection: TrunkConnection, { name, number }: Greeting) {
-    const { clock } = trunks.node;
+    const { clock, places } = trunks.node;
     this.trunks = trunks;
     this.connection = connection;
     this.gateway = `${connection.host} ${name}`;
@@ -89,7 +89,8 @@ export class AcceptedTrunk implements StreamHandlers, TrunkOwner {
     this.readAtMs = clock.now();
     this.trunk = new Trunk(connection.stream, clock, this);
     trunks.all.add(this);
-    trunks.unused.add(this);
+    places.enter(this, { host: connection.host, trunk: null }, null);
+    places.usedByGateway(this);
     connection.stream.write(bytesOf(ACCEPTED));
     this.trunk.start();
   }
@@ -102,6 +103,16 @@ export class AcceptedTrunk implements StreamHandlers, TrunkOwner {
     this.trunk.destroy();
   }
 
+  // The members of `Occupant`.
+
+  get isInUse(): boolean {
+    return this.trunks.node.places.hasUsers(this);
+  }
+
+  shed(): void {
+    this.destroy();
+  }
+
   // The members of `TrunkOwner`.
 
   get spareBytes(): number {
@@ -110,8 +121,8 @@ export class AcceptedTrunk implements StreamHandlers, TrunkOwner {
   }
 
   readonly accept = (link: Stream): StreamHandlers | null => {
-    if (this.trunks.unused.delete(this) && !this.becomeCurrent()) return null;
-    return this.connection.accept(link);
+    if (this.trunk.linkCount === 1 && !this.becomeCurrent()) return null;
+    return this.connection.accept(link, this);
   };
 
   /**
@@ -150,15 +161,11 @@ export class AcceptedTrunk implements StreamHandlers, TrunkOwner {
 
   heard(): void {}
 
-  unused(): void {
-    this.trunks.unused.add(this);
-  }
-
   closed(violation: string | null): void {
-    const { all, current, node, unused } = this.trunks;
+    const { all, current, node } = this.trunks;
     const { host } = this.connection;
     all.delete(this);
-    unused.delete(this);
+    node.places.leave(this);
     if (current.get(this.gateway) === this) current.delete(this.gateway);
     this.charge(0);
     if (violation === null) return;

@@ -14,6 +14,7 @@ import {
 } from '../../../src/platform/network.ts';
 import { encodeGreeting } from '../../../src/protocol/trunk/greeting.ts';
 import type { Trunk } from '../../../src/protocol/trunk/trunk.ts';
+import { Places } from '../../../src/service/clients/places.ts';
 import { AcceptedTrunk, Trunks } from '../../../src/service/gateway/trunks.ts';
 
 export const GREETING = { name: 'test', number: 1 };
@@ -46,6 +47,7 @@ export class TrunkNetwork implements Network {
       clock,
       log: (line) => this.logs.push(line),
       memory: { bytesMax: clientsBytesMax, usedBytes: 0 },
+      places: new Places(defaultLimits, clock),
       flushLater: (trunk) => clock.soon(() => trunk.flush()),
     });
   }

@@ -115,7 +115,7 @@ describe('clients: places for connections', () => {
   }, () => {
     const { world, leader } = cluster({ clientsMax: 1, clientRefusalsMax: 20 });
     const client = new Raw(world, leader).say('PING\r\n');
-    const refused = Array.from({ length: 100 }, (_, i) => new Raw(world, leader, `h${i}`));
+    const refused = Array.from({ length: 100 }, () => new Raw(world, leader));
     world.run(50);
     assert.equal(openOf(refused), 20, 'the others were not even told');
     world.run(8000);

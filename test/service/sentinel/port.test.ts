@@ -58,6 +58,7 @@ describe('with --sentinel-port', () => {
 
   test('both ports share the limit on clients', { skip: slow }, () => {
     const { world, leader } = started(3, withPorts, { ...smallLimits, clientsMax: 4 });
+    world.clientHost = 'one';
     for (let i = 0; i < 4; i++) world.client(leader).ask('PING');
     assert.match(sentinelAt(world, leader).ask('PING'), /^-ERR max number of clients/);
   });

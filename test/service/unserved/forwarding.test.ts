@@ -86,11 +86,20 @@ describe("a follower that hears its leader, but can't forward", () => {
 });
 
 describe('a leader whose places are all taken by clients', () => {
+  /** Each client has a host of its own, so they also take the reserve. */
+  function fill(world: World, node: Node): readonly SimClient[] {
+    const clients: SimClient[] = [];
+    do clients.push(world.client(node));
+    while (clients.at(-1)!.ask('PING') === '+PONG');
+    world.run(100);
+    return clients.slice(0, -1);
+  }
+
   for (const secret of [null, new Uint8Array(32).fill(7)]) {
     it(`admits its followers ${secret ? 'with' : 'without'} a peer secret, and no client`, () => {
       const { world, leader, followers } = standalone(secret, { ...smallLimits, clientsMax: 6 });
       const [next, follower] = followers;
-      const idle = Array.from({ length: 6 }, () => clientAfter(world, next));
+      const idle = fill(world, next);
       handOver(world, leader, next);
       assert.equal(world.client(follower).ask('SET', 'a', '1'), '+OK');
       assert.equal(world.client(follower).ask('PUBSUB', 'NUMPAT'), ':0');
@@ -109,7 +118,7 @@ describe('a leader whose places are all taken by clients', () => {
   it('admits a member whose handshake arrives in parts', { skip: slow }, () => {
     const limits = { ...smallLimits, clientsMax: 2 };
     const { world, followers } = standalone(new Uint8Array(32).fill(7), limits);
-    for (let i = 0; i < 2; i++) clientAfter(world, followers[0]);
+    fill(world, followers[0]);
     const member = world.client(followers[0]);
     for (const line of ['*2', '$7', 'FORWARD', '$5', 'nonce']) {
       member.type(line);
@@ -122,13 +131,13 @@ describe('a leader whose places are all taken by clients', () => {
     const secret = new Uint8Array(32).fill(7);
     const { world, leader, followers } = standalone(secret, { ...smallLimits, clientsMax: 2 });
     const [next] = followers;
-    for (let i = 0; i < 2; i++) clientAfter(world, next);
+    const { length } = fill(world, next);
     handOver(world, leader, next);
     world.run(100);
     const pretenders = Array.from({ length: 40 }, () => world.client(next));
     for (const client of pretenders) client.ask('FORWARD', 'nonce');
     world.run(100);
     assert.equal(pretenders.filter(({ closed }) => !closed).length, 14);
-    assert.equal(next.replica!.service.clients, 18);
+    assert.equal(next.replica!.service.clients, length + 16);
   });
 });
