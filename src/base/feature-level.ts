@@ -12,7 +12,7 @@ export type FeatureLevel = number;
 export const FIRST_FEATURE_LEVEL: FeatureLevel = 1;
 
 /** The level that this build supports. */
-export const FEATURE_LEVEL: FeatureLevel = 14;
+export const FEATURE_LEVEL: FeatureLevel = 15;
 
 /**
  * The level that brings each behaviour. Below it, nodes behave as the older builds do. A command names
@@ -83,6 +83,8 @@ export const LEVEL_WITH = {
   leaseWrites: 12,
   /** A session can demand that its commands are applied in order (kv/sessions/session-id.ts). */
   orderedSessions: 13,
+  /** The setting `timeout` closes idle clients. */
+  idleTimeout: 15,
 } as const satisfies Readonly<Record<string, FeatureLevel>>;
 
 /** Whether this rise marks a new cluster, which gets all databases at once. The leader of any other

@@ -57,6 +57,7 @@ const FIXED: ReadonlyMap<string, string> = new Map([
   ['databases', '1'],
   ['maxmemory-policy', 'noeviction'],
   ['requirepass', ''],
+  // Until it is changed (idle-timeout.ts).
   ['timeout', '0'],
 ]);
 

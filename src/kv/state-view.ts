@@ -9,6 +9,7 @@ import type { Publications } from './changes/publications.ts';
 import type { ValueType } from './collections/value-type.ts';
 import type { CommandContext } from './command-context.ts';
 import { KeySupply } from './commands/blocking/supply.ts';
+import { idleTimeoutMsOf } from './idle-timeout.ts';
 import type { Lookups } from './lookups.ts';
 import type { Item } from './memory/item.ts';
 import { KEY_OVERHEAD_BYTES } from './memory/key-overhead.ts';
@@ -165,6 +166,11 @@ export abstract class StateView {
     const { scriptStepsMax } = this.state;
     const { settings } = this.state.parts;
     return shownSettings(new Map([...settings, [SCRIPT_STEPS_SETTING, String(scriptStepsMax)]]));
+  }
+
+  /** The setting `timeout`; 0: idle clients stay. */
+  get idleTimeoutMs(): number {
+    return idleTimeoutMsOf(this.state.parts.settings);
   }
 
   /** The settings that clients have changed. Each change makes a new map. */

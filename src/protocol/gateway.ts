@@ -26,6 +26,10 @@ export type LinkKind = 'commands' | 'relayed';
 /** The last word of ATTACH if the link will repeat a login that a node has accepted. 0.14 ignores it. */
 export const REPEATS_LOGIN = 'AGAIN';
 
+/** A word of ATTACH, after the program's address: the gateway itself closes this client when it is idle
+ *  for too long. The node does that for the clients of older gateways, and for relayed ones. */
+export const TIMES_CLIENT = 'TIMED';
+
 /** The ids that gateways give to their clients begin here, above those that nodes give. */
 export const GATEWAY_CLIENT_ID_MIN = 2 ** 48;
 
@@ -60,6 +64,8 @@ export interface NodeReport {
   /** The node can replay the messages since this time of the log. Nodes of 0.14 can't replay, and omit
    *  it. */
   readonly messagesSinceMs?: number | undefined;
+  /** The setting `timeout`; 0: idle clients stay. Nodes before 0.16 omit it. */
+  readonly idleTimeoutMs?: number;
   /** A hash that changes with the reply to MEMBERS. */
   readonly members: string;
   readonly limits: Pick<Limits, (typeof SHARED_LIMITS)[number]>;

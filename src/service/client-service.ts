@@ -4,6 +4,7 @@ import type { PeriodicPass } from '../base/periodic.ts';
 import { integer, type Reply } from '../base/reply.ts';
 import type { SnapshotInfo } from '../base/snapshot.ts';
 import { isPublish } from '../kv/commands/command.ts';
+import type { ChangedSettings } from '../kv/redis-settings.ts';
 import type { Address } from '../platform/network.ts';
 import type { ReceivedMessage } from '../protocol/peer/member-report.ts';
 import type { Effects } from '../raft/effects.ts';
@@ -40,6 +41,8 @@ export class ClientService implements Service {
   /** The value of `Users.changes` when the permissions of all connections were last checked. */
   private usersChanges = 0;
   private databaseCount = 1;
+  /** The settings that `reviewSettings` has last seen. */
+  private settings: ChangedSettings | null = null;
 
   constructor(replica: ReplicaContext, options: NodeOptions) {
     const { machine, storage, turns, view } = replica;
@@ -94,7 +97,7 @@ export class ClientService implements Service {
   }
 
   started(): void {
-    this.reviewDatabases();
+    this.reviewSettings();
     this.openClusterNotice.start();
     this.lostPermissionsNotice.start();
   }
@@ -248,7 +251,7 @@ export class ClientService implements Service {
       this.router.forwarder.ownResults.applied(reply);
     }
     this.reviewUsers(false);
-    this.reviewDatabases();
+    this.reviewSettings();
     const receivers = subscriptions.applied(entry.index);
     const isCounted = receivers > 0 && isPublish(entry.record);
     if (traces.isActive) traces.applied(entry);
@@ -265,11 +268,15 @@ export class ClientService implements Service {
     this.proposals.jumped(info);
     subscriptions.jumped();
     this.reviewUsers(true);
-    this.reviewDatabases();
+    this.reviewSettings();
   }
 
-  private reviewDatabases(): void {
-    const { databaseCount } = this.context.machine;
+  private reviewSettings(): void {
+    const { machine } = this.context;
+    if (machine.changedSettings === this.settings) return;
+    const { changedSettings, databaseCount, idleTimeoutMs } = machine;
+    this.settings = changedSettings;
+    this.node.clients.idle.setTimeout(idleTimeoutMs);
     if (databaseCount === this.databaseCount) return;
     this.databaseCount = databaseCount;
     this.node.clients.databasesAdded();

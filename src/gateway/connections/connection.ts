@@ -6,6 +6,7 @@ import { SHORT_OUTAGE_MS, SMALL_BYTES, STOP_LINGER_MS } from '../constants.ts';
 import type { Context } from '../context.ts';
 import type { Task } from '../tasks.ts';
 import type { Departure, Moment, Writer } from './departures.ts';
+import { IdleTime } from './idle-time.ts';
 import { Input } from './input.ts';
 import { type ClientState, legalEdges, traitsOf } from './lifecycle.ts';
 import type { MemoryUser } from './memory.ts';
@@ -55,6 +56,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
   private batchBeganMs = Number.POSITIVE_INFINITY;
   private readonly stream: Stream;
   private readonly output: Output;
+  private readonly idleTime = new IdleTime();
   private readonly onGone: (connection: Connection) => void;
   private task: Task | null = null;
   private currentState: ClientState = 'open';
@@ -373,6 +375,22 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
     const quietMs = output.measureQuiet(elapsedMs, isWatched);
     if (quietMs > clientStuckMs && output.unsentBytes > 0) this.shed('it has not read its replies');
     else if (state === 'ending' && quietMs > lingerMs && output.unsentBytes === 0) this.destroy();
+    else this.closeIfIdle(elapsedMs);
+  }
+
+  /** Applies the setting `timeout`. The node does that for a relayed client. */
+  private closeIfIdle(elapsedMs: number): void {
+    const { activity, context, input, subscriptions } = this;
+    const { unsentBytes } = this.output;
+    const hasWork = activity !== 'idle' || !input.isExhausted || this.isPaused;
+    const isSpared =
+      activity === 'relayed' || activity === 'blocked' || subscriptions?.isEmpty === false;
+    const isWaiting = isSpared || (hasWork && !this.isOutputFull);
+    const idleMs = this.idleTime.measure(elapsedMs, isWaiting, this.trafficBytes, unsentBytes);
+    const timeoutMs = context.cluster.target?.report?.idleTimeoutMs ?? 0;
+    if (timeoutMs === 0 || idleMs <= timeoutMs) return;
+    if (unsentBytes > 0) this.destroy();
+    else this.finish();
   }
 
   // The events of the network.

@@ -1,7 +1,7 @@
 import { present } from '../../base/assert.ts';
 import { EMPTY_BYTES } from '../../base/bytes.ts';
 import { TOO_MANY_CLIENTS } from '../../protocol/errors.ts';
-import { type LinkKind, parseState, REPEATS_LOGIN } from '../../protocol/gateway.ts';
+import { type LinkKind, parseState, REPEATS_LOGIN, TIMES_CLIENT } from '../../protocol/gateway.ts';
 import { programWords } from '../../protocol/gateway-introduction.ts';
 import { encodeRequest, encodeRequests } from '../../protocol/resp/request-writer.ts';
 import { Link, type LinkedNode } from '../cluster/link.ts';
@@ -40,6 +40,7 @@ export function attachCommand(
     `${id}`,
     kind,
     ...programWords(remote),
+    ...(kind === 'commands' ? [TIMES_CLIENT] : []),
   ];
   return encodeRequest(setup.login.length > 0 ? [...words, REPEATS_LOGIN] : words);
 }

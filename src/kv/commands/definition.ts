@@ -144,7 +144,8 @@ type Parsed<K, T> =
   | ({ readonly kind: 'settings' } & Settings)
   | ({ readonly kind: 'newersettings' } & SettingsV2)
   | ({ readonly kind: 'settingsv3' } & SettingsV2)
-  | ({ readonly kind: 'settingsv4' } & SettingsV2);
+  | ({ readonly kind: 'settingsv4' } & SettingsV2)
+  | ({ readonly kind: 'settingsv5' } & SettingsV2);
 
 type EarlierForm =
   | { readonly kind: 'ttl'; readonly key: Uint8Array }

@@ -6,7 +6,14 @@ import type { Waiting } from './blocking/waiting.ts';
 import * as access from './cluster/access.ts';
 import { timeSettled, timeStep } from './cluster/clock.ts';
 import * as publish from './cluster/publish.ts';
-import { configSet, settings, settingsV2, settingsV3, settingsV4 } from './cluster/settings.ts';
+import {
+  configSet,
+  settings,
+  settingsV2,
+  settingsV3,
+  settingsV4,
+  settingsV5,
+} from './cluster/settings.ts';
 import { stateCheck, tick } from './cluster/tick.ts';
 import type { CommandInfo } from './command-info.ts';
 import type { Operation, Parse } from './definition.ts';
@@ -295,6 +302,7 @@ const internalOperations = [
   settingsV2,
   settingsV3,
   settingsV4,
+  settingsV5,
   databases.select,
   databases.flushDatabase,
   keys.copyTo,

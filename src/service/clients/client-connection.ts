@@ -136,6 +136,13 @@ export class ClientConnection implements ListedClient, RequestingClient, Occupan
     return activity.lastCommand !== null && identity.account !== null;
   }
 
+  /** Whether the setting `timeout` spares the connection. A backup pauses while its output is slow. */
+  get mayBeIdle(): boolean {
+    const { activity, gateway, subscribed } = this;
+    if (gateway?.isTimedByGateway === true || !subscribed.isEmpty) return true;
+    return this.isMember || activity.lastCommand?.name.startsWith('backup|') === true;
+  }
+
   get kind(): ClientKind {
     const { activity, capabilities, dispatcher, follower, node } = this;
     if (capabilities.codes || this.isOwnClient || dispatcher.wasInline) return 'codes';

@@ -58,6 +58,8 @@ const NEXT_STATES: Readonly<Record<State, readonly State[]>> = {
  */
 export class ClientSocket implements StreamHandlers, SocketControl {
   readonly charge: MemoryCharge;
+  /** When the last deferred reply was written. */
+  waitEndedMs = 0;
   private readonly connection: ClientConnection;
   private readonly node: NodeServices;
   private readonly stream: Stream;
@@ -257,6 +259,12 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     return this.isBlocked && this.awaited?.isFirstTry !== true;
   }
 
+  /** Whether the client waits for a reply, or for the node to read on. */
+  get awaitsNode(): boolean {
+    const { connection, input, isBlocked, isOutputFull } = this;
+    return isBlocked || connection.requester.owesReplies || (input.isPaused && !isOutputFull);
+  }
+
   answerWith(answer: Reply | Deferred): void {
     const { requester } = this.connection;
     if (!isDeferred(answer)) {
@@ -284,6 +292,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
       return false;
     }
     this.awaited = null;
+    this.waitEndedMs = nowMs;
     this.connection.requester.reply(reply);
     this.process();
     return true;

@@ -9,6 +9,7 @@ import { modeOfClientPort, type NodeOptions } from '../options.ts';
 import type { ServerMode } from '../sentinel/server-mode.ts';
 import { ClientConnection } from './client-connection.ts';
 import { ClientLimits } from './client-limits.ts';
+import { IdleClients } from './idle-clients.ts';
 import { LargeRequests } from './large-requests.ts';
 import { MemberPlaces } from './member-places.ts';
 import type { NodeServices } from './node-services.ts';
@@ -28,6 +29,7 @@ export class Clients {
   readonly readAhead: ReadAhead;
   readonly largeRequests: LargeRequests;
   readonly trunks: Trunks;
+  readonly idle: IdleClients;
   private readonly options: NodeOptions;
   private readonly node: NodeServices;
   /** The client port, and then the Sentinel port, if the node has one. */
@@ -44,6 +46,7 @@ export class Clients {
     this.places = new Places(options.limits, options.clock, options.socketsMax);
     this.largeRequests = new LargeRequests(node, memory);
     this.readAhead = new ReadAhead(options, this.limits);
+    this.idle = new IdleClients(options.clock, this.open);
     this.memberPlaces = new MemberPlaces(options.limits, options.clock);
     this.trunks = new Trunks({
       clock: options.clock,
@@ -244,6 +247,7 @@ export class Clients {
   close(): void {
     for (const connection of this.memberPlaces.undecided.keys()) connection.shed();
     this.trunks.close();
+    this.idle.setTimeout(0);
     this.limits.close();
     this.readAhead.close();
     this.largeRequests.close();

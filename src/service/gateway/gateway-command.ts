@@ -18,6 +18,7 @@ import {
   type NewCommand,
   parseState,
   REPEATS_LOGIN,
+  TIMES_CLIENT,
 } from '../../protocol/gateway.ts';
 import { parseProgram } from '../../protocol/gateway-introduction.ts';
 import { parseGreeting, TRUNKS_FROM_LEVEL } from '../../protocol/trunk/greeting.ts';
@@ -60,7 +61,8 @@ const attach: Handler = (client, { view }, [cluster, id, kindWord, ...rest]) => 
   if (textOf(cluster) !== clusterHashOf(view))
     return tryAgain('this node belongs to a different cluster');
   const repeatsLogin = textOf(rest.at(-1)) === REPEATS_LOGIN;
-  client.attach({ clientId, kind, program: parseProgram(rest), repeatsLogin });
+  const isTimedByGateway = textOf(rest[2]) === TIMES_CLIENT;
+  client.attach({ clientId, kind, program: parseProgram(rest), repeatsLogin, isTimedByGateway });
   return stateReply(client);
 };
 

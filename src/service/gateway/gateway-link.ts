@@ -8,6 +8,8 @@ export interface GatewayLink {
   readonly kind: LinkKind;
   /** Whether the client was logged in at an earlier node, as the gateway claims. */
   readonly repeatsLogin: boolean;
+  /** Whether the gateway applies the setting `timeout` itself. */
+  readonly isTimedByGateway: boolean;
   /** The client's address, as the gateway claims; null from a gateway of 0.14. */
   readonly program: Address | null;
 }

@@ -55,6 +55,7 @@ export function reportOf(
     isFull,
     leaderSilentMs: view.stateAgeMs,
     messagesSinceMs: sendsDeliveries(view) ? subscriptions.recent.since.clockMs : undefined,
+    idleTimeoutMs: services.machine.idleTimeoutMs,
     members: hashMembers(view.clusterId + addressesOf(view)),
     limits: Object.fromEntries(limits),
   };

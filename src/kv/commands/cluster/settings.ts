@@ -6,6 +6,7 @@ import { type ErrorReply, error, OK } from '../../../base/reply.ts';
 import { EARLIER_EVENTS, EVENTS_MAX, parseKeyEvents } from '../../changes/key-events.ts';
 import { DATABASES_SETTING, databaseCountOf } from '../../database-count.ts';
 import { rulesAt } from '../../earlier/levels.ts';
+import { idleTimeoutMsOf, parseTimeout, TIMEOUT_SETTING } from '../../idle-timeout.ts';
 import { decodeSettings, encodeSettings, settingWithoutEffect } from '../../redis-settings.ts';
 import type { Rules } from '../../rules.ts';
 import { parseScriptSteps, SCRIPT_STEPS_SETTING } from '../../script-steps.ts';
@@ -54,13 +55,15 @@ export const configSet = defineCommand({
   group: 'server',
   keys: NO_KEYS,
   remark:
-    'Sets `maxmemory`, `notify-keyspace-events`, `script-steps-max`, `databases`, ' +
+    'Sets `maxmemory`, `notify-keyspace-events`, `script-steps-max`, `databases`, `timeout`, ' +
     "`slowlog-log-slower-than` and `slowlog-max-len`, for the whole cluster. Redis's tuning " +
     'settings, such as `hash-max-listpack-entries` and `hz`, are accepted without effect. ' +
     '`appendonly`, `save` and `maxmemory-policy` accept only their current values.\n\n' +
     '`maxmemory`, as in 2gb, counts the lengths of keys and values, plus 64 bytes per key. Above ' +
     'it, commands that would add data return an OOM error, but workers can take jobs. Nothing is ' +
-    'evicted.',
+    'evicted.\n\n' +
+    '`timeout` closes clients that are idle for that many seconds, at nodes and gateways. ' +
+    'Subscribers and blocked clients stay. The default is 0, which closes none.',
   featureLevel: 2,
   opcode: 90,
   encoding: fields({ dataBytesMax: 'u64' }),
@@ -97,6 +100,7 @@ export const configSet = defineCommand({
       return { kind: 'settings', ...changes };
     }
     const all = { ...changes, changesEvents, others: encodeSettings(others) };
+    if (idleTimeoutMsOf(others) > 0) return { kind: 'settingsv5', ...all };
     if (databaseCountOf(others) > 1) return { kind: 'settingsv4', ...all };
     return others.has(SCRIPT_STEPS_SETTING)
       ? { kind: 'settingsv3', ...all }
@@ -109,7 +113,7 @@ export const configSet = defineCommand({
 });
 
 /**
- * Validates `databases`, `script-steps-max`, or a Redis setting that DKVS ignores.
+ * Validates `databases`, `script-steps-max`, `timeout`, or a Redis setting that DKVS ignores.
  * @returns the name and value to store, or an explanation if the value isn't allowed
  */
 function otherSetting(
@@ -121,9 +125,10 @@ function otherSetting(
     return ['1', `${DATABASES}`].includes(text)
       ? { name, value: text }
       : `DKVS has either 1 or ${DATABASES}`;
-  if (name !== SCRIPT_STEPS_SETTING) return settingWithoutEffect(name, text);
-  const steps = parseScriptSteps(text);
-  return typeof steps === 'string' ? steps : { name, value: String(steps) };
+  if (name !== SCRIPT_STEPS_SETTING && name !== TIMEOUT_SETTING)
+    return settingWithoutEffect(name, text);
+  const number = name === TIMEOUT_SETTING ? parseTimeout(text) : parseScriptSteps(text);
+  return typeof number === 'string' ? number : { name, value: String(number) };
 }
 
 const BAD_EVENTS = "Invalid event class character. Use 'Ag$lshzxeKEtmdnoc'.";
@@ -186,6 +191,17 @@ export const settingsV4 = defineOperation({
   opcode: 94,
   encoding: settingsV2.encoding,
   featureLevel: LEVEL_WITH.databases,
+  changesSettings: true,
+  apply: settingsV2.apply,
+});
+
+/** The log entry for a CONFIG SET with a `timeout` above 0. Older builds would store it, but ignore it. */
+export const settingsV5 = defineOperation({
+  name: 'settingsv5',
+  examples: ['config set timeout 300'],
+  opcode: 95,
+  encoding: settingsV2.encoding,
+  featureLevel: LEVEL_WITH.idleTimeout,
   changesSettings: true,
   apply: settingsV2.apply,
 });
