@@ -92,17 +92,19 @@ const GATEWAY_THEMES: readonly Theme[] = [
   { sizes: TOLERANT_SIZES, series: null, hasGateway: true },
 ];
 
+/** Each further release adds two runs, so most upgrades still start from the previous release. */
+const upgrades = (builds: Builds): Theme[] => [{ builds }, { builds: FROM_PREVIOUS_RELEASE }];
+
 /** These end a round. A theme that is added here changes no other run of the first round. */
 const LAST_THEMES: readonly Theme[] = [
   ...PROGRAM_SERIES.flatMap(themesOf),
-  // Each further release adds two runs, so most upgrades still start from the previous release.
-  ...FROM_OLDER_RELEASES.slice(MIXED_OLDER_RELEASES).flatMap((builds) => [
-    { builds },
-    { builds: FROM_PREVIOUS_RELEASE },
-  ]),
+  ...FROM_OLDER_RELEASES.slice(MIXED_OLDER_RELEASES, MIXED_OLDER_RELEASES + 2).flatMap(upgrades),
   ...GATEWAY_THEMES,
   ...themesOf(PAUSED_MACHINES),
   ...[GATEWAY_EXPIRY_SERIES, GATEWAY_CALM_SERIES].flatMap(themesOf).map(withGateways),
+  // Upgrades stay below a quarter of the round.
+  ...times(2, () => ({ sizes: TOLERANT_SIZES, series: null, hasGateway: true })),
+  ...FROM_OLDER_RELEASES.slice(MIXED_OLDER_RELEASES + 2).flatMap(upgrades),
 ];
 
 export const ROUND_SEEDS: number = MIXED_SEEDS + LAST_THEMES.length;

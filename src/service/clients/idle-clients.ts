@@ -1,7 +1,18 @@
 import type { Clock, Timer } from '../../platform/clock.ts';
-import type { ClientConnection } from './client-connection.ts';
 
 const CHECK_MS = 500;
+
+/** A connection, as the checks see it. */
+interface Timed {
+  readonly mayBeIdle: boolean;
+  readonly activity: { readonly activeMs: number };
+  readonly output: { readonly progress: number };
+  readonly socket: {
+    readonly awaitsNode: boolean;
+    readonly waitEndedMs: number;
+    expel(isAbrupt: boolean): void;
+  };
+}
 
 /** What the last check has found about a connection. */
 interface Seen {
@@ -21,12 +32,12 @@ interface Seen {
  */
 export class IdleClients {
   private readonly clock: Clock;
-  private readonly connections: ReadonlySet<ClientConnection>;
-  private seen = new WeakMap<ClientConnection, Seen>();
+  private readonly connections: ReadonlySet<Timed>;
+  private seen = new WeakMap<Timed, Seen>();
   private timeoutMs = 0;
   private timer: Timer | null = null;
 
-  constructor(clock: Clock, connections: ReadonlySet<ClientConnection>) {
+  constructor(clock: Clock, connections: ReadonlySet<Timed>) {
     this.clock = clock;
     this.connections = connections;
   }
@@ -49,7 +60,7 @@ export class IdleClients {
     });
   }
 
-  private check(connection: ClientConnection, nowMs: number): void {
+  private check(connection: Timed, nowMs: number): void {
     if (connection.mayBeIdle) return;
     const { activity, output, socket } = connection;
     const { progress } = output;
