@@ -1,3 +1,4 @@
+import { leftoversOf } from '../base/leftovers.ts';
 import type { Prng } from '../base/prng.ts';
 import type { Clock, Timer } from '../platform/clock.ts';
 import type { Accept } from '../platform/network.ts';
@@ -167,7 +168,7 @@ export class Gateway {
    *  left. */
   leftovers(): string[] {
     const { counts, departures, idleMoves, memory, openings, sessions } = this.context;
-    const held = {
+    return leftoversOf({
       connections: this.connections.size + this.refused.size,
       batches: counts.batches,
       commands: counts.waitingCommands,
@@ -175,10 +176,12 @@ export class Gateway {
       openings: openings.held + idleMoves.held,
       departures: departures.size,
       bytes: memory.usedBytes,
-    };
-    return Object.entries(held).flatMap(([name, count]) =>
-      count === 0 ? [] : `${name}: ${count}`,
-    );
+    });
+  }
+
+  /** The same for its connections to the nodes, which need a round trip longer. */
+  linkLeftovers(): string[] {
+    return this.context.cluster.nodes.flatMap((node) => node.leftovers());
   }
 
   readonly accept: Accept = (stream, remote) => {

@@ -47,6 +47,8 @@ export interface Service {
   readonly address: Address;
   /** The number of connected clients. */
   readonly clients: number;
+  /** What the node still holds for clients that have left. */
+  leftovers(): readonly string[];
   /** Why this node can't take writes, or stand in for another voter; null if it can. */
   whyCantServe(duty: 'writes' | 'votes'): Cause | null;
   listen(address: Address, done: Listening): void;

@@ -17,8 +17,8 @@ export function acceptLogger(log: Log): (error: Error) => void {
   };
 }
 
-/** How many sockets the process may open for its clients; infinity if it is unknown. So clients never use
- *  the descriptors that files and peers need. (Node has already raised the soft limit to the hard one.) */
+/** How many sockets the process may open for clients; infinity if it is unknown. So clients never use
+ *  the descriptors that files and peers need. (Node has raised the soft limit to the hard one.) */
 export const socketsMaxOf = ({ descriptorsReserved }: Limits): number =>
   Math.max(1, descriptorLimit() - descriptorsReserved);
 

@@ -75,6 +75,10 @@ export class ClientService implements Service {
     return Math.min(this.node.limits.recentMessagesBytesMax, (bytesMax - usedBytes) / 2);
   }
 
+  leftovers(): readonly string[] {
+    return this.node.clients.leftovers();
+  }
+
   whyCantServe(duty: Duty): Cause | null {
     return whyCantServe(this.node, duty);
   }

@@ -102,6 +102,7 @@ export class Liveness extends Observer {
     yield* this.checkOperator();
     yield* this.checkMembers();
     yield* this.checkGatewaysRest();
+    yield* this.checkNodesRest();
     yield* this.checkConvergence();
     yield* this.checkRepair();
     yield* this.checkStability();
@@ -123,6 +124,16 @@ export class Liveness extends Observer {
       yield* this.within('L21', GATEWAY_MS, what, () => gateway.leftovers().length === 0);
       this.world.coverage.count('gateway: at rest');
     }
+  }
+
+  /** L21: then the nodes have got back all places, loans and bytes too. */
+  private *checkNodesRest(): Course {
+    const held = () =>
+      this.core.flatMap(({ name, replica }) =>
+        (replica?.service.leftovers() ?? []).map((what) => `${name}: ${what}`),
+      );
+    const what = () => `no rest at ${held().join(', ')}`;
+    yield* this.within('L21', GATEWAY_MS, what, () => held().length === 0);
   }
 
   /** L14: a change of the members that has begun is completed or refused. */

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { after } from 'node:test';
 import { byteString, bytesOf, concatBytes } from '../../src/base/bytes.ts';
 import type { Limits } from '../../src/base/limits.ts';
 import { Gateway } from '../../src/gateway/gateway.ts';
@@ -30,8 +31,9 @@ interface OwnLimits {
 export type Fate = 'applied' | 'lost' | 'late';
 export const FATES: readonly Fate[] = ['applied', 'lost', 'late'];
 export const LATE_MS = 6000;
+const REST_MS = 30_000;
 
-/** Three nodes in memory, and a gateway to them. */
+/** Three nodes in memory, and a gateway to them. After the test, they must hold nothing for clients. */
 export class GatewayWorld extends World {
   readonly gateway: Gateway;
   readonly gatewayProcess = new SimProcess(this.scheduler);
@@ -45,6 +47,7 @@ export class GatewayWorld extends World {
   /** Sees everything that the gateway writes to a link, and may change it. */
   tap: (text: string, to: Node) => string = (text) => text;
   private programs = 0;
+  private readonly gateways: Gateway[] = [];
 
   constructor({ seed = 1, limits, prepare, socketsMax }: Setup = {}) {
     super(seed, 3, { ...smallLimits, ...limits });
@@ -53,6 +56,27 @@ export class GatewayWorld extends World {
     this.elect();
     this.upgraded();
     this.gateway = this.openGateway(GATEWAY, this.gatewayProcess, { socketsMax });
+    after(() => this.assertRest());
+  }
+
+  /** Ends all faults and clients. Then all places, loans and bytes must be returned. */
+  private assertRest(): void {
+    this.tap = (text) => text;
+    this.network.healAll();
+    this.gatewayProcess.resume();
+    for (const client of this.allClients) client.abandon();
+    for (const node of this.nodes) {
+      if (node.process === null) this.start(node);
+      else node.process.resume();
+    }
+    const held = () => [
+      ...this.gateways.flatMap((gateway) => [...gateway.leftovers(), ...gateway.linkLeftovers()]),
+      ...this.nodes.flatMap(({ place, replica }) =>
+        (replica?.service.leftovers() ?? []).map((what) => `${place.name}: ${what}`),
+      ),
+    ];
+    for (let ms = 0; ms < REST_MS && held().length > 0; ms += 10) this.run(10);
+    assert.deepEqual(held(), [], 'something is held after all clients have left');
   }
 
   /** Starts a further gateway. `program` reaches the first one, and `programAt` any. */
@@ -76,6 +100,7 @@ export class GatewayWorld extends World {
       limits: { ...this.limits, clientsMax },
       socketsMax,
     });
+    this.gateways.push(gateway);
     network.listen(address, gateway.accept, () => gateway.start());
     this.run(300);
     return gateway;

@@ -185,6 +185,18 @@ describe('connections without a login', () => {
   });
 });
 
+test('a trunk that closes without a link returns its place', () => {
+  const world = new GatewayWorld({ limits });
+  const leader = world.leader!;
+  const spare = new Program(world, 'spare', leader.place);
+  spare.pause();
+  spare.type('GATEWAY TRUNK 1 name 1');
+  world.run(20);
+  spare.abandon();
+  world.run(20);
+  assert.deepEqual(leader.replica!.service.leftovers(), []);
+});
+
 describe('a gateway with few descriptors', () => {
   test('needs one for each client', () => {
     const world = new GatewayWorld({ limits, socketsMax: LIMIT });

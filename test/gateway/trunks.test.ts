@@ -36,6 +36,7 @@ function rawTrunk(world: GatewayWorld, node: Node, name = 'raw') {
   const raw = new Recorder();
   raw.stream = world.network.attach(name, world.gatewayProcess).connect(place, raw);
   raw.stream.write(bytesOf(`GATEWAY TRUNK 1 ${name} 1\r\n`));
+  world.allClients.push({ abandon: () => raw.stream.destroy() });
   world.run(1100);
   let last = 0;
   const open = (count: number, text: string) => {

@@ -117,6 +117,8 @@ export class World {
   oldSecret: Uint8Array | null = null;
   /** The host of the clients that connect from now on; null: each has its own. */
   clientHost: string | null = null;
+  /** All clients that have ever connected. */
+  readonly allClients: Pick<SimClient, 'abandon'>[] = [];
   private clients = 0;
 
   constructor(seed: number, size: number, limits: Limits = smallLimits) {
@@ -303,6 +305,7 @@ export class SimClient {
 
   constructor(world: World, host: string, to: { readonly place: Address }, port: number) {
     this.world = world;
+    world.allClients.push(this);
     const network = world.network.attach(host, new SimProcess(world.scheduler));
     this.stream = network.connect(
       { host: to.place.host, port },

@@ -1,6 +1,7 @@
 import type { Prng } from '../../base/prng.ts';
 import type { Address, Stream, StreamHandlers } from '../../platform/network.ts';
 import { TOO_MANY_CLIENTS } from '../../protocol/errors.ts';
+import type { Trunk } from '../../protocol/trunk/trunk.ts';
 import { CONNECT_MS, DEAD_MS, TICK_MS } from '../constants.ts';
 import { DialedTrunk, type Dialer, type TrunkWatcher } from './dialed-trunk.ts';
 import type { Silence } from './silence.ts';
@@ -67,8 +68,12 @@ export class Connector implements TrunkWatcher {
     this.name = [random.u32(), random.u32(), random.u32()].map((n) => n.toString(36)).join('_');
   }
 
+  get trunk(): Trunk | null {
+    return this.way.kind === 'trunk' ? this.way.dialed.trunk : null;
+  }
+
   get hasOpenTrunk(): boolean {
-    return this.way.kind === 'trunk' && this.way.dialed.trunk.hasOpened;
+    return this.trunk?.hasOpened === true;
   }
 
   get isSeparate(): boolean {

@@ -1,3 +1,4 @@
+import { leftoversOf } from '../../base/leftovers.ts';
 import type { Prng } from '../../base/prng.ts';
 import type { Log } from '../../platform/log.ts';
 import { type Address, formatAddress, type Stream } from '../../platform/network.ts';
@@ -91,6 +92,16 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
 
   get hasPinnedLinks(): boolean {
     return [...this.links].some(({ isPinned }) => isPinned);
+  }
+
+  /** What the links to this node hold, apart from the probe's link. */
+  leftovers(): string[] {
+    const { trunk } = this.connector;
+    return leftoversOf({
+      links: this.links.size - Number(this.probeLink !== null),
+      'links in the trunk': Math.max(0, (trunk?.linkCount ?? 0) - 1),
+      'borrowed bytes': trunk?.sender.borrowedBytes ?? 0,
+    }).map((what) => `${what} at ${formatAddress(this.address)}`);
   }
 
   connect(link: Link): Stream {

@@ -75,7 +75,7 @@ export class Sender {
     FLIGHT_BYTES_MAX,
   );
   /** The sum of `borrowedBy` of all links. */
-  private borrowedBytes = 0;
+  borrowedBytes = 0;
   /** The connection's `bufferedBytes` after the last flush. */
   private bufferedBytes = 0;
 

@@ -81,6 +81,10 @@ export class ClientLimits {
     return this.ofAll.usedBytes;
   }
 
+  get usedHeapBytes(): number {
+    return this.heap.usedBytes;
+  }
+
   /** How many more connections may be open just to tell their clients that there is no room. */
   get refusalsLeft(): number {
     return Math.max(0, this.limits.clientRefusalsMax - this.endings.size);

@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts';
+import { leftoversOf } from '../../base/leftovers.ts';
 import type { ErrorReply } from '../../base/reply.ts';
 import type { Address, Listener, Stream, StreamHandlers } from '../../platform/network.ts';
 import type { Greeting } from '../../protocol/trunk/greeting.ts';
@@ -79,6 +80,23 @@ export class Clients {
     let count = this.commandsOfClosed;
     for (const { activity } of this.open) count += activity.commands;
     return count;
+  }
+
+  /** What the node still holds for clients. The list is empty once they have all left. Only members and
+   *  the probes of gateways may stay, and idle clients without a gateway. */
+  leftovers(): string[] {
+    const { limits, memberPlaces, open, places, readAhead } = this;
+    const trunks = [...this.trunks.all].map(({ trunk }) => trunk);
+    const sum = (counts: readonly number[]) => counts.reduce((all, count) => all + count, 0);
+    return leftoversOf({
+      places: places.size + memberPlaces.taken.size - open.size - trunks.length,
+      'clients of gateways': [...open].filter(({ gateway }) => gateway !== null).length,
+      links: sum(trunks.map(({ linkCount }) => Math.max(0, linkCount - 1))),
+      'borrowed bytes': sum(trunks.map(({ sender }) => sender.borrowedBytes)),
+      bytes: limits.usedBytes,
+      'heap bytes': limits.usedHeapBytes,
+      'bytes to read ahead': readAhead.reservedBytes,
+    });
   }
 
   listen(address: Address, done: Listening): void {

@@ -6,8 +6,8 @@ import type { Clock } from '../../platform/clock.ts';
  * to the trunk of its gateway, and any other connection to its host.
  *
  * 1. **One source may take `clientsMax` places.** The node has as many again in reserve.
- * 2. **No source takes the last places.** It gets another only while it holds less than four times what is
- *    still free. So beside one source that leaks, a second gets four fifths of `clientsMax`.
+ * 2. **No source takes the last places.** It gets another only while it holds less than four times what
+ *    is still free. So beside one source that leaks, a second gets four fifths of `clientsMax`.
  * 3. **A connection without a login gives way** if that makes room for a new one.
  *
  * DKVS's own connections have a few *extra* places at each host. So a gateway's trunk and probe take no
@@ -72,8 +72,8 @@ export class Places {
     this.socketsMax = socketsMax;
   }
 
-  get occupants(): Iterable<Occupant> {
-    return this.all.keys();
+  get size(): number {
+    return this.all.size;
   }
 
   /** How many descriptors the reserve has taken from the refused connections. */

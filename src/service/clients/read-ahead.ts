@@ -34,7 +34,7 @@ export class ReadAhead {
   private readonly memory: ClientLimits;
   /** The length that each backlog may have after its next read. */
   private readonly reserved = new Map<ClientConnection, number>();
-  private reservedBytes = 0;
+  reservedBytes = 0;
   private readonly stalls = new Map<ClientConnection, Stall>();
   private timer: Timer | null = null;
 

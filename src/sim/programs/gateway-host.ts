@@ -121,7 +121,10 @@ export class GatewayHost implements ProcessHost {
 
   /** What the gateway still holds for clients. */
   leftovers(): readonly string[] {
-    const held = this.isDisturbed ? ['its process is disturbed'] : this.run.gateway.leftovers();
+    const { gateway } = this.run;
+    const held = this.isDisturbed
+      ? ['its process is disturbed']
+      : [...gateway.leftovers(), ...gateway.linkLeftovers()];
     return held.map((what) => `${this.address.host}: ${what}`);
   }
 

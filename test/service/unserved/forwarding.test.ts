@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { TOO_MANY_CLIENTS } from '../../../src/protocol/errors.ts';
 import { slow } from '../../amount.ts';
-import { type Node, smallLimits, type World } from '../../replica/world.ts';
+import { type Node, type SimClient, smallLimits, type World } from '../../replica/world.ts';
 import { clientAfter, shown, started } from '../sentinel/cluster.ts';
 
 const standalone = (secret: Uint8Array | null, limits = smallLimits) =>
