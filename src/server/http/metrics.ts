@@ -229,7 +229,11 @@ export const metrics: readonly Metric[] = [
     count('dataBytesMax'),
   ),
   gauge('dkvs_clients', 'Connected clients.', count('clients')),
-  gauge('dkvs_clients_limit', 'The limit of connected clients.', field('maxclients')),
+  gauge(
+    'dkvs_clients_limit',
+    'The limit of connected clients for each gateway or host.',
+    field('maxclients'),
+  ),
   gauge(
     'dkvs_connected_gateways',
     'Gateways that are connected to the node.',

@@ -75,7 +75,7 @@ export const clientAuthOption: OptionSpec = flag(
 
 export const maxClientsOption: OptionSpec = option(
   'max-clients N',
-  'maximum number of connected clients; lower if the system allows fewer open files',
+  'maximum number of connected clients, at a node for each gateway or host; lower if the system allows fewer open files',
   defaultLimits.clientsMax,
 );
 
