@@ -133,6 +133,8 @@ export class Liveness extends Observer {
         (replica?.service.leftovers() ?? []).map((what) => `${name}: ${what}`),
       );
     const what = () => `no rest at ${held().join(', ')}`;
+    // A cut may have swallowed the reset of a gateway that has died.
+    if (held().length > 0) for (const { host } of this.core) this.world.network.keepAlive(host);
     yield* this.within('L21', GATEWAY_MS, what, () => held().length === 0);
   }
 

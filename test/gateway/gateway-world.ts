@@ -64,6 +64,8 @@ export class GatewayWorld extends World {
     this.tap = (text) => text;
     this.network.healAll();
     this.gatewayProcess.resume();
+    // A cut may have swallowed the reset of a connection.
+    for (const { place } of this.nodes) this.network.keepAlive(place.host);
     for (const client of this.allClients) client.abandon();
     for (const node of this.nodes) {
       if (node.process === null) this.start(node);

@@ -215,6 +215,7 @@ describe('a subscriber gets each message once and in order', { skip: slow }, () 
     const { world, subscriber } = subscribed({ limits: { clientsMax: 6 } });
     const next = world.followers[0]!;
     const publisher = world.client(next);
+    assert.equal(publisher.ask('PING'), '+PONG');
     world.run(1000);
     world.fill(next);
     world.run(500);

@@ -98,6 +98,11 @@ export class SimNetwork {
     return this.between(attached, host, process);
   }
 
+  /** Does what TCP's keep-alive would do at this host after some minutes. */
+  keepAlive(host: string): void {
+    for (const stream of [...(this.hosts.get(host)?.streams ?? [])]) stream.keepAlive();
+  }
+
   /** Drops all packets between the two hosts until `heal`. */
   cut(a: string, b: string): void {
     this.cutOneWay(a, b);

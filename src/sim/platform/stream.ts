@@ -127,6 +127,11 @@ export class SimStream implements Stream, PipeEnds {
     this.close('reset');
   }
 
+  /** TCP's keep-alive: closes the stream if the other end is gone, but its reset was lost. */
+  keepAlive(): void {
+    if (this.peer?.state === 'closed') this.close('reset');
+  }
+
   /** Starts the TCP handshake. Its third packet is the first segment that the connecting end sends. */
   connect(port: number, local: Address): void {
     const { world } = this.host;
