@@ -219,7 +219,8 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
     const report = parseReport(text);
     this.hasProbeAnswered = true;
     this.silence.end();
-    if (isFull && this.report !== null) return;
+    // A full node still serves its links. Without any, an old report could hide that it leads.
+    if (isFull && this.report !== null && this.hasClients) return;
     if (/^(ERR unknown command|NOAUTH)/.test(text)) this.failed(TOO_OLD, true);
     else if (isError(reply))
       this.failed(
