@@ -26,6 +26,10 @@ export type LinkKind = 'commands' | 'relayed';
 /** The last word of ATTACH if the link will repeat a login that a node has accepted. 0.14 ignores it. */
 export const REPEATS_LOGIN = 'AGAIN';
 
+/** A word of ATTACH, after the program's address: the gateway itself closes this client when it is idle
+ *  for too long. The node does that for the clients of older gateways, and for relayed ones. */
+export const TIMES_CLIENT = 'TIMED';
+
 /** The ids that gateways give to their clients begin here, above those that nodes give. */
 export const GATEWAY_CLIENT_ID_MIN = 2 ** 48;
 
@@ -53,13 +57,15 @@ export interface NodeReport {
   readonly isReady: boolean;
   /** Whether the node reaches too few members for an election. */
   readonly lacksMajority: boolean;
-  /** Whether the node would refuse one more client. Nodes of 0.14 don't say. */
+  /** Whether the node would refuse one more client of this gateway. Nodes of 0.14 don't say. */
   readonly isFull?: boolean;
   /** The node has heard from its leader within this time; null if unknown. Nodes of 0.14 omit it. */
   readonly leaderSilentMs?: number | null;
   /** The node can replay the messages since this time of the log. Nodes of 0.14 can't replay, and omit
    *  it. */
   readonly messagesSinceMs?: number | undefined;
+  /** The setting `timeout`; 0: idle clients stay. Nodes before 0.16 omit it. */
+  readonly idleTimeoutMs?: number;
   /** A hash that changes with the reply to MEMBERS. */
   readonly members: string;
   readonly limits: Pick<Limits, (typeof SHARED_LIMITS)[number]>;

@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict';
+import { after } from 'node:test';
 import { byteString, bytesOf, concatBytes } from '../../src/base/bytes.ts';
 import type { Limits } from '../../src/base/limits.ts';
 import { Gateway } from '../../src/gateway/gateway.ts';
@@ -14,16 +15,25 @@ import { type Node, SimClient, show, smallLimits, World } from '../replica/world
 export interface Setup {
   readonly seed?: number;
   readonly limits?: Partial<Limits>;
+  /** See `GatewayOptions`. */
+  readonly socketsMax?: number;
   /** Called before anything starts. */
   readonly prepare?: (world: GatewayWorld) => void;
+}
+
+/** The limits in which a gateway may differ from the nodes. */
+interface OwnLimits {
+  readonly clientsMax?: number;
+  readonly socketsMax?: number | undefined;
 }
 
 /** What becomes of a request without a reply: it has run, it never arrives, or it arrives late. */
 export type Fate = 'applied' | 'lost' | 'late';
 export const FATES: readonly Fate[] = ['applied', 'lost', 'late'];
 export const LATE_MS = 6000;
+const REST_MS = 30_000;
 
-/** Three nodes in memory, and a gateway to them. */
+/** Three nodes in memory, and a gateway to them. After the test, they must hold nothing for clients. */
 export class GatewayWorld extends World {
   readonly gateway: Gateway;
   readonly gatewayProcess = new SimProcess(this.scheduler);
@@ -37,28 +47,65 @@ export class GatewayWorld extends World {
   /** Sees everything that the gateway writes to a link, and may change it. */
   tap: (text: string, to: Node) => string = (text) => text;
   private programs = 0;
+  private readonly gateways: Gateway[] = [];
 
-  constructor({ seed = 1, limits, prepare }: Setup = {}) {
+  constructor({ seed = 1, limits, prepare, socketsMax }: Setup = {}) {
     super(seed, 3, { ...smallLimits, ...limits });
     prepare?.(this);
     this.startAll();
     this.elect();
     this.upgraded();
-    const network = new LendingNetwork(this.network.attach(GATEWAY.host, this.gatewayProcess));
-    this.gateway = new Gateway({
+    this.gateway = this.openGateway(GATEWAY, this.gatewayProcess, { socketsMax });
+    after(() => this.assertRest());
+  }
+
+  /** Ends all faults and clients. Then all places, loans and bytes must be returned. */
+  private assertRest(): void {
+    this.tap = (text) => text;
+    this.network.healAll();
+    this.gatewayProcess.resume();
+    // A cut may have swallowed the reset of a connection.
+    for (const { place } of this.nodes) this.network.keepAlive(place.host);
+    for (const client of this.allClients) client.abandon();
+    for (const node of this.nodes) {
+      if (node.process === null) this.start(node);
+      else node.process.resume();
+    }
+    const held = () => [
+      ...this.gateways.flatMap((gateway) => [...gateway.leftovers(), ...gateway.linkLeftovers()]),
+      ...this.nodes.flatMap(({ place, replica }) =>
+        (replica?.service.leftovers() ?? []).map((what) => `${place.name}: ${what}`),
+      ),
+    ];
+    for (let ms = 0; ms < REST_MS && held().length > 0; ms += 10) this.run(10);
+    assert.deepEqual(held(), [], 'something is held after all clients have left');
+  }
+
+  /** Starts a further gateway. `program` reaches the first one, and `programAt` any. */
+  addGateway(address: Address, own: OwnLimits = {}): Gateway {
+    return this.openGateway(address, new SimProcess(this.scheduler), own);
+  }
+
+  private openGateway(address: Address, process: SimProcess, own: OwnLimits): Gateway {
+    const { clientsMax = this.limits.clientsMax, socketsMax = Number.POSITIVE_INFINITY } = own;
+    const network = new LendingNetwork(this.network.attach(address.host, process));
+    const gateway = new Gateway({
       nodes: this.seeds.map(({ host, port }) => ({ host, port })),
-      network: { connect: (address, handlers) => this.dial(network, address, handlers) },
-      onLink: (stream, address) => this.tapLink(stream, address),
-      clock: new SimClock(this.scheduler, this.gatewayProcess),
+      network: { connect: (to, handlers) => this.dial(network, to, handlers) },
+      onLink: (stream, to) => this.tapLink(stream, to),
+      clock: new SimClock(this.scheduler, process),
       random: this.scheduler.random.fork(),
       log: (line) => this.logs.push(line),
       onBug: (error) => {
         throw error;
       },
-      limits: this.limits,
+      limits: { ...this.limits, clientsMax },
+      socketsMax,
     });
-    network.listen(GATEWAY, this.gateway.accept, () => this.gateway.start());
+    this.gateways.push(gateway);
+    network.listen(address, gateway.accept, () => gateway.start());
     this.run(300);
+    return gateway;
   }
 
   private nodeAt({ host }: Address): Node {
@@ -81,7 +128,12 @@ export class GatewayWorld extends World {
 
   /** Connects a program to the gateway, and runs these commands, which must succeed. */
   program(...lines: readonly string[]): Program {
-    const program = new Program(this, `program${++this.programs}`);
+    return this.programAt(GATEWAY, ...lines);
+  }
+
+  /** The same for any gateway or node. */
+  programAt(address: Address, ...lines: readonly string[]): Program {
+    const program = new Program(this, `program${++this.programs}`, address);
     for (const line of lines) assert.doesNotMatch(program.call(line), /^(-|\(closed)/, line);
     return program;
   }
@@ -92,6 +144,14 @@ export class GatewayWorld extends World {
     const reply = client.ask(...line.split(' '));
     client.end();
     return reply;
+  }
+
+  /** Takes all places of a node, with a client on each of many hosts. @returns those clients */
+  fill(node: Node): readonly SimClient[] {
+    const clients: SimClient[] = [];
+    do clients.push(this.client(node));
+    while (clients.at(-1)!.ask('PING') === '+PONG');
+    return clients.slice(0, -1);
   }
 
   /** Runs until the gateway sends this word, and calls `act` just before. @returns the receiver */
@@ -177,8 +237,8 @@ export class Program extends SimClient {
   private readonly cluster: World;
   private taken = 0;
 
-  constructor(world: World, host: string) {
-    super(world, host, { place: GATEWAY }, GATEWAY.port);
+  constructor(world: World, host: string, place: Address = GATEWAY) {
+    super(world, host, { place }, place.port);
     this.cluster = world;
   }
 

@@ -1,6 +1,7 @@
 import type { Prng } from '../../base/prng.ts';
 import type { Address, Stream, StreamHandlers } from '../../platform/network.ts';
 import { TOO_MANY_CLIENTS } from '../../protocol/errors.ts';
+import type { Trunk } from '../../protocol/trunk/trunk.ts';
 import { CONNECT_MS, DEAD_MS, TICK_MS } from '../constants.ts';
 import { DialedTrunk, type Dialer, type TrunkWatcher } from './dialed-trunk.ts';
 import type { Silence } from './silence.ts';
@@ -51,6 +52,8 @@ export interface ConnectorOwner {
 export class Connector implements TrunkWatcher {
   /** The `Greeting.name` of its trunks. */
   readonly name: string;
+  /** Whether the node's last answer to a greeting showed that it knows no trunks. */
+  lacksTrunks = false;
   private readonly dialer: Dialer;
   private readonly owner: ConnectorOwner;
   private way: Way = NONE;
@@ -65,8 +68,12 @@ export class Connector implements TrunkWatcher {
     this.name = [random.u32(), random.u32(), random.u32()].map((n) => n.toString(36)).join('_');
   }
 
+  get trunk(): Trunk | null {
+    return this.way.kind === 'trunk' ? this.way.dialed.trunk : null;
+  }
+
   get hasOpenTrunk(): boolean {
-    return this.way.kind === 'trunk' && this.way.dialed.trunk.hasOpened;
+    return this.trunk?.hasOpened === true;
   }
 
   get isSeparate(): boolean {
@@ -138,14 +145,15 @@ export class Connector implements TrunkWatcher {
   answered(dialed: DialedTrunk): void {
     const { spare } = this;
     const { refusal } = dialed;
+    const wasFull = refusal === `-${TOO_MANY_CLIENTS}`;
+    if (!wasFull) this.lacksTrunks = refusal !== null;
     if (spare?.dialed === dialed) {
       // TCP doubles its retransmission timeout, so it retransmits before the silence has doubled.
       const { silence, silentMs } = this.owner;
       const dueMs = Math.min(silence.ms + silentMs + FIRST_RETRANSMISSION_MS, DEAD_MS + TICK_MS);
       spare.dueMs = Math.max(silence.ms + TICK_MS, dueMs);
       spare.isAnswered = true;
-    } else if (refusal !== null && this.isCurrent(dialed))
-      this.way = { kind: 'separate', wasFull: refusal === `-${TOO_MANY_CLIENTS}` };
+    } else if (refusal !== null && this.isCurrent(dialed)) this.way = { kind: 'separate', wasFull };
   }
 
   heard(dialed: DialedTrunk): void {

@@ -1,3 +1,4 @@
+import { leftoversOf } from '../../base/leftovers.ts';
 import type { Prng } from '../../base/prng.ts';
 import type { Log } from '../../platform/log.ts';
 import { type Address, formatAddress, type Stream } from '../../platform/network.ts';
@@ -80,12 +81,27 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
     return this.report !== null && this.silentMs < SILENT_MS;
   }
 
+  /** Whether this is a node of 0.14, at which each link is a connection. */
+  get lacksTrunks(): boolean {
+    return this.name !== null && this.connector.lacksTrunks;
+  }
+
   get hasClients(): boolean {
     return this.links.size > Number(this.probeLink !== null);
   }
 
   get hasPinnedLinks(): boolean {
     return [...this.links].some(({ isPinned }) => isPinned);
+  }
+
+  /** What the links to this node hold, apart from the probe's link. */
+  leftovers(): string[] {
+    const { trunk } = this.connector;
+    return leftoversOf({
+      links: this.links.size - Number(this.probeLink !== null),
+      'links in the trunk': Math.max(0, (trunk?.linkCount ?? 0) - 1),
+      'borrowed bytes': trunk?.sender.borrowedBytes ?? 0,
+    }).map((what) => `${what} at ${formatAddress(this.address)}`);
   }
 
   connect(link: Link): Stream {
@@ -203,7 +219,8 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
     const report = parseReport(text);
     this.hasProbeAnswered = true;
     this.silence.end();
-    if (isFull && this.report !== null) return;
+    // A full node still serves its links. Without any, an old report could hide that it leads.
+    if (isFull && this.report !== null && this.hasClients) return;
     if (/^(ERR unknown command|NOAUTH)/.test(text)) this.failed(TOO_OLD, true);
     else if (isError(reply))
       this.failed(

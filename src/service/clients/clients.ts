@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts';
+import { leftoversOf } from '../../base/leftovers.ts';
 import type { ErrorReply } from '../../base/reply.ts';
 import type { Address, Listener, Stream, StreamHandlers } from '../../platform/network.ts';
 import type { Greeting } from '../../protocol/trunk/greeting.ts';
@@ -9,9 +10,11 @@ import { modeOfClientPort, type NodeOptions } from '../options.ts';
 import type { ServerMode } from '../sentinel/server-mode.ts';
 import { ClientConnection } from './client-connection.ts';
 import { ClientLimits } from './client-limits.ts';
+import { IdleClients } from './idle-clients.ts';
 import { LargeRequests } from './large-requests.ts';
 import { MemberPlaces } from './member-places.ts';
 import type { NodeServices } from './node-services.ts';
+import { type Extra, type Occupant, type Origin, Places } from './places.ts';
 import { ReadAhead } from './read-ahead.ts';
 
 /** Each member has a range of this many ids. Behind one address, CLIENT UNBLOCK and CLIENT KILL may reach
@@ -23,9 +26,11 @@ type Port = readonly [ServerMode, Address];
 /** The open connections of one node. It accepts them, and releases what they hold when they close. */
 export class Clients {
   readonly limits: ClientLimits;
+  readonly places: Places;
   readonly readAhead: ReadAhead;
   readonly largeRequests: LargeRequests;
   readonly trunks: Trunks;
+  readonly idle: IdleClients;
   private readonly options: NodeOptions;
   private readonly node: NodeServices;
   /** The client port, and then the Sentinel port, if the node has one. */
@@ -39,13 +44,16 @@ export class Clients {
 
   constructor(options: NodeOptions, node: NodeServices, memory: MemoryBudget) {
     this.limits = new ClientLimits(options, memory);
+    this.places = new Places(options.limits, options.clock, options.socketsMax);
     this.largeRequests = new LargeRequests(node, memory);
     this.readAhead = new ReadAhead(options, this.limits);
+    this.idle = new IdleClients(options.clock, this.open);
     this.memberPlaces = new MemberPlaces(options.limits, options.clock);
     this.trunks = new Trunks({
       clock: options.clock,
       log: options.log,
       memory: this.limits,
+      places: this.places,
       flushLater: (trunk) => node.turns.flushLater(trunk),
     });
     this.options = options;
@@ -62,15 +70,6 @@ export class Clients {
     return this.open;
   }
 
-  /** How much of `clientsMax` is in use. */
-  private get placesTaken(): number {
-    return this.open.size + this.trunks.unused.size - this.memberPlaces.taken.size;
-  }
-
-  get isFull(): boolean {
-    return this.limits.isFull(this.placesTaken);
-  }
-
   /** The id of the newest connection. */
   get lastId(): number {
     return (this.node.view.self.id - 1) * IDS_PER_MEMBER + this.count;
@@ -83,6 +82,23 @@ export class Clients {
     return count;
   }
 
+  /** What the node still holds for clients. The list is empty once they have all left. Only members and
+   *  the probes of gateways may stay, and idle clients without a gateway. */
+  leftovers(): string[] {
+    const { limits, memberPlaces, open, places, readAhead } = this;
+    const trunks = [...this.trunks.all].map(({ trunk }) => trunk);
+    const sum = (counts: readonly number[]) => counts.reduce((all, count) => all + count, 0);
+    return leftoversOf({
+      places: places.size + memberPlaces.taken.size - open.size - trunks.length,
+      'clients of gateways': [...open].filter(({ gateway }) => gateway !== null).length,
+      links: sum(trunks.map(({ linkCount }) => Math.max(0, linkCount - 1))),
+      'borrowed bytes': sum(trunks.map(({ sender }) => sender.borrowedBytes)),
+      bytes: limits.usedBytes,
+      'heap bytes': limits.usedHeapBytes,
+      'bytes to read ahead': readAhead.reservedBytes,
+    });
+  }
+
   listen(address: Address, done: Listening): void {
     const port = this.node.sentinel?.port ?? 0;
     const ports: Port[] = [[modeOfClientPort(this.options), address]];
@@ -93,7 +109,7 @@ export class Clients {
   /** Opens the ports in order, and stops at the first error. */
   private listenAt([first, ...rest]: readonly Port[], done: Listening): void {
     const [mode, address] = first!;
-    const accept = (stream: Stream, remote: Address) => this.accept(stream, remote, mode);
+    const accept = (stream: Stream, remote: Address) => this.accept(stream, remote, mode, null);
     const listener = this.options.network.listen(address, accept, (error) => {
       if (error !== null || rest.length === 0) done(error, address);
       else this.listenAt(rest, done);
@@ -101,16 +117,31 @@ export class Clients {
     this.listeners.push(listener);
   }
 
-  private accept(stream: Stream, remote: Address, mode: ServerMode): StreamHandlers {
-    const { limits, node } = this;
+  /** @param trunk carries the stream; null if that is a socket */
+  private accept(
+    stream: Stream,
+    remote: Address,
+    mode: ServerMode,
+    trunk: Occupant | null,
+  ): StreamHandlers {
+    const { node } = this;
     this.count++;
     const connection = new ClientConnection(stream, node, this.lastId, remote, mode);
     const { socket } = connection;
+    const origin = { host: remote.host, trunk };
     // Lettuce asks the next Sentinel only if it can't connect to this one.
     if (mode === 'sentinel' && node.sentinel!.isCutOff) socket.shed();
-    else if (limits.hasRoom(this.placesTaken)) this.admit(connection);
-    else return this.acceptBeyondLimit(connection);
+    else if (!this.tryPlace(connection, origin, null))
+      return this.acceptBeyondLimit(connection, origin);
     return socket;
+  }
+
+  /** Admits the connection if there is a place for it. */
+  private tryPlace(connection: ClientConnection, origin: Origin, extra: Extra | null): boolean {
+    if (!this.places.makeRoom(origin, extra)) return false;
+    this.places.enter(connection, origin, extra);
+    this.admit(connection);
+    return true;
   }
 
   private admit(connection: ClientConnection): void {
@@ -119,16 +150,16 @@ export class Clients {
     this.limits.entered(connection);
   }
 
-  private acceptBeyondLimit(connection: ClientConnection): StreamHandlers {
-    const { limits, memberPlaces, node } = this;
-    const handlers = memberPlaces.examine(connection, node.view.members, (isMember) => {
-      if (isMember) this.admit(connection);
-      else {
+  private acceptBeyondLimit(connection: ClientConnection, origin: Origin): StreamHandlers {
+    const { limits, memberPlaces, node, places } = this;
+    const handlers = memberPlaces.examine(connection, node.view.members, (kind) => {
+      if (kind === 'member') this.admit(connection);
+      else if (kind === null || !this.tryPlace(connection, origin, kind)) {
         node.stats.refused++;
         connection.socket.refuse();
       }
     });
-    if (memberPlaces.undecided.size > limits.refusalsLeft) {
+    if (memberPlaces.undecided.size > Math.max(0, limits.refusalsLeft - places.borrowedSockets)) {
       node.stats.refused++;
       const [oldest] = memberPlaces.undecided.keys();
       oldest!.shed();
@@ -144,7 +175,8 @@ export class Clients {
     greeting: Greeting,
   ): AcceptedTrunk {
     const { remote } = former;
-    const accept = (link: Stream) => (this.isListening ? this.accept(link, remote, mode) : null);
+    const accept = (link: Stream, trunk: Occupant) =>
+      this.isListening ? this.accept(link, remote, mode, trunk) : null;
     const charge = (bytes: number) =>
       bytes === 0 ? this.limits.left(former) : this.limits.charge(former, bytes, 0);
     return new AcceptedTrunk(this.trunks, { stream, host: remote.host, accept, charge }, greeting);
@@ -210,6 +242,7 @@ export class Clients {
   closed(connection: ClientConnection): void {
     if (this.open.delete(connection)) this.commandsOfClosed += connection.activity.commands;
     this.limits.left(connection);
+    this.places.leave(connection);
     this.memberPlaces.left(connection);
     this.readAhead.release(connection);
     this.largeRequests.release(connection);
@@ -232,6 +265,7 @@ export class Clients {
   close(): void {
     for (const connection of this.memberPlaces.undecided.keys()) connection.shed();
     this.trunks.close();
+    this.idle.setTimeout(0);
     this.limits.close();
     this.readAhead.close();
     this.largeRequests.close();

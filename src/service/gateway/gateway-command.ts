@@ -18,6 +18,7 @@ import {
   type NewCommand,
   parseState,
   REPEATS_LOGIN,
+  TIMES_CLIENT,
 } from '../../protocol/gateway.ts';
 import { parseProgram } from '../../protocol/gateway-introduction.ts';
 import { parseGreeting, TRUNKS_FROM_LEVEL } from '../../protocol/trunk/greeting.ts';
@@ -36,14 +37,7 @@ import { awaitMessages, replay, resubscribe, sendsDeliveries } from './resubscri
 // The node's side of protocol/gateway.ts.
 
 type Handler = ConnectionHandler<
-  | RequestParts
-  | 'gateways'
-  | 'isFull'
-  | 'isolation'
-  | 'random'
-  | 'runId'
-  | 'subscriptions'
-  | 'waiting',
+  RequestParts | 'gateways' | 'isolation' | 'random' | 'runId' | 'subscriptions' | 'waiting',
   ListedClient & RequestingClient
 >;
 
@@ -67,7 +61,8 @@ const attach: Handler = (client, { view }, [cluster, id, kindWord, ...rest]) => 
   if (textOf(cluster) !== clusterHashOf(view))
     return tryAgain('this node belongs to a different cluster');
   const repeatsLogin = textOf(rest.at(-1)) === REPEATS_LOGIN;
-  client.attach({ clientId, kind, program: parseProgram(rest), repeatsLogin });
+  const isTimedByGateway = textOf(rest[2]) === TIMES_CLIENT;
+  client.attach({ clientId, kind, program: parseProgram(rest), repeatsLogin, isTimedByGateway });
   return stateReply(client);
 };
 
@@ -132,7 +127,7 @@ const HANDLERS: ReadonlyMap<string, Handler> = new Map(
   Object.entries<Handler>({
     PROBE(client, services, args) {
       services.gateways.probed(client.remote.host, args, services.now());
-      return simple(JSON.stringify(reportOf(services)));
+      return simple(JSON.stringify(reportOf(services, client.probed())));
     },
     MEMBERS: ({ identity }, { view }) =>
       identity.account === null ? notLoggedIn : simple(addressesOf(view)),
