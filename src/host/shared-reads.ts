@@ -3,8 +3,8 @@ import { Duplex } from 'node:stream';
 
 /*
  * With Node's option `onread`, a socket reads into a given buffer, and needs neither an allocation nor
- * Node's stream machinery. All sockets can share that buffer, because a read and its callback are one step
- * of the event loop. (On Windows they can't: a pending read holds its buffer.)
+ * Node's stream machinery. All sockets can share that buffer, because a read and its callback are one
+ * step of the event loop. (On Windows they can't: a pending read holds its buffer.)
  */
 
 const sharesMemory = process.platform !== 'win32';

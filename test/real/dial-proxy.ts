@@ -1,8 +1,8 @@
 import { Socket } from 'node:net';
 
 /*
- * Loaded into a node with `--import`, so that it dials its peers at the ports that a LinkProxy has opened for
- * it. The query of this module's URL maps the one port to the other.
+ * Loaded into a node with `--import`, so that it dials its peers at the ports that a LinkProxy has
+ * opened for it. The query of this module's URL maps the one port to the other.
  */
 
 const routes = new URL(import.meta.url).searchParams;

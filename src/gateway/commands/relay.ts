@@ -19,8 +19,8 @@ import { AWAIT_MESSAGES, subscriptionsOf } from './subscribing.ts';
 
 const CATCH_UP = encodeRequest(['GATEWAY', 'STATE', 'CURRENT']);
 
-/** The gateway doesn't parse a relayed client's commands. Before a login, that client gets only errors and
- *  texts, as from GATEWAY PROBE. AUTH returns OK, and HELLO a list. */
+/** The gateway doesn't parse a relayed client's commands. Before a login, that client gets only errors
+ *  and texts, as from GATEWAY PROBE. AUTH returns OK, and HELLO a list. */
 const provesLogin = (reply: RawReply): boolean =>
   reply[0] === Type.Simple ? textOf(reply) === 'OK' : !isError(reply) && reply[0] !== Type.Bulk;
 

@@ -58,7 +58,8 @@ export class Bridge {
     return this.tcp.writableLength === 0 ? 0 : this.writtenBytes - this.takenBytes;
   }
 
-  /** Calls `write`, which writes this much plaintext to TLS, and sends the ciphertext before returning. */
+  /** Calls `write`, which writes this much plaintext to TLS, and sends the ciphertext before
+   *  returning. */
   carry(length: number, write: () => void): void {
     const { tcp } = this;
     if (tcp.writableLength === 0) this.takenBytes = this.writtenBytes;
@@ -72,8 +73,8 @@ export class Bridge {
   }
 
   /**
-   * Calls a handler that a read can cause. Within a read, Node.js would go on with the next record after an
-   * exception. A failed assertion must stop the node, so no handler runs until it is rethrown.
+   * Calls a handler that a read can cause. Within a read, Node.js would go on with the next record after
+   * an exception. A failed assertion must stop the node, so no handler runs until it is rethrown.
    */
   report(call: () => void): void {
     if (this.failure !== null) return;

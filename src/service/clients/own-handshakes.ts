@@ -16,7 +16,8 @@ const BEGINNINGS: readonly (readonly [string, Extra])[] = [
 export const extraFor = (firstBytes: string): Extra | null =>
   BEGINNINGS.find(([text]) => firstBytes.startsWith(text))?.[1] ?? null;
 
-/** Whether more bytes are needed to tell. A whole PING doesn't count, because clients wait for its reply. */
+/** Whether more bytes are needed to tell. A whole PING doesn't count, because clients wait for its
+ *  reply. */
 export const mayBecomeOwn = (firstBytes: string): boolean =>
   firstBytes !== PING &&
   BEGINNINGS.some(([text]) => text.length > firstBytes.length && text.startsWith(firstBytes));

@@ -195,7 +195,8 @@ export const settingsV4 = defineOperation({
   apply: settingsV2.apply,
 });
 
-/** The log entry for a CONFIG SET with a `timeout` above 0. Older builds would store it, but ignore it. */
+/** The log entry for a CONFIG SET with a `timeout` above 0. Older builds would store it, but ignore
+ *  it. */
 export const settingsV5 = defineOperation({
   name: 'settingsv5',
   examples: ['config set timeout 300'],
