@@ -132,8 +132,8 @@ export interface Limits extends CommandLimits {
   readonly clientRefusalsMax: number;
   /** File descriptors reserved for files, peers and rejected connections. */
   readonly descriptorsReserved: number;
-  /** Incomplete requests and unread replies of all clients. Above this, the client with the most is
-   *  disconnected. */
+  /** Incomplete requests and unread replies of all clients. Above this, a client that doesn't read is
+   *  disconnected, or else the one with the most. */
   readonly clientsBytesMax: number;
   /** The same for all clients that haven't completed a command yet. */
   readonly clientStrangersBytesMax: number;

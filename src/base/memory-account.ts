@@ -29,8 +29,34 @@ export class MemoryAccount<Connection> {
     return greediest;
   }
 
+  /**
+   * The connection to close when memory is full: the one that has been stuck longest, unless all stuck
+   * ones together use less than the greediest. Null if none uses anything.
+   * @param stuckMsOf for how long a client has left its replies unread; 0 if it reads them
+   */
+  firstToClose(stuckMsOf: (connection: Connection) => number): Connection | null {
+    const { greediest } = this;
+    let stuckLongest: Connection | null = null;
+    let longestMs = 0;
+    let stuckBytes = 0;
+    for (const [connection, bytes] of this.held) {
+      const stuckMs = stuckMsOf(connection);
+      if (stuckMs > 0) stuckBytes += bytes;
+      if (stuckMs <= longestMs) continue;
+      stuckLongest = connection;
+      longestMs = stuckMs;
+    }
+    return greediest !== null && stuckBytes >= this.usedBy(greediest) ? stuckLongest : greediest;
+  }
+
   usedBy(connection: Connection): number {
     return this.held.get(connection) ?? 0;
+  }
+
+  usedByAll(test: (connection: Connection) => boolean): number {
+    let sum = 0;
+    for (const [connection, bytes] of this.held) if (test(connection)) sum += bytes;
+    return sum;
   }
 
   set(connection: Connection, bytes: number): void {

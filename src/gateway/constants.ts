@@ -60,5 +60,9 @@ export const IDLE_MOVES_MAX = 128;
 
 /** A client may always buffer this much in each direction, even if memory is scarce. */
 export const SMALL_BYTES = 64 * 1024;
+/** The links to one node may borrow this share of the clients' memory. */
+export const OFFERED_SHARE: number = 1 / 8;
+/** The links of clients that don't read may keep this share of those loans. */
+export const STUCK_LOANS_SHARE: number = 1 / 4;
 /** What a chunk, an argument or a command takes of the heap, besides its bytes. */
 export const OBJECT_BYTES = 128;

@@ -21,7 +21,9 @@ import {
   CHECK_MS,
   IDLE_MOVES_MAX,
   LINGERING_TRANSACTION_MS,
+  OFFERED_SHARE,
   OPENING_LINKS_MAX,
+  STUCK_LOANS_SHARE,
   TICK_MS,
   URGENT_TICK_MS,
 } from './constants.ts';
@@ -269,8 +271,11 @@ export class Gateway {
     for (const connection of this.refused) connection.check(elapsedMs);
     // Idle clients move gradually, so that they don't delay the busy ones.
     let moves = 0;
+    let loanBytesLeft = STUCK_LOANS_SHARE * OFFERED_SHARE * cluster.limits.clientsBytesMax;
     for (const connection of this.connections) {
       connection.check(elapsedMs);
+      if (connection.stuckLoanBytes > loanBytesLeft) connection.returnLoan();
+      loanBytesLeft = Math.max(0, loanBytesLeft - connection.stuckLoanBytes);
       if (moves === IDLE_MOVES_MAX || !connection.needsMove) continue;
       moves++;
       connection.requestLink();

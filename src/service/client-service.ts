@@ -6,6 +6,7 @@ import type { SnapshotInfo } from '../base/snapshot.ts';
 import { isPublish } from '../kv/commands/command.ts';
 import type { ChangedSettings } from '../kv/redis-settings.ts';
 import type { Address } from '../platform/network.ts';
+import { clusterDown } from '../protocol/errors.ts';
 import type { ReceivedMessage } from '../protocol/peer/member-report.ts';
 import type { Effects } from '../raft/effects.ts';
 import type { ReplicaContext } from '../replica/replica-context.ts';
@@ -139,6 +140,7 @@ export class ClientService implements Service {
     if (pass.isDue(reads.nextDeadlineMs)) reads.expire(nowMs);
     if (isTurn || pass.isDue(proposals.nextDeadlineMs)) proposals.expire(nowMs);
     if (pass.isDue(router.nextDeadlineMs)) router.expire(nowMs);
+    if (!isTurn) pass.wakeAt(this.node.clients.replyRoom.wakeAtMs);
     // These end with the replies, because an entry of this turn may still serve them.
     if (!isTurn)
       pass.wakeAt(Math.min(waiting.nextDeadlineMs, turns.wakeAtMs, changeReaders.wakeAtMs));
@@ -146,6 +148,7 @@ export class ClientService implements Service {
 
   work(nowMs: number): void {
     this.router.reads.run(nowMs);
+    this.node.clients.replyRoom.run(nowMs);
     this.context.firstAdministrator.run(this.log);
   }
 
@@ -307,5 +310,6 @@ export class ClientService implements Service {
 
   refuseWaiting(reason: string): void {
     this.router.refuseWaiting(reason);
+    this.node.clients.replyRoom.refuseAll(clusterDown(reason));
   }
 }

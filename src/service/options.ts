@@ -53,7 +53,7 @@ export const defaultRequestTiming: RequestTiming = {
 export interface NodeProbe extends Probe {
   /** Called when a read without a log entry begins to wait until this node's state is recent enough. */
   readBegan(read: Request): void;
-  /** Called when a read without a log entry has been answered from the current state. */
+  /** Called when such a read, or a postponed one, has been answered from the current state. */
   readAnswered(read: Request, reply: Reply): void;
 }
 

@@ -110,6 +110,10 @@ export class Coverage extends Observer {
 
   override readAnswered({ raftState }: SimNode, read: SimRead): void {
     const isLeader = raftState!.role === 'leader';
+    if (read.level === 'log') {
+      this.count('logged read postponed');
+      return;
+    }
     if (read.level === 'stale') {
       this.count('stale read answered');
       if (!isLeader) this.count('stale read answered by a follower');

@@ -10,6 +10,7 @@ import {
   drawDiskDelay,
   drawLimits,
   drawPipe,
+  drawReplyLimits,
   drawSessionLimits,
   drawTiming,
   drawTurnLimits,
@@ -31,6 +32,9 @@ const CLOSING_CHANCE = 0.25;
 /** The share of runs that allow so little work per turn of the event loop that most requests take
  *  several. */
 const SHORT_TURNS_CHANCE = 0.25;
+/** The share of runs in which replies are long beside the nodes' limit, without and with gateways. */
+const LONG_REPLIES_CHANCE = 0.1;
+const GATEWAY_LONG_REPLIES_CHANCE = 0.5;
 /** The share of runs whose followers forward commands to the leader. */
 const PROXY_CHANCE = 0.2;
 /** The time between two faults of the second gateway. */
@@ -64,9 +68,13 @@ export function drawPlan(settings: RunSettings, theme: Theme = themeOf(settings.
     settings.nodes === 0 ? pick(stream('nodes'), wantedSeries?.sizes ?? sizes) : settings.nodes;
   const series = nodes >= 3 ? wantedSeries : null;
   const healAtMs = settings.seconds * 1000;
+  const hasLongReplies = stream('long replies').chance(
+    hasGateway ? GATEWAY_LONG_REPLIES_CHANCE : LONG_REPLIES_CHANCE,
+  );
   const limits = {
     ...drawLimits(stream('limits'), opening.includes('corrupt-snapshot')),
     ...(stream('short turns').chance(SHORT_TURNS_CHANCE) && drawTurnLimits(stream('turn limits'))),
+    ...(hasLongReplies && drawReplyLimits(stream('reply limits'))),
     ...(forgetsSessions && drawSessionLimits(stream('session limits'))),
   };
   checkLimits(limits);
@@ -105,7 +113,7 @@ export function drawPlan(settings: RunSettings, theme: Theme = themeOf(settings.
     workload: drawWorkload(stream('workload'), settings.operationsPerSecond),
     reads: drawReads(stream('reads')),
     follower: drawFollower(stream('follower'), hasGateway),
-    gateway: hasGateway ? { ...PLAIN_GATEWAYS, forgetsSessions } : null,
+    gateway: hasGateway ? { ...PLAIN_GATEWAYS, forgetsSessions, hasLongReplies } : null,
     changesMembers: changesMembers && builds.from >= LEVEL_WITH.memberChanges,
     faults: faults.filter(({ number }) => onlyFaults?.includes(number) ?? true),
     anythingGoes,

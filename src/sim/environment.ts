@@ -61,6 +61,11 @@ export function drawLimits(random: Prng, needsSnapshots: boolean): Limits {
   };
 }
 
+/** Draws a limit that ordinary replies exceed, so that nodes postpone reads. */
+export const drawReplyLimits = (random: Prng): Pick<Limits, 'clientPauseOutputBytes'> => ({
+  clientPauseOutputBytes: pick(random, [4, 32, 1024]),
+});
+
 /**
  * Draws limits that allow few sessions and expire them soon. No run is long enough for the real limits.
  */

@@ -157,7 +157,10 @@ export interface SimRoute {
 export interface SimRead {
   /** The command in the form of the log. */
   readonly record: Uint8Array;
+  /** With `log`, the node has postponed the read when it applied its entry. */
   readonly level: ReadLevel;
+  /** That entry; 0 at the other levels. */
+  readonly index: number;
 }
 
 /** The result of a read at level `stale`. Such reads aren't part of the history of operations. */

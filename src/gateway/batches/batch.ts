@@ -39,6 +39,7 @@ type Action =
   | 'refuse'
   | 'awaitLeader'
   | 'connect'
+  | 'awaitReader'
   | 'awaitTurn'
   | 'openSession'
   | 'cancel'
@@ -88,6 +89,7 @@ export class Batch implements Work, Sender {
     const beganMs = connection.beginBatch(
       kind === 'blocked' ? kind : writes ? 'writing' : 'reading',
     );
+    connection.batch = this;
     counts.batches += weight;
     counts.waitingCommands += weight * steps.length;
     try {
@@ -99,6 +101,7 @@ export class Batch implements Work, Sender {
     } finally {
       counts.batches -= weight;
       counts.waitingCommands -= weight * steps.length;
+      connection.batch = null;
       connection.endBatch();
       if (writes) sessions.permits.release(connection);
     }
@@ -109,9 +112,21 @@ export class Batch implements Work, Sender {
     const { answered } = steps;
     const outcome = yield* this.perform(this.nextAction(), patience);
     if (outcome === 'done' || steps.areAnswered || this.isDropped) return 'done';
-    if (steps.answered > answered) return 'progress';
+    if (steps.answered > answered || outcome === 'progress') return 'progress';
     const mayRefuse = patience.hasRunOut && !steps.areInDoubt;
     return mayRefuse && outcome !== 'prepared' ? this.refuse(this.clusterDown()) : outcome;
+  }
+
+  get isOnlyReading(): boolean {
+    const { kind, steps } = this;
+    if (kind !== 'plain' || steps.areAnswered || steps.needSession) return false;
+    return steps.first.effect !== 'unrepeatable';
+  }
+
+  /** Whether the node would compute replies that the client doesn't take. */
+  private get awaitsReader(): boolean {
+    const { connection } = this;
+    return connection.isOutputFull && this.isOnlyReading && !connection.mustEnd;
   }
 
   private get isDropped(): boolean {
@@ -125,6 +140,7 @@ export class Batch implements Work, Sender {
     if (isAbandoned && !steps.areInDoubt) return 'refuse';
     if (connection.context.cluster.destination === null) return 'awaitLeader';
     if (usableLink(connection) === null) return 'connect';
+    if (this.awaitsReader) return 'awaitReader';
     if (steps.needSession && this.session === null) {
       if (!this.takeTurn()) return 'awaitTurn';
       if (!this.borrowSession()) return 'openSession';
@@ -146,6 +162,9 @@ export class Batch implements Work, Sender {
         return 'leaderless';
       case 'connect':
         return (yield* move(connection)) ? 'prepared' : 'failed';
+      case 'awaitReader':
+        while (this.awaitsReader) yield;
+        return 'progress';
       case 'awaitTurn':
         return 'queued';
       case 'openSession':

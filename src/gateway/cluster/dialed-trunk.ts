@@ -4,13 +4,11 @@ import type { Clock } from '../../platform/clock.ts';
 import type { Address, Network, Stream, StreamHandlers } from '../../platform/network.ts';
 import { ACCEPTED, encodeGreeting, type Greeting } from '../../protocol/trunk/greeting.ts';
 import { Trunk, type TrunkOwner } from '../../protocol/trunk/trunk.ts';
-import { CONNECT_MS } from '../constants.ts';
+import { CONNECT_MS, OFFERED_SHARE } from '../constants.ts';
 
 const LF = 0x0a;
 /** The maximum length of a node's answer to the greeting. */
 const ANSWER_BYTES_MAX = 1024;
-/** The links of one node may borrow this share of the clients' memory. */
-const OFFERED_SHARE = 1 / 8;
 
 /** The parts of the gateway that a trunk uses. */
 export interface Dialer {

@@ -3,6 +3,8 @@ import type { CloseReason, Stream, StreamHandlers, TlsErrorCode } from '../../pl
 import type { DialErrorCode } from '../../protocol/dial-error.ts';
 import { EXPELLED, type NodeReport } from '../../protocol/gateway.ts';
 import { Type } from '../../protocol/resp/reply-reader.ts';
+import { WINDOW_BYTES } from '../../protocol/trunk/frames.ts';
+import { LinkStream } from '../../protocol/trunk/link-stream.ts';
 import { STUCK_MS, UPLOAD_BYTES_PER_MS } from '../constants.ts';
 import type { Waiter } from '../tasks.ts';
 import { codeOf, ReplySplitter } from './replies.ts';
@@ -81,6 +83,11 @@ export class Link implements StreamHandlers {
     return this.isClosed ? 0 : this.splitter.input.unread + (this.stream.heldBytes ?? 0);
   }
 
+  /** The part of the trunk's offer that the input of this paused link takes. */
+  get borrowedBytes(): number {
+    return Math.max(0, (this.stream.heldBytes ?? 0) - WINDOW_BYTES);
+  }
+
   get unsentBytes(): number {
     return this.isClosed ? 0 : this.stream.bufferedBytes;
   }
@@ -104,6 +111,11 @@ export class Link implements StreamHandlers {
     this.isPaused = isPaused;
     if (isPaused) this.stream.pause();
     else this.stream.resume();
+  }
+
+  /** @param isStalled whether the client has too many unread replies */
+  setStalled(isStalled: boolean): void {
+    if (this.stream instanceof LinkStream) this.stream.setStalled(isStalled);
   }
 
   /** Closes the link if it is stuck. Only time in which the node has answered its probes counts. */

@@ -44,6 +44,8 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
   isAdmitted = false;
   /** The replies that wait for later ones, in bytes. */
   heldReplyBytes = 0;
+  /** Tells whether all commands in flight may simply run again; null between batches. */
+  batch: { readonly isOnlyReading: boolean } | null = null;
   /** When a command was last held up by a failure. */
   failedAtMs = Number.NEGATIVE_INFINITY;
 
@@ -313,6 +315,23 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
     return this.stream.bufferedBytes > this.context.cluster.limits.clientPauseOutputBytes;
   }
 
+  get stuckMs(): number {
+    return this.isOutputFull ? this.output.unreadMs : 0;
+  }
+
+  /** What the link has borrowed for replies that a stuck client doesn't take. */
+  get stuckLoanBytes(): number {
+    return this.stuckMs > 0 && this.link?.isClosed === false ? this.link.borrowedBytes : 0;
+  }
+
+  /** Closes the link, if that loses only the replies to reads. They are repeated when the client
+   *  reads. */
+  returnLoan(): void {
+    const { batch, link, setup, subscriptions } = this;
+    if (batch?.isOnlyReading && subscriptions === null && !setup.isInTransaction && !link?.isPinned)
+      link?.close();
+  }
+
   private get isInBatch(): boolean {
     return this.activity === 'reading' || this.activity === 'writing';
   }
@@ -329,12 +348,14 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
     const inBytes = input.heldBytes + this.setup.heldBytes + (link?.unsentBytes ?? 0);
     const outBytes = unsentBytes + this.heldReplyBytes + (link?.receivedBytes ?? 0);
     const heldBytes = inBytes + outBytes + (subscriptions?.heldBytes ?? 0);
-    const mayGrow = context.memory.charge(this, takesReplies ? heldBytes : unsentBytes);
     // A slow subscriber's messages wait here, and not in the memory of the leader.
     const onlyListens = subscriptions !== null && !this.isInBatch && this.activity !== 'relayed';
     const isFull = this.isOutputFull && !onlyListens;
+    const mustRead = isFull && inBytes <= SMALL_BYTES;
+    const mayGrow = context.memory.charge(this, takesReplies ? heldBytes : unsentBytes, mustRead);
     const pausesLink = takesReplies && (isFull || (!mayGrow && outBytes > SMALL_BYTES));
     link?.setPaused(pausesLink);
+    link?.setStalled(takesReplies && isFull);
     this.setPaused(takesReplies && (this.isBacklogFull || (!mayGrow && inBytes > SMALL_BYTES)));
     if (subscriptions?.isEmpty === false && unsentBytes > limits.subscriberOutputBytesMax)
       this.shed('it has not read its messages');

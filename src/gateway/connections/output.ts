@@ -11,11 +11,14 @@ import { WITHHOLD_MS } from '../constants.ts';
  */
 export class Output {
   private readonly stream: Stream;
+  /** For how long the client has read none of its waiting replies; 0 if it has none. */
+  unreadMs = 0;
   private withheld: ByteWriter | null = null;
   private withheldMs = 0;
   /** For how long the client has left the same replies unread, or has had none. */
   private quietMs = 0;
   private lastUnsentBytes = 0;
+  private agedUnsentBytes = 0;
 
   constructor(stream: Stream) {
     this.stream = stream;
@@ -35,6 +38,8 @@ export class Output {
   }
 
   write(bytes: Uint8Array): void {
+    // Equal replies leave the same number of bytes unsent, though the client has read.
+    this.agedUnsentBytes = 0;
     this.flush();
     this.stream.write(bytes);
   }
@@ -49,6 +54,10 @@ export class Output {
   /** Called regularly. Sends the withheld replies after `WITHHOLD_MS`, because the client may be
    *  reading. */
   age(elapsedMs: number): void {
+    const { unsentBytes } = this;
+    const isUnread = unsentBytes > 0 && unsentBytes === this.agedUnsentBytes;
+    this.unreadMs = isUnread ? this.unreadMs + elapsedMs : 0;
+    this.agedUnsentBytes = unsentBytes;
     if (this.withheld !== null) this.withheldMs += elapsedMs;
     if (this.withheldMs > WITHHOLD_MS) this.flush();
   }

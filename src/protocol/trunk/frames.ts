@@ -10,7 +10,7 @@ export const Frame = {
   End: 3,
   /** The sender has closed the link in both directions. */
   Reset: 4,
-  /** The link's reader has taken `value` more bytes. */
+  /** The link's reader has taken `value` more bytes. With the value 0, it stalls, or ends its stall. */
   Credit: 5,
   /** From now on, all links together may borrow `value` bytes beyond their windows. */
   Offer: 6,

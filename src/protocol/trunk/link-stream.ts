@@ -52,7 +52,7 @@ export class LinkStream implements Stream, OutflowOwner {
   /** Whether input after a silence is held until no `Reset` can follow it (rule 4 in trunk.ts). */
   distrustsLateInput = false;
   heldBytes = 0;
-  private readonly carrier: Carrier;
+  readonly carrier: Carrier;
   private handlers: StreamHandlers | null = null;
   /** Only `enter` changes it. */
   private state: State;
@@ -63,6 +63,7 @@ export class LinkStream implements Stream, OutflowOwner {
   /** The bytes that the reader has taken since the last `Credit`. */
   private takenBytes = 0;
   private isPaused = false;
+  private isStalled = false;
   private owesDrain = false;
   private isWoken = false;
 
@@ -147,6 +148,13 @@ export class LinkStream implements Stream, OutflowOwner {
   resume(): void {
     this.isPaused = false;
     this.wakeIfHolding();
+  }
+
+  /** Tells the other side whether it should compute further long replies. A node of 0.15 ignores that. */
+  setStalled(isStalled: boolean): void {
+    if (isStalled === this.isStalled || !this.isAttached) return;
+    this.isStalled = isStalled;
+    this.carrier.sender.signal(Frame.Credit, this.id, 0);
   }
 
   // Called by the trunk.

@@ -28,7 +28,7 @@ export type OutflowState =
   | 'dropped';
 
 export interface OutflowOwner {
-  /** Called when the last byte of the backlog has been sent. */
+  /** Called when the last byte of the backlog has been sent, and when a stall ends. */
   emptied(): void;
 }
 
@@ -45,6 +45,8 @@ export class Outflow {
   /** The bytes sent that no `Credit` has confirmed yet. They are in flight, or buffered at the other
    *  side. */
   uncreditedBytes = 0;
+  /** Whether the other side takes no more for now, because its own client doesn't read. */
+  isStalled = false;
   /** Whether it is in the sender's queue. */
   awaitsTurn = false;
 
@@ -132,6 +134,8 @@ export class Sender {
 
   credited(flow: Outflow, bytes: number): boolean {
     if (bytes > flow.uncreditedBytes) return false;
+    if (bytes === 0) flow.isStalled = !flow.isStalled;
+    if (bytes === 0 && !flow.isStalled) flow.owner.emptied();
     this.setUncredited(flow, flow.uncreditedBytes - bytes);
     this.awaitTurn(flow);
     return true;

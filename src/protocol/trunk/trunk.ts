@@ -35,6 +35,8 @@ import { Sender } from './sender.ts';
  *    may send a small window without credit. That is slow over a long distance, so the receiver also
  *    *offers* memory to all links together, and a link may borrow a quarter of what is still free. Stuck
  *    links therefore hold at most the offer and their windows, and always leave something to borrow.
+ *    A gateway also reports when a link *stalls*, because its client doesn't read. The node then computes
+ *    no further long reply, and the gateway resets such links if they have borrowed much.
  * 2. **Long transfers take turns.** A short write leaves at the end of the turn. Anything else joins its
  *    link's backlog, and the backlogs send one piece each in rotation. A `Ping` after each piece measures
  *    the network, and only as many pieces are in flight as arrive in two round trips and 100 ms

@@ -35,7 +35,8 @@ interface Ending {
  * A connection that has sent a command is a client. Before that it counts as unauthenticated, and such
  * connections are closed first: the one that uses most memory when they use too much, and every one at a
  * deadline. A client is disconnected only when all connections together use too much memory, and then the
- * one that uses most. A connection that this node has ended is closed if the client does not close it.
+ * one that doesn't read, or else the one that uses most. A connection that this node has ended is closed
+ * if the client does not close it.
  *
  * Pools open connections long before they use them. So the deadline counts from the first byte, unless
  * a login is required.
@@ -52,6 +53,8 @@ export class ClientLimits {
   private readonly ofUnauthenticated: MemoryAccount<ClientConnection>;
   private readonly heap: MemoryAccount<ClientConnection>;
   private timer: Timer | null = null;
+  /** For how long a client has left a long reply unread. */
+  stuckMsOf: (connection: ClientConnection) => number = () => 0;
 
   constructor({ clock, host, limits, log }: NodeOptions, memory: MemoryBudget) {
     this.memory = memory;
@@ -118,7 +121,8 @@ export class ClientLimits {
     const { heap, ofAll, ofUnauthenticated } = this;
     this.record(connection, bytes, heapBytes);
     while (ofUnauthenticated.isExceeded) ofUnauthenticated.greediest!.shed();
-    while (this.isExceeded) this.shed(ofUnauthenticated.greediest ?? ofAll.greediest!, 'buffers');
+    while (this.isExceeded)
+      this.shed(ofUnauthenticated.greediest ?? ofAll.firstToClose(this.stuckMsOf)!, 'buffers');
     while (heap.isExceeded) this.shed(heap.greediest!, 'heap');
   }
 
@@ -151,10 +155,12 @@ export class ClientLimits {
 
   private shed(connection: ClientConnection, memory: keyof typeof TOO_MUCH): void {
     const { id, remote } = connection;
+    const isStuck = memory === 'buffers' && this.stuckMsOf(connection) > 0;
+    const why = isStuck ? "wasn't reading its replies" : 'used the most memory';
     this.log({
       level: 'warn',
       event: 'client-memory',
-      message: `Disconnected client ${id} at ${remote.host}, which used the most memory. ${TOO_MUCH[memory]}`,
+      message: `Disconnected client ${id} at ${remote.host}, which ${why}. ${TOO_MUCH[memory]}`,
       fields: { client: id, memory },
       change: { about: 'client-memory', state: memory },
     });

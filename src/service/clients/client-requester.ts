@@ -17,7 +17,8 @@ import { type Answer, answerTo, EXEC_WITHOUT_LEADER, UNSERVED } from '../unserve
 import type { ClientConnection } from './client-connection.ts';
 import { makesRequest } from './command-delay.ts';
 import type { NodeServices } from './node-services.ts';
-import { ReplyQueue } from './reply-queue.ts';
+import { type PendingReply, ReplyQueue } from './reply-queue.ts';
+import { longReplyBytes } from './reply-room.ts';
 
 /** On a connection that a follower's clients share (`nowait`), a reply of up to this size is never
  *  dropped for lack of buffer space. */
@@ -42,6 +43,8 @@ export class ClientRequester implements Requester, Sender {
   private readonly withheld: ErrorReply[] = [];
   /** Whether the connection has to end once it is idle, because of its last reply. */
   isSentAway = false;
+  /** The command that has last kept the reads before it from being postponed. */
+  private obstacle: PendingReply | null = null;
 
   constructor(connection: ClientConnection, node: NodeServices) {
     this.connection = connection;
@@ -95,7 +98,37 @@ export class ClientRequester implements Requester, Sender {
 
   /** Whether the client has as many commands pending as it may. */
   get isFull(): boolean {
-    return this.replies.isFull;
+    return this.replies.isFull || this.hasPostponed;
+  }
+
+  get hasPostponed(): boolean {
+    return this.node.clients.replyRoom.has(this.connection);
+  }
+
+  /** The memory of the postponed reads, which the router doesn't count. */
+  get postponedBytes(): number {
+    return this.hasPostponed ? this.replies.pendingBytes : 0;
+  }
+
+  postpones(request: Request): boolean {
+    const { connection } = this;
+    const { replyRoom } = this.node.clients;
+    if (!this.hasPostponed && !(replyRoom.isShortFor(connection) && this.mayPostpone(request)))
+      return false;
+    replyRoom.postpone(connection, request);
+    return true;
+  }
+
+  private mayPostpone({ level }: Request): boolean {
+    const { capabilities, socket } = this.connection;
+    // A follower's shared connection must not wait for one reply, and has its own limit (`write`).
+    if (capabilities.nowait || !socket.takesReplies || this.node.router.isStopping) return false;
+    // The dispatcher has held all commands that could overtake a read without an entry.
+    if (level !== 'log') return true;
+    this.obstacle ??= this.replies.findLast(
+      (one) => one.isAnswered === false && !one.isAppendedRead,
+    );
+    return this.obstacle === null;
   }
 
   /** Raises the limit on pending commands, because the client reads its replies. */
@@ -121,6 +154,7 @@ export class ClientRequester implements Requester, Sender {
   }
 
   answered(request: Request): void {
+    if (this.obstacle === request) this.obstacle = null;
     this.node.router.answered(request);
     this.connection.dispatcher.answered(request);
     if (this.replies.isNext(request)) this.writeReady();
@@ -191,7 +225,10 @@ export class ClientRequester implements Requester, Sender {
     const lacksSpace =
       capabilities.nowait && output.unsentBytes > node.clients.limits.followerOutputBytesMax;
     const isDropped = lacksSpace && roughReplyBytes(reply) > SHORT_REPLY_BYTES;
-    this.replies.wrote(output.write(isDropped ? droppedReply : reply));
+    const bytes = output.write(isDropped ? droppedReply : reply);
+    this.replies.wrote(bytes);
+    if (bytes > longReplyBytes(node))
+      node.clients.replyRoom.longReplies.wrote(this.connection, bytes, node.now());
     // A large amount of unread output is charged against the memory limit at once. Smaller amounts are
     // charged once in a turn, when they are sent.
     if (output.unsentBytes > clientPauseOutputBytes) socket.account();

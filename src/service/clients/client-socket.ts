@@ -12,6 +12,7 @@ import { EXPELLED } from '../../protocol/gateway.ts';
 import { oversizedError } from '../../protocol/resp/oversized-error.ts';
 import { LinkStream } from '../../protocol/trunk/link-stream.ts';
 import { hidesOnce } from '../gateway/gateway-link.ts';
+import { withdrawn } from '../requests/request.ts';
 import { isDismissed } from '../unserved/dismissal.ts';
 import { LateInput } from '../unserved/late-input.ts';
 import { hasTooMuchInput, mustPauseBlocked } from './blocked-input.ts';
@@ -132,6 +133,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
 
   onDrain(): void {
     this.node.turns.readClock();
+    this.node.clients.replyRoom.drained(this.connection);
     if (this.successor === null) this.resume();
     else this.successor.onDrain();
   }
@@ -173,6 +175,16 @@ export class ClientSocket implements StreamHandlers, SocketControl {
    *  since. */
   get mayBeReset(): boolean {
     return this.stream instanceof LinkStream && this.stream.mayBeReset;
+  }
+
+  /** Whether the gateway has stopped taking this link's replies. */
+  get isStalled(): boolean {
+    return this.stream instanceof LinkStream && this.stream.outflow.isStalled;
+  }
+
+  /** The trunk of a link, or else the client's host. */
+  get source(): unknown {
+    return this.stream instanceof LinkStream ? this.stream.carrier : this.connection.remote.host;
   }
 
   // Running commands.
@@ -401,7 +413,8 @@ export class ClientSocket implements StreamHandlers, SocketControl {
       this.node.clients.limits.ended(connection);
       return;
     }
-    if (input.isPaused && !this.isOutputFull) requester.widen();
+    if (requester.hasPostponed) this.node.clients.replyRoom.drained(connection);
+    else if (input.isPaused && !this.isOutputFull) requester.widen();
     if (input.isPaused || dispatcher.postponed?.kind === 'held') this.process();
     this.account();
   }
@@ -463,6 +476,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     if (isAbrupt && !this.isExpelled) this.shed();
     else this.finish();
     if (isAbrupt) this.hangUp();
+    this.node.clients.replyRoom.refuse(this.connection, withdrawn);
   }
 
   /** Ends the connection with an error, because there are too many clients. */

@@ -43,6 +43,10 @@ export class ClientTurns {
 
   // What a socket asks for.
 
+  soon(): void {
+    this.turns.soon();
+  }
+
   resumeLater(socket: Socket): void {
     this.toResume.push(socket);
     this.turns.soon();

@@ -5,8 +5,10 @@ import type { Address, Listener, Stream, StreamHandlers } from '../../platform/n
 import type { Greeting } from '../../protocol/trunk/greeting.ts';
 import type { Listening } from '../../replica/service.ts';
 import type { MemoryBudget } from '../../replica/space/memory-budget.ts';
+import { SessionQueue } from '../gateway/session-queue.ts';
 import { AcceptedTrunk, Trunks } from '../gateway/trunks.ts';
 import { modeOfClientPort, type NodeOptions } from '../options.ts';
+import { withdrawn } from '../requests/request.ts';
 import type { ServerMode } from '../sentinel/server-mode.ts';
 import { ClientConnection } from './client-connection.ts';
 import { ClientLimits } from './client-limits.ts';
@@ -16,6 +18,7 @@ import { MemberPlaces } from './member-places.ts';
 import type { NodeServices } from './node-services.ts';
 import { type Extra, type Occupant, type Origin, Places } from './places.ts';
 import { ReadAhead } from './read-ahead.ts';
+import { ReplyRoom } from './reply-room.ts';
 
 /** Each member has a range of this many ids. Behind one address, CLIENT UNBLOCK and CLIENT KILL may reach
  *  another node than the one that has given out the id. */
@@ -29,6 +32,8 @@ export class Clients {
   readonly places: Places;
   readonly readAhead: ReadAhead;
   readonly largeRequests: LargeRequests;
+  readonly replyRoom: ReplyRoom;
+  readonly sessionQueue: SessionQueue;
   readonly trunks: Trunks;
   readonly idle: IdleClients;
   private readonly options: NodeOptions;
@@ -47,6 +52,9 @@ export class Clients {
     this.places = new Places(options.limits, options.clock, options.socketsMax);
     this.largeRequests = new LargeRequests(node, memory);
     this.readAhead = new ReadAhead(options, this.limits);
+    this.replyRoom = new ReplyRoom(node, this.limits);
+    this.limits.stuckMsOf = this.replyRoom.longReplies.stuckMsOf;
+    this.sessionQueue = new SessionQueue(node);
     this.idle = new IdleClients(options.clock, this.open);
     this.memberPlaces = new MemberPlaces(options.limits, options.clock);
     this.trunks = new Trunks({
@@ -95,6 +103,8 @@ export class Clients {
       'borrowed bytes': sum(trunks.map(({ sender }) => sender.borrowedBytes)),
       bytes: limits.usedBytes,
       'heap bytes': limits.usedHeapBytes,
+      'postponed reads': this.replyRoom.size,
+      'links in the queue of sessions': this.sessionQueue.size,
       'bytes to read ahead': readAhead.reservedBytes,
     });
   }
@@ -246,6 +256,9 @@ export class Clients {
     this.memberPlaces.left(connection);
     this.readAhead.release(connection);
     this.largeRequests.release(connection);
+    this.replyRoom.refuse(connection, withdrawn);
+    this.replyRoom.longReplies.left(connection);
+    this.sessionQueue.left(connection);
     this.node.backups.letGo(connection);
     connection.socket.deferred?.abandon?.();
     this.node.subscriptions.leave(connection);

@@ -223,9 +223,16 @@ export class Dispatcher implements RequestEntrance {
       return false;
     const mustWait = this.mayBeLate(spec)
       ? () => connection.socket.mayBeReset
-      : delayOf(node, spec, args, connection.activity.activeMs);
+      : (delayOf(node, spec, args, connection.activity.activeMs) ??
+        this.delayInSession(spec, args));
     if (mustWait !== null) this.delay(args, mustWait);
     return mustWait === null;
+  }
+
+  private delayInSession({ name }: CommandSpec, args: Args): ((nowMs: number) => boolean) | null {
+    const { connection, node } = this;
+    if (name !== 'once' || !hidesOnce(connection) || args.length < 4) return null;
+    return isWord(args[1]!, 'wait') ? null : node.clients.sessionQueue.delayOf(connection);
   }
 
   /** Whether the command has no session to protect it, as with INDB, and its gateway may have given up on
@@ -445,6 +452,8 @@ export class Dispatcher implements RequestEntrance {
     if (this.keyless === request) this.keyless = null;
     this.requestsHeapBytes -= request.traits.heapBytes;
     const { countedAs, reply, arrivedMs } = request;
+    if (hidesOnce(this.connection) && request.level === 'log' && !request.traits.isPlainRead)
+      this.node.clients.sessionQueue.answered(this.connection, reply!);
     if (countedAs !== null) this.node.stats.commands.answered(countedAs, reply!, arrivedMs);
   }
 }

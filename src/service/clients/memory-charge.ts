@@ -28,9 +28,10 @@ export class MemoryCharge {
 
   /** May disconnect any client, including this one. */
   update(input: ClientInput): void {
-    const { dispatcher, output, socket, subscribed, transaction } = this.connection;
+    const { dispatcher, output, requester, socket, subscribed, transaction } = this.connection;
     const waitingBytes = (dispatcher.postponed?.bytes ?? 0) + (socket.deferred?.bytes ?? 0);
-    const commandBytes = input.heldBytes + waitingBytes + transaction.heldBytes;
+    const commandBytes =
+      input.heldBytes + waitingBytes + transaction.heldBytes + requester.postponedBytes;
     const used = commandBytes + subscribed.bytes + output.unsentBytes;
     const usedHeap =
       input.heapBytes + dispatcher.heapBytes + transaction.heapBytes + subscribed.heapBytes;

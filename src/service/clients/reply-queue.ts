@@ -8,6 +8,9 @@ export interface PendingReply {
   reply: Reply | null;
   /** The memory that the command uses until it is answered. */
   readonly bytes: number;
+  /** Whether the command is a plain read in this node's log. */
+  readonly isAppendedRead?: boolean;
+  readonly isAnswered?: boolean;
   /** Called when the reply is no longer wanted. The command must not be appended after that. */
   withdraw?(): void;
   /** The same, unless the command is already on its way to the log. */
@@ -27,7 +30,8 @@ const REPLIES_REMEMBERED = 16;
 export class ReplyQueue {
   private readonly limits: Limits;
   private readonly pending = new Queue<PendingReply>();
-  private pendingBytes = 0;
+  /** The memory that the unanswered commands use. */
+  pendingBytes = 0;
   /** The number of commands that may be unanswered. */
   private window: number;
   /** The length of the longest recent reply. Each unanswered command is assumed to have a reply of this
@@ -56,6 +60,14 @@ export class ReplyQueue {
   push(place: PendingReply): void {
     this.pending.push(place);
     this.pendingBytes += place.bytes;
+  }
+
+  /** The latest place that passes the test; null if none does. */
+  findLast(test: (place: PendingReply) => boolean): PendingReply | null {
+    const { pending } = this;
+    for (let at = pending.length - 1; at >= 0; at--)
+      if (test(pending.at(at))) return pending.at(at);
+    return null;
   }
 
   /** Whether this reply is the next to be written. */

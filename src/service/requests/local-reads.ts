@@ -116,9 +116,8 @@ export class LocalReads {
   run(nowMs: number): void {
     if (this.stale.length === 0 && this.batches.length === 0) return;
     this.learnIndexes();
-    const { machine, slowLog, turns, view } = this.context;
+    const { machine, slowLog, turns } = this.context;
     const workMax = machine.work + WORK_PER_TURN;
-    const timeMs = view.log!.timeMs(nowMs);
     let bytes = 0;
     slowLog.begin(false);
     for (let queue = this.ready(); queue !== null; queue = this.ready()) {
@@ -131,26 +130,38 @@ export class LocalReads {
         request.answer(this.heldReplies.get(request)!);
         continue;
       }
-      // If an earlier read of this client has gone to the log after all, this read must follow it there
-      // to keep their order.
-      const isBehind = request.connection.counts.entries > 0;
-      const reply = isBehind
-        ? null
-        : machine.read(request.record, timeMs, request.level === 'stale');
-      if (reply === null) this.toLog(request);
-      else {
-        bytes += roughReplyBytes(reply);
-        this.answer(request, reply);
-        slowLog.ran(request.record, request);
-      }
+      const mustFollow = this.mustFollowToLog(request);
+      if (!mustFollow && request.connection.postpones?.(request)) continue;
+      const reply = mustFollow ? null : this.evaluate(request, nowMs);
+      if (reply !== null) bytes += roughReplyBytes(reply);
+      this.conclude(request, reply);
     }
   }
 
-  private answer(request: Request, reply: Reply): void {
-    const { options, view } = this.context;
-    view.latencies.answered(request.arrivedMs);
-    options.probe?.readAnswered(request, reply);
-    request.answer(reply);
+  /** If an earlier read of the client has gone to the log after all, this one must follow it there to
+   *  keep their order. */
+  mustFollowToLog({ connection, level }: Request): boolean {
+    return level !== 'log' && connection.counts.entries > 0;
+  }
+
+  /** Runs a read on the present state. @returns null if the state can't answer it */
+  evaluate({ level, record }: Request, nowMs: number): Reply | null {
+    const { machine, view } = this.context;
+    // A postponed read has had its entry, so the log's clock is as recent as it needs.
+    const timeMs = level === 'log' ? machine.clockMs : view.log!.timeMs(nowMs);
+    return machine.read(record, timeMs, level === 'stale');
+  }
+
+  /** Answers a read with the result of `evaluate`, or sends it to the log. */
+  conclude(request: Request, reply: Reply | null): void {
+    const { options, slowLog, view } = this.context;
+    if (reply !== null) {
+      view.latencies.answered(request.arrivedMs);
+      options.probe?.readAnswered(request, reply);
+      request.answer(reply);
+      slowLog.ran(request.record, request);
+    } else if (request.level === 'log') request.answer(catchingUp(view));
+    else this.toLog(request);
   }
 
   /** Sets the read index of each confirmed batch, once. If later rounds raised it, a busy node would

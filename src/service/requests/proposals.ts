@@ -100,11 +100,14 @@ export class Proposals {
     return true;
   }
 
-  /** Whether a pending request will be answered when this entry is applied. Only then is the entry's
-   *  reply needed. */
+  /** Called just before an entry is applied. @returns whether a pending request needs its reply */
   awaits(entry: Entry): boolean {
-    const head = this.queue.peek();
-    return head !== undefined && (head.index <= entry.index || head.term < entry.term);
+    this.refuseReplaced(entry);
+    const request = this.requestOf(entry);
+    if (request === null) return false;
+    if (!request.isAppendedRead || !request.connection.postpones?.(request)) return true;
+    this.queue.shift();
+    return false;
   }
 
   /** The oldest pending request, if this is its entry; otherwise null. */
@@ -119,27 +122,32 @@ export class Proposals {
   }
 
   /**
-   * An entry was applied, so it is committed. The request with its index and term gets the result.
-   * An earlier request that is still here has lost its place to another leader's entry. So has
-   * every request of an earlier term, whatever its index: terms never decrease along the committed
-   * log (§5.3).
+   * This entry is committed. An earlier request that is still here has lost its place to another
+   * leader's entry. So has every request of an earlier term, whatever its index: terms never decrease
+   * along the committed log (§5.3).
    */
-  applied(entry: Entry, reply: Reply): void {
-    this.hasProgress = true;
+  private refuseReplaced(entry: Entry): void {
     for (let head = this.queue.peek(); head !== undefined; head = this.queue.peek()) {
       if (head.index > entry.index && head.term >= entry.term) return;
+      if (head.index === entry.index && head.term === entry.term) return;
       this.queue.shift();
-      if (head.index === entry.index && head.term === entry.term) {
-        this.view.latencies.answered(head.arrivedMs);
-        head.answer(reply);
-      } else {
-        head.answer(notApplied());
-      }
+      head.answer(notApplied());
     }
   }
 
+  /** An entry was applied. The request with its index and term gets the result. */
+  applied(entry: Entry, reply: Reply): void {
+    this.hasProgress = true;
+    this.refuseReplaced(entry);
+    const request = this.requestOf(entry);
+    if (request === null) return;
+    this.queue.shift();
+    this.view.latencies.answered(request.arrivedMs);
+    request.answer(reply);
+  }
+
   /** Called when a snapshot has replaced the state: the outcome of requests up to `point` is unknown.
-   *  Later requests of an earlier term were overwritten, as in `applied`. */
+   *  Later requests of an earlier term were overwritten, as in `refuseReplaced`. */
   jumped(point: LogPoint): void {
     for (let head = this.queue.peek(); head !== undefined; head = this.queue.peek()) {
       if (head.index > point.index && head.term >= point.term) return;

@@ -123,6 +123,9 @@ export interface Requester {
   /** The reply to a request of a client that follows MOVED: a redirect if that may help, or else the
    *  error. */
   fallbackOf(request: Request, refusal: ErrorReply): ErrorReply;
+  /** Called just before a read runs. @returns true if it will run later instead
+   *  (clients/reply-room.ts) */
+  postpones?(request: Request): boolean;
   /** Called when a request has its reply, which is written once all earlier ones are. */
   answered(request: Request): void;
   /**
@@ -234,6 +237,10 @@ class MutableRequest implements PipelinedCommand {
 
   get isAnswered(): boolean {
     return this.state === 'answered';
+  }
+
+  get isAppendedRead(): boolean {
+    return this.traits.isPlainRead && this.state === 'appended';
   }
 
   /** Whether a copy of the unanswered command was sent, and its outcome is unknown. */

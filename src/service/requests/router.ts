@@ -1,6 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import type { Limits } from '../../base/limits.ts';
 import { Queue } from '../../base/queue.ts';
+import { SKIPPED } from '../../kv/skipped-reads.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { clusterErrorCode } from '../../protocol/cluster-error.ts';
 import type { CommandSpec } from '../../protocol/commands/command-table.ts';
@@ -142,6 +143,26 @@ export class Router {
       this.waiting.push(request);
     }
     this.turns.soon();
+  }
+
+  /** A postponed read waits for its own client, so it must not use the budget of all. */
+  setAside(request: Request): void {
+    this.pendingRequests--;
+    this.pendingBytes -= request.bytes;
+    // No other command is sampled while one is being traced.
+    if (request.trace?.isExplained !== false) return;
+    request.trace.answered(request, SKIPPED);
+    request.traceWith(null);
+  }
+
+  /** Called just before a postponed read is answered. */
+  takeBack(request: Request): void {
+    this.pendingRequests++;
+    this.pendingBytes += request.bytes;
+  }
+
+  get isStopping(): boolean {
+    return this.stopping !== null;
   }
 
   /** Called by the client's connection when a request has been answered. */

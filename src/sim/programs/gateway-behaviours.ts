@@ -30,13 +30,20 @@ const GUESSERS = 16;
 /** The other programs log in first. */
 const GUESS_AFTER_MS = 500;
 
+/** With these, a pipeline's replies fill the buffers of the network and the gateway. */
+const LONG_VALUE_BYTES = 250;
+const LONG_READ_KEYS = 16;
+const LONG_READS = 12;
+const UNREAD_MS_MAX = 1500;
+
 const USUAL: readonly Behaviour[] = [overwrite, watch, work, mix, produce, mix];
 
 /** What the programs of each gateway do. */
 export function gatewayBehaviours(plan: GatewayPlan): readonly (readonly Behaviour[])[] {
   const guessers = plan.hasWrongPassword ? [retryWrongPassword] : [];
+  const others = [...guessers, ...(plan.hasLongReplies ? [readLate] : [])];
   return [
-    [...USUAL, ...USUAL, writeWithoutSession, runScripts, shareToken, publish, ...guessers],
+    [...USUAL, ...USUAL, writeWithoutSession, runScripts, shareToken, publish, ...others],
     [overwrite, watch, work, mix, runScripts, publish],
   ];
 }
@@ -55,6 +62,33 @@ function* publish(program: Program): Steps {
       ...[['MULTI'], ...commands].map((args) => ({ args, logged: null })),
       { args: ['EXEC'], logged: ['TRANSACTION', ...commands.flatMap((args) => ['3', ...args])] },
     ]);
+  }
+}
+
+/** Pipelines a write and many long reads, and only later begins to read the replies. */
+function* readLate(program: Program): Steps {
+  const { gateway, number, random } = program.world;
+  for (;;) {
+    yield* pause(program);
+    const connection = yield* program.connected();
+    const key = `long.${number}.${gateway!.epoch()}`;
+    const write = () => ({
+      args: ['SET', key, program.uniqueName().padEnd(LONG_VALUE_BYTES, '.')],
+    });
+    const read = () => ({ args: ['MGET', ...Array<string>(LONG_READ_KEYS).fill(key)] });
+    const calls = [write(), ...Array.from({ length: LONG_READS }, read)];
+    const unreadMs = UNREAD_MS_MAX * random.float();
+    connection.pauseFor(unreadMs);
+    const outcomes = yield* program.send(connection, calls, unreadMs);
+    if (outcomes.some(({ kind }) => kind !== 'reply')) continue;
+    const value = calls[0]!.args[2]!;
+    const sawWrite = outcomes.slice(1).every((outcome) => outcomeText(outcome).includes(value));
+    program.claim(
+      'R22',
+      sawWrite,
+      "has read late, and missed its pipeline's write",
+      'replies read late',
+    );
   }
 }
 

@@ -16,6 +16,9 @@ export const SECOND_GATEWAY: Address = { ...GATEWAY, host: 'gateway2' };
 /** A name for the whole cluster. It has no address until `publishName`. */
 const CLUSTER_NAME = 'cluster';
 const LOOPBACK = { delayMinMs: 0.01, delayMaxMs: 0.1, longChance: 0 };
+/** With `hasLongReplies`. A stream reports its drain only above 16 KiB. */
+const SMALL_BUFFER_BYTES = 1024;
+const SMALL_LIMITS = { ...defaultLimits, clientPauseOutputBytes: 16 * 1024 };
 const MEGABITS_PER_SECOND = 1000;
 /** The default of `--stop-timeout`. */
 const STOP_TIMEOUT_MS = 10_000;
@@ -61,7 +64,8 @@ export class GatewayHost implements ProcessHost {
     this.plan = plan;
     this.address = address;
     this.random = randomStream(seed, address.host);
-    this.loopback = new SimNetwork(scheduler, { ...network.options, ...LOOPBACK });
+    const buffer = plan.hasLongReplies && { windowBytes: SMALL_BUFFER_BYTES };
+    this.loopback = new SimNetwork(scheduler, { ...network.options, ...LOOPBACK, ...buffer });
     this.currentEpoch = this.newEpoch();
     this.run = this.open();
     if (plan.roundTripMs === 0) return;
@@ -88,7 +92,7 @@ export class GatewayHost implements ProcessHost {
       random: this.random.fork(),
       log: (line) => observer.gatewayLogged(address.host, line),
       onBug: (error) => this.threw(error),
-      limits: defaultLimits,
+      limits: this.plan.hasLongReplies ? SMALL_LIMITS : defaultLimits,
     });
     const local = this.loopback.attach(address.host, process);
     const listener = local.listen(address, gateway.accept, () => gateway.start());

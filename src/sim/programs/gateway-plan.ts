@@ -12,6 +12,8 @@ export interface GatewayPlan {
   readonly hasWrongPassword: boolean;
   /** Whether sessions expire within an outage, so that a gateway may lose the outcome of a write. */
   readonly forgetsSessions: boolean;
+  /** Whether buffers are small, and a program leaves its replies unread for a while. */
+  readonly hasLongReplies: boolean;
 }
 
 export const PLAIN_GATEWAYS: GatewayPlan = {
@@ -21,4 +23,5 @@ export const PLAIN_GATEWAYS: GatewayPlan = {
   hasPasswords: false,
   hasWrongPassword: false,
   forgetsSessions: false,
+  hasLongReplies: false,
 };

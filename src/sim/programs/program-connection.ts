@@ -55,6 +55,12 @@ export class ProgramConnection implements StreamHandlers {
     else this.stream.write(concatBytes(commands.map((args) => encodeRequest(args))));
   }
 
+  /** Reads nothing for this time. */
+  pauseFor(ms: number): void {
+    this.stream.pause();
+    this.clock.timer(this.clock.now() + ms, () => this.stream.resume());
+  }
+
   /** Closes the sending side after a `send`, which still gets its replies. */
   endInput(): void {
     this.isInputEnded = true;

@@ -40,9 +40,10 @@ export class ReadIndexChecker extends CommandChecker {
   }
 
   override readAnswered(node: SimNode, read: SimRead): void {
-    if (read.level !== 'index') return;
+    if (read.level === 'stale') return;
     const { command, index, reply } = this.runHistory.reads.at(-1)!;
-    const committed = this.committed.get(read)!;
+    // A postponed read of level `log` must see the entries up to its own.
+    const committed = read.level === 'log' ? read.index : this.committed.get(read)!;
     if (index < committed) {
       throw new Violation(
         'R2',

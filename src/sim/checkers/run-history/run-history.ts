@@ -313,7 +313,7 @@ export class RunHistory extends Observer {
   }
 
   override readAnswered(node: SimNode, { level, record }: SimRead, reply: Reply): void {
-    if (level !== 'index') return;
+    if (level === 'stale') return;
     const command = decodeCommand(record, ENTRY_HEADER_BYTES);
     if (typeof command === 'string') {
       throw new Violation('S22', `a read that ${node.name} answers can't be decoded: ${command}`);
