@@ -46,6 +46,7 @@ export const STAGES: Readonly<Record<string, TestStage>> = {
     [
       'real/cli/explain',
       'real/client/held-keys',
+      'real/gateway/neighbours',
       'real/gateway/slow-commands',
       'real/gateway/subscribers/crowd',
       'real/gateway/trunks/busy-leader',

@@ -327,7 +327,7 @@ export class CheckerHarness {
 
   /** The node receives a read without an entry. */
   beginRead(id: number, command: Command): SimRead {
-    const read = { record: encodeCommand(command), level: 'index' } as const;
+    const read = { record: encodeCommand(command), level: 'index', index: 0 } as const;
     this.checkers.readBegan(this.actor(id), read);
     return read;
   }

@@ -33,6 +33,14 @@ describe('R2: the read index has what was committed when the read began', () => 
     const words = /n2 answers GET k from its state after entry 2, but entry 3/;
     catches('R2', () => harness.answerRead(2, read), words);
   });
+
+  test('reports a postponed read that is answered before its own entry', () => {
+    const harness = begin();
+    const read = { ...harness.beginRead(2, GET), level: 'log', index: 2 } as const;
+    catches('R2', () => harness.answerRead(2, read), /after entry 1, but entry 2/);
+    harness.apply(2, 2);
+    harness.answerRead(2, read);
+  });
 });
 
 describe('R3: reads without an entry follow what was applied when the client sent them', () => {

@@ -1,0 +1,266 @@
+import assert from 'node:assert/strict';
+import { describe, it } from 'node:test';
+import { defaultLimits } from '../../src/base/limits.ts';
+import type { Address } from '../../src/platform/network.ts';
+import { GATEWAY } from '../../src/sim/programs/gateway-host.ts';
+import { slow } from '../amount.ts';
+import { GatewayWorld, type Program } from './gateway-world.ts';
+
+// Values and the limits on memory are a sixteenth of the real ones.
+
+const KIB = 1024;
+const MIB = 1024 * KIB;
+const VALUE = 'v'.repeat(256 * KIB);
+const OTHER = { host: 'other-gateway', port: 6379 };
+
+const limits = {
+  ...defaultLimits,
+  valueBytesMax: 256 * KIB,
+  keyBytesMax: 4 * KIB,
+  entryBytesMax: 600 * KIB,
+  batchBytesMax: MIB,
+  segmentBytes: 2 * MIB,
+  clientsBytesMax: 16 * MIB,
+  clientStrangersBytesMax: 4 * MIB,
+  clientOutputBytesMax: 4 * MIB,
+  clientPauseOutputBytes: 64 * KIB,
+  sessions: {
+    ...defaultLimits.sessions,
+    bytesMax: MIB,
+    sessionBytesMax: 256 * KIB,
+    replyBytesMax: 64 * KIB,
+  },
+};
+
+function start(roundTripMs = 0): GatewayWorld {
+  const world = new GatewayWorld({ limits });
+  world.addGateway(OTHER);
+  world.direct(`SET long ${VALUE}`);
+  if (roundTripMs === 0) return world;
+  for (const gateway of [GATEWAY, OTHER])
+    for (const { place } of world.nodes)
+      world.network.shapeAll([gateway.host, place.host], { megabitsPerSecond: 1000, roundTripMs });
+  return world;
+}
+
+/** Clients that send these commands, and read nothing. */
+function deafClients(
+  world: GatewayWorld,
+  address: Address,
+  count: number,
+  lines: readonly string[] = Array(5).fill('GET long'),
+): Program[] {
+  const clients = Array.from({ length: count }, () => world.programAt(address, 'PING'));
+  for (const client of clients) {
+    client.pause();
+    client.pipeline(...lines);
+  }
+  return clients;
+}
+
+function msOf(world: GatewayWorld, client: Program, line: string, reply: string): number {
+  const { nowMs } = world.scheduler;
+  client.pipeline(line);
+  assert.ok(client.take(1, 30_000) === reply, `${line} has no reply, or a wrong one`);
+  return world.scheduler.nowMs - nowMs;
+}
+
+/** The number of long replies that the leader has written. */
+const repliesOf = (world: GatewayWorld): number =>
+  Math.round(
+    Number(/total_net_output_bytes:(\d+)/.exec(world.direct('INFO stats'))![1]) / VALUE.length,
+  );
+
+function assertAllRead(clients: readonly Program[], replies: readonly string[]): void {
+  for (const client of clients) client.resume();
+  for (const client of clients)
+    assert.ok(client.take(replies.length, 30_000) === replies.join(' '), 'a reply is missing');
+}
+
+describe('clients that ask for more replies than they read', () => {
+  for (const where of ['gateway', 'leader'] as const) {
+    for (const level of ['log', 'index', 'stale']) {
+      const isQuick = where === 'leader' && level === 'log';
+      it(`at the ${where}, their reads of level ${level} wait`, {
+        skip: !isQuick && slow,
+      }, () => {
+        const world = start();
+        const address = where === 'gateway' ? GATEWAY : world.leader!.place;
+        const lines = [`READS ${level}`, ...Array(5).fill('GET long')];
+        const clients = deafClients(world, address, isQuick ? 16 : 45, lines);
+        world.run(3000);
+        // The network takes one reply of each client, the gateway one, and the node has one ready.
+        assert.ok(repliesOf(world) <= 3 * clients.length, `${repliesOf(world)} replies`);
+        assertAllRead(clients, ['+OK', ...Array(5).fill(`$${VALUE}`)]);
+        // A gateway takes back the loans for a reply that was ready, at most once for each client.
+        const repeatsMax = where === 'gateway' ? clients.length : 0;
+        assert.ok(
+          repliesOf(world) <= 5 * clients.length + repeatsMax,
+          `${repliesOf(world)} replies`,
+        );
+      });
+    }
+  }
+
+  it('a hundred of them delay no client of a different gateway', { skip: slow }, () => {
+    const world = start();
+    const polite = world.programAt(OTHER, 'SET short 1');
+    deafClients(world, GATEWAY, 100);
+    for (let count = 1; count <= 40; count++) {
+      world.run(count === 1 ? 5 : 100);
+      assert.ok(msOf(world, polite, 'INCR count', `:${count}`) < 50);
+      assert.ok(msOf(world, polite, 'GET short', '$1') < 50);
+      const longMs = msOf(world, polite, 'GET long', `$${VALUE}`);
+      assert.ok(longMs < 700, `${longMs} ms`);
+    }
+    assert.ok(repliesOf(world) <= 40 + 3 * 100, `${repliesOf(world)} replies`);
+  });
+
+  it('when memory is full, they are closed, and no client that reads', { skip: slow }, () => {
+    for (const where of ['gateway', 'leader']) {
+      const world = start();
+      const address = where === 'gateway' ? GATEWAY : world.leader!.place;
+      const polite = world.programAt(address, 'PING');
+      const clients = deafClients(world, address, 100);
+      const settledMs = world.scheduler.nowMs + (where === 'gateway' ? 12_000 : 0);
+      const longest = `$${VALUE} $${VALUE}`;
+      for (let count = 0; count < 10; count++) {
+        world.run(1000);
+        const tookMs = msOf(world, polite, 'MGET long long', `[${longest}]`);
+        assert.ok(
+          tookMs < 700 || world.scheduler.nowMs < settledMs,
+          `${tookMs} ms at the ${where}`,
+        );
+      }
+      for (const client of clients) client.resume();
+      world.run(100);
+      assert.ok(clients.some(({ closed }) => closed));
+    }
+  });
+
+  for (const [how, pauseMs] of [
+    ['at once', 0],
+    ['one by one', 300],
+  ] as const) {
+    it(`at a distance, a different client keeps its speed if they come ${how}`, {
+      skip: slow,
+    }, () => {
+      const world = start(80);
+      const polite = world.program('GET long', 'GET long', 'GET long');
+      const usualMs = msOf(world, polite, 'GET long', `$${VALUE}`);
+      const clients =
+        pauseMs === 0
+          ? deafClients(world, GATEWAY, 50)
+          : Array.from({ length: 40 }).flatMap(() => {
+              world.run(pauseMs);
+              return deafClients(world, GATEWAY, 1);
+            });
+      world.run(3000);
+      for (let time = 0; time < 5; time++) {
+        const tookMs = msOf(world, polite, 'GET long', `$${VALUE}`);
+        assert.ok(tookMs < 1.2 * usualMs, `${tookMs} ms instead of ${usualMs}`);
+      }
+      assertAllRead(clients, Array(5).fill(`$${VALUE}`));
+    });
+  }
+
+  it('after a failover, their gateway repeats no read until they read', { skip: slow }, () => {
+    const world = start();
+    const clients = deafClients(world, GATEWAY, 10);
+    world.run(1000);
+    world.kill(world.leader!);
+    world.run(20_000);
+    assert.equal(repliesOf(world), 0);
+    assertAllRead(clients, Array(5).fill(`$${VALUE}`));
+  });
+});
+
+describe('a postponed read', () => {
+  const LONG_READS = Array(3).fill('GET long');
+  const LONG_REPLIES = Array(3).fill(`$${VALUE}`);
+
+  it("doesn't see its client's later write", () => {
+    const world = start();
+    const lines = [...LONG_READS, 'GET n', 'INCR n', ...LONG_READS, 'GET n', 'GET n', 'INCR n'];
+    const clients = deafClients(world, world.leader!.place, 1, lines);
+    world.run(100);
+    assertAllRead(clients, [...LONG_REPLIES, '(nil)', ':1', ...LONG_REPLIES, '$1', '$1', ':2']);
+  });
+
+  it('sees no later state than a read after it', { skip: slow }, () => {
+    for (const last of ['GET n', 'GETREV n', 'READS index GET n']) {
+      const world = start();
+      const [client] = deafClients(world, world.leader!.place, 1, [...LONG_READS, 'GET n', last]);
+      world.run(100);
+      world.direct('SET n later');
+      client!.resume();
+      client!.take(3);
+      const [first, second] = [client!.take(), client!.take()];
+      assert.ok(first === '(nil)' || second.includes('later'), `${first} before ${second}`);
+    }
+  });
+
+  it('gets its reply from a node that has stopped leading', { skip: slow }, () => {
+    const world = start();
+    const leader = world.leader!;
+    const clients = deafClients(world, leader.place, 1, LONG_READS);
+    world.run(100);
+    world.cutFromPeers(leader);
+    world.run(20_000);
+    assert.ok(world.leader !== leader);
+    assertAllRead(clients, LONG_REPLIES);
+  });
+
+  it("doesn't use the budget of pending requests", { skip: slow }, () => {
+    const world = new GatewayWorld({ limits: { ...limits, pendingRequestsMax: 16 } });
+    world.direct(`SET long ${VALUE}`);
+    for (let i = 0; i < 10; i++) {
+      deafClients(world, world.leader!.place, 1);
+      world.run(50);
+    }
+    assert.ok(msOf(world, world.program(), 'INCR n', ':1') < 50);
+  });
+
+  it("doesn't keep CLIENT KILL from closing its client", { skip: slow }, () => {
+    const world = start();
+    const [client] = deafClients(world, GATEWAY, 1, ['CLIENT SETNAME deaf', ...LONG_READS]);
+    world.run(100);
+    const [, id] = /id=(\d+) .*name=deaf/.exec(world.direct('CLIENT LIST'))!;
+    assert.equal(world.direct(`CLIENT KILL ID ${id}`), ':1');
+    client!.resume();
+    world.until(() => client!.closed, 5000);
+  });
+});
+
+describe('beside a hundred busy workers', { skip: slow }, () => {
+  for (const [where, address] of [
+    ['the same', GATEWAY],
+    ['a different', OTHER],
+  ] as const) {
+    for (const jobBytes of [25_000, 6000]) {
+      it(`with jobs of ${jobBytes} bytes, one at ${where} gateway gets the longest jobs`, () => {
+        const world = start();
+        const count = jobBytes > 10_000 ? 100 : 300;
+        world.direct(`RPUSH jobs ${'j'.repeat(jobBytes)}`);
+        world.direct(`RPUSH longest ${VALUE}`);
+        const workers = Array.from({ length: count }, () => world.program('PING'));
+        const jobs = workers.map(() => 0);
+        for (const [at, worker] of workers.entries()) {
+          worker.onChange = () => {
+            jobs[at]! += Number(worker.replies.pop()?.kind === 'bulk');
+            worker.pipeline('LMOVE jobs jobs LEFT RIGHT');
+          };
+          worker.pipeline('LMOVE jobs jobs LEFT RIGHT');
+        }
+        const single = world.programAt(address, 'PING');
+        world.run(20);
+        for (let time = 0; time < 3; time++) {
+          const tookMs = msOf(world, single, 'LMOVE longest longest LEFT RIGHT', `$${VALUE}`);
+          assert.ok(tookMs < 1000, `${tookMs} ms`);
+        }
+        assert.ok(msOf(world, world.programAt(address), 'INCR n', ':1') < 50);
+        assert.ok(Math.min(...jobs) > 0, 'a worker has had no job');
+      });
+    }
+  }
+});
