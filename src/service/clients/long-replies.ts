@@ -1,3 +1,4 @@
+import { REPLY_BYTES_PER_TURN } from '../../base/shares.ts';
 import type { ClientConnection } from './client-connection.ts';
 import type { ClientLimits } from './client-limits.ts';
 
@@ -36,6 +37,11 @@ export class LongReplies {
     if (this.movingBytes === 0) return true;
     const { bytesMax, usedBytes } = this.limits;
     return usedBytes < SCARCE_SHARE * bytesMax || this.movingBytes < MOVING_SHARE * bytesMax;
+  }
+
+  /** Whether so much is on its way that further replies should not hold up the log. */
+  get areMany(): boolean {
+    return this.movingBytes > REPLY_BYTES_PER_TURN;
   }
 
   wrote(connection: ClientConnection, bytes: number, nowMs: number): void {

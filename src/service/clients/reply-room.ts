@@ -64,10 +64,12 @@ export class ReplyRoom {
     return this.backlogs.size > 0 && this.backlogs.has(connection);
   }
 
-  /** Whether the client's next reply, if it is long, couldn't be sent now. */
+  /** Whether the client's next reply, if it is long, couldn't be sent now, or would delay later
+   *  entries. */
   isShortFor({ output, socket }: ClientConnection): boolean {
     const behindBytes = BEHIND_FACTOR * this.node.fullLimits.clientPauseOutputBytes;
-    return output.unsentBytes > behindBytes || socket.isStalled || !this.hasFreeRoom;
+    const isClientBehind = output.unsentBytes > behindBytes || socket.isStalled;
+    return isClientBehind || !this.hasFreeRoom || this.longReplies.areMany;
   }
 
   private get hasFreeRoom(): boolean {

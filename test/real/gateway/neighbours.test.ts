@@ -110,8 +110,8 @@ describe('beside a careless program at a different gateway, a polite one is serv
       );
       jobs = 0;
       await servesFor(t, 6000, () => long.lmoveBuffer('longest', 'longest', 'LEFT', 'RIGHT'));
-      t.diagnostic(`the workers have taken ${jobs} jobs`);
     } finally {
+      t.diagnostic(`the workers have taken ${jobs} jobs`);
       isOver = true;
       await Promise.allSettled(work);
       for (const worker of workers) worker.disconnect();
