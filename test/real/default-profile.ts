@@ -48,8 +48,12 @@ export const NEVER_IN_PRODUCTION: readonly string[] = [
   'real/redis/sentinel/frameworks',
   'real/redis/sentinel/job-queues',
   'real/redis/sharding',
+  'real/server/changes',
   // It compares a port without a login with that of a real Sentinel.
   'real/redis/sentinel/comparison',
+  // They read the nodes' messages in the output of strace.
+  'real/storage/disk',
+  'real/strace/strace',
   // The oldest releases lack the profile's flags.
   'real/upgrades/upgrade',
 ];

@@ -242,20 +242,27 @@ describe('dkvs status', () => {
 
   it('names the peer ports if a new cluster refuses or delays the login', async (t) => {
     const refusing = await FakeServer.listen(() => `-TRYAGAIN ${NO_FIRST_USER}\r\n`);
-    const silent = await FakeServer.listen(() => null);
+    const silent = createServer((socket) => socket.on('error', () => {}).resume()).listen(
+      0,
+      '127.0.0.1',
+    );
     t.after(() => Promise.all([refusing.close(), silent.close()]));
-    const errorAt = async ({ address }: FakeServer, timeout: string) => {
+    await once(silent, 'listening');
+    const errorAt = async (port: number, timeout: string) => {
       const io = new FakeIo();
       io.env['DKVS_PASSWORD'] = 'password';
-      const flags = [`--connect=${address}`, '--user=admin', `--timeout=${timeout}`];
+      const flags = [`--connect=127.0.0.1:${port}`, '--user=admin', `--timeout=${timeout}`];
       assert.equal(await main(['status', ...flags], io), 5);
       return io.stderr.text;
     };
     assert.match(
-      await errorAt(refusing, '60s'),
+      await errorAt(refusing.port, '60s'),
       /\n {2}A new cluster accepts no login.*peer ports/,
     );
-    assert.match(await errorAt(silent, '200ms'), /longer --timeout\. A new cluster .*peer ports/);
+    assert.match(
+      await errorAt((silent.address() as AddressInfo).port, '200ms'),
+      /longer --timeout\. A new cluster .*peer ports/,
+    );
   });
 
   it('shows that a member is stopping, although it has a warning', async (t) => {
