@@ -248,6 +248,7 @@ export class ClientService implements Service {
   /** Called once for each entry, just before it is applied. */
   awaits(entry: Entry): boolean {
     if (entry.type === EntryType.Command) this.router.forwarder.ownResults.applying(entry.record);
+    this.proposals.postpone(entry);
     return this.proposals.awaits(entry);
   }
 

@@ -4,7 +4,7 @@ import { defaultLimits } from '../../src/base/limits.ts';
 import type { Address } from '../../src/platform/network.ts';
 import { GATEWAY } from '../../src/sim/programs/gateway-host.ts';
 import { slow } from '../amount.ts';
-import { GatewayWorld, type Program } from './gateway-world.ts';
+import { GatewayWorld, Program } from './gateway-world.ts';
 
 // Values and the limits on memory are a sixteenth of the real ones.
 
@@ -175,6 +175,32 @@ describe('clients that ask for more replies than they read', () => {
   });
 });
 
+it('clients that read slowly keep no other long reply waiting', { skip: slow }, () => {
+  const world = start();
+  const { place } = world.leader!;
+  const polite = world.program('PING');
+  for (let i = 0; i < 4; i++) {
+    const host = `slow${i}`;
+    world.network.shapeAll([host, place.host], { megabitsPerSecond: 0.5, roundTripMs: 1 });
+    new Program(world, host, place).pipeline(`MGET${' long'.repeat(14)}`);
+  }
+  world.run(100);
+  assert.ok(msOf(world, polite, 'GET long', `$${VALUE}`) < 1100);
+  assert.ok(msOf(world, polite, 'GET long', `$${VALUE}`) < 50);
+});
+
+it("a link's long reply doesn't delay its commands with short ones", { skip: slow }, () => {
+  const world = start();
+  world.direct(`RPUSH longest ${VALUE}`);
+  const workers = Array.from({ length: 30 }, () =>
+    world.program('LMOVE longest longest LEFT RIGHT'),
+  );
+  const { nowMs } = world.scheduler;
+  for (const worker of workers) worker.pipeline('INCR n');
+  for (const worker of workers) assert.match(worker.take(), /^:/);
+  assert.ok(world.scheduler.nowMs - nowMs < 10, `${world.scheduler.nowMs - nowMs} ms`);
+});
+
 describe('a postponed read', () => {
   const LONG_READS = Array(3).fill('GET long');
   const LONG_REPLIES = Array(3).fill(`$${VALUE}`);
@@ -220,6 +246,20 @@ describe('a postponed read', () => {
     }
     assert.ok(msOf(world, world.program(), 'INCR n', ':1') < 50);
   });
+
+  for (const why of ['has closed its side', 'is idle for the setting timeout']) {
+    it(`doesn't keep a client that ${why}, and reads nothing`, { skip: slow }, () => {
+      const world = start();
+      const lines = ['CLIENT SETNAME deaf', ...LONG_READS, ...LONG_READS];
+      const [client] = deafClients(world, world.leader!.place, 1, lines);
+      if (why === 'has closed its side') client!.end();
+      else world.direct('CONFIG SET timeout 2');
+      world.run(500);
+      assert.match(world.direct('CLIENT LIST'), /name=deaf/);
+      world.run(10_000);
+      assert.doesNotMatch(world.direct('CLIENT LIST'), /name=deaf/);
+    });
+  }
 
   it("doesn't keep CLIENT KILL from closing its client", { skip: slow }, () => {
     const world = start();

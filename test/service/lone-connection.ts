@@ -27,7 +27,7 @@ export class LoneConnection {
       stats: { commands: new CommandStats() },
       now: () => 0,
       outages: { read() {}, covers: () => false, missesReview: () => false },
-      clients: { limits: { spoke() {}, charge() {} } },
+      clients: { limits: { spoke() {}, charge() {} }, replyRoom: { has: () => false } },
       turns: { budget: this, readClock: () => 0, resumeLater: () => this.waits++, flushLater() {} },
     } as unknown as NodeServices;
     const stream: Partial<Stream> = {

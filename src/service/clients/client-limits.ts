@@ -103,7 +103,7 @@ export class ClientLimits {
     if (this.unauthenticated.delete(connection)) this.ofUnauthenticated.set(connection, 0);
   }
 
-  /** Called when this node has ended the connection. */
+  /** Called when this node has ended the connection, or only waits for the client to read. */
   ended(connection: ClientConnection): void {
     this.endings.set(connection, {
       seenMs: this.clock.now(),
@@ -188,8 +188,8 @@ export class ClientLimits {
     for (const [connection, ending] of this.endings) {
       if (nowMs - ending.seenMs <= this.limits.clientLingerMs) continue;
       const { unsentBytes } = connection.output;
-      // The client is still reading its last replies, so it gets more time.
-      if (unsentBytes < ending.unsentBytes) {
+      // The client is still reading or awaiting its last replies, so it gets more time.
+      if (unsentBytes < ending.unsentBytes || connection.socket.awaitsReplies) {
         ending.seenMs = nowMs;
         ending.unsentBytes = unsentBytes;
       } else {

@@ -273,8 +273,14 @@ export class ClientSocket implements StreamHandlers, SocketControl {
 
   /** Whether the client waits for a reply, or for the node to read on. */
   get awaitsNode(): boolean {
-    const { connection, input, isBlocked, isOutputFull } = this;
-    return isBlocked || connection.requester.owesReplies || (input.isPaused && !isOutputFull);
+    const { input, isBlocked, isOutputFull } = this;
+    return isBlocked || this.awaitsReplies || (input.isPaused && !isOutputFull);
+  }
+
+  /** Whether replies are to come, even if the client reads nothing. */
+  get awaitsReplies(): boolean {
+    const { connection, node } = this;
+    return connection.requester.owesReplies && !node.clients.replyRoom.awaitsClient(connection);
   }
 
   answerWith(answer: Reply | Deferred): void {
@@ -413,8 +419,10 @@ export class ClientSocket implements StreamHandlers, SocketControl {
       this.node.clients.limits.ended(connection);
       return;
     }
-    if (requester.hasPostponed) this.node.clients.replyRoom.drained(connection);
-    else if (input.isPaused && !this.isOutputFull) requester.widen();
+    if (requester.hasPostponed) {
+      this.node.clients.replyRoom.drained(connection);
+      if (this.state === 'ending') this.node.clients.limits.ended(connection);
+    } else if (input.isPaused && !this.isOutputFull) requester.widen();
     if (input.isPaused || dispatcher.postponed?.kind === 'held') this.process();
     this.account();
   }

@@ -232,7 +232,7 @@ export class Dispatcher implements RequestEntrance {
   private delayInSession({ name }: CommandSpec, args: Args): ((nowMs: number) => boolean) | null {
     const { connection, node } = this;
     if (name !== 'once' || !hidesOnce(connection) || args.length < 4) return null;
-    return isWord(args[1]!, 'wait') ? null : node.clients.sessionQueue.delayOf(connection);
+    return isWord(args[1]!, 'wait') ? null : node.clients.sessionQueue.delayOf(connection, args);
   }
 
   /** Whether the command has no session to protect it, as with INDB, and its gateway may have given up on
@@ -453,7 +453,7 @@ export class Dispatcher implements RequestEntrance {
     this.requestsHeapBytes -= request.traits.heapBytes;
     const { countedAs, reply, arrivedMs } = request;
     if (hidesOnce(this.connection) && request.level === 'log' && !request.traits.isPlainRead)
-      this.node.clients.sessionQueue.answered(this.connection, reply!);
+      this.node.clients.sessionQueue.answered(this.connection, countedAs?.name ?? '', reply!);
     if (countedAs !== null) this.node.stats.commands.answered(countedAs, reply!, arrivedMs);
   }
 }

@@ -1,16 +1,29 @@
 import { REPLY_BYTES_PER_TURN } from '../../base/shares.ts';
-import type { ClientConnection } from './client-connection.ts';
-import type { ClientLimits } from './client-limits.ts';
 
 /** Memory is scarce when the clients use this share of their limit. */
-const SCARCE_SHARE = 1 / 2;
-/** Then the long replies that clients are reading may take this share. */
+const SCARCE_SHARE = 3 / 4;
+/** Then the long replies that have just begun their way may take this share. */
 const MOVING_SHARE = 1 / 8;
+/** A reply counts as just begun for this time. */
+const MOVING_MS = 1000;
 /** A client that has read nothing for this time is stuck. */
 const STUCK_MS = 500;
 const CHECK_MS = 10;
 
+export interface Receiver {
+  readonly output: { readonly progress: number; readonly unsentBytes: number };
+  readonly socket: { readonly isStalled: boolean };
+}
+
+/** The memory of all clients. */
+export interface ClientsMemory {
+  readonly bytesMax: number;
+  readonly usedBytes: number;
+}
+
 interface Transfer {
+  /** When the last long reply was written. */
+  beganMs: number;
   /** `ClientOutput.progress`, and since when it has had that value. */
   progress: number;
   sinceMs: number;
@@ -19,23 +32,24 @@ interface Transfer {
 /**
  * Watches the long replies on their way to clients, and decides whether there is room for another.
  *
- * While memory is scarce, only a few may be on their way. Those of stuck clients don't count, or such
- * clients could keep all others waiting. If the memory overflows, stuck clients are disconnected first.
+ * While memory is scarce, only a few may be on their way. Those of slow or stuck clients soon stop
+ * counting, or such clients could keep all others waiting. If the memory then overflows, stuck clients
+ * are disconnected first.
  */
 export class LongReplies {
-  private readonly limits: ClientLimits;
-  private readonly transfers = new Map<ClientConnection, Transfer>();
-  /** The unsent bytes of the clients that weren't stuck at the last check, and all replies since. */
+  private readonly memory: ClientsMemory;
+  private readonly transfers = new Map<Receiver, Transfer>();
+  /** The unsent bytes that counted at the last check, and all long replies since. */
   private movingBytes = 0;
   private checkedAtMs = 0;
 
-  constructor(limits: ClientLimits) {
-    this.limits = limits;
+  constructor(memory: ClientsMemory) {
+    this.memory = memory;
   }
 
   get hasRoom(): boolean {
     if (this.movingBytes === 0) return true;
-    const { bytesMax, usedBytes } = this.limits;
+    const { bytesMax, usedBytes } = this.memory;
     return usedBytes < SCARCE_SHARE * bytesMax || this.movingBytes < MOVING_SHARE * bytesMax;
   }
 
@@ -44,20 +58,19 @@ export class LongReplies {
     return this.movingBytes > REPLY_BYTES_PER_TURN;
   }
 
-  wrote(connection: ClientConnection, bytes: number, nowMs: number): void {
+  wrote(client: Receiver, bytes: number, nowMs: number): void {
     this.movingBytes += bytes;
-    if (!this.transfers.has(connection))
-      this.transfers.set(connection, { progress: Number.NaN, sinceMs: nowMs });
+    this.transfers.set(client, { beganMs: nowMs, progress: Number.NaN, sinceMs: nowMs });
   }
 
-  left(connection: ClientConnection): void {
-    this.transfers.delete(connection);
+  left(client: Receiver): void {
+    this.transfers.delete(client);
   }
 
   /** For how long the client has been stuck; 0 if it isn't. */
-  readonly stuckMsOf = (connection: ClientConnection): number => {
-    const idleMs = this.checkedAtMs - (this.transfers.get(connection)?.sinceMs ?? this.checkedAtMs);
-    return idleMs >= STUCK_MS || (idleMs > 0 && connection.socket.isStalled) ? idleMs : 0;
+  readonly stuckMsOf = (client: Receiver): number => {
+    const idleMs = this.checkedAtMs - (this.transfers.get(client)?.sinceMs ?? this.checkedAtMs);
+    return idleMs >= STUCK_MS || (idleMs > 0 && client.socket.isStalled) ? idleMs : 0;
   };
 
   /** Called in each turn. */
@@ -66,11 +79,12 @@ export class LongReplies {
     if (nowMs < this.checkedAtMs + CHECK_MS && this.hasRoom) return;
     this.checkedAtMs = nowMs;
     this.movingBytes = 0;
-    for (const [connection, transfer] of this.transfers) {
-      const { progress, unsentBytes } = connection.output;
+    for (const [client, transfer] of this.transfers) {
+      const { progress, unsentBytes } = client.output;
       if (progress !== transfer.progress) Object.assign(transfer, { progress, sinceMs: nowMs });
-      if (unsentBytes === 0) this.transfers.delete(connection);
-      else if (this.stuckMsOf(connection) === 0) this.movingBytes += unsentBytes;
+      if (unsentBytes === 0) this.transfers.delete(client);
+      else if (nowMs < transfer.beganMs + MOVING_MS && this.stuckMsOf(client) === 0)
+        this.movingBytes += unsentBytes;
     }
   }
 }

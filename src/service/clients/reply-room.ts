@@ -4,10 +4,8 @@ import type { Reply } from '../../base/reply.ts';
 import { REPLY_BYTES_PER_TURN, WORK_PER_TURN } from '../../base/shares.ts';
 import { roughReplyBytes } from '../../kv/commands/reply-size.ts';
 import type { Request } from '../requests/request.ts';
-import type { ClientConnection } from './client-connection.ts';
-import type { ClientLimits } from './client-limits.ts';
-import { LongReplies } from './long-replies.ts';
-import type { NodeServices } from './node-services.ts';
+import type { Services } from './client.ts';
+import { type ClientsMemory, LongReplies, type Receiver } from './long-replies.ts';
 
 /*
  * A short read can have a reply of megabytes, and its length is unknown until it has run. So a node
@@ -18,8 +16,8 @@ import type { NodeServices } from './node-services.ts';
  * `index`: the state has every entry up to the read's own, and only committed ones. The client's order
  * holds too, because all its unanswered commands are such reads, and no further one starts meanwhile.
  *
- * Short replies never wait for memory. Long ones do, in the order of their arrival, and gateways and
- * hosts take turns. long-replies.ts decides when there is room for the next.
+ * A long reply waits for memory, and so does the read after it in its pipeline. They go in the order of
+ * their arrival, and gateways and hosts take turns. long-replies.ts decides when there is room.
  */
 
 /** A pipeline of ordinary replies stays below this multiple of `clientPauseOutputBytes`. */
@@ -27,9 +25,18 @@ const BEHIND_FACTOR = 2;
 /** While reads wait for memory, the room is checked this often. */
 const CHECK_MS = 50;
 
+type Node = Services<'router' | 'slowLog'> & { readonly turns: { soon(): void } };
+
+interface Connection extends Receiver {
+  readonly socket: Receiver['socket'] & {
+    readonly isOutputFull: boolean;
+    readonly source: unknown;
+  };
+}
+
 /** The postponed reads of one client, oldest first. */
 interface Backlog {
-  readonly connection: ClientConnection;
+  readonly connection: Connection;
   readonly requests: Queue<Request>;
   awaits: 'turn' | 'client' | 'memory';
   /** Whether the next reply is taken to be long, because it was in a first try, or the last one was. */
@@ -39,8 +46,8 @@ interface Backlog {
 /** Keeps the postponed reads of all clients, and runs them. */
 export class ReplyRoom {
   readonly longReplies: LongReplies;
-  private readonly node: NodeServices;
-  private readonly backlogs = new Map<ClientConnection, Backlog>();
+  private readonly node: Node;
+  private readonly backlogs = new Map<Connection, Backlog>();
   /** The backlogs that await a turn of the node. */
   private readonly ready = new Set<Backlog>();
   /** Those that await memory, by their gateway or host. The first of the first source is next. */
@@ -50,9 +57,9 @@ export class ReplyRoom {
   private bytesLeft = 0;
   private workMax = 0;
 
-  constructor(node: NodeServices, limits: ClientLimits) {
+  constructor(node: Node, memory: ClientsMemory) {
     this.node = node;
-    this.longReplies = new LongReplies(limits);
+    this.longReplies = new LongReplies(memory);
   }
 
   /** The number of clients with postponed reads. */
@@ -60,13 +67,18 @@ export class ReplyRoom {
     return this.backlogs.size;
   }
 
-  has(connection: ClientConnection): boolean {
+  has(connection: Connection): boolean {
     return this.backlogs.size > 0 && this.backlogs.has(connection);
+  }
+
+  /** Whether the client's reads go on only when it takes its replies. */
+  awaitsClient(connection: Connection): boolean {
+    return this.backlogs.get(connection)?.awaits === 'client';
   }
 
   /** Whether the client's next reply, if it is long, couldn't be sent now, or would delay later
    *  entries. */
-  isShortFor({ output, socket }: ClientConnection): boolean {
+  isShortFor({ output, socket }: Connection): boolean {
     const behindBytes = BEHIND_FACTOR * this.node.fullLimits.clientPauseOutputBytes;
     const isClientBehind = output.unsentBytes > behindBytes || socket.isStalled;
     return isClientBehind || !this.hasFreeRoom || this.longReplies.areMany;
@@ -76,7 +88,7 @@ export class ReplyRoom {
     return this.waiting.size === 0 && this.longReplies.hasRoom;
   }
 
-  postpone(connection: ClientConnection, request: Request): void {
+  postpone(connection: Connection, request: Request): void {
     let backlog = this.backlogs.get(connection);
     if (backlog === undefined) {
       backlog = { connection, requests: new Queue(), awaits: 'turn', isLong: false };
@@ -88,14 +100,14 @@ export class ReplyRoom {
   }
 
   /** Called when the client may have taken its replies. */
-  drained(connection: ClientConnection): void {
+  drained(connection: Connection): void {
     const backlog = this.backlogs.size === 0 ? undefined : this.backlogs.get(connection);
     if (backlog?.awaits === 'client' && !isBehind(backlog)) this.await(backlog, 'turn');
     if (this.ready.size + this.waiting.size > 0) this.node.turns.soon();
   }
 
   /** Answers the client's postponed reads with an error, without running them. */
-  refuse(connection: ClientConnection, refusal: Reply): void {
+  refuse(connection: Connection, refusal: Reply): void {
     const backlog = this.backlogs.get(connection);
     while (backlog !== undefined && backlog.requests.length > 0) this.take(backlog).answer(refusal);
   }
@@ -202,7 +214,7 @@ export class ReplyRoom {
 }
 
 /** A longer reply waits while memory is scarce. */
-export const longReplyBytes = ({ fullLimits }: NodeServices): number =>
+export const longReplyBytes = ({ fullLimits }: Services): number =>
   fullLimits.clientPauseOutputBytes / 16;
 
 /** Whether the client has to read before its next reply is computed. A gateway stalls a link briefly in

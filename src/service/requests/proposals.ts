@@ -100,14 +100,18 @@ export class Proposals {
     return true;
   }
 
-  /** Called just before an entry is applied. @returns whether a pending request needs its reply */
-  awaits(entry: Entry): boolean {
+  /** Called just before an entry is applied. Gives up its read, if that will run later. */
+  postpone(entry: Entry): void {
     this.refuseReplaced(entry);
     const request = this.requestOf(entry);
-    if (request === null) return false;
-    if (!request.isAppendedRead || !request.connection.postpones?.(request)) return true;
-    this.queue.shift();
-    return false;
+    if (request?.isAppendedRead && request.connection.postpones?.(request)) this.queue.shift();
+  }
+
+  /** Whether a pending request will be answered when this entry is applied. Only then is the entry's
+   *  reply needed. */
+  awaits(entry: Entry): boolean {
+    const head = this.queue.peek();
+    return head !== undefined && (head.index <= entry.index || head.term < entry.term);
   }
 
   /** The oldest pending request, if this is its entry; otherwise null. */

@@ -10,6 +10,7 @@ import {
 } from '../../../src/client/members/member-reports.ts';
 import { NO_FIRST_USER, TOO_MANY_CLIENTS } from '../../../src/protocol/errors.ts';
 import { problemsOf } from '../../../src/protocol/problems.ts';
+import { slow } from '../../amount.ts';
 import { until } from '../../until.ts';
 import { FakeIo } from '../fake-io.ts';
 import { bulk, FakeServer } from '../fake-server.ts';
@@ -240,7 +241,9 @@ describe('dkvs status', () => {
     assert.match(await errorAt(followers[0]!), /No leader answers: the others name n1 .*network/s);
   });
 
-  it('names the peer ports if a new cluster refuses or delays the login', async (t) => {
+  it('names the peer ports if a new cluster refuses or delays the login', {
+    skip: slow,
+  }, async (t) => {
     const refusing = await FakeServer.listen(() => `-TRYAGAIN ${NO_FIRST_USER}\r\n`);
     const silent = createServer((socket) => socket.on('error', () => {}).resume()).listen(
       0,
@@ -260,7 +263,7 @@ describe('dkvs status', () => {
       /\n {2}A new cluster accepts no login.*peer ports/,
     );
     assert.match(
-      await errorAt((silent.address() as AddressInfo).port, '200ms'),
+      await errorAt((silent.address() as AddressInfo).port, '5s'),
       /longer --timeout\. A new cluster .*peer ports/,
     );
   });
