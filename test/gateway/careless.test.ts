@@ -122,7 +122,8 @@ describe('clients that ask for more replies than they read', () => {
       const address = where === 'gateway' ? GATEWAY : world.leader!.place;
       const polite = world.programAt(address, 'PING');
       const clients = deafClients(world, address, 100);
-      const settledMs = world.scheduler.nowMs + (where === 'gateway' ? 12_000 : 0);
+      // Until then, those who came first take their turns.
+      const settledMs = world.scheduler.nowMs + (where === 'gateway' ? 12_000 : 3000);
       const longest = `$${VALUE} $${VALUE}`;
       for (let count = 0; count < 10; count++) {
         world.run(1000);

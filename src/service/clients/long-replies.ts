@@ -1,7 +1,7 @@
 import { REPLY_BYTES_PER_TURN } from '../../base/shares.ts';
 
 /** Memory is scarce when the clients use this share of their limit. */
-const SCARCE_SHARE = 3 / 4;
+const SCARCE_SHARE = 1 / 2;
 /** Then the long replies that have just begun their way may take this share. */
 const MOVING_SHARE = 1 / 8;
 /** A reply counts as just begun for this time. */
