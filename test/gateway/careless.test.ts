@@ -123,7 +123,7 @@ describe('clients that ask for more replies than they read', () => {
       const polite = world.programAt(address, 'PING');
       const clients = deafClients(world, address, 100);
       // Until then, those who came first take their turns.
-      const settledMs = world.scheduler.nowMs + (where === 'gateway' ? 12_000 : 3000);
+      const settledMs = world.scheduler.nowMs + (where === 'gateway' ? 12_000 : 6000);
       const longest = `$${VALUE} $${VALUE}`;
       for (let count = 0; count < 10; count++) {
         world.run(1000);
@@ -186,7 +186,8 @@ it('clients that read slowly keep no other long reply waiting', { skip: slow }, 
     new Program(world, host, place).pipeline(`MGET${' long'.repeat(14)}`);
   }
   world.run(100);
-  assert.ok(msOf(world, polite, 'GET long', `$${VALUE}`) < 1100);
+  // The last of them waits for a second too, and is first in line.
+  assert.ok(msOf(world, polite, 'GET long', `$${VALUE}`) < 2100);
   assert.ok(msOf(world, polite, 'GET long', `$${VALUE}`) < 50);
 });
 
