@@ -24,8 +24,9 @@ export interface ProxiedPort {
 
 /**
  * Connects the nodes of a cluster and can cut or narrow single links in either direction. It reads
- * no bytes, so TLS passes through unchanged: each link has its own port (dial-proxy.ts). A cut closes nothing:
- * bytes in flight are held and delivered after the link is restored, as TCP would retransmit them.
+ * no bytes, so TLS passes through unchanged: each link has its own port (dial-proxy.ts). A cut closes
+ * nothing: bytes in flight are held and delivered after the link is restored, as TCP would
+ * retransmit them.
  */
 export class LinkProxy {
   /** By the dialing node: the port of each link, by the known port of its other end. */

@@ -41,7 +41,7 @@ describe('the production profile', () => {
 
   it('is used by each test of its families, apart from the listed ones', () => {
     const without = IN_PRODUCTION.flatMap(testsIn).filter(
-      (test) => /\bprofile: PLAIN\b/.test(test.code) || !reachesProfile(test),
+      (test) => /\bprofile: PLAIN\b/.test(test.text) || !reachesProfile(test),
     );
     assert.deepEqual([...new Set(without.map(({ path }) => path))].sort(), Object.keys(EXCEPTIONS));
   });

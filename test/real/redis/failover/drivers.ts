@@ -9,7 +9,7 @@ import { closableCluster } from '../client-drivers.ts';
 
 type Words = readonly [name: string, key: string, ...args: string[]];
 
-/** A client of Redis Cluster with TLS, a login, and otherwise default settings. It knows the addresses of all nodes. */
+/** A client of Redis Cluster with TLS, a login, and otherwise default settings. It knows all nodes. */
 export interface ClusterClient {
   readonly name: string;
   /** Several commands are a transaction. @returns the last reply */
