@@ -176,8 +176,14 @@ describe('limits', () => {
     const leader = world.elect();
     const greedy = trusted(world, world.client(leader));
     assert.equal(greedy.ask('SET', 'big', 'x'.repeat(10_000)), '+OK');
-    greedy.pause();
-    greedy.raw(pipeline(1000, 'GET', 'big'));
+    const reader = trusted(world, world.client(leader));
+    for (const client of [greedy, reader]) client.pause();
+    // A read can be postponed, but a write can't.
+    reader.raw(pipeline(1000, 'GET', 'big'));
+    world.run(1000);
+    assert.equal(leader.replica!.view.stats.clients, 2);
+    reader.abandon();
+    greedy.raw(pipeline(1000, 'GETEX', 'big', 'PERSIST'));
     assert.ok(world.until(() => leader.replica!.view.stats.clients === 0, 2000));
     assert.ok(leader.logs.some(({ event }) => event === 'client-memory'));
     assert.equal(world.client(leader).ask('PING'), '+PONG');
