@@ -17,7 +17,7 @@ import type { Services } from '../clients/client.ts';
 
 /** A reply is long above this share of `SessionLimits.bytesMax`. */
 const LONG_SHARE = 1 / 1024;
-/** If the first command has waited this long, all go on. The room may be held by a dead gateway, and
+/** If no room has been freed for this long, all commands go on. It may be held by a dead gateway, and
  *  only a command that needs it takes it away. */
 const WAIT_MS_MAX = 300;
 const ONCE_WORDS = 5;
@@ -42,8 +42,8 @@ export class SessionQueue {
   /** Oldest first. */
   private readonly waiting = new Map<Link, Turn>();
   private readonly admitted = new Map<Link, Turn>();
-  /** When the first waiting link became the first. */
-  private firstSinceMs = 0;
+  /** The least that was stored or expected since the first waiting link became the first, and when. */
+  private lowest = { bytes: Number.POSITIVE_INFINITY, atMs: 0 };
 
   constructor(node: Services) {
     this.node = node;
@@ -68,7 +68,7 @@ export class SessionQueue {
     if (!admitted.has(link)) {
       const bytes = this.estimates.get(link)?.get(commandIn(args));
       if (bytes === undefined) return null;
-      if (waiting.size === 0) this.firstSinceMs = node.now();
+      if (waiting.size === 0) this.lowest.bytes = Number.POSITIVE_INFINITY;
       waiting.set(link, { bytes, hasBegun: false });
       if (mustWait(node.now())) return mustWait;
     }
@@ -109,17 +109,18 @@ export class SessionQueue {
 
   private admit(nowMs: number): void {
     const { admitted, node, waiting } = this;
-    const isOverdue = nowMs - this.firstSinceMs > WAIT_MS_MAX || node.view.role !== 'leader';
     // A command that the node has rejected makes no request, so `answered` isn't called for it.
     for (const link of admitted.keys()) this.endTurn(link);
     let allBytes = node.machine.gatewayReplyBytes;
     for (const { bytes } of admitted.values()) allBytes += bytes;
+    if (allBytes < this.lowest.bytes) this.lowest = { bytes: allBytes, atMs: nowMs };
+    const isOverdue = nowMs - this.lowest.atMs > WAIT_MS_MAX || node.view.role !== 'leader';
     for (const [link, turn] of waiting) {
       if (turn.bytes > orderedRoom(node.limits.sessions, 0, allBytes) && !isOverdue) return;
       allBytes += turn.bytes;
       waiting.delete(link);
       admitted.set(link, turn);
-      this.firstSinceMs = nowMs;
+      this.lowest.bytes = Number.POSITIVE_INFINITY;
     }
   }
 }
