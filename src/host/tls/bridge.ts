@@ -29,6 +29,8 @@ export class Bridge {
   /** The length of all plaintext so far, and of the part whose ciphertext the kernel has taken. */
   private writtenBytes = 0;
   private takenBytes = 0;
+  /** The writes to the TCP socket's stream that haven't called back. It is cheaper to read than its state. */
+  private unfinishedWrites = 0;
 
   /** @param tcp an open socket. The bytes that it has read already go to TLS first. */
   constructor(tcp: Socket, JsStream: JsStreamClass) {
@@ -55,20 +57,25 @@ export class Bridge {
 
   /** The length of the plaintext whose ciphertext the kernel hasn't taken completely. */
   get bufferedBytes(): number {
-    return this.tcp.writableLength === 0 ? 0 : this.writtenBytes - this.takenBytes;
+    return this.isEmpty ? 0 : this.writtenBytes - this.takenBytes;
+  }
+
+  private get isEmpty(): boolean {
+    return this.unfinishedWrites === 0 || this.tcp.writableLength === 0;
   }
 
   /** Calls `write`, which writes this much plaintext to TLS, and sends the ciphertext before
    *  returning. */
   carry(length: number, write: () => void): void {
     const { tcp } = this;
-    if (tcp.writableLength === 0) this.takenBytes = this.writtenBytes;
+    const isLong = length > SHORT_BYTES;
+    if (this.isEmpty) this.takenBytes = this.writtenBytes;
     this.writtenBytes += length;
     this.isWriting = true;
-    tcp.cork();
+    if (isLong) tcp.cork();
     write();
     this.complete();
-    tcp.uncork();
+    if (isLong) tcp.uncork();
     this.isWriting = false;
   }
 
@@ -108,13 +115,16 @@ export class Bridge {
   private send(ciphertext: readonly Uint8Array[]): void {
     const { tcp, writtenBytes } = this;
     const taken = () => {
+      this.unfinishedWrites--;
       this.takenBytes = Math.max(this.takenBytes, writtenBytes);
     };
     // Otherwise the connection has failed, or has ended and TLS only says goodbye.
     if (!tcp.writable) return;
     for (const bytes of ciphertext) {
-      const sentBytes = bytes.length <= SHORT_BYTES ? tryWrite(tcp, bytes) : 0;
-      if (sentBytes < bytes.length) tcp.write(bytes.subarray(sentBytes), taken);
+      const sentBytes = bytes.length <= SHORT_BYTES && this.isEmpty ? tryWrite(tcp, bytes) : 0;
+      if (sentBytes === bytes.length) continue;
+      this.unfinishedWrites++;
+      tcp.write(bytes.subarray(sentBytes), taken);
     }
   }
 
@@ -152,10 +162,10 @@ export class Bridge {
   }
 }
 
-/** Writes to the socket's descriptor, if no earlier bytes wait. @returns how many the kernel has taken */
+/** Writes to the socket's descriptor. @returns how many the kernel has taken */
 function tryWrite(tcp: Socket, bytes: Uint8Array): number {
   const { fd = -1 } = (tcp as { _handle?: { fd?: number } | null })._handle ?? {};
-  if (fd < 0 || tcp.writableLength > 0) return 0;
+  if (fd < 0) return 0;
   try {
     return writeSync(fd, bytes);
   } catch {
