@@ -20,7 +20,10 @@ export const IN_PRODUCTION: readonly string[] = [
   'real/replica/partition',
   'real/service/',
   // Memory.
-  'real/health/memory',
+  // `memory-reuse` stays plain: it is about the allocator, and the longest test of a release.
+  'real/health/memory.',
+  'real/health/memory-loads',
+  'real/health/memory-replay',
   'real/server/client-heap',
   // Gateways.
   'real/gateway/',
@@ -54,6 +57,9 @@ export const NEVER_IN_PRODUCTION: readonly string[] = [
   // They read the nodes' messages in the output of strace.
   'real/storage/disk',
   'real/strace/strace',
+  // With their frequent state checks, a new cluster of 0.15 or older creates no administrator.
+  'real/upgrades/last-release',
+  'real/upgrades/mixed-layouts',
   // The oldest releases lack the profile's flags.
   'real/upgrades/upgrade',
 ];

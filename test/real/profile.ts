@@ -83,7 +83,7 @@ export function productionFor(hosts: readonly string[]): Profile {
     cliEnvironment: {
       DKVS_TLS_CA: authority.cert,
       DKVS_USER: 'admin',
-      DKVS_PASSWORD_FILE: adminPassword,
+      DKVS_PASSWORD: LOGINS.admin.password,
     },
     authority: { file: authority.cert, pem: readFileSync(authority.cert, 'latin1') },
     identity: { cert: readFileSync(node.cert), key: readFileSync(node.key) },

@@ -3,6 +3,8 @@ import type { TestContext } from 'node:test';
 import { UnknownOutcomeError } from '../../../src/client/errors.ts';
 import { setting } from '../../amount.ts';
 import { Cluster } from '../cluster.ts';
+import { defaultProfile } from '../default-profile.ts';
+import type { Profile } from '../profile.ts';
 import { type Command, DKVS } from '../program.ts';
 import { peakBytesOf } from './peak-memory.ts';
 import { statusOf } from './reports.ts';
@@ -43,9 +45,11 @@ export class LimitedNode {
     t: TestContext,
     runtime: Runtime = RUNTIMES[0]!,
     limitBytes: number = LIMIT_BYTES,
+    profile: Profile = defaultProfile(),
   ): Promise<LimitedNode> {
     const flags = () => [`--memory-limit=${limitBytes}`, '--allow-flushall'];
-    const cluster = await Cluster.start({ size: 1, program: () => tracedDkvs(runtime), flags });
+    const program = () => tracedDkvs(runtime);
+    const cluster = await Cluster.start({ size: 1, program, flags, profile });
     t.after(() => cluster.close());
     return new LimitedNode(cluster, t, limitBytes);
   }

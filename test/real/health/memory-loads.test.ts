@@ -3,6 +3,8 @@ import { describe, it } from 'node:test';
 import { Prng } from '../../../src/base/prng.ts';
 import { pick } from '../../../src/sim/pick.ts';
 import { seeds } from '../../seeds.ts';
+import { defaultProfile } from '../default-profile.ts';
+import { PLAIN } from '../profile.ts';
 import { budgetOf, LIMIT_BYTES, LimitedNode, MIB, type Words } from './limited-node.ts';
 import { JEMALLOC, RUNTIMES, type Runtime } from './runtimes.ts';
 
@@ -32,9 +34,12 @@ describe('a node stays within its memory limit', { skip }, () => {
     node.report('at the end');
   });
 
-  for (const clients of [40, 200]) {
+  for (const { clients, profile } of [
+    { clients: 40, profile: defaultProfile() },
+    { clients: 200, profile: PLAIN },
+  ]) {
     it(`and takes new keys after ${clients} clients have overwritten a large value`, async (t) => {
-      const node = await LimitedNode.start(t);
+      const node = await LimitedNode.start(t, RUNTIMES[0], LIMIT_BYTES, profile);
       await node.sendAll(4, stepsFor(0.85), setString);
       await node.sendAll(clients, 3 * clients, () => SET_LARGE);
       await node.sendAll(1, stepsFor(0.05), (i) => setString(-1 - i));
