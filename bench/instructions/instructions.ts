@@ -42,7 +42,6 @@ async function run(context: BenchContext): Promise<Report> {
   const only = new RegExp(settings.has('only') ? settings.text('only') : '');
   if (!hasBullmq()) context.progress('without BullMQ: run `npm run packages -- --install`');
   const titles = casesWith(packages())
-    .filter(({ isOnDemand }) => !isOnDemand || settings.has('only'))
     .map(({ title }) => title)
     .filter((title) => only.test(title));
   if (titles.length === 0) throw usageError(`--only ${only.source} matches no case`);

@@ -62,6 +62,7 @@ export const PARTS = [
   row('replica/suspect', 40, 'repeated power loss'),
   row('service/forwarding/forwarding', 10, 'seed '),
   row('service/forwarding/forwarding-pressure', 4),
+  row('service/messages/recent-messages', 20),
   row('service/unserved/late-answers', 30, 'with seed'),
   row('service/waiting/waiting-faults', 24),
   row('sim/explore/search', 1, 'on random walks'),

@@ -20,6 +20,12 @@ export function loopStep(): void {
   if (--stepsLeft === 0) report();
 }
 
+/** For a step that takes as long as `count` usual ones. */
+export function loopSteps(count: number): void {
+  stepsLeft -= Math.ceil(count);
+  if (stepsLeft <= 0) report();
+}
+
 function report(): void {
   stepsLeft = STEPS_PER_REPORT;
   for (const observer of loopObservers) observer();

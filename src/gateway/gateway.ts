@@ -237,7 +237,7 @@ export class Gateway {
   }
 
   private tick(): void {
-    const { clock, cluster, counts } = this.context;
+    const { clock, cluster, counts, memory } = this.context;
     const nowMs = clock.now();
     // If the gateway itself was paused, that time says nothing about the others.
     const elapsedMs = Math.min(nowMs - this.tickedAtMs, 2 * TICK_MS);
@@ -252,6 +252,9 @@ export class Gateway {
     cluster.tick(elapsedMs);
     if (isHeldUp || isCheckDue) for (const node of cluster.nodes) node.probe();
     if (isCheckDue) this.check(nowMs);
+    // A socket reports no drain after a short write.
+    for (const { client, stream } of memory.messages.queues)
+      if (stream.bufferedBytes === 0) client.wake();
   }
 
   /** Unlike other idle clients, subscribers move immediately, because they are waiting for messages. */

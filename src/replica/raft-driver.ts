@@ -72,7 +72,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   private readonly clock: Clock;
   private readonly probe: Probe | null;
   private readonly peers: Peers;
-  private readonly service: Service;
+  readonly service: Service;
   private readonly applier: Applier;
   private readonly promises: PromisedMessages;
   readonly logTime: LogTime;
@@ -352,11 +352,12 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   work(nowMs: number): void {
     this.workingSinceMs = nowMs;
     this.snapshots.run(nowMs);
-    this.service.applying();
+    const pause = this.service.applying();
     const { commitIndex, stableIndex } = this.raft.status;
     const awaitsDisk = stableIndex < commitIndex && this.context.headroom.mayWaitForSnapshot;
     this.currentState.awaitsDisk = awaitsDisk;
-    this.applier.run(awaitsDisk ? stableIndex : commitIndex);
+    const last = awaitsDisk ? stableIndex : commitIndex;
+    this.applier.run(pause !== null && pause < last ? pause : last);
     this.service.work(nowMs);
     this.logTime.follow(nowMs);
     this.checks.limitMemory();

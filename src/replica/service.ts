@@ -47,6 +47,8 @@ export interface Service {
   readonly address: Address;
   /** The number of connected clients. */
   readonly clients: number;
+  /** Whether the log's first command must come from this service, because it creates the first user. */
+  readonly awaitsFirstUser: boolean;
   /** What the node still holds for clients that have left. */
   leftovers(): readonly string[];
   /** Why this node can't take writes, or stand in for another voter; null if it can. */
@@ -90,8 +92,9 @@ export interface Service {
   sending(effects: Effects): void;
   /** Called when more of the log has become durable on this node. */
   stored(nowMs: number): void;
-  /** Called before the state machine applies the entries of this turn. */
-  applying(): void;
+  /** Called before the state machine applies the entries of this turn.
+   *  @returns the last entry that this turn may apply; null for no limit */
+  applying(): Index | null;
   /** Whether a client of this node may be waiting for the entry's reply. A read that no client waits for
    *  is skipped (kv/skipped-reads.ts). */
   awaits(entry: Entry): boolean;

@@ -26,6 +26,7 @@ import { type Duty, whyCantServe } from './unserved/causes.ts';
 
 /** A turn that takes longer than this has run a slow script or command. */
 const LONG_TURN_MS = 200;
+const RECENT_MESSAGES_SHARE = 1 / 16;
 
 /**
  * Serves the clients of one node. The replica calls it in each turn and for each event of the log
@@ -70,10 +71,16 @@ export class ClientService implements Service {
     return this.node.connections.size;
   }
 
-  /** Recent messages use the clients' memory, but at most half of what the clients leave free. */
+  get awaitsFirstUser(): boolean {
+    return this.context.firstAdministrator.isAwaited;
+  }
+
+  /** Recent messages use the clients' memory, but at most half of what the clients leave free. A small
+   *  share always stays, because subscribers need the messages most when links are dropped for memory. */
   private get recentMessagesBytesMax(): number {
     const { bytesMax, usedBytes } = this.node.clients.limits;
-    return Math.min(this.node.limits.recentMessagesBytesMax, (bytesMax - usedBytes) / 2);
+    const shareBytes = Math.max(RECENT_MESSAGES_SHARE * bytesMax, (bytesMax - usedBytes) / 2);
+    return Math.min(this.node.limits.recentMessagesBytesMax, shareBytes);
   }
 
   leftovers(): readonly string[] {
@@ -132,7 +139,7 @@ export class ClientService implements Service {
     const { isTurn, nowMs } = pass;
     const { proposals, router } = this;
     const { reads } = router;
-    const { backups, changeReaders, subscriptions, turns, waiting } = this.node;
+    const { backups, changeReaders, clients, subscriptions, turns, waiting } = this.node;
     const { cursors, recent } = subscriptions;
     if (isTurn && recent.bytes > 0) recent.shrinkTo(this.recentMessagesBytesMax);
     if (pass.isDue(cursors.nextDeadlineMs)) cursors.run(nowMs);
@@ -140,7 +147,7 @@ export class ClientService implements Service {
     if (pass.isDue(reads.nextDeadlineMs)) reads.expire(nowMs);
     if (isTurn || pass.isDue(proposals.nextDeadlineMs)) proposals.expire(nowMs);
     if (pass.isDue(router.nextDeadlineMs)) router.expire(nowMs);
-    if (!isTurn) pass.wakeAt(this.node.clients.replyRoom.wakeAtMs);
+    if (!isTurn) pass.wakeAt(Math.min(clients.replyRoom.wakeAtMs, clients.limits.fanout.wakeAtMs));
     // These end with the replies, because an entry of this turn may still serve them.
     if (!isTurn)
       pass.wakeAt(Math.min(waiting.nextDeadlineMs, turns.wakeAtMs, changeReaders.wakeAtMs));
@@ -169,7 +176,8 @@ export class ClientService implements Service {
   }
 
   endTurn(): void {
-    const { traces, view } = this.context;
+    const { subscriptions, traces, turns, view } = this.context;
+    if (subscriptions.hasPaused) turns.soon();
     if (traces.isActive) traces.endTurn();
     view.latencies.endTurn();
     this.node.clients.largeRequests.run();
@@ -184,7 +192,10 @@ export class ClientService implements Service {
     turns.continueDeferred();
     if (changeReaders.proceed(turns.now())) this.context.turns.soon();
     waiting.answer(turns.now());
-    turns.flush();
+    const { fanout } = this.node.clients.limits;
+    do turns.flush();
+    while (fanout.run(turns.now()));
+    fanout.endTurn();
   }
 
   get wantsTurn(): boolean {
@@ -239,10 +250,11 @@ export class ClientService implements Service {
     traces.stored(nowMs, stableIndex, storage.lastSyncMs, commitIndex);
   }
 
-  applying(): void {
-    const { slowLog, traces, view } = this.context;
+  applying(): Index | null {
+    const { slowLog, subscriptions, traces, view } = this.context;
     slowLog.begin(view.isLoading);
     if (traces.isActive) traces.applying();
+    return subscriptions.nextPause();
   }
 
   /** Called once for each entry, just before it is applied. */

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { defaultLimits } from '../../src/base/limits.ts';
 import { slow } from '../amount.ts';
 import type { Node } from '../replica/world.ts';
 import { FATES, GatewayWorld, type Program, type Setup } from './gateway-world.ts';
@@ -124,6 +125,53 @@ describe('a subscriber gets each message once and in order', { skip: slow }, () 
       world.kill(world.leader!);
     });
     assert.equal(heard(subscriber), 'a (waiting)');
+  });
+
+  for (const count of [1, 1500]) {
+    test(`if other channels have just had more than the nodes keep, with ${count} quiet`, () => {
+      const world = new GatewayWorld({
+        limits: { recentMessagesBytesMax: 128 * KIB, clientsMax: 2000 },
+      });
+      const subscribers = Array.from({ length: count }, () => world.program());
+      for (const subscriber of subscribers) subscriber.pipeline('SUBSCRIBE news');
+      for (const subscriber of subscribers) subscriber.take();
+      const publisher = world.client(world.leader!);
+      for (let i = 0; i < 40; i++) publisher.ask('PUBLISH', 'other', '.'.repeat(8 * KIB));
+      world.run(5);
+      world.kill(world.leader!);
+      world.direct('PUBLISH news a');
+      world.run(3000);
+      for (const subscriber of subscribers) assert.equal(heard(subscriber, 0), 'a (waiting)');
+    });
+  }
+
+  test('if it has missed almost as much as the nodes keep, in long and short messages by turns', () => {
+    const { world, subscriber } = subscribed({
+      limits: { ...defaultLimits, recentMessagesBytesMax: 1024 * KIB },
+    });
+    whileAway(world, () => {
+      for (let i = 0; i < 30; i++) world.direct(`PUBLISH news a${'.'.repeat(i % 2 ? 9 : 66_000)}`);
+      world.kill(world.leader!);
+    });
+    assert.equal(heard(subscriber).replaceAll('.', ''), `${'a '.repeat(30)}(waiting)`);
+  });
+
+  test('at a follower, if the leader has forgotten its messages since its last report', () => {
+    const { world, subscriber } = subscribed();
+    const leader = world.leader!;
+    const publisher = world.client(leader);
+    world.network.cutOneWay(leader.place.host, 'gateway');
+    publisher.ask('PUBLISH', 'news', 'a');
+    Reflect.get(leader.replica!.service, 'context').subscriptions.restartFromState();
+    let asked = 0;
+    world.tap = (text, to) => {
+      if (to === leader && text.includes('REPLAY')) asked++;
+      return text;
+    };
+    world.resetLinks(leader);
+    assert.equal(heard(subscriber), 'a (waiting)');
+    assert.equal(world.direct('PUBLISH news b'), ':1', 'the subscriber is back at the leader');
+    assert.equal(asked, 2, 'the leader has refused once');
   });
 
   test('if all nodes have restarted', () => {
@@ -288,6 +336,35 @@ describe('a subscription begins and ends at a definite log position', { skip: sl
     assert.equal(heard(subscriber), '[$subscribe $news :1] late (waiting)');
   });
 
+  for (const isBusy of [false, true]) {
+    const what = isBusy ? 'a leader that applies slowly' : 'an idle leader';
+    test(`a PUBLISH just after an unconfirmed SUBSCRIBE arrives, at ${what}`, () => {
+      const world = new GatewayWorld({ limits: isBusy ? { applyBytesPerTurnMax: 400 } : {} });
+      const [subscriber, publisher] = [world.program('PING'), world.program('PUBLISH news warm')];
+      const writer = world.client(world.leader!);
+      for (let i = 0; i < 100; i++) {
+        for (let j = 0; isBusy && j < 100; j++) writer.send('INCR', 'n');
+        world.run(i / 20);
+        subscriber.pipeline(`SUBSCRIBE c${i}`);
+        world.untilSent('SUBSCRIBE');
+        assert.equal(publisher.call(`PUBLISH c${i} a`), ':1');
+        assert.equal(subscriber.take(2), `[$subscribe $c${i} :${i + 1}] [$message $c${i} $a]`);
+      }
+    });
+  }
+
+  test('a leader without a majority confirms no subscription, even if it stays the leader for long', () => {
+    const world = new GatewayWorld();
+    const subscriber = world.program('PING');
+    world.cutFromPeers(world.leader!);
+    for (const node of world.followers) world.cutFromGateway(node);
+    subscriber.pipeline('SUBSCRIBE news');
+    assert.equal(heard(subscriber, 3000), '(waiting)');
+    world.direct('PUBLISH news early');
+    world.repair();
+    assert.equal(heard(subscriber), '[$subscribe $news :1] (waiting)');
+  });
+
   test('a new subscription gets none of the messages that are replayed for an older one', () => {
     const { world, subscriber } = subscribed();
     whileAway(world, () => {
@@ -311,10 +388,21 @@ describe('a subscriber is closed', { skip: slow }, () => {
     const { world, subscriber } = subscribed({ limits: { recentMessagesBytesMax: 128 * KIB } });
     whileAway(world, () => {
       world.direct('PUBLISH news a');
-      for (let i = 0; i < 20; i++) world.direct(`PUBLISH other ${'.'.repeat(8 * KIB)}`);
+      for (let i = 0; i < 40; i++) world.direct(`PUBLISH other ${'.'.repeat(8 * KIB)}`);
     });
     assert.equal(heard(subscriber), '(closed)');
     assert.deepEqual(lost(world), { count: 1, why: 'no node has the messages that it has missed' });
+  });
+
+  test('if only a node that is cut off claims to have its messages', () => {
+    const { world, subscriber } = subscribed({ limits: { recentMessagesBytesMax: 128 * KIB } });
+    world.cutFromPeers(world.followers[0]!);
+    world.run(3000);
+    world.gatewayProcess.pause();
+    for (const node of world.nodes) world.resetLinks(node);
+    for (let i = 0; i < 40; i++) world.direct(`PUBLISH other ${'.'.repeat(8 * KIB)}`);
+    world.gatewayProcess.resume();
+    assert.equal(heard(subscriber), '(closed)');
   });
 
   test('for missed messages only after it has received the result of its write in flight', () => {
@@ -337,6 +425,22 @@ describe('a subscriber is closed', { skip: slow }, () => {
       if (isAway) whileAway(world, revoke);
       else revoke();
       assert.equal(heard(subscriber), '(closed)');
+    });
+  }
+
+  for (const command of ['SUBSCRIBE', 'PSUBSCRIBE', 'SSUBSCRIBE']) {
+    test(`as soon as its user loses ${command}, but not for other commands`, () => {
+      const world = new GatewayWorld();
+      world.direct('ACL SETUSER u on nopass +@all &*');
+      const subscribers = [
+        world.program('AUTH u any'),
+        world.programAt(world.leader!.place, 'AUTH u any'),
+      ];
+      for (const subscriber of subscribers) subscriber.call(`${command} news`);
+      world.direct(`ACL SETUSER u -@pubsub +${command}`);
+      for (const subscriber of subscribers) assert.equal(heard(subscriber, 500), '(waiting)');
+      world.direct(`ACL SETUSER u -${command}`);
+      for (const subscriber of subscribers) assert.equal(heard(subscriber, 500), '(closed)');
     });
   }
 

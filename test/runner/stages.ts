@@ -48,6 +48,7 @@ export const STAGES: Readonly<Record<string, TestStage>> = {
       'real/client/held-keys',
       'real/gateway/neighbours',
       'real/gateway/slow-commands',
+      'real/gateway/subscribers/burst',
       'real/gateway/subscribers/crowd',
       'real/gateway/trunks/busy-leader',
       'real/health/memory-collections',

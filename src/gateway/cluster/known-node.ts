@@ -63,6 +63,8 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
   /** Whether a probe was answered on the current probe link; and whether any was since the last `age`. */
   private hasProbeAnswered = false;
   private hasJustAnswered = false;
+  /** Whether a subscriber has got a long write since the last `age`. */
+  isDelivering = false;
   private isProbeInTrunk = false;
   /** Whether its present silence has been logged. */
   private hasHung = false;
@@ -166,9 +168,12 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
 
   /** Closes the links that are stuck. A node that only sends signs of life is busy with a command. */
   age(elapsedMs: number): void {
-    const { hasJustAnswered, probeLink } = this;
+    const { hasJustAnswered, isDelivering, probeLink } = this;
     this.hasJustAnswered = false;
-    if (hasJustAnswered) for (const link of this.links) if (link !== probeLink) link.age(elapsedMs);
+    this.isDelivering = false;
+    // A subscriber's reply follows its messages, which wait while other subscribers get theirs.
+    const mayWait = (link: Link) => link === probeLink || (isDelivering && link.listener !== null);
+    if (hasJustAnswered) for (const link of this.links) if (!mayWait(link)) link.age(elapsedMs);
     // The connector replaces an open trunk as a whole.
     if (!this.connector.hasOpenTrunk) probeLink?.age(elapsedMs);
   }

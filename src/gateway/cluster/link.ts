@@ -22,6 +22,7 @@ export interface LinkedNode {
   readonly name: string | null;
   readonly report: NodeReport | null;
   readonly answers: boolean;
+  isDelivering: boolean;
   connect(link: Link): Stream;
   heard(): void;
   /** Called when the link has closed. */
@@ -29,6 +30,9 @@ export interface LinkedNode {
 }
 
 type Receiver = (bytes: Uint8Array) => void;
+
+/** A position or a reply to PING is shorter. */
+const LONG_CHUNK_BYTES = 1024;
 
 const ignore: Receiver = () => {};
 
@@ -158,8 +162,10 @@ export class Link implements StreamHandlers {
     this.silentMs = 0;
     // Messages and the replies to blocking commands don't prove that the node still hears the gateway.
     if (this.listener === null && this.patienceMs < Number.POSITIVE_INFINITY) this.node.heard();
-    const bytes = this.owner.isBackedUp ? chunk.slice() : shortLivedCopy(chunk, 0, chunk.length);
-    this.split(bytes);
+    if (this.listener !== null && chunk.length >= LONG_CHUNK_BYTES) this.node.isDelivering = true;
+    // The splitter itself copies a chunk that continues a reply.
+    if (this.splitter.input.unread > 0) this.split(chunk);
+    else this.split(this.owner.isBackedUp ? chunk.slice() : shortLivedCopy(chunk, 0, chunk.length));
     this.owner.wake();
   }
 

@@ -1,5 +1,5 @@
 import { present } from '../../base/assert.ts';
-import { SUBSCRIBING } from '../../protocol/deliveries.ts';
+import { EARLY, SUBSCRIBING } from '../../protocol/deliveries.ts';
 import { encodeRequests } from '../../protocol/resp/request-writer.ts';
 import { ask } from '../batches/batch.ts';
 import { refusalFor } from '../batches/refusals.ts';
@@ -15,6 +15,8 @@ import { answer } from './replying.ts';
 const STATE = ownCommand('local', ['GATEWAY', 'STATE']);
 /** Waits until the link has got the messages of all committed entries. */
 export const AWAIT_MESSAGES: Command = ownCommand('local', ['GATEWAY', 'STATE', SUBSCRIBING]);
+/** The same, but a leader asks its majority while the subscriptions already count. */
+const BEGIN_CHANGE = ownCommand('local', ['GATEWAY', 'STATE', SUBSCRIBING, EARLY]);
 
 /**
  * Runs commands that change subscriptions, or any commands of a subscriber with RESP2. These have any
@@ -35,7 +37,7 @@ export function* subscribe(connection: Connection, commands: readonly Command[])
   let refusal: RawReply | null;
   do {
     while (cluster.isRefusing && mustWait()) yield* nap(connection);
-    refusal = yield* enclosed(connection, isChange ? AWAIT_MESSAGES : STATE, commands);
+    refusal = yield* enclosed(connection, isChange ? BEGIN_CHANGE : STATE, commands);
   } while (refusal !== null && mustWait());
   if (refusal === null) counts.commands += commands.length;
   else for (const command of commands) answer(connection, command, refusalFor(command, refusal));
@@ -60,9 +62,9 @@ function* enclosed(
 }
 
 export function subscriptionsOf(connection: Connection): Subscriptions {
-  const { context, link, send, setup } = connection;
+  const { context, deliver, link, setup } = connection;
   if (connection.subscriptions !== null) return connection.subscriptions;
-  connection.subscriptions = new Subscriptions(setup, context.pinned, send);
+  connection.subscriptions = new Subscriptions(setup, context.pinned, deliver);
   if (link !== null) connection.subscriptions.listenTo(link);
   return connection.subscriptions;
 }

@@ -78,7 +78,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
   ) {
     this.context = context;
     this.stream = stream;
-    this.output = new Output(stream);
+    this.output = new Output(this, stream, context.memory);
     this.remote = remote;
     this.id = id;
     this.onGone = onGone;
@@ -151,9 +151,8 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
    *  input would reset the connection, and cost the client its last replies. */
   finish(): void {
     if (!this.takesReplies) return;
-    this.output.flush();
     this.enter('ending');
-    this.stream.end();
+    this.output.end();
     this.wake();
   }
 
@@ -229,6 +228,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
       this.destroy();
       onBug(error as Error);
     }
+    this.output.proceed();
     const isLinkPaused = this.limitBuffers();
     // Other clients must not have to wait for this client to read its replies.
     if (this.state !== 'open' || departures.size > 0)
@@ -301,6 +301,14 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
     else this.output.write(bytes);
   };
 
+  readonly deliver = (messages: Uint8Array): void => {
+    if (this.hasInputEnded || !this.takesReplies || messages.length === 0) this.send(messages);
+    else {
+      this.trafficBytes += messages.length;
+      this.output.deliver(messages);
+    }
+  };
+
   private mayWithhold({ length }: Uint8Array): boolean {
     const bytes = length + this.output.withheldBytes + this.input.backlogBytes;
     const mayWrite = this.activity === 'writing' || this.input.mayWrite;
@@ -308,11 +316,11 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
   }
 
   get isBackedUp(): boolean {
-    return this.stream.bufferedBytes > 0;
+    return this.output.bufferedBytes > 0;
   }
 
   get isOutputFull(): boolean {
-    return this.stream.bufferedBytes > this.context.cluster.limits.clientPauseOutputBytes;
+    return this.output.bufferedBytes > this.context.cluster.limits.clientPauseOutputBytes;
   }
 
   get stuckMs(): number {
@@ -344,7 +352,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
   private limitBuffers(): boolean {
     const { context, input, link, subscriptions, takesReplies } = this;
     const { limits } = context.cluster;
-    const unsentBytes = this.state === 'closed' ? 0 : this.stream.bufferedBytes;
+    const unsentBytes = this.state === 'closed' ? 0 : this.output.bufferedBytes;
     const inBytes = input.heldBytes + this.setup.heldBytes + (link?.unsentBytes ?? 0);
     const outBytes = unsentBytes + this.heldReplyBytes + (link?.receivedBytes ?? 0);
     const heldBytes = inBytes + outBytes + (subscriptions?.heldBytes ?? 0);
@@ -352,7 +360,8 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
     const onlyListens = subscriptions !== null && !this.isInBatch && this.activity !== 'relayed';
     const isFull = this.isOutputFull && !onlyListens;
     const mustRead = isFull && inBytes <= SMALL_BYTES;
-    const mayGrow = context.memory.charge(this, takesReplies ? heldBytes : unsentBytes, mustRead);
+    const bytes = takesReplies ? heldBytes : unsentBytes;
+    const mayGrow = context.memory.charge(this, bytes, mustRead, this.output.sharedBytes);
     const pausesLink = takesReplies && (isFull || (!mayGrow && outBytes > SMALL_BYTES));
     link?.setPaused(pausesLink);
     link?.setStalled(takesReplies && isFull);
@@ -443,6 +452,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
 
   onClose(): void {
     if (this.state !== 'closed') this.enter('closed');
+    this.output.discard();
     this.wake();
   }
 }

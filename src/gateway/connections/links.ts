@@ -70,7 +70,8 @@ function* setUp(
   // The error of a queued command only aborts the transaction.
   const isRejected = !hasFailed && replies.slice(0, commands.length).some(isError);
   const refusal = hasFailed ? undefined : replies.slice(commands.length, required).find(isError);
-  if (refusal !== undefined && !isRejected) subscriptions?.refusedWith(refusal);
+  if (refusal !== undefined && !isRejected)
+    subscriptions?.refusedWith(refusal, link.node, connection.context.cluster);
   if (hasFailed || isRejected || refusal !== undefined) link.close();
   else if (state.isLoggedIn || setup.login.length > 0) admit(connection);
   if (isRejected) throw new Rejected('its password or its permission for its database has changed');

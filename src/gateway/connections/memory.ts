@@ -1,6 +1,7 @@
 import { present } from '../../base/assert.ts';
 import type { Limits } from '../../base/limits.ts';
 import { MemoryAccount } from '../../base/memory-account.ts';
+import { SharedMessages } from '../../protocol/fanout/shared-messages.ts';
 import { SMALL_BYTES } from '../constants.ts';
 import type { Waiter } from '../tasks.ts';
 
@@ -36,7 +37,9 @@ const READING_CHECKS_MAX = 3;
  * most. Turns are slow near the limit, so that a client which only pauses for some seconds is spared.
  */
 export class Memory {
-  private readonly limits: Limits;
+  /** They count once, and toward no single client. */
+  readonly messages: SharedMessages<MemoryUser> = new SharedMessages();
+  readonly limits: Limits;
   private readonly account = new MemoryAccount<MemoryUser>(Number.POSITIVE_INFINITY);
   /** The part of `account` whose clients have to read before their buffers can grow. */
   private readonly unread = new MemoryAccount<MemoryUser>(Number.POSITIVE_INFINITY);
@@ -50,7 +53,7 @@ export class Memory {
   }
 
   get usedBytes(): number {
-    return this.account.usedBytes;
+    return this.account.usedBytes + this.messages.bytes;
   }
 
   private get isScarce(): boolean {
@@ -68,12 +71,14 @@ export class Memory {
   /**
    * Records what a client holds. May disconnect any client.
    * @param mustRead whether the client has to read before its buffers can grow
+   * @param sharedBytes the part of `bytes` that is in `messages`
    * @returns whether its buffers may grow. If not, it is woken when they may.
    */
-  charge(user: MemoryUser, bytes: number, mustRead: boolean): boolean {
+  charge(user: MemoryUser, bytes: number, mustRead: boolean, sharedBytes = 0): boolean {
     const { paused } = this;
-    if (bytes >= CHARGED_BYTES_MIN || this.usedBytes > 0)
-      this.record(user, bytes < CHARGED_BYTES_MIN ? 0 : bytes, mustRead);
+    const ownBytes = bytes - sharedBytes;
+    if (ownBytes >= CHARGED_BYTES_MIN || this.usedBytes > 0)
+      this.record(user, ownBytes < CHARGED_BYTES_MIN ? 0 : ownBytes, mustRead);
     while (this.usedBytes > this.limits.clientsBytesMax) this.shedOne();
     const needsFavour = bytes > SMALL_BYTES && this.isScarce;
     if (this.favoured?.user === user) {
@@ -92,7 +97,9 @@ export class Memory {
   }
 
   private shedOne(): void {
-    const first = this.account.firstToClose(({ stuckMs }) => stuckMs);
+    const { account, messages } = this;
+    const subscriber = messages.firstToClose(this.usedBytes, (one) => account.usedBy(one));
+    const first = subscriber ?? account.firstToClose(({ stuckMs }) => stuckMs);
     const user = present(first, 'a client with buffers');
     if (user.stuckMs >= EXPENDABLE_MS) this.expendableBytes -= this.unread.usedBy(user);
     this.record(user, 0, false);

@@ -1,6 +1,9 @@
 import { ByteWriter } from '../../base/bytes.ts';
 import type { Stream } from '../../platform/network.ts';
+import { MessageQueue, sliceBytesFor, writeSlices } from '../../protocol/fanout/message-queue.ts';
+import { sharedBytesMinOf } from '../../protocol/fanout/shared-messages.ts';
 import { WITHHOLD_MS } from '../constants.ts';
+import type { Memory, MemoryUser } from './memory.ts';
 
 /**
  * The replies on their way to one client.
@@ -19,9 +22,26 @@ export class Output {
   private quietMs = 0;
   private lastUnsentBytes = 0;
   private agedUnsentBytes = 0;
+  private readonly client: MemoryUser;
+  private readonly memory: Memory;
+  /** The output after the stream's, from the first long message that didn't fit there; else null. */
+  private queue: MessageQueue<MemoryUser> | null = null;
+  private isEnding = false;
 
-  constructor(stream: Stream) {
+  constructor(client: MemoryUser, stream: Stream, memory: Memory) {
+    this.client = client;
     this.stream = stream;
+    this.memory = memory;
+  }
+
+  /** The length of the output that waits for the client. */
+  get bufferedBytes(): number {
+    return this.stream.bufferedBytes + (this.queue?.bytes ?? 0);
+  }
+
+  /** The part of that whose memory counts among the shared messages. */
+  get sharedBytes(): number {
+    return this.queue === null ? 0 : this.queue.bytes - this.queue.ownBytes;
   }
 
   get withheldBytes(): number {
@@ -30,7 +50,7 @@ export class Output {
 
   /** The bytes that the operating system hasn't taken yet. */
   get unsentBytes(): number {
-    return this.stream.bufferedBytes + (this.stream.writingBytes ?? 0);
+    return this.bufferedBytes + (this.stream.writingBytes ?? 0);
   }
 
   withhold(bytes: Uint8Array): void {
@@ -41,12 +61,63 @@ export class Output {
     // Equal replies leave the same number of bytes unsent, though the client has read.
     this.agedUnsentBytes = 0;
     this.flush();
-    this.stream.write(bytes);
+    this.append(bytes);
+  }
+
+  private append(bytes: Uint8Array): void {
+    if (this.queue === null) this.stream.write(bytes);
+    else this.queue.add(bytes);
+  }
+
+  /** Writes pub/sub messages. If long ones have to wait, all their subscribers share one copy. */
+  deliver(messages: Uint8Array): void {
+    const { memory, queue, sliceBytes, stream } = this;
+    const { length } = messages;
+    if (
+      length < sharedBytesMinOf(memory.limits) ||
+      (queue === null && stream.bufferedBytes + length <= sliceBytes)
+    ) {
+      this.write(messages);
+      return;
+    }
+    this.agedUnsentBytes = 0;
+    const sentBytes = queue === null ? writeSlices(stream, messages, sliceBytes) : 0;
+    if (sentBytes === length) return;
+    this.queue ??= new MessageQueue(this.client, stream, memory.messages);
+    this.queue.share(memory.messages.find(messages), sentBytes);
+  }
+
+  private get sliceBytes(): number {
+    const { limits, messages } = this.memory;
+    return sliceBytesFor(messages.queues.size, limits.clientsBytesMax);
+  }
+
+  /** Passes queued output to the stream, as far as that takes it. */
+  proceed(): void {
+    const { queue } = this;
+    if (queue === null) return;
+    queue.sendSlices(this.sliceBytes);
+    if (queue.bytes > 0) return;
+    this.queue = null;
+    if (this.isEnding) this.stream.end();
+  }
+
+  /** Ends the stream after all output. */
+  end(): void {
+    this.flush();
+    this.isEnding = true;
+    if (this.queue === null) this.stream.end();
+  }
+
+  /** Called when the stream has closed. */
+  discard(): void {
+    this.queue?.clear();
+    this.queue = null;
   }
 
   /** Sends the withheld replies. */
   flush(): void {
-    if (this.withheld !== null) this.stream.write(this.withheld.view());
+    if (this.withheld !== null) this.append(this.withheld.view());
     this.withheld = null;
     this.withheldMs = 0;
   }

@@ -55,6 +55,8 @@ export class Subscriptions {
   private link: Link | null = null;
   /** Why the client can't continue; null if it may. */
   private refusal: string | null = null;
+  /** The nodes that have said that they lack the messages after `position`. */
+  private forgetful: readonly LinkedNode[] = [];
   /** For how long new links have failed, or ended without progress. */
   private failingMs = 0;
   /** Whether commands are in flight that two GATEWAY STATE commands enclose (commands/subscribing.ts). */
@@ -95,13 +97,25 @@ export class Subscriptions {
     const remembers = ({ report }: LinkedNode) =>
       position !== null &&
       (report?.messagesSinceMs ?? Number.POSITIVE_INFINITY) <= position.clockMs;
-    const suits = (node: LinkedNode) => remembers(node) && !node.report?.isFull;
+    const suits = (node: LinkedNode) =>
+      remembers(node) && !node.report?.isFull && !this.forgetful.includes(node);
     if (suits(destination)) return destination;
     if (link?.takesRequests && cluster.isCurrent(link.node)) return link.node;
     const others = cluster.nodes.filter((node) => node.answers && suits(node));
     // The gateway may hear of a new leader before its followers have reported the new term.
     const mayFollow = ({ report }: LinkedNode) => !report?.lacksMajority;
-    return others.find((node) => cluster.isCurrent(node)) ?? others.find(mayFollow) ?? destination;
+    const best = others.find((node) => cluster.isCurrent(node)) ?? others.find(mayFollow);
+    return (
+      best ?? (this.forgetful.includes(destination) ? this.unasked(cluster) : null) ?? destination
+    );
+  }
+
+  /** A node that may still have the missed messages, whatever it last reported. */
+  private unasked({ nodes }: Cluster): LinkedNode | undefined {
+    // A node that is cut off accepts any position, and then sends nothing.
+    const mayHave = ({ answers, report }: LinkedNode) =>
+      answers && report?.messagesSinceMs !== undefined && !report.lacksMajority;
+    return nodes.find((node) => mayHave(node) && !this.forgetful.includes(node));
   }
 
   /** The commands that restore the subscriptions on a new link and replay missed messages. Each has one
@@ -116,9 +130,12 @@ export class Subscriptions {
   }
 
   /** Records the first error among the replies to `commands`. */
-  refusedWith(reply: RawReply): void {
-    if (textOf(reply) === FORGOTTEN) this.refusal = 'no node has the messages that it has missed';
-    else if (codeOf(reply) === 'ERR') this.refusal = 'its next node is older than DKVS 0.15';
+  refusedWith(reply: RawReply, node: LinkedNode, cluster: Cluster): void {
+    if (textOf(reply) === FORGOTTEN) {
+      this.forgetful = [...this.forgetful, node];
+      if (this.unasked(cluster) === undefined)
+        this.refusal = 'no node has the messages that it has missed';
+    } else if (codeOf(reply) === 'ERR') this.refusal = 'its next node is older than DKVS 0.15';
     else this.refusal = 'it may no longer subscribe to one of its channels';
   }
 
@@ -204,6 +221,7 @@ export class Subscriptions {
       return;
     }
     if (delivery.clockMs > 0 || delivery.index !== this.position?.index) this.failingMs = 0;
+    if (this.forgetful.length > 0 && delivery.index !== this.position?.index) this.forgetful = [];
     const clockMs = Math.max(delivery.clockMs, this.position?.clockMs ?? 0);
     this.position = { index: delivery.index, clockMs };
     this.send(delivery.messages);

@@ -59,10 +59,11 @@ export class StateChecks implements CheckStats {
   }
 
   private get appendsAtMs(): number {
-    const { raft } = this.driver;
+    const { raft, service } = this.driver;
     const appends =
       raft.status.role === 'leader' && raft.status.log.clusterLevel >= LEVEL_WITH.stateChecks;
-    return appends ? this.dueMs : Number.POSITIVE_INFINITY;
+    // After any command, the cluster wouldn't be new, and would never get its administrator.
+    return appends && !service.awaitsFirstUser ? this.dueMs : Number.POSITIVE_INFINITY;
   }
 
   /** Does this turn's share of the memory check, and appends a state check if one is due. */

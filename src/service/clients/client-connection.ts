@@ -65,7 +65,7 @@ export class ClientConnection implements ListedClient, RequestingClient, Occupan
     this.portMode = mode;
     this.node = node;
     this.identity = new Identity(node.machine, node.firstAdministrator);
-    this.output = new ClientOutput(stream, node.stats);
+    this.output = new ClientOutput(this, stream, node.stats, node.clients.limits.fanout);
     this.requester = new ClientRequester(this, node);
     this.dispatcher = new Dispatcher(this, node);
     this.socket = new ClientSocket(this, node, stream);

@@ -3,6 +3,7 @@ import { MemoryAccount } from '../../base/memory-account.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { Log } from '../../platform/log.ts';
 import type { MemoryBudget } from '../../replica/space/memory-budget.ts';
+import { Fanout, type Receiver } from '../messages/fanout.ts';
 import type { NodeOptions } from '../options.ts';
 import type { ClientConnection } from './client-connection.ts';
 import { CLIENTS_HEAP_SHARE } from './heap-use.ts';
@@ -42,6 +43,8 @@ interface Ending {
  * a login is required.
  */
 export class ClientLimits {
+  /** The messages that subscribers share count once, and toward no single connection. */
+  readonly fanout: Fanout;
   private readonly limits: Limits;
   private readonly clock: Clock;
   private readonly log: Log;
@@ -59,6 +62,7 @@ export class ClientLimits {
   constructor({ clock, host, limits, log }: NodeOptions, memory: MemoryBudget) {
     this.memory = memory;
     this.limits = limits;
+    this.fanout = new Fanout(limits, this);
     this.clock = clock;
     this.log = log;
     this.ofAll = new MemoryAccount(limits.clientsBytesMax);
@@ -81,7 +85,7 @@ export class ClientLimits {
 
   /** How much of `bytesMax` is in use. */
   get usedBytes(): number {
-    return this.ofAll.usedBytes;
+    return this.ofAll.usedBytes + this.fanout.store.bytes;
   }
 
   get usedHeapBytes(): number {
@@ -118,23 +122,36 @@ export class ClientLimits {
    * @param heapBytes the objects that it keeps on the JavaScript heap (heap-use.ts)
    */
   charge(connection: ClientConnection, bytes: number, heapBytes: number): void {
-    const { heap, ofAll, ofUnauthenticated } = this;
+    const { heap, ofUnauthenticated } = this;
     this.record(connection, bytes, heapBytes);
     while (ofUnauthenticated.isExceeded) ofUnauthenticated.greediest!.shed();
-    while (this.isExceeded)
-      this.shed(ofUnauthenticated.greediest ?? ofAll.firstToClose(this.stuckMsOf)!, 'buffers');
-    while (heap.isExceeded) this.shed(heap.greediest!, 'heap');
+    while (this.isExceeded) this.freeBuffers();
+    while (heap.isExceeded) this.shed(heap.greediest!, 'heap', 'used the most memory');
+  }
+
+  private freeBuffers(): void {
+    const { fanout, ofAll, ofUnauthenticated } = this;
+    const usedBy = (client: Receiver) => ofAll.usedBy(client as ClientConnection);
+    const stranger = ofUnauthenticated.greediest;
+    const subscriber = fanout.store.firstToClose(this.usedBytes, usedBy);
+    if (stranger === null && subscriber !== null) {
+      this.shed(subscriber, 'buffers', 'had the most unread messages');
+      return;
+    }
+    const first = stranger ?? ofAll.firstToClose(this.stuckMsOf)!;
+    const why = this.stuckMsOf(first) > 0 ? "wasn't reading its replies" : 'used the most memory';
+    this.shed(first, 'buffers', why);
   }
 
   /** One request or reply of the largest size is served however little memory the node has. */
   private get isExceeded(): boolean {
-    const { limits, ofAll } = this;
-    const excessBytes = ofAll.usedBytes - this.bytesMax;
+    const { fanout, limits, ofAll, usedBytes } = this;
+    const excessBytes = usedBytes - this.bytesMax;
     if (excessBytes <= 0) return false;
     const singleBytesMax = Math.max(limits.clientOutputBytesMax, limits.clientStrangersBytesMax);
-    return (
-      ofAll.isExceeded || excessBytes > Math.min(singleBytesMax, ofAll.usedBy(ofAll.greediest!))
-    );
+    const messageBytes = Math.min(fanout.store.bytes, limits.entryBytesMax);
+    const mostBytes = Math.max(ofAll.usedBy(ofAll.greediest!), messageBytes);
+    return usedBytes > limits.clientsBytesMax || excessBytes > Math.min(singleBytesMax, mostBytes);
   }
 
   private record(connection: ClientConnection, bytes: number, heapBytes: number): void {
@@ -153,10 +170,8 @@ export class ClientLimits {
     this.timer?.cancel();
   }
 
-  private shed(connection: ClientConnection, memory: keyof typeof TOO_MUCH): void {
+  private shed(connection: Receiver, memory: keyof typeof TOO_MUCH, why: string): void {
     const { id, remote } = connection;
-    const isStuck = memory === 'buffers' && this.stuckMsOf(connection) > 0;
-    const why = isStuck ? "wasn't reading its replies" : 'used the most memory';
     this.log({
       level: 'warn',
       event: 'client-memory',
@@ -187,9 +202,9 @@ export class ClientLimits {
     }
     for (const [connection, ending] of this.endings) {
       if (nowMs - ending.seenMs <= this.limits.clientLingerMs) continue;
-      const { unsentBytes } = connection.output;
+      const { awaitsTurn, unsentBytes } = connection.output;
       // The client is still reading or awaiting its last replies, so it gets more time.
-      if (unsentBytes < ending.unsentBytes || connection.socket.awaitsReplies) {
+      if (unsentBytes < ending.unsentBytes || awaitsTurn || connection.socket.awaitsReplies) {
         ending.seenMs = nowMs;
         ending.unsentBytes = unsentBytes;
       } else {

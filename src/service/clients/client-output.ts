@@ -1,7 +1,9 @@
 import type { Reply } from '../../base/reply.ts';
 import type { Stream } from '../../platform/network.ts';
 import { RESULT_MARK } from '../../protocol/cluster-error.ts';
+import type { MessageQueue } from '../../protocol/fanout/message-queue.ts';
 import { RespWriter } from '../../protocol/resp/reply-writer.ts';
+import type { Fanout, Receiver } from '../messages/fanout.ts';
 import type { ClientStats } from './client.ts';
 
 /** What one connection sends: replies, and the messages of its subscriptions between them. */
@@ -17,19 +19,44 @@ export class ClientOutput {
   readonly writer = new RespWriter();
   private readonly stream: Stream;
   private readonly stats: ClientStats;
+  private readonly client: Receiver;
+  private readonly fanout: Fanout;
+  /** The output between the stream's and the writer's; null if the client has never shared a message. */
+  private queue: MessageQueue<Receiver> | null = null;
 
-  constructor(stream: Stream, stats: ClientStats) {
+  constructor(client: Receiver, stream: Stream, stats: ClientStats, fanout: Fanout) {
+    this.client = client;
+    this.fanout = fanout;
     this.stream = stream;
     this.stats = stats;
   }
 
   get unsentBytes(): number {
-    return this.writer.length + this.stream.bufferedBytes;
+    return this.writer.length + this.queuedBytes + this.stream.bufferedBytes;
+  }
+
+  /** The memory of the unsent bytes, without the messages that other clients share. */
+  get ownBytes(): number {
+    return this.writer.length + (this.queue?.ownBytes ?? 0) + this.stream.bufferedBytes;
+  }
+
+  get heapBytes(): number {
+    return this.queue?.heapBytes ?? 0;
+  }
+
+  get queuedBytes(): number {
+    return this.queue?.bytes ?? 0;
+  }
+
+  /** Whether output waits for the node, and not for the client. */
+  get awaitsTurn(): boolean {
+    return this.queuedBytes > 0 && this.stream.bufferedBytes === 0;
   }
 
   /** A number that changes when the client reads some of its unread replies. */
   get progress(): number {
-    return this.sentBytes - this.stream.bufferedBytes - (this.stream.writingBytes ?? 0);
+    const { queuedBytes, sentBytes, stream } = this;
+    return sentBytes - queuedBytes - stream.bufferedBytes - (stream.writingBytes ?? 0);
   }
 
   /**
@@ -56,17 +83,48 @@ export class ClientOutput {
       if (reply.kind === 'push') this.writer.write(reply);
   }
 
-  /** Hands all buffered output to the network. */
-  send(): void {
-    while (this.writer.length > 0) {
-      const bytes = this.writer.take();
-      this.sentBytes += bytes.length;
-      this.stats.outputBytes += bytes.length;
-      this.stream.write(bytes);
+  /** Writes encoded messages. @returns `unsentBytes` */
+  deliver(messages: Uint8Array): number {
+    const { fanout, queuedBytes, stream, writer } = this;
+    const { bufferedBytes } = stream;
+    const unsentBytes = writer.length + queuedBytes + bufferedBytes + messages.length;
+    const shared = fanout.share(messages, stream, queuedBytes > 0, bufferedBytes);
+    if (shared === null) writer.writeEncoded(messages);
+    else {
+      const queue = (this.queue ??= fanout.newQueue(this.client, stream));
+      while (writer.length > 0) queue.add(this.counted(writer.take()));
+      queue.share(shared);
+      this.counted(messages);
     }
+    return unsentBytes;
   }
 
+  /** Hands all buffered output to the network, or to the queue if that has earlier output. */
+  send(): void {
+    const { queue, stream, writer } = this;
+    if (queue === null || queue.bytes === 0) {
+      while (writer.length > 0) stream.write(this.counted(writer.take()));
+      return;
+    }
+    while (writer.length > 0) queue.add(this.counted(writer.take()));
+    queue.allowStop();
+    this.fanout.send(queue);
+  }
+
+  /** Hands the whole queue to the stream. */
+  sendQueue(): void {
+    while (this.queuedBytes > 0) this.queue!.sendWhole();
+  }
+
+  private counted(bytes: Uint8Array): Uint8Array {
+    this.sentBytes += bytes.length;
+    this.stats.outputBytes += bytes.length;
+    return bytes;
+  }
+
+  /** Drops the output that the stream hasn't got. */
   discard(): void {
+    if (this.queue !== null) this.fanout.drop(this.queue);
     while (this.writer.length > 0) this.writer.take();
   }
 }

@@ -134,6 +134,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   onDrain(): void {
     this.node.turns.readClock();
     this.node.clients.replyRoom.drained(this.connection);
+    if (this.node.clients.limits.fanout.isBusy) this.flushLater();
     if (this.successor === null) this.resume();
     else this.successor.onDrain();
   }
@@ -146,6 +147,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     this.successor?.onClose('reset');
     if (this.isClosed) return;
     this.enter('closed');
+    this.connection.output.discard();
     this.late.read(0);
     this.node.clients.closed(this.connection);
   }
@@ -392,9 +394,8 @@ export class ClientSocket implements StreamHandlers, SocketControl {
    *  too slowly is disconnected. */
   deliver(messages: Uint8Array): void {
     if (this.state !== 'open') return;
-    const { output } = this.connection;
-    output.writer.writeEncoded(messages);
-    if (output.unsentBytes > this.node.limits.subscriberOutputBytesMax) this.shed();
+    const unsentBytes = this.connection.output.deliver(messages);
+    if (unsentBytes > this.node.limits.subscriberOutputBytesMax) this.shed();
     else this.flushLater();
   }
 
@@ -413,10 +414,9 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     if (this.state === 'closed') return;
     output.send();
     if ((this.state === 'ending' || this.state === 'hungUp') && !requester.owesReplies) {
-      if (this.isExpelled) this.stream.write(EXPELLED_LINE);
-      this.isExpelled = false;
-      this.stream.end();
-      this.node.clients.limits.ended(connection);
+      if (output.queuedBytes === 0) this.endStream();
+      else this.account();
+      if (!this.isClosed) this.node.clients.limits.ended(connection);
       return;
     }
     if (requester.hasPostponed) {
@@ -428,6 +428,12 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   }
 
   // Ending.
+
+  private endStream(): void {
+    if (this.isExpelled) this.stream.write(EXPELLED_LINE);
+    this.isExpelled = false;
+    this.stream.end();
+  }
 
   get isClosed(): boolean {
     return this.state === 'closed';

@@ -275,8 +275,25 @@ export class Clients {
     for (const { socket } of this.open) socket.finish();
   }
 
+  /** No turn will send the queued messages, so the streams get them now, as far as the memory allows. A
+   *  subscriber with a cursor gets them from the next node. */
+  private emptyQueues(): void {
+    let bytesLeft = this.limits.bytesMax - this.limits.usedBytes;
+    for (const { cursor, output, socket } of this.open) {
+      const { queuedBytes } = output;
+      if (queuedBytes === 0) continue;
+      if (cursor === null && queuedBytes <= bytesLeft) {
+        bytesLeft -= queuedBytes;
+        output.sendQueue();
+      }
+      output.discard();
+      socket.flush();
+    }
+  }
+
   close(): void {
     for (const connection of this.memberPlaces.undecided.keys()) connection.shed();
+    this.emptyQueues();
     this.trunks.close();
     this.idle.setTimeout(0);
     this.limits.close();

@@ -32,12 +32,17 @@ export class MemoryCharge {
     const waitingBytes = (dispatcher.postponed?.bytes ?? 0) + (socket.deferred?.bytes ?? 0);
     const commandBytes =
       input.heldBytes + waitingBytes + transaction.heldBytes + requester.postponedBytes;
-    const used = commandBytes + subscribed.bytes + output.unsentBytes;
+    const used = commandBytes + subscribed.bytes + output.ownBytes;
     const usedHeap =
-      input.heapBytes + dispatcher.heapBytes + transaction.heapBytes + subscribed.heapBytes;
+      input.heapBytes +
+      dispatcher.heapBytes +
+      transaction.heapBytes +
+      subscribed.heapBytes +
+      output.heapBytes;
     const bytes = used < CHARGED_BYTES_MIN && !this.isUnauthenticated ? 0 : used;
     const heapBytes = usedHeap < CHARGED_BYTES_MIN ? 0 : usedHeap;
-    if (bytes === this.bytes && heapBytes === this.heapBytes) return;
+    // Shared messages can grow while the client's own memory doesn't.
+    if (bytes === this.bytes && heapBytes === this.heapBytes && output.queuedBytes === 0) return;
     this.bytes = bytes;
     this.heapBytes = heapBytes;
     this.limits.charge(this.connection, bytes, heapBytes);

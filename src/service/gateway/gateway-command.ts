@@ -10,7 +10,7 @@ import {
   SESSION_ID_BYTES,
 } from '../../kv/sessions/session-id.ts';
 import { resolveCommand } from '../../protocol/commands/command-table.ts';
-import { SUBSCRIBING } from '../../protocol/deliveries.ts';
+import { EARLY, SUBSCRIBING } from '../../protocol/deliveries.ts';
 import { notLoggedIn, syntaxError, tryAgain } from '../../protocol/errors.ts';
 import {
   formatState,
@@ -32,7 +32,14 @@ import type {
 import { once } from '../transactions/once.ts';
 import { resume, stateOf } from './connection-state.ts';
 import { addressesOf, clusterHashOf, reportOf } from './node-report.ts';
-import { awaitMessages, replay, resubscribe, sendsDeliveries } from './resubscribing.ts';
+import {
+  awaitConfirmation,
+  awaitMessages,
+  replay,
+  resubscribe,
+  sendsDeliveries,
+  subscribeEarly,
+} from './resubscribing.ts';
 
 // The node's side of protocol/gateway.ts.
 
@@ -75,9 +82,14 @@ const trunk: Handler = (client, { view }, args) => {
 
 const state: Handler = (client, services, args) => {
   const { machine, router, view } = services;
+  const reply = () => stateReply(client);
   const mayMove = sendsDeliveries(view) && machine.featureLevel >= LEVEL_WITH.readIndex;
-  if (textOf(args[0]) === SUBSCRIBING && mayMove && client.identity.account !== null)
-    return awaitMessages(client, services, () => stateReply(client));
+  if (textOf(args[0]) === SUBSCRIBING && mayMove && client.identity.account !== null) {
+    const early = textOf(args[1]) === EARLY ? subscribeEarly(client, services, reply) : null;
+    return early ?? awaitMessages(client, services, reply);
+  }
+  const confirming = awaitConfirmation(client, services, reply);
+  if (confirming !== null) return confirming;
   const isFollower = view.leader !== null && view.role !== 'leader';
   const mustCatchUp = args.length > 0 && isFollower && client.identity.account !== null;
   const hasCaughtUp = mustCatchUp ? router.reads.beginCatchUp() : null;

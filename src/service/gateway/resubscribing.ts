@@ -54,6 +54,55 @@ export function awaitMessages(
   );
 }
 
+/**
+ * Does the same without waiting for the majority, so that a PUBLISH that arrives just afterwards finds
+ * the subscription. A leader that has applied an entry of its term knows all committed entries, unless it
+ * was deposed. `awaitConfirmation` rules that out before the gateway passes anything on.
+ * @returns null if this node can't do that
+ */
+export function subscribeEarly(
+  client: ConnectedClient,
+  services: Services<'router' | 'subscriptions'>,
+  reply: () => Reply,
+): Reply | Deferred | null {
+  const { router, subscriptions, view } = services;
+  const { commitIndex, term } = view;
+  const leads = () => view.role === 'leader' && view.term === term;
+  if (!leads() || !view.isSettled || client.cursor?.state === 'behind') return null;
+  const hasCaughtUp = router.reads.beginCatchUp();
+  if (hasCaughtUp === null) return null;
+  const begin = (): Reply | null => {
+    if (view.lastApplied < commitIndex) return null;
+    subscriptions.cursors.open(client, 'live').confirmation = () =>
+      !leads() ? 'failed' : hasCaughtUp() ? 'confirmed' : 'pending';
+    subscriptions.cursors.sendAside(client, null);
+    return reply();
+  };
+  subscriptions.pauseAfter(commitIndex);
+  return begin() ?? new AwaitedReply(NEVER, begin);
+}
+
+/** Ends what `subscribeEarly` has begun, or closes the link. @returns null if nothing has begun */
+export function awaitConfirmation(
+  client: ConnectedClient,
+  services: Services<'router'>,
+  reply: () => Reply,
+): Deferred | null {
+  const { cursor } = client;
+  const confirmation = cursor?.confirmation ?? null;
+  if (cursor === null || confirmation === null) return null;
+  cursor.confirmation = null;
+  return new AwaitedReply(
+    services.now() + services.router.timing.electionWaitMs,
+    (_nowMs, isLate) => {
+      const outcome = confirmation();
+      if (outcome === 'pending' && !isLate) return null;
+      if (outcome !== 'confirmed') client.shed();
+      return reply();
+    },
+  );
+}
+
 export const resubscribe: Handler = (client, { subscriptions, view }, args) => {
   const [word, ...names] = args;
   const command = word && SUBSCRIPTION_COMMANDS.find(({ begin }) => isWord(word, begin));

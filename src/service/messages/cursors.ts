@@ -1,3 +1,4 @@
+import { shortLived } from '../../base/arena.ts';
 import { assert, present } from '../../base/assert.ts';
 import {
   DELIVERY_END,
@@ -12,6 +13,11 @@ import type { Cursor, Subscriber } from './subscriber.ts';
 /** The interval at which quiet subscribers get their position, and the most subscribers in one round. */
 const POSITIONS_MS = 250;
 const POSITIONS_MAX = 1000;
+/** They also get it before the nodes forget it: one of them for each this many published bytes, and all
+ *  within half of the recent messages. */
+const BYTES_PER_POSITION = 1024;
+/** Such a round waits for this share of the recent messages. */
+const ROUND_SHARE = 1 / 64;
 /** The most work of a replay in one turn, in the unit of `StateView.work`. Reading a message costs 1. */
 const REPLAY_WORK_MAX = 4096;
 /** A subscriber that is behind gets more messages when it has fewer unsent bytes than this. */
@@ -23,6 +29,14 @@ const NEVER = Number.POSITIVE_INFINITY;
 const cursorOf = ({ cursor }: Subscriber): Cursor => present(cursor, "a subscriber's cursor");
 
 const hasRoom = ({ output }: Subscriber): boolean => output.unsentBytes < REPLAY_UNSENT_BYTES;
+
+function wholeDelivery(head: Uint8Array, message: Uint8Array): Uint8Array {
+  const whole = shortLived(head.length + message.length + DELIVERY_END.length);
+  whole.set(head);
+  whole.set(message, head.length);
+  whole.set(DELIVERY_END, head.length + message.length);
+  return whole;
+}
 
 /**
  * The node's side of protocol/deliveries.ts. It sends the deliveries of gateways' subscribers, and
@@ -44,6 +58,8 @@ export class Cursors {
   /** How many subscribers may not have been sent their latest position. */
   private outdated = 0;
   private positionsDueMs = 0;
+  /** `RecentMessages.addedBytes` at the last round of positions that it has caused. */
+  private positionsAtBytes = 0;
   private replayDueMs = NEVER;
   /** The entry that the current pass over the recent messages has reached. */
   private passIndex = 0;
@@ -56,9 +72,10 @@ export class Cursors {
   }
 
   /** Gives a subscriber a cursor, unless it has one. */
-  open(subscriber: Subscriber, state: 'returning' | 'live'): void {
-    subscriber.cursor ??= { state, index: 0, messages: [], bytes: 0 };
+  open(subscriber: Subscriber, state: 'returning' | 'live'): Cursor {
+    subscriber.cursor ??= { state, index: 0, messages: [], bytes: 0, confirmation: null };
     this.all.add(subscriber);
+    return subscriber.cursor;
   }
 
   /** Must be called while the subscriber still has its subscriptions. */
@@ -83,7 +100,18 @@ export class Cursors {
     this.latest.index = index;
     this.latest.clockMs = clockMs;
     this.outdated = this.all.size;
+    if (this.outdated === 0) return;
     if (this.loaded.length > 0) this.send(this.latest);
+    if (this.recent.addedBytes > this.positionsAtBytes) this.keepPositionsRecent();
+  }
+
+  private keepPositionsRecent(): void {
+    const { all, recent } = this;
+    const bytes = recent.addedBytes - this.positionsAtBytes;
+    const bytesMax = recent.bytesMax();
+    if (bytes < ROUND_SHARE * bytesMax || bytesMax === 0) return;
+    this.positionsAtBytes = recent.addedBytes;
+    this.sendPositions(Math.ceil(bytes / Math.min(BYTES_PER_POSITION, bytesMax / 2 / all.size)));
   }
 
   /** Sends each subscriber the messages that `load` has collected. It then has all messages up to this
@@ -92,6 +120,8 @@ export class Cursors {
     // Deliveries of the same length, as for the subscribers of one channel, share one encoded head.
     let head = DELIVERY_END;
     let headFor = -1;
+    // A delivery of one message is shared as a whole (fanout.ts).
+    const wholes = this.loaded.length > 1 ? new Map<Uint8Array, Uint8Array>() : null;
     for (const subscriber of this.loaded.splice(0)) {
       const { cursor } = subscriber;
       if (cursor === null) continue;
@@ -99,10 +129,17 @@ export class Cursors {
       cursor.index = position.index;
       if (cursor.bytes !== headFor) head = deliveryHead(position, cursor.bytes);
       headFor = cursor.bytes;
-      subscriber.deliver(head);
-      for (const message of cursor.messages) subscriber.deliver(message);
-      subscriber.deliver(DELIVERY_END);
-      cursor.messages.length = 0;
+      const { messages } = cursor;
+      if (wholes !== null && messages.length === 1) {
+        const whole = wholes.get(messages[0]!) ?? wholeDelivery(head, messages[0]!);
+        wholes.set(messages[0]!, whole);
+        subscriber.deliver(whole);
+      } else {
+        subscriber.deliver(head);
+        for (const message of messages) subscriber.deliver(message);
+        subscriber.deliver(DELIVERY_END);
+      }
+      messages.length = 0;
       cursor.bytes = 0;
     }
   }

@@ -40,4 +40,9 @@ export interface Cursor {
   /** The encoded messages of its next delivery, and their length. */
   readonly messages: Uint8Array[];
   bytes: number;
+  /** Set while the position rests only on this leader's own word (gateway/resubscribing.ts). */
+  confirmation: Confirmation | null;
 }
+
+/** Tells whether a majority has confirmed that this node was the leader at some earlier moment. */
+export type Confirmation = () => 'pending' | 'confirmed' | 'failed';

@@ -1,7 +1,10 @@
+import { bytesOf } from '../../base/bytes.ts';
 import { INDEX_ZERO, type Index } from '../../base/ids.ts';
 import type { Limits } from '../../base/limits.ts';
 import { loopStep } from '../../base/long-loops.ts';
+import { Queue } from '../../base/queue.ts';
 import type { StateView } from '../../kv/state-view.ts';
+import { findCommand } from '../../protocol/commands/command-table.ts';
 import {
   formatNotice,
   SUBSCRIPTION_COMMANDS,
@@ -30,6 +33,8 @@ export class Subscriptions implements Distribution {
   private readonly machine: StateView;
   /** The entry whose messages are being delivered. */
   private index: Index = INDEX_ZERO;
+  /** The entries after which subscriptions wait to change, in order. */
+  private readonly pauses = new Queue<Index>();
 
   /** @param recentBytesMax the memory that recent messages may take at the moment */
   constructor(machine: StateView, limits: Limits, recentBytesMax: () => number) {
@@ -63,6 +68,24 @@ export class Subscriptions implements Distribution {
     }
   }
 
+  /** Ends a turn with this committed entry, so that waiting subscriptions change before the next one. */
+  pauseAfter(index: Index): void {
+    const { machine, pauses } = this;
+    const last = pauses.length === 0 ? machine.lastApplied : pauses.at(pauses.length - 1);
+    if (index > last) pauses.push(index);
+  }
+
+  /** Whether this turn has ended at such an entry. Later ones then need another turn. */
+  get hasPaused(): boolean {
+    return this.pauses.length > 0 && this.pauses.at(0) <= this.machine.lastApplied;
+  }
+
+  /** The entry with which this turn must end; null if there is none. */
+  nextPause(): Index | null {
+    while (this.hasPaused) this.pauses.shift();
+    return this.pauses.peek() ?? null;
+  }
+
   /** Called when `start` has become known. Disconnects the earlier subscribers without a cursor, because
    *  they may have missed messages. The reconnect tells their clients that there is a gap. */
   startFound(): void {
@@ -83,16 +106,18 @@ export class Subscriptions implements Distribution {
     this.cursors.applied(lastApplied, clockMs);
   }
 
-  /**
-   * Called when users have changed. As in Redis, a client that has lost the permission for one of
-   * its channels is disconnected.
-   */
+  /** Called when users have changed. Disconnects each client that could no longer make one of its
+   *  subscriptions, so that no later failover has to. */
   dropForbidden(): void {
     for (const subscriber of this.audiences.subscribers()) {
       const { permissions, subscribed } = subscriber;
       const channels = [...subscribed.names('channel'), ...subscribed.names('shard')];
       const isAllowed =
         permissions !== null &&
+        SUBSCRIPTION_COMMANDS.every(
+          ({ begin, kind }) =>
+            subscribed.count(kind) === 0 || permissions.mayRun(findCommand(bytesOf(begin))!),
+        ) &&
         channels.every((name) => permissions.mayUseChannel(name)) &&
         subscribed.names('pattern').every((name) => permissions.maySubscribeToPattern(name));
       if (!isAllowed) subscriber.expel();

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes.ts';
 import { slow } from '../../amount.ts';
-import { type Node, World } from '../../replica/world.ts';
+import { type Node, smallLimits, World } from '../../replica/world.ts';
 
 const PASSWORD = 'first password';
 const NOAUTH = '-NOAUTH Authentication required.';
@@ -25,6 +25,18 @@ const usersOf = ({ replica }: Node) =>
     .users;
 
 describe('a new cluster with a password for its administrator', () => {
+  test('gets that user even if a state check is due before its first leader', {
+    skip: slow,
+  }, () => {
+    const world = new World(1, 3, { ...smallLimits, stateCheckMs: 1 });
+    for (const node of world.nodes) node.adminPassword = bytesOf(PASSWORD);
+    world.startAll();
+    const leader = world.elect();
+    world.run(500);
+    assert.equal(world.client(leader).ask('GET', 'k'), NOAUTH);
+    logIn(world, leader);
+  });
+
   test('has the user admin, and nobody gets in before', { skip: slow }, () => {
     for (let seed = 1; seed <= 4; seed++) {
       const world = worldWithPassword(seed);
