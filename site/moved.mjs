@@ -11,6 +11,7 @@ export const MOVED = {
   'from-redis/clients#what-clients-see-in-a-failover':
     'from-redis/other-modes#what-clients-see-in-a-failover',
   'from-redis/frameworks#tested-versions': 'from-redis/clients#tested-clients',
+  'from-redis/job-queues#tested-and-measured': 'from-redis/job-queues',
   'from-redis/one-address': 'from-redis/gateway',
   'from-redis/one-address#in-production': 'from-redis/gateway#in-production',
   'from-redis/one-address#on-your-machine': 'from-redis/gateway#on-your-machine',
@@ -66,6 +67,7 @@ export const MOVED = {
     'operating/undo#read-the-data-of-stopped-nodes',
   'reference/import-and-restore#rdb-files': 'from-redis/migrating#import-an-rdb-file',
   'reference/import-and-restore#skipped-entries': 'operating/undo#rules-of---skip',
+  'reference/performance#count-instructions': 'reference/performance#measure-your-own-machine',
   'reference/performance#the-one-address': 'reference/performance#the-gateway',
   'reference/sentinel': 'from-redis/other-modes#differences-from-redis-sentinel',
 };

@@ -68,7 +68,7 @@ describe('the benchmarks', () => {
   it('are mentioned in the page about performance', () => {
     const document = readFileSync(join(ROOT, 'docs', 'reference', 'performance.md'), 'utf8');
     for (const { name } of benchmarks) {
-      assert.ok(document.includes(`npm run bench -- ${name.split(' ')[0]}`), name);
+      assert.ok(document.includes(`\`${name.split(' ')[0]}\``), name);
     }
   });
 });
