@@ -125,7 +125,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The leader changes again and again.
-          description: Look for a slow disk, an overloaded machine, or a network that loses packets.
+          description: Run "dkvs status". Look for slow commands, a slow disk, an overloaded machine, or lost packets.
 
       - alert: DkvsDataNearLimit
         expr: dkvs_data_bytes / (dkvs_data_limit_bytes > 0) > 0.8

@@ -153,6 +153,8 @@ export const KEYWORDS = {
     'metrics-and-health': 'liveness, readiness probe, endpoint, scrape, statistics',
     problems: 'warnings in status',
     'follower-lag': 'replication delay, behind, catch up, out of sync',
+    'find-the-program':
+      'who, which client or app causes load, busiest, noisy, traffic, hot keys, hotspot, big or biggest keys, bigkeys, what uses my memory, connection leak, too many idle connections, queue length alert, backlog, kill or block a client, MONITOR',
     'find-slow-commands-and-queries': 'slowlog, profile, expensive, high CPU',
   },
   'operating/production': {

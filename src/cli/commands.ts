@@ -16,6 +16,7 @@ const files: ReadonlyMap<string, () => Promise<{ readonly command: CliCommand }>
   ['member', () => import('./commands/member.ts')],
   ['transfer', () => import('./commands/transfer.ts')],
   ['monitor', () => import('./commands/monitor.ts')],
+  ['top', () => import('./commands/top.ts')],
   ['prompt', () => import('./commands/prompt.ts')],
   ['backup', () => import('./commands/backup.ts')],
   ['recover', () => import('./commands/recover.ts')],

@@ -63,6 +63,7 @@ export type CommandEntry = Pick<
   // For code that runs other commands:
   | 'allOrNothing'
   | 'countLookups'
+  | 'reportCommand'
   | 'attemptScript'
   | 'attemptTransaction'
   | 'attempt'
@@ -322,6 +323,12 @@ export class EntryScope {
   /** Counts the keys of a reading command as hits and misses. */
   countLookups(command: object): void {
     if (this.isAwaited) this.observers.lookups.count(this.currentKeyspace, command);
+  }
+
+  /** Tells `Observers.onCommand` about a command, also about one in a script or transaction. */
+  reportCommand(command: object): void {
+    const { onCommand } = this.observers;
+    if (onCommand !== null && this.isAwaited) onCommand(this.database, command);
   }
 
   // What the entry has changed.

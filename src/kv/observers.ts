@@ -8,12 +8,15 @@ import { Publications } from './changes/publications.ts';
 import { Lookups } from './lookups.ts';
 import type { Savepoint } from './savepoint.ts';
 
+export type CommandListener = (database: number, command: object) => void;
+
 /** What this node notes about the entries that it applies. It differs between nodes, so no result of a
  *  command may depend on it. */
 export class Observers {
   readonly publications = new Publications();
   readonly awaitedKeys = new AwaitedKeys();
   readonly lookups = new Lookups();
+  private commandListener: CommandListener | null = null;
   /** Only a replay in the command line has one. */
   private recorder: ChangeRecorder | null = null;
   private expired = 0;
@@ -21,6 +24,15 @@ export class Observers {
   /** How many keys have expired and were removed since the start. */
   get expiredKeys(): number {
     return this.expired;
+  }
+
+  /** Gets each command that this node answers, except a plain SET. Null unless the load is measured. */
+  get onCommand(): CommandListener | null {
+    return this.commandListener;
+  }
+
+  reportCommandsTo(listener: CommandListener | null): void {
+    this.commandListener = listener;
   }
 
   recordChanges(): ChangeRecorder {

@@ -15,7 +15,7 @@ import type { Item } from './memory/item.ts';
 import { KEY_OVERHEAD_BYTES } from './memory/key-overhead.ts';
 import type { Keyspace } from './memory/keyspace.ts';
 import type { Reread, RereadFindings } from './memory/reread.ts';
-import type { Observers } from './observers.ts';
+import type { CommandListener, Observers } from './observers.ts';
 import { type ChangedSettings, shownSettings } from './redis-settings.ts';
 import type { ReplicatedState } from './replicated-state.ts';
 import { SCRIPT_STEPS_SETTING } from './script-steps.ts';
@@ -309,6 +309,11 @@ export abstract class StateView {
 
   get lookups(): Readonly<Lookups> {
     return this.observers.lookups;
+  }
+
+  /** See `Observers.onCommand`. */
+  reportCommandsTo(listener: CommandListener | null): void {
+    this.observers.reportCommandsTo(listener);
   }
 
   /** The messages that this node still has to deliver to its subscribers. */

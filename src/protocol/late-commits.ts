@@ -18,7 +18,7 @@ export function lateCommitsText(leader: string, { cause, members, ms }: LateComm
   const causes = {
     links: `the network from ${leader} to ${names} is too slow for the writes`,
     snapshot: `they wait for a snapshot to reach ${names}`,
-    members: `they wait for ${names}, probably for a slow disk, a busy CPU or lost packets`,
+    members: `they wait for ${names}, probably for slow commands, a slow disk, a busy CPU or lost packets`,
   };
   return `Commits are ${Math.round(ms / 1000)} s late: ${causes[cause]}`;
 }

@@ -92,6 +92,9 @@ export interface Status extends HealthStatus {
   readonly peerRefusals: readonly Sentence[];
   /** Everything that is wrong with the node. Empty if it is healthy. */
   readonly problems: readonly Problem[];
+  /** Up to three commands that have blocked the node for 300 ms or more in the last ten minutes, the
+   *  newest first. */
+  readonly slowCommands: readonly LongCommand[];
   /** The latest elections and failures in the node's log, oldest first. */
   readonly events: readonly RecentEvent[];
 }
@@ -247,6 +250,21 @@ export interface GatewayStatus {
   readonly version: string;
   /** The number of its clients; null for a gateway of 0.14. */
   readonly clients: number | null;
+}
+
+export interface LongCommand {
+  /** Its name, in capitals; null if a different node got it. */
+  readonly command: string | null;
+  /** How long it ran. */
+  readonly ms: number;
+  /** How long ago it ended. */
+  readonly agoMs: number;
+  /** The user who sent it. */
+  readonly user: string;
+  /** The name of its connection; null if that has none, or is at a different node. */
+  readonly client: string | null;
+  /** The address of its program or of a forwarding follower; null if a different node got it. */
+  readonly address: string | null;
 }
 
 export interface LatencyStats {

@@ -15,6 +15,7 @@ import { FirstAdministrator } from './access/first-administrator.ts';
 import { LostPermissionsNotice } from './access/lost-permissions-notice.ts';
 import { OpenClusterNotice } from './access/open-cluster-notice.ts';
 import { NodeServices } from './clients/node-services.ts';
+import { Measurements } from './load/measurements.ts';
 import { Subscriptions } from './messages/subscriptions.ts';
 import type { NodeOptions } from './options.ts';
 import { Proposals } from './requests/proposals.ts';
@@ -48,13 +49,15 @@ export class ClientService implements Service {
 
   constructor(replica: ReplicaContext, options: NodeOptions) {
     const { machine, storage, turns, view } = replica;
+    const measurements = new Measurements(options.clock, machine);
     this.context = {
       ...replica,
       options,
       subscriptions: new Subscriptions(machine, options.limits, () => this.recentMessagesBytesMax),
       firstAdministrator: new FirstAdministrator(options, storage, machine, turns),
       traces: new Traces(options.clock, view),
-      slowLog: new SlowLog(options.clock, machine),
+      slowLog: new SlowLog(options.clock, options.log, machine, measurements),
+      measurements,
     };
     this.proposals = new Proposals(view, options.requestTiming);
     this.router = new Router(this.context, this.proposals);
@@ -123,6 +126,7 @@ export class ClientService implements Service {
     clients.finishAll();
     this.sendReplies();
     for (const part of [clients, isolation, sentinel, otherNodes, outages]) part?.close();
+    this.context.measurements.close();
     this.router.close();
   }
 
@@ -277,7 +281,7 @@ export class ClientService implements Service {
     if (traces.isActive) traces.applied(entry);
     const request = this.proposals.requestOf(entry);
     this.proposals.applied(entry, isCounted ? integer(receivers) : reply);
-    if (entry.type === EntryType.Command) slowLog.ran(entry.record, request);
+    if (entry.type === EntryType.Command) slowLog.ran(entry.record, request, reply);
   }
 
   installed(info: SnapshotInfo): void {

@@ -1,5 +1,6 @@
 import type { ReplicaContext } from '../replica/replica-context.ts';
 import type { FirstAdministrator } from './access/first-administrator.ts';
+import type { Measurements } from './load/measurements.ts';
 import type { Subscriptions } from './messages/subscriptions.ts';
 import type { NodeOptions } from './options.ts';
 import type { SlowLog } from './timing/slow-log.ts';
@@ -12,4 +13,5 @@ export interface ServiceContext extends ReplicaContext {
   readonly firstAdministrator: FirstAdministrator;
   readonly traces: Traces;
   readonly slowLog: SlowLog;
+  readonly measurements: Measurements;
 }

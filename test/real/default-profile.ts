@@ -27,6 +27,8 @@ export const IN_PRODUCTION: readonly string[] = [
   'real/server/client-heap',
   // Gateways.
   'real/gateway/',
+  // What operators see of the load.
+  'real/load/',
 ];
 
 /** The tests that can't have the profile, even with DKVS_TEST_PROFILE. */

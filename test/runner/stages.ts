@@ -40,7 +40,7 @@ export const STAGES: Readonly<Record<string, TestStage>> = {
   ),
   nodes: stage(['real/']),
   library: stage(['real/api/', 'real/client/', 'real/service/']),
-  redis: stage(['real/redis/', 'real/gateway/subscribers/']),
+  redis: stage(['real/redis/', 'real/gateway/subscribers/', 'real/load/']),
   browser: stage(['page/browser/', 'real/page/']),
   timing: stage(
     [

@@ -25,6 +25,7 @@ export class LoneConnection {
       machine: new StateMachine(),
       firstAdministrator: { isAwaited: false },
       stats: { commands: new CommandStats() },
+      measurements: { isActive: false },
       now: () => 0,
       outages: { read() {}, covers: () => false, missesReview: () => false },
       clients: { limits: { spoke() {}, charge() {} }, replyRoom: { has: () => false } },

@@ -1,9 +1,11 @@
 import type { Client } from '../../api/client.ts';
 import { concatBytes } from '../../base/bytes.ts';
+import { listed } from '../../base/texts.ts';
 import type { Argument, StaleReply } from '../../client/client.ts';
 import { ReplyError } from '../../client/errors.ts';
 import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { flag, type OptionSpec } from '../../host/settings/options.ts';
+import type { Settings } from '../../host/settings/settings.ts';
 import type { ExitRule } from '../../kv/commands/exit-rules.ts';
 import { xxh3Hex } from '../../kv/commands/strings/xxh3.ts';
 import { type CommandSpec, commands } from '../../protocol/commands/command-table.ts';
@@ -11,7 +13,8 @@ import { TOPICS, topicNames } from '../../protocol/commands/help.ts';
 import { isWrongArity, syntaxError } from '../../protocol/errors.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { CliCommand, CommandArguments } from '../command.ts';
-import { connectOptions, readLevelOf, readsOption, withClient } from '../connect.ts';
+import { connectOptions, nodesOf, readLevelOf, readsOption, withClient } from '../connect.ts';
+import { findLeader, isAboutPrograms } from '../monitor/at-leader.ts';
 import type { Io } from '../output/io.ts';
 import { formatAnswer, formatOf } from '../output/reply-format.ts';
 
@@ -51,6 +54,7 @@ const CONTAINERS: readonly { readonly name: string; readonly summary: string }[]
     name: 'config',
     summary: 'Shows the settings of a node, or changes those of the cluster: GET, SET.',
   },
+  { name: 'hotkeys', summary: 'Measures the hottest keys as Redis does: START, GET, STOP, RESET.' },
   { name: 'memory', summary: 'Shows how much a key counts for: USAGE.' },
   { name: 'object', summary: 'Shows how a key is stored: ENCODING, REFCOUNT.' },
   { name: 'pubsub', summary: 'Shows channels with subscribers on a node: CHANNELS, NUMSUB.' },
@@ -62,13 +66,40 @@ const CONTAINERS: readonly { readonly name: string; readonly summary: string }[]
 
 const subcommandsOf = (name: string) => commands.filter((spec) => spec.name.startsWith(`${name}|`));
 
+const NO_LEADER =
+  'No leader was found, so a different node has answered. To choose one, give --connect one address.\n';
+
+/** Sends a command to the leader. Without one, any node answers it. */
+async function commandAtLeader(
+  client: Client,
+  request: readonly Argument[],
+  settings: Settings,
+  io: Io,
+): Promise<RespValue> {
+  const leader = await findLeader(client, nodesOf(settings), settings.duration('timeout', 1));
+  const reply = await (leader === null
+    ? client.command(request)
+    : client.commandTo(leader, request));
+  if (leader === null) io.stderr.write(NO_LEADER);
+  else if (io.stderr.isTty) io.stderr.write(`The leader at ${leader} has answered.\n`);
+  return reply;
+}
+
+function leaderNote(name: string): readonly string[] {
+  const words = subcommandsOf(name).map((spec) => spec.name.toUpperCase().split('|'));
+  const names = words.filter(isAboutPrograms).map(([, subcommand]) => subcommand!);
+  return names.length === 0
+    ? []
+    : [`${listed(names)} go to the leader, unless --connect has only one address.`];
+}
+
 const containerCommands: readonly CliCommand[] = CONTAINERS.map(({ name, summary }) => ({
   name,
   group: 'data',
   topic: TOPICS[subcommandsOf(name)[0]!.group],
   summary,
   usage: 'SUBCOMMAND [ARGUMENT …]',
-  description: ['The subcommand HELP lists the others.'],
+  description: ['The subcommand HELP lists the others.', ...leaderNote(name)],
   examples: subcommandsOf(name).flatMap(({ examples }) => exampleLines(examples)),
   options: connectOptions,
   takesBytes: true,
@@ -76,7 +107,11 @@ const containerCommands: readonly CliCommand[] = CONTAINERS.map(({ name, summary
     if (words.length === 0) throw usageError(`usage: dkvs ${name} SUBCOMMAND`);
     const request = [name.toUpperCase(), ...words];
     const exactlyOnce = subcommandsOf(name).some(({ isRead, keys }) => !isRead && keys.first > 0);
-    const reply = await withClient(settings, io, (client) => client.command(request), exactlyOnce);
+    const send = (client: Client) =>
+      isAboutPrograms(request) && nodesOf(settings).length > 1
+        ? commandAtLeader(client, request, settings, io)
+        : client.command(request);
+    const reply = await withClient(settings, io, send, exactlyOnce);
     io.stdout.write(formatAnswer(request, reply, formatOf(settings, io.stdout)));
     return ExitCode.Ok;
   },

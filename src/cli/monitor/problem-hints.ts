@@ -2,6 +2,7 @@ import { listed } from '../../base/texts.ts';
 import { leaderAmong, type MemberReport } from '../../client/members/member-reports.ts';
 import { isWrongClock, wrongClockText } from '../../protocol/cluster-time.ts';
 import { DIAL_ERROR_TEXTS } from '../../protocol/dial-error.ts';
+import { longCommandText } from '../../protocol/long-commands.ts';
 import { problemText } from '../../protocol/problems.ts';
 
 /** The problems of all members with their advice, and what the leader has noticed about the others. */
@@ -10,10 +11,28 @@ export function problemHints(reports: readonly MemberReport[]): readonly string[
   const time = leaderAmong(reports)?.time;
   // Only a time that a majority confirms can prove a clock wrong.
   const wrongClocks = time?.condition === 'ok' ? time.clocks.filter(isWrongClock) : [];
+  const slowCommands = slowCommandHints(reports);
+  const isExplained = problems.length + slowCommands.length > 0;
   return [
-    ...(problems.length > 0 ? problems.map(problemText) : reports.flatMap(slowVoteHints)),
+    ...problems.map(problemText),
+    ...(isExplained ? slowCommands : reports.flatMap(slowVoteHints)),
     ...wrongClocks.map((clock) => `${wrongClockText(clock)}.`),
   ];
+}
+
+/** Every member applies a slow write. If one of them knows its program, the others are left out. */
+function slowCommandHints(reports: readonly MemberReport[]): readonly string[] {
+  const all = reports.flatMap(({ details, status }) =>
+    (details?.slowCommands ?? []).map((long) => ({ ...long, node: status.name ?? status.address })),
+  );
+  const isKnown = (user: string) => all.some((long) => long.user === user && long.command !== null);
+  const lines = all
+    .filter(({ command, user }) => command !== null || !isKnown(user))
+    .sort((a, b) => a.agoMs - b.agoMs)
+    .map((long) => `${longCommandText(long.node, long)}, ${Math.round(long.agoMs / 1000)} s ago.`);
+  const advice =
+    'All other clients wait for such a command. "dkvs slowlog get" and "dkvs top" show keys.';
+  return lines.length === 0 ? [] : [...lines, advice];
 }
 
 function slowVoteHints({ details, status }: MemberReport): readonly string[] {

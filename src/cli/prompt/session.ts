@@ -12,6 +12,7 @@ import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { argumentText } from '../arguments/arguments.ts';
 import { commandHint } from '../command-hint.ts';
 import { requiredTls, type Security, secureClient } from '../connect.ts';
+import { findLeader, isAboutPrograms } from '../monitor/at-leader.ts';
 import { asCliError } from '../output/client-errors.ts';
 import type { OutputFormat } from '../output/reply-format.ts';
 import { commandNames } from './completion.ts';
@@ -85,6 +86,9 @@ export class Session {
       if (name.toLowerCase() === 'select' && words.length === 2)
         return await this.select(utf8Decode(words[1]!), options);
       if (name.toLowerCase() === 'reads' && words.length === 2) return this.setReads(words[1]!);
+      const isForLeader = isAboutPrograms(request) && this.nodes.length > 1;
+      const leader = isForLeader ? await findLeader(this.client, this.nodes, this.timeoutMs) : null;
+      if (leader !== null) return await this.client.commandTo(leader, request, options);
       const reply = await this.client.command(request, { ...options, reads: this.reads });
       return name.toLowerCase() === 'reads' && words.length === 1 ? this.withLevel(reply) : reply;
     } catch (error) {

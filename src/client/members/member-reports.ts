@@ -5,7 +5,13 @@ import { isAccessError } from '../../protocol/access-errors.ts';
 import type { TimeReport } from '../../protocol/cluster-time.ts';
 import type { LateCommits } from '../../protocol/late-commits.ts';
 import { reachableText } from '../../protocol/no-leader.ts';
-import type { FollowerStatus, GatewayStatus, Problem, Status } from '../../protocol/status.ts';
+import type {
+  FollowerStatus,
+  GatewayStatus,
+  LongCommand,
+  Problem,
+  Status,
+} from '../../protocol/status.ts';
 import type { Client } from '../client.ts';
 import { DkvsError, ReplyError, UnavailableError } from '../errors.ts';
 import { CROWDED, errorText, OTHER_CLUSTER } from '../nodes/findings.ts';
@@ -16,6 +22,7 @@ import {
   membersIn,
   type NamedMember,
   NodeStatus,
+  slowCommandsIn,
   timeReportIn,
 } from '../nodes/node-status.ts';
 import { problemsIn } from './node-problems.ts';
@@ -90,6 +97,8 @@ export interface StatusDetails {
   readonly memoryBytes: number | null;
   /** How long the leader waited for the votes in its election; null unless that took unusually long. */
   readonly slowVotesMs?: number | null;
+  /** The commands that have recently blocked the member. Builds before 0.16 report none. */
+  readonly slowCommands?: readonly LongCommand[];
   /** The names of the voters to which or from which the member has no connection. */
   readonly unreachedVoters?: readonly string[] | null;
   /** Why its handshakes with those voters fail, as sentences. */
@@ -490,6 +499,7 @@ export function statusIn(asked: string, fields: NodeStatus): StatusReply {
       clients: count('clients'),
       memoryBytes: count('memoryBytes'),
       slowVotesMs: count('slowVotesMs'),
+      slowCommands: slowCommandsIn(fields),
       unreachedVoters: fields.texts('unreachedVoters'),
       peerRefusals: fields.texts('peerRefusals'),
       simulatedPartition: fields.flag('simulatedPartition'),

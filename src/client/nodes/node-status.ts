@@ -1,7 +1,7 @@
 import { utf8Decode } from '../../base/utf8.ts';
 import type { TimeReport } from '../../protocol/cluster-time.ts';
 import type { LateCommits } from '../../protocol/late-commits.ts';
-import type { GatewayStatus, Status } from '../../protocol/status.ts';
+import type { GatewayStatus, LongCommand, Status } from '../../protocol/status.ts';
 
 /** The names of the fields of `Shape` that hold a `Value` or null. */
 export type FieldOf<Shape, Value> = string &
@@ -96,6 +96,16 @@ export function gatewaysIn(status: NodeStatus): readonly GatewayStatus[] | null 
     clients: gateway.count('clients'),
   }));
 }
+
+export const slowCommandsIn = (status: NodeStatus): readonly LongCommand[] =>
+  status.list('slowCommands').map((long) => ({
+    command: long.text('command'),
+    ms: long.count('ms') ?? 0,
+    agoMs: long.count('agoMs') ?? 0,
+    user: long.text('user') ?? '?',
+    client: long.text('client'),
+    address: long.text('address'),
+  }));
 
 /** The time of the cluster in a reply to STATUS; null from followers and from builds before 0.9. */
 export function timeReportIn(status: NodeStatus): TimeReport | null {

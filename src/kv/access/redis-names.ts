@@ -40,6 +40,7 @@ const SUBCOMMANDS: Readonly<Record<string, string>> = {
   command: 'count docs getkeys getkeysandflags help info list',
   config: 'get help resetstat rewrite set',
   function: 'delete dump flush help kill list load restore stats',
+  hotkeys: 'get help reset start stop',
   latency: 'doctor graph help histogram history latest reset',
   memory: 'doctor help malloc-stats purge stats usage',
   module: 'help list load loadex unload',

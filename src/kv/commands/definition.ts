@@ -90,6 +90,7 @@ function checkAndApply<T>(
 ): Reply {
   state.events.useNames(definition.events ?? PLAIN_EVENTS);
   if (definition.isRead) state.entry.countLookups(command as object);
+  state.entry.reportCommand(command as object);
   const { valueType } = definition;
   if (valueType !== null && state.hasOtherType((command as OneKey).key, valueType))
     return wrongType;

@@ -6,6 +6,7 @@ import { clusterCommands } from './cluster.ts';
 import type { ConnectionDefinition } from './connection-definition.ts';
 import { explainCommands } from './explain.ts';
 import { forwardingCommands } from './forwarding.ts';
+import { loadCommands } from './load.ts';
 import { memberCommands } from './member.ts';
 import { onceCommands } from './once.ts';
 import { pubsubCommands } from './pubsub.ts';
@@ -32,6 +33,7 @@ const definitions = [
   ...backupCommands,
   ...onceCommands,
   ...explainCommands,
+  ...loadCommands,
   ...changesCommands,
 ] as const;
 

@@ -23,6 +23,7 @@ const MINOR: Readonly<Record<FirstWord<ConnectionCommandName>, number> & Record<
   ...since(8, ['module', 'sentinel', 'slowlog']),
   ...since(9, ['backup|entries', 'backup|log', 'backup|open', 'indb']),
   ...since(14, ['gateway']),
+  ...since(16, ['hotkeys', 'top']),
 };
 
 function since<const Name extends string>(minor: number, names: readonly Name[]) {

@@ -69,7 +69,7 @@ export const serverCommands = defineConnectionCommands([
     ...server,
     name: 'config|resetstat',
     flags: ['admin'],
-    summary: 'Sets the counters in the sections Stats and Commandstats of INFO to 0.',
+    summary: 'Sets the counters in the sections Stats, Commandstats and Errorstats of INFO to 0.',
     syntax: 'CONFIG RESETSTAT',
     inOrder: true,
     remark: 'The metrics for Prometheus go on.',

@@ -30,7 +30,7 @@ import {
   isStepOfReplacement,
   type Refusal,
 } from './identity.ts';
-import { type PeerContext, SILENT_TICKS_MAX } from './peer-context.ts';
+import { type PeerContext, SILENT_PEER, SILENT_TICKS_MAX } from './peer-context.ts';
 import { secretError } from './peer-secret.ts';
 import type { Peers } from './peers.ts';
 
@@ -146,7 +146,7 @@ export class PeerAcceptor implements StreamHandlers {
       // A refused dialer has had enough time by now to read the reason.
       if (this.silentTicks > ticksMax) this.giveUp();
     } else if (this.silentTicks > ticksMax) {
-      this.fail(this.said === null ? 'it did not introduce itself' : 'it does not respond');
+      this.fail(this.said === null ? 'it did not introduce itself' : SILENT_PEER);
     } else if (this.unanswered && this.said !== null) {
       this.pong();
     }

@@ -89,3 +89,5 @@ export interface PeerContext extends Omit<PeersOptions, 'members'> {
 export const TICK_MS = 250;
 /** A connection is closed if it is silent for more than this many ticks (1 s). */
 export const SILENT_TICKS_MAX = 4;
+/** Why the log says that such a connection was closed. */
+export const SILENT_PEER = 'it does not respond, so it is busy, frozen or cut off';

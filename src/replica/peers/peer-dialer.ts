@@ -26,7 +26,7 @@ import {
   isStepOfReplacement,
 } from './identity.ts';
 import { PeerAddresses } from './peer-addresses.ts';
-import { type PeerContext, SILENT_TICKS_MAX } from './peer-context.ts';
+import { type PeerContext, SILENT_PEER, SILENT_TICKS_MAX } from './peer-context.ts';
 import { secretError } from './peer-secret.ts';
 
 /** The time between two dials: it doubles from the first value to the second, with jitter. */
@@ -196,7 +196,7 @@ export class PeerLink {
     const isIdle = this.isOpen && this.idleTicks >= SILENT_TICKS_MAX;
     if (this.silentTicks > SILENT_TICKS_MAX) {
       if (this.current !== 'open') this.unreached('silent');
-      this.fail('it does not respond');
+      this.fail(SILENT_PEER);
     } else if (isIdle || (this.silentTicks > 1 && !this.awaitsChallenge)) {
       this.idleTicks = 0;
       this.write(PING);

@@ -2,14 +2,18 @@ import type { NodeId } from '../../base/ids.ts';
 import { VERSION } from '../../base/version.ts';
 import { formatAddress } from '../../platform/network.ts';
 import { problemsOf } from '../../protocol/problems.ts';
-import type { GatewayStatus, HealthStatus, Status } from '../../protocol/status.ts';
+import type { GatewayStatus, HealthStatus, LongCommand, Status } from '../../protocol/status.ts';
 import type { NodeView } from '../node-view.ts';
 
 const finite = (bytes: number): number | null =>
   Number.isFinite(bytes) ? Math.floor(bytes) : null;
 
 /** The reply to STATUS: one JSON object with stable fields (docs/reference/status.md). */
-export function statusJson(view: NodeView, gateways: readonly GatewayStatus[] = []): string {
+export function statusJson(
+  view: NodeView,
+  gateways: readonly GatewayStatus[] = [],
+  slowCommands: readonly LongCommand[] = [],
+): string {
   const { stats } = view;
   const { syncs, syncMs } = stats.storageStats;
   const nameOf = (id: NodeId) => view.members.find((member) => member.id === id)?.name ?? '?';
@@ -74,6 +78,7 @@ export function statusJson(view: NodeView, gateways: readonly GatewayStatus[] = 
     unreachedVoters: view.unreachedVoters.map(({ name }) => name),
     peerRefusals: view.unreachedVoters.flatMap(({ id }) => stats.peerRefusals.get(id) ?? []),
     problems: problemsOf(status),
+    slowCommands,
     events: stats.events.all,
   } satisfies Status);
 }

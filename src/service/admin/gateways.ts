@@ -1,3 +1,4 @@
+import type { Address } from '../../platform/network.ts';
 import { parseIntroduction } from '../../protocol/gateway-introduction.ts';
 import type { GatewayStatus } from '../../protocol/status.ts';
 
@@ -19,16 +20,27 @@ interface Entry {
 /** The gateways that probe this node, for STATUS and INFO. A new one never displaces a known one. */
 export class Gateways {
   private readonly byId = new Map<string, Entry>();
+  /** By the address of a trunk. All its links share that object, and one of them carries the probes. */
+  private readonly byTrunk = new WeakMap<Address, GatewayStatus>();
 
   /** @param args those after GATEWAY PROBE */
-  probed(ip: string, args: readonly Uint8Array[], nowMs: number): void {
+  probed(remote: Address, args: readonly Uint8Array[], nowMs: number): void {
+    const ip = remote.host;
     const said =
       args.length === 0 ? { id: ip, host: ip, ...UNINTRODUCED } : parseIntroduction(args);
     if (said === null) return;
     // A gateway probes each address of a node, so its probes may come from several IP addresses.
     const firstIp = this.byId.get(said.id)?.status.ip;
     if (firstIp === undefined && !this.hasRoomFor(ip, nowMs)) return;
-    this.byId.set(said.id, { status: { ...said, ip: firstIp ?? ip }, heardMs: nowMs });
+    const status = { ...said, ip: firstIp ?? ip };
+    this.byId.set(said.id, { status, heardMs: nowMs });
+    this.byTrunk.set(remote, status);
+  }
+
+  /** The machine of a link's gateway, with its port or socket. Without a trunk, only the IP is known. */
+  nameAt(remote: Address): string {
+    const { host = remote.host, listen = null } = this.byTrunk.get(remote) ?? {};
+    return listen === null ? host : `${host}:${listen.replace(/^.*:(?=\d+$)/, '')}`;
   }
 
   /** In the order of their first probes. */

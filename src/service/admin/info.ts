@@ -3,6 +3,7 @@ import { OK, verbatim } from '../../base/reply.ts';
 import { REDIS_VERSION, VERSION } from '../../base/version.ts';
 import { formatAddress } from '../../platform/network.ts';
 import { isSilent, type NodeView } from '../../replica/node-view.ts';
+import { ASSURED_PART, dataBudgetOf } from '../../replica/space/memory-budget.ts';
 import type { Client, ConnectionHandler, Services } from '../clients/client.ts';
 import { redisModeOf } from '../sentinel/server-mode.ts';
 import { asAnnounced, asToldTo } from './client-addresses.ts';
@@ -33,6 +34,7 @@ const sections: readonly Section[] = [
   ['Replication', replicationFields],
   ['CPU', cpuFields],
   ['Commandstats', ({ stats }) => stats.commands.fields],
+  ['Errorstats', ({ stats }) => stats.errors.fields],
   ['Cluster', (_services, { mode }) => [['cluster_enabled', mode === 'cluster' ? 1 : 0]]],
   ['Raft', raftFields],
   ['Gateways', gatewayFields],
@@ -117,10 +119,10 @@ function clientFields({
   ];
 }
 
-/** The Memory section of INFO. Dashboards divide `used_memory` by `maxmemory`, so `used_memory` is the
- *  size of the data, which that setting limits. The memory of the process has separate fields. */
+/** The Memory section of INFO. Dashboards divide `used_memory` by `maxmemory`, so these are the size
+ *  of the data, and the size from which writes can fail. The process's memory has other fields. */
 function memoryFields({ view, stats }: Services<'stats'>): Fields {
-  const { dataBytes, dataBytesMax, host } = view.stats;
+  const { dataBytes, host, memory } = view.stats;
   const peakBytes = Math.max(stats.dataBytesPeak, dataBytes);
   const peakPercent = peakBytes === 0 ? 100 : (100 * dataBytes) / peakBytes;
   const data: Fields = [
@@ -128,11 +130,10 @@ function memoryFields({ view, stats }: Services<'stats'>): Fields {
     ...sizeFields('used_memory_peak', peakBytes),
     ['used_memory_peak_perc', `${peakPercent.toFixed(2)}%`],
     ['used_memory_dataset', dataBytes],
-    ...sizeFields('maxmemory', dataBytesMax),
+    ...sizeFields('maxmemory', lowestLimit(view)),
     ['maxmemory_policy', 'noeviction'],
   ];
   if (host === null) return data;
-  const { memory } = view.stats;
   const { usedBytes, residentBytes, residentPeakBytes, systemBytes } = host.memory();
   return [
     ...data,
@@ -145,6 +146,18 @@ function memoryFields({ view, stats }: Services<'stats'>): Fields {
     ...sizeFields('memory_data_limit', memory?.dataLimitBytes ?? 0),
     ...sizeFields('memory_data_used', memory?.dataUsedBytes ?? 0),
   ];
+}
+
+/**
+ * The setting `maxmemory`, or the size of data that this node's memory is sure to hold, if that is lower.
+ * The budget can suddenly fall to its assured part, so an alert at 90 % of the whole would be late.
+ */
+function lowestLimit({ stats: { dataBytes, dataBytesMax, memory } }: NodeView): number {
+  if (memory === null) return dataBytesMax;
+  const assuredBytes = ASSURED_PART * dataBudgetOf(memory.limitBytes);
+  const share = assuredBytes < memory.dataLimitBytes ? assuredBytes / memory.dataLimitBytes : 1;
+  const fittingBytes = Math.floor(share * (dataBytes + memory.growthBytes));
+  return Math.min(fittingBytes, dataBytesMax || Number.POSITIVE_INFINITY);
 }
 
 const sizeFields = (name: string, bytes: number): Fields => [
@@ -197,6 +210,7 @@ function counters(services: Services<Counters>): ReadonlyMap<string, number> {
 export const resetStatistics: ConnectionHandler<Counters> = (_client, services) => {
   services.stats.atReset = counters(services);
   services.stats.commands.reset();
+  services.stats.errors.reset();
   return OK;
 };
 
@@ -208,6 +222,7 @@ function statsFields(services: Services<Counted>): Fields {
       ([name, count]) => [name, count - (stats.atReset.get(name) ?? 0)] as const,
     ),
     ['instantaneous_ops_per_sec', stats.rate.perSecond(services.now())],
+    ['total_error_replies', stats.errors.total],
     ['evicted_keys', 0],
     ['pubsub_channels', subscriptions.audiences.count('channel')],
     ['pubsub_patterns', subscriptions.audiences.count('pattern')],

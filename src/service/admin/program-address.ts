@@ -1,11 +1,11 @@
 import { type Address, formatAddress } from '../../platform/network.ts';
 import { UNIX_HOST } from '../../protocol/gateway-introduction.ts';
-import type { ListedClient } from '../clients/client.ts';
+import type { MeasuredClient } from '../load/measured-client.ts';
 
 // The address under which CLIENT and SLOWLOG know a client. For a gateway's client it is that of the
 // program. A node can't verify it, so throttles and limits use `remote`.
 
-type Addressed = Pick<ListedClient, 'gateway' | 'identity' | 'remote'>;
+type Addressed = Pick<MeasuredClient, 'gateway' | 'identity' | 'remote'>;
 
 const LOOPBACK = /^(::1$|(::ffff:)?127\.)/;
 

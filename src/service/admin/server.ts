@@ -11,8 +11,10 @@ import { asToldTo } from './client-addresses.ts';
 
 // The handlers of small commands that describe this node, such as ROLE. INFO is in info.ts.
 
-export const status: ConnectionHandler<'gateways'> = (_connection, services) =>
-  bulk(statusJson(services.view, services.gateways.list(services.now())));
+export const status: ConnectionHandler<'gateways' | 'slowLog'> = (_connection, services) => {
+  const { gateways, slowLog, view } = services;
+  return bulk(statusJson(view, gateways.list(services.now()), slowLog.longCommands.recent));
+};
 
 export const listModules: ConnectionHandler = () => array([]);
 

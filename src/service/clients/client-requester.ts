@@ -72,6 +72,10 @@ export class ClientRequester implements Requester, Sender {
     return this.connection.id;
   }
 
+  get client(): ClientConnection {
+    return this.connection;
+  }
+
   get mayMove(): boolean {
     return !this.connection.isOwnClient && !this.connection.dispatcher.wasInline;
   }

@@ -6,6 +6,7 @@ import type { Permissions } from '../../kv/access/permissions.ts';
 import type { CommandSession } from '../../kv/commands/command.ts';
 import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
 import type { StateView } from '../../kv/state-view.ts';
+import type { Clock } from '../../platform/clock.ts';
 import type { Address } from '../../platform/network.ts';
 import type { Passwords } from '../../platform/passwords.ts';
 import type { ConnectionCommand } from '../../protocol/commands/connection.ts';
@@ -22,6 +23,7 @@ import type { LogReaders } from '../backups/log-readers.ts';
 import type { ChangeReaders } from '../changes/change-readers.ts';
 import type { Fences } from '../forwarding/fences.ts';
 import type { GatewayLink } from '../gateway/gateway-link.ts';
+import type { Measurements } from '../load/measurements.ts';
 import type { OtherNodes } from '../messages/other-nodes.ts';
 import type { Subscriber } from '../messages/subscriber.ts';
 import type { Subscriptions } from '../messages/subscriptions.ts';
@@ -32,6 +34,7 @@ import type { Sentinel } from '../sentinel/sentinel.ts';
 import type { ServerMode } from '../sentinel/server-mode.ts';
 import type { CommandRate } from '../timing/command-rate.ts';
 import type { CommandStats } from '../timing/command-stats.ts';
+import type { ErrorStats } from '../timing/error-stats.ts';
 import type { SlowLog } from '../timing/slow-log.ts';
 import type { Traces } from '../timing/traces.ts';
 import type { Transaction } from '../transactions/transaction.ts';
@@ -201,6 +204,7 @@ export interface ClientStats {
   /** The counters in INFO at the last CONFIG RESETSTAT, by name. */
   atReset: ReadonlyMap<string, number>;
   readonly commands: CommandStats;
+  readonly errors: ErrorStats;
   readonly rate: CommandRate;
   /** The largest size of the data at the end of a turn. */
   dataBytesPeak: number;
@@ -238,6 +242,8 @@ export interface NodeParts {
   readonly logins: Logins;
   readonly traces: Traces;
   readonly slowLog: SlowLog;
+  readonly measurements: Measurements;
+  readonly clock: Clock;
   /** Identifies this start of the node, in 40 hexadecimal digits. */
   readonly runId: string;
   readonly random: Prng;

@@ -250,7 +250,10 @@ export class Clients {
 
   /** Called once for each connection. */
   closed(connection: ClientConnection): void {
-    if (this.open.delete(connection)) this.commandsOfClosed += connection.activity.commands;
+    if (this.open.delete(connection)) {
+      this.commandsOfClosed += connection.activity.commands;
+      this.node.measurements.closed(connection);
+    }
     this.limits.left(connection);
     this.places.leave(connection);
     this.memberPlaces.left(connection);

@@ -16,6 +16,8 @@ import * as backup from '../backups/backup-commands.ts';
 import { changes } from '../changes/changes.ts';
 import { indb, select } from '../databases/select.ts';
 import { gateway } from '../gateway/gateway-command.ts';
+import * as hotkeys from '../load/hotkeys.ts';
+import { top } from '../load/top.ts';
 import * as pubsub from '../messages/pubsub.ts';
 import * as counts from '../messages/pubsub-counts.ts';
 import { reads } from '../requests/reads-command.ts';
@@ -130,6 +132,12 @@ export const connectionHandlers: Record<ConnectionCommandName, AnyHandler> = {
   'xinfo|help': help('xinfo'),
   explain,
   reads,
+  'hotkeys|get': hotkeys.get,
+  'hotkeys|help': help('hotkeys'),
+  'hotkeys|reset': hotkeys.reset,
+  'hotkeys|start': hotkeys.start,
+  'hotkeys|stop': hotkeys.stop,
+  top,
   info,
   lolwut: server.lolwut,
   'module|help': help('module'),

@@ -397,8 +397,10 @@ export class Dispatcher implements RequestEntrance {
     });
     if (waits !== null) return waits;
     if (!spec.flags.includes('fast')) node.turns.budget.spend(SLOW_COMMAND_COST);
+    const startedMs = node.measurements.isActive ? node.clock.now() : null;
     const answer = connectionHandlers[spec.name](connection, node, args);
     if (answer === null) return null;
+    if (startedMs !== null) node.measurements.answered(connection, spec, args, answer, startedMs);
     if (isDeferred(answer)) node.stats.commands.called(spec);
     else node.stats.commands.answered(spec, answer, node.now());
     return answer;

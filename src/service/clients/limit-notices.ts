@@ -4,6 +4,7 @@ import type { Reply } from '../../base/reply.ts';
 import type { Log } from '../../platform/log.ts';
 import type { NodeView } from '../../replica/node-view.ts';
 import { stepsToLevel } from '../requests/refusals.ts';
+import type { ErrorStats } from '../timing/error-stats.ts';
 import { RAISING_LEVELS } from './level-limits.ts';
 
 /*
@@ -119,10 +120,13 @@ const SEARCHED_CHARS = 256;
 export class LimitNotices {
   private readonly view: NodeView;
   private readonly log: Log;
+  /** Gets every error too, so that replies are searched only once. */
+  private readonly errors: ErrorStats;
   /** The limits that weren't logged since the start of the node. */
   private readonly unseen = new Map(Object.entries(KINDS));
 
-  constructor(view: NodeView, log: Log) {
+  constructor(view: NodeView, log: Log, errors: ErrorStats) {
+    this.errors = errors;
     this.view = view;
     this.log = log;
   }
@@ -138,6 +142,7 @@ export class LimitNotices {
 
   private noteError(error: string): void {
     const start = error.slice(0, SEARCHED_CHARS);
+    this.errors.count(start);
     for (const [limit, kind] of this.unseen) {
       loopStep();
       const found = kind.text.exec(start)?.[0];

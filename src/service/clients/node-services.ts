@@ -18,6 +18,7 @@ import { LogReaders } from '../backups/log-readers.ts';
 import { ChangeReaders } from '../changes/change-readers.ts';
 import { Fences } from '../forwarding/fences.ts';
 import { ForwardedUploads } from '../forwarding/forwarded-uploads.ts';
+import type { Measurements } from '../load/measurements.ts';
 import { OtherNodes } from '../messages/other-nodes.ts';
 import type { Subscriptions } from '../messages/subscriptions.ts';
 import type { FollowerMode } from '../options.ts';
@@ -26,6 +27,7 @@ import { Sentinel } from '../sentinel/sentinel.ts';
 import type { ServiceContext } from '../service-context.ts';
 import { CommandRate } from '../timing/command-rate.ts';
 import { CommandStats } from '../timing/command-stats.ts';
+import { ErrorStats } from '../timing/error-stats.ts';
 import type { SlowLog } from '../timing/slow-log.ts';
 import type { Traces } from '../timing/traces.ts';
 import { Isolation } from '../unserved/isolation.ts';
@@ -59,6 +61,8 @@ export class NodeServices implements NodeParts {
   readonly logins: Logins;
   readonly traces: Traces;
   readonly slowLog: SlowLog;
+  readonly measurements: Measurements;
+  readonly clock: Clock;
   readonly runId: string;
   readonly random: Prng;
   readonly passwords: Passwords;
@@ -70,6 +74,7 @@ export class NodeServices implements NodeParts {
     outputBytes: 0,
     atReset: new Map(),
     commands: new CommandStats(),
+    errors: new ErrorStats(),
     rate: new CommandRate(() => this.clients.commandCount),
     dataBytesPeak: 0,
   };
@@ -79,7 +84,6 @@ export class NodeServices implements NodeParts {
   readonly follower: FollowerMode;
   readonly clients: Clients;
   readonly turns: ClientTurns;
-  readonly clock: Clock;
   readonly firstAdministrator: FirstAdministrator;
   readonly limitNotices: LimitNotices;
   readonly uploads: ForwardedUploads;
@@ -108,6 +112,7 @@ export class NodeServices implements NodeParts {
     this.logins = new Logins(context, router.reads, () => turns.soon());
     this.traces = context.traces;
     this.slowLog = context.slowLog;
+    this.measurements = context.measurements;
     this.runId = sha1Hex(options.freshStartId);
     this.random = options.random;
     this.passwords = options.passwords;
@@ -117,7 +122,7 @@ export class NodeServices implements NodeParts {
     this.turns = new ClientTurns(context);
     this.clock = options.clock;
     this.firstAdministrator = context.firstAdministrator;
-    this.limitNotices = new LimitNotices(view, options.log);
+    this.limitNotices = new LimitNotices(view, options.log, this.stats.errors);
     this.uploads = new ForwardedUploads(view);
     this.limitsByLevel = Array.from({ length: FEATURE_LEVEL + 1 }, (_, level) =>
       limitsAt(limits, level),

@@ -138,7 +138,7 @@ const classify: Handler = ({ dispatcher, transaction }, _services, args) => {
 const HANDLERS: ReadonlyMap<string, Handler> = new Map(
   Object.entries<Handler>({
     PROBE(client, services, args) {
-      services.gateways.probed(client.remote.host, args, services.now());
+      services.gateways.probed(client.remote, args, services.now());
       return simple(JSON.stringify(reportOf(services, client.probed())));
     },
     MEMBERS: ({ identity }, { view }) =>

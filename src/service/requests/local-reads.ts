@@ -159,7 +159,7 @@ export class LocalReads {
       view.latencies.answered(request.arrivedMs);
       options.probe?.readAnswered(request, reply);
       request.answer(reply);
-      slowLog.ran(request.record, request);
+      slowLog.ran(request.record, request, reply);
     } else if (request.level === 'log') request.answer(catchingUp(view));
     else this.toLog(request);
   }

@@ -17,6 +17,7 @@ import {
 import type { ReadLevel } from '../../protocol/read-level.ts';
 import type { PipelinedCommand } from '../../protocol/resp/command-connection.ts';
 import type { SessionSlot } from '../forwarding/session-slot.ts';
+import type { MeasuredClient } from '../load/measured-client.ts';
 import type { CommandTrace } from '../timing/command-trace.ts';
 import type { RefusalWindow } from './refusal-window.ts';
 import { type CopyEvent, isInDoubt, type RequestState, stateAfter } from './request-state.ts';
@@ -90,6 +91,8 @@ export interface Origin {
  *  (unserved/outages.ts). */
 export interface Sender {
   readonly id: number;
+  /** The whole connection, for the measurements of the load. */
+  readonly client?: MeasuredClient;
   /** Whether the client may give up a command, and go on at another node as if it had failed. DKVS's own
    *  clients have sessions instead, and a person who types commands resends nothing unawares. */
   readonly mayMove: boolean;
@@ -298,6 +301,12 @@ class MutableRequest implements PipelinedCommand {
 
   countAs(spec: CommandSpec): void {
     this.countedAs = spec;
+  }
+
+  /** The command as its client has named it. The record may differ, with LPUSH for RPUSH.
+   *  A request without `countedAs` belongs to the command that blocks its connection. */
+  sentAs(): CommandSpec | null {
+    return this.countedAs ?? this.connection.sender?.client?.activity.lastCommand ?? null;
   }
 
   traceWith(trace: CommandTrace | null): void {

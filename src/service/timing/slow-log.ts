@@ -1,13 +1,19 @@
 import { byteString } from '../../base/bytes.ts';
 import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
-import { decodeCommand } from '../../kv/commands/command.ts';
+import type { Reply } from '../../base/reply.ts';
+import { DEFAULT_NAME } from '../../kv/access/user.ts';
+import { decodeCommand, userOf } from '../../kv/commands/command.ts';
 import { mainKeysOf } from '../../kv/commands/command-keys.ts';
 import { type Command, definitionOf } from '../../kv/commands/definitions.ts';
 import { commandIn } from '../../kv/commands/transaction.ts';
 import { type ChangedSettings, shownSettings } from '../../kv/redis-settings.ts';
 import type { StateView } from '../../kv/state-view.ts';
 import type { Clock } from '../../platform/clock.ts';
+import type { Log } from '../../platform/log.ts';
+import { LONG_COMMAND_MS } from '../../protocol/long-commands.ts';
+import type { Measurements } from '../load/measurements.ts';
 import type { Origin, Request } from '../requests/request.ts';
+import { LongCommands } from './long-commands.ts';
 
 /** A command that was slow to apply. It has no argument but a key, so no value and no password. */
 export interface SlowLogEntry {
@@ -24,11 +30,13 @@ export interface SlowLogEntry {
 
 /**
  * Times every command that this node applies, and keeps the slow ones for SLOWLOG. The end of one command
- * is the start of the next, so each costs one reading of the clock.
+ * is the start of the next, so each costs one reading of the clock. `LongCommands` and `Measurements` get
+ * the same times.
  */
 export class SlowLog {
   /** The entries, newest first. */
   readonly entries: SlowLogEntry[] = [];
+  readonly longCommands: LongCommands;
   private nextId = 0;
   /** When the current command began; Infinity if it isn't timed. */
   private startedMs = Number.POSITIVE_INFINITY;
@@ -36,27 +44,40 @@ export class SlowLog {
   private settings: ChangedSettings | null = null;
   private thresholdMs = 0;
   private lengthMax = 0;
+  /** The lowest of all thresholds, so that a quicker command costs one comparison. */
+  private reportFromMs = 0;
   private readonly clock: Clock;
   private readonly machine: StateView;
+  private readonly measurements: Measurements;
 
-  constructor(clock: Clock, machine: StateView) {
+  constructor(clock: Clock, log: Log, machine: StateView, measurements: Measurements) {
+    this.longCommands = new LongCommands(clock, log);
     this.clock = clock;
     this.machine = machine;
+    this.measurements = measurements;
   }
 
   /** Called before a run of commands. @param isReplay they are from before the start of the node */
   begin(isReplay: boolean): void {
     this.startedMs = isReplay ? Number.POSITIVE_INFINITY : this.clock.now();
+    if (!this.measurements.isActive && this.reportFromMs > 0) return;
+    this.measurements.forgetKeys();
+    this.chooseReports();
   }
 
   /** Called after each command. @param request null if no client of this node has sent it */
-  ran(record: Uint8Array, request: Request | null): void {
+  ran(record: Uint8Array, request: Request | null, reply: Reply): void {
     const { startedMs } = this;
     if (startedMs === Number.POSITIVE_INFINITY) return;
     this.startedMs = this.clock.now();
     if (this.settings !== this.machine.changedSettings) this.readSettings();
-    if (this.startedMs - startedMs < this.thresholdMs) return;
-    this.add(record, request, this.startedMs - startedMs);
+    if (this.startedMs - startedMs < this.reportFromMs) return;
+    this.report(record, request, reply, this.startedMs - startedMs);
+  }
+
+  private report(record: Uint8Array, request: Request | null, reply: Reply, ms: number): void {
+    if (ms >= this.thresholdMs || ms >= LONG_COMMAND_MS) this.add(record, request, ms);
+    if (this.measurements.isActive) this.measurements.ran(request, reply, ms);
     this.startedMs = this.clock.now();
   }
 
@@ -66,6 +87,12 @@ export class SlowLog {
     const definition = request?.countedAs ?? definitionOf(command);
     // Only the commands of clients have a syntax. The others are those that nodes append.
     if (!('syntax' in definition)) return;
+    const origin = request?.connection.origin ?? null;
+    if (durationMs >= LONG_COMMAND_MS) {
+      const user = userOf(record, ENTRY_HEADER_BYTES)?.name ?? DEFAULT_NAME;
+      this.longCommands.add(request?.sentAs()?.name ?? null, durationMs, user, origin);
+    }
+    if (durationMs < this.thresholdMs) return;
     const key = firstKeyOf(command);
     this.entries.unshift({
       id: this.nextId++,
@@ -73,7 +100,7 @@ export class SlowLog {
       durationUs: Math.round(1000 * durationMs),
       command: definition.name,
       key: key === undefined ? null : byteString(key),
-      origin: request?.connection.origin ?? null,
+      origin,
     });
     this.entries.splice(this.lengthMax);
   }
@@ -86,6 +113,13 @@ export class SlowLog {
     this.thresholdMs = thresholdUs < 0 ? Number.POSITIVE_INFINITY : thresholdUs / 1000;
     this.lengthMax = numberOf('slowlog-max-len');
     this.entries.splice(this.lengthMax);
+    this.chooseReports();
+  }
+
+  private chooseReports(): void {
+    this.reportFromMs = this.measurements.isActive
+      ? 0
+      : Math.min(this.thresholdMs, LONG_COMMAND_MS);
   }
 }
 

@@ -103,7 +103,8 @@ describe('peers: under random faults', () => {
       assert.equal(chaos.received - before, NODES * (NODES - 1), `seed ${seed}`);
       assert.ok(chaos.received > 100, `seed ${seed}: ${chaos.received}`);
       for (const { events } of chaos.world.nodes) {
-        for (const notice of events.notices) assert.match(notice, /it does not respond$/);
+        for (const notice of events.notices)
+          assert.match(notice, /it does not respond, so it is busy, frozen or cut off$/);
       }
       for (const [kind, count] of chaos.struck) struck.set(kind, (struck.get(kind) ?? 0) + count);
     }

@@ -79,6 +79,46 @@ describe('INFO commandstats', () => {
   });
 });
 
+describe('INFO errorstats', () => {
+  const errorsOf = (client: SimClient) =>
+    client.ask('INFO').match(/(errorstat_.*|total_error_replies.*)/g);
+
+  it('counts error replies by their code, also in a transaction, until CONFIG RESETSTAT', {
+    skip: slow,
+  }, () => {
+    const { client } = start();
+    askAll(
+      client,
+      'SET k v',
+      'LLEN k',
+      'NOSUCH',
+      'MULTI',
+      'LLEN k',
+      'EXEC',
+      'CONFIG SET maxmemory 1',
+      'SET a 1',
+    );
+    assert.deepEqual(errorsOf(client), [
+      'total_error_replies:4',
+      'errorstat_ERR:count=1',
+      'errorstat_OOM:count=1',
+      'errorstat_WRONGTYPE:count=2',
+    ]);
+    client.ask('CONFIG', 'RESETSTAT');
+    assert.deepEqual(errorsOf(client), ['total_error_replies:0']);
+  });
+
+  it('takes only plain codes from scripts, and at most 128', { skip: slow }, () => {
+    const { client } = start();
+    const fail = (text: string) => client.ask('EVAL', 'return {err = ARGV[1]}', '0', text);
+    for (const text of ['\x1b[2J', 'A:count=9', 'user:secret is wrong']) fail(text);
+    assert.deepEqual(errorsOf(client), ['total_error_replies:3', 'errorstat_ERR:count=3']);
+    for (let i = 0; i < 200; i++) fail(`CODE${i} text`);
+    const [total, ...codes] = errorsOf(client)!;
+    assert.deepEqual([total, codes.length], ['total_error_replies:203', 128]);
+  });
+});
+
 describe('INFO', () => {
   const fieldOf = (client: SimClient, name: string) =>
     new RegExp(`^${name}:(\\w+)`, 'm').exec(client.ask('INFO'))![1]!;

@@ -100,7 +100,7 @@ test('HELP is generated from the table of commands', () => {
     '[+CONFIG <subcommand> [<arg> [value] [opt] ...]. Subcommands are: ' +
       '+GET pattern [pattern ...] +    Returns the settings whose names match a pattern. ' +
       '+HELP +    Lists the subcommands of CONFIG. ' +
-      '+RESETSTAT +    Sets the counters in the sections Stats and Commandstats of INFO to 0. ' +
+      '+RESETSTAT +    Sets the counters in the sections Stats, Commandstats and Errorstats of INFO to 0. ' +
       '+SET parameter value [parameter value ...] +    Changes settings of the whole cluster.]',
   );
   for (const word of ['CLIENT', 'CLUSTER', 'COMMAND']) {

@@ -222,7 +222,7 @@ describe('INFO', () => {
     );
     assert.equal(
       sections.join(' '),
-      '# Server # Clients # Memory # Persistence # Stats # Replication # CPU # Commandstats # Cluster # Raft # Gateways # Keyspace',
+      '# Server # Clients # Memory # Persistence # Stats # Replication # CPU # Commandstats # Errorstats # Cluster # Raft # Gateways # Keyspace',
     );
   });
 

@@ -1,0 +1,105 @@
+import { linesText } from '../../base/texts.ts';
+import { CliError, ExitCode } from '../../host/exit.ts';
+import { option } from '../../host/settings/options.ts';
+import { TOP_MS_MAX, TOP_ROWS_MAX } from '../../protocol/top.ts';
+import { checkNoArguments } from '../arguments/positionals.ts';
+import type { CliCommand } from '../command.ts';
+import { nodeOptions, nodesOf, withClient } from '../connect.ts';
+import { Interruption } from '../output/interruption.ts';
+import type { Io } from '../output/io.ts';
+import { jsonOption } from '../output/reply-format.ts';
+import { Screen } from '../output/screen.ts';
+import { type ClusterLoad, LoadMeter, TOO_OLD } from '../top/cluster-load.ts';
+import { missingNodes, rowsThatFit, topJson, topLines } from '../top/render.ts';
+
+const DURATION_MS = 2000;
+const ROWS = 10;
+
+export const command: CliCommand = {
+  name: 'top',
+  group: 'cluster',
+  summary: 'Shows which programs, commands and keys cause the load.',
+  usage: '[--seconds N] [--rows N] [--json]',
+  description: [
+    'It measures at all members. On a terminal, it refreshes every two seconds until Ctrl-C. With',
+    '--seconds or --json, or on a pipe, it measures once. To catch a rare command, measure longer.',
+    'Each table has the rows that lead in any column, sorted by TIME:',
+    '  CMD/S        commands per second. A script or transaction counts once for each of its keys',
+    '  TIME         the share of the time that all commands ran, without waits for disks and the network',
+    '  IN/S, OUT/S  bytes per second. The keys of one command share its bytes and its time equally',
+    '  CONNS        open connections with the same user, name, host and gateway',
+    "  NAME         from CLIENT SETNAME, or else the client's library in parentheses",
+    '  ADDRESS      of the busiest of these connections',
+    'If a follower forwards commands, their time appears in an extra row with its name.',
+    'The user needs +top and +status, and sees only the keys that it may read.',
+    '--json prints one object with nodes (name, isLeader, error), total (connections), programs (user,',
+    'name, address, gateway, connections), commands (name) and keys (database, key). All but nodes also',
+    'have commandsPerSecond, msPerSecond, timeShare, inBytesPerSecond and outBytesPerSecond.',
+    'The exit code is 5 if no member could measure, or 1 if they are older than 0.16.',
+  ],
+  examples: ['dkvs top', 'dkvs top --seconds 2 --json', 'dkvs top --seconds 10 --rows 30'],
+  options: [
+    // A node with slow commands answers late, and is the one that matters.
+    ...nodeOptions.map((spec) =>
+      spec.name === 'timeout'
+        ? option('timeout TIME', 'how late a member may answer', '10s')
+        : spec,
+    ),
+    jsonOption,
+    option('seconds N', 'measure once, for this long'),
+    option('rows N', `the most rows of each table; by default ${ROWS}, or what fits on the screen`),
+  ],
+  async run({ settings, positionals }, io) {
+    checkNoArguments('top', positionals);
+    const isJson = settings.flag('json');
+    const seconds = settings.has('seconds')
+      ? settings.count('seconds', 1, TOP_MS_MAX / 1000)
+      : null;
+    const rows = settings.has('rows') ? settings.count('rows', 1, TOP_ROWS_MAX) : null;
+    return await withClient(settings, io, async (client) => {
+      const meter = new LoadMeter(client, nodesOf(settings), settings.duration('timeout', 1));
+      if (io.stdout.isTty && !isJson && seconds === null) return await refresh(io, meter, rows);
+      const load = checked(await meter.measure(seconds === null ? DURATION_MS : 1000 * seconds));
+      const lines = isJson ? [topJson(load, rows ?? ROWS)] : topLines(io, load, rows ?? ROWS);
+      io.stdout.write(linesText(lines));
+      return ExitCode.Ok;
+    });
+  },
+};
+
+/** @throws CliError if no member has measured */
+function checked(load: ClusterLoad): ClusterLoad {
+  if (load.nodes.some(({ error }) => error === null)) return load;
+  const text = `No member could measure its load. ${missingNodes(load).join('. ')}.`;
+  throw load.nodes.some(({ error }) => error === TOO_OLD)
+    ? new CliError(
+        ExitCode.Other,
+        text,
+        'Until the upgrade, use "dkvs client list" and "dkvs slowlog get".',
+      )
+    : new CliError(ExitCode.Unavailable, text, '"dkvs status" has advice.');
+}
+
+/** Redraws the screen until Ctrl-C, and leaves the last tables. Only the first round must succeed. */
+async function refresh(io: Io, meter: LoadMeter, rows: number | null): Promise<number> {
+  const interruption = new Interruption(io);
+  const screen = new Screen(io);
+  let lines: readonly string[] = [];
+  screen.show(['Measuring…']);
+  try {
+    for (;;) {
+      const startedMs = performance.now();
+      const load = await interruption.before(meter.measure(DURATION_MS));
+      if (load === null) return ExitCode.Ok;
+      if (lines.length === 0) checked(load);
+      lines = topLines(io, load, rows ?? rowsThatFit(load, io.stdout.rows));
+      screen.show(lines);
+      await interruption.before(io.stdout.flushed());
+      await interruption.pause(startedMs + DURATION_MS - performance.now());
+      if (interruption.signal.aborted) return ExitCode.Ok;
+    }
+  } finally {
+    interruption.release();
+    screen.close(lines);
+  }
+}

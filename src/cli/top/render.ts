@@ -1,0 +1,145 @@
+import { bytesOf } from '../../base/bytes.ts';
+import { counted, listed } from '../../base/texts.ts';
+import { harmless, quote } from '../../host/quoting.ts';
+import { formatAddress } from '../../platform/network.ts';
+import { type Load, leadingRows } from '../../protocol/top.ts';
+import { type Io, paint } from '../output/io.ts';
+import { jsonText } from '../output/reply-format.ts';
+import type { ClusterLoad } from './cluster-load.ts';
+
+/** The lines besides the rows and the notes on members: the summary, and two for each table. */
+const FRAME_LINES = 7;
+const RATE_HEADS = ['CMD/S', 'TIME', 'IN/S', 'OUT/S'];
+const NUMBER_WIDTH = 5;
+/** Of an IPv4 address with its port. */
+const ADDRESS_WIDTH = 21;
+
+const commandName = (name: string): string => name.replace('|', ' ').toUpperCase();
+const shareOf = (row: Load, total: Load): number => (total.ms === 0 ? 0 : row.ms / total.ms);
+
+/** A number in at most five characters, such as 0.5, 870, 12.3k or 250M. */
+export function short(value: number): string {
+  if (value < 9.95) return `${Number(value.toFixed(1))}`;
+  const power = [0, 1, 2, 3].find((one) => value < 999.5 * 1000 ** one) ?? 4;
+  const scaled = value / 1000 ** power;
+  return power === 0 ? scaled.toFixed(0) : scaled.toFixed(scaled < 99.95 ? 1 : 0) + ' kMGT'[power];
+}
+
+/** A client's byte string as one word that can't control the terminal. */
+const word = (text: string): string => (/^[!#-~]+$/.test(text) ? text : quote(bytesOf(text)));
+
+/** The most columns that a text takes. East Asian characters and emoji take two. */
+const widthOf = (text: string): number =>
+  [...text].reduce((sum, char) => sum + (char < '\u1100' || char === '…' ? 1 : 2), 0);
+
+/** Shortens a text in its middle, because names often differ only at their ends. */
+function fitted(text: string, width: number): string {
+  if (widthOf(text) <= width) return text;
+  const chars = [...text];
+  for (let kept = Math.min(width, chars.length) - 1; ; kept--) {
+    const tail = chars.slice(chars.length - (kept >> 1));
+    const shortened = [...chars.slice(0, kept - tail.length), '…', ...tail].join('');
+    if (widthOf(shortened) <= width) return shortened;
+  }
+}
+
+/**
+ * Aligns numbers, and then names. The widest names are shortened until the table fits.
+ * @param rows the first one has the heads
+ */
+function aligned(rows: readonly (readonly string[])[], numbers: number, columns: number): string[] {
+  const heads = rows[0]!.slice(numbers);
+  const widths = heads.map((_, i) => Math.max(...rows.map((row) => widthOf(row[numbers + i]!))));
+  const spare = (i: number) => widths[i]! - (heads[i] === 'ADDRESS' ? ADDRESS_WIDTH : 4);
+  const needed = () => widths.reduce((sum, width) => sum + width + 1, numbers * (NUMBER_WIDTH + 1));
+  for (let i = 0; i < widths.length; i++) widths[i] = Math.min(widths[i]!, columns);
+  while (needed() > columns) {
+    const widest = widths.reduce((best, _, i) => (spare(i) > spare(best) ? i : best), 0);
+    if (spare(widest) <= 0) break;
+    widths[widest]!--;
+  }
+  return rows.map((row) => {
+    const names = widths.map((width, i) => fitted(row[numbers + i]!, width).padEnd(width));
+    const counts = row.slice(0, numbers).map((cell) => cell.padStart(NUMBER_WIDTH));
+    return `${counts.join(' ')}  ${names.join(' ')}`.trimEnd();
+  });
+}
+
+function summary({ nodes, total }: ClusterLoad): string {
+  const names = nodes.flatMap(({ error, isLeader, name }) =>
+    error !== null ? [] : isLeader ? `${name} (leader)` : name,
+  );
+  if (names.length === 0) return 'No member has measured its load.';
+  const rate = `${short(total.commands)} commands/s take ${short(total.ms)} ms/s`;
+  return `${listed(names)}: ${rate}, ${counted(total.connections, 'connection')}`;
+}
+
+export const missingNodes = ({ nodes }: ClusterLoad): readonly string[] =>
+  nodes.flatMap(({ error, name }) =>
+    error === null ? [] : harmless(`${name} is not included: ${error}`),
+  );
+
+/** The rows of each table that fit on a screen of this height. */
+export const rowsThatFit = (load: ClusterLoad, height: number): number =>
+  Math.max(1, Math.floor((height - FRAME_LINES - missingNodes(load).length) / 3));
+
+/** The summary and the three tables. Only a terminal gets shortened names. */
+export function topLines(io: Io, load: ClusterLoad, rowsMax: number): readonly string[] {
+  const columns = io.stdout.isTty ? io.stdout.columns - 1 : Number.POSITIVE_INFINITY;
+  function table<Row extends Load>(
+    rows: readonly Row[],
+    heads: readonly string[],
+    cellsOf: (row: Row) => readonly string[],
+  ): readonly string[] {
+    const cells = leadingRows(rows, rowsMax).map((row) => [
+      short(row.commands),
+      `${Math.round(100 * shareOf(row, load.total))}%`,
+      ...[row.inBytes, row.outBytes].map(short),
+      ...cellsOf(row),
+    ]);
+    const numbers = RATE_HEADS.length + (heads.length > 1 ? 1 : 0);
+    const [head, ...lines] = aligned([[...RATE_HEADS, ...heads], ...cells], numbers, columns);
+    return ['', paint(io, io.stdout, 'bold', head!), ...lines];
+  }
+  return [
+    fitted(summary(load), columns),
+    ...missingNodes(load).map((line) => paint(io, io.stdout, 'yellow', fitted(line, columns))),
+    ...table(load.programs, ['CONNS', 'USER', 'NAME', 'ADDRESS', 'GATEWAY'], (row) => [
+      `${row.connections}`,
+      ...[row.user, row.name, formatAddress(row), row.gateway].map((text) => word(text || '-')),
+    ]),
+    ...table(load.commands, ['COMMAND'], ({ name }) => [harmless(commandName(name))]),
+    ...table(load.keys, ['DB', 'KEY'], ({ database, key }) => [`${database}`, word(key)]),
+  ];
+}
+
+/** One line of ASCII, which is safe on a terminal too. */
+export function topJson(load: ClusterLoad, rowsMax: number): string {
+  const rounded = (value: number) => Number(value.toFixed(3));
+  const ratesOf = (row: Load) => ({
+    commandsPerSecond: rounded(row.commands),
+    msPerSecond: rounded(row.ms),
+    timeShare: rounded(shareOf(row, load.total)),
+    inBytesPerSecond: Math.round(row.inBytes),
+    outBytesPerSecond: Math.round(row.outBytes),
+  });
+  const table = <Row extends Load>(rows: readonly Row[], fieldsOf: (row: Row) => object) =>
+    leadingRows(rows, rowsMax).map((row) => ({ ...fieldsOf(row), ...ratesOf(row) }));
+  const json = jsonText({
+    nodes: load.nodes,
+    total: { connections: load.total.connections, ...ratesOf(load.total) },
+    programs: table(load.programs, (row) => ({
+      user: row.user === '' ? null : bytesOf(row.user),
+      name: row.name || null,
+      address: formatAddress(row),
+      gateway: row.gateway,
+      connections: row.connections,
+    })),
+    commands: table(load.commands, ({ name }) => ({ name: commandName(name) })),
+    keys: table(load.keys, ({ database, key }) => ({ database, key: bytesOf(key) })),
+  });
+  return json.replace(
+    /[^ -~]/g,
+    (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}

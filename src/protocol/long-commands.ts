@@ -1,0 +1,17 @@
+import type { LongCommand } from './status.ts';
+
+/** A command that takes this long is logged, and listed in STATUS. */
+export const LONG_COMMAND_MS = 300;
+
+/** The sentence for the log and for `dkvs status`, without its full stop. */
+export function longCommandText(node: string, long: Omit<LongCommand, 'agoMs'>): string {
+  const { address, client, command, ms, user } = long;
+  const name = client === null ? '' : `, client ${client}`;
+  const place = address === null ? '' : `, at ${address}`;
+  const text = `${command ?? 'A replicated command'} blocked ${node} for ${ms} ms (user ${user}${name}${place})`;
+  // The name of a user may have bytes that control a terminal.
+  return text.replace(
+    /[^ -~]/g,
+    (char) => `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`,
+  );
+}

@@ -1,0 +1,43 @@
+import { byteString } from '../../base/bytes.ts';
+import { loopStep } from '../../base/long-loops.ts';
+import type { Permissions } from '../../kv/access/permissions.ts';
+import { READ } from '../../kv/access/user.ts';
+import type { Load } from '../../protocol/top.ts';
+import { Ranking, Tally } from './ranking.ts';
+
+/** A key with its database, as one string. */
+export const keyId = (database: number, key: Uint8Array): string =>
+  String.fromCharCode(database) + byteString(key);
+
+export const keyIn = (id: string): string => id.slice(1);
+
+export class KeyTally extends Tally {
+  readonly database: number;
+  readonly key: string;
+
+  constructor(id: string) {
+    super();
+    this.database = id.charCodeAt(0);
+    this.key = keyIn(id);
+  }
+}
+
+/** The load by key, for TOP and HOTKEYS. */
+export class KeyLoads {
+  private readonly ranking = new Ranking((id) => new KeyTally(id));
+
+  /** Counts a command for each of its keys. As in Redis, they share its time and bytes equally. */
+  add(keyIds: ReadonlySet<string>, load: Load): void {
+    for (const id of keyIds) {
+      loopStep();
+      this.ranking.rowOf(id).add(load, 1 / keyIds.size);
+    }
+  }
+
+  /** The rows of the keys that a user may read. No other method gives names away. */
+  visibleTo(permissions: Permissions | null): readonly KeyTally[] {
+    return this.ranking.rows.filter(
+      ({ database, key }) => permissions?.maySelect(database) && permissions.mayAccess(key, READ),
+    );
+  }
+}

@@ -1,0 +1,16 @@
+import type { Address } from '../../platform/network.ts';
+import type { ClientActivity } from '../clients/client-activity.ts';
+import type { GatewayLink } from '../gateway/gateway-link.ts';
+
+/** A client connection (clients/client.ts), as far as a measurement reads it. */
+export interface MeasuredClient {
+  readonly id: number;
+  readonly remote: Address;
+  readonly gateway: GatewayLink | null;
+  readonly isInternal: boolean;
+  readonly identity: { readonly name: string; readonly account: object | null };
+  readonly profile: { readonly name: string; readonly libraryName: string };
+  readonly activity: Readonly<ClientActivity>;
+  readonly output: { readonly sentBytes: number };
+  readonly socket: { readonly isClosed: boolean };
+}

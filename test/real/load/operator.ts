@@ -1,0 +1,49 @@
+import assert from 'node:assert/strict';
+import { main } from '../../../src/cli/main.ts';
+import { FakeIo } from '../../cli/fake-io.ts';
+import type { Cluster } from '../cluster.ts';
+import { PATIENT } from '../program.ts';
+
+interface Rates {
+  readonly commandsPerSecond: number;
+  readonly msPerSecond: number;
+  readonly timeShare: number;
+  readonly inBytesPerSecond: number;
+  readonly outBytesPerSecond: number;
+}
+
+/** What `dkvs top --json` prints. */
+export interface Top {
+  readonly nodes: readonly { name: string; isLeader: boolean; error: string | null }[];
+  readonly programs: readonly (Rates & {
+    readonly user: string;
+    readonly name: string | null;
+    readonly address: string;
+    readonly gateway: string | null;
+    readonly connections: number;
+  })[];
+  readonly commands: readonly (Rates & { readonly name: string })[];
+  readonly keys: readonly (Rates & { readonly database: number; readonly key: string })[];
+}
+
+/** The environment of `admin`. */
+export function operatorIo(cluster: Cluster): FakeIo {
+  const io = new FakeIo();
+  Object.assign(io.env, PATIENT, cluster.environment);
+  return io;
+}
+
+export async function dkvs(cluster: Cluster, line: string, io: FakeIo = operatorIo(cluster)) {
+  const code = await main(line.split(' '), io);
+  return { code, stdout: io.stdout.text, stderr: io.stderr.text };
+}
+
+export async function top(cluster: Cluster, seconds = 1): Promise<Top> {
+  const { code, stdout, stderr } = await dkvs(cluster, `top --seconds ${seconds} --json`);
+  assert.equal(code, 0, stderr);
+  return JSON.parse(stdout);
+}
+
+/** The row with the highest value in a column. */
+export const highest = <Row>(rows: readonly Row[], column: keyof Row): Row =>
+  rows.reduce((best, row) => (row[column] > best[column] ? row : best));
