@@ -37,7 +37,8 @@ describe('a ranking', () => {
     skip: slow,
   }, () => {
     const ranking = newRanking();
-    for (let i = 0; i < 1500; i++) ranking.rowOf(`warm:${i}`).add({ ...ONE, commands: 100 });
+    for (let i = 0; i < 1500; i++)
+      ranking.rowOf(`warm:${i}`).add({ ...ONE, commands: 100 + i / 100 });
     for (let i = 0; i < 200_000; i++) ranking.rowOf(i % 50 === 0 ? 'late' : `cold:${i}`).add(ONE);
     const { commands, name } = leaderIn(ranking, 'commands');
     assert.equal(name, 'late');
