@@ -23,6 +23,8 @@ export class ClientOutput {
   private readonly fanout: Fanout;
   /** The output between the stream's and the writer's; null if the client has never shared a message. */
   private queue: MessageQueue<Receiver> | null = null;
+  /** The network has taken at least this much of `sentBytes`. */
+  private takenBytes = 0;
 
   constructor(client: Receiver, stream: Stream, stats: ClientStats, fanout: Fanout) {
     this.client = client;
@@ -33,6 +35,15 @@ export class ClientOutput {
 
   get unsentBytes(): number {
     return this.writer.length + this.queuedBytes + this.stream.bufferedBytes;
+  }
+
+  /** Whether `unsentBytes` is above this. It rarely has to ask the stream, which is slow. */
+  exceeds(bytes: number): boolean {
+    const writtenBytes = this.sentBytes + this.writer.length;
+    if (writtenBytes - this.takenBytes <= bytes) return false;
+    const { unsentBytes } = this;
+    this.takenBytes = writtenBytes - unsentBytes;
+    return unsentBytes > bytes;
   }
 
   /** The memory of the unsent bytes, without the messages that other clients share. */

@@ -235,6 +235,6 @@ export class ClientRequester implements Requester, Sender {
       node.clients.replyRoom.longReplies.wrote(this.connection, bytes, node.now());
     // A large amount of unread output is charged against the memory limit at once. Smaller amounts are
     // charged once in a turn, when they are sent.
-    if (output.unsentBytes > clientPauseOutputBytes) socket.account();
+    if (output.exceeds(clientPauseOutputBytes)) socket.account();
   }
 }

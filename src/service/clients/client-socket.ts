@@ -334,7 +334,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
 
   /** Whether the client has to read replies before its next command runs. */
   get isOutputFull(): boolean {
-    return this.connection.output.unsentBytes > this.node.fullLimits.clientPauseOutputBytes;
+    return this.connection.output.exceeds(this.node.fullLimits.clientPauseOutputBytes);
   }
 
   private get isFull(): boolean {

@@ -28,6 +28,7 @@ const CHECK_MS = 50;
 type Node = Services<'router' | 'slowLog'> & { readonly turns: { soon(): void } };
 
 interface Connection extends Receiver {
+  readonly output: Receiver['output'] & { exceeds(bytes: number): boolean };
   readonly socket: Receiver['socket'] & {
     readonly isOutputFull: boolean;
     readonly source: unknown;
@@ -80,7 +81,7 @@ export class ReplyRoom {
    *  entries. */
   isShortFor({ output, socket }: Connection): boolean {
     const behindBytes = BEHIND_FACTOR * this.node.fullLimits.clientPauseOutputBytes;
-    const isClientBehind = output.unsentBytes > behindBytes || socket.isStalled;
+    const isClientBehind = output.exceeds(behindBytes) || socket.isStalled;
     return isClientBehind || !this.hasFreeRoom || this.longReplies.areMany;
   }
 
