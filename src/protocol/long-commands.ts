@@ -9,9 +9,9 @@ export function longCommandText(node: string, long: Omit<LongCommand, 'agoMs'>):
   const name = client === null ? '' : `, client ${client}`;
   const place = address === null ? '' : `, at ${address}`;
   const text = `${command ?? 'A replicated command'} blocked ${node} for ${ms} ms (user ${user}${name}${place})`;
-  // The name of a user may have bytes that control a terminal.
-  return text.replace(
-    /[^ -~]/g,
-    (char) => `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`,
-  );
+  return inAscii(text);
 }
+
+/** The name of a user may have bytes that control a terminal, or that are invalid in JSON. */
+export const inAscii = (text: string): string =>
+  text.replace(/[^ -~]/g, (char) => `\\x${char.charCodeAt(0).toString(16).padStart(2, '0')}`);

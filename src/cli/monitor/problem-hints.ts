@@ -11,11 +11,10 @@ export function problemHints(reports: readonly MemberReport[]): readonly string[
   const time = leaderAmong(reports)?.time;
   // Only a time that a majority confirms can prove a clock wrong.
   const wrongClocks = time?.condition === 'ok' ? time.clocks.filter(isWrongClock) : [];
-  const slowCommands = slowCommandHints(reports);
-  const isExplained = problems.length + slowCommands.length > 0;
   return [
     ...problems.map(problemText),
-    ...(isExplained ? slowCommands : reports.flatMap(slowVoteHints)),
+    ...slowCommandHints(reports),
+    ...(problems.length > 0 ? [] : reports.flatMap(slowVoteHints)),
     ...wrongClocks.map((clock) => `${wrongClockText(clock)}.`),
   ];
 }

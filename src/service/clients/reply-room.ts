@@ -170,7 +170,7 @@ export class ReplyRoom {
       if (!reads.mustFollowToLog(request)) {
         let awaits = obstacle() ?? (this.hasBudget ? null : 'turn');
         if (awaits === null) {
-          reply = reads.evaluate(request, nowMs);
+          reply = reads.evaluate(request, this.node.view.log!.timeMs(nowMs));
           const bytes = reply === null ? 0 : roughReplyBytes(reply);
           this.bytesLeft -= bytes;
           backlog.isLong = bytes > longReplyBytes(this.node);

@@ -116,7 +116,8 @@ export class LocalReads {
   run(nowMs: number): void {
     if (this.stale.length === 0 && this.batches.length === 0) return;
     this.learnIndexes();
-    const { machine, slowLog, turns } = this.context;
+    const { machine, slowLog, turns, view } = this.context;
+    const timeMs = view.log!.timeMs(nowMs);
     const workMax = machine.work + WORK_PER_TURN;
     let bytes = 0;
     slowLog.begin(false);
@@ -132,7 +133,7 @@ export class LocalReads {
       }
       const mustFollow = this.mustFollowToLog(request);
       if (!mustFollow && request.connection.postpones?.(request)) continue;
-      const reply = mustFollow ? null : this.evaluate(request, nowMs);
+      const reply = mustFollow ? null : this.evaluate(request, timeMs);
       if (reply !== null) bytes += roughReplyBytes(reply);
       this.conclude(request, reply);
     }
@@ -144,11 +145,12 @@ export class LocalReads {
     return level !== 'log' && connection.counts.entries > 0;
   }
 
-  /** Runs a read on the present state. @returns null if the state can't answer it */
-  evaluate({ level, record }: Request, nowMs: number): Reply | null {
-    const { machine, view } = this.context;
+  /** Runs a read on the present state, at the cluster's present time.
+   *  @returns null if the state can't answer it */
+  evaluate({ level, record }: Request, presentMs: number): Reply | null {
+    const { machine } = this.context;
     // A postponed read has had its entry, so the log's clock is as recent as it needs.
-    const timeMs = level === 'log' ? machine.clockMs : view.log!.timeMs(nowMs);
+    const timeMs = level === 'log' ? machine.clockMs : presentMs;
     return machine.read(record, timeMs, level === 'stale');
   }
 

@@ -1,3 +1,5 @@
+import { byteString, bytesOf } from '../../base/bytes.ts';
+
 /** As in Redis. Scripts choose their own codes, so there could be any number of them. */
 const CODES_MAX = 128;
 const CODE = /^[A-Z][A-Z\d_]{0,31}(?= |$)/;
@@ -11,7 +13,9 @@ export class ErrorStats {
     const { counts } = this;
     const word = CODE.exec(text)?.[0];
     const code = word !== undefined && (counts.has(word) || counts.size < CODES_MAX) ? word : 'ERR';
-    counts.set(code, (counts.get(code) ?? 0) + 1);
+    const count = counts.get(code) ?? 0;
+    // A part of a string can keep the whole in memory, so a new code is copied.
+    counts.set(count === 0 ? byteString(bytesOf(code)) : code, count + 1);
   }
 
   reset(): void {

@@ -1,7 +1,7 @@
 import type { Clock } from '../../platform/clock.ts';
 import type { Log } from '../../platform/log.ts';
 import { type Address, formatAddress } from '../../platform/network.ts';
-import { longCommandText } from '../../protocol/long-commands.ts';
+import { inAscii, longCommandText } from '../../protocol/long-commands.ts';
 import type { LongCommand } from '../../protocol/status.ts';
 
 const KEPT_MS = 10 * 60 * 1000;
@@ -26,10 +26,11 @@ export class LongCommands {
   add(
     name: string | null,
     durationMs: number,
-    user: string,
+    userName: string,
     origin: { readonly remote: Address; readonly name: string } | null,
   ): void {
     const command = name?.replace('|', ' ').toUpperCase() ?? null;
+    const user = inAscii(userName);
     const long = {
       command,
       ms: Math.round(durationMs),

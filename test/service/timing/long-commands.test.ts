@@ -75,8 +75,9 @@ describe('a command that blocks a node', () => {
   });
 
   it("can't control a terminal with the name of its user", () => {
-    const { lines, run } = start();
+    const { lines, run, slowLog } = start();
     run(300, '\x9b2J');
+    assert.match(JSON.stringify([lines, slowLog.longCommands.recent]), /^[ -~]*$/);
     assert.match(lines[0]!.message, /\(user \\x9b2J, /);
   });
 });
