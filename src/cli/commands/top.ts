@@ -1,5 +1,6 @@
 import { linesText } from '../../base/texts.ts';
 import { CliError, ExitCode } from '../../host/exit.ts';
+import { realTimers } from '../../host/real-timers.ts';
 import { option } from '../../host/settings/options.ts';
 import { TOP_MS_MAX, TOP_ROWS_MAX } from '../../protocol/top.ts';
 import { checkNoArguments } from '../arguments/positionals.ts';
@@ -14,6 +15,9 @@ import { missingNodes, rowsThatFit, topJson, topLines } from '../top/render.ts';
 
 const DURATION_MS = 2000;
 const ROWS = 10;
+/** After this delay, the screen says that its tables are old. */
+const LATE_MS = 1000;
+const LATE = 'Waiting for a member that is busy or hangs. Any tables below are outdated.';
 
 export const command: CliCommand = {
   name: 'top',
@@ -26,7 +30,8 @@ export const command: CliCommand = {
     'Each table has the rows that lead in any column, sorted by TIME:',
     '  CMD/S        commands per second. A script or transaction counts once for each of its keys',
     '  TIME         the share of the time that all commands ran, without waits for disks and the network',
-    '  IN/S, OUT/S  bytes per second. The keys of one command share its bytes and its time equally',
+    '  IN/S, OUT/S  bytes per second. The keys of one command share its bytes and its time equally.',
+    "               A program's bytes include those that its gateway adds",
     '  CONNS        open connections with the same user, name, host and gateway',
     "  NAME         from CLIENT SETNAME, or else the client's library in parentheses",
     '  ADDRESS      of the busiest of these connections',
@@ -89,7 +94,14 @@ async function refresh(io: Io, meter: LoadMeter, rows: number | null): Promise<n
   try {
     for (;;) {
       const startedMs = performance.now();
-      const load = await interruption.before(meter.measure(DURATION_MS));
+      const measuring = meter.measure(DURATION_MS);
+      const late = realTimers().setTimeout(
+        () => screen.show([LATE, ...lines.slice(1)]),
+        DURATION_MS + LATE_MS,
+      );
+      const load = await interruption
+        .before(measuring)
+        .finally(() => realTimers().clearTimeout(late));
       if (load === null) return ExitCode.Ok;
       if (lines.length === 0) checked(load);
       lines = topLines(io, load, rows ?? rowsThatFit(load, io.stdout.rows));
