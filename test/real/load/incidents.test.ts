@@ -312,6 +312,8 @@ describe('an operator', () => {
         () => `${text} in:\n${screen()}`,
       );
     await shows(/^n1, n2 and n3 \(leader\).* app +web .*session:\d+/s);
+    cluster.freeze('n3');
+    await shows(/^Waiting for a member .* outdated.* app +web /s);
     await cluster.kill('n3');
     await shows(/^(?=.* app +web )(?=.* app +idle )[^\n]*n[12] \(leader\).*\nn3 is not included/s);
     io.signal('SIGINT');
