@@ -38,17 +38,21 @@ export class ClientRequester implements Requester, Sender {
   private readonly connection: ClientConnection;
   private readonly node: NodeServices;
   private readonly replies: ReplyQueue;
+  private readonly longReplyBytes: number;
   private readonly fallback: FallbackRedirect;
   /** The refusals that the end of the connection replaces, unless another reply follows them. */
   private readonly withheld: ErrorReply[] = [];
   /** Whether the connection has to end once it is idle, because of its last reply. */
   isSentAway = false;
+  /** Whether the client has postponed reads. Only the `ReplyRoom` changes it. */
+  hasPostponed = false;
   /** The command that has last kept the reads before it from being postponed. */
   private obstacle: PendingReply | null = null;
 
   constructor(connection: ClientConnection, node: NodeServices) {
     this.connection = connection;
     this.node = node;
+    this.longReplyBytes = longReplyBytes(node);
     this.replies = new ReplyQueue(node.limits);
     this.fallback = new FallbackRedirect(node.view, connection.id);
   }
@@ -103,10 +107,6 @@ export class ClientRequester implements Requester, Sender {
   /** Whether the client has as many commands pending as it may. */
   get isFull(): boolean {
     return this.replies.isFull || this.hasPostponed;
-  }
-
-  get hasPostponed(): boolean {
-    return this.node.clients.replyRoom.has(this.connection);
   }
 
   /** The memory of the postponed reads, which the router doesn't count. */
@@ -231,7 +231,7 @@ export class ClientRequester implements Requester, Sender {
     const isDropped = lacksSpace && roughReplyBytes(reply) > SHORT_REPLY_BYTES;
     const bytes = output.write(isDropped ? droppedReply : reply);
     this.replies.wrote(bytes);
-    if (bytes > longReplyBytes(node))
+    if (bytes > this.longReplyBytes)
       node.clients.replyRoom.longReplies.wrote(this.connection, bytes, node.now());
     // A large amount of unread output is charged against the memory limit at once. Smaller amounts are
     // charged once in a turn, when they are sent.

@@ -454,7 +454,7 @@ export class Dispatcher implements RequestEntrance {
     if (this.keyless === request) this.keyless = null;
     this.requestsHeapBytes -= request.traits.heapBytes;
     const { countedAs, reply, arrivedMs } = request;
-    if (hidesOnce(this.connection) && request.level === 'log' && !request.traits.isPlainRead)
+    if (request.level === 'log' && hidesOnce(this.connection) && !request.traits.isPlainRead)
       this.node.clients.sessionQueue.answered(this.connection, countedAs?.name ?? '', reply!);
     if (countedAs !== null) this.node.stats.commands.answered(countedAs, reply!, arrivedMs);
   }

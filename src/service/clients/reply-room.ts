@@ -29,6 +29,7 @@ type Node = Services<'router' | 'slowLog'> & { readonly turns: { soon(): void } 
 
 interface Connection extends Receiver {
   readonly output: Receiver['output'] & { exceeds(bytes: number): boolean };
+  readonly requester: { hasPostponed: boolean };
   readonly socket: Receiver['socket'] & {
     readonly isOutputFull: boolean;
     readonly source: unknown;
@@ -68,10 +69,6 @@ export class ReplyRoom {
     return this.backlogs.size;
   }
 
-  has(connection: Connection): boolean {
-    return this.backlogs.size > 0 && this.backlogs.has(connection);
-  }
-
   /** Whether the client's reads go on only when it takes its replies. */
   awaitsClient(connection: Connection): boolean {
     return this.backlogs.get(connection)?.awaits === 'client';
@@ -94,6 +91,7 @@ export class ReplyRoom {
     if (backlog === undefined) {
       backlog = { connection, requests: new Queue(), awaits: 'turn', isLong: false };
       this.backlogs.set(connection, backlog);
+      connection.requester.hasPostponed = true;
       this.ready.add(backlog);
     }
     backlog.requests.push(request);
@@ -170,7 +168,7 @@ export class ReplyRoom {
       if (!reads.mustFollowToLog(request)) {
         let awaits = obstacle() ?? (this.hasBudget ? null : 'turn');
         if (awaits === null) {
-          reply = reads.evaluate(request, this.node.view.log!.timeMs(nowMs));
+          reply = reads.evaluate(request, reads.presentMs(nowMs));
           const bytes = reply === null ? 0 : roughReplyBytes(reply);
           this.bytesLeft -= bytes;
           backlog.isLong = bytes > longReplyBytes(this.node);
@@ -191,6 +189,7 @@ export class ReplyRoom {
     if (backlog.requests.length === 0) {
       this.stopWaiting(backlog);
       this.backlogs.delete(backlog.connection);
+      backlog.connection.requester.hasPostponed = false;
     }
     this.node.router.takeBack(request);
     return request;

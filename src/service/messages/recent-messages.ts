@@ -99,12 +99,14 @@ export class RecentMessages {
       chunk.index = index;
       chunk.clockMs = clockMs;
       chunk.addHead(index, message);
-      const text = message.channel + message.text;
+      const { channel, text } = message;
       this.usedBytes += HEAD_BYTES;
-      if (text.length > chunk.room) chunk = this.addLongText(chunk, text);
+      if (channel.length + text.length > chunk.room)
+        chunk = this.addLongText(chunk, channel + text);
       else {
+        chunk.addText(channel);
         chunk.addText(text);
-        this.usedBytes += text.length;
+        this.usedBytes += channel.length + text.length;
       }
     }
   }

@@ -116,8 +116,8 @@ export class LocalReads {
   run(nowMs: number): void {
     if (this.stale.length === 0 && this.batches.length === 0) return;
     this.learnIndexes();
-    const { machine, slowLog, turns, view } = this.context;
-    const timeMs = view.log!.timeMs(nowMs);
+    const { machine, slowLog, turns } = this.context;
+    const timeMs = this.presentMs(nowMs);
     const workMax = machine.work + WORK_PER_TURN;
     let bytes = 0;
     slowLog.begin(false);
@@ -145,8 +145,12 @@ export class LocalReads {
     return level !== 'log' && connection.counts.entries > 0;
   }
 
-  /** Runs a read on the present state, at the cluster's present time.
-   *  @returns null if the state can't answer it */
+  /** The cluster's time. */
+  presentMs(nowMs: number): number {
+    return this.context.view.log!.timeMs(nowMs);
+  }
+
+  /** Runs a read on the present state. @returns null if the state can't answer it */
   evaluate({ level, record }: Request, presentMs: number): Reply | null {
     const { machine } = this.context;
     // A postponed read has had its entry, so the log's clock is as recent as it needs.

@@ -102,6 +102,7 @@ export class Proposals {
 
   /** Called just before an entry is applied. Gives up its read, if that will run later. */
   postpone(entry: Entry): void {
+    if (this.queue.length === 0) return;
     this.refuseReplaced(entry);
     const request = this.requestOf(entry);
     if (request?.isAppendedRead && request.connection.postpones?.(request)) this.queue.shift();
