@@ -99,14 +99,12 @@ export class RecentMessages {
       chunk.index = index;
       chunk.clockMs = clockMs;
       chunk.addHead(index, message);
-      const { channel, text } = message;
+      const text = message.channel + message.text;
       this.usedBytes += HEAD_BYTES;
-      if (channel.length + text.length > chunk.room)
-        chunk = this.addLongText(chunk, channel + text);
+      if (text.length > chunk.room) chunk = this.addLongText(chunk, text);
       else {
-        chunk.addText(channel);
         chunk.addText(text);
-        this.usedBytes += channel.length + text.length;
+        this.usedBytes += text.length;
       }
     }
   }
