@@ -353,6 +353,22 @@ describe('a subscription begins and ends at a definite log position', { skip: sl
     });
   }
 
+  test('a PUBLISH after SUBSCRIBE arrives if it is committed before the earlier entries are applied', () => {
+    const world = new GatewayWorld();
+    const subscriber = world.program('PING');
+    const publisher = world.client(world.leader!);
+    const { driver } = Reflect.get(world.leader!.replica!, 'state');
+    Object.defineProperty(driver, 'mustWait', { value: true, configurable: true });
+    publisher.send('PUBLISH', 'news', 'before');
+    world.run(50);
+    subscriber.pipeline('SUBSCRIBE news');
+    world.run(50);
+    publisher.send('PUBLISH', 'news', 'after');
+    world.run(50);
+    Reflect.deleteProperty(driver, 'mustWait');
+    assert.equal(heard(subscriber, 500), '[$subscribe $news :1] after (waiting)');
+  });
+
   test('a leader without a majority confirms no subscription, even if it stays the leader for long', () => {
     const world = new GatewayWorld();
     const subscriber = world.program('PING');
