@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { examine } from '../src/backup/archive/examine.ts';
 import { bytesText } from '../src/base/texts.ts';
 import { isArchive, withFolder } from '../src/cli/archive/open-folder.ts';
-import { packageRoot } from '../src/host/package-root.ts';
+import { packageRoot } from '../src/nodejs/package-root.ts';
 import { fill, runClean, VALUE_BYTES } from './load/load.ts';
 import { costOf, cpuMs, residentBytes } from './measure/processes.ts';
 import { median } from './measure/statistics.ts';

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process';
 import process from 'node:process';
-import { usageError } from '../src/host/exit.ts';
+import { usageError } from '../src/nodejs/exit.ts';
 import { fill, type LoadOrder, runClean, VALUE_BYTES } from './load/load.ts';
 import { warmUp } from './load/warm-up.ts';
 import { changeOf, type Interval, medianInterval } from './measure/confidence.ts';

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { figureIn } from '../src/host/memory-limit.ts';
+import { figureIn } from '../src/nodejs/memory/memory-limit.ts';
 import { startEtcd } from './peers/contenders.ts';
 import { type BenchContext, type Benchmark, count, flag, text } from './runner/benchmark.ts';
 import { type Report, table } from './runner/report.ts';

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { usageError } from '../src/host/exit.ts';
+import { usageError } from '../src/nodejs/exit.ts';
 import {
   fill,
   type LoadResult,

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { localTls } from '../src/host/tls/local-certificates.ts';
+import { localTls } from '../src/nodejs/tls/local-certificates.ts';
 import { fill, type LoadResult, runClean, VALUE_BYTES } from './load/load.ts';
 import type { LoadAccess } from './load/open-socket.ts';
 import { warmUp } from './load/warm-up.ts';

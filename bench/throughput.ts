@@ -1,4 +1,4 @@
-import { usageError } from '../src/host/exit.ts';
+import { usageError } from '../src/nodejs/exit.ts';
 import { fill, runClean, targetAt } from './load/load.ts';
 import { warmUp } from './load/warm-up.ts';
 import { median } from './measure/statistics.ts';

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import process from 'node:process';
-import { CliError, ExitCode, usageError } from '../../src/host/exit.ts';
+import { CliError, ExitCode, usageError } from '../../src/nodejs/exit.ts';
 import { median } from '../measure/statistics.ts';
 import { type BenchContext, type Benchmark, count, text } from '../runner/benchmark.ts';
 import { growing } from '../runner/lists.ts';

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from '../../src/api/client.ts';
 import type { LedgerCheck } from '../../src/cli/demo/ledger.ts';
 import { Writers } from '../../src/cli/demo/writers.ts';
-import { usageError } from '../../src/host/exit.ts';
+import { usageError } from '../../src/nodejs/exit.ts';
 import { type Summary, summarize } from '../measure/statistics.ts';
 import { type BenchContext, type Benchmark, count, text } from '../runner/benchmark.ts';
 import { ms, perSecond, type Report, table } from '../runner/report.ts';

@@ -5,7 +5,7 @@ import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { promisify } from 'node:util';
-import { CliError, ExitCode } from '../../src/host/exit.ts';
+import { CliError, ExitCode } from '../../src/nodejs/exit.ts';
 import type { BenchContext } from '../runner/benchmark.ts';
 import { ended } from '../servers/redis.ts';
 

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { assert } from '../../src/base/assert.ts';
-import { usageError } from '../../src/host/exit.ts';
+import { usageError } from '../../src/nodejs/exit.ts';
 import { hasBullmq, PACKAGES } from '../jobs/packages.ts';
 import { type BenchContext, type Benchmark, count, flag, text } from '../runner/benchmark.ts';
 import { perSecond, type Report, resultFile, table } from '../runner/report.ts';

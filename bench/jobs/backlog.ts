@@ -1,5 +1,5 @@
 import process from 'node:process';
-import { usageError } from '../../src/host/exit.ts';
+import { usageError } from '../../src/nodejs/exit.ts';
 import { costOf, cpuMs, peakResidentBytes, residentBytes } from '../measure/processes.ts';
 import { type BenchContext, type Benchmark, count, text } from '../runner/benchmark.ts';
 import { perSecond, type Report, table } from '../runner/report.ts';

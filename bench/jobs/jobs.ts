@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { usageError } from '../../src/host/exit.ts';
+import { usageError } from '../../src/nodejs/exit.ts';
 import { median } from '../measure/statistics.ts';
 import { type Contender, startDkvs, startRedisWithWait } from '../peers/contenders.ts';
 import { type BenchContext, type Benchmark, count } from '../runner/benchmark.ts';

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
-import { CliError, ExitCode } from '../../src/host/exit.ts';
+import { CliError, ExitCode } from '../../src/nodejs/exit.ts';
 import type { BenchContext } from '../runner/benchmark.ts';
 import { Histogram, type HistogramData } from './histogram.ts';
 import type { LoadAccess } from './open-socket.ts';

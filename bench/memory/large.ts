@@ -1,5 +1,5 @@
-import { byteString } from '../../src/base/bytes.ts';
-import { installNodeNative } from '../../src/host/native.ts';
+import { byteString } from '../../src/base/bytes/bytes.ts';
+import { installNodeNative } from '../../src/nodejs/native.ts';
 import { Pipe } from '../load/pipe.ts';
 import { cpuMs, peakResidentBytes, processStats } from '../measure/processes.ts';
 import { type Benchmark, count } from '../runner/benchmark.ts';

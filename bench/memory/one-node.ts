@@ -1,4 +1,4 @@
-import { byteString } from '../../src/base/bytes.ts';
+import { byteString } from '../../src/base/bytes/bytes.ts';
 import type { Pipe } from '../load/pipe.ts';
 import type { BenchCluster } from '../servers/cluster.ts';
 

@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import process from 'node:process';
-import { localTls } from '../../src/host/tls/local-certificates.ts';
+import { localTls } from '../../src/nodejs/tls/local-certificates.ts';
 import { fill, VALUE_BYTES } from '../load/load.ts';
 import { warmUp } from '../load/warm-up.ts';
 import { medianInterval } from '../measure/confidence.ts';

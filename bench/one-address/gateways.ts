@@ -1,6 +1,6 @@
 import { join } from 'node:path';
-import { usageError } from '../../src/host/exit.ts';
-import { localTls } from '../../src/host/tls/local-certificates.ts';
+import { usageError } from '../../src/nodejs/exit.ts';
+import { localTls } from '../../src/nodejs/tls/local-certificates.ts';
 import { fill, type LoadOrder, runClean, VALUE_BYTES } from '../load/load.ts';
 import type { LoadAccess } from '../load/open-socket.ts';
 import { costOf, cpuMs } from '../measure/processes.ts';

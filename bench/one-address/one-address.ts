@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { CliError, ExitCode, usageError } from '../../src/host/exit.ts';
+import { CliError, ExitCode, usageError } from '../../src/nodejs/exit.ts';
 import { fill, type LoadOrder, runClean, VALUE_BYTES } from '../load/load.ts';
 import { LEAD_IN_SECONDS, warmUp } from '../load/warm-up.ts';
 import { median } from '../measure/statistics.ts';

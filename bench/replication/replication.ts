@@ -1,7 +1,7 @@
 // The run behind docs/reference/replication-cost.md. steps.ts lists what is measured, systems.ts
 // starts it, and measure.ts warms it up and loads it.
 
-import { usageError } from '../../src/host/exit.ts';
+import { usageError } from '../../src/nodejs/exit.ts';
 import { VALUE_BYTES } from '../load/load.ts';
 import { type BenchContext, type Benchmark, count, text } from '../runner/benchmark.ts';
 import { growing } from '../runner/lists.ts';

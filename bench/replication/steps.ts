@@ -1,4 +1,4 @@
-import { usageError } from '../../src/host/exit.ts';
+import { usageError } from '../../src/nodejs/exit.ts';
 import type { LoadOrder } from '../load/load.ts';
 import * as systems from './systems.ts';
 

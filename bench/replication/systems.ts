@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { localTls } from '../../src/host/tls/local-certificates.ts';
+import { localTls } from '../../src/nodejs/tls/local-certificates.ts';
 import type { LinkShape } from '../../src/sim/platform/link.ts';
 import { type LoadOrder, type Target, targetAt } from '../load/load.ts';
 import { startProbed } from '../measure/probed-nodes.ts';

@@ -1,5 +1,5 @@
-import { flag, type OptionSpec, option } from '../../src/host/settings/options.ts';
-import type { Settings } from '../../src/host/settings/settings.ts';
+import { flag, type OptionSpec, option } from '../../src/nodejs/settings/options.ts';
+import type { Settings } from '../../src/nodejs/settings/settings.ts';
 import type { Report } from './report.ts';
 
 export interface BenchContext {

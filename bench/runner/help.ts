@@ -1,4 +1,4 @@
-import type { OptionSpec } from '../../src/host/settings/options.ts';
+import type { OptionSpec } from '../../src/nodejs/settings/options.ts';
 import type { Benchmark } from './benchmark.ts';
 
 /** All benchmarks, with the question that each answers. */

@@ -1,4 +1,4 @@
-import { usageError } from '../../src/host/exit.ts';
+import { usageError } from '../../src/nodejs/exit.ts';
 
 /** The numbers of an option like `1000,10000`. @throws CliError unless they increase. */
 export function growing(list: string, option: string): readonly number[] {

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { CliError, ExitCode, usageError } from '../../src/host/exit.ts';
+import { CliError, ExitCode, usageError } from '../../src/nodejs/exit.ts';
 import type { BenchContext } from '../runner/benchmark.ts';
 
 const execute = promisify(execFile);

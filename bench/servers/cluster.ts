@@ -8,7 +8,7 @@ import { localMembers } from '../../src/cli/local/local-ports.ts';
 import { Supervisor, type SupervisorOptions } from '../../src/cli/local/supervisor.ts';
 import { formatAddress } from '../../src/client/address.ts';
 import { askStatus, type MemberStatus } from '../../src/client/members/member-reports.ts';
-import { CliError, ExitCode } from '../../src/host/exit.ts';
+import { CliError, ExitCode } from '../../src/nodejs/exit.ts';
 import { LoadRefused, type Target } from '../load/load.ts';
 import type { BenchContext } from '../runner/benchmark.ts';
 import { here } from './checkout.ts';

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { CliError, ExitCode } from '../../src/host/exit.ts';
+import { CliError, ExitCode } from '../../src/nodejs/exit.ts';
 import type { Target } from '../load/load.ts';
 import type { BenchContext } from '../runner/benchmark.ts';
 import { EtcdClient, type EtcdStatus } from './etcd-client.ts';

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import process from 'node:process';
-import { CliError, ExitCode } from '../../src/host/exit.ts';
+import { CliError, ExitCode } from '../../src/nodejs/exit.ts';
 import type { BenchContext } from '../runner/benchmark.ts';
 import { type Checkout, here } from './checkout.ts';
 

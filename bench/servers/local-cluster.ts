@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { type Client, connect } from '../../src/api/client.ts';
 import { askStatus } from '../../src/client/members/member-reports.ts';
-import { CliError, ExitCode } from '../../src/host/exit.ts';
+import { CliError, ExitCode } from '../../src/nodejs/exit.ts';
 import type { BenchContext } from '../runner/benchmark.ts';
 import type { Checkout } from './checkout.ts';
 

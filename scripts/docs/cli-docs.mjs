@@ -5,8 +5,8 @@ import { built, code, paragraphs, prose, table, textBlock } from './generated-pa
 
 const { commandTable } = await built('cli/commands');
 const { connectOptions, readsOption } = await built('cli/connect');
-const { environmentName } = await built('host/settings/environment');
-const { hasOptionalValue } = await built('host/settings/options');
+const { environmentName } = await built('nodejs/settings/environment');
+const { hasOptionalValue } = await built('nodejs/settings/options');
 const { serveOptions } = await built('server/settings/serve-settings');
 
 const clientOptions = [...connectOptions, readsOption];

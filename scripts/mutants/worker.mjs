@@ -12,7 +12,7 @@ const { mutant, sound, seedsMax, checkers, isCore, scenario } = workerData;
  */
 async function load(build) {
   const module = (path) => import(pathToFileURL(join(build, 'src', path)).href);
-  const { installNodeNative } = await module('host/native.js');
+  const { installNodeNative } = await module('nodejs/native.js');
   installNodeNative();
   if (isCore) {
     const { runCores } = await module('sim/core/run.js');

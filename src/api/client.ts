@@ -3,8 +3,8 @@
 
 import { Client, type ClientOptions } from '../client/client.ts';
 import { databaseInOptions } from '../client/cluster-url.ts';
-import { loginOf, transportFor } from '../host/client-transport.ts';
-import type { ClientTls } from '../host/tls/settings.ts';
+import { loginOf, transportFor } from '../nodejs/network/client-transport.ts';
+import type { ClientTls } from '../nodejs/tls/settings.ts';
 
 export type { Address } from '../client/address.ts';
 export {
@@ -34,7 +34,7 @@ export type {
   TransactionOptions,
   ValueAndRevision,
 } from '../client/requests/transaction.ts';
-export type { ClientTls } from '../host/tls/settings.ts';
+export type { ClientTls } from '../nodejs/tls/settings.ts';
 export type { ReadLevel } from '../protocol/read-level.ts';
 export type { RespValue } from '../protocol/resp/reply-reader.ts';
 

@@ -24,11 +24,11 @@ import { type Duration, msOf } from '../client/duration.ts';
 import { UsageError } from '../client/errors.ts';
 import { checkedLevel } from '../client/requests/checks.ts';
 import { shown } from '../client/shown.ts';
-import { loginOf, transportFor } from '../host/client-transport.ts';
-import { realTimers } from '../host/real-timers.ts';
-import { SleepingClock } from '../host/sleeping-clock.ts';
-import type { ClientTls } from '../host/tls/settings.ts';
-import { uniqueName } from '../host/unique-name.ts';
+import { uniqueName } from '../nodejs/files/unique-name.ts';
+import { loginOf, transportFor } from '../nodejs/network/client-transport.ts';
+import { realTimers } from '../nodejs/time/real-timers.ts';
+import { SleepingClock } from '../nodejs/time/sleeping-clock.ts';
+import type { ClientTls } from '../nodejs/tls/settings.ts';
 import type { ReadLevel } from '../protocol/read-level.ts';
 
 export { type Change, type ChangeEvent, TooOldError } from '../client/changes.ts';
@@ -110,7 +110,7 @@ export type {
 export type { TransactionScope } from '../client/transactions/transaction-scope.ts';
 export type { PageOptions } from '../client/values/page-options.ts';
 export type { DeleteOptions, Entry, SetOptions, Values } from '../client/values/values.ts';
-export type { ClientTls } from '../host/tls/settings.ts';
+export type { ClientTls } from '../nodejs/tls/settings.ts';
 export type { ReadLevel } from '../protocol/read-level.ts';
 export type { RespValue } from '../protocol/resp/reply-reader.ts';
 

@@ -6,7 +6,7 @@ import { performance } from 'node:perf_hooks';
 import type { Database } from '../client/database/database.ts';
 import { type Duration, msOf, msOrZeroOf } from '../client/duration.ts';
 import { UsageError, type WriteOutcome } from '../client/errors.ts';
-import { realTimers } from '../host/real-timers.ts';
+import { realTimers } from '../nodejs/time/real-timers.ts';
 import type { NodeLogLine, NodeSettings, ReadyNode } from './embedded/messages.ts';
 import { NodeProcess } from './embedded/node-process.ts';
 import { type ClientTls, connect, type DatabaseOptions } from './index.ts';

@@ -2,10 +2,10 @@
 // The line above stays in the declarations: without @types/node, programs need it for `await using`.
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { type AddressInfo, createServer, type Socket } from 'node:net';
-import { reports } from '../host/client-reports.ts';
-import { LoopTurns } from '../host/loop-turns.ts';
-import { installNodeNative } from '../host/native.ts';
-import { realTimers } from '../host/real-timers.ts';
+import { reports } from '../nodejs/client-reports.ts';
+import { installNodeNative } from '../nodejs/native.ts';
+import { LoopTurns } from '../nodejs/time/loop-turns.ts';
+import { realTimers } from '../nodejs/time/real-timers.ts';
 import {
   type ClusterHost,
   type ClusterOptions,

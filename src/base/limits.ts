@@ -1,5 +1,5 @@
 import { assert } from './assert.ts';
-import { type FeatureLevel, LEVEL_WITH } from './feature-level.ts';
+import { type FeatureLevel, LEVEL_WITH } from './log/feature-level.ts';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;

@@ -1,7 +1,7 @@
 /*
  * Parsing, checking, copying and encoding the arguments of the largest command can take longer than an
  * election timeout, and nothing else runs meanwhile. So every loop whose length a client chooses calls
- * `loopStep`, and the host sends heartbeats from there (host/blocked-thread.ts). kv/work.ts does the same
+ * `loopStep`, and the host sends heartbeats from there (nodejs/time/blocked-thread.ts). kv/work.ts does the same
  * for the counted work of a command.
  *
  * The observers are global because the thread is: a long loop blocks every node in it. They change no

@@ -1,5 +1,5 @@
-import { didYouMean, unknownSettingHint } from '../host/settings/suggest.ts';
 import { redisNames } from '../kv/access/redis-names.ts';
+import { didYouMean, unknownSettingHint } from '../nodejs/settings/suggest.ts';
 import { commands } from '../protocol/commands/command-table.ts';
 import { whyLeftOut } from '../protocol/commands/left-out.ts';
 

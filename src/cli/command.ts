@@ -1,6 +1,6 @@
 import type { Argument } from '../client/client.ts';
-import type { OptionSpec } from '../host/settings/options.ts';
-import type { Settings } from '../host/settings/settings.ts';
+import type { OptionSpec } from '../nodejs/settings/options.ts';
+import type { Settings } from '../nodejs/settings/settings.ts';
 import type { Io } from './output/io.ts';
 
 export interface CliCommand {

@@ -1,6 +1,6 @@
-import { environmentName } from '../host/settings/environment.ts';
-import { hasOptionalValue, type OptionSpec } from '../host/settings/options.ts';
-import { commonOptions } from '../host/settings/settings.ts';
+import { environmentName } from '../nodejs/settings/environment.ts';
+import { hasOptionalValue, type OptionSpec } from '../nodejs/settings/options.ts';
+import { commonOptions } from '../nodejs/settings/settings.ts';
 import { type CliCommand, dataSyntax } from './command.ts';
 import { table } from './output/reply-format.ts';
 import { syntaxParts } from './syntax-parts.ts';

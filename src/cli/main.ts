@@ -1,11 +1,11 @@
 import type { Argument } from '../client/client.ts';
-import { version } from '../host/build-version.ts';
-import { CliError, ExitCode, usageError } from '../host/exit.ts';
-import { quote } from '../host/quoting.ts';
-import { hasOtherSettings } from '../host/settings/environment.ts';
-import type { OptionSpec } from '../host/settings/options.ts';
-import { exactArguments } from '../host/settings/process-text.ts';
-import { checkPaths, commonOptions, resolveSettings } from '../host/settings/settings.ts';
+import { version } from '../nodejs/build-version.ts';
+import { CliError, ExitCode, usageError } from '../nodejs/exit.ts';
+import { quote } from '../nodejs/quoting.ts';
+import { hasOtherSettings } from '../nodejs/settings/environment.ts';
+import type { OptionSpec } from '../nodejs/settings/options.ts';
+import { exactArguments } from '../nodejs/settings/process-text.ts';
+import { checkPaths, commonOptions, resolveSettings } from '../nodejs/settings/settings.ts';
 import {
   addressFlagOf,
   checkShortHelp,

@@ -1,6 +1,6 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { delimiter, dirname, join, relative } from 'node:path';
-import { dkvsProgram } from '../host/package-root.ts';
+import { dkvsProgram } from '../nodejs/package-root.ts';
 import type { Io } from './output/io.ts';
 
 /** Where npm links the commands of installed packages. */

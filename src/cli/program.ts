@@ -1,4 +1,4 @@
-import { mapUncaughtErrors } from '../host/source-lines.ts';
+import { mapUncaughtErrors } from '../nodejs/source-lines.ts';
 
 /** The bundle that `dkvs` runs: bin/program.mjs loads it. */
 

@@ -1,5 +1,5 @@
-import { byteString } from '../base/bytes.ts';
-import { clusterIdOf } from '../base/cluster-id.ts';
+import { byteString } from '../base/bytes/bytes.ts';
+import { clusterIdOf } from '../base/log/cluster-id.ts';
 import { errorCode, NOT_APPLIED_CODES, revisionToContinueFrom } from '../protocol/errors.ts';
 import type { RespValue } from '../protocol/resp/reply-reader.ts';
 import { ReplyError } from './errors.ts';

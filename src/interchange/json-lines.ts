@@ -1,8 +1,8 @@
-import { byteString, EMPTY_BYTES } from '../base/bytes.ts';
+import { byteString, EMPTY_BYTES } from '../base/bytes/bytes.ts';
+import { utf8Encode } from '../base/bytes/utf8.ts';
 import { DATABASES } from '../base/limits.ts';
-import { utf8Encode } from '../base/utf8.ts';
-import { textOf } from '../host/quoting.ts';
-import { textLines } from '../host/settings/text-input.ts';
+import { textOf } from '../nodejs/quoting.ts';
+import { textLines } from '../nodejs/settings/text-input.ts';
 import { ImportError } from './error.ts';
 
 /** A key with its value, or with elements of its collection: one line of an export

@@ -1,4 +1,4 @@
-import { formatDouble } from '../base/double.ts';
+import { formatDouble } from '../base/numbers/double.ts';
 import { NO_EXPIRY, packedEntries } from '../kv/collections/entry.ts';
 import { HASH_BYTES, SCORE_BYTES } from '../kv/collections/sort-keys.ts';
 import { scoreIn } from '../kv/collections/sorted-set.ts';

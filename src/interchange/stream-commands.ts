@@ -1,4 +1,4 @@
-import { byteString, bytesOf } from '../base/bytes.ts';
+import { byteString, bytesOf } from '../base/bytes/bytes.ts';
 import { type Entry, packedEntries } from '../kv/collections/entry.ts';
 import { PartReader } from '../kv/collections/streams/parts.ts';
 import { Kind } from '../kv/collections/streams/record-keys.ts';

@@ -1,6 +1,6 @@
-import { ceilingOf, memoryLimitOf } from '../base/command-time.ts';
-import { ENTRY_HEADER_BYTES } from '../base/entry.ts';
-import { asResult, error, type Reply } from '../base/reply.ts';
+import { ceilingOf, memoryLimitOf } from '../base/log/command-time.ts';
+import { ENTRY_HEADER_BYTES } from '../base/log/entry.ts';
+import { asResult, error, type Reply } from '../base/replies/reply.ts';
 import type { CommandContext } from './command-context.ts';
 import { type AnyOperation, type Command, definitionWithCode } from './commands/definitions.ts';
 import { memoryFull, outOfMemory } from './commands/errors.ts';

@@ -1,6 +1,6 @@
-import { EMPTY_BYTES } from '../base/bytes.ts';
-import type { Revision } from '../base/ids.ts';
+import { EMPTY_BYTES } from '../base/bytes/bytes.ts';
 import type { StateLimits } from '../base/limits.ts';
+import type { Revision } from '../base/log/ids.ts';
 import type { EventPublisher } from './changes/event-publisher.ts';
 import { DEL, EXPIRE, FLUSHALL, FLUSHDB } from './changes/history.ts';
 import type { TypedValue } from './changes/key-change.ts';

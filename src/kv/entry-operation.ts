@@ -1,4 +1,4 @@
-import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../base/entry.ts';
+import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../base/log/entry.ts';
 import { isTimeOperation } from './commands/cluster/clock.ts';
 import { stateCheck, tick } from './commands/cluster/tick.ts';
 import { findOperation } from './commands/command.ts';

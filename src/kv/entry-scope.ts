@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts';
-import { type Index, type Revision, revision } from '../base/ids.ts';
+import { type Index, type Revision, revision } from '../base/log/ids.ts';
 import { Prng } from '../base/prng.ts';
-import type { ErrorReply, Reply } from '../base/reply.ts';
+import type { ErrorReply, Reply } from '../base/replies/reply.ts';
 import type { Account } from './access/users.ts';
 import { UpdatedKeys } from './changes/updated-keys.ts';
 import {

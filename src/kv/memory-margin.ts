@@ -1,4 +1,4 @@
-import { byteString } from '../base/bytes.ts';
+import { byteString } from '../base/bytes/bytes.ts';
 
 /*
  * Lets workers empty the queue that has filled `maxmemory`.

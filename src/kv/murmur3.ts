@@ -1,4 +1,4 @@
-import { viewOf } from '../base/bytes.ts';
+import { viewOf } from '../base/bytes/bytes.ts';
 
 const C1 = 0xcc9e2d51;
 const C2 = 0x1b873593;

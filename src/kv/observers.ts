@@ -1,4 +1,4 @@
-import { byteString } from '../base/bytes.ts';
+import { byteString } from '../base/bytes/bytes.ts';
 import { AwaitedKeys, fullName } from './changes/awaited-keys.ts';
 import { ChangeRecorder } from './changes/change-recorder.ts';
 import { EXPIRED } from './changes/history.ts';

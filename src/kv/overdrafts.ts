@@ -1,4 +1,4 @@
-import { readU64, writeU64 } from '../base/bytes.ts';
+import { readU64, writeU64 } from '../base/bytes/bytes.ts';
 import { partOfMargin } from './memory-margin.ts';
 
 /*

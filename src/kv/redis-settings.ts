@@ -1,4 +1,4 @@
-import { byteString, bytesOf } from '../base/bytes.ts';
+import { byteString, bytesOf } from '../base/bytes/bytes.ts';
 
 /** Settings of Redis that the cluster only stores, with Redis's defaults. Clients can set them, so that
  *  scripts that configure Redis also work with DKVS. Only those of SLOWLOG have an effect. */

@@ -1,7 +1,7 @@
-import { ByteReader, ByteWriter, EMPTY_BYTES } from '../base/bytes.ts';
-import type { Revision } from '../base/ids.ts';
-import { revision } from '../base/ids.ts';
+import { ByteReader, ByteWriter, EMPTY_BYTES } from '../base/bytes/bytes.ts';
 import { DATABASES } from '../base/limits.ts';
+import type { Revision } from '../base/log/ids.ts';
+import { revision } from '../base/log/ids.ts';
 import { keySlot, SLOTS } from './hash-slot.ts';
 import { Inverses, type Savepoint } from './savepoint.ts';
 

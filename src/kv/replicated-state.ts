@@ -1,8 +1,8 @@
 import { assert } from '../base/assert.ts';
-import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../base/feature-level.ts';
-import { INDEX_ZERO, type Index, type Revision, revision } from '../base/ids.ts';
 import type { StateLimits } from '../base/limits.ts';
-import type { ErrorReply } from '../base/reply.ts';
+import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../base/log/feature-level.ts';
+import { INDEX_ZERO, type Index, type Revision, revision } from '../base/log/ids.ts';
+import type { ErrorReply } from '../base/replies/reply.ts';
 import { memoryFull, outOfMemory } from './commands/errors.ts';
 import { databaseCountOf } from './database-count.ts';
 import { rulesAt } from './earlier/levels.ts';

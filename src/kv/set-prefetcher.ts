@@ -1,4 +1,4 @@
-import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../base/entry.ts';
+import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../base/log/entry.ts';
 import { findOperation } from './commands/command.ts';
 import { PlainSet } from './commands/strings/set.ts';
 import type { HashedKey } from './memory/cell-table.ts';

@@ -1,5 +1,5 @@
-import { bytesOf } from '../base/bytes.ts';
-import type { Revision } from '../base/ids.ts';
+import { bytesOf } from '../base/bytes/bytes.ts';
+import type { Revision } from '../base/log/ids.ts';
 import { firstExpiry } from './collections/field-expiries.ts';
 import { Fields } from './collections/fields.ts';
 import { ValueType } from './collections/value-type.ts';

@@ -1,4 +1,4 @@
-import { type Reply, simple } from '../base/reply.ts';
+import { type Reply, simple } from '../base/replies/reply.ts';
 import { operations } from './commands/definitions.ts';
 import { getrev, keyrev } from './commands/transaction.ts';
 

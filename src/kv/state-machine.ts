@@ -1,14 +1,14 @@
 import { AssertionError, assert } from '../base/assert.ts';
-import { ceilingOf, memoryLimitOf } from '../base/command-time.ts';
-import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../base/entry.ts';
+import { defaultLimits, type StateLimits } from '../base/limits.ts';
+import { ceilingOf, memoryLimitOf } from '../base/log/command-time.ts';
+import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../base/log/entry.ts';
 import {
   decodeFeatureLevel,
   type FeatureLevel,
   isRiseOfNewCluster,
-} from '../base/feature-level.ts';
-import type { Index, Revision } from '../base/ids.ts';
-import { defaultLimits, type StateLimits } from '../base/limits.ts';
-import { asResult, error, OK, type Reply } from '../base/reply.ts';
+} from '../base/log/feature-level.ts';
+import type { Index, Revision } from '../base/log/ids.ts';
+import { asResult, error, OK, type Reply } from '../base/replies/reply.ts';
 import { readChanges } from './access/permission-history.ts';
 import { databaseRefusal } from './access/refusal.ts';
 import type { Account } from './access/users.ts';

@@ -1,7 +1,7 @@
-import { bytesOf } from '../base/bytes.ts';
-import type { FeatureLevel } from '../base/feature-level.ts';
-import type { Index, Revision } from '../base/ids.ts';
-import type { Reply } from '../base/reply.ts';
+import { bytesOf } from '../base/bytes/bytes.ts';
+import type { FeatureLevel } from '../base/log/feature-level.ts';
+import type { Index, Revision } from '../base/log/ids.ts';
+import type { Reply } from '../base/replies/reply.ts';
 import type { Users } from './access/users.ts';
 import type { AwaitedKeys } from './changes/awaited-keys.ts';
 import type { Changes, KeyFilter, KeyVisitor, Visit } from './changes/history.ts';

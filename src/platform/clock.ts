@@ -1,5 +1,5 @@
 /**
- * The time and timers of a node. `host/clock.ts` and `sim/platform/clock.ts` implement it, and pass the
+ * The time and timers of a node. `nodejs/time/clock.ts` and `sim/platform/clock.ts` implement it, and pass the
  * same tests (test/conformance).
  */
 export interface Clock {

@@ -1,4 +1,4 @@
-/** Brotli (RFC 7932). `host/compression.ts` implements it. */
+/** Brotli (RFC 7932). `nodejs/files/compression.ts` implements it. */
 export interface Compression {
   compress(bytes: Uint8Array): Uint8Array;
   /** @returns new bytes; null if the input is invalid, or doesn't expand to this length */

@@ -1,5 +1,5 @@
 /**
- * The files in one data directory. `host/disk.ts` and `sim/platform/disk.ts` implement it, and pass the
+ * The files in one data directory. `nodejs/files/disk.ts` and `sim/platform/disk.ts` implement it, and pass the
  * same tests (test/conformance).
  *
  * The synchronous calls are for the start of a node, and for short writes, which only reach the page

@@ -2,7 +2,7 @@
 export const CONNECT_TIMEOUT_MS = 500;
 
 /**
- * Byte streams like those of TCP. `host/network.ts` and `sim/platform/network.ts` implement it, and
+ * Byte streams like those of TCP. `nodejs/network/network.ts` and `sim/platform/network.ts` implement it, and
  * pass the same tests (test/conformance). Handlers are never called before the call that caused them
  * has returned.
  */

@@ -1,5 +1,5 @@
 /**
- * Makes slow salted hashes of passwords without blocking the event loop. `host/passwords.ts` and
+ * Makes slow salted hashes of passwords without blocking the event loop. `nodejs/passwords.ts` and
  * `sim/platform/passwords.ts` implement it.
  */
 export interface Passwords {

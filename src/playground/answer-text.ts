@@ -1,4 +1,4 @@
-import { utf8Decode } from '../base/utf8.ts';
+import { utf8Decode } from '../base/bytes/utf8.ts';
 import type { Outcome } from '../client/outcome.ts';
 import type { RespValue } from '../protocol/resp/reply-reader.ts';
 import type { SimMemberChange } from '../sim/observer.ts';

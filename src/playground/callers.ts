@@ -1,5 +1,5 @@
-import { byteString, bytesOf } from '../base/bytes.ts';
-import { utf8Encode } from '../base/utf8.ts';
+import { byteString, bytesOf } from '../base/bytes/bytes.ts';
+import { utf8Encode } from '../base/bytes/utf8.ts';
 import { Client } from '../client/client.ts';
 import { UsageError } from '../client/errors.ts';
 import type { Outcome } from '../client/outcome.ts';

@@ -1,5 +1,5 @@
-import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../base/entry.ts';
-import { utf8Decode } from '../base/utf8.ts';
+import { utf8Decode } from '../base/bytes/utf8.ts';
+import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../base/log/entry.ts';
 import { type Command, decodeCommand } from '../kv/commands/command.ts';
 
 const TEXT_MAX = 16;

@@ -1,4 +1,4 @@
-import { type Entry, EntryType } from '../base/entry.ts';
+import { type Entry, EntryType } from '../base/log/entry.ts';
 import type { Message } from '../raft/messages.ts';
 import { entryText } from './entry-text.ts';
 

@@ -1,4 +1,4 @@
-import { indexPlus } from '../base/ids.ts';
+import { indexPlus } from '../base/log/ids.ts';
 import type { Outcome } from '../client/outcome.ts';
 import type { ReceivedMessage } from '../protocol/peer/member-report.ts';
 import type { Message } from '../raft/messages.ts';

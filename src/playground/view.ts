@@ -1,4 +1,4 @@
-import type { Index } from '../base/ids.ts';
+import type { Index } from '../base/log/ids.ts';
 import type { RaftState } from '../raft/state.ts';
 import type { Role } from '../raft/trace.ts';
 import type { SimServer } from '../sim/server.ts';

@@ -1,4 +1,4 @@
-import { concatBytes, EMPTY_BYTES, readU32 } from '../base/bytes.ts';
+import { concatBytes, EMPTY_BYTES, readU32 } from '../base/bytes/bytes.ts';
 import type { Limits } from '../base/limits.ts';
 import type {
   Accept,

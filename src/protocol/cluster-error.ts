@@ -1,5 +1,5 @@
-import { bytesOf } from '../base/bytes.ts';
-import type { Reply } from '../base/reply.ts';
+import { bytesOf } from '../base/bytes/bytes.ts';
+import type { Reply } from '../base/replies/reply.ts';
 import { errorCode } from './errors.ts';
 import type { RespValue } from './resp/reply-reader.ts';
 

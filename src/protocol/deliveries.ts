@@ -1,4 +1,4 @@
-import { byteString, bytesOf } from '../base/bytes.ts';
+import { byteString, bytesOf } from '../base/bytes/bytes.ts';
 
 /*
  * How a gateway's subscriber continues at a different node. Messages come from the log, so all nodes

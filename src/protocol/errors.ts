@@ -1,5 +1,5 @@
-import { byteString } from '../base/bytes.ts';
-import { type ErrorReply, error, type Reply } from '../base/reply.ts';
+import { byteString } from '../base/bytes/bytes.ts';
+import { type ErrorReply, error, type Reply } from '../base/replies/reply.ts';
 import { isWrongArity, notAnInteger, syntaxError } from '../kv/commands/errors.ts';
 
 /**

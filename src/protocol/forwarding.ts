@@ -1,5 +1,5 @@
-import { bytesOf, concatBytes } from '../base/bytes.ts';
-import { equalInConstantTime, hmacSha256 } from '../base/sha256.ts';
+import { bytesOf, concatBytes } from '../base/bytes/bytes.ts';
+import { equalInConstantTime, hmacSha256 } from '../base/bytes/sha256.ts';
 import type { PeerAuth } from './peer/peer-proof.ts';
 
 /*

@@ -1,4 +1,4 @@
-import { byteString } from '../base/bytes.ts';
+import { byteString } from '../base/bytes/bytes.ts';
 import type { Address } from '../platform/network.ts';
 
 /*

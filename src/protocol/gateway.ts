@@ -2,7 +2,7 @@ import type { Limits } from '../base/limits.ts';
 
 /*
  * What a gateway and a node say to each other, with the command GATEWAY. It needs no permission, and
- * is never queued after MULTI. service/gateway/gateway-command.ts answers it.
+ * is never queued after MULTI. service/commands/gateway/gateway-command.ts answers it.
  *
  *     PROBE                          a `NodeReport` as JSON. It needs no login
  *     TRUNK version name number      makes a new connection a trunk (trunk/trunk.ts). It needs no login

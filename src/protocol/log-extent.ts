@@ -1,4 +1,4 @@
-import type { Index } from '../base/ids.ts';
+import type { Index } from '../base/log/ids.ts';
 
 /** What a node has of the cluster's past: the reply to BACKUP LOG, as JSON. Later versions add fields. */
 export interface LogExtent {

@@ -1,5 +1,5 @@
-import { majorityOf } from '../base/majority.ts';
-import { type ErrorReply, error } from '../base/reply.ts';
+import { majorityOf } from '../base/log/majority.ts';
+import { type ErrorReply, error } from '../base/replies/reply.ts';
 import type { RespValue } from './resp/reply-reader.ts';
 
 /** Why a node knows of no leader. */

@@ -1,4 +1,4 @@
-import type { ErrorReply } from '../base/reply.ts';
+import type { ErrorReply } from '../base/replies/reply.ts';
 import { isWord } from '../kv/commands/keywords.ts';
 import { syntaxError } from './errors.ts';
 

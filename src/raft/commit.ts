@@ -1,4 +1,4 @@
-import type { Index } from '../base/ids.ts';
+import type { Index } from '../base/log/ids.ts';
 import { continueTransfer } from './election/leadership-transfer.ts';
 import type { Leader } from './leader.ts';
 import { finishChange } from './membership-change.ts';

@@ -1,5 +1,5 @@
 import { assert } from '../base/assert.ts';
-import { type NodeId, nodeId } from '../base/ids.ts';
+import { type NodeId, nodeId } from '../base/log/ids.ts';
 import { type Configuration, type Member, VOTERS_MAX } from './configuration.ts';
 
 // Computes the next configuration for each kind of membership change. If the voters change, the result

@@ -1,6 +1,6 @@
-import { ByteReader, ByteWriter } from '../base/bytes.ts';
-import { CLUSTER_ID_BYTES } from '../base/cluster-id.ts';
-import { NOBODY, type NodeId, nodeId } from '../base/ids.ts';
+import { ByteReader, ByteWriter } from '../base/bytes/bytes.ts';
+import { CLUSTER_ID_BYTES } from '../base/log/cluster-id.ts';
+import { NOBODY, type NodeId, nodeId } from '../base/log/ids.ts';
 
 /** One member of the cluster: `name=host:port[@peerport]` on the command line. */
 export interface Member {

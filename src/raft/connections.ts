@@ -1,4 +1,4 @@
-import { type Incarnation, indexPlus, NO_INCARNATION, type NodeId } from '../base/ids.ts';
+import { type Incarnation, indexPlus, NO_INCARNATION, type NodeId } from '../base/log/ids.ts';
 import { loseLeader, repeatCampaign } from './election/election.ts';
 import type { RaftState } from './state.ts';
 

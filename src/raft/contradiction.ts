@@ -1,5 +1,5 @@
-import { INDEX_ZERO, type Index, type Term } from '../base/ids.ts';
-import type { LogPoint } from '../base/snapshot.ts';
+import { INDEX_ZERO, type Index, type Term } from '../base/log/ids.ts';
+import type { LogPoint } from '../base/log/snapshot.ts';
 import type { Message } from './messages.ts';
 import type { RaftStatus } from './status.ts';
 

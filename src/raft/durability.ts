@@ -7,10 +7,10 @@ import {
   type Term,
   type WalSequence,
   walSequence,
-} from '../base/ids.ts';
-import type { HardState, Persist } from '../base/persist.ts';
+} from '../base/log/ids.ts';
+import type { HardState, Persist } from '../base/log/persist.ts';
+import type { SnapshotInfo } from '../base/log/snapshot.ts';
 import { Queue } from '../base/queue.ts';
-import type { SnapshotInfo } from '../base/snapshot.ts';
 import type { RaftLog } from './log.ts';
 
 /** A request to the disk that is in progress. */

@@ -1,6 +1,6 @@
-import type { Index, NodeId, WalSequence } from '../base/ids.ts';
-import type { Persist } from '../base/persist.ts';
-import type { SnapshotInfo } from '../base/snapshot.ts';
+import type { Index, NodeId, WalSequence } from '../base/log/ids.ts';
+import type { Persist } from '../base/log/persist.ts';
+import type { SnapshotInfo } from '../base/log/snapshot.ts';
 import type {
   AppendEntriesResponse,
   InstallSnapshotResponse,

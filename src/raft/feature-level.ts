@@ -1,6 +1,6 @@
-import { EntryType, unsealedRecord } from '../base/entry.ts';
-import { encodeFeatureLevel, type FeatureLevel } from '../base/feature-level.ts';
-import { type Index, NOBODY, type NodeId } from '../base/ids.ts';
+import { EntryType, unsealedRecord } from '../base/log/entry.ts';
+import { encodeFeatureLevel, type FeatureLevel } from '../base/log/feature-level.ts';
+import { type Index, NOBODY, type NodeId } from '../base/log/ids.ts';
 import type { Leader } from './leader.ts';
 import type { RaftState } from './state.ts';
 

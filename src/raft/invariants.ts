@@ -6,10 +6,10 @@ import {
   NOBODY,
   type NodeId,
   type Term,
-} from '../base/ids.ts';
-import type { HardState } from '../base/persist.ts';
-import type { LogPoint } from '../base/snapshot.ts';
-import { type TermRun, TermRuns } from '../base/term-runs.ts';
+} from '../base/log/ids.ts';
+import type { HardState } from '../base/log/persist.ts';
+import type { LogPoint } from '../base/log/snapshot.ts';
+import { type TermRun, TermRuns } from '../base/log/term-runs.ts';
 import type { Leader } from './leader.ts';
 import type { RaftState } from './state.ts';
 import type { Role } from './trace.ts';

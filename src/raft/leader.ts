@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts';
-import { EMPTY_BYTES } from '../base/bytes.ts';
-import { EntryType, sealEntry, unsealedRecord } from '../base/entry.ts';
-import { INDEX_ZERO, type Index, indexPlus, NOBODY, type NodeId } from '../base/ids.ts';
+import { EMPTY_BYTES } from '../base/bytes/bytes.ts';
+import { EntryType, sealEntry, unsealedRecord } from '../base/log/entry.ts';
+import { INDEX_ZERO, type Index, indexPlus, NOBODY, type NodeId } from '../base/log/ids.ts';
 import { Deadline } from './deadline.ts';
 import type { Message } from './messages.ts';
 import { Progress } from './progress.ts';

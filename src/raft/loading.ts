@@ -1,4 +1,4 @@
-import type { Index } from '../base/ids.ts';
+import type { Index } from '../base/log/ids.ts';
 
 /**
  * Tracks whether this node's state machine is far behind the log, because it is restoring a snapshot or

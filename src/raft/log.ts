@@ -1,10 +1,10 @@
 import { assert } from '../base/assert.ts';
-import { type Entry, EntryType } from '../base/entry.ts';
-import { type FeatureLevel, LevelHistory, type LevelRise } from '../base/feature-level.ts';
-import { type Index, indexPlus, type Term } from '../base/ids.ts';
+import { type Entry, EntryType } from '../base/log/entry.ts';
+import { type FeatureLevel, LevelHistory, type LevelRise } from '../base/log/feature-level.ts';
+import { type Index, indexPlus, type Term } from '../base/log/ids.ts';
+import type { LogPoint } from '../base/log/snapshot.ts';
+import { type TermRun, TermRuns } from '../base/log/term-runs.ts';
 import { Queue } from '../base/queue.ts';
-import type { LogPoint } from '../base/snapshot.ts';
-import { type TermRun, TermRuns } from '../base/term-runs.ts';
 import { ConfigurationHistory } from './membership.ts';
 
 /** The log as the core sees it (§5.3). It knows the term of every entry, and keeps the latest

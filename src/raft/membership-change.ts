@@ -1,5 +1,5 @@
-import { EntryType, unsealedRecord } from '../base/entry.ts';
-import type { Index } from '../base/ids.ts';
+import { EntryType, unsealedRecord } from '../base/log/entry.ts';
+import type { Index } from '../base/log/ids.ts';
 import { type Configuration, encodeConfiguration, VOTERS_MAX } from './configuration.ts';
 import { finished, whole, withVote } from './configuration-change.ts';
 import { startTransfer } from './election/leadership-transfer.ts';

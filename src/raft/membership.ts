@@ -1,6 +1,6 @@
-import { EMPTY_BYTES } from '../base/bytes.ts';
-import type { Index, NodeId } from '../base/ids.ts';
-import type { ConfigurationPoint } from '../base/snapshot.ts';
+import { EMPTY_BYTES } from '../base/bytes/bytes.ts';
+import type { Index, NodeId } from '../base/log/ids.ts';
+import type { ConfigurationPoint } from '../base/log/snapshot.ts';
 import { type Configuration, decodeConfiguration } from './configuration.ts';
 
 /** The voters and learners that a configuration entry defines (§6). */

@@ -1,6 +1,6 @@
-import type { Entry } from '../base/entry.ts';
-import type { Incarnation, Index, NodeId, Term } from '../base/ids.ts';
-import type { SnapshotInfo } from '../base/snapshot.ts';
+import type { Entry } from '../base/log/entry.ts';
+import type { Incarnation, Index, NodeId, Term } from '../base/log/ids.ts';
+import type { SnapshotInfo } from '../base/log/snapshot.ts';
 
 /** The messages between nodes. */
 export type Message =

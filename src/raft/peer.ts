@@ -1,5 +1,5 @@
-import type { FeatureLevel } from '../base/feature-level.ts';
-import { type Incarnation, NO_INCARNATION, type NodeId } from '../base/ids.ts';
+import type { FeatureLevel } from '../base/log/feature-level.ts';
+import { type Incarnation, NO_INCARNATION, type NodeId } from '../base/log/ids.ts';
 import type { ReadEntries } from './effects.ts';
 import { PendingRead } from './outbox.ts';
 

@@ -1,3 +1,4 @@
+import type { Limits } from '../base/limits.ts';
 import {
   INDEX_ZERO,
   type Incarnation,
@@ -5,8 +6,7 @@ import {
   indexPlus,
   NO_INCARNATION,
   type NodeId,
-} from '../base/ids.ts';
-import type { Limits } from '../base/limits.ts';
+} from '../base/log/ids.ts';
 import { Queue } from '../base/queue.ts';
 import type { AppendEntries, AppendEntriesResponse } from './messages.ts';
 import type { Peer } from './peer.ts';

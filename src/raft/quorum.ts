@@ -1,5 +1,5 @@
-import type { NodeId } from '../base/ids.ts';
-import { majorityOf } from '../base/majority.ts';
+import type { NodeId } from '../base/log/ids.ts';
+import { majorityOf } from '../base/log/majority.ts';
 import type { Membership } from './membership.ts';
 
 /**

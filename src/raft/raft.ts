@@ -1,5 +1,6 @@
-import { type Entry, EntryType } from '../base/entry.ts';
-import type { FeatureLevel } from '../base/feature-level.ts';
+import { entryBytesMaxAt } from '../base/limits.ts';
+import { type Entry, EntryType } from '../base/log/entry.ts';
+import type { FeatureLevel } from '../base/log/feature-level.ts';
 import {
   INDEX_ZERO,
   type Incarnation,
@@ -7,9 +8,8 @@ import {
   NO_SEQUENCE,
   type NodeId,
   type WalSequence,
-} from '../base/ids.ts';
-import { entryBytesMaxAt } from '../base/limits.ts';
-import type { LogPoint, SnapshotInfo } from '../base/snapshot.ts';
+} from '../base/log/ids.ts';
+import type { LogPoint, SnapshotInfo } from '../base/log/snapshot.ts';
 import { advanceCommit } from './commit.ts';
 import type { Configuration } from './configuration.ts';
 import { peerConnected, peerProcessGone } from './connections.ts';
@@ -115,7 +115,7 @@ export class Raft {
 
   /**
    * Appends an entry if this node leads. The entry is not committed yet.
-   * @param record an unsealed record (base/entry.ts), which belongs to the core from now on.
+   * @param record an unsealed record (base/log/entry.ts), which belongs to the core from now on.
    * @returns the index of the entry, which has the current term, or why nothing was appended.
    */
   propose(

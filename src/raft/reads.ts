@@ -1,5 +1,5 @@
-import { LEVEL_WITH } from '../base/feature-level.ts';
-import { INDEX_ZERO, type Incarnation, type Index, NOBODY, type NodeId } from '../base/ids.ts';
+import { LEVEL_WITH } from '../base/log/feature-level.ts';
+import { INDEX_ZERO, type Incarnation, type Index, NOBODY, type NodeId } from '../base/log/ids.ts';
 import type { Leader } from './leader.ts';
 import type { ReadIndex, ReadIndexResponse, ReadRound, ReadRoundResponse } from './messages.ts';
 import type { Progress } from './progress.ts';

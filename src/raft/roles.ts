@@ -6,7 +6,7 @@ import {
   type NodeId,
   type Term,
   term,
-} from '../base/ids.ts';
+} from '../base/log/ids.ts';
 import { Leader } from './leader.ts';
 import type { PreVote } from './messages.ts';
 import type { RaftState } from './state.ts';

@@ -1,5 +1,6 @@
 import { assert } from '../base/assert.ts';
-import type { FeatureLevel, LevelRise } from '../base/feature-level.ts';
+import type { Limits } from '../base/limits.ts';
+import type { FeatureLevel, LevelRise } from '../base/log/feature-level.ts';
 import {
   INDEX_ZERO,
   type Incarnation,
@@ -7,12 +8,11 @@ import {
   NOBODY,
   type NodeId,
   type Term,
-} from '../base/ids.ts';
-import type { Limits } from '../base/limits.ts';
-import type { HardState } from '../base/persist.ts';
+} from '../base/log/ids.ts';
+import type { HardState } from '../base/log/persist.ts';
+import type { ConfigurationPoint, LogPoint, SnapshotInfo } from '../base/log/snapshot.ts';
+import type { TermRun } from '../base/log/term-runs.ts';
 import type { Prng } from '../base/prng.ts';
-import type { ConfigurationPoint, LogPoint, SnapshotInfo } from '../base/snapshot.ts';
-import type { TermRun } from '../base/term-runs.ts';
 import { type Configuration, VOTERS_MAX } from './configuration.ts';
 import { Durability } from './durability.ts';
 import type { FreeMessage, PromiseMessage, ReadSnapshot } from './effects.ts';

@@ -1,4 +1,4 @@
-import type { NodeId } from '../base/ids.ts';
+import type { NodeId } from '../base/log/ids.ts';
 import type { Leader } from './leader.ts';
 import type { RaftLog } from './log.ts';
 import type { ConfigurationHistory } from './membership.ts';

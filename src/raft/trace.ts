@@ -1,4 +1,4 @@
-import type { Index, NodeId, Term } from '../base/ids.ts';
+import type { Index, NodeId, Term } from '../base/log/ids.ts';
 
 export type Role = 'follower' | 'precandidate' | 'candidate' | 'leader';
 

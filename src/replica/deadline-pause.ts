@@ -1,4 +1,4 @@
-import type { NodeId } from '../base/ids.ts';
+import type { NodeId } from '../base/log/ids.ts';
 import type { RaftStatus } from '../raft/status.ts';
 import type { Peers } from './peers/peers.ts';
 

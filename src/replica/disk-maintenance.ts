@@ -1,4 +1,4 @@
-import type { Index } from '../base/ids.ts';
+import type { Index } from '../base/log/ids.ts';
 import type { RaftStatus } from '../raft/status.ts';
 import type { Storage } from '../storage/storage.ts';
 import type { OperatorLog } from './reports/operator-log.ts';

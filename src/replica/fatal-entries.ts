@@ -1,5 +1,5 @@
-import type { Entry } from '../base/entry.ts';
-import type { Index } from '../base/ids.ts';
+import type { Entry } from '../base/log/entry.ts';
+import type { Index } from '../base/log/ids.ts';
 import { definitionWithCode } from '../kv/commands/definitions.ts';
 import { operationOf, printedName } from '../kv/entry-operation.ts';
 import { isSkippable } from '../kv/skipped-reads.ts';

@@ -1,4 +1,4 @@
-import type { SnapshotInfo } from '../base/snapshot.ts';
+import type { SnapshotInfo } from '../base/log/snapshot.ts';
 import { segmentName } from '../storage/log/segment.ts';
 import { snapshotName } from '../storage/snapshot/snapshot-file.ts';
 import { SLOT_NAMES } from '../storage/state/hard-state.ts';

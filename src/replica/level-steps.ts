@@ -1,5 +1,5 @@
-import { isRiseOfNewCluster, LEVEL_WITH } from '../base/feature-level.ts';
-import { type Index, index } from '../base/ids.ts';
+import { isRiseOfNewCluster, LEVEL_WITH } from '../base/log/feature-level.ts';
+import { type Index, index } from '../base/log/ids.ts';
 import type { RaftLog } from '../raft/log.ts';
 import type { RaftOptions } from '../raft/raft.ts';
 

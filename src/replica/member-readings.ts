@@ -1,4 +1,4 @@
-import type { NodeId } from '../base/ids.ts';
+import type { NodeId } from '../base/log/ids.ts';
 
 export interface Reading {
   value: number;

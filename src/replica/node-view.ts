@@ -1,5 +1,5 @@
-import type { FeatureLevel } from '../base/feature-level.ts';
-import type { Index, NodeId, Term } from '../base/ids.ts';
+import type { FeatureLevel } from '../base/log/feature-level.ts';
+import type { Index, NodeId, Term } from '../base/log/ids.ts';
 import type { Address } from '../platform/network.ts';
 import type { Announced } from '../protocol/announced.ts';
 import type { Member, NodeAddress } from '../raft/configuration.ts';

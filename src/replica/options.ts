@@ -1,5 +1,5 @@
-import { FEATURE_LEVEL, type FeatureLevel } from '../base/feature-level.ts';
 import type { Limits } from '../base/limits.ts';
+import { FEATURE_LEVEL, type FeatureLevel } from '../base/log/feature-level.ts';
 import type { Prng } from '../base/prng.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { Disk } from '../platform/disk.ts';
@@ -52,7 +52,7 @@ export interface ReplicaOptions {
    *  directory is new. */
   readonly freshDirectoryId: Uint8Array;
   readonly freshClusterId: Uint8Array;
-  /** 8 unpredictable bytes that identify this start of the directory (base/start-history.ts). */
+  /** 8 unpredictable bytes that identify this start of the directory (base/log/start-history.ts). */
   readonly freshStartId: Uint8Array;
   /** The secret that all members share; null: peers are not authenticated. */
   readonly peerAuth: PeerAuth | null;

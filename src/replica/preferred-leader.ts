@@ -1,4 +1,4 @@
-import { type Incarnation, NOBODY, type NodeId } from '../base/ids.ts';
+import { type Incarnation, NOBODY, type NodeId } from '../base/log/ids.ts';
 import type { MemberReport } from '../protocol/peer/member-report.ts';
 import type { AppendEntriesResponse } from '../raft/messages.ts';
 import type { Raft } from '../raft/raft.ts';

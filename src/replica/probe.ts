@@ -1,6 +1,6 @@
-import type { Entry } from '../base/entry.ts';
-import type { Reply } from '../base/reply.ts';
-import type { SnapshotInfo } from '../base/snapshot.ts';
+import type { Entry } from '../base/log/entry.ts';
+import type { SnapshotInfo } from '../base/log/snapshot.ts';
+import type { Reply } from '../base/replies/reply.ts';
 import type { StateMachine } from '../kv/state-machine.ts';
 import type { ReceivedMessage } from '../protocol/peer/member-report.ts';
 import type { Message } from '../raft/messages.ts';

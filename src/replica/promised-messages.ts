@@ -1,5 +1,5 @@
 import { assert } from '../base/assert.ts';
-import { NO_SEQUENCE, type WalSequence } from '../base/ids.ts';
+import { NO_SEQUENCE, type WalSequence } from '../base/log/ids.ts';
 import { Queue } from '../base/queue.ts';
 import type { PromiseMessage } from '../raft/effects.ts';
 

@@ -1,11 +1,11 @@
 import { assert } from '../base/assert.ts';
-import { hex } from '../base/bytes.ts';
-import { type Entry, EntryType } from '../base/entry.ts';
-import { FEATURE_LEVEL, type FeatureLevel } from '../base/feature-level.ts';
-import { type Index, NOBODY, type NodeId, TERM_ZERO, type WalSequence } from '../base/ids.ts';
-import type { Reply } from '../base/reply.ts';
+import { hex } from '../base/bytes/bytes.ts';
+import { type Entry, EntryType } from '../base/log/entry.ts';
+import { FEATURE_LEVEL, type FeatureLevel } from '../base/log/feature-level.ts';
+import { type Index, NOBODY, type NodeId, TERM_ZERO, type WalSequence } from '../base/log/ids.ts';
+import type { SnapshotInfo } from '../base/log/snapshot.ts';
+import type { Reply } from '../base/replies/reply.ts';
 import { ARRANGE_WORK_PER_TURN, BUSY_HEARTBEAT_MS } from '../base/shares.ts';
-import type { SnapshotInfo } from '../base/snapshot.ts';
 import { levelOf, stampTime } from '../kv/commands/command.ts';
 import type { Clock } from '../platform/clock.ts';
 import { DiskError } from '../platform/disk.ts';

@@ -1,4 +1,4 @@
-import type { Index } from '../base/ids.ts';
+import type { Index } from '../base/log/ids.ts';
 import type { HashKey } from '../kv/memory/half-sip-hash.ts';
 import type { StateMachine } from '../kv/state-machine.ts';
 import type { Storage } from '../storage/storage.ts';

@@ -1,7 +1,7 @@
 import { assert } from '../base/assert.ts';
-import { type Index, indexPlus, NOBODY, type NodeId } from '../base/ids.ts';
 import { checkLimits } from '../base/limits.ts';
 import type { Loading } from '../base/loading.ts';
+import { type Index, indexPlus, NOBODY, type NodeId } from '../base/log/ids.ts';
 import { PeriodicPass } from '../base/periodic.ts';
 import { StateMachine } from '../kv/state-machine.ts';
 import type { Clock } from '../platform/clock.ts';

@@ -1,8 +1,8 @@
-import type { Entry } from '../base/entry.ts';
-import type { Index, NodeId, Term } from '../base/ids.ts';
+import type { Entry } from '../base/log/entry.ts';
+import type { Index, NodeId, Term } from '../base/log/ids.ts';
+import type { SnapshotInfo } from '../base/log/snapshot.ts';
 import type { PeriodicPass } from '../base/periodic.ts';
-import type { Reply } from '../base/reply.ts';
-import type { SnapshotInfo } from '../base/snapshot.ts';
+import type { Reply } from '../base/replies/reply.ts';
 import type { Address } from '../platform/network.ts';
 import type { ReceivedMessage } from '../protocol/peer/member-report.ts';
 import type { Effects } from '../raft/effects.ts';
@@ -22,7 +22,7 @@ export interface ReplicaLog {
   readonly deadlinePause: { readonly progressAtMs: number };
   /**
    * Appends a command to the log of this leader; the next turn sends it to the followers.
-   * @param record unsealed (base/entry.ts)
+   * @param record unsealed (base/log/entry.ts)
    * @returns the index of the entry, or why nothing was appended. 'outdated': the record was encoded for
    *   a feature level that the cluster no longer has, because another leader has truncated its entry.
    */

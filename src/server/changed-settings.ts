@@ -1,4 +1,4 @@
-import type { ConfigSource, Settings } from '../host/settings/settings.ts';
+import type { ConfigSource, Settings } from '../nodejs/settings/settings.ts';
 import type { Log, LogLine } from '../platform/log.ts';
 import { canBeReadAgain } from './secret-watch.ts';
 

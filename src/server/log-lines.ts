@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { formatAddress } from '../client/address.ts';
-import { version } from '../host/build-version.ts';
+import { version } from '../nodejs/build-version.ts';
 import type { LogLine } from '../platform/log.ts';
 import { isUnused } from './directory/new-directory.ts';
 import type { ServeSettings } from './serve-contract.ts';

@@ -1,4 +1,4 @@
-import { NodeClock } from '../host/clock.ts';
+import { NodeClock } from '../nodejs/time/clock.ts';
 import type { Log, LogLevel, LogLine } from '../platform/log.ts';
 import { LogThrottle } from '../replica/reports/log-throttle.ts';
 

@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { SharedLookup } from '../host/lookup.ts';
+import { SharedLookup } from '../nodejs/network/lookup.ts';
 import { isLoopback } from './settings/member-addresses.ts';
 
 /** How often the names of the other members are resolved again, because they may not exist yet. */

@@ -1,7 +1,7 @@
 import { AssertionError } from '../base/assert.ts';
 import { LOGIN_ADVICE } from '../base/redis-logins.ts';
-import { type Environment, environmentName } from '../host/settings/environment.ts';
-import type { Settings } from '../host/settings/settings.ts';
+import { type Environment, environmentName } from '../nodejs/settings/environment.ts';
+import type { Settings } from '../nodejs/settings/settings.ts';
 import type { Log, LogLine } from '../platform/log.ts';
 import { joining } from '../replica/reports/operator-log.ts';
 import {

@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { checkPasswordFile } from '../host/settings/password.ts';
-import { systemText } from '../host/system-error.ts';
+import { checkPasswordFile } from '../nodejs/settings/password.ts';
+import { systemText } from '../nodejs/system-error.ts';
 import type { SecretStatus } from '../protocol/status.ts';
 import { peerSecretIn } from './settings/peer-secret.ts';
 

@@ -1,6 +1,6 @@
 import { type Loading, type LoadProgress, loadingText, percentOf } from '../base/loading.ts';
 import { settlable } from '../base/settlable.ts';
-import { NodeClock } from '../host/clock.ts';
+import { NodeClock } from '../nodejs/time/clock.ts';
 import type { LogLine } from '../platform/log.ts';
 import type { Listener } from '../platform/network.ts';
 import type { NodeOptions } from '../service/options.ts';

@@ -1,9 +1,9 @@
 import { setFlagsFromString } from 'node:v8';
 import { formatAddress } from '../client/address.ts';
 import type { Transport } from '../client/transport.ts';
-import { transportWith } from '../host/client-transport.ts';
-import { inlineMore } from '../host/inlining.ts';
-import { NodeMemory } from '../host/memory.ts';
+import { inlineMore } from '../nodejs/inlining.ts';
+import { NodeMemory } from '../nodejs/memory/memory.ts';
+import { transportWith } from '../nodejs/network/client-transport.ts';
 import { timingFor } from '../raft/timing.ts';
 import { openHttp } from './http/open-http.ts';
 import { announceAddress } from './joining/announce-address.ts';

@@ -1,8 +1,8 @@
-import { type Entry, EntryType } from '../base/entry.ts';
-import { type Index, TERM_ZERO, type Term } from '../base/ids.ts';
+import { type Entry, EntryType } from '../base/log/entry.ts';
+import { type Index, TERM_ZERO, type Term } from '../base/log/ids.ts';
+import type { SnapshotInfo } from '../base/log/snapshot.ts';
 import type { PeriodicPass } from '../base/periodic.ts';
-import { integer, type Reply } from '../base/reply.ts';
-import type { SnapshotInfo } from '../base/snapshot.ts';
+import { integer, type Reply } from '../base/replies/reply.ts';
 import { isPublish } from '../kv/commands/command.ts';
 import type { ChangedSettings } from '../kv/redis-settings.ts';
 import type { Address } from '../platform/network.ts';
@@ -14,7 +14,7 @@ import type { Cause, Listening, ReplicaLog, Service } from '../replica/service.t
 import { FirstAdministrator } from './access/first-administrator.ts';
 import { LostPermissionsNotice } from './access/lost-permissions-notice.ts';
 import { OpenClusterNotice } from './access/open-cluster-notice.ts';
-import { NodeServices } from './clients/node-services.ts';
+import { NodeServices } from './connections/node-services.ts';
 import { Measurements } from './load/measurements.ts';
 import { Subscriptions } from './messages/subscriptions.ts';
 import type { NodeOptions } from './options.ts';

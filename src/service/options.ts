@@ -1,4 +1,4 @@
-import type { Reply } from '../base/reply.ts';
+import type { Reply } from '../base/replies/reply.ts';
 import type { Passwords } from '../platform/passwords.ts';
 import type { ReadLevel } from '../protocol/read-level.ts';
 import type { ReplicaOptions } from '../replica/options.ts';

@@ -1,4 +1,8 @@
-import { FEATURE_LEVEL, type FeatureLevel, FIRST_FEATURE_LEVEL } from '../base/feature-level.ts';
+import {
+  FEATURE_LEVEL,
+  type FeatureLevel,
+  FIRST_FEATURE_LEVEL,
+} from '../base/log/feature-level.ts';
 
 /** The feature levels of the builds in a run. If they differ, the run is a rolling upgrade. */
 export interface Builds {

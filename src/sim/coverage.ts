@@ -1,10 +1,10 @@
-import { type Entry, EntryType } from '../base/entry.ts';
+import { type Entry, EntryType } from '../base/log/entry.ts';
 import {
   decodeFeatureLevel,
   FEATURE_LEVEL,
   type FeatureLevel,
   FIRST_FEATURE_LEVEL,
-} from '../base/feature-level.ts';
+} from '../base/log/feature-level.ts';
 import type { Outcome } from '../client/outcome.ts';
 import { PACKED_BYTES_MAX } from '../kv/collections/stored.ts';
 import type { RespValue } from '../protocol/resp/reply-reader.ts';

@@ -1,6 +1,6 @@
-import { LEVEL_WITH } from '../base/feature-level.ts';
 import { checkLimits } from '../base/limits.ts';
-import { majorityOf } from '../base/majority.ts';
+import { LEVEL_WITH } from '../base/log/feature-level.ts';
+import { majorityOf } from '../base/log/majority.ts';
 import type { Prng } from '../base/prng.ts';
 import { defaultRequestTiming } from '../service/options.ts';
 import { NEWEST_BUILD } from './builds.ts';

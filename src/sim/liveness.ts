@@ -1,4 +1,4 @@
-import type { Term } from '../base/ids.ts';
+import type { Term } from '../base/log/ids.ts';
 import type { Outcome } from '../client/outcome.ts';
 import { ExpiryDelay } from './expiry-delay.ts';
 import { areAtRest as areMembersAtRest } from './members/at-rest.ts';

@@ -1,5 +1,5 @@
-import type { NodeId } from '../base/ids.ts';
-import { majorityOf } from '../base/majority.ts';
+import type { NodeId } from '../base/log/ids.ts';
+import { majorityOf } from '../base/log/majority.ts';
 
 /** Whether the nodes form a majority in each of these sets of voters. The checkers count for themselves,
  *  because the core's `Quorum` is under test. */

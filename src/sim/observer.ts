@@ -1,9 +1,9 @@
-import type { Entry } from '../base/entry.ts';
-import type { FeatureLevel } from '../base/feature-level.ts';
-import type { NodeId } from '../base/ids.ts';
 import type { Limits } from '../base/limits.ts';
-import type { Reply } from '../base/reply.ts';
-import type { SnapshotInfo } from '../base/snapshot.ts';
+import type { Entry } from '../base/log/entry.ts';
+import type { FeatureLevel } from '../base/log/feature-level.ts';
+import type { NodeId } from '../base/log/ids.ts';
+import type { SnapshotInfo } from '../base/log/snapshot.ts';
+import type { Reply } from '../base/replies/reply.ts';
 import type { Outcome } from '../client/outcome.ts';
 import type { Change } from '../kv/changes/history.ts';
 import type { StateView } from '../kv/state-view.ts';

@@ -1,5 +1,5 @@
-import { readU32 } from '../base/bytes.ts';
-import type { FeatureLevel } from '../base/feature-level.ts';
+import { readU32 } from '../base/bytes/bytes.ts';
+import type { FeatureLevel } from '../base/log/feature-level.ts';
 import type { Network, StreamHandlers } from '../platform/network.ts';
 import { FRAME_HEADER_BYTES, FrameType, frameNames } from '../protocol/peer/frames.ts';
 import { Violation } from './observer.ts';

@@ -1,8 +1,8 @@
-import { CLUSTER_ID_BYTES } from '../base/cluster-id.ts';
-import { FEATURE_LEVEL } from '../base/feature-level.ts';
 import { loadAtOnce } from '../base/loading.ts';
+import { CLUSTER_ID_BYTES } from '../base/log/cluster-id.ts';
+import { FEATURE_LEVEL } from '../base/log/feature-level.ts';
+import { START_ID_BYTES } from '../base/log/start-history.ts';
 import type { Prng } from '../base/prng.ts';
-import { START_ID_BYTES } from '../base/start-history.ts';
 import type { NodeAddress } from '../raft/configuration.ts';
 import type { Failure } from '../replica/failure.ts';
 import type { Replica } from '../replica/replica.ts';

@@ -1,5 +1,5 @@
-import { bytesOf } from '../base/bytes.ts';
-import type { FeatureLevel } from '../base/feature-level.ts';
+import { bytesOf } from '../base/bytes/bytes.ts';
+import type { FeatureLevel } from '../base/log/feature-level.ts';
 import type { Prng } from '../base/prng.ts';
 import type { StateMachine } from '../kv/state-machine.ts';
 import { decodeConfiguration, type Member } from '../raft/configuration.ts';

@@ -1,5 +1,5 @@
-import type { Entry } from '../base/entry.ts';
-import type { SnapshotInfo } from '../base/snapshot.ts';
+import type { Entry } from '../base/log/entry.ts';
+import type { SnapshotInfo } from '../base/log/snapshot.ts';
 import type { Outcome } from '../client/outcome.ts';
 import type { LogLine } from '../platform/log.ts';
 import type { RespValue } from '../protocol/resp/reply-reader.ts';

@@ -1,5 +1,5 @@
-import { nodeId } from '../base/ids.ts';
 import type { Limits } from '../base/limits.ts';
+import { nodeId } from '../base/log/ids.ts';
 import type { Prng } from '../base/prng.ts';
 import type { Address } from '../platform/network.ts';
 import type { Member } from '../raft/configuration.ts';

@@ -1,8 +1,8 @@
 import { assert } from '../base/assert.ts';
-import { INDEX_ZERO, type Index, NO_SEQUENCE, type WalSequence } from '../base/ids.ts';
-import type { HardState, Persist } from '../base/persist.ts';
+import { INDEX_ZERO, type Index, NO_SEQUENCE, type WalSequence } from '../base/log/ids.ts';
+import type { HardState, Persist } from '../base/log/persist.ts';
+import type { SnapshotInfo } from '../base/log/snapshot.ts';
 import { Queue } from '../base/queue.ts';
-import type { SnapshotInfo } from '../base/snapshot.ts';
 import { TRUNCATION_BYTES } from './log/batch.ts';
 import type { LogWriter } from './log/log-writer.ts';
 

@@ -1,9 +1,10 @@
 import { assert } from '../base/assert.ts';
-import { INDEX_ZERO, type Index, NO_SEQUENCE, type Term, type WalSequence } from '../base/ids.ts';
 import type { Limits } from '../base/limits.ts';
 import { type Loading, loadAtOnce } from '../base/loading.ts';
-import type { HardState, Persist } from '../base/persist.ts';
-import type { LogPoint } from '../base/snapshot.ts';
+import type { Index, Term, WalSequence } from '../base/log/ids.ts';
+import { INDEX_ZERO, NO_SEQUENCE } from '../base/log/ids.ts';
+import type { HardState, Persist } from '../base/log/persist.ts';
+import type { LogPoint } from '../base/log/snapshot.ts';
 import { type Disk, type DiskDone, DiskError } from '../platform/disk.ts';
 import { DiskSteps } from './disk-steps.ts';
 import { batchExtent, directorySalt } from './log/batch.ts';
@@ -145,7 +146,7 @@ export class Storage {
 
   /**
    * Recovers a data directory, and records this start.
-   * @param startId random bytes (base/start-history.ts)
+   * @param startId random bytes (base/log/start-history.ts)
    * @param now a monotonic clock in milliseconds, for `stats` only
    * @param sink gets the contents of `recovered.snapshot`
    * @returns a refusal if the directory can't be used or the disk fails

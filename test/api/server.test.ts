@@ -18,7 +18,7 @@ import {
   certificateFiles,
   LOCAL_HOSTS,
   writeCertificates,
-} from '../../src/host/tls/local-certificates.ts';
+} from '../../src/nodejs/tls/local-certificates.ts';
 import { slow } from '../amount.ts';
 import { freePorts } from '../cli/ports.ts';
 import { DKVS } from '../real/program.ts';

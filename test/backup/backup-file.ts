@@ -1,5 +1,5 @@
-import { bytesOf } from '../../src/base/bytes.ts';
-import { index, nodeId, term } from '../../src/base/ids.ts';
+import { bytesOf } from '../../src/base/bytes/bytes.ts';
+import { index, nodeId, term } from '../../src/base/log/ids.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
 import { encodeConfiguration, type Member } from '../../src/raft/configuration.ts';
 import { type SnapshotMeta, snapshotName } from '../../src/storage/snapshot/snapshot-file.ts';

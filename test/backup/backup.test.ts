@@ -6,7 +6,7 @@ import { after, afterEach, describe, it } from 'node:test';
 import { chooseNode } from '../../src/backup/snapshot/fetch.ts';
 import { main } from '../../src/cli/main.ts';
 import { type MemberStatus, unreachable } from '../../src/client/members/member-reports.ts';
-import { NodeClock } from '../../src/host/clock.ts';
+import { NodeClock } from '../../src/nodejs/time/clock.ts';
 import { slow } from '../amount.ts';
 import { FakeIo } from '../cli/fake-io.ts';
 import { type Answer, bulk, FakeServer } from '../cli/fake-server.ts';

@@ -1,9 +1,9 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { bytesOf } from '../../src/base/bytes.ts';
-import { type Entry, EntryType, sealEntry, unsealedRecord } from '../../src/base/entry.ts';
-import { incarnation, index, nodeId, term } from '../../src/base/ids.ts';
-import type { Persist } from '../../src/base/persist.ts';
+import { bytesOf } from '../../src/base/bytes/bytes.ts';
+import { type Entry, EntryType, sealEntry, unsealedRecord } from '../../src/base/log/entry.ts';
+import { incarnation, index, nodeId, term } from '../../src/base/log/ids.ts';
+import type { Persist } from '../../src/base/log/persist.ts';
 import { encodeCommand } from '../../src/kv/commands/command.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
 import { decodeConfiguration, encodeConfiguration } from '../../src/raft/configuration.ts';

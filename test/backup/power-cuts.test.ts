@@ -5,7 +5,7 @@ import { describe, it } from 'node:test';
 import { UNMONITORED } from '../../src/backup/monitor.ts';
 import { unchangedInput } from '../../src/backup/restore/identity.ts';
 import { prepareRestore, restoreMembers } from '../../src/backup/restore/restore.ts';
-import { index } from '../../src/base/ids.ts';
+import { index } from '../../src/base/log/ids.ts';
 import { Prng } from '../../src/base/prng.ts';
 import { withLockedFolder } from '../../src/cli/archive/open-folder.ts';
 import { openDataDirectory } from '../../src/server/directory/data-directory.ts';

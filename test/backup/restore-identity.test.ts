@@ -6,7 +6,7 @@ import { describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { startNode } from '../../src/api/server.ts';
 import { main } from '../../src/cli/main.ts';
-import { packageRoot } from '../../src/host/package-root.ts';
+import { packageRoot } from '../../src/nodejs/package-root.ts';
 import { slow } from '../amount.ts';
 import { FakeIo } from '../cli/fake-io.ts';
 import { reservePorts } from '../real/ports.ts';

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
+import { FEATURE_LEVEL } from '../../src/base/log/feature-level.ts';
 import { Prng } from '../../src/base/prng.ts';
 import { serveCommand } from '../../src/cli/commands/serve.ts';
 import { commandTable, tableOf } from '../../src/cli/commands.ts';

@@ -3,11 +3,11 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
-import { EntryType, sealEntry, unsealedRecord } from '../../src/base/entry.ts';
-import { encodeFeatureLevel } from '../../src/base/feature-level.ts';
-import { index, term } from '../../src/base/ids.ts';
+import { EntryType, sealEntry, unsealedRecord } from '../../src/base/log/entry.ts';
+import { encodeFeatureLevel } from '../../src/base/log/feature-level.ts';
+import { index, term } from '../../src/base/log/ids.ts';
 import { main } from '../../src/cli/main.ts';
-import { acquireDirectoryLock } from '../../src/host/lock.ts';
+import { acquireDirectoryLock } from '../../src/nodejs/lock/lock.ts';
 import { slow } from '../amount.ts';
 import { FakeIo } from '../cli/fake-io.ts';
 import { entryAt, setCommand } from '../kv/commands.ts';

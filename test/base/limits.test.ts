@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { AssertionError } from '../../src/base/assert.ts';
-import { index, indexPlus, term } from '../../src/base/ids.ts';
 import { checkLimits, defaultLimits, type Limits } from '../../src/base/limits.ts';
+import { index, indexPlus, term } from '../../src/base/log/ids.ts';
 
 test('the default limits are consistent', () => {
   checkLimits(defaultLimits);

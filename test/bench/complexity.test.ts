@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { families, removal } from '../../bench/complexity/cases.ts';
 import { causesOfGrowth } from '../../bench/complexity/growth.ts';
 import { requestsOf } from '../../bench/complexity/measure.ts';
-import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
+import { FEATURE_LEVEL } from '../../src/base/log/feature-level.ts';
 import { slow } from '../amount.ts';
 import { machineOfLevel } from '../kv/snapshots.ts';
 import { TestMachine } from '../kv/test-machine.ts';

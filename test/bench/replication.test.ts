@@ -16,7 +16,7 @@ import { FLOOR, stepsOf, THREE_NODES } from '../../bench/replication/steps.ts';
 import { nodes } from '../../bench/replication/systems.ts';
 import { type BenchContext, flag } from '../../bench/runner/benchmark.ts';
 import { connect } from '../../src/api/client.ts';
-import { resolveSettings } from '../../src/host/settings/settings.ts';
+import { resolveSettings } from '../../src/nodejs/settings/settings.ts';
 import { slow } from '../amount.ts';
 import { freePorts } from '../cli/ports.ts';
 import { until } from '../until.ts';

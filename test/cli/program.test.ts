@@ -16,7 +16,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { packageRoot } from '../../src/host/package-root.ts';
+import { packageRoot } from '../../src/nodejs/package-root.ts';
 import { slow } from '../amount.ts';
 
 const ROOT = fileURLToPath(packageRoot);

@@ -1,6 +1,6 @@
-import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import type { Limits } from '../../src/base/limits.ts';
-import { array, bulk } from '../../src/base/reply.ts';
+import { FEATURE_LEVEL } from '../../src/base/log/feature-level.ts';
+import { array, bulk } from '../../src/base/replies/reply.ts';
 import { machineOfLevel } from '../kv/snapshots.ts';
 import { TestMachine } from '../kv/test-machine.ts';
 import { respOf } from '../protocol/written.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { bytesOf } from '../../src/base/bytes.ts';
+import { bytesOf } from '../../src/base/bytes/bytes.ts';
 import { type Argument, Client, type CommandOptions } from '../../src/client/client.ts';
 import {
   type DkvsError,

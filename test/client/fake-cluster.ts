@@ -1,5 +1,5 @@
-import { byteString, bytesOf } from '../../src/base/bytes.ts';
-import type { Reply } from '../../src/base/reply.ts';
+import { byteString, bytesOf } from '../../src/base/bytes/bytes.ts';
+import type { Reply } from '../../src/base/replies/reply.ts';
 import { type Address, formatAddress } from '../../src/client/address.ts';
 import type { Transport } from '../../src/client/transport.ts';
 import type { Clock } from '../../src/platform/clock.ts';

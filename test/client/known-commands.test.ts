@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
-import { bytesOf } from '../../src/base/bytes.ts';
+import { bytesOf } from '../../src/base/bytes/bytes.ts';
 import { keysOf } from '../../src/client/requests/keys.ts';
 import {
   type CommandKind,

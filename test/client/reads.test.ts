@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { byteString } from '../../src/base/bytes.ts';
+import { byteString } from '../../src/base/bytes/bytes.ts';
 import { Client, type ClientOptions, type StaleReply } from '../../src/client/client.ts';
 import { ReplyError, UnavailableError, UsageError } from '../../src/client/errors.ts';
 import type { RespValue } from '../../src/protocol/resp/reply-reader.ts';

@@ -1,8 +1,8 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { afterEach } from 'node:test';
 import type { CommandReport } from '../../src/client/reports.ts';
-import { reports } from '../../src/host/client-reports.ts';
-import { installNodeNative } from '../../src/host/native.ts';
+import { reports } from '../../src/nodejs/client-reports.ts';
+import { installNodeNative } from '../../src/nodejs/native.ts';
 import {
   type ClusterOptions,
   SimulatedCluster,

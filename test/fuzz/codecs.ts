@@ -1,8 +1,8 @@
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
-import { hex } from '../../src/base/bytes.ts';
+import { hex } from '../../src/base/bytes/bytes.ts';
 import { Prng } from '../../src/base/prng.ts';
-import { installNodeNative } from '../../src/host/native.ts';
+import { installNodeNative } from '../../src/nodejs/native.ts';
 import { mutate } from './mutate.ts';
 import { type Target, targets } from './targets.ts';
 

@@ -1,5 +1,5 @@
-import { bytesOf, concatBytes, writeU32 } from '../../src/base/bytes.ts';
-import { native } from '../../src/base/native.ts';
+import { bytesOf, concatBytes, writeU32 } from '../../src/base/bytes/bytes.ts';
+import { native } from '../../src/base/bytes/native.ts';
 import type { Prng } from '../../src/base/prng.ts';
 
 /** Texts that often break parsers. */

@@ -1,4 +1,4 @@
-import { incarnation, index, nodeId, term } from '../../src/base/ids.ts';
+import { incarnation, index, nodeId, term } from '../../src/base/log/ids.ts';
 import { type Introduction, PROTOCOL_VERSION } from '../../src/protocol/peer/frames.ts';
 import type { AppendEntries } from '../../src/raft/messages.ts';
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { byteString, bytesOf, concatBytes, readU32 } from '../../src/base/bytes.ts';
-import { decodeEntry, type Entry, EntryType, sealEntry } from '../../src/base/entry.ts';
-import { incarnation, index, nodeId, term } from '../../src/base/ids.ts';
+import { byteString, bytesOf, concatBytes, readU32 } from '../../src/base/bytes/bytes.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
+import { decodeEntry, type Entry, EntryType, sealEntry } from '../../src/base/log/entry.ts';
+import { incarnation, index, nodeId, term } from '../../src/base/log/ids.ts';
 import type { Prng } from '../../src/base/prng.ts';
-import { array, bulk, error, integer, NULL, OK } from '../../src/base/reply.ts';
+import { array, bulk, error, integer, NULL, OK } from '../../src/base/replies/reply.ts';
 import {
   type Command,
   decodeCommand,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after } from 'node:test';
-import { byteString, bytesOf, concatBytes } from '../../src/base/bytes.ts';
+import { byteString, bytesOf, concatBytes } from '../../src/base/bytes/bytes.ts';
 import type { Limits } from '../../src/base/limits.ts';
 import { Gateway } from '../../src/gateway/gateway.ts';
 import type { LogLine } from '../../src/platform/log.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { bytesOf } from '../../src/base/bytes.ts';
+import { bytesOf } from '../../src/base/bytes/bytes.ts';
 import { slow } from '../amount.ts';
 import { GatewayWorld } from './gateway-world.ts';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { index } from '../../src/base/ids.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
-import { bulk } from '../../src/base/reply.ts';
+import { index } from '../../src/base/log/ids.ts';
+import { bulk } from '../../src/base/replies/reply.ts';
 import { asOrderedId, newSessionId } from '../../src/kv/sessions/session-id.ts';
 import { Sessions } from '../../src/kv/sessions/sessions.ts';
 import { slow } from '../amount.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { byteString } from '../../src/base/bytes.ts';
+import { byteString } from '../../src/base/bytes/bytes.ts';
 import { Link } from '../../src/gateway/cluster/link.ts';
 import { decode, stringsIn } from '../../src/gateway/cluster/replies.ts';
 import { RespReader } from '../../src/protocol/resp/reply-reader.ts';

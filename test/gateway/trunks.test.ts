@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { bytesOf, concatBytes } from '../../src/base/bytes.ts';
+import { bytesOf, concatBytes } from '../../src/base/bytes/bytes.ts';
 import { Frame, FrameWriter } from '../../src/protocol/trunk/frames.ts';
 import type { ClientService } from '../../src/service/client-service.ts';
 import { GATEWAY } from '../../src/sim/programs/gateway-host.ts';

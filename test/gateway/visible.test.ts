@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { bytesOf } from '../../src/base/bytes.ts';
+import { bytesOf } from '../../src/base/bytes/bytes.ts';
 import { Gateway } from '../../src/gateway/gateway.ts';
 import type { LogLine } from '../../src/platform/log.ts';
 import type { Address } from '../../src/platform/network.ts';
-import { GATEWAY_FORGOTTEN_MS } from '../../src/service/admin/gateways.ts';
+import { GATEWAY_FORGOTTEN_MS } from '../../src/service/gateway/gateways.ts';
 import { SimClock } from '../../src/sim/platform/clock.ts';
 import { SimProcess } from '../../src/sim/platform/process.ts';
 import { slow } from '../amount.ts';

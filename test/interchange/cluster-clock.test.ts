@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { bytesOf } from '../../src/base/bytes.ts';
+import { bytesOf } from '../../src/base/bytes/bytes.ts';
 import type { Client } from '../../src/client/client.ts';
 import { clusterClock, earlyExpiryWarning } from '../../src/interchange/import/cluster-clock.ts';
 

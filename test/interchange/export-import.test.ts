@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSy
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { after, describe, it } from 'node:test';
-import { integer, type Reply } from '../../src/base/reply.ts';
+import { integer, type Reply } from '../../src/base/replies/reply.ts';
 import { main } from '../../src/cli/main.ts';
 import {
   decodeLine,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bytesOf } from '../../src/base/bytes.ts';
+import { bytesOf } from '../../src/base/bytes/bytes.ts';
 import { ReplyError } from '../../src/client/errors.ts';
 import { JoinedSets } from '../../src/interchange/import/joined-sets.ts';
 

@@ -1,4 +1,4 @@
-import { byteString } from '../../src/base/bytes.ts';
+import { byteString } from '../../src/base/bytes/bytes.ts';
 import { plain, type TestMachine } from '../kv/test-machine.ts';
 
 /** The command that reads a value of each type. */

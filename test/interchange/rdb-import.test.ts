@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { gzipSync } from 'node:zlib';
-import { residentSetBytes } from '../../src/host/resident-set.ts';
 import { Crc64 } from '../../src/interchange/redis/crc64.ts';
+import { residentSetBytes } from '../../src/nodejs/memory/resident-set.ts';
 import { slow } from '../amount.ts';
 import { newKv } from '../cli/test-machine-server.ts';
 import { dryRun, fileOf, importInto, latin1, text } from './importing.ts';

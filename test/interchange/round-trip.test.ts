@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { byteString, bytesOf } from '../../src/base/bytes.ts';
+import { byteString, bytesOf } from '../../src/base/bytes/bytes.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
 import { Prng } from '../../src/base/prng.ts';
-import { installNodeNative } from '../../src/host/native.ts';
 import { replicatedCommand } from '../../src/kv/commands/definitions.ts';
+import { installNodeNative } from '../../src/nodejs/native.ts';
 import { slow } from '../amount.ts';
 import { newKv } from '../cli/test-machine-server.ts';
 import { START_MS } from '../kv/generated/data.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { ceilingOf, timeOf, writeCeiling, writeTime } from '../../src/base/command-time.ts';
-import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
-import { installNodeNative } from '../../src/host/native.ts';
+import { ceilingOf, timeOf, writeCeiling, writeTime } from '../../src/base/log/command-time.ts';
+import { FEATURE_LEVEL } from '../../src/base/log/feature-level.ts';
 import { aboveCeiling } from '../../src/kv/ceiling.ts';
+import { installNodeNative } from '../../src/nodejs/native.ts';
 import { slow } from '../amount.ts';
 import { fc } from '../properties.ts';
 import { applyLines, nextEntry, words } from './entry-lines.ts';

@@ -1,8 +1,8 @@
-import { bytesOf, EMPTY_BYTES } from '../../src/base/bytes.ts';
-import { type Entry, EntryType, sealEntry } from '../../src/base/entry.ts';
-import { FEATURE_LEVEL, type FeatureLevel } from '../../src/base/feature-level.ts';
-import { index, term } from '../../src/base/ids.ts';
-import { INT64_MAX, INT64_MIN, parseInt64 } from '../../src/base/int64.ts';
+import { bytesOf, EMPTY_BYTES } from '../../src/base/bytes/bytes.ts';
+import { type Entry, EntryType, sealEntry } from '../../src/base/log/entry.ts';
+import { FEATURE_LEVEL, type FeatureLevel } from '../../src/base/log/feature-level.ts';
+import { index, term } from '../../src/base/log/ids.ts';
+import { INT64_MAX, INT64_MIN, parseInt64 } from '../../src/base/numbers/int64.ts';
 import {
   type Command,
   encodeCommand,

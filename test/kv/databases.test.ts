@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
+import { FEATURE_LEVEL } from '../../src/base/log/feature-level.ts';
 import { RereadFindings } from '../../src/kv/memory/reread.ts';
 import { StateVerifier } from '../../src/kv/snapshot/state-verifier.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { memoryLimitOf, writeMemoryLimit } from '../../src/base/command-time.ts';
-import { ENTRY_HEADER_BYTES, EntryType, sealEntry } from '../../src/base/entry.ts';
-import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
-import { installNodeNative } from '../../src/host/native.ts';
+import { memoryLimitOf, writeMemoryLimit } from '../../src/base/log/command-time.ts';
+import { ENTRY_HEADER_BYTES, EntryType, sealEntry } from '../../src/base/log/entry.ts';
+import { FEATURE_LEVEL } from '../../src/base/log/feature-level.ts';
 import { stampTime } from '../../src/kv/commands/command.ts';
 import { MARGIN_BYTES_MIN } from '../../src/kv/memory-margin.ts';
 import type { StateMachine } from '../../src/kv/state-machine.ts';
+import { installNodeNative } from '../../src/nodejs/native.ts';
 import { slow } from '../amount.ts';
 import { applyLines, nextEntry } from './entry-lines.ts';
 import { machineOfLevel } from './snapshots.ts';

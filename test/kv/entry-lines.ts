@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
-import { writeCeiling, writeMemoryLimit } from '../../src/base/command-time.ts';
-import { ENTRY_HEADER_BYTES, type Entry, EntryType, sealEntry } from '../../src/base/entry.ts';
-import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
-import { index, term } from '../../src/base/ids.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
+import { writeCeiling, writeMemoryLimit } from '../../src/base/log/command-time.ts';
+import { ENTRY_HEADER_BYTES, type Entry, EntryType, sealEntry } from '../../src/base/log/entry.ts';
+import { FEATURE_LEVEL } from '../../src/base/log/feature-level.ts';
+import { index, term } from '../../src/base/log/ids.ts';
 import {
   type CommandSession,
   type CommandUser,

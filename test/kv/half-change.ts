@@ -1,4 +1,4 @@
-import { bytesOf } from '../../src/base/bytes.ts';
+import { bytesOf } from '../../src/base/bytes/bytes.ts';
 import { List } from '../../src/kv/collections/list.ts';
 import type { StateMachine } from '../../src/kv/state-machine.ts';
 import { contextOf } from './context-of.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bytesOf } from '../../src/base/bytes.ts';
+import { bytesOf } from '../../src/base/bytes/bytes.ts';
 import { mix, murmur3, murmur3View } from '../../src/kv/murmur3.ts';
 
 /** Published values of MurmurHash3_x86_32. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Entry, EntryType } from '../../src/base/entry.ts';
+import { Entry, EntryType } from '../../src/base/log/entry.ts';
 import { Prng } from '../../src/base/prng.ts';
 import type { Keyspace } from '../../src/kv/memory/keyspace.ts';
 import { SetPrefetcher } from '../../src/kv/set-prefetcher.ts';

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
-import { installNodeNative } from '../../src/host/native.ts';
+import { FEATURE_LEVEL } from '../../src/base/log/feature-level.ts';
 import { operations } from '../../src/kv/commands/definitions.ts';
 import { newSessionId } from '../../src/kv/sessions/session-id.ts';
 import { SKIPPED } from '../../src/kv/skipped-reads.ts';
 import type { StateMachine } from '../../src/kv/state-machine.ts';
+import { installNodeNative } from '../../src/nodejs/native.ts';
 import { slow } from '../amount.ts';
 import { argumentsOf } from './commands.ts';
 import { applyLines, nextEntry, words } from './entry-lines.ts';

@@ -1,9 +1,9 @@
-import { byteString } from '../../src/base/bytes.ts';
-import { EntryType, sealEntry, unsealedRecord } from '../../src/base/entry.ts';
-import { encodeFeatureLevel } from '../../src/base/feature-level.ts';
-import { index, term } from '../../src/base/ids.ts';
+import { byteString } from '../../src/base/bytes/bytes.ts';
 import type { StateLimits } from '../../src/base/limits.ts';
-import type { Reply } from '../../src/base/reply.ts';
+import { EntryType, sealEntry, unsealedRecord } from '../../src/base/log/entry.ts';
+import { encodeFeatureLevel } from '../../src/base/log/feature-level.ts';
+import { index, term } from '../../src/base/log/ids.ts';
+import type { Reply } from '../../src/base/replies/reply.ts';
 import type { Command } from '../../src/kv/commands/command.ts';
 import { StateItemReader } from '../../src/kv/snapshot/state-item-reader.ts';
 import { type RestoredState, StateRestorer } from '../../src/kv/snapshot/state-restorer.ts';

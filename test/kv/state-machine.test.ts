@@ -1,9 +1,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EntryType, sealEntry, unsealedRecord } from '../../src/base/entry.ts';
-import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
-import { index, term } from '../../src/base/ids.ts';
-import { asResult, bulk, error, integer, NULL, OK, type Reply } from '../../src/base/reply.ts';
+import { EntryType, sealEntry, unsealedRecord } from '../../src/base/log/entry.ts';
+import { FEATURE_LEVEL } from '../../src/base/log/feature-level.ts';
+import { index, term } from '../../src/base/log/ids.ts';
+import {
+  asResult,
+  bulk,
+  error,
+  integer,
+  NULL,
+  OK,
+  type Reply,
+} from '../../src/base/replies/reply.ts';
 import type { Command } from '../../src/kv/commands/command.ts';
 import type { SetCondition } from '../../src/kv/commands/encoding.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';

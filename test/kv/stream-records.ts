@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { byteString, bytesOf } from '../../src/base/bytes.ts';
+import { byteString, bytesOf } from '../../src/base/bytes/bytes.ts';
 import { PartReader } from '../../src/kv/collections/streams/parts.ts';
 import { Kind } from '../../src/kv/collections/streams/record-keys.ts';
 import { Stream } from '../../src/kv/collections/streams/stream.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { byteString } from '../../src/base/bytes.ts';
+import { byteString } from '../../src/base/bytes/bytes.ts';
 import { defaultLimits, type Limits, limitsAt } from '../../src/base/limits.ts';
-import { unpack } from '../../src/base/packed-reply.ts';
-import type { Reply } from '../../src/base/reply.ts';
+import { unpack } from '../../src/base/replies/packed-reply.ts';
+import type { Reply } from '../../src/base/replies/reply.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
 import { resolveCommand } from '../../src/protocol/commands/command-table.ts';
 import { bytes, entryAt } from './commands.ts';

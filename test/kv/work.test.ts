@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
-import { installNodeNative } from '../../src/host/native.ts';
+import { FEATURE_LEVEL } from '../../src/base/log/feature-level.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
+import { installNodeNative } from '../../src/nodejs/native.ts';
 import { slow } from '../amount.ts';
 import { raiseLevel } from './snapshots.ts';
 import { plain, TestMachine } from './test-machine.ts';

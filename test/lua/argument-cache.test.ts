@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { byteString } from '../../src/base/bytes.ts';
+import { byteString } from '../../src/base/bytes/bytes.ts';
 import { ArgumentCache } from '../../src/lua/redis/argument-cache.ts';
 
 describe('the cache of the arguments of redis.call', () => {

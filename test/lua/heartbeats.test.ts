@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { array, integer, type Reply } from '../../src/base/reply.ts';
-import { installNodeNative } from '../../src/host/native.ts';
+import { array, integer, type Reply } from '../../src/base/replies/reply.ts';
 import { type Edition, NEWEST_EDITION } from '../../src/lua/edition.ts';
 import { createEnvironment } from '../../src/lua/environment.ts';
 import { STEPS_PER_SLICE, scriptLimits } from '../../src/lua/limits.ts';
 import { redisLibrary } from '../../src/lua/redis/redis-library.ts';
 import { ScriptRunner } from '../../src/lua/redis/redis-script.ts';
 import { LuaTable } from '../../src/lua/runtime/table.ts';
+import { installNodeNative } from '../../src/nodejs/native.ts';
 import { runsAll, slow } from '../amount.ts';
 import { longestSilence } from './native-work.ts';
 import { evaluate, noCommands, replyText } from './scripts.ts';

@@ -1,6 +1,6 @@
-import { bulk, OK } from '../../src/base/reply.ts';
-import { installNodeNative } from '../../src/host/native.ts';
+import { bulk, OK } from '../../src/base/replies/reply.ts';
 import { ScriptRunner } from '../../src/lua/redis/redis-script.ts';
+import { installNodeNative } from '../../src/nodejs/native.ts';
 
 /* A program for memory.test.ts, which needs `--expose-gc` and a heap that nothing else uses. It
  * prints what each script keeps: the bytes that are counted, and the real ones. */

@@ -1,7 +1,16 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { byteString, bytesOf } from '../../src/base/bytes.ts';
-import { array, bulk, error, integer, map, NULL, OK, type Reply } from '../../src/base/reply.ts';
+import { byteString, bytesOf } from '../../src/base/bytes/bytes.ts';
+import {
+  array,
+  bulk,
+  error,
+  integer,
+  map,
+  NULL,
+  OK,
+  type Reply,
+} from '../../src/base/replies/reply.ts';
 import type { CallCommand } from '../../src/lua/redis/redis-library.ts';
 import { evaluate, replyText } from './scripts.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { byteString } from '../../src/base/bytes.ts';
-import type { Reply } from '../../src/base/reply.ts';
+import { byteString } from '../../src/base/bytes/bytes.ts';
+import type { Reply } from '../../src/base/replies/reply.ts';
 import { ForwardedReplyReader } from '../../src/protocol/resp/forwarded-reply-reader.ts';
 import { RespWriter } from '../../src/protocol/resp/reply-writer.ts';
 import { slow } from '../amount.ts';

@@ -1,8 +1,8 @@
 import { unreachable } from '../../src/base/assert.ts';
-import { bytesOf } from '../../src/base/bytes.ts';
-import { unpack } from '../../src/base/packed-reply.ts';
-import type { Reply } from '../../src/base/reply.ts';
-import { sha1Hex } from '../../src/base/sha1.ts';
+import { bytesOf } from '../../src/base/bytes/bytes.ts';
+import { sha1Hex } from '../../src/base/bytes/sha1.ts';
+import { unpack } from '../../src/base/replies/packed-reply.ts';
+import type { Reply } from '../../src/base/replies/reply.ts';
 import { type Edition, NEWEST_EDITION } from '../../src/lua/edition.ts';
 import { type ScriptLimits, scriptLimits } from '../../src/lua/limits.ts';
 import type { CallCommand } from '../../src/lua/redis/redis-library.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { byteString, bytesOf } from '../../src/base/bytes.ts';
+import { byteString, bytesOf } from '../../src/base/bytes/bytes.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
-import { integer } from '../../src/base/reply.ts';
+import { integer } from '../../src/base/replies/reply.ts';
 import { operations } from '../../src/kv/commands/definitions.ts';
 import { Player } from '../../src/playground/player.ts';
 import { commands } from '../../src/protocol/commands/command-table.ts';

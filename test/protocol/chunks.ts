@@ -1,4 +1,4 @@
-import { bytesOf, concatBytes } from '../../src/base/bytes.ts';
+import { bytesOf, concatBytes } from '../../src/base/bytes/bytes.ts';
 import type { ProtocolError } from '../../src/protocol/errors.ts';
 import { fc } from '../properties.ts';
 

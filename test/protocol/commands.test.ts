@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { byteString } from '../../src/base/bytes.ts';
+import { byteString } from '../../src/base/bytes/bytes.ts';
 import { defaultLimits, type Limits } from '../../src/base/limits.ts';
 import { type Command, encodeCommand } from '../../src/kv/commands/command.ts';
 import { keySlot } from '../../src/kv/hash-slot.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { bytesOf, concatBytes } from '../../src/base/bytes.ts';
-import { listOf, widthOf } from '../../src/base/packed-reply.ts';
+import { bytesOf, concatBytes } from '../../src/base/bytes/bytes.ts';
 import { Prng } from '../../src/base/prng.ts';
-import * as reply from '../../src/base/reply.ts';
+import { listOf, widthOf } from '../../src/base/replies/packed-reply.ts';
+import * as reply from '../../src/base/replies/reply.ts';
 import { RESULT_MARK } from '../../src/protocol/cluster-error.ts';
 import { ForwardedReplyReader } from '../../src/protocol/resp/forwarded-reply-reader.ts';
 import { RespWriter } from '../../src/protocol/resp/reply-writer.ts';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { concatBytes, hex, writeU32, writeU64 } from '../../src/base/bytes.ts';
-import { type Entry, EntryType, sealEntry, unsealedRecord } from '../../src/base/entry.ts';
-import { type Index, incarnation, index, nodeId, type Term, term } from '../../src/base/ids.ts';
+import { concatBytes, hex, writeU32, writeU64 } from '../../src/base/bytes/bytes.ts';
+import { native } from '../../src/base/bytes/native.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
-import { native } from '../../src/base/native.ts';
+import { type Entry, EntryType, sealEntry, unsealedRecord } from '../../src/base/log/entry.ts';
+import { type Index, incarnation, index, nodeId, type Term, term } from '../../src/base/log/ids.ts';
 import {
   encodeChallenge,
   encodeDeny,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { byteString } from '../../src/base/bytes.ts';
+import { byteString } from '../../src/base/bytes/bytes.ts';
 import { splitInline } from '../../src/protocol/resp/typed-line.ts';
 import { fc } from '../properties.ts';
 import { bytes } from './chunks.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { ByteWriter, byteString, bytesOf } from '../../src/base/bytes.ts';
-import { parseDigits } from '../../src/base/digits.ts';
+import { ByteWriter, byteString, bytesOf } from '../../src/base/bytes/bytes.ts';
+import { parseDigits } from '../../src/base/numbers/digits.ts';
 import { ONCE_BYTES_MAX, oncePrefix, writeOnce } from '../../src/protocol/resp/once-writer.ts';
 import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { byteString } from '../../src/base/bytes.ts';
+import { byteString } from '../../src/base/bytes/bytes.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
 import { RespParser, requestLimits } from '../../src/protocol/resp/request-parser.ts';
 import { encodeRequest, encodeRequests } from '../../src/protocol/resp/request-writer.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { byteString, concatBytes } from '../../src/base/bytes.ts';
+import { byteString, concatBytes } from '../../src/base/bytes/bytes.ts';
 import { checkLimits, defaultLimits } from '../../src/base/limits.ts';
 import { type Request, RespParser, requestLimits } from '../../src/protocol/resp/request-parser.ts';
 import type { Excess } from '../../src/protocol/resp/request-skipper.ts';

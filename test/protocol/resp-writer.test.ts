@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { byteString, bytesOf, concatBytes } from '../../src/base/bytes.ts';
-import { formatDouble } from '../../src/base/double.ts';
-import { INT64_MAX, INT64_MIN, parseInt64 } from '../../src/base/int64.ts';
-import { pack, unpack } from '../../src/base/packed-reply.ts';
+import { byteString, bytesOf, concatBytes } from '../../src/base/bytes/bytes.ts';
+import { formatDouble } from '../../src/base/numbers/double.ts';
+import { INT64_MAX, INT64_MIN, parseInt64 } from '../../src/base/numbers/int64.ts';
+import { pack, unpack } from '../../src/base/replies/packed-reply.ts';
 import {
   array,
   blob,
@@ -20,7 +20,7 @@ import {
   set,
   simple,
   verbatim,
-} from '../../src/base/reply.ts';
+} from '../../src/base/replies/reply.ts';
 import { RespReader, type RespValue } from '../../src/protocol/resp/reply-reader.ts';
 import { type ProtocolVersion, RespWriter } from '../../src/protocol/resp/reply-writer.ts';
 import { slow } from '../amount.ts';

@@ -1,4 +1,4 @@
-import type { Reply } from '../../src/base/reply.ts';
+import type { Reply } from '../../src/base/replies/reply.ts';
 import { RespWriter } from '../../src/protocol/resp/reply-writer.ts';
 
 /** The bytes of a reply in RESP2. The writer returns a long one in several parts. */

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { nodeId } from '../../src/base/ids.ts';
+import { nodeId } from '../../src/base/log/ids.ts';
 import { Harness } from './harness.ts';
 import {
   appendEntries,

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { index, term } from '../../src/base/ids.ts';
-import { majorityOf } from '../../src/base/majority.ts';
-import { TermRuns } from '../../src/base/term-runs.ts';
+import { index, term } from '../../src/base/log/ids.ts';
+import { majorityOf } from '../../src/base/log/majority.ts';
+import { TermRuns } from '../../src/base/log/term-runs.ts';
 import { reachedByMajority } from '../../src/raft/quorum.ts';
 import { Inflights } from '../../src/raft/replication/inflights.ts';
 import { checkTiming, defaultTiming, type RaftTiming, timingFor } from '../../src/raft/timing.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { LEVEL_WITH } from '../../src/base/feature-level.ts';
-import { incarnation, NOBODY, nodeId, term } from '../../src/base/ids.ts';
+import { LEVEL_WITH } from '../../src/base/log/feature-level.ts';
+import { incarnation, NOBODY, nodeId, term } from '../../src/base/log/ids.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import {
   acknowledgement,

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import type { Entry } from '../../src/base/entry.ts';
-import { nodeId } from '../../src/base/ids.ts';
 import { defaultLimits, type Limits } from '../../src/base/limits.ts';
+import type { Entry } from '../../src/base/log/entry.ts';
+import { nodeId } from '../../src/base/log/ids.ts';
 import { encodeConfiguration } from '../../src/raft/configuration.ts';
 import { whole } from '../../src/raft/configuration-change.ts';
 import type { Leader } from '../../src/raft/leader.ts';

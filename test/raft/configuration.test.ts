@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { index, type NodeId, nodeId } from '../../src/base/ids.ts';
+import { index, type NodeId, nodeId } from '../../src/base/log/ids.ts';
 import {
   type Configuration,
   decodeConfiguration,

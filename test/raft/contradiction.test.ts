@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Index, index, term } from '../../src/base/ids.ts';
+import { type Index, index, term } from '../../src/base/log/ids.ts';
 import { contradictedBy, contradicts } from '../../src/raft/contradiction.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import type { RaftStatus } from '../../src/raft/status.ts';

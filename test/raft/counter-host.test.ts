@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { nodeId } from '../../src/base/ids.ts';
+import { nodeId } from '../../src/base/log/ids.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import { page } from '../structure/documents.ts';
 import { counterHost } from './counter-host.ts';

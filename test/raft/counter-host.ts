@@ -1,10 +1,10 @@
-import { type Entry, EntryType, unsealedRecord } from '../../src/base/entry.ts';
-import { FIRST_FEATURE_LEVEL } from '../../src/base/feature-level.ts';
-import { INDEX_ZERO, incarnation, NOBODY, type NodeId, TERM_ZERO } from '../../src/base/ids.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
-import type { HardState } from '../../src/base/persist.ts';
+import { type Entry, EntryType, unsealedRecord } from '../../src/base/log/entry.ts';
+import { FIRST_FEATURE_LEVEL } from '../../src/base/log/feature-level.ts';
+import { INDEX_ZERO, incarnation, NOBODY, type NodeId, TERM_ZERO } from '../../src/base/log/ids.ts';
+import type { HardState } from '../../src/base/log/persist.ts';
+import { LOG_START } from '../../src/base/log/snapshot.ts';
 import { Prng } from '../../src/base/prng.ts';
-import { LOG_START } from '../../src/base/snapshot.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import { Raft } from '../../src/raft/raft.ts';
 import { defaultTiming } from '../../src/raft/timing.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { nodeId } from '../../src/base/ids.ts';
+import { nodeId } from '../../src/base/log/ids.ts';
 import type { Candidate } from '../../src/raft/roles.ts';
 import type { CoreClusterOptions } from '../../src/sim/core/core-cluster.ts';
 import { entryOf, Harness } from './harness.ts';

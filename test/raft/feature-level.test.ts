@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { EntryType, sealEntry, unsealedRecord } from '../../src/base/entry.ts';
+import { EntryType, sealEntry, unsealedRecord } from '../../src/base/log/entry.ts';
 import {
   decodeFeatureLevel,
   encodeFeatureLevel,
   FEATURE_LEVEL,
   LEVEL_WITH,
   LevelHistory,
-} from '../../src/base/feature-level.ts';
-import { index, nodeId, term } from '../../src/base/ids.ts';
+} from '../../src/base/log/feature-level.ts';
+import { index, nodeId, term } from '../../src/base/log/ids.ts';
 import { Harness, imageOf } from './harness.ts';
 import { Solo, snapshotOf } from './solo.ts';
 

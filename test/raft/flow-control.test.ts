@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { EntryType } from '../../src/base/entry.ts';
-import { LEVEL_WITH } from '../../src/base/feature-level.ts';
-import { index } from '../../src/base/ids.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
+import { EntryType } from '../../src/base/log/entry.ts';
+import { LEVEL_WITH } from '../../src/base/log/feature-level.ts';
+import { index } from '../../src/base/log/ids.ts';
 import { entryOf } from './harness.ts';
 import { acknowledgement, appendEntries, refusal } from './say.ts';
 import { configurationOf, Solo, snapshotOf } from './solo.ts';

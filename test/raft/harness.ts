@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { bytesOf } from '../../src/base/bytes.ts';
-import { type Entry, EntryType, sealEntry, unsealedRecord } from '../../src/base/entry.ts';
-import { INDEX_ZERO, index, nodeId, term } from '../../src/base/ids.ts';
-import { LOG_START } from '../../src/base/snapshot.ts';
+import { bytesOf } from '../../src/base/bytes/bytes.ts';
+import { type Entry, EntryType, sealEntry, unsealedRecord } from '../../src/base/log/entry.ts';
+import { INDEX_ZERO, index, nodeId, term } from '../../src/base/log/ids.ts';
+import { LOG_START } from '../../src/base/log/snapshot.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import type { Raft } from '../../src/raft/raft.ts';
 import { CoreCluster, type CoreClusterOptions } from '../../src/sim/core/core-cluster.ts';

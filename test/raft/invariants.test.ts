@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { index, nodeId, term } from '../../src/base/ids.ts';
-import type { SnapshotInfo } from '../../src/base/snapshot.ts';
+import { index, nodeId, term } from '../../src/base/log/ids.ts';
+import type { SnapshotInfo } from '../../src/base/log/snapshot.ts';
 import {
   checkState,
   checkTransition,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { index, nodeId } from '../../src/base/ids.ts';
+import { index, nodeId } from '../../src/base/log/ids.ts';
 import { encodeConfiguration, type Member } from '../../src/raft/configuration.ts';
 import { whole, withLearner } from '../../src/raft/configuration-change.ts';
 import { Loading } from '../../src/raft/loading.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Entry } from '../../src/base/entry.ts';
-import { index } from '../../src/base/ids.ts';
+import type { Entry } from '../../src/base/log/entry.ts';
+import { index } from '../../src/base/log/ids.ts';
 import { checkWindow } from '../../src/raft/invariants.ts';
 import { entryOf, Harness } from './harness.ts';
 import { appendEntries } from './say.ts';

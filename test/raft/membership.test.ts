@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { hex } from '../../src/base/bytes.ts';
-import { CLUSTER_ID_BYTES } from '../../src/base/cluster-id.ts';
-import { index, type NodeId, nodeId } from '../../src/base/ids.ts';
+import { hex } from '../../src/base/bytes/bytes.ts';
+import { CLUSTER_ID_BYTES } from '../../src/base/log/cluster-id.ts';
+import { index, type NodeId, nodeId } from '../../src/base/log/ids.ts';
 import {
   type Configuration,
   decodeConfiguration,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { nodeId } from '../../src/base/ids.ts';
+import { nodeId } from '../../src/base/log/ids.ts';
 import { encodeConfiguration } from '../../src/raft/configuration.ts';
 import { withVote } from '../../src/raft/configuration-change.ts';
 import { appendEntries } from './say.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bytesOf } from '../../src/base/bytes.ts';
-import { EntryType, unsealedRecord } from '../../src/base/entry.ts';
-import { LEVEL_WITH } from '../../src/base/feature-level.ts';
-import { nodeId } from '../../src/base/ids.ts';
+import { bytesOf } from '../../src/base/bytes/bytes.ts';
+import { EntryType, unsealedRecord } from '../../src/base/log/entry.ts';
+import { LEVEL_WITH } from '../../src/base/log/feature-level.ts';
+import { nodeId } from '../../src/base/log/ids.ts';
 import { QUICKEST_WAIT_MS, ROUNDS_PER_RACE } from '../../src/raft/reads.ts';
 import { Harness } from './harness.ts';
 import { describe as say } from './say.ts';

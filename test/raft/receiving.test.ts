@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
-import { index, NOBODY, nodeId, term } from '../../src/base/ids.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
+import { FEATURE_LEVEL } from '../../src/base/log/feature-level.ts';
+import { index, NOBODY, nodeId, term } from '../../src/base/log/ids.ts';
 import { FrameEncoder } from '../../src/protocol/peer/frame-encoder.ts';
 import { FrameReader } from '../../src/protocol/peer/frame-reader.ts';
 import { entryOf, Harness } from './harness.ts';

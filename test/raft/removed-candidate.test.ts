@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EntryType, sealEntry, unsealedRecord } from '../../src/base/entry.ts';
-import { index, nodeId, term } from '../../src/base/ids.ts';
+import { EntryType, sealEntry, unsealedRecord } from '../../src/base/log/entry.ts';
+import { index, nodeId, term } from '../../src/base/log/ids.ts';
 import { encodeConfiguration } from '../../src/raft/configuration.ts';
 import { finished, joint, whole } from '../../src/raft/configuration-change.ts';
 import { memberOf } from '../../src/sim/core/membership-changes.ts';

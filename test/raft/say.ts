@@ -1,5 +1,5 @@
-import type { Entry } from '../../src/base/entry.ts';
-import { incarnation, index, nodeId, term } from '../../src/base/ids.ts';
+import type { Entry } from '../../src/base/log/entry.ts';
+import { incarnation, index, nodeId, term } from '../../src/base/log/ids.ts';
 import type {
   AppendEntries,
   AppendEntriesResponse,

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { bytesOf } from '../../src/base/bytes.ts';
-import { EntryType, unsealedRecord } from '../../src/base/entry.ts';
-import { nodeId } from '../../src/base/ids.ts';
+import { bytesOf } from '../../src/base/bytes/bytes.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
+import { EntryType, unsealedRecord } from '../../src/base/log/entry.ts';
+import { nodeId } from '../../src/base/log/ids.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import type { CoreNode } from '../../src/sim/core/core-node.ts';
 import {

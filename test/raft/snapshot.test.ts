@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { EMPTY_BYTES } from '../../src/base/bytes.ts';
-import { index, nodeId, term } from '../../src/base/ids.ts';
+import { EMPTY_BYTES } from '../../src/base/bytes/bytes.ts';
 import type { Limits } from '../../src/base/limits.ts';
-import type { SnapshotInfo } from '../../src/base/snapshot.ts';
+import { index, nodeId, term } from '../../src/base/log/ids.ts';
+import type { SnapshotInfo } from '../../src/base/log/snapshot.ts';
 import type { InstallSnapshot } from '../../src/raft/messages.ts';
 import { Harness } from './harness.ts';
 import { reinstate } from './say.ts';

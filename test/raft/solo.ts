@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { EntryType } from '../../src/base/entry.ts';
-import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
-import { incarnation, index, NOBODY, nodeId, term } from '../../src/base/ids.ts';
 import { defaultLimits, type Limits } from '../../src/base/limits.ts';
+import { EntryType } from '../../src/base/log/entry.ts';
+import { FEATURE_LEVEL } from '../../src/base/log/feature-level.ts';
+import { incarnation, index, NOBODY, nodeId, term } from '../../src/base/log/ids.ts';
+import { LOG_START, type SnapshotInfo } from '../../src/base/log/snapshot.ts';
 import type { Prng } from '../../src/base/prng.ts';
-import { LOG_START, type SnapshotInfo } from '../../src/base/snapshot.ts';
 import type { Configuration } from '../../src/raft/configuration.ts';
 import type { Effects } from '../../src/raft/effects.ts';
 import type { Message } from '../../src/raft/messages.ts';

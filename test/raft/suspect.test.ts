@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { NOBODY, nodeId, term } from '../../src/base/ids.ts';
+import { NOBODY, nodeId, term } from '../../src/base/log/ids.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import { Harness } from './harness.ts';
 import {

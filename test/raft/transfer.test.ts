@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bytesOf } from '../../src/base/bytes.ts';
-import { EntryType, unsealedRecord } from '../../src/base/entry.ts';
-import { nodeId } from '../../src/base/ids.ts';
+import { bytesOf } from '../../src/base/bytes/bytes.ts';
+import { EntryType, unsealedRecord } from '../../src/base/log/entry.ts';
+import { nodeId } from '../../src/base/log/ids.ts';
 import { Harness } from './harness.ts';
 import { describe as say, timeoutNow } from './say.ts';
 

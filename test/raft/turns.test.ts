@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { incarnation, nodeId } from '../../src/base/ids.ts';
+import { incarnation, nodeId } from '../../src/base/log/ids.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import { entryOf } from './harness.ts';
 import {

@@ -9,7 +9,7 @@ import {
   LOCAL_HOSTS,
   secretFiles,
   writeCertificates,
-} from '../../src/host/tls/local-certificates.ts';
+} from '../../src/nodejs/tls/local-certificates.ts';
 
 /** `admin` may do everything. `app` is the user of programs. */
 export type User = 'admin' | 'app';

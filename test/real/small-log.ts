@@ -1,5 +1,5 @@
 import type { Limits } from '../../src/base/limits.ts';
-import { packageRoot } from '../../src/host/package-root.ts';
+import { packageRoot } from '../../src/nodejs/package-root.ts';
 
 /**
  * Runs `dkvs` with small log files, and with a snapshot after 16 instead of 64 MiB. Otherwise, the

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Entry, EntryType, sealEntry } from '../../src/base/entry.ts';
-import { index, term } from '../../src/base/ids.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
+import { type Entry, EntryType, sealEntry } from '../../src/base/log/entry.ts';
+import { index, term } from '../../src/base/log/ids.ts';
 import { encodeCommand } from '../../src/kv/commands/command.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
 import { resolveCommand } from '../../src/protocol/commands/command-table.ts';

@@ -1,4 +1,4 @@
-import { byteString } from '../../src/base/bytes.ts';
+import { byteString } from '../../src/base/bytes/bytes.ts';
 import type { Prng } from '../../src/base/prng.ts';
 import { errorCode, leaderIn } from '../../src/protocol/errors.ts';
 import type { RespValue } from '../../src/protocol/resp/reply-reader.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
-import type { Entry } from '../../src/base/entry.ts';
-import { NodeHost } from '../../src/host/process-stats.ts';
+import type { Entry } from '../../src/base/log/entry.ts';
 import { operationOf } from '../../src/kv/entry-operation.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
+import { NodeHost } from '../../src/nodejs/process-stats.ts';
 import { SimClock } from '../../src/sim/platform/clock.ts';
 import { contextOf } from '../kv/context-of.ts';
 import { type Node, World } from './world.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { bytesOf } from '../../src/base/bytes.ts';
+import { bytesOf } from '../../src/base/bytes/bytes.ts';
 import { encodeCommand } from '../../src/kv/commands/command.ts';
 import { encodeOperation } from '../../src/kv/commands/transaction.ts';
 import type { RaftDriver } from '../../src/replica/raft-driver.ts';

@@ -1,8 +1,8 @@
-import { writeU32 } from '../../src/base/bytes.ts';
-import { incarnation, type NodeId, nodeId, term } from '../../src/base/ids.ts';
+import { writeU32 } from '../../src/base/bytes/bytes.ts';
 import { defaultLimits, type Limits } from '../../src/base/limits.ts';
+import { incarnation, type NodeId, nodeId, term } from '../../src/base/log/ids.ts';
+import { withStart } from '../../src/base/log/start-history.ts';
 import { Prng } from '../../src/base/prng.ts';
-import { withStart } from '../../src/base/start-history.ts';
 import type { Clock } from '../../src/platform/clock.ts';
 import type { Network } from '../../src/platform/network.ts';
 import type { PeerAuth } from '../../src/protocol/peer/peer-proof.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { STARTS_MAX } from '../../src/base/start-history.ts';
+import { STARTS_MAX } from '../../src/base/log/start-history.ts';
 import type { Failure } from '../../src/replica/failure.ts';
 import type { DirectoryClaim } from '../../src/replica/start/directory-claim.ts';
 import { slow } from '../amount.ts';

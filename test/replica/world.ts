@@ -1,7 +1,7 @@
-import { byteString } from '../../src/base/bytes.ts';
-import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
-import { nodeId } from '../../src/base/ids.ts';
+import { byteString } from '../../src/base/bytes/bytes.ts';
 import { defaultLimits, type Limits } from '../../src/base/limits.ts';
+import { FEATURE_LEVEL } from '../../src/base/log/feature-level.ts';
+import { nodeId } from '../../src/base/log/ids.ts';
 import type { StateMachine } from '../../src/kv/state-machine.ts';
 import type { LogLine } from '../../src/platform/log.ts';
 import type { Memory } from '../../src/platform/memory.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { nodeId } from '../../src/base/ids.ts';
-import { nodeTransport } from '../../src/host/client-transport.ts';
+import { nodeId } from '../../src/base/log/ids.ts';
+import { nodeTransport } from '../../src/nodejs/network/client-transport.ts';
 import type { LogLine } from '../../src/platform/log.ts';
 import type { Member } from '../../src/raft/configuration.ts';
 import { awaitLeader } from '../../src/server/joining/await-leader.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createServer } from 'node:net';
 import { describe, it } from 'node:test';
 import type { Login } from '../../src/client/transport.ts';
-import { nodeTransport } from '../../src/host/client-transport.ts';
+import { nodeTransport } from '../../src/nodejs/network/client-transport.ts';
 import type { LogLine } from '../../src/platform/log.ts';
 import { CERTIFICATE_NEEDED, TLS_NEEDED } from '../../src/protocol/errors.ts';
 import { joinCluster } from '../../src/server/joining/join-cluster.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { test } from 'node:test';
-import { nodeId } from '../../src/base/ids.ts';
+import { nodeId } from '../../src/base/log/ids.ts';
 import { listenFailure, portRemedy, portUserIn } from '../../src/server/listen-error.ts';
 import { missingFile } from '../tools.ts';
 

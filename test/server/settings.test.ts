@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
-import { certificateFiles, writeCertificates } from '../../src/host/tls/local-certificates.ts';
+import { certificateFiles, writeCertificates } from '../../src/nodejs/tls/local-certificates.ts';
 import { timingFor } from '../../src/raft/timing.ts';
 import { Replica } from '../../src/replica/replica.ts';
 import { CONNECT, CUT_OFF } from '../../src/server/serve-contract.ts';

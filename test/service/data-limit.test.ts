@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { concatBytes } from '../../src/base/bytes.ts';
+import { concatBytes } from '../../src/base/bytes/bytes.ts';
 import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
 import { type SimClient, show, World } from '../replica/world.ts';
 

@@ -1,8 +1,8 @@
 import { StateMachine } from '../../src/kv/state-machine.ts';
 import type { Stream } from '../../src/platform/network.ts';
 import type { NodeView } from '../../src/replica/node-view.ts';
-import { ClientConnection } from '../../src/service/clients/client-connection.ts';
-import type { NodeServices } from '../../src/service/clients/node-services.ts';
+import { ClientConnection } from '../../src/service/connections/client-connection.ts';
+import type { NodeServices } from '../../src/service/connections/node-services.ts';
 import { CommandStats } from '../../src/service/timing/command-stats.ts';
 import { smallLimits } from '../replica/world.ts';
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EntryType, sealEntry, unsealedRecord } from '../../src/base/entry.ts';
-import { encodeFeatureLevel } from '../../src/base/feature-level.ts';
-import { index, nodeId, term } from '../../src/base/ids.ts';
+import { EntryType, sealEntry, unsealedRecord } from '../../src/base/log/entry.ts';
+import { encodeFeatureLevel } from '../../src/base/log/feature-level.ts';
+import { index, nodeId, term } from '../../src/base/log/ids.ts';
 import { encodeConfiguration } from '../../src/raft/configuration.ts';
 import { withLearner } from '../../src/raft/configuration-change.ts';
 import type { TraceEvent } from '../../src/raft/trace.ts';

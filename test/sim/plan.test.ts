@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
+import { FEATURE_LEVEL } from '../../src/base/log/feature-level.ts';
 import { drawPlan } from '../../src/sim/draw-plan.ts';
 import { FAULTS } from '../../src/sim/faults/kinds.ts';
 import { defaultSettings } from '../../src/sim/plan.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { nodeId } from '../../src/base/ids.ts';
+import { nodeId } from '../../src/base/log/ids.ts';
 import { Prng } from '../../src/base/prng.ts';
 import { prepareForRuns } from '../../src/cli/sim/fast-runs.ts';
 import { allCheckers } from '../../src/sim/checkers/checkers.ts';

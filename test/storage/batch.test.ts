@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { readU32 } from '../../src/base/bytes.ts';
-import { EntryType, sealEntry, unsealedRecord } from '../../src/base/entry.ts';
-import { encodeFeatureLevel } from '../../src/base/feature-level.ts';
-import { index, term } from '../../src/base/ids.ts';
+import { readU32 } from '../../src/base/bytes/bytes.ts';
+import { EntryType, sealEntry, unsealedRecord } from '../../src/base/log/entry.ts';
+import { encodeFeatureLevel } from '../../src/base/log/feature-level.ts';
+import { index, term } from '../../src/base/log/ids.ts';
 import { BatchBuilder, decodeBatchHeader } from '../../src/storage/log/batch.ts';
 
 /** The first release knows version 1 only, and refuses to start with a log that contains another. */

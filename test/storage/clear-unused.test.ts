@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { bytesOf } from '../../src/base/bytes.ts';
-import { index, term } from '../../src/base/ids.ts';
+import { bytesOf } from '../../src/base/bytes/bytes.ts';
+import { index, term } from '../../src/base/log/ids.ts';
 import { Prng } from '../../src/base/prng.ts';
 import { PowerCut, type SimDisk } from '../../src/sim/platform/disk.ts';
 import { createDirectoryFromSnapshot } from '../../src/storage/state/create-directory.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import { bytesOf } from '../../src/base/bytes.ts';
-import { index, NOBODY, term } from '../../src/base/ids.ts';
+import { bytesOf } from '../../src/base/bytes/bytes.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
-import type { HardState } from '../../src/base/persist.ts';
+import { index, NOBODY, term } from '../../src/base/log/ids.ts';
+import type { HardState } from '../../src/base/log/persist.ts';
 import { Prng } from '../../src/base/prng.ts';
 import {
   type Snapshot,

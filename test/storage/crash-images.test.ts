@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
-import type { Entry } from '../../src/base/entry.ts';
-import { index, NOBODY, nodeId, term } from '../../src/base/ids.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
-import type { HardState } from '../../src/base/persist.ts';
+import type { Entry } from '../../src/base/log/entry.ts';
+import { index, NOBODY, nodeId, term } from '../../src/base/log/ids.ts';
+import type { HardState } from '../../src/base/log/persist.ts';
 import { Prng } from '../../src/base/prng.ts';
 import { slow } from '../amount.ts';
 import { seeds } from '../seeds.ts';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Index, incarnation, index, nodeId, term } from '../../src/base/ids.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
-import type { Persist } from '../../src/base/persist.ts';
+import { type Index, incarnation, index, nodeId, term } from '../../src/base/log/ids.ts';
+import type { Persist } from '../../src/base/log/persist.ts';
+import { startAgo } from '../../src/base/log/start-history.ts';
 import { Prng } from '../../src/base/prng.ts';
-import { startAgo } from '../../src/base/start-history.ts';
 import type { DiskError } from '../../src/platform/disk.ts';
 import { PowerCut, SimDisk } from '../../src/sim/platform/disk.ts';
 import { isRefusal } from '../../src/storage/recovery/refusal.ts';

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { before, test } from 'node:test';
-import { writeU32 } from '../../src/base/bytes.ts';
-import { index } from '../../src/base/ids.ts';
+import { writeU32 } from '../../src/base/bytes/bytes.ts';
+import { native } from '../../src/base/bytes/native.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
-import { native } from '../../src/base/native.ts';
-import type { Persist } from '../../src/base/persist.ts';
+import { index } from '../../src/base/log/ids.ts';
+import type { Persist } from '../../src/base/log/persist.ts';
 import { Prng } from '../../src/base/prng.ts';
 import { isZero } from '../../src/storage/log/sectors.ts';
 import { describeCorruption } from '../../src/storage/recovery/corruption.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { index } from '../../src/base/ids.ts';
+import { index } from '../../src/base/log/ids.ts';
 import { type InspectItem, inspect } from '../../src/storage/recovery/inspect.ts';
 import { create, entries, entry, open, refused, smallLimits, worldOf } from './world.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { index } from '../../src/base/ids.ts';
+import { index } from '../../src/base/log/ids.ts';
 import { Prng } from '../../src/base/prng.ts';
 import { segmentName } from '../../src/storage/log/segment.ts';
 import { slow } from '../amount.ts';

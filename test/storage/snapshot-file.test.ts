@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bytesOf, concatBytes, writeU32 } from '../../src/base/bytes.ts';
-import { index, term } from '../../src/base/ids.ts';
-import { native } from '../../src/base/native.ts';
+import { bytesOf, concatBytes, writeU32 } from '../../src/base/bytes/bytes.ts';
+import { native } from '../../src/base/bytes/native.ts';
+import { index, term } from '../../src/base/log/ids.ts';
 import {
   blockNumberAt,
   chunkEnd,

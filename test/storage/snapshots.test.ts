@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bytesEqual, concatBytes } from '../../src/base/bytes.ts';
+import { bytesEqual, concatBytes } from '../../src/base/bytes/bytes.ts';
 import type { DiskError } from '../../src/platform/disk.ts';
 import { snapshotName } from '../../src/storage/snapshot/snapshot-file.ts';
 import { slow } from '../amount.ts';

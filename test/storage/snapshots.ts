@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
-import { bytesOf, concatBytes } from '../../src/base/bytes.ts';
-import { index, term } from '../../src/base/ids.ts';
-import type { SnapshotInfo } from '../../src/base/snapshot.ts';
+import { bytesOf, concatBytes } from '../../src/base/bytes/bytes.ts';
+import { index, term } from '../../src/base/log/ids.ts';
+import type { SnapshotInfo } from '../../src/base/log/snapshot.ts';
 import {
   chunkEnd,
   type Snapshot,

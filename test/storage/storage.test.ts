@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { writeU32 } from '../../src/base/bytes.ts';
-import { incarnation, index, nodeId, term } from '../../src/base/ids.ts';
-import { native } from '../../src/base/native.ts';
-import { STARTS_MAX, startAgo } from '../../src/base/start-history.ts';
+import { writeU32 } from '../../src/base/bytes/bytes.ts';
+import { native } from '../../src/base/bytes/native.ts';
+import { incarnation, index, nodeId, term } from '../../src/base/log/ids.ts';
+import { STARTS_MAX, startAgo } from '../../src/base/log/start-history.ts';
 import type { SimDisk } from '../../src/sim/platform/disk.ts';
 import {
   BINDINGS_MAX,

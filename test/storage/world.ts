@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
-import { bytesOf } from '../../src/base/bytes.ts';
-import { type Entry, EntryType, sealEntry, unsealedRecord } from '../../src/base/entry.ts';
+import { bytesOf } from '../../src/base/bytes/bytes.ts';
+import { defaultLimits, type Limits } from '../../src/base/limits.ts';
+import { type Entry, EntryType, sealEntry, unsealedRecord } from '../../src/base/log/entry.ts';
 import {
   INDEX_ZERO,
   type Index,
@@ -9,10 +10,9 @@ import {
   nodeId,
   term,
   walSequence,
-} from '../../src/base/ids.ts';
-import { defaultLimits, type Limits } from '../../src/base/limits.ts';
-import type { HardState, Persist } from '../../src/base/persist.ts';
-import { installNodeNative } from '../../src/host/native.ts';
+} from '../../src/base/log/ids.ts';
+import type { HardState, Persist } from '../../src/base/log/persist.ts';
+import { installNodeNative } from '../../src/nodejs/native.ts';
 import type { DiskError } from '../../src/platform/disk.ts';
 import { SimDisk } from '../../src/sim/platform/disk.ts';
 import type { RemovedCorruption } from '../../src/storage/recovery/recovered-log.ts';

@@ -5,7 +5,7 @@ import { dirname, join } from 'node:path';
 import { describe, it } from 'node:test';
 import { defaultLimits } from '../../src/base/limits.ts';
 import { main } from '../../src/cli/main.ts';
-import { ExitCode } from '../../src/host/exit.ts';
+import { ExitCode } from '../../src/nodejs/exit.ts';
 import { errorCode, NOT_APPLIED_CODES, unknownOutcome } from '../../src/protocol/errors.ts';
 import { slow } from '../amount.ts';
 import { FakeIo } from '../cli/fake-io.ts';

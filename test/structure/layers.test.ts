@@ -7,7 +7,7 @@ import { type Import, importsOf, layerOf, ROOT, type SourceFile, sourcesBelow } 
 const sources = sourcesBelow('src');
 
 const NODE = ['base', 'platform', 'raft', 'storage', 'kv', 'protocol', 'replica', 'service'];
-const HOSTS = ['host', 'interchange', 'server', 'api', 'cli'];
+const HOSTS = ['nodejs', 'interchange', 'server', 'api', 'cli'];
 
 /** What each layer may import, types included. */
 const arrows: Record<string, readonly string[]> = {
@@ -30,10 +30,10 @@ const arrows: Record<string, readonly string[]> = {
   // In the browser. Its worker runs the playground.
   'playground-page': ['playground', 'page'],
   // Only these may use Node.js.
-  host: ['base', 'platform', 'protocol', 'client'],
-  interchange: ['base', 'platform', 'kv', 'protocol', 'client', 'host'],
-  server: [...NODE, 'client', 'gateway', 'page', 'host'],
-  api: ['base', 'platform', 'protocol', 'client', 'sim', 'host', 'server'],
+  nodejs: ['base', 'platform', 'protocol', 'client'],
+  interchange: ['base', 'platform', 'kv', 'protocol', 'client', 'nodejs'],
+  server: [...NODE, 'client', 'gateway', 'page', 'nodejs'],
+  api: ['base', 'platform', 'protocol', 'client', 'sim', 'nodejs', 'server'],
   cli: [
     ...NODE,
     'client',
@@ -41,7 +41,7 @@ const arrows: Record<string, readonly string[]> = {
     'sim',
     'page',
     'playground',
-    'host',
+    'nodejs',
     'interchange',
     'server',
     'api',
@@ -98,7 +98,7 @@ describe('the layers of src/', () => {
     assert.deepEqual(wrong, []);
   });
 
-  it('name no package, and node: only in host/ and later layers', () => {
+  it('name no package, and node: only in nodejs/ and later layers', () => {
     const wrong = sources
       .flatMap(importsOf)
       .filter(({ target }) => !target.startsWith('src/'))
@@ -166,6 +166,61 @@ describe('the folders of the client library', () => {
       .filter(({ from, target }) => heightOf(target) > heightOf(from))
       .map(({ from, target }) => `${from} imports ${target}`);
     assert.deepEqual(wrong, []);
+  });
+});
+
+describe('the folders of service/', () => {
+  /** From the bottom up. The files directly in service/ put them together, or hold their settings. */
+  const folders = [
+    'timing',
+    'gateway',
+    'requests',
+    'load',
+    'members',
+    'unserved',
+    'forwarding',
+    'messages',
+    'backups',
+    'sentinel',
+    'access',
+    'changes',
+    'caller',
+    'waiting',
+    'commands',
+    'connections',
+  ];
+  /** The imports that point upwards. This list may only shrink. */
+  const exceptions = [
+    'caller/client.ts imports waiting/waiting-commands.ts',
+    'load/measured-client.ts imports caller/client-activity.ts',
+    'messages/subscriber.ts imports sentinel/server-mode.ts',
+    'requests/new-request.ts imports caller/client.ts',
+    'requests/read-level.ts imports caller/client.ts',
+    'requests/redirects.ts imports members/cluster-details.ts',
+    'requests/request.ts imports forwarding/session-slot.ts',
+    'requests/request.ts imports load/measured-client.ts',
+    'requests/route.ts imports caller/client.ts',
+    'requests/router.ts imports forwarding/forwarder.ts',
+    'requests/router.ts imports unserved/outages.ts',
+    'timing/command-trace.ts imports requests/request.ts',
+    'timing/slow-log.ts imports load/measurements.ts',
+    'timing/slow-log.ts imports requests/request.ts',
+  ];
+  const folderOf = (path: string) => /^src\/service\/([^/]+)\//.exec(path)?.[1];
+  const heightOf = (path: string) => folders.indexOf(folderOf(path)!);
+
+  it('all have a place in the order', () => {
+    const found = new Set(sources.flatMap(({ path }) => folderOf(path) ?? []));
+    assert.deepEqual([...found].sort(), folders.toSorted());
+  });
+
+  it('import only from folders below them, types included, apart from the exceptions', () => {
+    const upwards = sources
+      .flatMap(importsOf)
+      .filter(({ from, target }) => folderOf(from) !== undefined && folderOf(target) !== undefined)
+      .filter(({ from, target }) => heightOf(target) > heightOf(from))
+      .map(({ from, target }) => `${from} imports ${target}`.replaceAll('src/service/', ''));
+    assert.deepEqual([...new Set(upwards)].sort(), exceptions);
   });
 });
 

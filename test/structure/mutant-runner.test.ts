@@ -32,7 +32,7 @@ after(() => rmSync(folder, { recursive: true, force: true }));
 /** A build whose `runSeed` is this. */
 function build(name: string, runSeed: string): string {
   const files = {
-    'host/native.js': 'export const installNodeNative = () => {};',
+    'nodejs/native.js': 'export const installNodeNative = () => {};',
     'sim/plan.js': 'export const defaultSettings = {};',
     'sim/draw-plan.js': `
       export const drawPlan = ({ seed }) => ({ faults: [{ kind: seed % 3 ? 'kill' : 'figure-8' }] });`,

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { FEATURE_LEVEL } from '../../src/base/feature-level.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
+import { FEATURE_LEVEL } from '../../src/base/log/feature-level.ts';
 import { commandTable } from '../../src/cli/commands.ts';
 import { minorWithLevel } from '../../src/protocol/commands/first-versions.ts';
 import { slow } from '../amount.ts';

@@ -11,7 +11,7 @@
 // It prints "ready", and exits when its standard input closes.
 
 import process from 'node:process';
-import { NodeNetwork } from '../../../src/host/network.ts';
+import { NodeNetwork } from '../../../src/nodejs/network/network.ts';
 import type { Stream, StreamHandlers } from '../../../src/platform/network.ts';
 import { Follower } from './follower.ts';
 import { Leader } from './leader.ts';

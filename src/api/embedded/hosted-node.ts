@@ -2,7 +2,7 @@ import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { settlable } from '../../base/settlable.ts';
 import { formatAddress } from '../../client/address.ts';
-import { withSourceLines } from '../../host/source-lines.ts';
+import { withSourceLines } from '../../nodejs/source-lines.ts';
 import type { LogLine } from '../../platform/log.ts';
 import { markAsLeft } from '../../server/directory/left-mark.ts';
 import { unlistedMembers } from '../../server/joining/join-advice.ts';

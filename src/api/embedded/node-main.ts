@@ -1,5 +1,5 @@
 import { Worker } from 'node:worker_threads';
-import { mapUncaughtErrors } from '../../host/source-lines.ts';
+import { mapUncaughtErrors } from '../../nodejs/source-lines.ts';
 import { HostedNode } from './hosted-node.ts';
 import type { ToNode } from './messages.ts';
 

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { settlable } from '../../base/settlable.ts';
-import { nodeFlags } from '../../host/node-flags.ts';
+import { nodeFlags } from '../../nodejs/node-flags.ts';
 import type { FromNode, NodeLogLine, NodeSettings, ReadyNode, Start, ToNode } from './messages.ts';
 
 /** How much of the child's standard error is kept: enough for what Node.js prints when it crashes. */

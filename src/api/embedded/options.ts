@@ -1,6 +1,6 @@
-import { CliError, usageError } from '../../host/exit.ts';
-import { commonOptions, resolveSettings, type Settings } from '../../host/settings/settings.ts';
-import { unknownSettingHint } from '../../host/settings/suggest.ts';
+import { CliError, usageError } from '../../nodejs/exit.ts';
+import { commonOptions, resolveSettings, type Settings } from '../../nodejs/settings/settings.ts';
+import { unknownSettingHint } from '../../nodejs/settings/suggest.ts';
 import { rejoinAfter } from '../../server/joining/join-advice.ts';
 import { isBug } from '../../server/run-node.ts';
 import type { ServeSettings } from '../../server/serve-contract.ts';

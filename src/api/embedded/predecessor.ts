@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { lockHolder } from '../../host/lock.ts';
+import { lockHolder } from '../../nodejs/lock/lock.ts';
 import type { ServeSettings } from '../../server/serve-contract.ts';
 
 const LOOK_MS = 50;

@@ -1,4 +1,4 @@
-import type { Index } from '../../base/ids.ts';
+import type { Index } from '../../base/log/ids.ts';
 
 /** A file of an archive, as its name describes it (docs/internals/archive.md). */
 export interface ArchiveFile {

@@ -1,5 +1,5 @@
-import { EMPTY_BYTES } from '../../base/bytes.ts';
-import { INDEX_ZERO, type Index } from '../../base/ids.ts';
+import { EMPTY_BYTES } from '../../base/bytes/bytes.ts';
+import { INDEX_ZERO, type Index } from '../../base/log/ids.ts';
 import type { Line } from '../../client/nodes/line.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { LogExtent } from '../../protocol/log-extent.ts';

@@ -1,5 +1,5 @@
-import { bytesEqual } from '../../base/bytes.ts';
-import { type Index, indexPlus } from '../../base/ids.ts';
+import { bytesEqual } from '../../base/bytes/bytes.ts';
+import { type Index, indexPlus } from '../../base/log/ids.ts';
 import type { Line } from '../../client/nodes/line.ts';
 import type { LogExtent } from '../../protocol/log-extent.ts';
 import { RecoveryError } from '../error.ts';

@@ -1,7 +1,7 @@
-import { ByteReader, ByteWriter, byteString, bytesOf, readU32 } from '../../base/bytes.ts';
-import { decodeEntry, type Entry } from '../../base/entry.ts';
-import type { Index } from '../../base/ids.ts';
-import { native } from '../../base/native.ts';
+import { ByteReader, ByteWriter, byteString, bytesOf, readU32 } from '../../base/bytes/bytes.ts';
+import { native } from '../../base/bytes/native.ts';
+import { decodeEntry, type Entry } from '../../base/log/entry.ts';
+import type { Index } from '../../base/log/ids.ts';
 import type { Compression } from '../../platform/compression.ts';
 import { packRecords, unpackRecords } from './packed-records.ts';
 
@@ -20,7 +20,7 @@ import { packRecords, unpackRecords } from './packed-records.ts';
  *     76  u32       CRC-32 of the header before it
  *     80  …         the body
  *
- * In version 1, the body is the records, as in a node's log (base/entry.ts). In version 2, it is:
+ * In version 1, the body is the records, as in a node's log (base/log/entry.ts). In version 2, it is:
  *
  *     0   u64       `aheadMs`
  *     8   u32       length of the records

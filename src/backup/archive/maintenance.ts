@@ -1,4 +1,4 @@
-import type { Index } from '../../base/ids.ts';
+import type { Index } from '../../base/log/ids.ts';
 import { type Catalog, type Run, startsOf } from './catalog.ts';
 import type { ArchiveFile } from './file-names.ts';
 import type { ArchiveFolder } from './folder.ts';

@@ -1,7 +1,7 @@
-import { timeOf } from '../../base/command-time.ts';
-import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../../base/entry.ts';
-import { INDEX_ZERO, type Index } from '../../base/ids.ts';
-import { utf8Decode } from '../../base/utf8.ts';
+import { utf8Decode } from '../../base/bytes/utf8.ts';
+import { timeOf } from '../../base/log/command-time.ts';
+import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../../base/log/entry.ts';
+import { INDEX_ZERO, type Index } from '../../base/log/ids.ts';
 import { ReplyError } from '../../client/errors.ts';
 import type { Line } from '../../client/nodes/line.ts';
 import type { LogExtent } from '../../protocol/log-extent.ts';

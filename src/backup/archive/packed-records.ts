@@ -1,10 +1,10 @@
-import { readU32, writeU32, writeU64 } from '../../base/bytes.ts';
-import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
-import type { Index } from '../../base/ids.ts';
-import { native } from '../../base/native.ts';
+import { readU32, writeU32, writeU64 } from '../../base/bytes/bytes.ts';
+import { native } from '../../base/bytes/native.ts';
+import { ENTRY_HEADER_BYTES } from '../../base/log/entry.ts';
+import type { Index } from '../../base/log/ids.ts';
 import type { Compression } from '../../platform/compression.ts';
 
-// The checksum and the index of a record (base/entry.ts) don't compress, but can be computed again. So
+// The checksum and the index of a record (base/log/entry.ts) don't compress, but can be computed again. So
 // they are stored as zeros. The block has a checksum of the original records.
 
 const LENGTH_AT = 4;

@@ -1,4 +1,4 @@
-import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../../base/entry.ts';
+import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../../base/log/entry.ts';
 import { findOperation, timeOf } from '../../kv/commands/command.ts';
 import { approximately } from '../../protocol/cluster-time.ts';
 import { RecoveryError } from '../error.ts';

@@ -1,5 +1,5 @@
-import type { Entry } from '../../base/entry.ts';
-import type { Reply } from '../../base/reply.ts';
+import type { Entry } from '../../base/log/entry.ts';
+import type { Reply } from '../../base/replies/reply.ts';
 import type { ChangeRecorder, RecordedChange } from '../../kv/changes/change-recorder.ts';
 import { operationOf, printedName } from '../../kv/entry-operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';

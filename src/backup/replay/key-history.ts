@@ -1,6 +1,6 @@
-import { bytesOf } from '../../base/bytes.ts';
-import { ENTRY_HEADER_BYTES, type Entry } from '../../base/entry.ts';
-import { type Index, indexPlus } from '../../base/ids.ts';
+import { bytesOf } from '../../base/bytes/bytes.ts';
+import { ENTRY_HEADER_BYTES, type Entry } from '../../base/log/entry.ts';
+import { type Index, indexPlus } from '../../base/log/ids.ts';
 import type { RecordedChange } from '../../kv/changes/change-recorder.ts';
 import type { ChangeKind } from '../../kv/changes/history.ts';
 import { type Command, decodeCommand, userOf } from '../../kv/commands/command.ts';

@@ -1,6 +1,6 @@
-import { concatBytes, EMPTY_BYTES, readU32 } from '../../base/bytes.ts';
+import { concatBytes, EMPTY_BYTES, readU32 } from '../../base/bytes/bytes.ts';
 import type { StateLimits } from '../../base/limits.ts';
-import { LOG_START, type LogPoint } from '../../base/snapshot.ts';
+import { LOG_START, type LogPoint } from '../../base/log/snapshot.ts';
 import { bytesText } from '../../base/texts.ts';
 import type { HashKey } from '../../kv/memory/half-sip-hash.ts';
 import { StateItemReader } from '../../kv/snapshot/state-item-reader.ts';

@@ -1,4 +1,4 @@
-import type { Index } from '../../base/ids.ts';
+import type { Index } from '../../base/log/ids.ts';
 import { formatTime } from '../times.ts';
 
 /** A point in a cluster's past. A time stands for the last entry that isn't later. */

@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.ts';
-import { type Entry, EntryType } from '../../base/entry.ts';
-import { FEATURE_LEVEL, type FeatureLevel } from '../../base/feature-level.ts';
+import { type Entry, EntryType } from '../../base/log/entry.ts';
+import { FEATURE_LEVEL, type FeatureLevel } from '../../base/log/feature-level.ts';
 import { RecoveryError } from '../error.ts';
 import { type Monitor, UNMONITORED } from '../monitor.ts';
 import type { HistorySource, Span, Start } from '../sources/history-source.ts';

@@ -1,9 +1,9 @@
-import { ByteWriter, hex } from '../../base/bytes.ts';
-import { CLUSTER_ID_BYTES } from '../../base/cluster-id.ts';
-import { ENTRY_HEADER_BYTES, Entry, EntryType } from '../../base/entry.ts';
-import { type Index, revision } from '../../base/ids.ts';
-import { writeReply } from '../../base/packed-reply.ts';
-import { sha256 } from '../../base/sha256.ts';
+import { ByteWriter, hex } from '../../base/bytes/bytes.ts';
+import { sha256 } from '../../base/bytes/sha256.ts';
+import { CLUSTER_ID_BYTES } from '../../base/log/cluster-id.ts';
+import { ENTRY_HEADER_BYTES, Entry, EntryType } from '../../base/log/entry.ts';
+import { type Index, revision } from '../../base/log/ids.ts';
+import { writeReply } from '../../base/replies/packed-reply.ts';
 import { sessionOf } from '../../kv/commands/command.ts';
 import { isLeadersOwn, operationOf } from '../../kv/entry-operation.ts';
 import { murmur3 } from '../../kv/murmur3.ts';

@@ -1,6 +1,6 @@
-import { LEVEL_WITH } from '../../base/feature-level.ts';
-import { type Index, revision } from '../../base/ids.ts';
 import { defaultLimits } from '../../base/limits.ts';
+import { LEVEL_WITH } from '../../base/log/feature-level.ts';
+import { type Index, revision } from '../../base/log/ids.ts';
 import { ADMINISTRATOR } from '../../kv/access/user.ts';
 import { History } from '../../kv/changes/history.ts';
 import { KeyWriter } from '../../kv/changes/key-writer.ts';

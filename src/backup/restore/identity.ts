@@ -1,8 +1,8 @@
-import { ByteWriter, readU32 } from '../../base/bytes.ts';
-import { CLUSTER_ID_BYTES } from '../../base/cluster-id.ts';
-import type { Revision } from '../../base/ids.ts';
-import { sha256 } from '../../base/sha256.ts';
-import { utf8Encode } from '../../base/utf8.ts';
+import { ByteWriter, readU32 } from '../../base/bytes/bytes.ts';
+import { sha256 } from '../../base/bytes/sha256.ts';
+import { utf8Encode } from '../../base/bytes/utf8.ts';
+import { CLUSTER_ID_BYTES } from '../../base/log/cluster-id.ts';
+import type { Revision } from '../../base/log/ids.ts';
 import { raisedRevision } from '../../kv/snapshot/raised-state.ts';
 import { encodeConfiguration, type Member } from '../../raft/configuration.ts';
 import { membersImage } from '../../replica/peers/identity-store.ts';

@@ -1,4 +1,4 @@
-import { byteString, bytesOf } from '../../base/bytes.ts';
+import { byteString, bytesOf } from '../../base/bytes/bytes.ts';
 import { LIMITED_CALL } from '../../client/database/rate-limit.ts';
 import { queueKey, queueOfKey } from '../../client/jobs/queue-layout.ts';
 import { SCHEDULE_FIELDS, SCHEDULE_SUFFIX, SCHEDULE_TIMES } from '../../client/jobs/schedule.ts';

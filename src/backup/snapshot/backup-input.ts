@@ -1,4 +1,4 @@
-import { type Chunks, concatBytes, hex } from '../../base/bytes.ts';
+import { type Chunks, concatBytes, hex } from '../../base/bytes/bytes.ts';
 import { formatAddress } from '../../client/address.ts';
 import { decodeConfiguration, type Member } from '../../raft/configuration.ts';
 import type { Snapshot } from '../../storage/snapshot/snapshot-file.ts';

@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import { ReplyError } from '../../client/errors.ts';
 import { NodeGone } from '../../client/nodes/line.ts';
 import { isAccessError } from '../../protocol/access-errors.ts';

@@ -1,5 +1,5 @@
-import type { Entry } from '../../base/entry.ts';
-import type { Index } from '../../base/ids.ts';
+import type { Entry } from '../../base/log/entry.ts';
+import type { Index } from '../../base/log/ids.ts';
 import { type Catalog, startsOf } from '../archive/catalog.ts';
 import { type ArchiveFolder, UnusableFile } from '../archive/folder.ts';
 import { CorruptLog, entriesBetween } from '../archive/log-blocks.ts';

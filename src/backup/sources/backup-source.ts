@@ -1,4 +1,4 @@
-import { type Chunks, concatBytes, EMPTY_BYTES } from '../../base/bytes.ts';
+import { type Chunks, concatBytes, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import type { SnapshotMeta } from '../../storage/snapshot/snapshot-file.ts';
 import { SnapshotVerifier } from '../../storage/snapshot/snapshot-verifier.ts';
 import { clusterTag } from '../archive/file-names.ts';

@@ -1,6 +1,6 @@
-import { type Index, index, type NodeId } from '../../base/ids.ts';
-import { majorityOf } from '../../base/majority.ts';
-import { LOG_START, type LogPoint } from '../../base/snapshot.ts';
+import { type Index, index, type NodeId } from '../../base/log/ids.ts';
+import { majorityOf } from '../../base/log/majority.ts';
+import { LOG_START, type LogPoint } from '../../base/log/snapshot.ts';
 import type { Configuration } from '../../raft/configuration.ts';
 import { membershipOf } from '../../raft/membership.ts';
 import type { LogOutline } from '../../storage/log/log-outline.ts';

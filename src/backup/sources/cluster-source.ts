@@ -1,4 +1,4 @@
-import type { Chunks } from '../../base/bytes.ts';
+import type { Chunks } from '../../base/bytes/bytes.ts';
 import { pause } from '../../client/pause.ts';
 import { clusterTag } from '../archive/file-names.ts';
 import {

@@ -1,4 +1,4 @@
-import type { LogPoint } from '../../base/snapshot.ts';
+import type { LogPoint } from '../../base/log/snapshot.ts';
 import { contradicts } from '../../raft/contradiction.ts';
 import { type RecoveryError, wrongInput } from '../error.ts';
 import { type MemberData, termAt } from './member-data.ts';

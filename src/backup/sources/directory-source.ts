@@ -1,8 +1,8 @@
 import { assert } from '../../base/assert.ts';
-import { hex } from '../../base/bytes.ts';
-import { decodeEntry, Entry } from '../../base/entry.ts';
-import { type Index, index } from '../../base/ids.ts';
-import { LOG_START, type LogPoint } from '../../base/snapshot.ts';
+import { hex } from '../../base/bytes/bytes.ts';
+import { decodeEntry, Entry } from '../../base/log/entry.ts';
+import { type Index, index } from '../../base/log/ids.ts';
+import { LOG_START, type LogPoint } from '../../base/log/snapshot.ts';
 import { LogOutline } from '../../storage/log/log-outline.ts';
 import { LogScanner, manifestOf } from '../../storage/recovery/log-scanner.ts';
 import { isRefusal } from '../../storage/recovery/refusal.ts';

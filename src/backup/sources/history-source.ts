@@ -1,6 +1,6 @@
-import type { Chunks } from '../../base/bytes.ts';
-import type { Entry } from '../../base/entry.ts';
-import { INDEX_ZERO, type Index } from '../../base/ids.ts';
+import type { Chunks } from '../../base/bytes/bytes.ts';
+import type { Entry } from '../../base/log/entry.ts';
+import { INDEX_ZERO, type Index } from '../../base/log/ids.ts';
 
 /**
  * A source of a cluster's earlier states: snapshots, and the committed entries after them. Data

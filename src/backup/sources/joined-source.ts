@@ -1,7 +1,7 @@
-import { bytesEqual } from '../../base/bytes.ts';
-import type { Entry } from '../../base/entry.ts';
-import { type Index, index, indexPlus } from '../../base/ids.ts';
-import { LOG_START, type LogPoint } from '../../base/snapshot.ts';
+import { bytesEqual } from '../../base/bytes/bytes.ts';
+import type { Entry } from '../../base/log/entry.ts';
+import { type Index, index, indexPlus } from '../../base/log/ids.ts';
+import { LOG_START, type LogPoint } from '../../base/log/snapshot.ts';
 import { listed } from '../../base/texts.ts';
 import { RecoveryError, wrongInput } from '../error.ts';
 import { CorruptSnapshot } from '../snapshot/snapshot-stream.ts';

@@ -1,6 +1,6 @@
-import { type Entry, EntryType } from '../../base/entry.ts';
-import { type Index, index } from '../../base/ids.ts';
-import { LOG_START, type LogPoint } from '../../base/snapshot.ts';
+import { type Entry, EntryType } from '../../base/log/entry.ts';
+import { type Index, index } from '../../base/log/ids.ts';
+import { LOG_START, type LogPoint } from '../../base/log/snapshot.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { type Configuration, decodeConfiguration } from '../../raft/configuration.ts';
 import { LogOutline } from '../../storage/log/log-outline.ts';

@@ -1,7 +1,7 @@
-import { concatBytes, EMPTY_BYTES } from '../../base/bytes.ts';
-import { timeOf } from '../../base/command-time.ts';
-import { EntryType } from '../../base/entry.ts';
-import { index } from '../../base/ids.ts';
+import { concatBytes, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
+import { timeOf } from '../../base/log/command-time.ts';
+import { EntryType } from '../../base/log/entry.ts';
+import { index } from '../../base/log/ids.ts';
 import { RecoveryError } from '../error.ts';
 import { CorruptSnapshot, SnapshotStream } from '../snapshot/snapshot-stream.ts';
 import { formatTime } from '../times.ts';

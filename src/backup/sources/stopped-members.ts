@@ -1,4 +1,4 @@
-import { hex } from '../../base/bytes.ts';
+import { hex } from '../../base/bytes/bytes.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { checkDirectory } from '../../replica/peers/identity.ts';
 import { wrongInput } from '../error.ts';

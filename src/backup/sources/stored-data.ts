@@ -1,4 +1,4 @@
-import { LOG_START } from '../../base/snapshot.ts';
+import { LOG_START } from '../../base/log/snapshot.ts';
 import { RecoveryError } from '../error.ts';
 import type { Monitor } from '../monitor.ts';
 import { type Choice, choose } from './choose.ts';

@@ -4,11 +4,11 @@ import { ArchiveFollower, type Progress } from '../../backup/archive/follower.ts
 import { ARCHIVE_LIMITS } from '../../backup/archive/maintenance.ts';
 import { memberLister } from '../../backup/sources/running-cluster.ts';
 import { parseDuration } from '../../base/duration.ts';
-import { INDEX_ZERO } from '../../base/ids.ts';
-import { ExitCode, usageError } from '../../host/exit.ts';
-import { flag, type OptionSpec, option } from '../../host/settings/options.ts';
-import type { Settings } from '../../host/settings/settings.ts';
-import { systemText } from '../../host/system-error.ts';
+import { INDEX_ZERO } from '../../base/log/ids.ts';
+import { ExitCode, usageError } from '../../nodejs/exit.ts';
+import { flag, type OptionSpec, option } from '../../nodejs/settings/options.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
+import { systemText } from '../../nodejs/system-error.ts';
 import type { Log } from '../../platform/log.ts';
 import { withClient } from '../connect.ts';
 import type { Io } from '../output/io.ts';

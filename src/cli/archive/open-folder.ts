@@ -1,12 +1,12 @@
 import { mkdirSync, readdirSync } from 'node:fs';
 import { isPartName, parseFileName } from '../../backup/archive/file-names.ts';
 import { ArchiveFolder } from '../../backup/archive/folder.ts';
-import { nodeCompression } from '../../host/compression.ts';
-import { NodeDisk } from '../../host/disk.ts';
-import { CliError, ExitCode, usageError } from '../../host/exit.ts';
-import { acquireDirectoryLock } from '../../host/lock.ts';
-import { syncPath } from '../../host/pending-file.ts';
-import { systemText } from '../../host/system-error.ts';
+import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
+import { nodeCompression } from '../../nodejs/files/compression.ts';
+import { NodeDisk } from '../../nodejs/files/disk.ts';
+import { syncPath } from '../../nodejs/files/pending-file.ts';
+import { acquireDirectoryLock } from '../../nodejs/lock/lock.ts';
+import { systemText } from '../../nodejs/system-error.ts';
 import { DiskError } from '../../platform/disk.ts';
 
 /** Whether this path is a folder with a file of an archive. */

@@ -3,7 +3,7 @@ import { examine } from '../../backup/archive/examine.ts';
 import { UnusableFile } from '../../backup/archive/folder.ts';
 import { prune, removeSuperseded } from '../../backup/archive/maintenance.ts';
 import { counted } from '../../base/texts.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
+import { CliError, ExitCode } from '../../nodejs/exit.ts';
 import type { Io } from '../output/io.ts';
 import { withSharedFolder } from './open-folder.ts';
 

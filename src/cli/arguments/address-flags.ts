@@ -1,5 +1,5 @@
-import { usageError } from '../../host/exit.ts';
-import type { OptionSpec } from '../../host/settings/options.ts';
+import { usageError } from '../../nodejs/exit.ts';
+import type { OptionSpec } from '../../nodejs/settings/options.ts';
 import { formatAddress } from '../../platform/network.ts';
 
 /** The flags that take the place of other tools' `--host` and `--port`. */

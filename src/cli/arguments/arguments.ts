@@ -1,8 +1,8 @@
 import type { Argument } from '../../client/client.ts';
-import { usageError } from '../../host/exit.ts';
-import { quote } from '../../host/quoting.ts';
-import { hasOptionalValue, type OptionSpec } from '../../host/settings/options.ts';
-import { didYouMean, editDistance, unknownSettingHint } from '../../host/settings/suggest.ts';
+import { usageError } from '../../nodejs/exit.ts';
+import { quote } from '../../nodejs/quoting.ts';
+import { hasOptionalValue, type OptionSpec } from '../../nodejs/settings/options.ts';
+import { didYouMean, editDistance, unknownSettingHint } from '../../nodejs/settings/suggest.ts';
 import { refusedPasswordFlag } from '../login/password-flag.ts';
 
 export interface ParsedArguments {

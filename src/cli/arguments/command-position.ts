@@ -1,5 +1,5 @@
-import type { OptionSpec } from '../../host/settings/options.ts';
-import { commonOptions } from '../../host/settings/settings.ts';
+import type { OptionSpec } from '../../nodejs/settings/options.ts';
+import { commonOptions } from '../../nodejs/settings/settings.ts';
 import type { CliCommand } from '../command.ts';
 import { refusedPasswordFlag } from '../login/password-flag.ts';
 import { takesNextArgument } from './arguments.ts';

@@ -1,5 +1,5 @@
-import { usageError } from '../../host/exit.ts';
-import { didYouMean } from '../../host/settings/suggest.ts';
+import { usageError } from '../../nodejs/exit.ts';
+import { didYouMean } from '../../nodejs/settings/suggest.ts';
 
 /** Checks the arguments of a command that takes only flags. @throws CliError if there is any other. */
 export function checkNoArguments(command: string, positionals: readonly string[]): void {

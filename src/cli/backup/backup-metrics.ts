@@ -1,7 +1,7 @@
 import { readFileSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
-import type { Settings } from '../../host/settings/settings.ts';
-import { systemText } from '../../host/system-error.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
+import { systemText } from '../../nodejs/system-error.ts';
 import type { Io } from '../output/io.ts';
 import { writeGauges } from './gauge-file.ts';
 

@@ -1,7 +1,7 @@
 import { existsSync, rmSync } from 'node:fs';
-import { CliError, ExitCode, usageError } from '../../host/exit.ts';
-import { PendingFile } from '../../host/pending-file.ts';
-import { systemText } from '../../host/system-error.ts';
+import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
+import { PendingFile } from '../../nodejs/files/pending-file.ts';
+import { systemText } from '../../nodejs/system-error.ts';
 import { guaranteed } from '../output/clean-up.ts';
 import type { Target } from './target.ts';
 
@@ -13,7 +13,7 @@ const busyText = (fragment: string): string =>
 
 /**
  * A backup or an export in a regular file, which gets its name only when it is complete and durable
- * (host/pending-file.ts). Only its owner can read it, because it contains all data.
+ * (nodejs/files/pending-file.ts). Only its owner can read it, because it contains all data.
  */
 export class PartFile implements Target {
   readonly name: string;

@@ -1,7 +1,7 @@
 import { fstatSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseFileName } from '../../backup/archive/file-names.ts';
-import { usageError } from '../../host/exit.ts';
+import { usageError } from '../../nodejs/exit.ts';
 import { namesIn, nodeFilesIn } from '../wal/directory.ts';
 
 const STDIN = 0;

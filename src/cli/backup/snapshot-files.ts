@@ -7,11 +7,11 @@ import {
   SnapshotStream,
   type WholeSnapshot,
 } from '../../backup/snapshot/snapshot-stream.ts';
-import { FIRST_FEATURE_LEVEL } from '../../base/feature-level.ts';
-import { compressorOf } from '../../host/compressed-input.ts';
-import { NodeDisk } from '../../host/disk.ts';
-import { CliError, ExitCode, usageError } from '../../host/exit.ts';
+import { FIRST_FEATURE_LEVEL } from '../../base/log/feature-level.ts';
 import type { StateItemReader } from '../../kv/snapshot/state-item-reader.ts';
+import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
+import { compressorOf } from '../../nodejs/files/compressed-input.ts';
+import { NodeDisk } from '../../nodejs/files/disk.ts';
 import {
   BLOCK_HEADER_BYTES,
   SNAPSHOT_FOOTER_BYTES,

@@ -1,5 +1,5 @@
 import type { BackupSink } from '../../backup/snapshot/fetch.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
+import { CliError, ExitCode } from '../../nodejs/exit.ts';
 import type { Output } from '../output/io.ts';
 
 /** Where a backup or an export is written. */

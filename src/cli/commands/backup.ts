@@ -1,8 +1,8 @@
 import { configurationOf } from '../../backup/snapshot/backup-input.ts';
 import { bytesText, counted } from '../../base/texts.ts';
-import { ExitCode, usageError } from '../../host/exit.ts';
-import { installNodeNative } from '../../host/native.ts';
-import { flag, type OptionSpec } from '../../host/settings/options.ts';
+import { ExitCode, usageError } from '../../nodejs/exit.ts';
+import { installNodeNative } from '../../nodejs/native.ts';
+import { flag, type OptionSpec } from '../../nodejs/settings/options.ts';
 import { checkFollowFlags, follow, followOptions } from '../archive/follow-command.ts';
 import { onlyArgument } from '../arguments/positionals.ts';
 import { beginBackupMetrics } from '../backup/backup-metrics.ts';

@@ -1,9 +1,10 @@
 import { existsSync } from 'node:fs';
 import { isIP } from 'node:net';
-import { CliError, ExitCode, usageError } from '../../host/exit.ts';
-import { shellWord } from '../../host/quoting.ts';
-import { flag, option } from '../../host/settings/options.ts';
-import { listItems } from '../../host/settings/settings.ts';
+import { ADMINISTRATOR } from '../../kv/access/user.ts';
+import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
+import { shellWord } from '../../nodejs/quoting.ts';
+import { flag, option } from '../../nodejs/settings/options.ts';
+import { listItems } from '../../nodejs/settings/settings.ts';
 import {
   certificateFiles,
   createSecrets,
@@ -12,8 +13,7 @@ import {
   LOCAL_HOSTS,
   secretFiles,
   writeCertificates,
-} from '../../host/tls/local-certificates.ts';
-import { ADMINISTRATOR } from '../../kv/access/user.ts';
+} from '../../nodejs/tls/local-certificates.ts';
 import { onlyArgument } from '../arguments/positionals.ts';
 import type { CliCommand } from '../command.ts';
 import { guaranteed } from '../output/clean-up.ts';

@@ -1,6 +1,6 @@
-import { ExitCode } from '../../host/exit.ts';
-import { flag, type OptionSpec, option } from '../../host/settings/options.ts';
-import { commonOptions, resolveSettings, type Settings } from '../../host/settings/settings.ts';
+import { ExitCode } from '../../nodejs/exit.ts';
+import { flag, type OptionSpec, option } from '../../nodejs/settings/options.ts';
+import { commonOptions, resolveSettings, type Settings } from '../../nodejs/settings/settings.ts';
 import { flushFlagsOf, flushOptions } from '../../server/settings/flush-settings.ts';
 import type { MemberAddress } from '../../server/settings/member-addresses.ts';
 import { memoryLimitOption, sharedMemoryFlag } from '../../server/settings/memory-limit.ts';

@@ -1,5 +1,5 @@
-import { ExitCode, usageError } from '../../host/exit.ts';
-import { didYouMean } from '../../host/settings/suggest.ts';
+import { ExitCode, usageError } from '../../nodejs/exit.ts';
+import { didYouMean } from '../../nodejs/settings/suggest.ts';
 import type { CliCommand } from '../command.ts';
 import { bashScript } from '../completion/bash.ts';
 import { fishScript } from '../completion/fish.ts';

@@ -1,13 +1,13 @@
 import type { Client } from '../../api/client.ts';
-import { concatBytes } from '../../base/bytes.ts';
+import { concatBytes } from '../../base/bytes/bytes.ts';
 import { listed } from '../../base/texts.ts';
 import type { Argument, StaleReply } from '../../client/client.ts';
 import { ReplyError } from '../../client/errors.ts';
-import { CliError, ExitCode, usageError } from '../../host/exit.ts';
-import { flag, type OptionSpec } from '../../host/settings/options.ts';
-import type { Settings } from '../../host/settings/settings.ts';
 import type { ExitRule } from '../../kv/commands/exit-rules.ts';
 import { xxh3Hex } from '../../kv/commands/strings/xxh3.ts';
+import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
+import { flag, type OptionSpec } from '../../nodejs/settings/options.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
 import { type CommandSpec, commands } from '../../protocol/commands/command-table.ts';
 import { TOPICS, topicNames } from '../../protocol/commands/help.ts';
 import { isWrongArity, syntaxError } from '../../protocol/errors.ts';

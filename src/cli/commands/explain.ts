@@ -1,5 +1,5 @@
 import { linesText } from '../../base/texts.ts';
-import { ExitCode, usageError } from '../../host/exit.ts';
+import { ExitCode, usageError } from '../../nodejs/exit.ts';
 import type { CliCommand } from '../command.ts';
 import { databaseOption, nodeOptions, withClient } from '../connect.ts';
 import { measure, recentCommands } from '../explain/measured-command.ts';

@@ -1,11 +1,11 @@
 import { type BackupInput, readBackup } from '../../backup/snapshot/backup-input.ts';
 import { counted } from '../../base/texts.ts';
-import { ExitCode, usageError } from '../../host/exit.ts';
-import { installNodeNative } from '../../host/native.ts';
-import { option } from '../../host/settings/options.ts';
 import { LINE_FORMAT } from '../../interchange/import/other-text.ts';
 import { LineSink } from '../../interchange/line-sink.ts';
 import type { StateItemReader } from '../../kv/snapshot/state-item-reader.ts';
+import { ExitCode, usageError } from '../../nodejs/exit.ts';
+import { installNodeNative } from '../../nodejs/native.ts';
+import { option } from '../../nodejs/settings/options.ts';
 import { isStandardOutput, openTarget } from '../backup/open-target.ts';
 import type { CliCommand } from '../command.ts';
 import { chosenDatabase } from '../connect.ts';

@@ -1,5 +1,5 @@
-import { ExitCode, usageError } from '../../host/exit.ts';
-import { StartNotice } from '../../host/systemd.ts';
+import { ExitCode, usageError } from '../../nodejs/exit.ts';
+import { StartNotice } from '../../nodejs/systemd.ts';
 import { reportChangesOnReload } from '../../server/changed-settings.ts';
 import { gatewayOptions } from '../../server/gateway/gateway-settings.ts';
 import { checkSettings, runGateway } from '../../server/gateway/run-gateway.ts';

@@ -1,12 +1,12 @@
 import { type KeyChange, searchHistory } from '../../backup/replay/key-history.ts';
 import { isAfter } from '../../backup/replay/point.ts';
 import { formatTime } from '../../backup/times.ts';
-import { byteString, bytesOf } from '../../base/bytes.ts';
+import { byteString, bytesOf } from '../../base/bytes/bytes.ts';
 import { counted, listed } from '../../base/texts.ts';
-import { ExitCode, usageError } from '../../host/exit.ts';
-import { installNodeNative } from '../../host/native.ts';
-import { harmless, quote } from '../../host/quoting.ts';
 import type { Command } from '../../kv/commands/command.ts';
+import { ExitCode, usageError } from '../../nodejs/exit.ts';
+import { installNodeNative } from '../../nodejs/native.ts';
+import { harmless, quote } from '../../nodejs/quoting.ts';
 import type { CliCommand } from '../command.ts';
 import { databaseOf } from '../connect.ts';
 import { jsonOption, jsonText } from '../output/reply-format.ts';

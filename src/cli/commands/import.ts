@@ -2,11 +2,6 @@ import { createReadStream, readdirSync } from 'node:fs';
 import { defaultLimits } from '../../base/limits.ts';
 import { counted } from '../../base/texts.ts';
 import type { Client } from '../../client/client.ts';
-import { ExitCode, usageError } from '../../host/exit.ts';
-import { installNodeNative } from '../../host/native.ts';
-import { flag, option } from '../../host/settings/options.ts';
-import type { Settings } from '../../host/settings/settings.ts';
-import { systemText } from '../../host/system-error.ts';
 import { clusterClock, earlyExpiryWarning } from '../../interchange/import/cluster-clock.ts';
 import { ClusterTarget, hasSessions } from '../../interchange/import/cluster-target.ts';
 import type { DatabaseChoice } from '../../interchange/import/databases.ts';
@@ -18,6 +13,11 @@ import { JoinedSets } from '../../interchange/import/joined-sets.ts';
 import { limitsOf, type SizeLimits, UNKNOWN_LIMITS } from '../../interchange/import/size-limits.ts';
 import { undoesScripts } from '../../interchange/import/undoes-scripts.ts';
 import { foundOnServer } from '../../interchange/redis/found-on-server.ts';
+import { ExitCode, usageError } from '../../nodejs/exit.ts';
+import { installNodeNative } from '../../nodejs/native.ts';
+import { flag, option } from '../../nodejs/settings/options.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
+import { systemText } from '../../nodejs/system-error.ts';
 import type { CliCommand } from '../command.ts';
 import {
   chosenDatabase,

@@ -1,4 +1,4 @@
-import { CliError, ExitCode } from '../../host/exit.ts';
+import { CliError, ExitCode } from '../../nodejs/exit.ts';
 import { joinOnce } from '../../server/joining/join-once.ts';
 import { LOG_LEVELS } from '../../server/log-output.ts';
 import { isBug, prepareNode } from '../../server/run-node.ts';

@@ -1,6 +1,6 @@
-import { usageError } from '../../host/exit.ts';
-import { flag, option } from '../../host/settings/options.ts';
-import { SleepingClock } from '../../host/sleeping-clock.ts';
+import { usageError } from '../../nodejs/exit.ts';
+import { flag, option } from '../../nodejs/settings/options.ts';
+import { SleepingClock } from '../../nodejs/time/sleeping-clock.ts';
 import type { CliCommand } from '../command.ts';
 import { databaseOption, nodeOptions, withClient } from '../connect.ts';
 import { LockLog } from '../lock/lock-log.ts';

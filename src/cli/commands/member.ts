@@ -2,10 +2,10 @@ import { linesText } from '../../base/texts.ts';
 import type { Client } from '../../client/client.ts';
 import { parseTarget, securityOfUrl } from '../../client/cluster-url.ts';
 import { UnavailableError } from '../../client/errors.ts';
-import { CliError, ExitCode, usageError } from '../../host/exit.ts';
-import { flag } from '../../host/settings/options.ts';
-import type { Settings } from '../../host/settings/settings.ts';
-import { tlsFilesOf } from '../../host/settings/tls-options.ts';
+import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
+import { flag } from '../../nodejs/settings/options.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
+import { tlsFilesOf } from '../../nodejs/settings/tls-options.ts';
 import { joinCommand, unknownFlags } from '../../server/joining/join-command.ts';
 import {
   type ListedMember,

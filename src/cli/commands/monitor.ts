@@ -1,6 +1,6 @@
 import { leaderAmong } from '../../client/members/member-reports.ts';
-import { ExitCode } from '../../host/exit.ts';
-import { option } from '../../host/settings/options.ts';
+import { ExitCode } from '../../nodejs/exit.ts';
+import { option } from '../../nodejs/settings/options.ts';
 import { checkNoArguments } from '../arguments/positionals.ts';
 import type { CliCommand } from '../command.ts';
 import { nodeOptions, withClient } from '../connect.ts';

@@ -1,5 +1,5 @@
-import { option } from '../../host/settings/options.ts';
-import type { Settings } from '../../host/settings/settings.ts';
+import { option } from '../../nodejs/settings/options.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
 import { checkNoArguments } from '../arguments/positionals.ts';
 import type { CliCommand } from '../command.ts';
 import {

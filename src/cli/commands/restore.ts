@@ -8,14 +8,14 @@ import {
   restoreMembers,
   writing,
 } from '../../backup/restore/restore.ts';
-import { hex } from '../../base/bytes.ts';
+import { hex } from '../../base/bytes/bytes.ts';
 import { counted } from '../../base/texts.ts';
-import { ExitCode, usageError } from '../../host/exit.ts';
-import { installNodeNative } from '../../host/native.ts';
-import { shellWord } from '../../host/quoting.ts';
-import { type OptionSpec, option } from '../../host/settings/options.ts';
-import type { Settings } from '../../host/settings/settings.ts';
-import { certificateFiles, secretFiles } from '../../host/tls/local-certificates.ts';
+import { ExitCode, usageError } from '../../nodejs/exit.ts';
+import { installNodeNative } from '../../nodejs/native.ts';
+import { shellWord } from '../../nodejs/quoting.ts';
+import { type OptionSpec, option } from '../../nodejs/settings/options.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
+import { certificateFiles, secretFiles } from '../../nodejs/tls/local-certificates.ts';
 import {
   isLoopback,
   numberedMembers,

@@ -1,8 +1,8 @@
 import { formatAddress } from '../../client/address.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
-import { shellWord } from '../../host/quoting.ts';
-import type { Settings } from '../../host/settings/settings.ts';
-import { ownService, StartNotice } from '../../host/systemd.ts';
+import { CliError, ExitCode } from '../../nodejs/exit.ts';
+import { shellWord } from '../../nodejs/quoting.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
+import { ownService, StartNotice } from '../../nodejs/systemd.ts';
 import { reportChangesOnReload } from '../../server/changed-settings.ts';
 import { adviseJoin, explained } from '../../server/joining/join-advice.ts';
 import { linesLost } from '../../server/log-lines.ts';

@@ -1,4 +1,4 @@
-import { flag, option } from '../../host/settings/options.ts';
+import { flag, option } from '../../nodejs/settings/options.ts';
 import { checkNoArguments } from '../arguments/positionals.ts';
 import type { CliCommand } from '../command.ts';
 import { clusterMode, clusterOptions } from '../sim/clusters.ts';

@@ -1,9 +1,9 @@
 import { configurationOf, readBackup } from '../../backup/snapshot/backup-input.ts';
 import { CorruptSnapshot } from '../../backup/snapshot/snapshot-stream.ts';
 import { bytesText, counted } from '../../base/texts.ts';
-import { CliError, ExitCode, usageError } from '../../host/exit.ts';
-import { installNodeNative } from '../../host/native.ts';
-import { option } from '../../host/settings/options.ts';
+import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
+import { installNodeNative } from '../../nodejs/native.ts';
+import { option } from '../../nodejs/settings/options.ts';
 import { copyArchive } from '../archive/copy.ts';
 import { keepMsOf } from '../archive/follow-command.ts';
 import { isArchive } from '../archive/open-folder.ts';

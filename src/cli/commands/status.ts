@@ -12,8 +12,8 @@ import {
 } from '../../client/members/member-reports.ts';
 import { type RemoteLeader, remoteLeader } from '../../client/members/remote-leader.ts';
 import { START_NODES } from '../../client/nodes/findings.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
-import { option } from '../../host/settings/options.ts';
+import { CliError, ExitCode } from '../../nodejs/exit.ts';
+import { option } from '../../nodejs/settings/options.ts';
 import { DIAL_ERROR_TEXTS } from '../../protocol/dial-error.ts';
 import { NO_FIRST_USER } from '../../protocol/errors.ts';
 import { checkNoArguments } from '../arguments/positionals.ts';

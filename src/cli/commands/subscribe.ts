@@ -1,11 +1,11 @@
-import { concatBytes } from '../../base/bytes.ts';
-import { utf8Encode } from '../../base/utf8.ts';
+import { concatBytes } from '../../base/bytes/bytes.ts';
+import { utf8Encode } from '../../base/bytes/utf8.ts';
 import type { Argument } from '../../client/client.ts';
 import { type Listener, MessageHub } from '../../client/messages/message-hub.ts';
 import type { Message } from '../../client/messages/message-stream.ts';
-import { ExitCode, usageError } from '../../host/exit.ts';
-import { quote } from '../../host/quoting.ts';
-import { flag } from '../../host/settings/options.ts';
+import { ExitCode, usageError } from '../../nodejs/exit.ts';
+import { quote } from '../../nodejs/quoting.ts';
+import { flag } from '../../nodejs/settings/options.ts';
 import type { CliCommand } from '../command.ts';
 import { connectOptions, withClient } from '../connect.ts';
 import { Interruption } from '../output/interruption.ts';

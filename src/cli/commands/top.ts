@@ -1,7 +1,7 @@
 import { linesText } from '../../base/texts.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
-import { realTimers } from '../../host/real-timers.ts';
-import { option } from '../../host/settings/options.ts';
+import { CliError, ExitCode } from '../../nodejs/exit.ts';
+import { option } from '../../nodejs/settings/options.ts';
+import { realTimers } from '../../nodejs/time/real-timers.ts';
 import { TOP_MS_MAX, TOP_ROWS_MAX } from '../../protocol/top.ts';
 import { checkNoArguments } from '../arguments/positionals.ts';
 import type { CliCommand } from '../command.ts';

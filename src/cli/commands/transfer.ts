@@ -1,5 +1,5 @@
 import { UnknownOutcomeError } from '../../client/errors.ts';
-import { ExitCode, usageError } from '../../host/exit.ts';
+import { ExitCode, usageError } from '../../nodejs/exit.ts';
 import type { CliCommand } from '../command.ts';
 import { nodeOptions, withClient } from '../connect.ts';
 import { refusedChange } from '../member/refused-change.ts';

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { NodeDisk } from '../../host/disk.ts';
-import { CliError, ExitCode, usageError } from '../../host/exit.ts';
-import { lockHolder } from '../../host/lock.ts';
-import { installNodeNative } from '../../host/native.ts';
-import { flag, option } from '../../host/settings/options.ts';
-import type { Settings } from '../../host/settings/settings.ts';
+import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
+import type { NodeDisk } from '../../nodejs/files/disk.ts';
+import { lockHolder } from '../../nodejs/lock/lock.ts';
+import { installNodeNative } from '../../nodejs/native.ts';
+import { flag, option } from '../../nodejs/settings/options.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
 import { DiskError } from '../../platform/disk.ts';
 import { type InspectItem, inspect } from '../../storage/recovery/inspect.ts';
 import { actionOf, onlyArgument } from '../arguments/positionals.ts';

@@ -1,7 +1,7 @@
 import { type Change, type Client, TooOldError } from '../../api/client.ts';
-import { CliError, ExitCode, usageError } from '../../host/exit.ts';
-import { quote } from '../../host/quoting.ts';
-import { option } from '../../host/settings/options.ts';
+import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
+import { quote } from '../../nodejs/quoting.ts';
+import { option } from '../../nodejs/settings/options.ts';
 import { isAboutPermissions } from '../../protocol/errors.ts';
 import type { CliCommand } from '../command.ts';
 import { databaseOption, nodeOptions, withClient } from '../connect.ts';

@@ -1,5 +1,5 @@
-import { shellQuoted } from '../../host/quoting.ts';
-import { isPath } from '../../host/settings/options.ts';
+import { shellQuoted } from '../../nodejs/quoting.ts';
+import { isPath } from '../../nodejs/settings/options.ts';
 import { takesNextArgument } from '../arguments/arguments.ts';
 import type { CliCommand } from '../command.ts';
 import { completedCommands, promptFlags } from './completed-commands.ts';

@@ -1,5 +1,5 @@
-import type { OptionSpec } from '../../host/settings/options.ts';
-import { commonOptions } from '../../host/settings/settings.ts';
+import type { OptionSpec } from '../../nodejs/settings/options.ts';
+import { commonOptions } from '../../nodejs/settings/settings.ts';
 import { type CliCommand, dataSyntax } from '../command.ts';
 
 export interface CompletedCommand {

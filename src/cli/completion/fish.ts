@@ -1,4 +1,4 @@
-import { isPath, type OptionSpec } from '../../host/settings/options.ts';
+import { isPath, type OptionSpec } from '../../nodejs/settings/options.ts';
 import { takesNextArgument } from '../arguments/arguments.ts';
 import type { CliCommand } from '../command.ts';
 import { type CompletedCommand, completedCommands, promptFlags } from './completed-commands.ts';

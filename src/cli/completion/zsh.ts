@@ -1,5 +1,5 @@
-import { shellQuoted } from '../../host/quoting.ts';
-import { hasOptionalValue, isPath, type OptionSpec } from '../../host/settings/options.ts';
+import { shellQuoted } from '../../nodejs/quoting.ts';
+import { hasOptionalValue, isPath, type OptionSpec } from '../../nodejs/settings/options.ts';
 import { takesNextArgument } from '../arguments/arguments.ts';
 import type { CliCommand } from '../command.ts';
 import {

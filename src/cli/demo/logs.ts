@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { assert } from '../../base/assert.ts';
-import { bytesEqual, bytesOf, EMPTY_BYTES } from '../../base/bytes.ts';
-import { type Entry, EntryType, sealEntry } from '../../base/entry.ts';
-import { type Index, indexPlus } from '../../base/ids.ts';
-import { NodeDisk } from '../../host/disk.ts';
+import { bytesEqual, bytesOf, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
+import { type Entry, EntryType, sealEntry } from '../../base/log/entry.ts';
+import { type Index, indexPlus } from '../../base/log/ids.ts';
 import { encodeCommand } from '../../kv/commands/command.ts';
+import { NodeDisk } from '../../nodejs/files/disk.ts';
 import {
   BATCH_HEADER_BYTES,
   BatchBuilder,

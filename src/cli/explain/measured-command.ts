@@ -1,9 +1,9 @@
 import type { Argument, Client, RespValue } from '../../api/client.ts';
 import { ReplyError, UnavailableError } from '../../api/client.ts';
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import { formatAddress } from '../../client/address.ts';
 import { listedMembers } from '../../client/nodes/node-state.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
+import { CliError, ExitCode } from '../../nodejs/exit.ts';
 import { isUnknownCommand } from '../../protocol/errors.ts';
 import type { ExplainedReply, Explanation } from '../../protocol/explain.ts';
 

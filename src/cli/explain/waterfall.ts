@@ -1,5 +1,5 @@
 import { counted } from '../../base/texts.ts';
-import { harmless } from '../../host/quoting.ts';
+import { harmless } from '../../nodejs/quoting.ts';
 import { type ExplainedStep, type Explanation, stepTexts } from '../../protocol/explain.ts';
 import { type Io, paint } from '../output/io.ts';
 import { table } from '../output/reply-format.ts';

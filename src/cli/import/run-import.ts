@@ -1,8 +1,6 @@
+import { utf8Decode } from '../../base/bytes/utf8.ts';
 import { counted } from '../../base/texts.ts';
-import { utf8Decode } from '../../base/utf8.ts';
 import { queueOfKey } from '../../client/jobs/queue-layout.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
-import { quote } from '../../host/quoting.ts';
 import type { Found, FoundKey, Refusal } from '../../interchange/import/found.ts';
 import {
   type ImportCounts,
@@ -13,6 +11,8 @@ import {
 import { OpenCollections } from '../../interchange/import/open-collections.ts';
 import { whyTooLong } from '../../interchange/import/size-limits.ts';
 import type { ExportedKey } from '../../interchange/json-lines.ts';
+import { CliError, ExitCode } from '../../nodejs/exit.ts';
+import { quote } from '../../nodejs/quoting.ts';
 import { asCliError } from '../output/client-errors.ts';
 import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';

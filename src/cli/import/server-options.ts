@@ -1,14 +1,14 @@
 import type { SecureContext } from 'node:tls';
 import { parseAddress } from '../../client/address.ts';
 import { REDIS_PORT, splitUrl, unescaped } from '../../client/url.ts';
-import { usageError } from '../../host/exit.ts';
-import type { Environment } from '../../host/settings/environment.ts';
-import { type OptionSpec, option } from '../../host/settings/options.ts';
-import { inVariable } from '../../host/settings/password.ts';
-import type { Settings } from '../../host/settings/settings.ts';
-import { Credentials } from '../../host/tls/credentials.ts';
-import { readPemFiles } from '../../host/tls/pem-files.ts';
 import type { ServerAddress } from '../../interchange/redis/server-address.ts';
+import { usageError } from '../../nodejs/exit.ts';
+import type { Environment } from '../../nodejs/settings/environment.ts';
+import { type OptionSpec, option } from '../../nodejs/settings/options.ts';
+import { inVariable } from '../../nodejs/settings/password.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
+import { Credentials } from '../../nodejs/tls/credentials.ts';
+import { readPemFiles } from '../../nodejs/tls/pem-files.ts';
 
 const FORM = 'redis://USER:PASSWORD@HOST:PORT/DATABASE';
 /** The environment variable from which redis-cli reads the password. */

@@ -1,8 +1,8 @@
-import { utf8Encode } from '../../base/utf8.ts';
-import { type CliError, usageError } from '../../host/exit.ts';
-import { shellQuoted } from '../../host/quoting.ts';
-import type { Settings } from '../../host/settings/settings.ts';
-import { didYouMean } from '../../host/settings/suggest.ts';
+import { utf8Encode } from '../../base/bytes/utf8.ts';
+import { type CliError, usageError } from '../../nodejs/exit.ts';
+import { shellQuoted } from '../../nodejs/quoting.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
+import { didYouMean } from '../../nodejs/settings/suggest.ts';
 import { commands } from '../../protocol/commands/command-table.ts';
 import { typedWord } from '../prompt/quoting.ts';
 import { ACTIONS, type ControlRequest } from './running-cluster.ts';

@@ -1,5 +1,5 @@
 import { resolve } from 'node:path';
-import { shellWord } from '../../host/quoting.ts';
+import { shellWord } from '../../nodejs/quoting.ts';
 import type { Io } from '../output/io.ts';
 import { ownCommand } from '../own-command.ts';
 

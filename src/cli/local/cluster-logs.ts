@@ -1,4 +1,4 @@
-import { harmless } from '../../host/quoting.ts';
+import { harmless } from '../../nodejs/quoting.ts';
 import type { Log } from '../../platform/log.ts';
 import { filtered, logRecord } from '../../server/log-output.ts';
 import type { Style } from '../output/io.ts';

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { formatAddress } from '../../client/address.ts';
-import { shellWord } from '../../host/quoting.ts';
+import { shellWord } from '../../nodejs/quoting.ts';
 import type { MemberAddress } from '../../server/settings/member-addresses.ts';
 import type { Io } from '../output/io.ts';
 import { commandFor, controlCommand } from './cluster-commands.ts';

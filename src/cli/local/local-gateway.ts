@@ -1,5 +1,5 @@
-import type { Settings } from '../../host/settings/settings.ts';
-import type { PemFiles } from '../../host/tls/pem-files.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
+import type { PemFiles } from '../../nodejs/tls/pem-files.ts';
 import type { Log } from '../../platform/log.ts';
 import type { Address } from '../../platform/network.ts';
 import { type OpenGateway, openGateway } from '../../server/gateway/open-gateway.ts';

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { majorityOf } from '../../base/majority.ts';
+import { majorityOf } from '../../base/log/majority.ts';
 import { formatAddress } from '../../client/address.ts';
 import type { Client } from '../../client/client.ts';
 import {
@@ -10,11 +10,11 @@ import {
   type MemberReport,
   whyNoLeader,
 } from '../../client/members/member-reports.ts';
-import { nodeTransport, transportWithTls } from '../../host/client-transport.ts';
-import { CliError, ExitCode, usageError } from '../../host/exit.ts';
-import type { Settings } from '../../host/settings/settings.ts';
-import { createSecret } from '../../host/tls/local-certificates.ts';
-import type { ClientTls } from '../../host/tls/settings.ts';
+import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
+import { nodeTransport, transportWithTls } from '../../nodejs/network/client-transport.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
+import { createSecret } from '../../nodejs/tls/local-certificates.ts';
+import type { ClientTls } from '../../nodejs/tls/settings.ts';
 import type { NodeAction } from '../../page/live-cluster.ts';
 import { isAccessError } from '../../protocol/access-errors.ts';
 import { type HttpServer, listenHttp } from '../../server/http/http-server.ts';

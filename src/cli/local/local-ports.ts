@@ -1,8 +1,8 @@
 import { createServer } from 'node:net';
 import { join } from 'node:path';
-import { CliError, ExitCode, usageError } from '../../host/exit.ts';
-import { lockHolder } from '../../host/lock.ts';
-import type { Settings } from '../../host/settings/settings.ts';
+import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
+import { lockHolder } from '../../nodejs/lock/lock.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
 import { type MemberAddress, PEER_PORT_OFFSET } from '../../server/settings/member-addresses.ts';
 
 const HOST = '127.0.0.1';

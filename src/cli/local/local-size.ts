@@ -1,7 +1,7 @@
 import { basename } from 'node:path';
 import { counted } from '../../base/texts.ts';
-import { CliError, ExitCode, usageError } from '../../host/exit.ts';
-import type { Settings } from '../../host/settings/settings.ts';
+import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
 import { decodeConfiguration } from '../../raft/configuration.ts';
 import { memberDirectoriesBelow } from '../wal/directory.ts';
 import { hardStateIn } from './lost-directory.ts';

@@ -1,5 +1,5 @@
-import { bytesEqual } from '../../base/bytes.ts';
-import { NodeDisk } from '../../host/disk.ts';
+import { bytesEqual } from '../../base/bytes/bytes.ts';
+import { NodeDisk } from '../../nodejs/files/disk.ts';
 import { DiskError } from '../../platform/disk.ts';
 import { isUnused } from '../../server/directory/new-directory.ts';
 import { isRefusal } from '../../storage/recovery/refusal.ts';

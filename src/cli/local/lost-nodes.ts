@@ -1,9 +1,9 @@
 import { dirname } from 'node:path';
-import { majorityOf } from '../../base/majority.ts';
+import { majorityOf } from '../../base/log/majority.ts';
 import { listed } from '../../base/texts.ts';
 import type { Login } from '../../client/transport.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
-import type { ClientTls } from '../../host/tls/settings.ts';
+import { CliError, ExitCode } from '../../nodejs/exit.ts';
+import type { ClientTls } from '../../nodejs/tls/settings.ts';
 import { isMemberDirectory } from '../wal/directory.ts';
 import { isLostDirectory } from './lost-directory.ts';
 import { replaceNode } from './replace-node.ts';

@@ -8,7 +8,7 @@ import {
   refusalIn,
   whyNoLeader,
 } from '../../client/members/member-reports.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
+import { CliError, ExitCode } from '../../nodejs/exit.ts';
 import type { LostNodes } from './lost-nodes.ts';
 import type { Action } from './running-cluster.ts';
 import type { Supervisor } from './supervisor.ts';

@@ -7,8 +7,12 @@ import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { SecretLogin } from '../../client/nodes/login.ts';
 import type { Login } from '../../client/transport.ts';
-import { CliError, ExitCode, usageError } from '../../host/exit.ts';
-import { identifySelf, isRunning, type ProcessIdentity } from '../../host/lock/process-identity.ts';
+import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
+import {
+  identifySelf,
+  isRunning,
+  type ProcessIdentity,
+} from '../../nodejs/lock/process-identity.ts';
 
 // How a second `dkvs cluster` finds the one that runs in its data directory. The first one describes itself
 // in a file that only its user can read, and takes requests on a loopback port, with a token from that

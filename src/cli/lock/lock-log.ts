@@ -1,5 +1,5 @@
 import { unreachable } from '../../base/assert.ts';
-import { quote } from '../../host/quoting.ts';
+import { quote } from '../../nodejs/quoting.ts';
 import { type Io, paint } from '../output/io.ts';
 import { jsonText } from '../output/reply-format.ts';
 

@@ -1,7 +1,7 @@
 import { createInterface } from 'node:readline';
 import { Writable } from 'node:stream';
-import { CliError, ExitCode } from '../../host/exit.ts';
-import { harmless } from '../../host/quoting.ts';
+import { CliError, ExitCode } from '../../nodejs/exit.ts';
+import { harmless } from '../../nodejs/quoting.ts';
 import type { Io } from '../output/io.ts';
 
 /** Asks for a password on the terminal, and doesn't show it. @throws CliError after Ctrl-C or Ctrl-D */

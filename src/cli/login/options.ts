@@ -1,10 +1,10 @@
 import { type ClusterTarget, securityOfUrl } from '../../client/cluster-url.ts';
 import { DEFAULT_USER, givenLogin, SecretLogin } from '../../client/nodes/login.ts';
 import type { Login } from '../../client/transport.ts';
-import { usageError } from '../../host/exit.ts';
-import { type OptionSpec, option } from '../../host/settings/options.ts';
-import { passwordOf } from '../../host/settings/password.ts';
-import type { Settings } from '../../host/settings/settings.ts';
+import { usageError } from '../../nodejs/exit.ts';
+import { type OptionSpec, option } from '../../nodejs/settings/options.ts';
+import { passwordOf } from '../../nodejs/settings/password.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
 import type { Io } from '../output/io.ts';
 
 /** Options of every command that connects to a cluster as a client. */

@@ -1,4 +1,4 @@
-import { type CliError, usageError } from '../../host/exit.ts';
+import { type CliError, usageError } from '../../nodejs/exit.ts';
 
 const NAMES = ['password', 'pass', 'passwd'];
 

@@ -1,5 +1,5 @@
 import { formatAddress } from '../../client/address.ts';
-import { usageError } from '../../host/exit.ts';
+import { usageError } from '../../nodejs/exit.ts';
 import { type MemberAddress, parseMember } from '../../server/settings/member-addresses.ts';
 
 /** What an operator wants to change. */

@@ -1,7 +1,7 @@
 import { formatAddress } from '../../client/address.ts';
 import type { Client } from '../../client/client.ts';
 import { ask } from '../../client/members/member-reports.ts';
-import { shellWord } from '../../host/quoting.ts';
+import { shellWord } from '../../nodejs/quoting.ts';
 import { isAccessError } from '../../protocol/access-errors.ts';
 import type { ListedMember } from '../../server/joining/member-list.ts';
 import type { MemberAddress } from '../../server/settings/member-addresses.ts';

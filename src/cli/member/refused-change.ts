@@ -1,5 +1,5 @@
 import { ReplyError, UnknownOutcomeError } from '../../client/errors.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
+import { CliError, ExitCode } from '../../nodejs/exit.ts';
 import { reasonIn } from '../../protocol/errors.ts';
 import { unknownOutcome } from '../output/client-errors.ts';
 

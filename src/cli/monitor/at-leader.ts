@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import type { Argument, Client } from '../../client/client.ts';
 import { askAll, leaderAmong, reachedAt } from '../../client/members/member-reports.ts';
 

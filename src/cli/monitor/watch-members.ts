@@ -1,7 +1,7 @@
 import { linesText } from '../../base/texts.ts';
 import type { Client } from '../../client/client.ts';
 import { type MemberReport, refusalIn } from '../../client/members/member-reports.ts';
-import type { Settings } from '../../host/settings/settings.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
 import { nodesOf } from '../connect.ts';
 import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';

@@ -1,7 +1,7 @@
 import { writeSync } from 'node:fs';
 import { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
-import { OutputLost } from '../../host/exit.ts';
+import { OutputLost } from '../../nodejs/exit.ts';
 
 /**
  * Writes to a stream and keeps track of failures. After the first failure it writes nothing more,

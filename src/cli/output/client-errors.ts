@@ -7,8 +7,8 @@ import {
 } from '../../client/errors.ts';
 import type { Finding } from '../../client/nodes/findings.ts';
 import { START_NODES } from '../../client/nodes/findings.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
 import { ImportError, KeyNotStored } from '../../interchange/error.ts';
+import { CliError, ExitCode } from '../../nodejs/exit.ts';
 import { isAccessError } from '../../protocol/access-errors.ts';
 import {
   errorCode,

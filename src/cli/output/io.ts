@@ -1,7 +1,7 @@
 import { closeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { CliError, ExitCode } from '../../host/exit.ts';
-import { systemText } from '../../host/system-error.ts';
+import { CliError, ExitCode } from '../../nodejs/exit.ts';
+import { systemText } from '../../nodejs/system-error.ts';
 import { CheckedStream, fileOf, writeWhole } from './checked-stream.ts';
 import { eachLine } from './each-line.ts';
 import { report } from './report-error.ts';

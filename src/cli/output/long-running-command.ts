@@ -1,6 +1,6 @@
 import { closeSync } from 'node:fs';
 import { isatty } from 'node:tty';
-import { ExitCode } from '../../host/exit.ts';
+import { ExitCode } from '../../nodejs/exit.ts';
 import type { CliCommand } from '../command.ts';
 import type { Io } from './io.ts';
 import { LongRunningOutput, type LossReporter } from './long-running-output.ts';

@@ -1,10 +1,10 @@
 import { unreachable } from '../../base/assert.ts';
-import { byteString, concatBytes } from '../../base/bytes.ts';
-import { utf8Encode } from '../../base/utf8.ts';
-import { usageError } from '../../host/exit.ts';
-import { harmless, quote, textOf } from '../../host/quoting.ts';
-import { flag, type OptionSpec } from '../../host/settings/options.ts';
-import type { Settings } from '../../host/settings/settings.ts';
+import { byteString, concatBytes } from '../../base/bytes/bytes.ts';
+import { utf8Encode } from '../../base/bytes/utf8.ts';
+import { usageError } from '../../nodejs/exit.ts';
+import { harmless, quote, textOf } from '../../nodejs/quoting.ts';
+import { flag, type OptionSpec } from '../../nodejs/settings/options.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { Output } from './io.ts';
 

@@ -1,5 +1,5 @@
-import { CliError, ExitCode, OutputLost } from '../../host/exit.ts';
-import { withSourceLines } from '../../host/source-lines.ts';
+import { CliError, ExitCode, OutputLost } from '../../nodejs/exit.ts';
+import { withSourceLines } from '../../nodejs/source-lines.ts';
 import type { Io } from './io.ts';
 import { paint } from './paint.ts';
 

@@ -1,6 +1,6 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
+import { utf8Decode } from '../../base/bytes/utf8.ts';
 import { linesText } from '../../base/texts.ts';
-import { utf8Decode } from '../../base/utf8.ts';
 import { recentLines, waterfallLines } from '../explain/waterfall.ts';
 import type { Io } from '../output/io.ts';
 import { formatAnswer } from '../output/reply-format.ts';

@@ -1,6 +1,6 @@
-import { byteString } from '../../base/bytes.ts';
-import { ExitCode, usageError } from '../../host/exit.ts';
-import { textLines } from '../../host/settings/text-input.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
+import { ExitCode, usageError } from '../../nodejs/exit.ts';
+import { textLines } from '../../nodejs/settings/text-input.ts';
 import { quotingHint, splitInline } from '../../protocol/resp/typed-line.ts';
 import { asCliError } from '../output/client-errors.ts';
 import { Interruption } from '../output/interruption.ts';

@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import type { CommandInfo } from '../../kv/commands/command-info.ts';
 import { commands } from '../../protocol/commands/command-table.ts';
 import { topicNames } from '../../protocol/commands/help.ts';

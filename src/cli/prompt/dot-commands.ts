@@ -1,9 +1,9 @@
 import { linesText } from '../../base/texts.ts';
 import { parseTarget } from '../../client/cluster-url.ts';
 import { askAll, leaderAmong, type MemberReport } from '../../client/members/member-reports.ts';
-import { type CliError, usageError } from '../../host/exit.ts';
-import { harmless } from '../../host/quoting.ts';
-import { didYouMean } from '../../host/settings/suggest.ts';
+import { type CliError, usageError } from '../../nodejs/exit.ts';
+import { harmless } from '../../nodejs/quoting.ts';
+import { didYouMean } from '../../nodejs/settings/suggest.ts';
 import { helpText, topicNames } from '../../protocol/commands/help.ts';
 import { READ_LEVELS } from '../../protocol/read-level.ts';
 import { commandHint } from '../command-hint.ts';

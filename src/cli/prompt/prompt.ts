@@ -1,7 +1,7 @@
 import { createInterface, emitKeypressEvents, type Interface } from 'node:readline';
-import { byteString } from '../../base/bytes.ts';
-import { CliError, ExitCode, usageError } from '../../host/exit.ts';
-import { withSourceLines } from '../../host/source-lines.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
+import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
+import { withSourceLines } from '../../nodejs/source-lines.ts';
 import { quotingHint } from '../../protocol/resp/typed-line.ts';
 import { asCliError } from '../output/client-errors.ts';
 import { type Io, isColoured, paint } from '../output/io.ts';

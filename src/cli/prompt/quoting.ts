@@ -1,4 +1,4 @@
-import { quote, textOf } from '../../host/quoting.ts';
+import { quote, textOf } from '../../nodejs/quoting.ts';
 import { splitInline } from '../../protocol/resp/typed-line.ts';
 import { typedBytes } from './typed-bytes.ts';
 

@@ -1,11 +1,11 @@
-import { byteString } from '../../base/bytes.ts';
-import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
+import { utf8Decode, utf8Encode } from '../../base/bytes/utf8.ts';
 import type { Argument, Client, CommandOptions } from '../../client/client.ts';
 import { type ClusterTarget, securityOfUrl } from '../../client/cluster-url.ts';
 import { ReplyError } from '../../client/errors.ts';
 import { DEFAULT_USER, SecretLogin } from '../../client/nodes/login.ts';
-import { CliError, ExitCode, usageError } from '../../host/exit.ts';
 import { flushAfterRefusedSelect } from '../../kv/commands/errors.ts';
+import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
 import { isUnknownCommand, notAnInteger } from '../../protocol/errors.ts';
 import { parseReadLevel, type ReadLevel } from '../../protocol/read-level.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';

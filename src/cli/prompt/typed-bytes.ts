@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer';
-import { concatBytes } from '../../base/bytes.ts';
-import { utf8Encode } from '../../base/utf8.ts';
+import { concatBytes } from '../../base/bytes/bytes.ts';
+import { utf8Encode } from '../../base/bytes/utf8.ts';
 
 /**
  * A terminal that isn't set to UTF-8 sends bytes that aren't valid text. The line editor keeps each

@@ -1,7 +1,7 @@
-import { utf8Decode } from '../../base/utf8.ts';
+import { utf8Decode } from '../../base/bytes/utf8.ts';
 import type { Client } from '../../client/client.ts';
-import { CliError, ExitCode, usageError } from '../../host/exit.ts';
-import { textOf } from '../../host/quoting.ts';
+import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
+import { textOf } from '../../nodejs/quoting.ts';
 import type { CommandReply } from '../../page/live-cluster.ts';
 import { resolveCommand } from '../../protocol/commands/command-table.ts';
 import { pageHelp } from '../../protocol/commands/help.ts';

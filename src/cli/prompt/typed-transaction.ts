@@ -1,4 +1,4 @@
-import { utf8Encode } from '../../base/utf8.ts';
+import { utf8Encode } from '../../base/bytes/utf8.ts';
 import type { Argument, Client, CommandOptions } from '../../client/client.ts';
 import { ReplyError } from '../../client/errors.ts';
 import type { Guard } from '../../client/requests/transaction.ts';

@@ -1,16 +1,16 @@
 import type { RestoreChoices } from '../../backup/restore/identity.ts';
 import type { Restore } from '../../backup/restore/restore.ts';
-import { bytesOf } from '../../base/bytes.ts';
-import { sha256 } from '../../base/sha256.ts';
+import { bytesOf } from '../../base/bytes/bytes.ts';
+import { sha256 } from '../../base/bytes/sha256.ts';
 import { listed } from '../../base/texts.ts';
 import { passwordIn } from '../../client/nodes/login.ts';
-import { NodePasswords } from '../../host/passwords.ts';
-import { quote } from '../../host/quoting.ts';
-import { type OptionSpec, option } from '../../host/settings/options.ts';
-import { passwordOf } from '../../host/settings/password.ts';
-import type { Settings } from '../../host/settings/settings.ts';
 import { ADMINISTRATOR } from '../../kv/access/user.ts';
 import { decodeParts } from '../../kv/snapshot/state-parts.ts';
+import { NodePasswords } from '../../nodejs/passwords.ts';
+import { quote } from '../../nodejs/quoting.ts';
+import { type OptionSpec, option } from '../../nodejs/settings/options.ts';
+import { passwordOf } from '../../nodejs/settings/password.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
 
 const NAMED_USERS_MAX = 10;
 

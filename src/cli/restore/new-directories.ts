@@ -1,10 +1,10 @@
 import { existsSync, mkdirSync, readdirSync, rmdirSync, rmSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { NodeDisk } from '../../host/disk.ts';
-import { CliError, ExitCode, usageError } from '../../host/exit.ts';
-import { type DirectoryLock, isLockFile } from '../../host/lock/directory-lock.ts';
-import { acquireDirectoryLock } from '../../host/lock.ts';
-import { syncPath } from '../../host/pending-file.ts';
+import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
+import { NodeDisk } from '../../nodejs/files/disk.ts';
+import { syncPath } from '../../nodejs/files/pending-file.ts';
+import { type DirectoryLock, isLockFile } from '../../nodejs/lock/directory-lock.ts';
+import { acquireDirectoryLock } from '../../nodejs/lock/lock.ts';
 import type { DiskFile } from '../../platform/disk.ts';
 import { DiskError } from '../../platform/disk.ts';
 import { guaranteed } from '../output/clean-up.ts';

@@ -1,6 +1,6 @@
-import { usageError } from '../../host/exit.ts';
-import { type OptionSpec, option } from '../../host/settings/options.ts';
-import type { Settings } from '../../host/settings/settings.ts';
+import { usageError } from '../../nodejs/exit.ts';
+import { type OptionSpec, option } from '../../nodejs/settings/options.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
 import { approximately, WRONG_CLOCK_MS } from '../../protocol/cluster-time.ts';
 import { parseTime } from '../arguments/times.ts';
 

@@ -1,7 +1,7 @@
 import { replaySelection } from '../../backup/replay/skip.ts';
 import { type RestoreInput, replayedInput, unchangedInput } from '../../backup/restore/identity.ts';
-import { usageError } from '../../host/exit.ts';
-import type { Settings } from '../../host/settings/settings.ts';
+import { usageError } from '../../nodejs/exit.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
 import type { Io } from '../output/io.ts';
 import { withBackup } from '../sources/backup-file.ts';
 import { kindOf, withStoredData } from '../sources/paths.ts';

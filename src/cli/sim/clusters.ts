@@ -1,6 +1,6 @@
-import { usageError } from '../../host/exit.ts';
-import { type OptionSpec, option } from '../../host/settings/options.ts';
-import { listItems, type Settings } from '../../host/settings/settings.ts';
+import { usageError } from '../../nodejs/exit.ts';
+import { type OptionSpec, option } from '../../nodejs/settings/options.ts';
+import { listItems, type Settings } from '../../nodejs/settings/settings.ts';
 import { linkTo } from '../../playground/story.ts';
 import { defaultSettings, type RunSettings } from '../../sim/plan.ts';
 import { type RunResult, runSeed } from '../../sim/run.ts';

@@ -1,5 +1,5 @@
 import { parentPort } from 'node:worker_threads';
-import { installNodeNative } from '../../host/native.ts';
+import { installNodeNative } from '../../nodejs/native.ts';
 import { type CoreRunSettings, runCores } from '../../sim/core/run.ts';
 
 /** A thread of `dkvs sim --core`. */

@@ -1,5 +1,5 @@
-import { usageError } from '../../host/exit.ts';
-import type { Settings } from '../../host/settings/settings.ts';
+import { usageError } from '../../nodejs/exit.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
 import { CORE_MUST_HAPPEN } from '../../sim/core/core-coverage.ts';
 import { type CoreRunResult, runCores } from '../../sim/core/run.ts';
 import { clusterOptions } from './clusters.ts';

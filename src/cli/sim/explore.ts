@@ -1,8 +1,8 @@
-import { ExitCode, usageError } from '../../host/exit.ts';
-import { installNodeNative } from '../../host/native.ts';
-import { flag, type OptionSpec, option } from '../../host/settings/options.ts';
-import type { Settings } from '../../host/settings/settings.ts';
-import { withSourceLines } from '../../host/source-lines.ts';
+import { ExitCode, usageError } from '../../nodejs/exit.ts';
+import { installNodeNative } from '../../nodejs/native.ts';
+import { flag, type OptionSpec, option } from '../../nodejs/settings/options.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
+import { withSourceLines } from '../../nodejs/source-lines.ts';
 import { describeBounds } from '../../sim/explore/bounds.ts';
 import { type Pair, reportPairs } from '../../sim/explore/pairs.ts';
 import { PROFILES } from '../../sim/explore/profiles.ts';

@@ -1,5 +1,5 @@
 import { setFlagsFromString } from 'node:v8';
-import { installNodeNative } from '../../host/native.ts';
+import { installNodeNative } from '../../nodejs/native.ts';
 
 /**
  * This flag limits inlining by V8. A simulated run executes most of the program, but no part for long,

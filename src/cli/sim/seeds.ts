@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto';
 import { availableParallelism } from 'node:os';
-import { ExitCode, usageError } from '../../host/exit.ts';
-import type { Settings } from '../../host/settings/settings.ts';
+import { ExitCode, usageError } from '../../nodejs/exit.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
 import type { RunFailure } from '../../sim/run-failure.ts';
 import { type Io, paint } from '../output/io.ts';
 import { ProgressLine } from '../output/progress-line.ts';

@@ -1,4 +1,4 @@
-import { withSourceLines } from '../../host/source-lines.ts';
+import { withSourceLines } from '../../nodejs/source-lines.ts';
 import { hasUsefulStack, type RunFailure } from '../../sim/run-failure.ts';
 
 /** A set of at least this many seeds must cover every required situation. */

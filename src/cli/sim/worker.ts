@@ -1,5 +1,5 @@
 import { parentPort } from 'node:worker_threads';
-import { installNodeNative } from '../../host/native.ts';
+import { installNodeNative } from '../../nodejs/native.ts';
 import type { RunSettings } from '../../sim/plan.ts';
 import { runSeed } from '../../sim/run.ts';
 

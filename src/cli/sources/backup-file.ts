@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { type BackupInput, READ_BYTES } from '../../backup/snapshot/backup-input.ts';
 import { CorruptSnapshot } from '../../backup/snapshot/snapshot-stream.ts';
-import type { Chunks } from '../../base/bytes.ts';
-import { CorruptGzip, decompressed } from '../../host/compressed-input.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
-import { systemText } from '../../host/system-error.ts';
+import type { Chunks } from '../../base/bytes/bytes.ts';
+import { CliError, ExitCode } from '../../nodejs/exit.ts';
+import { CorruptGzip, decompressed } from '../../nodejs/files/compressed-input.ts';
+import { systemText } from '../../nodejs/system-error.ts';
 import type { Io } from '../output/io.ts';
 
 /** The name that messages use for the input `-`. */

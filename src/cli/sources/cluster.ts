@@ -3,10 +3,10 @@ import { BackupFetcher, type BackupSink, type FetchedBackup } from '../../backup
 import { clusterSource, type Scratch } from '../../backup/sources/cluster-source.ts';
 import type { HistorySource } from '../../backup/sources/history-source.ts';
 import type { RunningCluster } from '../../backup/sources/running-cluster.ts';
-import type { Chunks } from '../../base/bytes.ts';
+import type { Chunks } from '../../base/bytes/bytes.ts';
 import { bytesText } from '../../base/texts.ts';
 import type { Client } from '../../client/client.ts';
-import type { Settings } from '../../host/settings/settings.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
 import { FetchProgress } from '../backup/progress.ts';
 import { nodesOf, withClient } from '../connect.ts';
 import { Interruption } from '../output/interruption.ts';

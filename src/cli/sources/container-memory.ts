@@ -1,7 +1,7 @@
 import { totalmem } from 'node:os';
 import { RecoveryError } from '../../backup/error.ts';
-import { NodeMemory } from '../../host/memory.ts';
-import { type MemoryPool, memoryPool, swapBytesOf } from '../../host/memory-limit.ts';
+import { NodeMemory } from '../../nodejs/memory/memory.ts';
+import { type MemoryPool, memoryPool, swapBytesOf } from '../../nodejs/memory/memory-limit.ts';
 import { ResidentWatch } from '../../replica/space/resident-watch.ts';
 
 /** The free memory that a replay leaves in its container. A node there needs more, for its load and as

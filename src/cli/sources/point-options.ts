@@ -2,10 +2,10 @@ import { END, type Point } from '../../backup/replay/point.ts';
 import type { Selection } from '../../backup/replay/skip.ts';
 import { formatTime } from '../../backup/times.ts';
 import { parseDuration } from '../../base/duration.ts';
-import { type Index, index } from '../../base/ids.ts';
-import { usageError } from '../../host/exit.ts';
-import { flag, type OptionSpec, option } from '../../host/settings/options.ts';
-import type { Settings } from '../../host/settings/settings.ts';
+import { type Index, index } from '../../base/log/ids.ts';
+import { usageError } from '../../nodejs/exit.ts';
+import { flag, type OptionSpec, option } from '../../nodejs/settings/options.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
 import { parseTime } from '../arguments/times.ts';
 import type { Io } from '../output/io.ts';
 

@@ -1,4 +1,4 @@
-import { utf8Decode } from '../../base/utf8.ts';
+import { utf8Decode } from '../../base/bytes/utf8.ts';
 import type { Client } from '../../client/client.ts';
 import { DkvsError, ReplyError } from '../../client/errors.ts';
 import {

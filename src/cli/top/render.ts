@@ -1,6 +1,6 @@
-import { bytesOf } from '../../base/bytes.ts';
+import { bytesOf } from '../../base/bytes/bytes.ts';
 import { counted, listed } from '../../base/texts.ts';
-import { harmless, quote } from '../../host/quoting.ts';
+import { harmless, quote } from '../../nodejs/quoting.ts';
 import { formatAddress } from '../../platform/network.ts';
 import { type Load, leadingRows } from '../../protocol/top.ts';
 import { type Io, paint } from '../output/io.ts';

@@ -1,7 +1,7 @@
 import { defaultLimits } from '../../base/limits.ts';
-import { NodeDisk } from '../../host/disk.ts';
-import { CliError, ExitCode, usageError } from '../../host/exit.ts';
-import { acquireDirectoryLock } from '../../host/lock.ts';
+import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
+import { NodeDisk } from '../../nodejs/files/disk.ts';
+import { acquireDirectoryLock } from '../../nodejs/lock/lock.ts';
 import { acceptDataLoss } from '../../storage/recovery/accept-data-loss.ts';
 import { isRefusal } from '../../storage/recovery/refusal.ts';
 import { type Io, paint } from '../output/io.ts';

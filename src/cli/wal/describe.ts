@@ -1,12 +1,11 @@
 import { formatTime } from '../../backup/times.ts';
 import { unreachable } from '../../base/assert.ts';
-import { EMPTY_BYTES, hex } from '../../base/bytes.ts';
-import { type Entry, EntryType } from '../../base/entry.ts';
-import { decodeFeatureLevel } from '../../base/feature-level.ts';
-import { startAgo } from '../../base/start-history.ts';
+import { EMPTY_BYTES, hex } from '../../base/bytes/bytes.ts';
+import { type Entry, EntryType } from '../../base/log/entry.ts';
+import { decodeFeatureLevel } from '../../base/log/feature-level.ts';
+import { startAgo } from '../../base/log/start-history.ts';
 import { counted } from '../../base/texts.ts';
 import { formatAddress } from '../../client/address.ts';
-import { quoteStart } from '../../host/quoting.ts';
 import {
   type CommandSession,
   decodeCommand,
@@ -21,6 +20,7 @@ import {
   fieldsOf,
 } from '../../kv/commands/definitions.ts';
 import { revisionWord } from '../../kv/commands/guards.ts';
+import { quoteStart } from '../../nodejs/quoting.ts';
 import { type Configuration, decodeConfiguration } from '../../raft/configuration.ts';
 import { batchExtent } from '../../storage/log/batch.ts';
 import { describeCorruption } from '../../storage/recovery/corruption.ts';

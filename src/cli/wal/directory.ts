@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { NodeDisk } from '../../host/disk.ts';
-import { type CliError, usageError } from '../../host/exit.ts';
-import { isLockFile } from '../../host/lock/directory-lock.ts';
+import { type CliError, usageError } from '../../nodejs/exit.ts';
+import { NodeDisk } from '../../nodejs/files/disk.ts';
+import { isLockFile } from '../../nodejs/lock/directory-lock.ts';
 import { SPARE_NAME, segmentIdOf } from '../../storage/log/segment.ts';
 import { snapshotIndexOf } from '../../storage/snapshot/snapshot-file.ts';
 

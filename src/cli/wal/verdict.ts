@@ -1,6 +1,6 @@
 import { unreachable } from '../../base/assert.ts';
-import { EntryType } from '../../base/entry.ts';
-import { decodeFeatureLevel } from '../../base/feature-level.ts';
+import { EntryType } from '../../base/log/entry.ts';
+import { decodeFeatureLevel } from '../../base/log/feature-level.ts';
 import { findOperation, timeOf } from '../../kv/commands/command.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { LogOutline } from '../../storage/log/log-outline.ts';

@@ -1,5 +1,5 @@
 import { assert, unreachable } from '../../base/assert.ts';
-import { utf8Decode } from '../../base/utf8.ts';
+import { utf8Decode } from '../../base/bytes/utf8.ts';
 import { errorCode, withoutPromise } from '../../protocol/errors.ts';
 import { type Address, formatAddress } from '../address.ts';
 import {

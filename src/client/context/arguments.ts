@@ -1,5 +1,5 @@
-import { byteString } from '../../base/bytes.ts';
-import { utf8Encode } from '../../base/utf8.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
+import { utf8Encode } from '../../base/bytes/utf8.ts';
 import { UsageError } from '../errors.ts';
 import type { Argument } from '../requests/argument.ts';
 import { shown } from '../shown.ts';

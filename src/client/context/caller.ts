@@ -1,5 +1,5 @@
-import { sha1Hex } from '../../base/sha1.ts';
-import { utf8Encode } from '../../base/utf8.ts';
+import { sha1Hex } from '../../base/bytes/sha1.ts';
+import { utf8Encode } from '../../base/bytes/utf8.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { type Answer, errorSourceOf, shortened } from '../calls/answer.ts';

@@ -1,4 +1,4 @@
-import { parseDecimal } from '../../base/decimal.ts';
+import { parseDecimal } from '../../base/numbers/decimal.ts';
 import { type Answer, errorSourceOf } from '../calls/answer.ts';
 import { InexactSumError, UsageError } from '../errors.ts';
 import { shown } from '../shown.ts';

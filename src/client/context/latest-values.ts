@@ -1,4 +1,4 @@
-import { bytesEqual } from '../../base/bytes.ts';
+import { bytesEqual } from '../../base/bytes/bytes.ts';
 import type { Answer } from '../calls/answer.ts';
 import type { Client, CommandOptions } from '../client.ts';
 import type { Argument } from '../requests/argument.ts';

@@ -1,5 +1,5 @@
 import { unreachable } from '../../base/assert.ts';
-import { utf8Decode } from '../../base/utf8.ts';
+import { utf8Decode } from '../../base/bytes/utf8.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { ReplyError } from '../errors.ts';
 

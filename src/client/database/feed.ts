@@ -1,4 +1,4 @@
-import { utf8Decode } from '../../base/utf8.ts';
+import { utf8Decode } from '../../base/bytes/utf8.ts';
 import { type Change, type ChangesOptions, type PositionOrigin, replyOf } from '../changes.ts';
 import { argumentOf } from '../context/arguments.ts';
 import { type Caller, catchRejection } from '../context/caller.ts';

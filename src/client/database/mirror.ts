@@ -1,5 +1,5 @@
-import { native } from '../../base/native.ts';
-import { utf8Decode } from '../../base/utf8.ts';
+import { native } from '../../base/bytes/native.ts';
+import { utf8Decode } from '../../base/bytes/utf8.ts';
 import { type Change, type PositionOrigin, TooOldError } from '../changes.ts';
 import { type Caller, catchRejection } from '../context/caller.ts';
 import { Cancellation } from '../context/cancellation.ts';

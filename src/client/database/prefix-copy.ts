@@ -1,5 +1,5 @@
-import { byteString } from '../../base/bytes.ts';
-import { utf8Encode } from '../../base/utf8.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
+import { utf8Encode } from '../../base/bytes/utf8.ts';
 import { type PositionOrigin, replyOf } from '../changes.ts';
 import type { Caller } from '../context/caller.ts';
 import { withoutDoubt } from '../context/outage.ts';

@@ -1,4 +1,4 @@
-import { bytesEqual } from '../../base/bytes.ts';
+import { bytesEqual } from '../../base/bytes/bytes.ts';
 import { isOutage } from '../context/outage.ts';
 import { type LeaseClock, RENEW } from './lease.ts';
 import type { LockKey } from './lock-key.ts';

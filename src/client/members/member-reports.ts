@@ -1,5 +1,5 @@
 import { loadingIn } from '../../base/loading.ts';
-import { majorityOf } from '../../base/majority.ts';
+import { majorityOf } from '../../base/log/majority.ts';
 import { listed } from '../../base/texts.ts';
 import { isAccessError } from '../../protocol/access-errors.ts';
 import type { TimeReport } from '../../protocol/cluster-time.ts';

@@ -1,5 +1,5 @@
-import { byteString } from '../../base/bytes.ts';
-import { utf8Decode } from '../../base/utf8.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
+import { utf8Decode } from '../../base/bytes/utf8.ts';
 import { formatAddress } from '../address.ts';
 import { nameOf } from '../context/arguments.ts';
 import { ReplyError, UnavailableError } from '../errors.ts';

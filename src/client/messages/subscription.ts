@@ -1,4 +1,4 @@
-import { utf8Decode } from '../../base/utf8.ts';
+import { utf8Decode } from '../../base/bytes/utf8.ts';
 import type { Timers } from '../context/timers.ts';
 import type { ReplyError } from '../errors.ts';
 import type { Inbox } from './inbox.ts';

@@ -1,5 +1,5 @@
 import { loadingIn } from '../../base/loading.ts';
-import { majorityOf } from '../../base/majority.ts';
+import { majorityOf } from '../../base/log/majority.ts';
 import { DIAL_ERROR_TEXTS } from '../../protocol/dial-error.ts';
 import { errorCode, leaderIn, reasonIn } from '../../protocol/errors.ts';
 import { type NoLeader, noLeaderIn, problemsOf, reachableText } from '../../protocol/no-leader.ts';

@@ -1,4 +1,4 @@
-import { bytesEqual } from '../../base/bytes.ts';
+import { bytesEqual } from '../../base/bytes/bytes.ts';
 import { errorCode, NOT_APPLIED_CODES } from '../../protocol/errors.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import type { Login } from '../transport.ts';

@@ -1,5 +1,5 @@
-import { byteString } from '../../base/bytes.ts';
-import { clusterIdOf } from '../../base/cluster-id.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
+import { clusterIdOf } from '../../base/log/cluster-id.ts';
 import { ANNOUNCED_FIELD } from '../../protocol/announced.ts';
 import { errorCode } from '../../protocol/errors.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';

@@ -1,4 +1,4 @@
-import { utf8Decode } from '../../base/utf8.ts';
+import { utf8Decode } from '../../base/bytes/utf8.ts';
 import type { TimeReport } from '../../protocol/cluster-time.ts';
 import type { LateCommits } from '../../protocol/late-commits.ts';
 import type { GatewayStatus, LongCommand, Status } from '../../protocol/status.ts';

@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Argument } from './argument.ts';
 import { BLOCKING, COUNTED } from './command-lists.ts';

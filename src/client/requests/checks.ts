@@ -1,4 +1,4 @@
-import { byteString, EMPTY_BYTES } from '../../base/bytes.ts';
+import { byteString, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import { READ_LEVELS, type ReadLevel } from '../../protocol/read-level.ts';
 import { type Address, formatAddress, parseAddress } from '../address.ts';
 import { UsageError } from '../errors.ts';

@@ -1,4 +1,4 @@
-import { utf8Decode } from '../../base/utf8.ts';
+import { utf8Decode } from '../../base/bytes/utf8.ts';
 import type { Argument } from './argument.ts';
 import { firstKey } from './known-commands.ts';
 

@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { clusterErrorCode } from '../../protocol/cluster-error.ts';
 import { errorCode, isTooNew, NOT_APPLIED_CODES, needsNewerNodes } from '../../protocol/errors.ts';

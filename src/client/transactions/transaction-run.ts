@@ -1,6 +1,6 @@
-import { bytesEqual } from '../../base/bytes.ts';
+import { bytesEqual } from '../../base/bytes/bytes.ts';
+import { utf8Encode } from '../../base/bytes/utf8.ts';
 import { type Settlable, settlable } from '../../base/settlable.ts';
-import { utf8Encode } from '../../base/utf8.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { nameOf } from '../context/arguments.ts';
 import { type Caller, checkReplies } from '../context/caller.ts';

@@ -1,4 +1,4 @@
-import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
+import { utf8Decode, utf8Encode } from '../../base/bytes/utf8.ts';
 import { argumentOf, keyOf, nameOf, type Plain } from '../context/arguments.ts';
 import type { Caller } from '../context/caller.ts';
 import { type Duration, msOf } from '../duration.ts';

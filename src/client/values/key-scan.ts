@@ -1,5 +1,5 @@
-import { byteString, bytesOf, hex } from '../../base/bytes.ts';
-import { utf8Encode } from '../../base/utf8.ts';
+import { byteString, bytesOf, hex } from '../../base/bytes/bytes.ts';
+import { utf8Encode } from '../../base/bytes/utf8.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { type Caller, listIn, unexpected } from '../context/caller.ts';
 import { ReplyError } from '../errors.ts';

@@ -1,5 +1,5 @@
-import { bytesEqual } from '../../base/bytes.ts';
-import { utf8Decode, utf8Encode } from '../../base/utf8.ts';
+import { bytesEqual } from '../../base/bytes/bytes.ts';
+import { utf8Decode, utf8Encode } from '../../base/bytes/utf8.ts';
 import { countOf, nameOf } from '../context/arguments.ts';
 import type { Caller } from '../context/caller.ts';
 import { anyValue, type OptionRules, orNull } from '../context/option-check.ts';

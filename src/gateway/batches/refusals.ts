@@ -1,4 +1,4 @@
-import { error } from '../../base/reply.ts';
+import { error } from '../../base/replies/reply.ts';
 import { asLoading, reasonIn, tryAgain, unknownOutcome } from '../../protocol/errors.ts';
 import { codeOf, errorReply, OK, QUEUED, type RawReply, textOf } from '../cluster/replies.ts';
 import type { Command } from '../commands/command.ts';

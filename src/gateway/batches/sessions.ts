@@ -1,4 +1,4 @@
-import { bytesOf } from '../../base/bytes.ts';
+import { bytesOf } from '../../base/bytes/bytes.ts';
 import { isOrderedId, parseSessionId } from '../../kv/sessions/session-id.ts';
 import { oncePrefix } from '../../protocol/resp/once-writer.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';

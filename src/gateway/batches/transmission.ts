@@ -1,6 +1,6 @@
-import { shortLived } from '../../base/arena.ts';
 import { assert, present } from '../../base/assert.ts';
-import { ByteWriter } from '../../base/bytes.ts';
+import { shortLived } from '../../base/bytes/arena.ts';
+import { ByteWriter } from '../../base/bytes/bytes.ts';
 import { REPLY_BYTES } from '../../kv/sessions/follower-sessions.ts';
 import { type ConnectionState, parseState } from '../../protocol/gateway.ts';
 import { ONCE_BYTES_MAX, writeOnce } from '../../protocol/resp/once-writer.ts';

@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import type { Limits } from '../../base/limits.ts';
 import type { Prng } from '../../base/prng.ts';
 import type { Clock } from '../../platform/clock.ts';

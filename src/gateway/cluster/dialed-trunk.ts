@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import type { Limits } from '../../base/limits.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Address, Network, Stream, StreamHandlers } from '../../platform/network.ts';

@@ -1,4 +1,4 @@
-import { shortLivedCopy } from '../../base/bytes.ts';
+import { shortLivedCopy } from '../../base/bytes/bytes.ts';
 import type { CloseReason, Stream, StreamHandlers, TlsErrorCode } from '../../platform/network.ts';
 import type { DialErrorCode } from '../../protocol/dial-error.ts';
 import { EXPELLED, type NodeReport } from '../../protocol/gateway.ts';

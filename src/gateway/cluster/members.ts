@@ -1,4 +1,4 @@
-import { concatBytes, EMPTY_BYTES } from '../../base/bytes.ts';
+import { concatBytes, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import { type Address, formatAddress } from '../../platform/network.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import type { MemberAddress } from '../reach.ts';

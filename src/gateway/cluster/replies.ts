@@ -1,5 +1,5 @@
-import { byteString, bytesOf } from '../../base/bytes.ts';
-import { type ErrorReply, error } from '../../base/reply.ts';
+import { byteString, bytesOf } from '../../base/bytes/bytes.ts';
+import { type ErrorReply, error } from '../../base/replies/reply.ts';
 import { clusterErrorCode, RESULT_MARK } from '../../protocol/cluster-error.ts';
 import { NOT_APPLIED_CODES } from '../../protocol/errors.ts';
 import { InputBuffer, LENGTH_INVALID, LENGTH_MORE } from '../../protocol/resp/input-buffer.ts';

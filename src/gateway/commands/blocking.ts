@@ -1,5 +1,5 @@
 import { present } from '../../base/assert.ts';
-import { bytesOf } from '../../base/bytes.ts';
+import { bytesOf } from '../../base/bytes/bytes.ts';
 import { BlockingRequest } from '../../client/requests/blocking.ts';
 import { keyPlaces } from '../../kv/commands/command-info.ts';
 import { findCommand } from '../../protocol/commands/command-table.ts';

@@ -1,5 +1,5 @@
 import { present } from '../../base/assert.ts';
-import { bytesOf, EMPTY_BYTES, hex } from '../../base/bytes.ts';
+import { bytesOf, EMPTY_BYTES, hex } from '../../base/bytes/bytes.ts';
 import type { Limits } from '../../base/limits.ts';
 import { resolveCommand } from '../../protocol/commands/command-table.ts';
 import { isWord } from '../../protocol/commands/word-hash.ts';

@@ -1,5 +1,5 @@
 import { present } from '../../base/assert.ts';
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import {
   codeOf,
   isError,

@@ -1,5 +1,5 @@
 import { present } from '../../base/assert.ts';
-import { shortLivedCopy } from '../../base/bytes.ts';
+import { shortLivedCopy } from '../../base/bytes/bytes.ts';
 import { Queue } from '../../base/queue.ts';
 import { RespParser } from '../../protocol/resp/request-parser.ts';
 import type { Cluster } from '../cluster/cluster.ts';

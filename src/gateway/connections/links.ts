@@ -1,5 +1,5 @@
 import { present } from '../../base/assert.ts';
-import { EMPTY_BYTES } from '../../base/bytes.ts';
+import { EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import { TOO_MANY_CLIENTS } from '../../protocol/errors.ts';
 import { type LinkKind, parseState, REPEATS_LOGIN, TIMES_CLIENT } from '../../protocol/gateway.ts';
 import { programWords } from '../../protocol/gateway-introduction.ts';

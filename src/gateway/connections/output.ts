@@ -1,4 +1,4 @@
-import { ByteWriter } from '../../base/bytes.ts';
+import { ByteWriter } from '../../base/bytes/bytes.ts';
 import type { Stream } from '../../platform/network.ts';
 import { MessageQueue, sliceBytesFor, writeSlices } from '../../protocol/fanout/message-queue.ts';
 import { sharedBytesMinOf } from '../../protocol/fanout/shared-messages.ts';

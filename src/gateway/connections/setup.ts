@@ -1,5 +1,5 @@
 import { present } from '../../base/assert.ts';
-import { byteString, concatBytes, EMPTY_BYTES } from '../../base/bytes.ts';
+import { byteString, concatBytes, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import { DEFAULT_NAME } from '../../kv/access/user.ts';
 import { isWord } from '../../protocol/commands/word-hash.ts';
 import { type ConnectionState, formatState } from '../../protocol/gateway.ts';

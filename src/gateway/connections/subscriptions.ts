@@ -1,4 +1,4 @@
-import { bytesOf } from '../../base/bytes.ts';
+import { bytesOf } from '../../base/bytes/bytes.ts';
 import {
   FORGOTTEN,
   type Position,

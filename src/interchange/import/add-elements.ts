@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto';
-import { byteString, bytesOf, concatBytes } from '../../base/bytes.ts';
+import { byteString, bytesOf, concatBytes } from '../../base/bytes/bytes.ts';
 import { defaultLimits } from '../../base/limits.ts';
 import type { Argument } from '../../client/client.ts';
 import type { Collection } from '../json-lines.ts';

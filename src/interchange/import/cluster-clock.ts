@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import type { Client } from '../../client/client.ts';
 import { approximately, WRONG_CLOCK_MS } from '../../protocol/cluster-time.ts';
 import { ImportError } from '../error.ts';

@@ -1,4 +1,4 @@
-import { byteString, bytesEqual } from '../../base/bytes.ts';
+import { byteString, bytesEqual } from '../../base/bytes/bytes.ts';
 import type { Argument } from '../../client/client.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import type { Collection, Content } from '../json-lines.ts';

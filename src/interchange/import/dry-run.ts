@@ -1,9 +1,9 @@
-import { bytesOf } from '../../base/bytes.ts';
-import { EntryType, sealEntry, unsealedRecord } from '../../base/entry.ts';
-import { encodeFeatureLevel, FEATURE_LEVEL } from '../../base/feature-level.ts';
-import { index, term } from '../../base/ids.ts';
+import { bytesOf } from '../../base/bytes/bytes.ts';
 import { defaultLimits, type Limits } from '../../base/limits.ts';
-import { OK, type Reply } from '../../base/reply.ts';
+import { EntryType, sealEntry, unsealedRecord } from '../../base/log/entry.ts';
+import { encodeFeatureLevel, FEATURE_LEVEL } from '../../base/log/feature-level.ts';
+import { index, term } from '../../base/log/ids.ts';
+import { OK, type Reply } from '../../base/replies/reply.ts';
 import type { Argument } from '../../client/client.ts';
 import { ReplyError } from '../../client/errors.ts';
 import { encodeCommand, stampTime } from '../../kv/commands/command.ts';

@@ -1,6 +1,6 @@
-import { byteString } from '../../base/bytes.ts';
-import { decompressed, peek } from '../../host/compressed-input.ts';
-import { shellWord } from '../../host/quoting.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
+import { decompressed, peek } from '../../nodejs/files/compressed-input.ts';
+import { shellWord } from '../../nodejs/quoting.ts';
 import { ImportError } from '../error.ts';
 import { decodeLine, type ExportedKey, linesOf, ownerOfLine } from '../json-lines.ts';
 import { foundInRdb, isRdbFile, MAGIC_BYTES } from '../redis/rdb-file.ts';

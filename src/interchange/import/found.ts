@@ -1,4 +1,4 @@
-import { quoteStart } from '../../host/quoting.ts';
+import { quoteStart } from '../../nodejs/quoting.ts';
 import type { ExportedKey } from '../json-lines.ts';
 
 /** What an import finds in its source, in order. */

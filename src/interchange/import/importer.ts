@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import type { Argument } from '../../client/client.ts';
 import { ReplyError } from '../../client/errors.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';

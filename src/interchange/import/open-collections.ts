@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import { ImportError } from '../error.ts';
 import type { CollectionType } from '../json-lines.ts';
 import { type FoundKey, placeOfKey, type Refusal } from './found.ts';

@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import type { Limits } from '../../base/limits.ts';
 import type { Client } from '../../client/client.ts';
 import type { ExportedKey } from '../json-lines.ts';

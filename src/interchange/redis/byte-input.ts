@@ -1,4 +1,4 @@
-import { concatBytes, EMPTY_BYTES } from '../../base/bytes.ts';
+import { concatBytes, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import { Crc64 } from './crc64.ts';
 
 /*

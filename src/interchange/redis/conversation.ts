@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import { encodeRequests, type RequestWords } from '../../protocol/resp/request-writer.ts';
 import { ImportError } from '../error.ts';
 import { ByteInput, type Reading } from './byte-input.ts';

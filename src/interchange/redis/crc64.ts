@@ -1,4 +1,4 @@
-import { writeU32 } from '../../base/bytes.ts';
+import { writeU32 } from '../../base/bytes/bytes.ts';
 
 /** The CRC-64 polynomial that Redis uses (Jones), bit-reversed and split into two 32-bit halves. */
 const POLYNOMIAL_HIGH = 0x95ac9329;

@@ -1,5 +1,5 @@
-import { byteString, bytesOf } from '../../base/bytes.ts';
-import { formatDouble } from '../../base/double.ts';
+import { byteString, bytesOf } from '../../base/bytes/bytes.ts';
+import { formatDouble } from '../../base/numbers/double.ts';
 import { type Element, plainElement } from '../collection-chunks.ts';
 import type { CollectionType } from '../json-lines.ts';
 import { MalformedInput, type Reading, type ReadingEach } from './byte-input.ts';

@@ -1,7 +1,7 @@
 import { connect, isIP, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { formatAddress } from '../../client/address.ts';
-import { tlsDetail, tlsErrorCodeOf } from '../../host/tls/error-code.ts';
+import { tlsDetail, tlsErrorCodeOf } from '../../nodejs/tls/error-code.ts';
 import { ImportError } from '../error.ts';
 import type { WallClock } from '../import/cluster-clock.ts';
 import { type DatabaseChoice, inDatabase, renumbering } from '../import/databases.ts';

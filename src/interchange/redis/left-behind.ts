@@ -1,5 +1,5 @@
-import { bytesOf } from '../../base/bytes.ts';
-import { quoteStart } from '../../host/quoting.ts';
+import { bytesOf } from '../../base/bytes/bytes.ts';
+import { quoteStart } from '../../nodejs/quoting.ts';
 import type { Refusal } from '../import/found.ts';
 
 /* Reports what an import from Redis leaves behind. */

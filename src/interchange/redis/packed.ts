@@ -1,5 +1,5 @@
-import { bytesOf, readU32 } from '../../base/bytes.ts';
-import { formatInt64, readInt64 } from '../../base/int64.ts';
+import { bytesOf, readU32 } from '../../base/bytes/bytes.ts';
+import { formatInt64, readInt64 } from '../../base/numbers/int64.ts';
 import { checkCount, MalformedInput } from './byte-input.ts';
 
 /*

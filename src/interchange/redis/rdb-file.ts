@@ -1,4 +1,4 @@
-import { byteString, readU32 } from '../../base/bytes.ts';
+import { byteString, readU32 } from '../../base/bytes/bytes.ts';
 import { defaultLimits } from '../../base/limits.ts';
 import { ImportError } from '../error.ts';
 import { inDatabase } from '../import/databases.ts';

@@ -1,5 +1,5 @@
-import { bytesOf, readU64 } from '../../base/bytes.ts';
-import { readDouble } from '../../base/double.ts';
+import { bytesOf, readU64 } from '../../base/bytes/bytes.ts';
+import { readDouble } from '../../base/numbers/double.ts';
 import { type ByteInput, MalformedInput, type Reading } from './byte-input.ts';
 import { decompressLzf, isPossibleLzf } from './lzf.ts';
 

@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import { type ByteInput, MalformedInput, type Reading } from './byte-input.ts';
 
 /** Reads replies in RESP2. */

@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import type { WallClock } from '../import/cluster-clock.ts';
 import { type Found, placeOfKey } from '../import/found.ts';
 import type { SizeLimits } from '../import/size-limits.ts';

@@ -1,5 +1,5 @@
-import { byteString, bytesOf } from '../../base/bytes.ts';
-import { INT64_MAX } from '../../base/int64.ts';
+import { byteString, bytesOf } from '../../base/bytes/bytes.ts';
+import { INT64_MAX } from '../../base/numbers/int64.ts';
 import {
   formatId,
   idOf,

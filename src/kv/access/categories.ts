@@ -1,4 +1,4 @@
-import { FEATURE_LEVEL, type FeatureLevel } from '../../base/feature-level.ts';
+import { FEATURE_LEVEL, type FeatureLevel } from '../../base/log/feature-level.ts';
 import type { CommandInfo } from '../commands/command-info.ts';
 import { rulesAt } from '../earlier/levels.ts';
 

@@ -1,5 +1,5 @@
-import { ByteReader, ByteWriter } from '../../base/bytes.ts';
-import { type Revision, revision } from '../../base/ids.ts';
+import { ByteReader, ByteWriter } from '../../base/bytes/bytes.ts';
+import { type Revision, revision } from '../../base/log/ids.ts';
 import { Queue } from '../../base/queue.ts';
 import { Glob } from '../commands/glob.ts';
 import type { Work } from '../work.ts';

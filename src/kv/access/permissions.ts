@@ -1,5 +1,5 @@
-import { byteString } from '../../base/bytes.ts';
-import type { FeatureLevel } from '../../base/feature-level.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
+import type { FeatureLevel } from '../../base/log/feature-level.ts';
 import { loopStep } from '../../base/long-loops.ts';
 import { Glob } from '../commands/glob.ts';
 import { rulesAt } from '../earlier/levels.ts';

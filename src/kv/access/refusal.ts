@@ -1,7 +1,7 @@
-import { byteString } from '../../base/bytes.ts';
-import { FEATURE_LEVEL, type FeatureLevel } from '../../base/feature-level.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
+import { FEATURE_LEVEL, type FeatureLevel } from '../../base/log/feature-level.ts';
 import { loopStep } from '../../base/long-loops.ts';
-import { type ErrorReply, error } from '../../base/reply.ts';
+import { type ErrorReply, error } from '../../base/replies/reply.ts';
 import { type CommandInfo, keyPlaces } from '../commands/command-info.ts';
 import { databaseOutOfRange } from '../commands/errors.ts';
 import { guardsIn, isElementRead } from '../commands/guards.ts';

@@ -1,7 +1,7 @@
-import { ByteReader, ByteWriter } from '../../base/bytes.ts';
-import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../../base/feature-level.ts';
-import { oneLine } from '../../base/one-line.ts';
-import { type ErrorReply, error, limitError } from '../../base/reply.ts';
+import { ByteReader, ByteWriter } from '../../base/bytes/bytes.ts';
+import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../../base/log/feature-level.ts';
+import { oneLine } from '../../base/replies/one-line.ts';
+import { type ErrorReply, error, limitError } from '../../base/replies/reply.ts';
 import type { Reread, RereadFindings } from '../memory/reread.ts';
 import { murmur3 } from '../murmur3.ts';
 import { fieldsOf, type Savepoint } from '../savepoint.ts';

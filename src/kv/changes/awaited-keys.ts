@@ -1,4 +1,4 @@
-import { byteString, bytesOf } from '../../base/bytes.ts';
+import { byteString, bytesOf } from '../../base/bytes/bytes.ts';
 import { ChurnMap } from '../../base/churn-map.ts';
 
 /** Identifies a key among those of all databases. @param key a byte string */

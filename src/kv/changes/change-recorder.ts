@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import { murmur3 } from '../murmur3.ts';
 import type { Savepoint } from '../savepoint.ts';
 import { type ChangeCode, type ChangeKind, EXPIRED, FLUSHALL, KINDS, SET } from './history.ts';

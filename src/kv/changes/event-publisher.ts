@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import { typeName, type ValueType } from '../collections/value-type.ts';
 import type { EntryScope } from '../entry-scope.ts';
 import { NO_EXPIRY } from '../memory/cells.ts';

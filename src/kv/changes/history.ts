@@ -6,9 +6,9 @@ import {
   readU64,
   viewOf,
   writeU64,
-} from '../../base/bytes.ts';
-import { type Revision, revision } from '../../base/ids.ts';
+} from '../../base/bytes/bytes.ts';
 import { defaultLimits } from '../../base/limits.ts';
+import { type Revision, revision } from '../../base/log/ids.ts';
 import type { Reread, RereadFindings } from '../memory/reread.ts';
 import { bytesOfClass, sizeClassOf } from '../memory/size-classes.ts';
 import { SpareBuffers } from '../memory/spare-buffers.ts';

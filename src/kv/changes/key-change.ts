@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, partOf } from '../../base/bytes.ts';
+import { EMPTY_BYTES, partOf } from '../../base/bytes/bytes.ts';
 import type { LargeCollection } from '../collections/stored.ts';
 import { ValueType } from '../collections/value-type.ts';
 import { NO_EXPIRY } from '../memory/cells.ts';

@@ -1,4 +1,4 @@
-import type { Revision } from '../../base/ids.ts';
+import type { Revision } from '../../base/log/ids.ts';
 import { typeWord } from '../collections/value-type.ts';
 import type { EntryScope } from '../entry-scope.ts';
 import { NO_EXPIRY } from '../memory/cells.ts';

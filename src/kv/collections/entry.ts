@@ -5,7 +5,7 @@ import {
   EMPTY_BYTES,
   equalBytes,
   shortLivedCopy,
-} from '../../base/bytes.ts';
+} from '../../base/bytes/bytes.ts';
 import { mix, murmur3 } from '../murmur3.ts';
 import { writeVarint } from '../snapshot/state-stream.ts';
 import type { Work } from '../work.ts';

@@ -1,4 +1,4 @@
-import { shortLivedCopy } from '../../base/bytes.ts';
+import { shortLivedCopy } from '../../base/bytes/bytes.ts';
 import { type Block, type Inner, makeRoom, type Node } from './block.ts';
 
 /**

@@ -1,5 +1,5 @@
-import { byteString, EMPTY_BYTES } from '../../base/bytes.ts';
-import { type Int64, parseInt64 } from '../../base/int64.ts';
+import { byteString, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
+import { type Int64, parseInt64 } from '../../base/numbers/int64.ts';
 import type { BlockTree } from './block-tree.ts';
 import type { Entry } from './entry.ts';
 import type { EntryRange } from './entry-range.ts';

@@ -1,11 +1,11 @@
-import { shortLived } from '../../base/arena.ts';
-import { copyBytes, EMPTY_BYTES } from '../../base/bytes.ts';
-import { readDouble, writeDouble } from '../../base/double.ts';
+import { shortLived } from '../../base/bytes/arena.ts';
+import { copyBytes, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
+import { readDouble, writeDouble } from '../../base/numbers/double.ts';
 import { murmur3 } from '../murmur3.ts';
 
 // A tree sorts keys by their bytes. To sort by a hash, a score or an expiry time, these functions put
 // that number in front of the name, in a form whose bytes sort like the number. The keys that they return
-// are short-lived (base/arena.ts).
+// are short-lived (base/bytes/arena.ts).
 
 /** The length of a hash in front of a name: a big-endian u32. */
 export const HASH_BYTES = 4;

@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.ts';
-import { compareBytes, EMPTY_BYTES } from '../../base/bytes.ts';
-import { doubleBytes, readDouble } from '../../base/double.ts';
+import { compareBytes, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
+import { doubleBytes, readDouble } from '../../base/numbers/double.ts';
 import { borrowedBlock } from './block.ts';
 import { BlockTree } from './block-tree.ts';
 import { Elements } from './elements.ts';

@@ -1,6 +1,6 @@
-import { shortLived } from '../../base/arena.ts';
-import { ByteWriter, copyBytes, EMPTY_BYTES } from '../../base/bytes.ts';
-import { DOUBLE_BYTES, writeDouble } from '../../base/double.ts';
+import { shortLived } from '../../base/bytes/arena.ts';
+import { ByteWriter, copyBytes, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
+import { DOUBLE_BYTES, writeDouble } from '../../base/numbers/double.ts';
 import type { BlockTree } from './block-tree.ts';
 import { Entry, entryBytes, NO_EXPIRY, writeEntryHead } from './entry.ts';
 import type { EntryRange } from './entry-range.ts';

@@ -1,5 +1,5 @@
-import { shortLived } from '../../base/arena.ts';
-import { readU64, writeU32, writeU64 } from '../../base/bytes.ts';
+import { shortLived } from '../../base/bytes/arena.ts';
+import { readU64, writeU32, writeU64 } from '../../base/bytes/bytes.ts';
 import { NO_ENTRIES, type Node } from './block.ts';
 
 /** Up to this length, the packed elements of a collection are the value of their key, like a string. */

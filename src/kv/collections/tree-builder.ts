@@ -1,5 +1,5 @@
-import { shortLived } from '../../base/arena.ts';
-import { copyBytes } from '../../base/bytes.ts';
+import { shortLived } from '../../base/bytes/arena.ts';
+import { copyBytes } from '../../base/bytes/bytes.ts';
 import { BYTES_PER_UNIT } from '../work.ts';
 import { type Block, treeOver, weightOf } from './block.ts';
 import { BlockTree } from './block-tree.ts';

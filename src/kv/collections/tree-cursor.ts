@@ -1,4 +1,4 @@
-import { compareBytes, concatBytes } from '../../base/bytes.ts';
+import { compareBytes, concatBytes } from '../../base/bytes/bytes.ts';
 import {
   type Block,
   blocksOf,

@@ -1,4 +1,4 @@
-import { copyBytes } from '../../base/bytes.ts';
+import { copyBytes } from '../../base/bytes/bytes.ts';
 import {
   type Block,
   merged,

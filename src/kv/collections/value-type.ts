@@ -1,4 +1,4 @@
-import { bytesOf } from '../../base/bytes.ts';
+import { bytesOf } from '../../base/bytes/bytes.ts';
 
 /** The types of values. The numbers are stored in snapshots, and are part of the hash of the state. */
 export const ValueType = {

@@ -1,8 +1,8 @@
-import { byteString } from '../../base/bytes.ts';
-import { parseInt64 } from '../../base/int64.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import type { CommandLimits } from '../../base/limits.ts';
 import { loopStep } from '../../base/long-loops.ts';
-import type { ErrorReply } from '../../base/reply.ts';
+import { parseInt64 } from '../../base/numbers/int64.ts';
+import type { ErrorReply } from '../../base/replies/reply.ts';
 import { rulesAt } from '../earlier/levels.ts';
 import {
   badCount,

@@ -1,5 +1,5 @@
-import { byteString, EMPTY_BYTES } from '../../base/bytes.ts';
-import { FEATURE_LEVEL, type FeatureLevel } from '../../base/feature-level.ts';
+import { byteString, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
+import { FEATURE_LEVEL, type FeatureLevel } from '../../base/log/feature-level.ts';
 import type { KeyAccess } from '../access/user.ts';
 import type { ExitRule } from './exit-rules.ts';
 

@@ -1,6 +1,6 @@
-import { type FeatureLevel, LEVEL_WITH } from '../../base/feature-level.ts';
 import type { CommandLimits } from '../../base/limits.ts';
-import type { ErrorReply, Reply } from '../../base/reply.ts';
+import { type FeatureLevel, LEVEL_WITH } from '../../base/log/feature-level.ts';
+import type { ErrorReply, Reply } from '../../base/replies/reply.ts';
 import { READ, READ_WRITE } from '../access/user.ts';
 import { type EventNames, PLAIN_EVENTS } from '../changes/key-events.ts';
 import { ValueType } from '../collections/value-type.ts';

@@ -1,5 +1,5 @@
-import { byteString, bytesOf } from '../../base/bytes.ts';
-import type { FeatureLevel } from '../../base/feature-level.ts';
+import { byteString, bytesOf } from '../../base/bytes/bytes.ts';
+import type { FeatureLevel } from '../../base/log/feature-level.ts';
 import { withoutPassword } from '../access/rules.ts';
 import * as blockingPops from './blocking/pops.ts';
 import type { Waiting } from './blocking/waiting.ts';

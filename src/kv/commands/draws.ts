@@ -1,6 +1,6 @@
-import { byteString } from '../../base/bytes.ts';
-import { INT64_MIN, parseInt64 } from '../../base/int64.ts';
-import { type ErrorReply, limitError } from '../../base/reply.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
+import { INT64_MIN, parseInt64 } from '../../base/numbers/int64.ts';
+import { type ErrorReply, limitError } from '../../base/replies/reply.ts';
 import type { CommandContext } from '../command-context.ts';
 import { repetitionError } from '../earlier/replies.ts';
 import { notAnInteger, tooLow } from './errors.ts';

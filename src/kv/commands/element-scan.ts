@@ -1,6 +1,6 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import type { CommandLimits } from '../../base/limits.ts';
-import { array, bulk, type ErrorReply, type Reply } from '../../base/reply.ts';
+import { array, bulk, type ErrorReply, type Reply } from '../../base/replies/reply.ts';
 import type { CommandContext } from '../command-context.ts';
 import { keyError, patternError } from './checks.ts';
 import { fields } from './encoding.ts';

@@ -1,7 +1,14 @@
 import { unreachable } from '../../base/assert.ts';
-import { copyBytes, EMPTY_BYTES, readU32, readU64, writeU32, writeU64 } from '../../base/bytes.ts';
-import { type Int64, readInt64, writeInt64 } from '../../base/int64.ts';
+import {
+  copyBytes,
+  EMPTY_BYTES,
+  readU32,
+  readU64,
+  writeU32,
+  writeU64,
+} from '../../base/bytes/bytes.ts';
 import { loopStep } from '../../base/long-loops.ts';
+import { type Int64, readInt64, writeInt64 } from '../../base/numbers/int64.ts';
 
 /**
  * How a command's fields are stored in the log. Strict: `read` accepts only what `write` produces.

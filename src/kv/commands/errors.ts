@@ -1,5 +1,5 @@
-import { NOT_AN_INTEGER } from '../../base/int64.ts';
-import { type ErrorReply, error, limitError } from '../../base/reply.ts';
+import { NOT_AN_INTEGER } from '../../base/numbers/int64.ts';
+import { type ErrorReply, error, limitError } from '../../base/replies/reply.ts';
 
 /** Errors in the arguments of commands. Where Redis has the same error, the text is Redis's. */
 

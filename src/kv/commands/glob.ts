@@ -1,4 +1,4 @@
-import { byteString, EMPTY_BYTES } from '../../base/bytes.ts';
+import { byteString, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 
 /**
  * Redis's glob-style patterns over byte strings: `*`, `?`, `[a-c]`, `[^x]`, and `\` before a byte

@@ -1,9 +1,9 @@
-import { byteString } from '../../base/bytes.ts';
-import { formatDouble } from '../../base/double.ts';
-import type { FeatureLevel } from '../../base/feature-level.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import type { CommandLimits } from '../../base/limits.ts';
+import type { FeatureLevel } from '../../base/log/feature-level.ts';
 import { loopStep } from '../../base/long-loops.ts';
-import { type ErrorReply, error, NULL, OK, type Reply } from '../../base/reply.ts';
+import { formatDouble } from '../../base/numbers/double.ts';
+import { type ErrorReply, error, NULL, OK, type Reply } from '../../base/replies/reply.ts';
 import type { CommandContext } from '../command-context.ts';
 import { rulesAt } from '../earlier/levels.ts';
 import { keyError } from './checks.ts';

@@ -1,6 +1,6 @@
-import { ByteReader, ByteWriter, bytesOf } from '../../base/bytes.ts';
-import { pack, readReply, writeReply } from '../../base/packed-reply.ts';
-import { array, blob, type Reply } from '../../base/reply.ts';
+import { ByteReader, ByteWriter, bytesOf } from '../../base/bytes/bytes.ts';
+import { pack, readReply, writeReply } from '../../base/replies/packed-reply.ts';
+import { array, blob, type Reply } from '../../base/replies/reply.ts';
 
 /** The replies up to this total length stay as they are. */
 const HEAP_BYTES_MAX = 256 * 1024;

@@ -1,7 +1,7 @@
-import { byteString } from '../../base/bytes.ts';
-import { parseInt64 } from '../../base/int64.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import type { CommandLimits } from '../../base/limits.ts';
-import type { ErrorReply } from '../../base/reply.ts';
+import { parseInt64 } from '../../base/numbers/int64.ts';
+import type { ErrorReply } from '../../base/replies/reply.ts';
 import { countedKeys, keyError, keysError } from './checks.ts';
 import { fields, onlyKey } from './encoding.ts';
 import { negativeLimit, notPositive, syntaxError } from './errors.ts';

@@ -1,4 +1,4 @@
-import type { Int64 } from '../../base/int64.ts';
+import type { Int64 } from '../../base/numbers/int64.ts';
 
 /** Ranks [from, to) of a list or sorted set. */
 export interface Ranks {

@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.ts';
-import { byteString, bytesOf } from '../../base/bytes.ts';
-import type { FeatureLevel } from '../../base/feature-level.ts';
-import type { ErrorReply } from '../../base/reply.ts';
+import { byteString, bytesOf } from '../../base/bytes/bytes.ts';
+import type { FeatureLevel } from '../../base/log/feature-level.ts';
+import type { ErrorReply } from '../../base/replies/reply.ts';
 import type { CommandInfo } from './command-info.ts';
 import type { Operation, Parse } from './definition.ts';
 import { isWord, lowerCase } from './keywords.ts';

@@ -1,5 +1,5 @@
-import { shortLived } from '../../base/arena.ts';
-import { ByteWriter, byteString, WordCopier } from '../../base/bytes.ts';
+import { shortLived } from '../../base/bytes/arena.ts';
+import { ByteWriter, byteString, WordCopier } from '../../base/bytes/bytes.ts';
 import {
   type ListKind,
   listOf,
@@ -8,8 +8,8 @@ import {
   writeHead,
   writeReply,
   writeScore,
-} from '../../base/packed-reply.ts';
-import { bulk, double, NULL, type Reply } from '../../base/reply.ts';
+} from '../../base/replies/packed-reply.ts';
+import { bulk, double, NULL, type Reply } from '../../base/replies/reply.ts';
 import type { Entry } from '../collections/entry.ts';
 import { EntryRange } from '../collections/entry-range.ts';
 import type { CommandContext } from '../command-context.ts';
@@ -28,7 +28,7 @@ const ITEM_UNITS = 1 / 32;
 
 /**
  * Builds the part of a reply whose length depends on the data. It is the one place that limits the size
- * of replies, counts their work, and keeps long ones off the heap (base/packed-reply.ts).
+ * of replies, counts their work, and keeps long ones off the heap (base/replies/packed-reply.ts).
  *
  * Each method that adds throws ReplyTooLong or TooMuchWork at a limit, which
  * `EntryScope.allOrNothing` turns into the reply.

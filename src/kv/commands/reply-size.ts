@@ -1,6 +1,6 @@
 import { unreachable } from '../../base/assert.ts';
-import { type ListKind, ReplyCursor } from '../../base/packed-reply.ts';
-import type { PackedReply, Reply } from '../../base/reply.ts';
+import { type ListKind, ReplyCursor } from '../../base/replies/packed-reply.ts';
+import type { PackedReply, Reply } from '../../base/replies/reply.ts';
 import type { Work } from '../work.ts';
 
 /*

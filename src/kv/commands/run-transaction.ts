@@ -1,4 +1,4 @@
-import type { ErrorReply, Reply } from '../../base/reply.ts';
+import type { ErrorReply, Reply } from '../../base/replies/reply.ts';
 import type { CommandContext } from '../command-context.ts';
 import { run } from './definition.ts';
 import { commandFailed, limitReached, outOfMemory, replyTooLong } from './errors.ts';

@@ -1,6 +1,6 @@
-import { byteString, bytesOf } from '../../base/bytes.ts';
-import { parseInt64 } from '../../base/int64.ts';
-import { type ErrorReply, limitError } from '../../base/reply.ts';
+import { byteString, bytesOf } from '../../base/bytes/bytes.ts';
+import { parseInt64 } from '../../base/numbers/int64.ts';
+import { type ErrorReply, limitError } from '../../base/replies/reply.ts';
 import { invalidCursor, notAnInteger, syntaxError } from './errors.ts';
 import { isWord } from './keywords.ts';
 

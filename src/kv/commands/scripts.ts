@@ -1,8 +1,8 @@
-import { byteString } from '../../base/bytes.ts';
-import { LEVEL_WITH } from '../../base/feature-level.ts';
-import { parseInt64 } from '../../base/int64.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import type { CommandLimits } from '../../base/limits.ts';
+import { LEVEL_WITH } from '../../base/log/feature-level.ts';
 import { loopStep, mapLong } from '../../base/long-loops.ts';
+import { parseInt64 } from '../../base/numbers/int64.ts';
 import {
   array,
   bulk,
@@ -12,7 +12,7 @@ import {
   limitError,
   OK,
   type Reply,
-} from '../../base/reply.ts';
+} from '../../base/replies/reply.ts';
 import { READ, READ_WRITE } from '../access/user.ts';
 import type { CommandContext } from '../command-context.ts';
 import type { ScriptCall } from '../scripts/script-call.ts';

@@ -1,9 +1,9 @@
 import { assert } from '../../base/assert.ts';
-import { ByteReader, byteString, writeU32, writeU64 } from '../../base/bytes.ts';
-import { FEATURE_LEVEL } from '../../base/feature-level.ts';
+import { ByteReader, byteString, writeU32, writeU64 } from '../../base/bytes/bytes.ts';
 import { type CommandLimits, DATABASES } from '../../base/limits.ts';
+import { FEATURE_LEVEL } from '../../base/log/feature-level.ts';
 import { loopStep } from '../../base/long-loops.ts';
-import { array, type ErrorReply, error, integer, NULL, OK } from '../../base/reply.ts';
+import { array, type ErrorReply, error, integer, NULL, OK } from '../../base/replies/reply.ts';
 import { databaseRefusal } from '../access/refusal.ts';
 import { METADATA, READ } from '../access/user.ts';
 import { ValueType } from '../collections/value-type.ts';

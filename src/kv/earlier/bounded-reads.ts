@@ -1,5 +1,5 @@
-import { bytesOf } from '../../base/bytes.ts';
-import { array, bulk, error, NULL, type Reply } from '../../base/reply.ts';
+import { bytesOf } from '../../base/bytes/bytes.ts';
+import { array, bulk, error, NULL, type Reply } from '../../base/replies/reply.ts';
 import type { CommandContext } from '../command-context.ts';
 import { valuesTooLong } from '../commands/errors.ts';
 import type { Glob } from '../commands/glob.ts';

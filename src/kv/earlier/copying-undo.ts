@@ -1,5 +1,5 @@
-import { byteString, bytesOf } from '../../base/bytes.ts';
-import type { Revision } from '../../base/ids.ts';
+import { byteString, bytesOf } from '../../base/bytes/bytes.ts';
+import type { Revision } from '../../base/log/ids.ts';
 import type { Keyspace } from '../memory/keyspace.ts';
 import type { ClearedKeys, KeptItem } from '../memory/keyspace-parts.ts';
 import type { Removals } from '../removals.ts';

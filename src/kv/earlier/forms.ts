@@ -1,4 +1,4 @@
-import { FEATURE_LEVEL, type FeatureLevel } from '../../base/feature-level.ts';
+import { FEATURE_LEVEL, type FeatureLevel } from '../../base/log/feature-level.ts';
 import { type Command, definitionOf, definitionWithCode } from '../commands/definitions.ts';
 import { commandIn, encodeOperation } from '../commands/transaction.ts';
 

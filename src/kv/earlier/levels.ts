@@ -1,4 +1,4 @@
-import { FEATURE_LEVEL, type FeatureLevel, LEVEL_WITH } from '../../base/feature-level.ts';
+import { FEATURE_LEVEL, type FeatureLevel, LEVEL_WITH } from '../../base/log/feature-level.ts';
 import { NEWEST_RULES, type Rules } from '../rules.ts';
 import { ITEM_MEASURE } from './reply-measure.ts';
 

@@ -1,4 +1,4 @@
-import { type ErrorReply, error } from '../../base/reply.ts';
+import { type ErrorReply, error } from '../../base/replies/reply.ts';
 import type { CommandContext } from '../command-context.ts';
 import { ReplyTooLong } from '../commands/errors.ts';
 import { ITEM_BYTES } from './reply-measure.ts';

@@ -1,5 +1,5 @@
-import { ReplyCursor } from '../../base/packed-reply.ts';
-import type { PackedReply, Reply } from '../../base/reply.ts';
+import { ReplyCursor } from '../../base/replies/packed-reply.ts';
+import type { PackedReply, Reply } from '../../base/replies/reply.ts';
 import type { ReplyMeasure } from '../commands/reply-size.ts';
 
 export const ITEM_BYTES = 8;

@@ -1,4 +1,4 @@
-import { type ErrorReply, error, type Reply } from '../../base/reply.ts';
+import { type ErrorReply, error, type Reply } from '../../base/replies/reply.ts';
 import type { CommandContext } from '../command-context.ts';
 import { run } from '../commands/definition.ts';
 import { commandFailed, outOfMemory } from '../commands/errors.ts';

@@ -1,4 +1,4 @@
-import type { Int64 } from '../../base/int64.ts';
+import type { Int64 } from '../../base/numbers/int64.ts';
 import { countOf, type HyperLogLog, newRanks } from './hyperloglog.ts';
 
 /** The heap that all cached counts may take: about 300 dense HyperLogLogs. */

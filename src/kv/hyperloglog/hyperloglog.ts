@@ -1,5 +1,5 @@
-import { byteString, bytesOf, concatBytes } from '../../base/bytes.ts';
-import { INT64_MAX, type Int64, readInt64 } from '../../base/int64.ts';
+import { byteString, bytesOf, concatBytes } from '../../base/bytes/bytes.ts';
+import { INT64_MAX, type Int64, readInt64 } from '../../base/numbers/int64.ts';
 import type { Work } from '../work.ts';
 import { DENSE_BYTES, fillDense, mergeDense, rankInDense, setDense } from './dense.ts';
 import { estimate, newHistogram, REGISTERS } from './registers.ts';

@@ -1,4 +1,4 @@
-import { readU32 } from '../../base/bytes.ts';
+import { readU32 } from '../../base/bytes/bytes.ts';
 
 /** The multiplier of MurmurHash64A, in halves. */
 const M_HIGH = 0xc6a4a793;

@@ -1,4 +1,4 @@
-import { copyBytes } from '../../base/bytes.ts';
+import { copyBytes } from '../../base/bytes/bytes.ts';
 import { Queue } from '../../base/queue.ts';
 
 export const BLOCK_BYTES = 64 * 1024;

@@ -1,5 +1,5 @@
-import { shortLived } from '../../base/arena.ts';
-import { bytesOf } from '../../base/bytes.ts';
+import { shortLived } from '../../base/bytes/arena.ts';
+import { bytesOf } from '../../base/bytes/bytes.ts';
 import type { LargeCollection } from '../collections/stored.ts';
 import type { Savepoint } from '../savepoint.ts';
 import { BYTES_PER_UNIT } from '../work.ts';

@@ -1,5 +1,5 @@
-import { byteString, copyBytes } from '../../base/bytes.ts';
-import { type Revision, revision } from '../../base/ids.ts';
+import { byteString, copyBytes } from '../../base/bytes/bytes.ts';
+import { type Revision, revision } from '../../base/log/ids.ts';
 import { NumberList } from './number-list.ts';
 import { PendingHashes } from './pending-hashes.ts';
 import { type Address, pageOf, Slab } from './slab.ts';

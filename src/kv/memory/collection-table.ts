@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '../../base/bytes.ts';
+import { EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import { type Allocate, leavesOf, ownBytes } from '../collections/block.ts';
 import { BlockTree } from '../collections/block-tree.ts';
 import { firstExpiry } from '../collections/field-expiries.ts';

@@ -1,4 +1,4 @@
-import type { Revision } from '../../base/ids.ts';
+import type { Revision } from '../../base/log/ids.ts';
 import { hashAgain, shareWith, storedContent } from './cell-share.ts';
 import type { CellUndo } from './cell-undo.ts';
 import { NO_EXPIRY } from './cells.ts';

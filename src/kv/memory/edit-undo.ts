@@ -1,4 +1,4 @@
-import type { Revision } from '../../base/ids.ts';
+import type { Revision } from '../../base/log/ids.ts';
 import type { Work } from '../work.ts';
 import type { Cells } from './cells.ts';
 import type { Address } from './slab.ts';

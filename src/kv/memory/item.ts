@@ -1,4 +1,4 @@
-import type { Revision } from '../../base/ids.ts';
+import type { Revision } from '../../base/log/ids.ts';
 import { bytesIn } from '../collections/stored.ts';
 import type { ValueType } from '../collections/value-type.ts';
 import { type Cells, LARGE } from './cells.ts';

@@ -1,7 +1,7 @@
-import { shortLived } from '../../base/arena.ts';
 import { assert } from '../../base/assert.ts';
-import { EMPTY_BYTES, partOf } from '../../base/bytes.ts';
-import type { Revision } from '../../base/ids.ts';
+import { shortLived } from '../../base/bytes/arena.ts';
+import { EMPTY_BYTES, partOf } from '../../base/bytes/bytes.ts';
+import type { Revision } from '../../base/log/ids.ts';
 import type { Allocate } from '../collections/block.ts';
 import type { LargeCollection, Stored } from '../collections/stored.ts';
 import type { TreeContext } from '../collections/tree-context.ts';

@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import { type CollectionBuilder, collectionBuilder } from '../collections/collection-builder.ts';
 import { bytesIn, summaryOf } from '../collections/stored.ts';
 import type { TreeContext } from '../collections/tree-context.ts';

@@ -1,4 +1,4 @@
-import { shortLived } from '../../base/arena.ts';
+import { shortLived } from '../../base/bytes/arena.ts';
 import { rereadLarge } from '../collections/reread-large.ts';
 import type { TreeContext } from '../collections/tree-context.ts';
 import { ValueType } from '../collections/value-type.ts';

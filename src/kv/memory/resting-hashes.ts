@@ -1,4 +1,4 @@
-import { copyBytes, readU32, readU64, writeU32, writeU64 } from '../../base/bytes.ts';
+import { copyBytes, readU32, readU64, writeU32, writeU64 } from '../../base/bytes/bytes.ts';
 import { ChurnMap } from '../../base/churn-map.ts';
 import { type Allocate, type Block, leavesOf } from '../collections/block.ts';
 import { BLOCK_BYTES } from '../collections/packing.ts';

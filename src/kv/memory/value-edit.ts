@@ -1,4 +1,4 @@
-import { copyBytes } from '../../base/bytes.ts';
+import { copyBytes } from '../../base/bytes/bytes.ts';
 
 /** Bytes that replace those at an offset of a value. */
 export interface Patch {

@@ -1,6 +1,6 @@
-import { byteString } from '../../base/bytes.ts';
-import { parseInt64 } from '../../base/int64.ts';
-import { array, bulk, error, OK, PONG, type Reply } from '../../base/reply.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
+import { parseInt64 } from '../../base/numbers/int64.ts';
+import { array, bulk, error, OK, PONG, type Reply } from '../../base/replies/reply.ts';
 import { databaseRefusal } from '../access/refusal.ts';
 import type { CommandContext } from '../command-context.ts';
 import { wrongArity } from '../commands/errors.ts';

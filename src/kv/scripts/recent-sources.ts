@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import { HASHED_KEY_BYTES_MAX } from '../../lua/limits.ts';
 
 const COUNT_MAX = 64;

@@ -1,5 +1,5 @@
-import { ByteReader, ByteWriter, byteString, bytesOf } from '../../base/bytes.ts';
-import { sha1Hex } from '../../base/sha1.ts';
+import { ByteReader, ByteWriter, byteString, bytesOf } from '../../base/bytes/bytes.ts';
+import { sha1Hex } from '../../base/bytes/sha1.ts';
 import type { Reread, RereadFindings } from '../memory/reread.ts';
 import { mix, murmur3 } from '../murmur3.ts';
 import { fieldsOf, Inverses, type Savepoint } from '../savepoint.ts';

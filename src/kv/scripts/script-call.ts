@@ -1,5 +1,5 @@
 import type { CommandLimits } from '../../base/limits.ts';
-import type { Reply } from '../../base/reply.ts';
+import type { Reply } from '../../base/replies/reply.ts';
 
 /** How EVAL calls a script. Keys and arguments are byte strings. */
 export interface ScriptCall {

@@ -1,9 +1,9 @@
-import { bytesOf } from '../../base/bytes.ts';
-import { INDEX_ZERO, type Index } from '../../base/ids.ts';
+import { bytesOf } from '../../base/bytes/bytes.ts';
+import { sha1Hex } from '../../base/bytes/sha1.ts';
 import type { CommandLimits } from '../../base/limits.ts';
-import { oneLine } from '../../base/one-line.ts';
-import { type ErrorReply, error, limitError, type Reply } from '../../base/reply.ts';
-import { sha1Hex } from '../../base/sha1.ts';
+import { INDEX_ZERO, type Index } from '../../base/log/ids.ts';
+import { oneLine } from '../../base/replies/one-line.ts';
+import { type ErrorReply, error, limitError, type Reply } from '../../base/replies/reply.ts';
 import type { Edition } from '../../lua/edition.ts';
 import { scriptLimits } from '../../lua/limits.ts';
 import { invalidScriptReply, ScriptRunner } from '../../lua/redis/redis-script.ts';

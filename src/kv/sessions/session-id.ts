@@ -1,6 +1,6 @@
-import { hex, readU32, writeU32, writeU64 } from '../../base/bytes.ts';
-import type { Index } from '../../base/ids.ts';
+import { hex, readU32, writeU32, writeU64 } from '../../base/bytes/bytes.ts';
 import { defaultLimits, type SessionLimits } from '../../base/limits.ts';
+import type { Index } from '../../base/log/ids.ts';
 
 /*
  * The id of a session says when it was made, by the log of the node that made it: never by a clock.

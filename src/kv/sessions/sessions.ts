@@ -5,12 +5,12 @@ import {
   bytesEqual,
   bytesOf,
   EMPTY_BYTES,
-} from '../../base/bytes.ts';
-import { FIRST_FEATURE_LEVEL } from '../../base/feature-level.ts';
-import type { Index } from '../../base/ids.ts';
+} from '../../base/bytes/bytes.ts';
 import { defaultLimits, type SessionLimits } from '../../base/limits.ts';
-import { isList, readReply, writeReply } from '../../base/packed-reply.ts';
-import { type ErrorReply, error, OK, type Reply } from '../../base/reply.ts';
+import { FIRST_FEATURE_LEVEL } from '../../base/log/feature-level.ts';
+import type { Index } from '../../base/log/ids.ts';
+import { isList, readReply, writeReply } from '../../base/replies/packed-reply.ts';
+import { type ErrorReply, error, OK, type Reply } from '../../base/replies/reply.ts';
 import { rulesAt } from '../earlier/levels.ts';
 import { REREAD_BYTES, type Reread, type RereadFindings } from '../memory/reread.ts';
 import { mix, murmur3 } from '../murmur3.ts';
@@ -419,7 +419,7 @@ export class Sessions {
    * For a snapshot, the sessions in the order of their last use:
    *
    *     id, 16 bytes · lastUsedMs u64 · acknowledged u64 · count u32 · replies, each
-   *       sequence u64 · reply (base/packed-reply.ts)
+   *       sequence u64 · reply (base/replies/packed-reply.ts)
    */
   encode(): Uint8Array {
     const writer = new ByteWriter(this.byId.size * 64 + this.bytes);

@@ -1,4 +1,4 @@
-import { readU32, readU64 } from '../../base/bytes.ts';
+import { readU32, readU64 } from '../../base/bytes/bytes.ts';
 import { Entry, packedEntries } from '../collections/entry.ts';
 import { ListDigest } from '../collections/list-digest.ts';
 import { HASH_BYTES, readHash, SCORE_BYTES } from '../collections/sort-keys.ts';

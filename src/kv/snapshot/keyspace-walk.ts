@@ -1,6 +1,6 @@
-import { shortLived } from '../../base/arena.ts';
 import { assert } from '../../base/assert.ts';
-import type { Revision } from '../../base/ids.ts';
+import { shortLived } from '../../base/bytes/arena.ts';
+import type { Revision } from '../../base/log/ids.ts';
 import { chunksOf } from '../collections/block.ts';
 import type { ByteBlocks } from '../memory/byte-blocks.ts';
 import { type Cells, NO_EXPIRY } from '../memory/cells.ts';

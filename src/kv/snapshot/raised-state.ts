@@ -1,5 +1,5 @@
-import { ByteWriter } from '../../base/bytes.ts';
-import { type Revision, revision } from '../../base/ids.ts';
+import { ByteWriter } from '../../base/bytes/bytes.ts';
+import { type Revision, revision } from '../../base/log/ids.ts';
 import { stateHash } from './state-hash.ts';
 import { partsWithHistoryFrom } from './state-parts.ts';
 import {

@@ -1,4 +1,4 @@
-import type { Revision } from '../../base/ids.ts';
+import type { Revision } from '../../base/log/ids.ts';
 import { mix, unmix } from '../murmur3.ts';
 
 /** How many type codes a cell can have (`Cells.type`). */

@@ -1,6 +1,6 @@
-import { ByteWriter, EMPTY_BYTES, readU32 } from '../../base/bytes.ts';
-import { FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../../base/feature-level.ts';
+import { ByteWriter, EMPTY_BYTES, readU32 } from '../../base/bytes/bytes.ts';
 import { DATABASES } from '../../base/limits.ts';
+import { FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../../base/log/feature-level.ts';
 import { bytesIn, SUMMARY_BYTES } from '../collections/stored.ts';
 import { LARGE } from '../memory/cells.ts';
 import { murmur3View } from '../murmur3.ts';

@@ -1,5 +1,5 @@
-import { readU64, writeU64 } from '../../base/bytes.ts';
-import { type Revision, revision } from '../../base/ids.ts';
+import { readU64, writeU64 } from '../../base/bytes/bytes.ts';
+import { type Revision, revision } from '../../base/log/ids.ts';
 import { PermissionHistory } from '../access/permission-history.ts';
 import { Users } from '../access/users.ts';
 import { History } from '../changes/history.ts';

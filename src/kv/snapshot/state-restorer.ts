@@ -1,5 +1,5 @@
-import type { FeatureLevel } from '../../base/feature-level.ts';
-import type { Revision } from '../../base/ids.ts';
+import type { FeatureLevel } from '../../base/log/feature-level.ts';
+import type { Revision } from '../../base/log/ids.ts';
 import type { Databases } from '../memory/databases.ts';
 import type { HashKey } from '../memory/half-sip-hash.ts';
 import { DatabasesBuilder } from '../memory/keyspace-builder.ts';

@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import { LARGE } from '../memory/cells.ts';
 import type { HashKey } from '../memory/half-sip-hash.ts';
 import { DatabasesBuilder } from '../memory/keyspace-builder.ts';

@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.ts';
-import { writeU32 } from '../../base/bytes.ts';
-import type { FeatureLevel } from '../../base/feature-level.ts';
-import type { Revision } from '../../base/ids.ts';
+import { writeU32 } from '../../base/bytes/bytes.ts';
+import type { FeatureLevel } from '../../base/log/feature-level.ts';
+import type { Revision } from '../../base/log/ids.ts';
 import { BLOCK_BYTES, ByteBlocks } from '../memory/byte-blocks.ts';
 import type { Databases } from '../memory/databases.ts';
 import { type CopyBudget, KeyspaceWalk } from './keyspace-walk.ts';

@@ -1,6 +1,6 @@
-import { ByteReader, ByteWriter, readU32 } from '../../base/bytes.ts';
-import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../../base/feature-level.ts';
-import { type Revision, revision } from '../../base/ids.ts';
+import { ByteReader, ByteWriter, readU32 } from '../../base/bytes/bytes.ts';
+import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../../base/log/feature-level.ts';
+import { type Revision, revision } from '../../base/log/ids.ts';
 import { mix, murmur3 } from '../murmur3.ts';
 
 /*

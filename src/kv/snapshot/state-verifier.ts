@@ -1,4 +1,4 @@
-import { byteString, writeU64 } from '../../base/bytes.ts';
+import { byteString, writeU64 } from '../../base/bytes/bytes.ts';
 import { borrowedBlock } from '../collections/block.ts';
 import { isValueType, ValueType } from '../collections/value-type.ts';
 import { LARGE } from '../memory/cells.ts';

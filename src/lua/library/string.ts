@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import { ALLOCATED_BYTES_PER_STEP, HEAP, VALUES_MAX } from '../limits.ts';
 import type { Machine } from '../runtime/machine.ts';
 import type { Memory } from '../runtime/memory.ts';

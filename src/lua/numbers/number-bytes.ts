@@ -1,5 +1,5 @@
-import { byteString } from '../../base/bytes.ts';
-import { native } from '../../base/native.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
+import { native } from '../../base/bytes/native.ts';
 
 /** Converts numbers to and from big-endian byte strings. */
 

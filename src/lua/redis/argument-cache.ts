@@ -1,6 +1,6 @@
-import { Arena } from '../../base/arena.ts';
-import { EMPTY_BYTES } from '../../base/bytes.ts';
-import { native } from '../../base/native.ts';
+import { Arena } from '../../base/bytes/arena.ts';
+import { EMPTY_BYTES } from '../../base/bytes/bytes.ts';
+import { native } from '../../base/bytes/native.ts';
 
 const SLOT_BITS = 9;
 const CACHED_LENGTH_MAX = 64;

@@ -1,6 +1,6 @@
-import { bytesOf } from '../../base/bytes.ts';
-import type { Reply } from '../../base/reply.ts';
-import { sha1Hex } from '../../base/sha1.ts';
+import { bytesOf } from '../../base/bytes/bytes.ts';
+import { sha1Hex } from '../../base/bytes/sha1.ts';
+import type { Reply } from '../../base/replies/reply.ts';
 import type { Edition } from '../edition.ts';
 import { library, type NativeCall } from '../library/native-call.ts';
 import { FRACTION_STEPS, HEAP } from '../limits.ts';

@@ -1,6 +1,6 @@
-import { oneLine } from '../../base/one-line.ts';
-import type { Reply } from '../../base/reply.ts';
-import { type ErrorReply, limitError } from '../../base/reply.ts';
+import { oneLine } from '../../base/replies/one-line.ts';
+import type { Reply } from '../../base/replies/reply.ts';
+import { type ErrorReply, limitError } from '../../base/replies/reply.ts';
 import { type Edition, NEWEST_EDITION } from '../edition.ts';
 import { createEnvironment } from '../environment.ts';
 import { toStringValue } from '../library/base.ts';

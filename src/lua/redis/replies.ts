@@ -1,8 +1,8 @@
 import { unreachable } from '../../base/assert.ts';
-import { byteString } from '../../base/bytes.ts';
-import { formatDouble } from '../../base/double.ts';
-import { type ListKind, ReplyCursor, widthOf } from '../../base/packed-reply.ts';
-import type { Reply } from '../../base/reply.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
+import { formatDouble } from '../../base/numbers/double.ts';
+import { type ListKind, ReplyCursor, widthOf } from '../../base/replies/packed-reply.ts';
+import type { Reply } from '../../base/replies/reply.ts';
 import { TABLE_BYTES, TABLE_ENTRY_BYTES, TABLE_ITEM_BYTES } from '../limits.ts';
 import type { Machine } from '../runtime/machine.ts';
 import type { LuaTable } from '../runtime/table.ts';

@@ -1,8 +1,8 @@
-import { shortLived } from '../../base/arena.ts';
-import { ByteReader, ByteWriter, writeU32 } from '../../base/bytes.ts';
-import { oneLine } from '../../base/one-line.ts';
-import { readReply, writeHead, writeReply } from '../../base/packed-reply.ts';
-import { boolean, bulk, double, NULL, type Reply } from '../../base/reply.ts';
+import { shortLived } from '../../base/bytes/arena.ts';
+import { ByteReader, ByteWriter, writeU32 } from '../../base/bytes/bytes.ts';
+import { oneLine } from '../../base/replies/one-line.ts';
+import { readReply, writeHead, writeReply } from '../../base/replies/packed-reply.ts';
+import { boolean, bulk, double, NULL, type Reply } from '../../base/replies/reply.ts';
 import type { Edition } from '../edition.ts';
 import {
   LINE_BYTES_PER_STEP,
@@ -22,7 +22,7 @@ import type { RespVersion } from './replies.ts';
 const REASON = 'the reply of the script is too large';
 const TOO_LARGE: Reply = { kind: 'error', text: `ERR ${REASON}` };
 /** A reply list with more items than this stays packed as bytes instead of becoming objects
- *  (base/packed-reply.ts). */
+ *  (base/replies/packed-reply.ts). */
 const OBJECT_ITEMS_MAX = 2048;
 const OBJECT_BYTES_MAX = 64 * 1024;
 /** The length of the first buffer. A reply that stays packed has outgrown it. */

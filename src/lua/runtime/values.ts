@@ -2,7 +2,7 @@ import type { Machine } from './machine.ts';
 import { LuaTable } from './table.ts';
 
 /** A Lua value. Nil is represented as undefined, and a string has one character per byte
- *  (base/native.ts). */
+ *  (base/bytes/native.ts). */
 export type LuaValue =
   | undefined
   | boolean

@@ -1,4 +1,4 @@
-import { byteString, bytesOf } from '../../base/bytes.ts';
+import { byteString, bytesOf } from '../../base/bytes/bytes.ts';
 import { knownCommands } from '../../kv/access/rules.ts';
 import { arityFits, keyPlaces } from '../../kv/commands/command-info.ts';
 import { type ReplicatedCommand, replicatedCommands } from '../../kv/commands/definitions.ts';

@@ -1,7 +1,7 @@
 import { arityOf, type CommandInfo, NO_KEYS } from '../../kv/commands/command-info.ts';
 
 /** A command that the node answers itself, whether or not it leads. Its behaviour is in
- *  service/clients/connection-handlers.ts, under the same name. */
+ *  service/commands/handlers.ts, under the same name. */
 export interface ConnectionDefinition<N extends string> extends CommandInfo {
   readonly where: 'connection';
   readonly name: N;

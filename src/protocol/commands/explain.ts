@@ -1,7 +1,7 @@
 import { defineConnectionCommands } from './connection-definition.ts';
 
-/** EXPLAIN runs another command and times it. The node unwraps it (service/timing/explain.ts), and the
- *  inner command goes through the log. */
+/** EXPLAIN runs another command and times it. The node unwraps it
+ *  (service/commands/diagnosis/explain.ts), and the inner command goes through the log. */
 export const explainCommands = defineConnectionCommands([
   {
     name: 'explain',

@@ -1,4 +1,4 @@
-import type { FeatureLevel } from '../../base/feature-level.ts';
+import type { FeatureLevel } from '../../base/log/feature-level.ts';
 import type { CommandSpec } from './command-table.ts';
 import type { ConnectionCommandName } from './connection.ts';
 

@@ -9,8 +9,8 @@ export function isExecOnce(args: readonly Uint8Array[]): boolean {
   return args.length === at + 1 && isWord(args[at]!, 'exec');
 }
 
-/** ONCE makes another command take effect only once. The node unwraps it (service/transactions/once.ts),
- *  and the inner command goes through the log. */
+/** ONCE makes another command take effect only once. The node unwraps it
+ *  (service/commands/transactions/once.ts), and the inner command goes through the log. */
 export const onceCommands = defineConnectionCommands([
   {
     name: 'once',

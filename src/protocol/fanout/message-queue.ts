@@ -1,4 +1,4 @@
-import { ByteWriter } from '../../base/bytes.ts';
+import { ByteWriter } from '../../base/bytes/bytes.ts';
 import { loopSteps } from '../../base/long-loops.ts';
 import { Queue } from '../../base/queue.ts';
 import type { Stream } from '../../platform/network.ts';

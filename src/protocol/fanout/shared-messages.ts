@@ -1,7 +1,7 @@
-import { equalBytes } from '../../base/bytes.ts';
+import { equalBytes } from '../../base/bytes/bytes.ts';
+import { native } from '../../base/bytes/native.ts';
 import type { Limits } from '../../base/limits.ts';
 import { loopStep } from '../../base/long-loops.ts';
-import { native } from '../../base/native.ts';
 
 /** Sharing a message pays if it saves this many bytes of copies: 1 KiB, and less in the simulator. */
 export const sharedBytesMinOf = (limits: Limits): number => limits.clientPauseOutputBytes / 1024;

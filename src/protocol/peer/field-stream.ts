@@ -1,5 +1,5 @@
-import { byteString, bytesOf, EMPTY_BYTES, viewOf } from '../../base/bytes.ts';
-import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../../base/feature-level.ts';
+import { byteString, bytesOf, EMPTY_BYTES, viewOf } from '../../base/bytes/bytes.ts';
+import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../../base/log/feature-level.ts';
 
 const BAD_FIELDS = 'bad fields';
 /** Enough for the fields of every message. */

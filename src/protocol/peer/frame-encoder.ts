@@ -1,10 +1,10 @@
-import { Arena } from '../../base/arena.ts';
 import { assert } from '../../base/assert.ts';
-import { EMPTY_BYTES, writeU32 } from '../../base/bytes.ts';
-import type { Entry } from '../../base/entry.ts';
-import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../../base/feature-level.ts';
-import { native } from '../../base/native.ts';
-import { historyBytes } from '../../base/start-history.ts';
+import { Arena } from '../../base/bytes/arena.ts';
+import { EMPTY_BYTES, writeU32 } from '../../base/bytes/bytes.ts';
+import { native } from '../../base/bytes/native.ts';
+import type { Entry } from '../../base/log/entry.ts';
+import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../../base/log/feature-level.ts';
+import { historyBytes } from '../../base/log/start-history.ts';
 import type { Message } from '../../raft/messages.ts';
 import { FieldStream } from './field-stream.ts';
 import {

@@ -1,9 +1,9 @@
-import { Arena } from '../../base/arena.ts';
-import { ByteReader, EMPTY_BYTES, partOf, readU32 } from '../../base/bytes.ts';
-import { decodeEntry, type Entry } from '../../base/entry.ts';
-import { INDEX_ZERO, type Index, indexPlus, type NodeId, type Term } from '../../base/ids.ts';
+import { Arena } from '../../base/bytes/arena.ts';
+import { ByteReader, EMPTY_BYTES, partOf, readU32 } from '../../base/bytes/bytes.ts';
+import { native } from '../../base/bytes/native.ts';
 import type { Limits } from '../../base/limits.ts';
-import { native } from '../../base/native.ts';
+import { decodeEntry, type Entry } from '../../base/log/entry.ts';
+import { INDEX_ZERO, type Index, indexPlus, type NodeId, type Term } from '../../base/log/ids.ts';
 import type { AppendEntries, InstallSnapshot, PartialMessage } from '../../raft/messages.ts';
 import { FieldStream } from './field-stream.ts';
 import {

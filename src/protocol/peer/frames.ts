@@ -1,11 +1,11 @@
-import type { FeatureLevel } from '../../base/feature-level.ts';
-import type { Incarnation, NodeId, Term } from '../../base/ids.ts';
+import type { FeatureLevel } from '../../base/log/feature-level.ts';
+import type { Incarnation, NodeId, Term } from '../../base/log/ids.ts';
 import type { NodeAddress } from '../../raft/configuration.ts';
 import type { Announced } from '../announced.ts';
 import type { ReceivedMessage } from './member-report.ts';
 
 /**
- * The messages between peers are little-endian frames with a header like an entry's (base/entry.ts).
+ * The messages between peers are little-endian frames with a header like an entry's (base/log/entry.ts).
  *
  *     0   u32  CRC-32 of everything after it, up to the end of the fields
  *     4   u32  length of the whole frame, this header included
@@ -95,7 +95,7 @@ export interface Introduction {
   readonly clusterId: Uint8Array;
   /** The id of the sender's data directory: 16 bytes. */
   readonly directoryId: Uint8Array;
-  /** The ids of the directory's last starts, the current one first (base/start-history.ts). The
+  /** The ids of the directory's last starts, the current one first (base/log/start-history.ts). The
    *  incarnation determines its length. */
   readonly startHistory: Uint8Array;
   readonly fromName: string;

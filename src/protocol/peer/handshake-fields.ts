@@ -1,5 +1,5 @@
-import { FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../../base/feature-level.ts';
-import { historyBytes } from '../../base/start-history.ts';
+import { FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../../base/log/feature-level.ts';
+import { historyBytes } from '../../base/log/start-history.ts';
 import type { Address } from '../../platform/network.ts';
 import type { NodeAddress } from '../../raft/configuration.ts';
 import type { FieldStream } from './field-stream.ts';

@@ -1,4 +1,4 @@
-import { INDEX_ZERO, type Index } from '../../base/ids.ts';
+import { INDEX_ZERO, type Index } from '../../base/log/ids.ts';
 import type { AppendEntriesResponse, Message, RequestVoteResponse } from '../../raft/messages.ts';
 
 /**

@@ -1,6 +1,6 @@
-import { type ByteReader, EMPTY_BYTES } from '../../base/bytes.ts';
-import { native } from '../../base/native.ts';
-import type { SnapshotInfo } from '../../base/snapshot.ts';
+import { type ByteReader, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
+import { native } from '../../base/bytes/native.ts';
+import type { SnapshotInfo } from '../../base/log/snapshot.ts';
 import type {
   AppendEntriesResponse,
   Message,

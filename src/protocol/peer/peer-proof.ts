@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.ts';
-import { bytesOf, concatBytes, EMPTY_BYTES, writeU32 } from '../../base/bytes.ts';
-import { equalInConstantTime, hmacSha256, SHA256_BYTES } from '../../base/sha256.ts';
+import { bytesOf, concatBytes, EMPTY_BYTES, writeU32 } from '../../base/bytes/bytes.ts';
+import { equalInConstantTime, hmacSha256, SHA256_BYTES } from '../../base/bytes/sha256.ts';
 
 export const NONCE_BYTES = 32;
 export const PROOF_BYTES: number = SHA256_BYTES;

@@ -1,6 +1,6 @@
-import { concatBytes } from '../../base/bytes.ts';
+import { concatBytes } from '../../base/bytes/bytes.ts';
 import { Queue } from '../../base/queue.ts';
-import type { Reply } from '../../base/reply.ts';
+import type { Reply } from '../../base/replies/reply.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type {
   Address,

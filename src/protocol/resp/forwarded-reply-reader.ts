@@ -1,6 +1,6 @@
-import { ByteReader, ByteWriter, byteString, bytesOf, equalBytes } from '../../base/bytes.ts';
-import { parseInt64 } from '../../base/int64.ts';
+import { ByteReader, ByteWriter, byteString, bytesOf, equalBytes } from '../../base/bytes/bytes.ts';
 import { loopStep } from '../../base/long-loops.ts';
+import { parseInt64 } from '../../base/numbers/int64.ts';
 import {
   ReplyCursor,
   readReply,
@@ -8,7 +8,7 @@ import {
   writeBulk,
   writeHead,
   writeReply,
-} from '../../base/packed-reply.ts';
+} from '../../base/replies/packed-reply.ts';
 import {
   asResult,
   boolean,
@@ -21,7 +21,7 @@ import {
   type Reply,
   simple,
   verbatim,
-} from '../../base/reply.ts';
+} from '../../base/replies/reply.ts';
 import { RESULT_MARK } from '../cluster-error.ts';
 import type { ProtocolError } from '../errors.ts';
 import { InputBuffer, LENGTH_MORE, LENGTH_NEGATIVE } from './input-buffer.ts';
@@ -56,7 +56,7 @@ type Step = 'read' | 'more' | 'malformed';
  */
 export class ForwardedReplyReader {
   private readonly input = new InputBuffer();
-  /** The reply so far, in the form of base/packed-reply.ts. */
+  /** The reply so far, in the form of base/replies/packed-reply.ts. */
   private packed = new ByteWriter();
   /** The lists that are still incomplete, outermost first. */
   private readonly frames: Frame[] = [];

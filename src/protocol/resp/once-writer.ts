@@ -1,8 +1,8 @@
 // Wraps a command that is already encoded in `ONCE session sequence ACK sequence`. A follower does that
 // for each write that it forwards, so no string or array is made here.
 
-import { type ByteWriter, bytesOf, copyBytes } from '../../base/bytes.ts';
-import { writeDigits } from '../../base/digits.ts';
+import { type ByteWriter, bytesOf, copyBytes } from '../../base/bytes/bytes.ts';
+import { writeDigits } from '../../base/numbers/digits.ts';
 
 const ARRAY = 0x2a;
 const BULK = 0x24;

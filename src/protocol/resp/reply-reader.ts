@@ -1,6 +1,6 @@
-import { byteString } from '../../base/bytes.ts';
-import { type Int64, parseInt64 } from '../../base/int64.ts';
-import { utf8Decode } from '../../base/utf8.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
+import { utf8Decode } from '../../base/bytes/utf8.ts';
+import { type Int64, parseInt64 } from '../../base/numbers/int64.ts';
 import type { ProtocolError } from '../errors.ts';
 import { InputBuffer, LENGTH_INVALID, LENGTH_MORE, LENGTH_NEGATIVE } from './input-buffer.ts';
 

@@ -1,12 +1,18 @@
 import { unreachable } from '../../base/assert.ts';
-import { copyBytes, EMPTY_BYTES, readU32, WordCopier } from '../../base/bytes.ts';
-import { writeDigits } from '../../base/digits.ts';
-import { formatDouble } from '../../base/double.ts';
+import { copyBytes, EMPTY_BYTES, readU32, WordCopier } from '../../base/bytes/bytes.ts';
+import { native } from '../../base/bytes/native.ts';
+import { utf8Encode } from '../../base/bytes/utf8.ts';
 import { loopStep } from '../../base/long-loops.ts';
-import { native } from '../../base/native.ts';
-import { ARRAY, BULK, HEAD_BYTES, type ListKind, ReplyCursor } from '../../base/packed-reply.ts';
-import type { ErrorReply, Reply } from '../../base/reply.ts';
-import { utf8Encode } from '../../base/utf8.ts';
+import { writeDigits } from '../../base/numbers/digits.ts';
+import { formatDouble } from '../../base/numbers/double.ts';
+import {
+  ARRAY,
+  BULK,
+  HEAD_BYTES,
+  type ListKind,
+  ReplyCursor,
+} from '../../base/replies/packed-reply.ts';
+import type { ErrorReply, Reply } from '../../base/replies/reply.ts';
 
 const CR = 0x0d;
 const LF = 0x0a;

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '../../base/bytes.ts';
+import { EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import { type ProtocolError, protocolErrors } from '../errors.ts';
 import { type InputBuffer, LENGTH_MORE } from './input-buffer.ts';
 import { isSpace } from './typed-line.ts';

@@ -1,8 +1,8 @@
-import type { Arena } from '../../base/arena.ts';
-import { ByteWriter } from '../../base/bytes.ts';
-import { writeDigits } from '../../base/digits.ts';
+import type { Arena } from '../../base/bytes/arena.ts';
+import { ByteWriter } from '../../base/bytes/bytes.ts';
+import { utf8Encode } from '../../base/bytes/utf8.ts';
 import { loopStep } from '../../base/long-loops.ts';
-import { utf8Encode } from '../../base/utf8.ts';
+import { writeDigits } from '../../base/numbers/digits.ts';
 
 /** A command and its arguments. Strings are sent as UTF-8. */
 export type RequestWords = readonly (string | Uint8Array)[];

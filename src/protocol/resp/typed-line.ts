@@ -1,4 +1,4 @@
-import { byteString, EMPTY_BYTES } from '../../base/bytes.ts';
+import { byteString, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 
 const BACKSLASH = 0x5c;
 const DOUBLE_QUOTE = 0x22;

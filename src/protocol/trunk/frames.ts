@@ -1,4 +1,4 @@
-import { copyBytes, EMPTY_BYTES, readU32, writeU32 } from '../../base/bytes.ts';
+import { copyBytes, EMPTY_BYTES, readU32, writeU32 } from '../../base/bytes/bytes.ts';
 
 /** The kinds of frames. Each has a head, `kind u8 · link u32 · value u32`. Only `Data` has a body. */
 export const Frame = {

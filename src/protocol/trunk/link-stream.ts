@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import { ByteWriter } from '../../base/bytes.ts';
+import { ByteWriter } from '../../base/bytes/bytes.ts';
 import { Queue } from '../../base/queue.ts';
 import type { Stream, StreamHandlers } from '../../platform/network.ts';
 import { Frame, PIECE_BYTES } from './frames.ts';

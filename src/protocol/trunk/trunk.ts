@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import { concatBytes, EMPTY_BYTES } from '../../base/bytes.ts';
+import { concatBytes, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import { Queue } from '../../base/queue.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Stream, StreamHandlers } from '../../platform/network.ts';
@@ -26,7 +26,7 @@ import { Sender } from './sender.ts';
  *     link-stream.ts                 one link: its states, and the input that its reader hasn't taken
  *     sender.ts                      which link may send
  *     gateway/cluster/connector.ts   dials trunks, replaces silent ones, and serves older nodes
- *     service/gateway/trunks.ts      accepts them, and makes each link a client
+ *     service/connections/trunks.ts      accepts them, and makes each link a client
  *
  * Separate TCP connections wouldn't block each other. Four rules give links the same independence.
  *

@@ -1,5 +1,5 @@
-import { LEVEL_WITH } from '../../base/feature-level.ts';
-import { NOBODY, type NodeId } from '../../base/ids.ts';
+import { LEVEL_WITH } from '../../base/log/feature-level.ts';
+import { NOBODY, type NodeId } from '../../base/log/ids.ts';
 import { VOTERS_MAX } from '../configuration.ts';
 import { Deadline } from '../deadline.ts';
 import type { RaftState } from '../state.ts';

@@ -1,4 +1,4 @@
-import { NOBODY, type NodeId, type Term } from '../../base/ids.ts';
+import { NOBODY, type NodeId, type Term } from '../../base/log/ids.ts';
 import type { PreVote, PreVoteResponse, RequestVote, RequestVoteResponse } from '../messages.ts';
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from '../roles.ts';
 import type { RaftState } from '../state.ts';

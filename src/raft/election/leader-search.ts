@@ -1,4 +1,4 @@
-import { NOBODY, type NodeId } from '../../base/ids.ts';
+import { NOBODY, type NodeId } from '../../base/log/ids.ts';
 import { isResponse, type Message } from '../messages.ts';
 import type { RoleState } from '../roles.ts';
 import type { RaftState } from '../state.ts';

@@ -1,4 +1,4 @@
-import { NOBODY, type NodeId } from '../../base/ids.ts';
+import { NOBODY, type NodeId } from '../../base/log/ids.ts';
 import type { Leader } from '../leader.ts';
 import type { TimeoutNow } from '../messages.ts';
 import type { Progress } from '../progress.ts';

@@ -7,7 +7,7 @@ import {
   NOBODY,
   type NodeId,
   type Term,
-} from '../../base/ids.ts';
+} from '../../base/log/ids.ts';
 import type { FreeMessage } from '../effects.ts';
 import type { AppendEntries } from '../messages.ts';
 import { becomeFollower } from '../roles.ts';

@@ -1,4 +1,4 @@
-import { INDEX_ZERO, type Index, type NodeId, TERM_ZERO } from '../../base/ids.ts';
+import { INDEX_ZERO, type Index, type NodeId, TERM_ZERO } from '../../base/log/ids.ts';
 import type { AppendEntriesResponse, SuspectResponse } from '../messages.ts';
 import type { RaftState } from '../state.ts';
 

@@ -1,5 +1,5 @@
-import type { Entry } from '../../base/entry.ts';
-import { INDEX_ZERO, type Index } from '../../base/ids.ts';
+import type { Entry } from '../../base/log/entry.ts';
+import { INDEX_ZERO, type Index } from '../../base/log/ids.ts';
 import { CATCH_UP_PACE } from '../../base/shares.ts';
 import type { Leader } from '../leader.ts';
 import { isVoter } from '../membership.ts';

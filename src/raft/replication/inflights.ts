@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import type { Index } from '../../base/ids.ts';
+import type { Index } from '../../base/log/ids.ts';
 
 /** The AppendEntries that a follower has not answered, oldest first, in a ring of fixed size. It
  *  limits the number and size of unanswered messages. */

@@ -1,4 +1,4 @@
-import { INDEX_ZERO, type Index } from '../../base/ids.ts';
+import { INDEX_ZERO, type Index } from '../../base/log/ids.ts';
 import type { Leader } from '../leader.ts';
 import type { Progress } from '../progress.ts';
 import { Lag } from './lag.ts';

@@ -1,4 +1,4 @@
-import { LEVEL_WITH } from '../../base/feature-level.ts';
+import { LEVEL_WITH } from '../../base/log/feature-level.ts';
 import type { Leader } from '../leader.ts';
 import type { PartialMessage, ReceiveProgress } from '../messages.ts';
 import { becomeFollower } from '../roles.ts';

@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.ts';
-import type { Entry } from '../../base/entry.ts';
-import { type Index, indexPlus } from '../../base/ids.ts';
+import type { Entry } from '../../base/log/entry.ts';
+import { type Index, indexPlus } from '../../base/log/ids.ts';
 import { advanceCommit } from '../commit.ts';
 import type { ReadEntries } from '../effects.ts';
 import { continueTransfer } from '../election/leadership-transfer.ts';

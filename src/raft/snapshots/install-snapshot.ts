@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.ts';
-import { NOBODY } from '../../base/ids.ts';
-import type { LogPoint, SnapshotInfo } from '../../base/snapshot.ts';
+import { NOBODY } from '../../base/log/ids.ts';
+import type { LogPoint, SnapshotInfo } from '../../base/log/snapshot.ts';
 import type { ReceivedChunk } from '../effects.ts';
 import type { InstallSnapshot } from '../messages.ts';
 import { acknowledge, hearLeader } from '../replication/append-entries.ts';

@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.ts';
-import { EMPTY_BYTES } from '../../base/bytes.ts';
-import { INDEX_ZERO, TERM_ZERO } from '../../base/ids.ts';
-import { isSameSnapshot, type SnapshotInfo } from '../../base/snapshot.ts';
+import { EMPTY_BYTES } from '../../base/bytes/bytes.ts';
+import { INDEX_ZERO, TERM_ZERO } from '../../base/log/ids.ts';
+import { isSameSnapshot, type SnapshotInfo } from '../../base/log/snapshot.ts';
 import type { ReadSnapshot } from '../effects.ts';
 import type { Leader } from '../leader.ts';
 import type { Progress } from '../progress.ts';

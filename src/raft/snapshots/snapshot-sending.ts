@@ -1,5 +1,5 @@
 import type { Limits } from '../../base/limits.ts';
-import type { SnapshotInfo } from '../../base/snapshot.ts';
+import type { SnapshotInfo } from '../../base/log/snapshot.ts';
 import { TransferWindow } from '../../base/transfer-window.ts';
 import type { InstallSnapshotResponse } from '../messages.ts';
 

@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import { INDEX_ZERO, type NodeId } from '../../base/ids.ts';
+import { INDEX_ZERO, type NodeId } from '../../base/log/ids.ts';
 import type { Message, Reinstate, SuspectResponse } from '../messages.ts';
 import { appendEntriesResponse } from '../replication/append-response.ts';
 import type { RaftState } from '../state.ts';

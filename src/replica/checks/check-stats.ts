@@ -1,4 +1,4 @@
-import type { Index } from '../../base/ids.ts';
+import type { Index } from '../../base/log/ids.ts';
 
 /** The results of comparing the state of this node with the other members, for STATUS. */
 export interface CheckStats {

@@ -1,4 +1,4 @@
-import { majorityOf } from '../../base/majority.ts';
+import { majorityOf } from '../../base/log/majority.ts';
 
 /** How the states of the nodes compare after one entry. */
 export interface Verdict {

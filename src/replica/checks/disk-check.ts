@@ -1,5 +1,5 @@
+import type { SnapshotInfo } from '../../base/log/snapshot.ts';
 import { DISK_CHECK_BUSY_PAUSE_MS, DISK_CHECK_IDLE_PAUSE_MS } from '../../base/shares.ts';
-import type { SnapshotInfo } from '../../base/snapshot.ts';
 import { StateVerifier } from '../../kv/snapshot/state-verifier.ts';
 import type { FoundCorruption } from '../../storage/recovery/log-check.ts';
 import type { ReplicaContext } from '../replica-context.ts';

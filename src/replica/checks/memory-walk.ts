@@ -1,4 +1,4 @@
-import { INDEX_ZERO, type Index } from '../../base/ids.ts';
+import { INDEX_ZERO, type Index } from '../../base/log/ids.ts';
 import { CHECK_BYTES_PER_TURN_MAX } from '../../base/shares.ts';
 import { type Reread, RereadFindings } from '../../kv/memory/reread.ts';
 import type { StateView } from '../../kv/state-view.ts';

@@ -1,4 +1,4 @@
-import type { Term } from '../../base/ids.ts';
+import type { Term } from '../../base/log/ids.ts';
 import type { StateView } from '../../kv/state-view.ts';
 import type { Storage } from '../../storage/storage.ts';
 

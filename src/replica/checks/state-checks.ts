@@ -1,6 +1,6 @@
-import type { Entry } from '../../base/entry.ts';
-import { LEVEL_WITH } from '../../base/feature-level.ts';
-import { INDEX_ZERO, type Index, type NodeId } from '../../base/ids.ts';
+import type { Entry } from '../../base/log/entry.ts';
+import { LEVEL_WITH } from '../../base/log/feature-level.ts';
+import { INDEX_ZERO, type Index, type NodeId } from '../../base/log/ids.ts';
 import { type CheckResults, checkOf, encodeCheck } from '../../kv/commands/cluster/state-check.ts';
 import { stateCheck } from '../../kv/commands/cluster/tick.ts';
 import type { MemberReport } from '../../protocol/peer/member-report.ts';

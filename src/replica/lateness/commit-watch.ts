@@ -1,4 +1,4 @@
-import type { NodeId } from '../../base/ids.ts';
+import type { NodeId } from '../../base/log/ids.ts';
 import type { LateCommits } from '../../protocol/late-commits.ts';
 import type { MemberReport, ReceivedMessage } from '../../protocol/peer/member-report.ts';
 import type { Raft } from '../../raft/raft.ts';

@@ -1,4 +1,4 @@
-import { INDEX_ZERO, type Index } from '../../base/ids.ts';
+import { INDEX_ZERO, type Index } from '../../base/log/ids.ts';
 import { Lag } from '../../raft/replication/lag.ts';
 
 /** A slow link delivers steadily. After a longer gap, one of its ends was busy, or nothing was sent. */

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../base/ids.ts';
+import type { NodeId } from '../../base/log/ids.ts';
 import { TransferWindow } from '../../base/transfer-window.ts';
 import { encodeSmall, PADDING } from '../../protocol/peer/frame-encoder.ts';
 import { type Delivery, RATE_WINDOW_MS } from '../peers/delivery.ts';

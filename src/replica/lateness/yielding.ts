@@ -1,5 +1,5 @@
-import { LEVEL_WITH } from '../../base/feature-level.ts';
-import { indexPlus, NOBODY, type NodeId } from '../../base/ids.ts';
+import { LEVEL_WITH } from '../../base/log/feature-level.ts';
+import { indexPlus, NOBODY, type NodeId } from '../../base/log/ids.ts';
 import { encodeSmall } from '../../protocol/peer/frame-encoder.ts';
 import type { YieldFrame } from '../../protocol/peer/frames.ts';
 import type { Raft } from '../../raft/raft.ts';

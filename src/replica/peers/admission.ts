@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import type { NodeId } from '../../base/ids.ts';
+import type { NodeId } from '../../base/log/ids.ts';
 import type { Member } from '../../raft/configuration.ts';
 
 /**

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../base/ids.ts';
+import type { NodeId } from '../../base/log/ids.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Admission, KnownDirectory } from './admission.ts';
 

@@ -1,6 +1,6 @@
-import { CLUSTER_ID_BYTES, isKnown } from '../../base/cluster-id.ts';
-import type { NodeId } from '../../base/ids.ts';
-import { native } from '../../base/native.ts';
+import { native } from '../../base/bytes/native.ts';
+import { CLUSTER_ID_BYTES, isKnown } from '../../base/log/cluster-id.ts';
+import type { NodeId } from '../../base/log/ids.ts';
 import { formatAddress } from '../../platform/network.ts';
 import type { Announced } from '../../protocol/announced.ts';
 import { decodeConfiguration, encodeConfiguration, type Member } from '../../raft/configuration.ts';

@@ -1,9 +1,9 @@
 import { assert } from '../../base/assert.ts';
-import { bytesEqual } from '../../base/bytes.ts';
-import { isKnown } from '../../base/cluster-id.ts';
-import type { FeatureLevel } from '../../base/feature-level.ts';
-import type { Incarnation, NodeId } from '../../base/ids.ts';
-import { startAgo } from '../../base/start-history.ts';
+import { bytesEqual } from '../../base/bytes/bytes.ts';
+import { isKnown } from '../../base/log/cluster-id.ts';
+import type { FeatureLevel } from '../../base/log/feature-level.ts';
+import type { Incarnation, NodeId } from '../../base/log/ids.ts';
+import { startAgo } from '../../base/log/start-history.ts';
 import type { Announced } from '../../protocol/announced.ts';
 import { type Introduction, PROTOCOL_VERSION } from '../../protocol/peer/frames.ts';
 import type { Member, NodeAddress } from '../../raft/configuration.ts';
@@ -18,7 +18,7 @@ export interface SelfIdentity {
   /** The cluster's id, 16 bytes; zeros while the cluster has no id. */
   readonly clusterId: Uint8Array;
   readonly incarnation: Incarnation;
-  /** The ids of the directory's last starts, the current one first (base/start-history.ts). */
+  /** The ids of the directory's last starts, the current one first (base/log/start-history.ts). */
   readonly startHistory: Uint8Array;
   /**
    * Whether the directory is durably known to be new, not wiped. Until then, other members don't bind

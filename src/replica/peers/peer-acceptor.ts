@@ -1,6 +1,6 @@
-import { LEVEL_WITH } from '../../base/feature-level.ts';
-import { NOBODY } from '../../base/ids.ts';
-import { utf8Encode } from '../../base/utf8.ts';
+import { utf8Encode } from '../../base/bytes/utf8.ts';
+import { LEVEL_WITH } from '../../base/log/feature-level.ts';
+import { NOBODY } from '../../base/log/ids.ts';
 import type { Stream, StreamHandlers } from '../../platform/network.ts';
 import { NOTHING_ANNOUNCED } from '../../protocol/announced.ts';
 import { MEMBERS_ONLY } from '../../protocol/errors.ts';

@@ -1,6 +1,6 @@
-import type { FeatureLevel } from '../../base/feature-level.ts';
-import type { Incarnation, NodeId } from '../../base/ids.ts';
 import type { Limits } from '../../base/limits.ts';
+import type { FeatureLevel } from '../../base/log/feature-level.ts';
+import type { Incarnation, NodeId } from '../../base/log/ids.ts';
 import type { Prng } from '../../base/prng.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Address, Network } from '../../platform/network.ts';

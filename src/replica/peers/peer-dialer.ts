@@ -1,6 +1,6 @@
-import { byteString } from '../../base/bytes.ts';
-import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../../base/feature-level.ts';
-import { type Incarnation, NO_INCARNATION } from '../../base/ids.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
+import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../../base/log/feature-level.ts';
+import { type Incarnation, NO_INCARNATION } from '../../base/log/ids.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type {
   Address,

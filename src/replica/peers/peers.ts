@@ -1,4 +1,4 @@
-import type { NodeId } from '../../base/ids.ts';
+import type { NodeId } from '../../base/log/ids.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { Address, Listener, Stream, StreamHandlers } from '../../platform/network.ts';
 import type { Announced } from '../../protocol/announced.ts';

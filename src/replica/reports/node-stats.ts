@@ -1,5 +1,5 @@
-import { INDEX_ZERO, type Index, indexPlus, type NodeId } from '../../base/ids.ts';
-import type { SnapshotInfo } from '../../base/snapshot.ts';
+import { INDEX_ZERO, type Index, indexPlus, type NodeId } from '../../base/log/ids.ts';
+import type { SnapshotInfo } from '../../base/log/snapshot.ts';
 import type { ExpiryStats, StateView } from '../../kv/state-view.ts';
 import type { HostStats } from '../../platform/process-stats.ts';
 import type { TimeReport } from '../../protocol/cluster-time.ts';

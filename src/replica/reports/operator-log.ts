@@ -1,6 +1,6 @@
-import { type Index, NOBODY, type NodeId, type Term } from '../../base/ids.ts';
-import { majorityOf } from '../../base/majority.ts';
-import type { SnapshotInfo } from '../../base/snapshot.ts';
+import { type Index, NOBODY, type NodeId, type Term } from '../../base/log/ids.ts';
+import { majorityOf } from '../../base/log/majority.ts';
+import type { SnapshotInfo } from '../../base/log/snapshot.ts';
 import type { Log, LogLevel, LogLine, SubjectState } from '../../platform/log.ts';
 import { type Address, formatAddress } from '../../platform/network.ts';
 import { DIAL_ERROR_TEXTS, type DialErrorCode } from '../../protocol/dial-error.ts';

@@ -1,7 +1,14 @@
 import { assert } from '../../base/assert.ts';
-import { hex } from '../../base/bytes.ts';
-import { type FeatureLevel, LEVEL_WITH, type LevelHistory } from '../../base/feature-level.ts';
-import { INDEX_ZERO, type Index, NOBODY, type NodeId, nodeId, type Term } from '../../base/ids.ts';
+import { hex } from '../../base/bytes/bytes.ts';
+import { type FeatureLevel, LEVEL_WITH, type LevelHistory } from '../../base/log/feature-level.ts';
+import {
+  INDEX_ZERO,
+  type Index,
+  NOBODY,
+  type NodeId,
+  nodeId,
+  type Term,
+} from '../../base/log/ids.ts';
 import type { StateView } from '../../kv/state-view.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Address } from '../../platform/network.ts';

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../base/ids.ts';
+import type { NodeId } from '../../base/log/ids.ts';
 import { VERSION } from '../../base/version.ts';
 import { formatAddress } from '../../platform/network.ts';
 import { problemsOf } from '../../protocol/problems.ts';

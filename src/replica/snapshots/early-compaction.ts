@@ -1,5 +1,5 @@
-import { INDEX_ZERO, type Index } from '../../base/ids.ts';
-import type { SnapshotInfo } from '../../base/snapshot.ts';
+import { INDEX_ZERO, type Index } from '../../base/log/ids.ts';
+import type { SnapshotInfo } from '../../base/log/snapshot.ts';
 import { StateVerifier } from '../../kv/snapshot/state-verifier.ts';
 import type { DiskError } from '../../platform/disk.ts';
 import type { ReplicaContext } from '../replica-context.ts';

@@ -1,5 +1,5 @@
+import type { SnapshotInfo } from '../../base/log/snapshot.ts';
 import { ARRANGE_WORK_PER_TURN } from '../../base/shares.ts';
-import type { SnapshotInfo } from '../../base/snapshot.ts';
 import type { HashKey } from '../../kv/memory/half-sip-hash.ts';
 import { type RestoredState, StateRestorer } from '../../kv/snapshot/state-restorer.ts';
 import { MalformedState, UnknownState } from '../../kv/snapshot/state-stream.ts';

@@ -1,4 +1,4 @@
-import type { SnapshotInfo } from '../../base/snapshot.ts';
+import type { SnapshotInfo } from '../../base/log/snapshot.ts';
 import { diskFailed } from '../failure.ts';
 import type { RaftDriver } from '../raft-driver.ts';
 import type { ReplicaContext } from '../replica-context.ts';

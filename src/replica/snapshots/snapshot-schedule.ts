@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.ts';
-import type { Entry } from '../../base/entry.ts';
-import { INDEX_ZERO, type Index, indexPlus } from '../../base/ids.ts';
-import type { SnapshotInfo } from '../../base/snapshot.ts';
+import type { Entry } from '../../base/log/entry.ts';
+import { INDEX_ZERO, type Index, indexPlus } from '../../base/log/ids.ts';
+import type { SnapshotInfo } from '../../base/log/snapshot.ts';
 import type { Effects } from '../../raft/effects.ts';
 import type { RaftDriver } from '../raft-driver.ts';
 import type { ReplicaContext } from '../replica-context.ts';

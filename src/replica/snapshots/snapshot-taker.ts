@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.ts';
-import type { Index } from '../../base/ids.ts';
 import type { Limits } from '../../base/limits.ts';
+import type { Index } from '../../base/log/ids.ts';
 import type { Prng } from '../../base/prng.ts';
 import { SNAPSHOT_BYTES_PER_TURN_MAX } from '../../base/shares.ts';
 import type { StateSnapshot } from '../../kv/snapshot/state-snapshot.ts';

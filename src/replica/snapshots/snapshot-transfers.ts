@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.ts';
-import type { Index, NodeId } from '../../base/ids.ts';
+import type { Index, NodeId } from '../../base/log/ids.ts';
+import { isSameSnapshot, type SnapshotInfo } from '../../base/log/snapshot.ts';
 import { SNAPSHOT_CHUNKS_PER_READ } from '../../base/shares.ts';
-import { isSameSnapshot, type SnapshotInfo } from '../../base/snapshot.ts';
 import type { HashKey } from '../../kv/memory/half-sip-hash.ts';
 import { StateVerifier } from '../../kv/snapshot/state-verifier.ts';
 import type { Clock } from '../../platform/clock.ts';

@@ -1,5 +1,5 @@
-import type { Index } from '../../base/ids.ts';
 import type { Limits } from '../../base/limits.ts';
+import type { Index } from '../../base/log/ids.ts';
 import type { StateView } from '../../kv/state-view.ts';
 import { LOW_SHARE } from '../../protocol/problems.ts';
 import type { SegmentRequest, SegmentRule } from '../../storage/log/segment-rule.ts';

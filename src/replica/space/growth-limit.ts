@@ -1,7 +1,7 @@
-import { writeCeiling, writeMemoryLimit } from '../../base/command-time.ts';
-import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
-import { LEVEL_WITH } from '../../base/feature-level.ts';
-import { INDEX_ZERO, type Index, indexPlus, type NodeId } from '../../base/ids.ts';
+import { writeCeiling, writeMemoryLimit } from '../../base/log/command-time.ts';
+import { ENTRY_HEADER_BYTES } from '../../base/log/entry.ts';
+import { LEVEL_WITH } from '../../base/log/feature-level.ts';
+import { INDEX_ZERO, type Index, indexPlus, type NodeId } from '../../base/log/ids.ts';
 import { decodeCommand } from '../../kv/commands/command.ts';
 import { mayGrow } from '../../kv/commands/growth.ts';
 import { marginEnd } from '../../kv/memory-margin.ts';

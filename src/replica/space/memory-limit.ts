@@ -1,5 +1,5 @@
-import { LEVEL_WITH } from '../../base/feature-level.ts';
-import type { NodeId } from '../../base/ids.ts';
+import { LEVEL_WITH } from '../../base/log/feature-level.ts';
+import type { NodeId } from '../../base/log/ids.ts';
 import type { Raft } from '../../raft/raft.ts';
 import { MemberReadings } from '../member-readings.ts';
 import { SILENT_AFTER_MS } from '../node-view.ts';

@@ -1,4 +1,4 @@
-import { type FeatureLevel, LevelHistory } from '../../base/feature-level.ts';
+import { type FeatureLevel, LevelHistory } from '../../base/log/feature-level.ts';
 import type { StateView } from '../../kv/state-view.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Failure } from '../failure.ts';

@@ -1,5 +1,5 @@
-import { isKnown } from '../../base/cluster-id.ts';
-import type { LevelRise } from '../../base/feature-level.ts';
+import { isKnown } from '../../base/log/cluster-id.ts';
+import type { LevelRise } from '../../base/log/feature-level.ts';
 import { decodeConfiguration, encodeConfiguration, type Member } from '../../raft/configuration.ts';
 import { membershipOf } from '../../raft/membership.ts';
 import { Raft } from '../../raft/raft.ts';

@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import type { ConfigurationPoint } from '../../base/snapshot.ts';
+import type { ConfigurationPoint } from '../../base/log/snapshot.ts';
 import { type Configuration, decodeConfiguration } from '../../raft/configuration.ts';
 import type { Storage } from '../../storage/storage.ts';
 

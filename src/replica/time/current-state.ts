@@ -1,4 +1,4 @@
-import { INDEX_ZERO, type Index, TERM_ZERO, type Term } from '../../base/ids.ts';
+import { INDEX_ZERO, type Index, TERM_ZERO, type Term } from '../../base/log/ids.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { LeaderStatus } from '../../raft/status.ts';
 

@@ -1,4 +1,4 @@
-import { LEVEL_WITH } from '../../base/feature-level.ts';
+import { LEVEL_WITH } from '../../base/log/feature-level.ts';
 import { encodeCommand } from '../../kv/commands/command.ts';
 import type { StateView } from '../../kv/state-view.ts';
 import type { RaftDriver } from '../raft-driver.ts';

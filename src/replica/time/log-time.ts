@@ -1,7 +1,7 @@
-import { timeOf } from '../../base/command-time.ts';
-import { ENTRY_HEADER_BYTES, EntryType } from '../../base/entry.ts';
-import { LEVEL_WITH } from '../../base/feature-level.ts';
-import type { Index, NodeId, Term } from '../../base/ids.ts';
+import { timeOf } from '../../base/log/command-time.ts';
+import { ENTRY_HEADER_BYTES, EntryType } from '../../base/log/entry.ts';
+import { LEVEL_WITH } from '../../base/log/feature-level.ts';
+import type { Index, NodeId, Term } from '../../base/log/ids.ts';
 import type { TimeReport } from '../../protocol/cluster-time.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { ReplicaContext } from '../replica-context.ts';

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../base/ids.ts';
+import type { NodeId } from '../../base/log/ids.ts';
 import { WRONG_CLOCK_MS } from '../../protocol/cluster-time.ts';
 import { MemberReadings } from '../member-readings.ts';
 

@@ -1,5 +1,5 @@
-import { LEVEL_WITH } from '../../base/feature-level.ts';
-import type { Index } from '../../base/ids.ts';
+import { LEVEL_WITH } from '../../base/log/feature-level.ts';
+import type { Index } from '../../base/log/ids.ts';
 import { encodeCommand } from '../../kv/commands/command.ts';
 import type { Command } from '../../kv/commands/definitions.ts';
 import type { StateView } from '../../kv/state-view.ts';

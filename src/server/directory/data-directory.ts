@@ -1,10 +1,10 @@
 import { mkdirSync } from 'node:fs';
-import { NodeDisk } from '../../host/disk.ts';
-import { findHolder, type LockHeld } from '../../host/lock/find-holder.ts';
-import { listLocks } from '../../host/lock/lock-files.ts';
-import { acquireDirectoryLock } from '../../host/lock.ts';
-import { syncPath } from '../../host/pending-file.ts';
-import { systemText } from '../../host/system-error.ts';
+import { NodeDisk } from '../../nodejs/files/disk.ts';
+import { syncPath } from '../../nodejs/files/pending-file.ts';
+import { findHolder, type LockHeld } from '../../nodejs/lock/find-holder.ts';
+import { acquireDirectoryLock } from '../../nodejs/lock/lock.ts';
+import { listLocks } from '../../nodejs/lock/lock-files.ts';
+import { systemText } from '../../nodejs/system-error.ts';
 import type { Log } from '../../platform/log.ts';
 import type { Failure } from '../../replica/failure.ts';
 import type { DirectoryClaim } from '../../replica/start/directory-claim.ts';

@@ -1,6 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { NodeDisk } from '../../host/disk.ts';
+import { NodeDisk } from '../../nodejs/files/disk.ts';
 import type { Disk } from '../../platform/disk.ts';
 
 /**

@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { NodeDisk } from '../../host/disk.ts';
+import { NodeDisk } from '../../nodejs/files/disk.ts';
 import { DiskError } from '../../platform/disk.ts';
 import { Storage } from '../../storage/storage.ts';
 

@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { CliError, ExitCode } from '../../host/exit.ts';
+import { CliError, ExitCode } from '../../nodejs/exit.ts';
 import type { Log } from '../../platform/log.ts';
 import { type Address, formatAddress } from '../../platform/network.ts';
 import { type HttpServer, serveHttp } from '../http/http-server.ts';

@@ -1,11 +1,11 @@
 import type { AddressInfo } from 'node:net';
 import { settlable } from '../../base/settlable.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
-import type { InheritedSocket } from '../../host/inherited-sockets.ts';
-import { SharedLookup } from '../../host/lookup.ts';
-import { NodeNetwork } from '../../host/network.ts';
-import type { TlsPolicy } from '../../host/tls/policy.ts';
-import { type SocketFile, UnixNetwork } from '../../host/unix-network.ts';
+import { CliError, ExitCode } from '../../nodejs/exit.ts';
+import type { InheritedSocket } from '../../nodejs/network/inherited-sockets.ts';
+import { SharedLookup } from '../../nodejs/network/lookup.ts';
+import { NodeNetwork } from '../../nodejs/network/network.ts';
+import { type SocketFile, UnixNetwork } from '../../nodejs/network/unix-network.ts';
+import type { TlsPolicy } from '../../nodejs/tls/policy.ts';
 import type { Log, LogLine } from '../../platform/log.ts';
 import { type Accept, type Address, formatAddress, type Listener } from '../../platform/network.ts';
 import { acceptLogger } from '../open-files.ts';

@@ -1,6 +1,6 @@
 import type { GatewayStats } from '../../gateway/gateway.ts';
-import { version } from '../../host/build-version.ts';
-import { residentSetBytes } from '../../host/resident-set.ts';
+import { version } from '../../nodejs/build-version.ts';
+import { residentSetBytes } from '../../nodejs/memory/resident-set.ts';
 import { familyText, type MetricFamily, type Samples, samplesOf } from '../http/prometheus.ts';
 import type { OpenGateway } from './open-gateway.ts';
 

@@ -1,11 +1,11 @@
 import { type Address, formatAddress, parseAddress } from '../../client/address.ts';
 import type { ClusterTarget } from '../../client/cluster-url.ts';
-import { usageError } from '../../host/exit.ts';
-import type { InheritedSocket } from '../../host/inherited-sockets.ts';
-import { connectTarget } from '../../host/settings/connect-target.ts';
-import { flag, type OptionSpec, option } from '../../host/settings/options.ts';
-import type { Settings } from '../../host/settings/settings.ts';
-import { type TlsFiles, tlsFilesOf, tlsOptions } from '../../host/settings/tls-options.ts';
+import { usageError } from '../../nodejs/exit.ts';
+import type { InheritedSocket } from '../../nodejs/network/inherited-sockets.ts';
+import { connectTarget } from '../../nodejs/settings/connect-target.ts';
+import { flag, type OptionSpec, option } from '../../nodejs/settings/options.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
+import { type TlsFiles, tlsFilesOf, tlsOptions } from '../../nodejs/settings/tls-options.ts';
 import type { Log, LogLine } from '../../platform/log.ts';
 import type { ServerTlsFiles } from '../server-tls.ts';
 import { isLoopback } from '../settings/member-addresses.ts';

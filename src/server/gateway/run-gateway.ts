@@ -1,10 +1,10 @@
-import { version } from '../../host/build-version.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
-import { inheritedSockets } from '../../host/inherited-sockets.ts';
-import { SOCKET_PATH_BYTES_MAX } from '../../host/lock/beacon.ts';
-import type { Environment } from '../../host/settings/environment.ts';
-import type { Settings } from '../../host/settings/settings.ts';
-import { isMainProcess } from '../../host/systemd.ts';
+import { version } from '../../nodejs/build-version.ts';
+import { CliError, ExitCode } from '../../nodejs/exit.ts';
+import { SOCKET_PATH_BYTES_MAX } from '../../nodejs/lock/beacon.ts';
+import { inheritedSockets } from '../../nodejs/network/inherited-sockets.ts';
+import type { Environment } from '../../nodejs/settings/environment.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
+import { isMainProcess } from '../../nodejs/systemd.ts';
 import type { Log, LogLine } from '../../platform/log.ts';
 import { formatAddress } from '../../platform/network.ts';
 import type { HttpServer } from '../http/http-server.ts';

@@ -1,4 +1,4 @@
-import { utf8Decode } from '../../base/utf8.ts';
+import { utf8Decode } from '../../base/bytes/utf8.ts';
 import { loginRequest } from '../../client/nodes/login.ts';
 import type { Transport } from '../../client/transport.ts';
 import type { TrafficReply } from '../../page/live-cluster.ts';

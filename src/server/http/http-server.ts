@@ -1,9 +1,9 @@
 import { createServer, type Server, type ServerOptions } from 'node:http';
 import { createServer as createSecureServer, type Server as SecureServer } from 'node:https';
 import { settlable } from '../../base/settlable.ts';
-import { NodeListener } from '../../host/listener.ts';
-import { SharedLookup } from '../../host/lookup.ts';
-import type { Credentials } from '../../host/tls/credentials.ts';
+import { NodeListener } from '../../nodejs/network/listener.ts';
+import { SharedLookup } from '../../nodejs/network/lookup.ts';
+import type { Credentials } from '../../nodejs/tls/credentials.ts';
 import type { Address } from '../../platform/network.ts';
 import { httpLimits } from './limits.ts';
 import type { Handler } from './reply.ts';

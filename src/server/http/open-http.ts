@@ -1,6 +1,6 @@
 import { formatAddress } from '../../client/address.ts';
-import { transportWith } from '../../host/client-transport.ts';
-import { CliError, ExitCode } from '../../host/exit.ts';
+import { CliError, ExitCode } from '../../nodejs/exit.ts';
+import { transportWith } from '../../nodejs/network/client-transport.ts';
 import { lockFailure } from '../directory/data-directory.ts';
 import { type RunningServer, StartError } from '../open-server.ts';
 import type { ServeSettings } from '../serve-contract.ts';

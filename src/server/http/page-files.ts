@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
-import { packageRoot } from '../../host/package-root.ts';
+import { packageRoot } from '../../nodejs/package-root.ts';
 import { pageFiles } from '../../page/delivery.ts';
 
 /** A file of the live page, as the browser gets it. */

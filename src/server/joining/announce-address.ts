@@ -1,7 +1,7 @@
 import { formatAddress } from '../../client/address.ts';
 import { ReplyError } from '../../client/errors.ts';
 import type { Transport } from '../../client/transport.ts';
-import { nodeTransport } from '../../host/client-transport.ts';
+import { nodeTransport } from '../../nodejs/network/client-transport.ts';
 import type { Log } from '../../platform/log.ts';
 import { reasonIn } from '../../protocol/errors.ts';
 import type { MemberAddress } from '../settings/member-addresses.ts';

@@ -1,6 +1,6 @@
-import { nodeId } from '../../base/ids.ts';
+import { nodeId } from '../../base/log/ids.ts';
 import type { Transport } from '../../client/transport.ts';
-import { nodeTransport } from '../../host/client-transport.ts';
+import { nodeTransport } from '../../nodejs/network/client-transport.ts';
 import type { RunningServer } from '../open-server.ts';
 import { AdministratorClient } from './administrator-client.ts';
 

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
-import { shellWord } from '../../host/quoting.ts';
-import type { Settings } from '../../host/settings/settings.ts';
+import { shellWord } from '../../nodejs/quoting.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
 import type { FailureCode } from '../../replica/failure.ts';
 import { newDirectory, unusedPath } from '../directory/new-directory.ts';
 import { StartError } from '../open-server.ts';

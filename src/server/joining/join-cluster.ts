@@ -2,7 +2,7 @@ import { formatAddress } from '../../client/address.ts';
 import type { Argument } from '../../client/client.ts';
 import { ReplyError, UnavailableError, UnknownOutcomeError } from '../../client/errors.ts';
 import type { Transport } from '../../client/transport.ts';
-import { nodeTransport } from '../../host/client-transport.ts';
+import { nodeTransport } from '../../nodejs/network/client-transport.ts';
 import type { Log } from '../../platform/log.ts';
 import { reasonIn } from '../../protocol/errors.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';

@@ -1,5 +1,5 @@
-import { shellWord } from '../../host/quoting.ts';
-import { Settings } from '../../host/settings/settings.ts';
+import { shellWord } from '../../nodejs/quoting.ts';
+import { Settings } from '../../nodejs/settings/settings.ts';
 import { formatEndpoint, isLoopback, type MemberAddress } from '../settings/member-addresses.ts';
 
 /** A node that is to become a member of a running cluster. */

@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { settlable } from '../../base/settlable.ts';
 import { formatAddress } from '../../client/address.ts';
 import { NodeStatus } from '../../client/nodes/node-status.ts';
-import { usageError } from '../../host/exit.ts';
+import { usageError } from '../../nodejs/exit.ts';
 import type { Log } from '../../platform/log.ts';
 import { hasLeft } from '../directory/left-mark.ts';
 import { isUnused } from '../directory/new-directory.ts';

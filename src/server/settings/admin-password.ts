@@ -1,9 +1,9 @@
 import { givenLogin, type SecretLogin } from '../../client/nodes/login.ts';
-import type { Environment } from '../../host/settings/environment.ts';
-import { type OptionSpec, option } from '../../host/settings/options.ts';
-import { passwordFileOf, passwordOf } from '../../host/settings/password.ts';
-import type { Settings } from '../../host/settings/settings.ts';
 import { ADMINISTRATOR } from '../../kv/access/user.ts';
+import type { Environment } from '../../nodejs/settings/environment.ts';
+import { type OptionSpec, option } from '../../nodejs/settings/options.ts';
+import { passwordFileOf, passwordOf } from '../../nodejs/settings/password.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
 
 export const adminPasswordOption: OptionSpec = option(
   'admin-password-file FILE',

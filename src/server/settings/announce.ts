@@ -1,7 +1,7 @@
 import { type Address, parseAddress } from '../../client/address.ts';
-import { usageError } from '../../host/exit.ts';
-import { type OptionSpec, option } from '../../host/settings/options.ts';
-import type { Settings } from '../../host/settings/settings.ts';
+import { usageError } from '../../nodejs/exit.ts';
+import { type OptionSpec, option } from '../../nodejs/settings/options.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
 import type { Announced } from '../../protocol/announced.ts';
 
 export const announceOptions: readonly OptionSpec[] = [

@@ -1,7 +1,7 @@
 import { DATABASES } from '../../base/limits.ts';
-import { usageError } from '../../host/exit.ts';
-import { flag, type OptionSpec, option } from '../../host/settings/options.ts';
-import type { Settings } from '../../host/settings/settings.ts';
+import { usageError } from '../../nodejs/exit.ts';
+import { flag, type OptionSpec, option } from '../../nodejs/settings/options.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
 
 export const flushOptions: readonly OptionSpec[] = [
   flag('allow-flushall', 'allow clients to delete all keys with FLUSHALL and FLUSHDB'),

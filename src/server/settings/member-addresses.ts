@@ -1,7 +1,7 @@
-import { nodeId } from '../../base/ids.ts';
+import { nodeId } from '../../base/log/ids.ts';
 import { type Address, formatAddress, parseAddress } from '../../client/address.ts';
-import { usageError } from '../../host/exit.ts';
-import { listItems } from '../../host/settings/settings.ts';
+import { usageError } from '../../nodejs/exit.ts';
+import { listItems } from '../../nodejs/settings/settings.ts';
 import type { Member } from '../../raft/configuration.ts';
 
 /** An address of a node, with a port for clients and one for peers. */

@@ -1,7 +1,7 @@
-import { usageError } from '../../host/exit.ts';
-import { memoryPool } from '../../host/memory-limit.ts';
-import { type OptionSpec, option } from '../../host/settings/options.ts';
-import type { Settings } from '../../host/settings/settings.ts';
+import { usageError } from '../../nodejs/exit.ts';
+import { memoryPool } from '../../nodejs/memory/memory-limit.ts';
+import { type OptionSpec, option } from '../../nodejs/settings/options.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
 import { sizeIn } from './sizes.ts';
 
 /** No node runs with less, so a smaller number lacks its unit. */

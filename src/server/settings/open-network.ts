@@ -1,10 +1,10 @@
 import { listed } from '../../base/texts.ts';
 import { type Address, formatAddress } from '../../client/address.ts';
-import { CliError, ExitCode, usageError } from '../../host/exit.ts';
-import { shellWord } from '../../host/quoting.ts';
-import type { Settings } from '../../host/settings/settings.ts';
-import { tlsFilesOf } from '../../host/settings/tls-options.ts';
-import { certificateFiles, secretFiles } from '../../host/tls/local-certificates.ts';
+import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
+import { shellWord } from '../../nodejs/quoting.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
+import { tlsFilesOf } from '../../nodejs/settings/tls-options.ts';
+import { certificateFiles, secretFiles } from '../../nodejs/tls/local-certificates.ts';
 import type { LogLine } from '../../platform/log.ts';
 import { joinCommand } from '../joining/join-command.ts';
 import { type Endpoint, type MemberAddress, othersThan } from './member-addresses.ts';

@@ -1,10 +1,10 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { usageError } from '../../host/exit.ts';
-import { shellQuoted } from '../../host/quoting.ts';
-import { type OptionSpec, option } from '../../host/settings/options.ts';
-import type { Settings } from '../../host/settings/settings.ts';
-import { createSecret } from '../../host/tls/local-certificates.ts';
+import { usageError } from '../../nodejs/exit.ts';
+import { shellQuoted } from '../../nodejs/quoting.ts';
+import { type OptionSpec, option } from '../../nodejs/settings/options.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
+import { createSecret } from '../../nodejs/tls/local-certificates.ts';
 import type { Log } from '../../platform/log.ts';
 
 /** The minimum length of the peer secret. A shorter one could be guessed offline from one recorded

@@ -1,12 +1,12 @@
 import { existsSync } from 'node:fs';
 import { defaultLimits, type EarlierLimits, type Limits } from '../../base/limits.ts';
 import { type Address, parseAddress } from '../../client/address.ts';
-import { usageError } from '../../host/exit.ts';
-import type { Environment } from '../../host/settings/environment.ts';
-import { flag, type OptionSpec, option } from '../../host/settings/options.ts';
-import { listItems, type Settings } from '../../host/settings/settings.ts';
-import { didYouMean } from '../../host/settings/suggest.ts';
-import { tlsFilesOf, tlsOptions } from '../../host/settings/tls-options.ts';
+import { usageError } from '../../nodejs/exit.ts';
+import type { Environment } from '../../nodejs/settings/environment.ts';
+import { flag, type OptionSpec, option } from '../../nodejs/settings/options.ts';
+import { listItems, type Settings } from '../../nodejs/settings/settings.ts';
+import { didYouMean } from '../../nodejs/settings/suggest.ts';
+import { tlsFilesOf, tlsOptions } from '../../nodejs/settings/tls-options.ts';
 import type { Log } from '../../platform/log.ts';
 import { READ_LEVELS, type ReadLevel } from '../../protocol/read-level.ts';
 import type { FollowerMode } from '../../service/options.ts';

@@ -1,7 +1,7 @@
 import { defaultLimits } from '../../base/limits.ts';
-import { type OptionSpec, option } from '../../host/settings/options.ts';
-import type { Settings } from '../../host/settings/settings.ts';
 import { parseMemory } from '../../kv/commands/cluster/settings.ts';
+import { type OptionSpec, option } from '../../nodejs/settings/options.ts';
+import type { Settings } from '../../nodejs/settings/settings.ts';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;

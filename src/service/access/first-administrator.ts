@@ -1,9 +1,9 @@
-import { bytesOf } from '../../base/bytes.ts';
-import { isKnown } from '../../base/cluster-id.ts';
-import { LEVEL_WITH } from '../../base/feature-level.ts';
-import { INDEX_ZERO, type Index, TERM_ZERO, type Term } from '../../base/ids.ts';
-import { sha256 } from '../../base/sha256.ts';
-import { TermRuns } from '../../base/term-runs.ts';
+import { bytesOf } from '../../base/bytes/bytes.ts';
+import { sha256 } from '../../base/bytes/sha256.ts';
+import { isKnown } from '../../base/log/cluster-id.ts';
+import { LEVEL_WITH } from '../../base/log/feature-level.ts';
+import { INDEX_ZERO, type Index, TERM_ZERO, type Term } from '../../base/log/ids.ts';
+import { TermRuns } from '../../base/log/term-runs.ts';
 import { encodeCommand } from '../../kv/commands/command.ts';
 import { encodeOperation } from '../../kv/commands/transaction.ts';
 import type { StateView } from '../../kv/state-view.ts';

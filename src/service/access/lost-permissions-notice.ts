@@ -1,4 +1,4 @@
-import { type FeatureLevel, LEVEL_WITH } from '../../base/feature-level.ts';
+import { type FeatureLevel, LEVEL_WITH } from '../../base/log/feature-level.ts';
 import { Permissions } from '../../kv/access/permissions.ts';
 import type { Account } from '../../kv/access/users.ts';
 import type { Timer } from '../../platform/clock.ts';

@@ -1,4 +1,4 @@
-import { LEVEL_WITH } from '../../base/feature-level.ts';
+import { LEVEL_WITH } from '../../base/log/feature-level.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { ServiceContext } from '../service-context.ts';
 

@@ -1,14 +1,14 @@
-import type { Index } from '../../base/ids.ts';
-import { blob, bulk, integer, map, OK, type Reply } from '../../base/reply.ts';
-import type { SnapshotInfo } from '../../base/snapshot.ts';
+import type { Index } from '../../base/log/ids.ts';
+import type { SnapshotInfo } from '../../base/log/snapshot.ts';
+import { blob, bulk, integer, map, OK, type Reply } from '../../base/replies/reply.ts';
 import { DiskError } from '../../platform/disk.ts';
 import { noBackup, tryAgain, unreadableBackup } from '../../protocol/errors.ts';
 import type { ReplicaView } from '../../replica/reports/replica-view.ts';
 import type { Turns } from '../../replica/turns.ts';
 import { SNAPSHOT_PART_BYTES_MAX } from '../../storage/snapshot/snapshot-file.ts';
 import type { SnapshotStore } from '../../storage/snapshot/snapshot-store.ts';
-import { AwaitedReply } from '../clients/awaited-reply.ts';
-import type { Deferred } from '../clients/deferred-reply.ts';
+import { AwaitedReply } from '../requests/awaited-reply.ts';
+import type { Deferred } from '../requests/deferred-reply.ts';
 
 /** The most bytes that one BACKUP READ returns. Writing more at once would delay other clients. */
 const READ_BYTES_MAX = SNAPSHOT_PART_BYTES_MAX;

@@ -1,13 +1,13 @@
-import { concatBytes, EMPTY_BYTES } from '../../base/bytes.ts';
-import type { Entry } from '../../base/entry.ts';
-import { INDEX_ZERO, type Index, indexPlus, TERM_ZERO } from '../../base/ids.ts';
-import { blob, bulk, type Reply } from '../../base/reply.ts';
+import { concatBytes, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
+import type { Entry } from '../../base/log/entry.ts';
+import { INDEX_ZERO, type Index, indexPlus, TERM_ZERO } from '../../base/log/ids.ts';
+import { blob, bulk, type Reply } from '../../base/replies/reply.ts';
 import { DiskError } from '../../platform/disk.ts';
 import { noEntries, tryAgain } from '../../protocol/errors.ts';
 import type { LogExtent } from '../../protocol/log-extent.ts';
 import type { ReplicaContext } from '../../replica/replica-context.ts';
-import { AwaitedReply } from '../clients/awaited-reply.ts';
-import type { Deferred } from '../clients/deferred-reply.ts';
+import { AwaitedReply } from '../requests/awaited-reply.ts';
+import type { Deferred } from '../requests/deferred-reply.ts';
 
 /**
  * Lets clients read the committed log (docs/internals/archive.md). A reader reserves nothing: the log is

@@ -1,5 +1,12 @@
-import { byteString, bytesOf } from '../../base/bytes.ts';
-import { array, bulk, type ErrorReply, integer, NULL, type Reply } from '../../base/reply.ts';
+import { byteString, bytesOf } from '../../base/bytes/bytes.ts';
+import {
+  array,
+  bulk,
+  type ErrorReply,
+  integer,
+  NULL,
+  type Reply,
+} from '../../base/replies/reply.ts';
 import { FEED_BYTES_PER_TURN } from '../../base/shares.ts';
 import { databaseRefusal } from '../../kv/access/refusal.ts';
 import { READ } from '../../kv/access/user.ts';
@@ -8,7 +15,7 @@ import type { StateView } from '../../kv/state-view.ts';
 import { findCommand } from '../../protocol/commands/command-table.ts';
 import { notLoggedIn, permissionsChangedAt, tooOldRevision } from '../../protocol/errors.ts';
 import type { Identity } from '../access/identity.ts';
-import type { Deferred } from '../clients/deferred-reply.ts';
+import type { Deferred } from '../requests/deferred-reply.ts';
 import type { ChangeReaders } from './change-readers.ts';
 import { FeedView } from './feed-view.ts';
 

@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import type { Permissions } from '../../kv/access/permissions.ts';
 import { READ } from '../../kv/access/user.ts';
 import type { KeyFilter } from '../../kv/changes/history.ts';

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../base/ids.ts';
+import type { NodeId } from '../../base/log/ids.ts';
 import type { ServiceContext } from '../service-context.ts';
 import { OUTAGE_MS } from '../unserved/outage-detector.ts';
 import { libraryNameOf } from './member-connection.ts';

@@ -1,8 +1,8 @@
 import { assert } from '../../base/assert.ts';
-import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
-import { LEVEL_WITH } from '../../base/feature-level.ts';
+import { ENTRY_HEADER_BYTES } from '../../base/log/entry.ts';
+import { LEVEL_WITH } from '../../base/log/feature-level.ts';
 import { Queue } from '../../base/queue.ts';
-import type { Reply } from '../../base/reply.ts';
+import type { Reply } from '../../base/replies/reply.ts';
 import { isPublish, sessionOf } from '../../kv/commands/command.ts';
 import type { StateView } from '../../kv/state-view.ts';
 import { clusterErrorCode } from '../../protocol/cluster-error.ts';

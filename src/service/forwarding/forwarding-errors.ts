@@ -1,4 +1,4 @@
-import type { NodeId } from '../../base/ids.ts';
+import type { NodeId } from '../../base/log/ids.ts';
 import type { Member } from '../../raft/configuration.ts';
 import type { MemberContext } from './member-connection.ts';
 

@@ -1,6 +1,6 @@
-import { ByteWriter, bytesOf } from '../../base/bytes.ts';
-import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
-import { INDEX_ZERO } from '../../base/ids.ts';
+import { ByteWriter, bytesOf } from '../../base/bytes/bytes.ts';
+import { ENTRY_HEADER_BYTES } from '../../base/log/entry.ts';
+import { INDEX_ZERO } from '../../base/log/ids.ts';
 import { encodeCommand, userOf } from '../../kv/commands/command.ts';
 import { clusterErrorCode } from '../../protocol/cluster-error.ts';
 import { NOT_APPLIED_CODES } from '../../protocol/errors.ts';

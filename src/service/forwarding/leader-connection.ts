@@ -1,6 +1,6 @@
-import { Arena } from '../../base/arena.ts';
-import { ByteWriter } from '../../base/bytes.ts';
-import type { Reply } from '../../base/reply.ts';
+import { Arena } from '../../base/bytes/arena.ts';
+import { ByteWriter } from '../../base/bytes/bytes.ts';
+import type { Reply } from '../../base/replies/reply.ts';
 import { FENCE_NOTICE } from '../../protocol/forwarding.ts';
 import type { ConnectionErrorCode } from '../../protocol/resp/command-connection.ts';
 import { ONCE_BYTES_MAX } from '../../protocol/resp/once-writer.ts';

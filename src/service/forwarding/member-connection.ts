@@ -1,7 +1,7 @@
-import { byteString, bytesOf, concatBytes } from '../../base/bytes.ts';
-import { clusterIdOf } from '../../base/cluster-id.ts';
-import { LEVEL_WITH } from '../../base/feature-level.ts';
-import type { Reply } from '../../base/reply.ts';
+import { byteString, bytesOf, concatBytes } from '../../base/bytes/bytes.ts';
+import { clusterIdOf } from '../../base/log/cluster-id.ts';
+import { LEVEL_WITH } from '../../base/log/feature-level.ts';
+import type { Reply } from '../../base/replies/reply.ts';
 import { forwardProofs } from '../../protocol/forwarding.ts';
 import {
   CommandConnection,
@@ -12,7 +12,7 @@ import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import type { Member } from '../../raft/configuration.ts';
 import type { NodeView } from '../../replica/node-view.ts';
 import { connectMsOf } from '../../replica/peers/connect-time.ts';
-import { nodeName } from '../admin/cluster-details.ts';
+import { nodeName } from '../members/cluster-details.ts';
 import type { NodeOptions } from '../options.ts';
 
 export interface MemberContext {

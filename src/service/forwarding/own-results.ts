@@ -1,6 +1,6 @@
-import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
-import { INDEX_ZERO } from '../../base/ids.ts';
-import type { Reply } from '../../base/reply.ts';
+import { ENTRY_HEADER_BYTES } from '../../base/log/entry.ts';
+import { INDEX_ZERO } from '../../base/log/ids.ts';
+import type { Reply } from '../../base/replies/reply.ts';
 import { isPublish, timeOf } from '../../kv/commands/command.ts';
 import { roughReplyBytes } from '../../kv/commands/reply-size.ts';
 import { clusterErrorCode } from '../../protocol/cluster-error.ts';

@@ -1,5 +1,5 @@
-import { byteString, bytesEqual } from '../../base/bytes.ts';
-import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
+import { byteString, bytesEqual } from '../../base/bytes/bytes.ts';
+import { ENTRY_HEADER_BYTES } from '../../base/log/entry.ts';
 import { sessionOf } from '../../kv/commands/command.ts';
 import { formatSessionId } from '../../kv/sessions/session-id.ts';
 import { oncePrefix } from '../../protocol/resp/once-writer.ts';

@@ -1,4 +1,4 @@
-import { bytesOf } from '../../base/bytes.ts';
+import { bytesOf } from '../../base/bytes/bytes.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 
 /** Asks the leader for the id of a session. An id says when it was made, by the log, so a node that is

@@ -1,7 +1,7 @@
-import { type ByteWriter, bytesOf } from '../../base/bytes.ts';
-import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
-import { type FeatureLevel, LEVEL_WITH } from '../../base/feature-level.ts';
-import type { Reply } from '../../base/reply.ts';
+import { type ByteWriter, bytesOf } from '../../base/bytes/bytes.ts';
+import { ENTRY_HEADER_BYTES } from '../../base/log/entry.ts';
+import { type FeatureLevel, LEVEL_WITH } from '../../base/log/feature-level.ts';
+import type { Reply } from '../../base/replies/reply.ts';
 import {
   type CommandSession,
   decodeCommand,

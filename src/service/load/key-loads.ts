@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import { loopStep } from '../../base/long-loops.ts';
 import type { Permissions } from '../../kv/access/permissions.ts';
 import { READ } from '../../kv/access/user.ts';

@@ -1,8 +1,8 @@
 import type { Address } from '../../platform/network.ts';
-import type { ClientActivity } from '../clients/client-activity.ts';
+import type { ClientActivity } from '../caller/client-activity.ts';
 import type { GatewayLink } from '../gateway/gateway-link.ts';
 
-/** A client connection (clients/client.ts), as far as a measurement reads it. */
+/** A client connection (caller/client.ts), as far as a measurement reads it. */
 export interface MeasuredClient {
   readonly id: number;
   readonly remote: Address;

@@ -1,6 +1,6 @@
-import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
+import { ENTRY_HEADER_BYTES } from '../../base/log/entry.ts';
 import { loopStep } from '../../base/long-loops.ts';
-import type { Reply } from '../../base/reply.ts';
+import type { Reply } from '../../base/replies/reply.ts';
 import type { Permissions } from '../../kv/access/permissions.ts';
 import { decodeCommand, findOperation, scopeOf } from '../../kv/commands/command.ts';
 import { mainKeysOf } from '../../kv/commands/command-keys.ts';
@@ -9,8 +9,8 @@ import type { StateView } from '../../kv/state-view.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { CommandSpec } from '../../protocol/commands/command-table.ts';
 import type { Load } from '../../protocol/top.ts';
-import { type Deferred, isDeferred } from '../clients/deferred-reply.ts';
 import { hidesOnce } from '../gateway/gateway-link.ts';
+import { type Deferred, isDeferred } from '../requests/deferred-reply.ts';
 import { keyId } from './key-loads.ts';
 import type { MeasuredClient } from './measured-client.ts';
 

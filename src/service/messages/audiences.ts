@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import { loopStep } from '../../base/long-loops.ts';
-import { bulk, push, type Reply } from '../../base/reply.ts';
+import { bulk, push, type Reply } from '../../base/replies/reply.ts';
 import { READ } from '../../kv/access/user.ts';
 import type { Publication } from '../../kv/changes/publications.ts';
 import { ChannelPattern } from '../../protocol/channel-pattern.ts';

@@ -1,5 +1,5 @@
-import { shortLived } from '../../base/arena.ts';
 import { assert, present } from '../../base/assert.ts';
+import { shortLived } from '../../base/bytes/arena.ts';
 import {
   DELIVERY_END,
   deliveryHead,

@@ -1,4 +1,4 @@
-import { INDEX_ZERO, type Index, TERM_ZERO, type Term } from '../../base/ids.ts';
+import { INDEX_ZERO, type Index, TERM_ZERO, type Term } from '../../base/log/ids.ts';
 
 /**
  * The entry after which this process delivers messages.

@@ -1,7 +1,7 @@
-import type { NodeId } from '../../base/ids.ts';
-import { majorityOf } from '../../base/majority.ts';
-import { unpack } from '../../base/packed-reply.ts';
-import { type ErrorReply, error, type Reply } from '../../base/reply.ts';
+import type { NodeId } from '../../base/log/ids.ts';
+import { majorityOf } from '../../base/log/majority.ts';
+import { unpack } from '../../base/replies/packed-reply.ts';
+import { type ErrorReply, error, type Reply } from '../../base/replies/reply.ts';
 import { clusterDown, isNotSupportedYet, isUnknownCommand } from '../../protocol/errors.ts';
 import type {
   ConnectionErrorCode,
@@ -9,9 +9,9 @@ import type {
 } from '../../protocol/resp/command-connection.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import type { Member } from '../../raft/configuration.ts';
-import { AwaitedReply } from '../clients/awaited-reply.ts';
-import type { Deferred } from '../clients/deferred-reply.ts';
 import { MemberConnection } from '../forwarding/member-connection.ts';
+import { AwaitedReply } from '../requests/awaited-reply.ts';
+import type { Deferred } from '../requests/deferred-reply.ts';
 import type { ServiceContext } from '../service-context.ts';
 
 /** The connection problems after which a member counts as down. After any other problem it counts as

@@ -1,6 +1,6 @@
-import { byteString } from '../../base/bytes.ts';
-import { INDEX_ZERO } from '../../base/ids.ts';
-import { integer } from '../../base/reply.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
+import { INDEX_ZERO } from '../../base/log/ids.ts';
+import { integer } from '../../base/replies/reply.ts';
 import type { Publication } from '../../kv/changes/publications.ts';
 import type { Request } from '../requests/request.ts';
 import type { Subscriptions } from './subscriptions.ts';

@@ -1,5 +1,5 @@
-import { byteString, viewOf } from '../../base/bytes.ts';
-import { native } from '../../base/native.ts';
+import { byteString, viewOf } from '../../base/bytes/bytes.ts';
+import { native } from '../../base/bytes/native.ts';
 import { Queue } from '../../base/queue.ts';
 import type { Publication } from '../../kv/changes/publications.ts';
 import type { Position } from '../../protocol/deliveries.ts';

@@ -1,4 +1,4 @@
-import { type ErrorReply, error } from '../../base/reply.ts';
+import { type ErrorReply, error } from '../../base/replies/reply.ts';
 import type { CommandSpec } from '../../protocol/commands/command-table.ts';
 import type { Subscriber } from './subscriber.ts';
 

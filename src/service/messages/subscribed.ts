@@ -1,5 +1,5 @@
 import type { SubscriptionKind } from '../../protocol/deliveries.ts';
-import { HEAP } from '../clients/heap-use.ts';
+import { HEAP } from '../requests/heap-use.ts';
 
 /** The most bytes that a compiled pattern takes for each of its characters (kv/commands/glob.ts). */
 const COMPILED_BYTES = 20;

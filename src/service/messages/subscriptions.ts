@@ -1,6 +1,6 @@
-import { bytesOf } from '../../base/bytes.ts';
-import { INDEX_ZERO, type Index } from '../../base/ids.ts';
+import { bytesOf } from '../../base/bytes/bytes.ts';
 import type { Limits } from '../../base/limits.ts';
+import { INDEX_ZERO, type Index } from '../../base/log/ids.ts';
 import { loopStep } from '../../base/long-loops.ts';
 import { Queue } from '../../base/queue.ts';
 import type { StateView } from '../../kv/state-view.ts';

@@ -1,7 +1,7 @@
-import { LEVEL_WITH } from '../../base/feature-level.ts';
-import type { Index } from '../../base/ids.ts';
+import { LEVEL_WITH } from '../../base/log/feature-level.ts';
+import type { Index } from '../../base/log/ids.ts';
 import { Queue } from '../../base/queue.ts';
-import type { Reply } from '../../base/reply.ts';
+import type { Reply } from '../../base/replies/reply.ts';
 import { REPLY_BYTES_PER_TURN, WORK_PER_TURN } from '../../base/shares.ts';
 import { roughReplyBytes } from '../../kv/commands/reply-size.ts';
 import { clusterDown } from '../../protocol/errors.ts';

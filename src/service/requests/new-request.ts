@@ -1,4 +1,4 @@
-import { LEVEL_WITH } from '../../base/feature-level.ts';
+import { LEVEL_WITH } from '../../base/log/feature-level.ts';
 import {
   type Command,
   type CommandSession,
@@ -17,8 +17,8 @@ import type {
   RequestingClient,
   RequestParts,
   Services,
-} from '../clients/client.ts';
-import { levelThatAllows, parseWithin } from '../clients/level-limits.ts';
+} from '../caller/client.ts';
+import { levelThatAllows, parseWithin } from './level-limits.ts';
 import { readLevelOf, usualLevelOf } from './read-level.ts';
 import { redirectFormOf } from './redirects.ts';
 import { needsLargerLimits, needsUpgrade } from './refusals.ts';

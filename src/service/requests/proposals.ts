@@ -1,9 +1,9 @@
 import { assert } from '../../base/assert.ts';
-import { ENTRY_HEADER_BYTES, type Entry } from '../../base/entry.ts';
-import type { NodeId } from '../../base/ids.ts';
 import { entryBytesMaxAt } from '../../base/limits.ts';
-import type { Reply } from '../../base/reply.ts';
-import type { LogPoint } from '../../base/snapshot.ts';
+import { ENTRY_HEADER_BYTES, type Entry } from '../../base/log/entry.ts';
+import type { NodeId } from '../../base/log/ids.ts';
+import type { LogPoint } from '../../base/log/snapshot.ts';
+import type { Reply } from '../../base/replies/reply.ts';
 import { decodeCommand, encodeCommand, sessionOf, userOf } from '../../kv/commands/command.ts';
 import { type ErrorReply, notApplied, tooLong, unknownOutcome } from '../../protocol/errors.ts';
 import type { ReplicaView } from '../../replica/reports/replica-view.ts';

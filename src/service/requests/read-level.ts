@@ -1,5 +1,5 @@
 import type { ReadLevel } from '../../protocol/read-level.ts';
-import type { Client, RequestingClient, Services } from '../clients/client.ts';
+import type { Client, RequestingClient, Services } from '../caller/client.ts';
 
 /**
  * The level of a client's reads while it has no command pending in the log. A follower answers a

@@ -3,8 +3,8 @@ import type { RedirectDetails } from '../../protocol/announced.ts';
 import { type ErrorReply, moved, redirect } from '../../protocol/errors.ts';
 import type { Member } from '../../raft/configuration.ts';
 import type { NodeView } from '../../replica/node-view.ts';
-import { nodeName } from '../admin/cluster-details.ts';
-import type { CapableClient } from '../clients/capabilities.ts';
+import { nodeName } from '../members/cluster-details.ts';
+import type { CapableClient } from './capabilities.ts';
 import type { RedirectForm } from './request.ts';
 
 /** @param avoidsMoved the client may be a person, or must not retry the command elsewhere by itself */

@@ -1,4 +1,4 @@
-import type { Reply } from '../../base/reply.ts';
+import type { Reply } from '../../base/replies/reply.ts';
 
 /** A command that arrives this soon after a reply was written may have crossed it on the network. */
 const CROSSING_MS = 20;

@@ -1,5 +1,5 @@
-import type { FeatureLevel } from '../../base/feature-level.ts';
-import { error } from '../../base/reply.ts';
+import type { FeatureLevel } from '../../base/log/feature-level.ts';
+import { error } from '../../base/replies/reply.ts';
 import {
   clusterDown,
   type ErrorReply,

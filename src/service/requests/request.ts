@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.ts';
-import { INDEX_ZERO, type Index, index, TERM_ZERO, type Term } from '../../base/ids.ts';
-import { error, type Reply } from '../../base/reply.ts';
+import { INDEX_ZERO, type Index, index, TERM_ZERO, type Term } from '../../base/log/ids.ts';
+import { error, type Reply } from '../../base/replies/reply.ts';
 import { isCancelled } from '../../kv/sessions/sessions.ts';
 import type { Address } from '../../platform/network.ts';
 import { clusterErrorCode } from '../../protocol/cluster-error.ts';
@@ -127,7 +127,7 @@ export interface Requester {
    *  error. */
   fallbackOf(request: Request, refusal: ErrorReply): ErrorReply;
   /** Called just before a read runs. @returns true if it will run later instead
-   *  (clients/reply-room.ts) */
+   *  (connections/reply-room.ts) */
   postpones?(request: Request): boolean;
   /** Called when a request has its reply, which is written once all earlier ones are. */
   answered(request: Request): void;
@@ -148,7 +148,7 @@ export interface RequestTraits {
   readonly isPlainRead: boolean;
   /** The hash slot for a MOVED reply, if the command's own arguments don't show it; otherwise 0. */
   readonly hashSlot: number;
-  /** What the conversion of its reply keeps on the JavaScript heap (clients/heap-use.ts). */
+  /** What the conversion of its reply keeps on the JavaScript heap (requests/heap-use.ts). */
   readonly heapBytes: number;
 }
 
@@ -185,7 +185,7 @@ class MutableRequest implements PipelinedCommand {
   readonly bytes: number;
 
   private state: RequestState = 'waiting';
-  /** The encoded command, with room for an entry's header (base/entry.ts). Appending it fills in the
+  /** The encoded command, with room for an entry's header (base/log/entry.ts). Appending it fills in the
    *  header, and the bytes must not change afterwards. */
   record: Uint8Array;
   /** The level of its traits, until it turns out to need an entry. */

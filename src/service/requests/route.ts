@@ -1,9 +1,9 @@
-import { Arena } from '../../base/arena.ts';
-import { bytesOf } from '../../base/bytes.ts';
-import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
+import { Arena } from '../../base/bytes/arena.ts';
+import { bytesOf } from '../../base/bytes/bytes.ts';
+import { ENTRY_HEADER_BYTES } from '../../base/log/entry.ts';
 import { scopeOf } from '../../kv/commands/command.ts';
 import { encodeRequestIn, type RequestWords } from '../../protocol/resp/request-writer.ts';
-import type { Client, Services } from '../clients/client.ts';
+import type { Client, Services } from '../caller/client.ts';
 import { REDIRECTED, type Route, type Routing } from './request.ts';
 
 /** Holds the commands that may be forwarded. They are dropped with their replies, sooner than the records

@@ -1,6 +1,6 @@
-import type { NodeId } from '../../base/ids.ts';
-import { unpack } from '../../base/packed-reply.ts';
-import type { Reply } from '../../base/reply.ts';
+import type { NodeId } from '../../base/log/ids.ts';
+import { unpack } from '../../base/replies/packed-reply.ts';
+import type { Reply } from '../../base/replies/reply.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import type { NodeView } from '../../replica/node-view.ts';
 import type { OtherNodes, Question } from '../messages/other-nodes.ts';

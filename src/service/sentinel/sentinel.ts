@@ -1,8 +1,8 @@
-import type { NodeId } from '../../base/ids.ts';
+import type { NodeId } from '../../base/log/ids.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { Member } from '../../raft/configuration.ts';
-import { asAnnounced, hasKnownAddress } from '../admin/client-addresses.ts';
-import { nodeName } from '../admin/cluster-details.ts';
+import { asAnnounced, hasKnownAddress } from '../members/client-addresses.ts';
+import { nodeName } from '../members/cluster-details.ts';
 import type { OtherNodes } from '../messages/other-nodes.ts';
 import type { ServiceContext } from '../service-context.ts';
 import { type ServingNode, whyCantServe } from '../unserved/causes.ts';
@@ -16,7 +16,8 @@ import { SentinelPorts } from './sentinel-ports.ts';
  * - Every node names the leader as the master (sentinel-commands.ts), and announces changes
  *   (announcements.ts).
  * - A client looks for the master only when its connection ends. So a node ends the connections that
- *   belong elsewhere (unserved/dismissal.ts). Until then it forwards their commands (requests/route.ts).
+ *   belong elsewhere (connections/dismissal.ts). Until then it forwards their commands
+ *   (requests/route.ts).
  * - A connection ends where it would get an error that Redis never sends (unserved/table.ts).
  * - PUBSUB counts the subscribers of all nodes (messages/other-nodes.ts).
  * - With `--sentinel-port`, the Sentinel and the master have a port each (server-mode.ts).

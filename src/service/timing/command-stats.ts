@@ -1,4 +1,4 @@
-import type { Reply } from '../../base/reply.ts';
+import type { Reply } from '../../base/replies/reply.ts';
 import type { Clock } from '../../platform/clock.ts';
 import { clusterErrorCode } from '../../protocol/cluster-error.ts';
 import type { CommandSpec } from '../../protocol/commands/command-table.ts';

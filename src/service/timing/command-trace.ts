@@ -5,8 +5,8 @@ import {
   type NodeId,
   TERM_ZERO,
   type Term,
-} from '../../base/ids.ts';
-import type { Reply } from '../../base/reply.ts';
+} from '../../base/log/ids.ts';
+import type { Reply } from '../../base/replies/reply.ts';
 import type { Request } from '../requests/request.ts';
 
 /** The time of an event that hasn't happened yet. */

@@ -1,4 +1,4 @@
-import { byteString, bytesOf } from '../../base/bytes.ts';
+import { byteString, bytesOf } from '../../base/bytes/bytes.ts';
 
 /** As in Redis. Scripts choose their own codes, so there could be any number of them. */
 const CODES_MAX = 128;

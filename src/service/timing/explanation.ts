@@ -1,8 +1,8 @@
-import { bytesOf } from '../../base/bytes.ts';
-import { formatDouble } from '../../base/double.ts';
-import type { NodeId } from '../../base/ids.ts';
-import type { Reply } from '../../base/reply.ts';
-import { utf8Decode } from '../../base/utf8.ts';
+import { bytesOf } from '../../base/bytes/bytes.ts';
+import { utf8Decode } from '../../base/bytes/utf8.ts';
+import type { NodeId } from '../../base/log/ids.ts';
+import { formatDouble } from '../../base/numbers/double.ts';
+import type { Reply } from '../../base/replies/reply.ts';
 import type { ExplainedStep, Explanation, StepName } from '../../protocol/explain.ts';
 import type { NodeView } from '../../replica/node-view.ts';
 import { type CommandTrace, type FollowerTrace, NEVER } from './command-trace.ts';

@@ -1,6 +1,6 @@
-import { byteString } from '../../base/bytes.ts';
-import { ENTRY_HEADER_BYTES } from '../../base/entry.ts';
-import type { Reply } from '../../base/reply.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
+import { ENTRY_HEADER_BYTES } from '../../base/log/entry.ts';
+import type { Reply } from '../../base/replies/reply.ts';
 import { DEFAULT_NAME } from '../../kv/access/user.ts';
 import { decodeCommand, userOf } from '../../kv/commands/command.ts';
 import { mainKeysOf } from '../../kv/commands/command-keys.ts';

@@ -1,6 +1,6 @@
-import type { Entry } from '../../base/entry.ts';
-import type { Index, NodeId } from '../../base/ids.ts';
-import { bulk } from '../../base/reply.ts';
+import type { Entry } from '../../base/log/entry.ts';
+import type { Index, NodeId } from '../../base/log/ids.ts';
+import { bulk } from '../../base/replies/reply.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Explanation } from '../../protocol/explain.ts';
 import type { ReceivedMessage } from '../../protocol/peer/member-report.ts';

@@ -1,4 +1,4 @@
-import { majorityOf } from '../../base/majority.ts';
+import { majorityOf } from '../../base/log/majority.ts';
 import { noLeaderText, reachesText } from '../../protocol/no-leader.ts';
 import { isSilent, type NodeView } from '../../replica/node-view.ts';
 import type { Cause } from '../../replica/service.ts';

@@ -1,7 +1,7 @@
 import type { ErrorReply } from '../../protocol/errors.ts';
 import type { Member } from '../../raft/configuration.ts';
 import type { NodeView } from '../../replica/node-view.ts';
-import { hasKnownAddress } from '../admin/client-addresses.ts';
+import { hasKnownAddress } from '../members/client-addresses.ts';
 import { redirectError } from '../requests/redirects.ts';
 
 /** A client is sent to a guessed voter at most once in this time: long enough to try all nodes. */

@@ -1,6 +1,6 @@
+import { utf8Encode } from '../../base/bytes/utf8.ts';
 import type { Limits } from '../../base/limits.ts';
 import { MemoryAccount } from '../../base/memory-account.ts';
-import { utf8Encode } from '../../base/utf8.ts';
 import { isWord } from '../../kv/commands/keywords.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Stream, StreamHandlers } from '../../platform/network.ts';

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../base/ids.ts';
+import type { NodeId } from '../../base/log/ids.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import { clusterDown, tryAgain } from '../../protocol/errors.ts';
 import type { Request, Sender } from '../requests/request.ts';

@@ -1,4 +1,4 @@
-import { type ErrorReply, NULL_ARRAY, type Reply } from '../../base/reply.ts';
+import { type ErrorReply, NULL_ARRAY, type Reply } from '../../base/replies/reply.ts';
 import { clusterErrorCode } from '../../protocol/cluster-error.ts';
 
 /*

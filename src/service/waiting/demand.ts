@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import { loopStep } from '../../base/long-loops.ts';
 import { fullName } from '../../kv/changes/awaited-keys.ts';
 import { ID_MAX, parseId } from '../../kv/collections/streams/stream-id.ts';

@@ -1,10 +1,10 @@
-import { INDEX_ZERO } from '../../base/ids.ts';
+import { INDEX_ZERO } from '../../base/log/ids.ts';
 import { copyAll } from '../../base/long-loops.ts';
-import { NULL_ARRAY, type Reply } from '../../base/reply.ts';
+import { NULL_ARRAY, type Reply } from '../../base/replies/reply.ts';
 import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
 import { outcome } from '../../kv/commands/once.ts';
 import { clusterErrorCode } from '../../protocol/cluster-error.ts';
-import type { OuterCommand, RequestingClient, RequestParts, Services } from '../clients/client.ts';
+import type { OuterCommand, RequestingClient, RequestParts, Services } from '../caller/client.ts';
 import { newRequest } from '../requests/new-request.ts';
 import { isCancellation } from '../requests/request.ts';
 import { demandOf } from './demand.ts';

@@ -1,4 +1,4 @@
-import { NULL_ARRAY, type Reply } from '../../base/reply.ts';
+import { NULL_ARRAY, type Reply } from '../../base/replies/reply.ts';
 import { splitFullName } from '../../kv/changes/awaited-keys.ts';
 import type { StateView } from '../../kv/state-view.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';

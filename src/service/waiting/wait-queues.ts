@@ -1,5 +1,5 @@
 import { unreachable } from '../../base/assert.ts';
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import { ChurnMap } from '../../base/churn-map.ts';
 import { loopStep } from '../../base/long-loops.ts';
 import type { AwaitedKeys } from '../../kv/changes/awaited-keys.ts';

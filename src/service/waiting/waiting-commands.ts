@@ -1,10 +1,10 @@
 import { copyAll, loopStep } from '../../base/long-loops.ts';
-import type { Reply } from '../../base/reply.ts';
+import type { Reply } from '../../base/replies/reply.ts';
 import { type KeyEvents, splitFullName } from '../../kv/changes/awaited-keys.ts';
 import type { Supply } from '../../kv/commands/blocking/supply.ts';
 import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
 import type { Timer } from '../../platform/clock.ts';
-import type { RequestingClient, RequestParts, Services } from '../clients/client.ts';
+import type { RequestingClient, RequestParts, Services } from '../caller/client.ts';
 import { hidesOnce } from '../gateway/gateway-link.ts';
 import { routeOf } from '../requests/route.ts';
 import type { ServiceContext } from '../service-context.ts';

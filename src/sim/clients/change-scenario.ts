@@ -1,5 +1,5 @@
-import { byteString } from '../../base/bytes.ts';
-import { revision } from '../../base/ids.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
+import { revision } from '../../base/log/ids.ts';
 import type { Change, ChangeKind } from '../../kv/changes/history.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { pick } from '../pick.ts';

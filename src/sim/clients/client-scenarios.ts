@@ -1,4 +1,4 @@
-import { byteString, concatBytes } from '../../base/bytes.ts';
+import { byteString, concatBytes } from '../../base/bytes/bytes.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { scanAll } from './listing-scenarios.ts';
 import type { Command, Operator, Pause } from './operator.ts';

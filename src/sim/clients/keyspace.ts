@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import type { Prng } from '../../base/prng.ts';
 import type { Outcome } from '../../client/outcome.ts';
 import type { SimOperation } from '../observer.ts';

@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import type { Prng } from '../../base/prng.ts';
 import { loginRequest } from '../../client/nodes/login.ts';
 import type { Timer } from '../../platform/clock.ts';

@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { pick } from '../pick.ts';
 import { SCRIPTS } from '../reference/scripts.ts';

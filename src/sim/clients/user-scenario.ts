@@ -1,6 +1,6 @@
-import { hex } from '../../base/bytes.ts';
-import { sha256 } from '../../base/sha256.ts';
-import { utf8Encode } from '../../base/utf8.ts';
+import { hex } from '../../base/bytes/bytes.ts';
+import { sha256 } from '../../base/bytes/sha256.ts';
+import { utf8Encode } from '../../base/bytes/utf8.ts';
 import type { Outcome } from '../../client/outcome.ts';
 import type { Login } from '../../client/transport.ts';
 import { pick } from '../pick.ts';

@@ -1,8 +1,8 @@
-import { bytesEqual } from '../../base/bytes.ts';
-import { EntryType } from '../../base/entry.ts';
-import { type Index, index, type NodeId, type Term } from '../../base/ids.ts';
-import { native } from '../../base/native.ts';
-import type { SnapshotInfo } from '../../base/snapshot.ts';
+import { bytesEqual } from '../../base/bytes/bytes.ts';
+import { native } from '../../base/bytes/native.ts';
+import { EntryType } from '../../base/log/entry.ts';
+import { type Index, index, type NodeId, type Term } from '../../base/log/ids.ts';
+import type { SnapshotInfo } from '../../base/log/snapshot.ts';
 import type { RaftLog } from '../../raft/log.ts';
 import type { InstallSnapshot, Message } from '../../raft/messages.ts';
 import type { TraceEvent } from '../../raft/trace.ts';

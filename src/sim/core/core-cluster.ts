@@ -1,10 +1,10 @@
 import { AssertionError, assert } from '../../base/assert.ts';
-import { bytesOf } from '../../base/bytes.ts';
-import { type Entry, EntryType, unsealedRecord } from '../../base/entry.ts';
-import { type Index, incarnation, index, type NodeId, nodeId } from '../../base/ids.ts';
+import { bytesOf } from '../../base/bytes/bytes.ts';
 import { defaultLimits, type Limits } from '../../base/limits.ts';
+import { type Entry, EntryType, unsealedRecord } from '../../base/log/entry.ts';
+import { type Index, incarnation, index, type NodeId, nodeId } from '../../base/log/ids.ts';
+import { LOG_START } from '../../base/log/snapshot.ts';
 import { Prng } from '../../base/prng.ts';
-import { LOG_START } from '../../base/snapshot.ts';
 import type { Effects } from '../../raft/effects.ts';
 import { checkState, checkTransition, checkWindow, observe } from '../../raft/invariants.ts';
 import type { Message } from '../../raft/messages.ts';

@@ -1,4 +1,4 @@
-import type { SnapshotInfo } from '../../base/snapshot.ts';
+import type { SnapshotInfo } from '../../base/log/snapshot.ts';
 import type { RaftLog } from '../../raft/log.ts';
 import type { InstallSnapshot, Message } from '../../raft/messages.ts';
 import type { TraceEvent } from '../../raft/trace.ts';

@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../../base/feature-level.ts';
+import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../../base/log/feature-level.ts';
 import {
   INDEX_ZERO,
   type Incarnation,
@@ -9,9 +9,9 @@ import {
   type NodeId,
   TERM_ZERO,
   type WalSequence,
-} from '../../base/ids.ts';
-import type { Persist } from '../../base/persist.ts';
-import { LOG_START, type SnapshotInfo } from '../../base/snapshot.ts';
+} from '../../base/log/ids.ts';
+import type { Persist } from '../../base/log/persist.ts';
+import { LOG_START, type SnapshotInfo } from '../../base/log/snapshot.ts';
 import type {
   PromiseMessage,
   ReadEntries,

@@ -1,10 +1,14 @@
 import { assert } from '../../base/assert.ts';
-import { concatBytes } from '../../base/bytes.ts';
-import { type Entry, EntryType } from '../../base/entry.ts';
-import { type Index, indexPlus } from '../../base/ids.ts';
-import { native } from '../../base/native.ts';
+import { concatBytes } from '../../base/bytes/bytes.ts';
+import { native } from '../../base/bytes/native.ts';
+import { type Entry, EntryType } from '../../base/log/entry.ts';
+import { type Index, indexPlus } from '../../base/log/ids.ts';
+import {
+  type ConfigurationPoint,
+  isSameSnapshot,
+  type SnapshotInfo,
+} from '../../base/log/snapshot.ts';
 import { Prng } from '../../base/prng.ts';
-import { type ConfigurationPoint, isSameSnapshot, type SnapshotInfo } from '../../base/snapshot.ts';
 import { Violation } from '../observer.ts';
 import type { CoreCluster } from './core-cluster.ts';
 import type { CoreNode, Machine } from './core-node.ts';

@@ -1,10 +1,10 @@
 import { assert } from '../../base/assert.ts';
-import { type Entry, EntryType } from '../../base/entry.ts';
-import { LevelHistory, type LevelRise } from '../../base/feature-level.ts';
-import { type Index, index, type Term } from '../../base/ids.ts';
-import type { HardState, Persist } from '../../base/persist.ts';
-import type { LogPoint, SnapshotInfo } from '../../base/snapshot.ts';
-import type { TermRun } from '../../base/term-runs.ts';
+import { type Entry, EntryType } from '../../base/log/entry.ts';
+import { LevelHistory, type LevelRise } from '../../base/log/feature-level.ts';
+import { type Index, index, type Term } from '../../base/log/ids.ts';
+import type { HardState, Persist } from '../../base/log/persist.ts';
+import type { LogPoint, SnapshotInfo } from '../../base/log/snapshot.ts';
+import type { TermRun } from '../../base/log/term-runs.ts';
 
 /** A log on disk: the entries after its base. A snapshot covers everything up to the base. */
 export interface DurableLog {

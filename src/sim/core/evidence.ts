@@ -1,4 +1,4 @@
-import type { NodeId, Term } from '../../base/ids.ts';
+import type { NodeId, Term } from '../../base/log/ids.ts';
 import type { Progress } from '../../raft/progress.ts';
 import type { ReadRounds } from '../../raft/reads.ts';
 import type { RaftState } from '../../raft/state.ts';

@@ -1,6 +1,6 @@
-import { CLUSTER_ID_BYTES } from '../../base/cluster-id.ts';
-import type { NodeId } from '../../base/ids.ts';
-import { nodeId } from '../../base/ids.ts';
+import { CLUSTER_ID_BYTES } from '../../base/log/cluster-id.ts';
+import type { NodeId } from '../../base/log/ids.ts';
+import { nodeId } from '../../base/log/ids.ts';
 import type { Prng } from '../../base/prng.ts';
 import {
   type Configuration,

@@ -1,5 +1,5 @@
-import { index } from '../../base/ids.ts';
-import type { Persist } from '../../base/persist.ts';
+import { index } from '../../base/log/ids.ts';
+import type { Persist } from '../../base/log/persist.ts';
 import type { Message } from '../../raft/messages.ts';
 import type { TraceEvent } from '../../raft/trace.ts';
 import type { CoreNode } from './core-node.ts';

@@ -1,6 +1,6 @@
-import { bytesOf } from '../../base/bytes.ts';
-import { EntryType, unsealedRecord } from '../../base/entry.ts';
-import { INDEX_ZERO, nodeId } from '../../base/ids.ts';
+import { bytesOf } from '../../base/bytes/bytes.ts';
+import { EntryType, unsealedRecord } from '../../base/log/entry.ts';
+import { INDEX_ZERO, nodeId } from '../../base/log/ids.ts';
 import { Prng } from '../../base/prng.ts';
 import type { Message } from '../../raft/messages.ts';
 import type { EventLog } from '../event-log.ts';

@@ -1,5 +1,5 @@
-import type { Index } from '../../base/ids.ts';
-import type { SnapshotInfo } from '../../base/snapshot.ts';
+import type { Index } from '../../base/log/ids.ts';
+import type { SnapshotInfo } from '../../base/log/snapshot.ts';
 import type { Message } from '../../raft/messages.ts';
 import type { TraceEvent } from '../../raft/trace.ts';
 import type { CoreNode } from './core-node.ts';

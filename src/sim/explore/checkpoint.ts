@@ -1,4 +1,4 @@
-import { Entry } from '../../base/entry.ts';
+import { Entry } from '../../base/log/entry.ts';
 
 // The core changes its state in place, and knows nothing of the search. So the search saves and copies
 // that state by reflection.

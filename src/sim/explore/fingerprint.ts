@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.ts';
-import { byteString } from '../../base/bytes.ts';
-import { Entry } from '../../base/entry.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
+import { Entry } from '../../base/log/entry.ts';
 import { Queue } from '../../base/queue.ts';
 import { Deadline } from '../../raft/deadline.ts';
 import { LeaderSearch } from '../../raft/election/leader-search.ts';

@@ -1,8 +1,8 @@
 import { assert } from '../../base/assert.ts';
-import { CLUSTER_ID_BYTES } from '../../base/cluster-id.ts';
-import { FEATURE_LEVEL } from '../../base/feature-level.ts';
-import { incarnation, nodeId } from '../../base/ids.ts';
 import { defaultLimits } from '../../base/limits.ts';
+import { CLUSTER_ID_BYTES } from '../../base/log/cluster-id.ts';
+import { FEATURE_LEVEL } from '../../base/log/feature-level.ts';
+import { incarnation, nodeId } from '../../base/log/ids.ts';
 import { encodeConfiguration } from '../../raft/configuration.ts';
 import { joint, whole } from '../../raft/configuration-change.ts';
 import { startElection } from '../../raft/election/election.ts';

@@ -1,4 +1,4 @@
-import type { Term } from '../../base/ids.ts';
+import type { Term } from '../../base/log/ids.ts';
 import type { Message } from '../../raft/messages.ts';
 import { raisesTerm } from '../../raft/step.ts';
 import type { Role } from '../../raft/trace.ts';

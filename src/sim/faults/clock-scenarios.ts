@@ -1,4 +1,4 @@
-import { majorityOf } from '../../base/majority.ts';
+import { majorityOf } from '../../base/log/majority.ts';
 import type { Prng } from '../../base/prng.ts';
 import { WRONG_CLOCK_MS } from '../../protocol/cluster-time.ts';
 import { Violation } from '../observer.ts';

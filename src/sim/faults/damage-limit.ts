@@ -1,4 +1,4 @@
-import type { NodeId } from '../../base/ids.ts';
+import type { NodeId } from '../../base/log/ids.ts';
 import { decodeSlot, SLOT_NAMES } from '../../storage/state/hard-state.ts';
 import type { Roster } from '../members/roster.ts';
 import type { SimServer } from '../server.ts';

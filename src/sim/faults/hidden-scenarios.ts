@@ -1,4 +1,4 @@
-import { LEVEL_WITH } from '../../base/feature-level.ts';
+import { LEVEL_WITH } from '../../base/log/feature-level.ts';
 import type { Prng } from '../../base/prng.ts';
 import { Violation } from '../observer.ts';
 import { pick } from '../pick.ts';

@@ -1,4 +1,4 @@
-import { majorityOf } from '../../base/majority.ts';
+import { majorityOf } from '../../base/log/majority.ts';
 import type { Prng } from '../../base/prng.ts';
 import { Violation } from '../observer.ts';
 import { pick } from '../pick.ts';

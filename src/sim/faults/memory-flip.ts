@@ -1,4 +1,4 @@
-import { bytesOf } from '../../base/bytes.ts';
+import { bytesOf } from '../../base/bytes/bytes.ts';
 import type { Prng } from '../../base/prng.ts';
 import { encodeCommand } from '../../kv/commands/command.ts';
 import type { StateView } from '../../kv/state-view.ts';

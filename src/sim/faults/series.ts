@@ -1,5 +1,5 @@
 import { defaultLimits } from '../../base/limits.ts';
-import { majorityOf } from '../../base/majority.ts';
+import { majorityOf } from '../../base/log/majority.ts';
 import { defaultTiming } from '../../raft/timing.ts';
 import { YIELD_PAUSE_MS } from '../../replica/lateness/yielding.ts';
 import { drawOperatorTiming } from '../environment.ts';

@@ -1,4 +1,4 @@
-import { NOBODY, type NodeId } from '../../base/ids.ts';
+import { NOBODY, type NodeId } from '../../base/log/ids.ts';
 import { VOTERS_MAX } from '../../raft/configuration.ts';
 import type { Recoverable } from '../recoverable.ts';
 import type { SimServer } from '../server.ts';

@@ -1,11 +1,11 @@
-import { EntryType } from '../../base/entry.ts';
+import { EntryType } from '../../base/log/entry.ts';
 import {
   decodeFeatureLevel,
   type FeatureLevel,
   FIRST_FEATURE_LEVEL,
   LEVEL_WITH,
-} from '../../base/feature-level.ts';
-import { index as indexOf, type NodeId, nodeId } from '../../base/ids.ts';
+} from '../../base/log/feature-level.ts';
+import { index as indexOf, type NodeId, nodeId } from '../../base/log/ids.ts';
 import type { Address } from '../../platform/network.ts';
 import { type Configuration, decodeConfiguration, type Member } from '../../raft/configuration.ts';
 import type { TraceEvent } from '../../raft/trace.ts';

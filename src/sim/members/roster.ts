@@ -1,4 +1,4 @@
-import type { NodeId } from '../../base/ids.ts';
+import type { NodeId } from '../../base/log/ids.ts';
 import { type Configuration, decodeConfiguration } from '../../raft/configuration.ts';
 import { type Membership, membershipOf } from '../../raft/membership.ts';
 

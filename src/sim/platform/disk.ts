@@ -1,5 +1,5 @@
-import { Arena } from '../../base/arena.ts';
-import { EMPTY_BYTES } from '../../base/bytes.ts';
+import { Arena } from '../../base/bytes/arena.ts';
+import { EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import type { Prng } from '../../base/prng.ts';
 import { type Disk, type DiskDone, DiskError, type DiskFile } from '../../platform/disk.ts';
 import type { DurableChange } from '../observer.ts';

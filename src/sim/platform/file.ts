@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import { EMPTY_BYTES } from '../../base/bytes.ts';
+import { EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import { type DiskDone, DiskError, type DiskFile } from '../../platform/disk.ts';
 import type { SimDisk } from './disk.ts';
 import { type Inode, overwritten, type PendingWrite } from './inode.ts';

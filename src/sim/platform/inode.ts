@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '../../base/bytes.ts';
+import { EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import type { Prng } from '../../base/prng.ts';
 
 const SECTOR_BYTES = 512;

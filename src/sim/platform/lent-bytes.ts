@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import { concatBytes, equalBytes } from '../../base/bytes.ts';
+import { concatBytes, equalBytes } from '../../base/bytes/bytes.ts';
 
 /**
  * The buffers of a write in flight. A real disk or socket may read them at any time until the write ends,

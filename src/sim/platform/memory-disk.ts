@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.ts';
-import { EMPTY_BYTES } from '../../base/bytes.ts';
-import { native } from '../../base/native.ts';
+import { EMPTY_BYTES } from '../../base/bytes/bytes.ts';
+import { native } from '../../base/bytes/native.ts';
 import { type Disk, type DiskDone, DiskError, type DiskFile } from '../../platform/disk.ts';
 import { LentBytes } from './lent-bytes.ts';
 

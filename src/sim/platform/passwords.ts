@@ -1,5 +1,5 @@
-import { hex } from '../../base/bytes.ts';
-import { sha256 } from '../../base/sha256.ts';
+import { hex } from '../../base/bytes/bytes.ts';
+import { sha256 } from '../../base/bytes/sha256.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Passwords } from '../../platform/passwords.ts';
 

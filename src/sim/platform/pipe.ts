@@ -1,4 +1,4 @@
-import { concatBytes } from '../../base/bytes.ts';
+import { concatBytes } from '../../base/bytes/bytes.ts';
 import type { Prng } from '../../base/prng.ts';
 import { Queue } from '../../base/queue.ts';
 import { LentBytes } from './lent-bytes.ts';

@@ -1,6 +1,6 @@
-import { hex } from '../../base/bytes.ts';
-import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../../base/entry.ts';
-import type { Reply } from '../../base/reply.ts';
+import { hex } from '../../base/bytes/bytes.ts';
+import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../../base/log/entry.ts';
+import type { Reply } from '../../base/replies/reply.ts';
 import { decodeCommand, sessionOf } from '../../kv/commands/command.ts';
 import { isOrderedId } from '../../kv/sessions/session-id.ts';
 import type { Coverage } from '../coverage.ts';

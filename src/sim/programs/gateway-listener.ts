@@ -1,4 +1,4 @@
-import { byteString } from '../../base/bytes.ts';
+import { byteString } from '../../base/bytes/bytes.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { Stream, StreamHandlers } from '../../platform/network.ts';
 import { SUBSCRIPTION_COMMANDS } from '../../protocol/deliveries.ts';

@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import { concatBytes } from '../../base/bytes.ts';
+import { concatBytes } from '../../base/bytes/bytes.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
 import type { Address, Network, Stream, StreamHandlers } from '../../platform/network.ts';
 import { RespReader, type RespValue } from '../../protocol/resp/reply-reader.ts';

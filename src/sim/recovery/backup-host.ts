@@ -4,7 +4,7 @@ import { ARCHIVE_LIMITS } from '../../backup/archive/maintenance.ts';
 import type { BackupInput } from '../../backup/snapshot/backup-input.ts';
 import { BackupFetcher } from '../../backup/snapshot/fetch.ts';
 import { memberLister, type RunningCluster } from '../../backup/sources/running-cluster.ts';
-import type { Index } from '../../base/ids.ts';
+import type { Index } from '../../base/log/ids.ts';
 import type { Prng } from '../../base/prng.ts';
 import { Client } from '../../client/client.ts';
 import { DkvsError } from '../../client/errors.ts';

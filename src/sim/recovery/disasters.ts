@@ -1,6 +1,6 @@
-import type { Entry } from '../../base/entry.ts';
-import { INDEX_ZERO, type Index, type NodeId } from '../../base/ids.ts';
-import { majorityOf } from '../../base/majority.ts';
+import type { Entry } from '../../base/log/entry.ts';
+import { INDEX_ZERO, type Index, type NodeId } from '../../base/log/ids.ts';
+import { majorityOf } from '../../base/log/majority.ts';
 import type { Prng } from '../../base/prng.ts';
 import type { TraceEvent } from '../../raft/trace.ts';
 import { Observer, type SimNode, type SimWorldView } from '../observer.ts';

@@ -8,7 +8,7 @@ import type { HistorySource } from '../../backup/sources/history-source.ts';
 import { lastOf } from '../../backup/sources/joined-source.ts';
 import type { DataDirectory } from '../../backup/sources/stopped-members.ts';
 import { readStoredData, type StoredSources } from '../../backup/sources/stored-data.ts';
-import { type Index, index } from '../../base/ids.ts';
+import { type Index, index } from '../../base/log/ids.ts';
 import { Violation } from '../observer.ts';
 import type { World } from '../world.ts';
 import { BackupHost, diskOf } from './backup-host.ts';

@@ -1,4 +1,4 @@
-import { bytesOf } from '../../base/bytes.ts';
+import { bytesOf } from '../../base/bytes/bytes.ts';
 import { murmur3 } from '../../kv/murmur3.ts';
 import type { StreamModel } from './streams.ts';
 

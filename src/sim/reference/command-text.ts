@@ -1,7 +1,7 @@
-import { byteString, concatBytes, hex } from '../../base/bytes.ts';
-import { formatDouble } from '../../base/double.ts';
-import { unpack } from '../../base/packed-reply.ts';
-import { array, type Reply } from '../../base/reply.ts';
+import { byteString, concatBytes, hex } from '../../base/bytes/bytes.ts';
+import { formatDouble } from '../../base/numbers/double.ts';
+import { unpack } from '../../base/replies/packed-reply.ts';
+import { array, type Reply } from '../../base/replies/reply.ts';
 import { type Command, type CommandSession, decodeCommand } from '../../kv/commands/command.ts';
 import { type CommandField, fieldsOf } from '../../kv/commands/definitions.ts';
 import type { Expiry, SetCondition } from '../../kv/commands/encoding.ts';

@@ -1,4 +1,4 @@
-import { revision } from '../../base/ids.ts';
+import { revision } from '../../base/log/ids.ts';
 import type { Change, ChangeKind } from '../../kv/changes/history.ts';
 import { bareKey } from './store.ts';
 

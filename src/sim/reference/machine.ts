@@ -1,6 +1,10 @@
-import { bytesOf, hex } from '../../base/bytes.ts';
-import { type FeatureLevel, FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../../base/feature-level.ts';
+import { bytesOf, hex } from '../../base/bytes/bytes.ts';
 import { DATABASES } from '../../base/limits.ts';
+import {
+  type FeatureLevel,
+  FIRST_FEATURE_LEVEL,
+  LEVEL_WITH,
+} from '../../base/log/feature-level.ts';
 import type { ChangeKind } from '../../kv/changes/history.ts';
 import type { CommandUser } from '../../kv/commands/command.ts';
 import { keySlot } from '../../kv/hash-slot.ts';

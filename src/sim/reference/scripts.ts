@@ -1,6 +1,6 @@
-import { bytesOf } from '../../base/bytes.ts';
-import { type FeatureLevel, LEVEL_WITH } from '../../base/feature-level.ts';
-import { sha1Hex } from '../../base/sha1.ts';
+import { bytesOf } from '../../base/bytes/bytes.ts';
+import { sha1Hex } from '../../base/bytes/sha1.ts';
+import { type FeatureLevel, LEVEL_WITH } from '../../base/log/feature-level.ts';
 import { type Collection, type CollectionType, changed, type Entry } from './collections.ts';
 import { replyAboutHash } from './hashes.ts';
 import { replyAboutList } from './lists.ts';

@@ -1,4 +1,4 @@
-import { formatDouble } from '../../base/double.ts';
+import { formatDouble } from '../../base/numbers/double.ts';
 import type { CollectionStore, CollectionType, Entry } from './collections.ts';
 import { inCapitals, type ReplyText } from './store.ts';
 

@@ -1,4 +1,4 @@
-import { bytesOf } from '../../base/bytes.ts';
+import { bytesOf } from '../../base/bytes/bytes.ts';
 import { xxh3Hex } from '../../kv/commands/strings/xxh3.ts';
 import { bulk, inCapitals, type ReplyText, type Store } from './store.ts';
 

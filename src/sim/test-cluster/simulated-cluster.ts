@@ -1,4 +1,4 @@
-import { nodeId } from '../../base/ids.ts';
+import { nodeId } from '../../base/log/ids.ts';
 import { databaseNumber } from '../../client/cluster-url.ts';
 import type { DatabaseHost } from '../../client/context/caller.ts';
 import { clientOptions, Database } from '../../client/database/database.ts';

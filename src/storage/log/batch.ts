@@ -1,8 +1,8 @@
 import { assert } from '../../base/assert.ts';
-import { EMPTY_BYTES, readU32, readU64, writeU32, writeU64 } from '../../base/bytes.ts';
-import { ENTRY_HEADER_BYTES, EntryType, isEntryType } from '../../base/entry.ts';
-import { type Index, index, type Term } from '../../base/ids.ts';
-import { native } from '../../base/native.ts';
+import { EMPTY_BYTES, readU32, readU64, writeU32, writeU64 } from '../../base/bytes/bytes.ts';
+import { native } from '../../base/bytes/native.ts';
+import { ENTRY_HEADER_BYTES, EntryType, isEntryType } from '../../base/log/entry.ts';
+import { type Index, index, type Term } from '../../base/log/ids.ts';
 import { countZeroSectors, SECTOR_BYTES, sectorsUp } from './sectors.ts';
 import type { LogPosition } from './segment.ts';
 
@@ -197,7 +197,7 @@ export interface SealedBatch {
 
 /**
  * The record type of a log truncation. Truncations are written as records, so that the log is
- * append-only. Such a record is just an entry header (base/entry.ts) with term 0 and the index of the
+ * append-only. Such a record is just an entry header (base/log/entry.ts) with term 0 and the index of the
  * first removed entry.
  */
 const TRUNCATION_TYPE = 0x80;

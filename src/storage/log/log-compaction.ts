@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.ts';
-import type { Index } from '../../base/ids.ts';
-import type { SnapshotInfo } from '../../base/snapshot.ts';
+import type { Index } from '../../base/log/ids.ts';
+import type { SnapshotInfo } from '../../base/log/snapshot.ts';
 import { type Disk, DiskError, type DiskFile } from '../../platform/disk.ts';
 import type { DiskSteps } from '../disk-steps.ts';
 import { FileRemover } from '../file-remover.ts';

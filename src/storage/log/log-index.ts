@@ -1,4 +1,4 @@
-import { type Index, indexPlus } from '../../base/ids.ts';
+import { type Index, indexPlus } from '../../base/log/ids.ts';
 import { comparePositions, type LogPosition, SEGMENT_HEADER_BYTES } from './segment.ts';
 
 /** A row of the log's index: the position and the sequence of a batch. All entries from `firstIndex` on

@@ -1,6 +1,6 @@
-import { type Index, indexPlus, type Term } from '../../base/ids.ts';
-import { LOG_START, type LogPoint } from '../../base/snapshot.ts';
-import { type TermRun, TermRuns } from '../../base/term-runs.ts';
+import { type Index, indexPlus, type Term } from '../../base/log/ids.ts';
+import { LOG_START, type LogPoint } from '../../base/log/snapshot.ts';
+import { type TermRun, TermRuns } from '../../base/log/term-runs.ts';
 
 /** The bounds of a log and the terms of its entries, without the entries themselves. It checks which
  *  entry may be appended next. */

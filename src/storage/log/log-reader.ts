@@ -1,6 +1,6 @@
-import { EMPTY_BYTES } from '../../base/bytes.ts';
-import { type Entry, entryOfVerified } from '../../base/entry.ts';
-import { type Index, indexPlus, type Term } from '../../base/ids.ts';
+import { EMPTY_BYTES } from '../../base/bytes/bytes.ts';
+import { type Entry, entryOfVerified } from '../../base/log/entry.ts';
+import { type Index, indexPlus, type Term } from '../../base/log/ids.ts';
 import { type Disk, DiskError, type DiskFile } from '../../platform/disk.ts';
 import { step } from '../disk-steps.ts';
 import {

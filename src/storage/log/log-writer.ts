@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.ts';
-import type { Entry } from '../../base/entry.ts';
-import { type Index, indexPlus } from '../../base/ids.ts';
-import type { LogPoint } from '../../base/snapshot.ts';
+import type { Entry } from '../../base/log/entry.ts';
+import { type Index, indexPlus } from '../../base/log/ids.ts';
+import type { LogPoint } from '../../base/log/snapshot.ts';
 import type { DiskDone, DiskFile } from '../../platform/disk.ts';
 import { step } from '../disk-steps.ts';
 import { BATCH_HEADER_BYTES, BatchBuilder, type Chain } from './batch.ts';

@@ -1,4 +1,4 @@
-import { native } from '../../base/native.ts';
+import { native } from '../../base/bytes/native.ts';
 
 /**
  * The unit in which a disk writes. After a power cut, each sector has its old bytes or its new ones.

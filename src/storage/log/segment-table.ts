@@ -1,5 +1,5 @@
-import type { Index } from '../../base/ids.ts';
-import type { LogPoint } from '../../base/snapshot.ts';
+import type { Index } from '../../base/log/ids.ts';
+import type { LogPoint } from '../../base/log/snapshot.ts';
 
 /** One segment of the log. */
 interface SegmentRow {

@@ -1,7 +1,14 @@
-import { byteString, bytesOf, readU32, readU64, writeU32, writeU64 } from '../../base/bytes.ts';
-import { type Index, index, type Term, term } from '../../base/ids.ts';
-import { native } from '../../base/native.ts';
-import type { LogPoint } from '../../base/snapshot.ts';
+import {
+  byteString,
+  bytesOf,
+  readU32,
+  readU64,
+  writeU32,
+  writeU64,
+} from '../../base/bytes/bytes.ts';
+import { native } from '../../base/bytes/native.ts';
+import { type Index, index, type Term, term } from '../../base/log/ids.ts';
+import type { LogPoint } from '../../base/log/snapshot.ts';
 import { SECTOR_BYTES } from './sectors.ts';
 
 /**

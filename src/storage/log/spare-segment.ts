@@ -1,4 +1,4 @@
-import { bytesEqual, bytesOf } from '../../base/bytes.ts';
+import { bytesEqual, bytesOf } from '../../base/bytes/bytes.ts';
 import {
   type Disk,
   type DiskDone,

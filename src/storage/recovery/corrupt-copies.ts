@@ -1,4 +1,4 @@
-import { bytesEqual } from '../../base/bytes.ts';
+import { bytesEqual } from '../../base/bytes/bytes.ts';
 import { type Disk, DiskError, type DiskFile, openIfThere } from '../../platform/disk.ts';
 import { isZero } from '../log/sectors.ts';
 import { SPARE_NAME } from '../log/segment.ts';

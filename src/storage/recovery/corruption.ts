@@ -1,4 +1,4 @@
-import type { Index } from '../../base/ids.ts';
+import type { Index } from '../../base/log/ids.ts';
 import type { LogPosition } from '../log/segment.ts';
 
 /**

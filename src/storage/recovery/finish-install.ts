@@ -1,4 +1,4 @@
-import type { LogPoint } from '../../base/snapshot.ts';
+import type { LogPoint } from '../../base/log/snapshot.ts';
 import { type Disk, DiskError } from '../../platform/disk.ts';
 import type { Chain } from '../log/batch.ts';
 import {

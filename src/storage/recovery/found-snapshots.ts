@@ -1,6 +1,6 @@
-import { bytesEqual, hex } from '../../base/bytes.ts';
-import { clusterIdIn, isKnown } from '../../base/cluster-id.ts';
+import { bytesEqual, hex } from '../../base/bytes/bytes.ts';
 import type { Loading } from '../../base/loading.ts';
+import { clusterIdIn, isKnown } from '../../base/log/cluster-id.ts';
 import type { Disk } from '../../platform/disk.ts';
 import type { LogOutline } from '../log/log-outline.ts';
 import { isSnapshotLeftover, snapshotIndexOf, snapshotName } from '../snapshot/snapshot-file.ts';

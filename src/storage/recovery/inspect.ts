@@ -1,6 +1,6 @@
-import { decodeEntry, Entry, type EntryDefect } from '../../base/entry.ts';
-import type { Index, Term } from '../../base/ids.ts';
 import { loadAtOnce } from '../../base/loading.ts';
+import { decodeEntry, Entry, type EntryDefect } from '../../base/log/entry.ts';
+import type { Index, Term } from '../../base/log/ids.ts';
 import type { Disk } from '../../platform/disk.ts';
 import type { BatchHeader } from '../log/batch.ts';
 import { LogOutline } from '../log/log-outline.ts';

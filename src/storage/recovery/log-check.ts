@@ -1,4 +1,4 @@
-import type { Index } from '../../base/ids.ts';
+import type { Index } from '../../base/log/ids.ts';
 import { type Disk, type DiskError, type DiskFile, openIfThere } from '../../platform/disk.ts';
 import { step } from '../disk-steps.ts';
 import { LogOutline } from '../log/log-outline.ts';

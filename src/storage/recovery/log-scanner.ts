@@ -1,6 +1,6 @@
-import { bytesEqual, EMPTY_BYTES } from '../../base/bytes.ts';
-import { INDEX_ZERO, type Index, type Term } from '../../base/ids.ts';
-import { LOG_START } from '../../base/snapshot.ts';
+import { bytesEqual, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
+import { INDEX_ZERO, type Index, type Term } from '../../base/log/ids.ts';
+import { LOG_START } from '../../base/log/snapshot.ts';
 import { type Disk, openIfThere } from '../../platform/disk.ts';
 import {
   BATCH_HEADER_BYTES,

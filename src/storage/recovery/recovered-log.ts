@@ -1,9 +1,9 @@
-import { timeOf } from '../../base/command-time.ts';
-import { decodeEntry, ENTRY_HEADER_BYTES, Entry, EntryType } from '../../base/entry.ts';
-import { LevelHistory, type LevelRise } from '../../base/feature-level.ts';
-import { INDEX_ZERO, type Index, index, indexPlus } from '../../base/ids.ts';
-import type { ConfigurationPoint, LogPoint } from '../../base/snapshot.ts';
-import type { TermRun } from '../../base/term-runs.ts';
+import { timeOf } from '../../base/log/command-time.ts';
+import { decodeEntry, ENTRY_HEADER_BYTES, Entry, EntryType } from '../../base/log/entry.ts';
+import { LevelHistory, type LevelRise } from '../../base/log/feature-level.ts';
+import { INDEX_ZERO, type Index, index, indexPlus } from '../../base/log/ids.ts';
+import type { ConfigurationPoint, LogPoint } from '../../base/log/snapshot.ts';
+import type { TermRun } from '../../base/log/term-runs.ts';
 import { type BatchHeader, batchExtent } from '../log/batch.ts';
 import { LogIndex } from '../log/log-index.ts';
 import type { LogOutline } from '../log/log-outline.ts';

@@ -1,6 +1,6 @@
-import { INDEX_ZERO } from '../../base/ids.ts';
 import type { Limits } from '../../base/limits.ts';
 import type { Loading } from '../../base/loading.ts';
+import { INDEX_ZERO } from '../../base/log/ids.ts';
 import type { Disk, DiskFile } from '../../platform/disk.ts';
 import { type BatchHeader, batchExtent, type Chain } from '../log/batch.ts';
 import { type LogIndex, ROW_EVERY_BYTES } from '../log/log-index.ts';

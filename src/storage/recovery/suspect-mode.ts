@@ -1,4 +1,4 @@
-import { LOG_START } from '../../base/snapshot.ts';
+import { LOG_START } from '../../base/log/snapshot.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { firstNonZero } from '../log/sectors.ts';
 import {

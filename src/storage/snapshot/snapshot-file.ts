@@ -1,9 +1,16 @@
 import { assert } from '../../base/assert.ts';
-import { byteString, bytesOf, readU32, readU64, writeU32, writeU64 } from '../../base/bytes.ts';
-import { crc32Shift, crc32Shifted } from '../../base/crc32-shift.ts';
-import { type Index, index, term } from '../../base/ids.ts';
-import { native } from '../../base/native.ts';
-import type { LogPoint, SnapshotInfo } from '../../base/snapshot.ts';
+import {
+  byteString,
+  bytesOf,
+  readU32,
+  readU64,
+  writeU32,
+  writeU64,
+} from '../../base/bytes/bytes.ts';
+import { crc32Shift, crc32Shifted } from '../../base/bytes/crc32-shift.ts';
+import { native } from '../../base/bytes/native.ts';
+import { type Index, index, term } from '../../base/log/ids.ts';
+import type { LogPoint, SnapshotInfo } from '../../base/log/snapshot.ts';
 import { sectorsUp } from '../log/sectors.ts';
 
 /**

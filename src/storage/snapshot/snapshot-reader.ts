@@ -1,6 +1,6 @@
-import { EMPTY_BYTES, readU32 } from '../../base/bytes.ts';
+import { EMPTY_BYTES, readU32 } from '../../base/bytes/bytes.ts';
 import { type Loading, loadAtOnce } from '../../base/loading.ts';
-import type { SnapshotInfo } from '../../base/snapshot.ts';
+import type { SnapshotInfo } from '../../base/log/snapshot.ts';
 import { type Disk, type DiskDone, DiskError, type DiskFile } from '../../platform/disk.ts';
 import { step } from '../disk-steps.ts';
 import {

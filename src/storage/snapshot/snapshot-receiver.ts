@@ -1,4 +1,4 @@
-import type { SnapshotInfo } from '../../base/snapshot.ts';
+import type { SnapshotInfo } from '../../base/log/snapshot.ts';
 import type { Disk, DiskError } from '../../platform/disk.ts';
 import { PartialFile } from './partial-file.ts';
 import { incomingName, type Snapshot, type SnapshotShape } from './snapshot-file.ts';

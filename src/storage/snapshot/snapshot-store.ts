@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import type { Limits } from '../../base/limits.ts';
-import { isSameSnapshot, type SnapshotInfo } from '../../base/snapshot.ts';
+import { isSameSnapshot, type SnapshotInfo } from '../../base/log/snapshot.ts';
 import type { Disk, DiskError } from '../../platform/disk.ts';
 import { step } from '../disk-steps.ts';
 import { FileRemover } from '../file-remover.ts';

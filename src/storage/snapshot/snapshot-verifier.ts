@@ -1,4 +1,4 @@
-import { readU32 } from '../../base/bytes.ts';
+import { readU32 } from '../../base/bytes/bytes.ts';
 import {
   BLOCK_HEADER_BYTES,
   blockIsWhole,

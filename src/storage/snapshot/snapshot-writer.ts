@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.ts';
-import type { Index } from '../../base/ids.ts';
-import type { SnapshotInfo } from '../../base/snapshot.ts';
+import type { Index } from '../../base/log/ids.ts';
+import type { SnapshotInfo } from '../../base/log/snapshot.ts';
 import type { Disk, DiskError } from '../../platform/disk.ts';
 import { PartialFile, type PartialFileEvents } from './partial-file.ts';
 import { SnapshotEncoder } from './snapshot-encoder.ts';

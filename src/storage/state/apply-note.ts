@@ -1,5 +1,5 @@
-import { ByteReader, ByteWriter } from '../../base/bytes.ts';
-import { native } from '../../base/native.ts';
+import { ByteReader, ByteWriter } from '../../base/bytes/bytes.ts';
+import { native } from '../../base/bytes/native.ts';
 import { type Disk, DiskError, type DiskFile, openIfThere } from '../../platform/disk.ts';
 
 /*

@@ -1,6 +1,6 @@
 import { assert } from '../../base/assert.ts';
 import type { Limits } from '../../base/limits.ts';
-import { LOG_START, type LogPoint } from '../../base/snapshot.ts';
+import { LOG_START, type LogPoint } from '../../base/log/snapshot.ts';
 import type { Disk } from '../../platform/disk.ts';
 import { EMPTY_SEGMENT_BYTES, firstSegment, segmentName } from '../log/segment.ts';
 import { replaceFile } from '../replace-file.ts';
@@ -22,7 +22,7 @@ import { RESTORED_MARK } from './restored-mark.ts';
  * While `state.new` exists and neither slot does, no node has used the directory.
  */
 export function isEmptyDirectory(disk: Pick<Disk, 'list'>): boolean {
-  // The lock files of host/lock.ts don't count.
+  // The lock files of nodejs/lock/lock.ts don't count.
   const names = disk.list().filter((name) => !name.startsWith('lock'));
   if (names.length === 0) return true;
   const leftovers = [NEW_STATE_NAME, segmentName(1)];

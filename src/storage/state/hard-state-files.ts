@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.ts';
-import { bytesEqual } from '../../base/bytes.ts';
-import { INDEX_ZERO, incarnation } from '../../base/ids.ts';
-import { withStart } from '../../base/start-history.ts';
+import { bytesEqual } from '../../base/bytes/bytes.ts';
+import { INDEX_ZERO, incarnation } from '../../base/log/ids.ts';
+import { withStart } from '../../base/log/start-history.ts';
 import {
   type Disk,
   type DiskDone,

@@ -6,8 +6,9 @@ import {
   EMPTY_BYTES,
   readU32,
   writeU32,
-} from '../../base/bytes.ts';
-import { CLUSTER_ID_BYTES } from '../../base/cluster-id.ts';
+} from '../../base/bytes/bytes.ts';
+import { native } from '../../base/bytes/native.ts';
+import { CLUSTER_ID_BYTES } from '../../base/log/cluster-id.ts';
 import {
   INDEX_ZERO,
   type Incarnation,
@@ -20,10 +21,9 @@ import {
   nodeId,
   TERM_ZERO,
   term,
-} from '../../base/ids.ts';
-import { native } from '../../base/native.ts';
-import type { HardState } from '../../base/persist.ts';
-import { historyBytes, START_ID_BYTES } from '../../base/start-history.ts';
+} from '../../base/log/ids.ts';
+import type { HardState } from '../../base/log/persist.ts';
+import { historyBytes, START_ID_BYTES } from '../../base/log/start-history.ts';
 import { DIRECTORY_ID_BYTES, type LogPosition, SEGMENT_HEADER_BYTES } from '../log/segment.ts';
 
 /** The identity that is stored in a data directory when it is created. */
@@ -47,7 +47,7 @@ export interface Binding {
   readonly directoryId: Uint8Array;
   readonly incarnation: Incarnation;
   /** The random id of the directory's latest known start, whose number is `incarnation`
-   *  (base/start-history.ts). */
+   *  (base/log/start-history.ts). */
   readonly startId: Uint8Array;
 }
 
@@ -57,7 +57,7 @@ export interface DurableState extends HardState, NewDirectory {
   readonly clusterId: Uint8Array;
   /** How often the directory has been opened: 1 at its first start. */
   readonly incarnation: Incarnation;
-  /** The ids of the directory's last starts, newest first (base/start-history.ts). */
+  /** The ids of the directory's last starts, newest first (base/log/start-history.ts). */
   readonly startHistory: Uint8Array;
   /** Whether the other members have confirmed that no other directory has used the node's name. Only then
    *  may they bind the name to this directory. */

@@ -7,7 +7,7 @@ import { examine } from '../../../src/backup/archive/examine.ts';
 import { merge } from '../../../src/backup/archive/maintenance.ts';
 import { ArchiveSource } from '../../../src/backup/sources/archive-source.ts';
 import { main } from '../../../src/cli/main.ts';
-import { packageRoot } from '../../../src/host/package-root.ts';
+import { packageRoot } from '../../../src/nodejs/package-root.ts';
 import { slow } from '../../amount.ts';
 import { FakeIo } from '../../cli/fake-io.ts';
 import { folderOf, hashAt } from './followed-world.ts';

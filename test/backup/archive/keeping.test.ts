@@ -16,7 +16,7 @@ import type { LogBlock } from '../../../src/backup/archive/log-blocks.ts';
 import { removeSuperseded } from '../../../src/backup/archive/maintenance.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { withSharedFolder } from '../../../src/cli/archive/open-folder.ts';
-import { systemText } from '../../../src/host/system-error.ts';
+import { systemText } from '../../../src/nodejs/system-error.ts';
 import { SimDisk } from '../../../src/sim/platform/disk.ts';
 import { slow } from '../../amount.ts';
 import { ArchivedLog, dkvs, newFolder, timeAt } from '../replay/archived-log.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { pointOf } from '../../../src/cli/sources/point-options.ts';
-import { Settings } from '../../../src/host/settings/settings.ts';
+import { Settings } from '../../../src/nodejs/settings/settings.ts';
 import { FakeIo } from '../../cli/fake-io.ts';
 
 /** What the command says about this value of `--until`. */

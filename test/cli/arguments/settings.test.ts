@@ -6,10 +6,10 @@ import { after, describe, it } from 'node:test';
 import { parseArguments } from '../../../src/cli/arguments/arguments.ts';
 import { nodesOf } from '../../../src/cli/connect.ts';
 import { msOf } from '../../../src/client/duration.ts';
-import { CliError } from '../../../src/host/exit.ts';
-import type { OptionSpec } from '../../../src/host/settings/options.ts';
-import { resolveSettings } from '../../../src/host/settings/settings.ts';
-import { didYouMean, editDistance } from '../../../src/host/settings/suggest.ts';
+import { CliError } from '../../../src/nodejs/exit.ts';
+import type { OptionSpec } from '../../../src/nodejs/settings/options.ts';
+import { resolveSettings } from '../../../src/nodejs/settings/settings.ts';
+import { didYouMean, editDistance } from '../../../src/nodejs/settings/suggest.ts';
 import {
   isLoopback,
   parseEndpoint,

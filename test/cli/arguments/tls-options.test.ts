@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseArguments } from '../../../src/cli/arguments/arguments.ts';
-import type { Environment } from '../../../src/host/settings/environment.ts';
-import { resolveSettings } from '../../../src/host/settings/settings.ts';
-import { tlsFilesOf, tlsOptions } from '../../../src/host/settings/tls-options.ts';
+import type { Environment } from '../../../src/nodejs/settings/environment.ts';
+import { resolveSettings } from '../../../src/nodejs/settings/settings.ts';
+import { tlsFilesOf, tlsOptions } from '../../../src/nodejs/settings/tls-options.ts';
 
 const read = (flags: readonly string[], env: Environment = {}) => {
   const { flags: parsed } = parseArguments(flags, tlsOptions, '');

@@ -6,7 +6,7 @@ import { describe, it } from 'node:test';
 import { serveCommand } from '../../../src/cli/commands/serve.ts';
 import { tableOf } from '../../../src/cli/commands.ts';
 import { main } from '../../../src/cli/main.ts';
-import { Settings } from '../../../src/host/settings/settings.ts';
+import { Settings } from '../../../src/nodejs/settings/settings.ts';
 import { emptied, type Failure, removed, secondCluster } from '../../../src/replica/failure.ts';
 import { explained } from '../../../src/server/joining/join-advice.ts';
 import { StartError } from '../../../src/server/open-server.ts';

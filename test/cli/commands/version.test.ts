@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { it } from 'node:test';
 import { VERSION } from '../../../src/base/version.ts';
-import { dkvsProgram } from '../../../src/host/package-root.ts';
+import { dkvsProgram } from '../../../src/nodejs/package-root.ts';
 import { slow } from '../../amount.ts';
 
 it('the version includes the id of the build', { skip: slow }, () => {

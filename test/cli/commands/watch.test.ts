@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it } from 'node:test';
 import { main } from '../../../src/cli/main.ts';
-import { OutputLost } from '../../../src/host/exit.ts';
+import { OutputLost } from '../../../src/nodejs/exit.ts';
 import { permissionsChangedAt } from '../../../src/protocol/errors.ts';
 import { until } from '../../until.ts';
 import { FakeIo } from '../fake-io.ts';

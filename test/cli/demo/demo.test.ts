@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
-import { EntryType, sealEntry, unsealedRecord } from '../../../src/base/entry.ts';
-import { index, term } from '../../../src/base/ids.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
+import { EntryType, sealEntry, unsealedRecord } from '../../../src/base/log/entry.ts';
+import { index, term } from '../../../src/base/log/ids.ts';
 import { acknowledgementBars, longestSilence } from '../../../src/cli/demo/acknowledgements.ts';
 import { fateOf } from '../../../src/cli/demo/inline-connection.ts';
 import { Ledger } from '../../../src/cli/demo/ledger.ts';

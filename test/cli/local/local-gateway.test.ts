@@ -8,8 +8,8 @@ import { describe, it, type TestContext } from 'node:test';
 import { clusterOptions } from '../../../src/cli/commands/cluster.ts';
 import { openLocalGateway } from '../../../src/cli/local/local-gateway.ts';
 import { gatewayPortOf } from '../../../src/cli/local/local-ports.ts';
-import { environmentName } from '../../../src/host/settings/environment.ts';
-import { commonOptions, resolveSettings } from '../../../src/host/settings/settings.ts';
+import { environmentName } from '../../../src/nodejs/settings/environment.ts';
+import { commonOptions, resolveSettings } from '../../../src/nodejs/settings/settings.ts';
 import { slow } from '../../amount.ts';
 import { ask, GatewayRig, LISTEN, typeAt } from '../../server/gateway/gateway-rig.ts';
 

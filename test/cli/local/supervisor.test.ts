@@ -7,7 +7,7 @@ import { afterEach, describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { runCluster } from '../../../src/cli/commands/cluster.ts';
 import { type NodeExit, Supervisor } from '../../../src/cli/local/supervisor.ts';
-import { CliError } from '../../../src/host/exit.ts';
+import { CliError } from '../../../src/nodejs/exit.ts';
 import { parseMembers } from '../../../src/server/settings/member-addresses.ts';
 import { slow } from '../../amount.ts';
 import { missingFile } from '../../tools.ts';

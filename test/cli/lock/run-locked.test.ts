@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
 import { LockLog } from '../../../src/cli/lock/lock-log.ts';
 import { type LockOptions, runLocked } from '../../../src/cli/lock/run-locked.ts';
-import { SleepingClock } from '../../../src/host/sleeping-clock.ts';
+import { SleepingClock } from '../../../src/nodejs/time/sleeping-clock.ts';
 import { slow } from '../../amount.ts';
 import { assertInTime, Stopwatch, timed } from '../../stopwatch.ts';
 import { missingTool } from '../../tools.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { statusTable } from '../../../src/cli/monitor/status-table.ts';
 import type { Client } from '../../../src/client/client.ts';
 import { askStatus } from '../../../src/client/members/member-reports.ts';

@@ -5,7 +5,7 @@ import { clusterMode } from '../../../src/cli/sim/clusters.ts';
 import { CoreReport, coreMode } from '../../../src/cli/sim/cores.ts';
 import type { SimMode } from '../../../src/cli/sim/mode.ts';
 import { runSeeds } from '../../../src/cli/sim/seeds.ts';
-import { Settings } from '../../../src/host/settings/settings.ts';
+import { Settings } from '../../../src/nodejs/settings/settings.ts';
 import type { CoreRunResult } from '../../../src/sim/core/run.ts';
 import type { RunFailure } from '../../../src/sim/run-failure.ts';
 import { slow } from '../../amount.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { byteString } from '../../../src/base/bytes.ts';
+import { byteString } from '../../../src/base/bytes/bytes.ts';
 import { type ClusterLoad, sumOf } from '../../../src/cli/top/cluster-load.ts';
 import { rowsThatFit, short, topJson, topLines } from '../../../src/cli/top/render.ts';
 import type { Load, TopReport } from '../../../src/protocol/top.ts';

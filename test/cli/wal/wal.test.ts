@@ -3,13 +3,12 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
-import { bytesOf, EMPTY_BYTES } from '../../../src/base/bytes.ts';
-import { type Entry, EntryType, sealEntry, unsealedRecord } from '../../../src/base/entry.ts';
-import { encodeFeatureLevel } from '../../../src/base/feature-level.ts';
-import { index, nodeId, term } from '../../../src/base/ids.ts';
+import { bytesOf, EMPTY_BYTES } from '../../../src/base/bytes/bytes.ts';
+import { type Entry, EntryType, sealEntry, unsealedRecord } from '../../../src/base/log/entry.ts';
+import { encodeFeatureLevel } from '../../../src/base/log/feature-level.ts';
+import { index, nodeId, term } from '../../../src/base/log/ids.ts';
 import { tearTail } from '../../../src/cli/demo/logs.ts';
 import { main } from '../../../src/cli/main.ts';
-import { acquireDirectoryLock } from '../../../src/host/lock.ts';
 import {
   type Command,
   type CommandSession,
@@ -17,6 +16,7 @@ import {
   stampTime,
 } from '../../../src/kv/commands/command.ts';
 import { encodeOperation } from '../../../src/kv/commands/transaction.ts';
+import { acquireDirectoryLock } from '../../../src/nodejs/lock/lock.ts';
 import { encodeConfiguration } from '../../../src/raft/configuration.ts';
 import { compact, snapshotLimits, take } from '../../storage/snapshots.ts';
 import { create, entries } from '../../storage/world.ts';

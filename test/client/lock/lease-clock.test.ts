@@ -3,7 +3,7 @@ import { syncBuiltinESMExports } from 'node:module';
 import os from 'node:os';
 import { performance } from 'node:perf_hooks';
 import { it } from 'node:test';
-import { SleepingClock } from '../../../src/host/sleeping-clock.ts';
+import { SleepingClock } from '../../../src/nodejs/time/sleeping-clock.ts';
 
 it('the clock of leases reads the uptime once a millisecond, and sees a suspension then', (t) => {
   let [awakeMs, uptimeSeconds] = [0, 0];

@@ -4,7 +4,7 @@ import { defaultLimits, type Limits } from '../../../src/base/limits.ts';
 import { Client, type ClientOptions } from '../../../src/client/client.ts';
 import { clientOptions, Database } from '../../../src/client/database/database.ts';
 import type { Login } from '../../../src/client/transport.ts';
-import { installNodeNative } from '../../../src/host/native.ts';
+import { installNodeNative } from '../../../src/nodejs/native.ts';
 import type { Address, Network, Stream, StreamHandlers } from '../../../src/platform/network.ts';
 import { defaultTiming, type RaftTiming } from '../../../src/raft/timing.ts';
 import type { FollowerMode } from '../../../src/service/options.ts';

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { bytesOf, concatBytes } from '../../../src/base/bytes.ts';
+import { bytesOf, concatBytes } from '../../../src/base/bytes/bytes.ts';
 import type { Limits } from '../../../src/base/limits.ts';
 import { Gateway } from '../../../src/gateway/gateway.ts';
 import type { LogLine } from '../../../src/platform/log.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { byteString, bytesOf } from '../../../src/base/bytes.ts';
+import { byteString, bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { amount, slow } from '../../amount.ts';
 import { pick } from '../../kv/generated/syntax.ts';

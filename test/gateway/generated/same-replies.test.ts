@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { classOf } from '../../../src/gateway/commands/classes.ts';
 import { replicatedCommands } from '../../../src/kv/commands/definitions.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { bytesOf, hex } from '../../../src/base/bytes.ts';
+import { bytesOf, hex } from '../../../src/base/bytes/bytes.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { Glob } from '../../../src/kv/commands/glob.ts';
 import { amount, slow } from '../../amount.ts';

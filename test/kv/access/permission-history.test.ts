@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { revision } from '../../../src/base/ids.ts';
+import { revision } from '../../../src/base/log/ids.ts';
 import {
   PERMISSION_HISTORY_BYTES_MAX,
   PermissionHistory,

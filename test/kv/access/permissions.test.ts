@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { Permissions } from '../../../src/kv/access/permissions.ts';
 import { permissionRefusal } from '../../../src/kv/access/refusal.ts';
 import { rulesOf } from '../../../src/kv/access/rules.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { EntryType, sealEntry } from '../../../src/base/entry.ts';
-import { index, term } from '../../../src/base/ids.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
-import type { Reply } from '../../../src/base/reply.ts';
+import { EntryType, sealEntry } from '../../../src/base/log/entry.ts';
+import { index, term } from '../../../src/base/log/ids.ts';
+import type { Reply } from '../../../src/base/replies/reply.ts';
 import { type CommandSession, encodeCommand } from '../../../src/kv/commands/command.ts';
 import { newSessionId } from '../../../src/kv/sessions/session-id.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { byteString } from '../../../src/base/bytes.ts';
-import { revision } from '../../../src/base/ids.ts';
+import { byteString } from '../../../src/base/bytes/bytes.ts';
+import { revision } from '../../../src/base/log/ids.ts';
 import { type Changes, DEL, History, SET } from '../../../src/kv/changes/history.ts';
 import { RereadFindings } from '../../../src/kv/memory/reread.ts';
 import { slow } from '../../amount.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { Records } from '../../../src/kv/collections/streams/records.ts';
 import { amount, slow } from '../../amount.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
-import { native } from '../../../src/base/native.ts';
+import { native } from '../../../src/base/bytes/native.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { slow } from '../../amount.ts';
 import { machineOfLevel } from '../snapshots.ts';
 import { TestMachine } from '../test-machine.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bytesOf, concatBytes } from '../../../src/base/bytes.ts';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { bytesOf, concatBytes } from '../../../src/base/bytes/bytes.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { leavesOf } from '../../../src/kv/collections/block.ts';
 import { packedEntries } from '../../../src/kv/collections/entry.ts';
 import type { LargeCollection } from '../../../src/kv/collections/stored.ts';

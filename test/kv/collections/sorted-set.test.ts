@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { byteString, bytesOf } from '../../../src/base/bytes.ts';
+import { byteString, bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { chunksOf } from '../../../src/kv/collections/block.ts';
 import { SortedSet, scoreIn } from '../../../src/kv/collections/sorted-set.ts';

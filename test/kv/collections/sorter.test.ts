@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { Sorter } from '../../../src/kv/collections/sorter.ts';
 import { TreeContext } from '../../../src/kv/collections/tree-context.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
-import { EntryType, sealEntry } from '../../../src/base/entry.ts';
-import { index, term } from '../../../src/base/ids.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
+import { EntryType, sealEntry } from '../../../src/base/log/entry.ts';
+import { index, term } from '../../../src/base/log/ids.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { type Command, encodeCommand } from '../../../src/kv/commands/command.ts';
 import { replicatedCommand } from '../../../src/kv/commands/definitions.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { byteString } from '../../../src/base/bytes.ts';
+import { byteString } from '../../../src/base/bytes/bytes.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
 import { keyPlaces } from '../../../src/kv/commands/command-info.ts';
 import { mainKeysOf } from '../../../src/kv/commands/command-keys.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EMPTY_BYTES } from '../../../src/base/bytes.ts';
-import { ENTRY_HEADER_BYTES } from '../../../src/base/entry.ts';
+import { EMPTY_BYTES } from '../../../src/base/bytes/bytes.ts';
+import { ENTRY_HEADER_BYTES } from '../../../src/base/log/entry.ts';
 import {
   type Command,
   decodeCommand,

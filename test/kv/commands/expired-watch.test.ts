@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { NULL, OK } from '../../../src/base/reply.ts';
+import { NULL, OK } from '../../../src/base/replies/reply.ts';
 import { encodeOperation } from '../../../src/kv/commands/transaction.ts';
 import { bytes, entryAt, setCommand } from '../commands.ts';
 import { machineOfLevel2 } from '../snapshots.ts';

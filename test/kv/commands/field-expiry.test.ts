@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
-import { unpack } from '../../../src/base/packed-reply.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { Prng } from '../../../src/base/prng.ts';
+import { unpack } from '../../../src/base/replies/packed-reply.ts';
 import {
   array,
   asResult,
@@ -11,7 +11,7 @@ import {
   integer,
   NULL,
   type Reply,
-} from '../../../src/base/reply.ts';
+} from '../../../src/base/replies/reply.ts';
 import { slow } from '../../amount.ts';
 import { contentOf, machineOfLevel, restoreMachine, takeAll } from '../snapshots.ts';
 import { TestMachine } from '../test-machine.ts';

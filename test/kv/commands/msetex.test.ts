@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { keyPlaces } from '../../../src/kv/commands/command-info.ts';
 import { msetex } from '../../../src/kv/commands/keys/several-keys.ts';
 import { machineOfLevel } from '../snapshots.ts';

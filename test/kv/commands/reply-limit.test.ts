@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { StateMachine } from '../../../src/kv/state-machine.ts';
 import { slow } from '../../amount.ts';
 import { raiseLevel } from '../snapshots.ts';

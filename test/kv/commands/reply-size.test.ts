@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { listOf, pack } from '../../../src/base/packed-reply.ts';
+import { listOf, pack } from '../../../src/base/replies/packed-reply.ts';
 import {
   boolean,
   bulk,
@@ -12,7 +12,7 @@ import {
   type Reply,
   simple,
   verbatim,
-} from '../../../src/base/reply.ts';
+} from '../../../src/base/replies/reply.ts';
 import { isLongerThan, replyBytes } from '../../../src/kv/commands/reply-size.ts';
 import { Work } from '../../../src/kv/work.ts';
 import { RespWriter } from '../../../src/protocol/resp/reply-writer.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { parseScore, parseScoreLimit } from '../../../src/kv/commands/sorted-sets/scores.ts';
 import { parseNumber } from '../../../src/lua/numbers/parse-number.ts';
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
-import { index } from '../../../src/base/ids.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
+import { index } from '../../../src/base/log/ids.ts';
 import { slow } from '../../amount.ts';
 import { contentOf, machineOfLevel, restoreMachine, restoreState, takeAll } from '../snapshots.ts';
 import { plain, TestMachine } from '../test-machine.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import { defaultLimits, type StateLimits } from '../../../src/base/limits.ts';
-import { installNodeNative } from '../../../src/host/native.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { StateMachine } from '../../../src/kv/state-machine.ts';
+import { installNodeNative } from '../../../src/nodejs/native.ts';
 import { slow } from '../../amount.ts';
 import { inTransaction } from '../generated/requests.ts';
 import { raiseLevel, streamOf, takeAll } from '../snapshots.ts';

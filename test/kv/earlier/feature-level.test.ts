@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { hex } from '../../../src/base/bytes.ts';
+import { hex } from '../../../src/base/bytes/bytes.ts';
 import {
   ENTRY_HEADER_BYTES,
   EntryType,
   sealEntry,
   unsealedRecord,
-} from '../../../src/base/entry.ts';
-import { encodeFeatureLevel } from '../../../src/base/feature-level.ts';
-import { index, revision, term } from '../../../src/base/ids.ts';
-import { bulk, error } from '../../../src/base/reply.ts';
+} from '../../../src/base/log/entry.ts';
+import { encodeFeatureLevel } from '../../../src/base/log/feature-level.ts';
+import { index, revision, term } from '../../../src/base/log/ids.ts';
+import { bulk, error } from '../../../src/base/replies/reply.ts';
 import {
   type Command,
   type CommandSession,

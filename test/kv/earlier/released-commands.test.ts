@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
-import { hex } from '../../../src/base/bytes.ts';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { hex } from '../../../src/base/bytes/bytes.ts';
+import { sha1Hex } from '../../../src/base/bytes/sha1.ts';
 import { defaultLimits, limitsAt } from '../../../src/base/limits.ts';
-import { sha1Hex } from '../../../src/base/sha1.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { decodeCommand } from '../../../src/kv/commands/command.ts';
 import {
   type Command,

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { nodeNative } from '../../../src/host/native.ts';
+import { nodeNative } from '../../../src/nodejs/native.ts';
 
 /** What the generator needs of a build. It may be a released one, or a copy with counters. */
 export type Build = typeof import('../../../src/kv/state-machine.ts') &
@@ -15,12 +15,17 @@ export const MODULES = [
   'kv/commands/definitions.js',
 ];
 
+/** The module with `installNative`, in this build and in older ones. */
+export const NATIVE = 'base/bytes/native.js';
+export const NATIVE_TO_LEVEL_14 = 'base/native.js';
+
 /** The compiled source of this build. */
 export const THIS_BUILD = fileURLToPath(new URL('../../../src/', import.meta.url));
 
 export async function loadBuild(folder: string): Promise<Build> {
   const load = (path: string) => import(pathToFileURL(join(folder, path)).href);
-  (await load('base/native.js')).installNative(nodeNative);
+  const native = [NATIVE, NATIVE_TO_LEVEL_14].find((path) => existsSync(join(folder, path)))!;
+  (await load(native)).installNative(nodeNative);
   return Object.assign({}, ...(await Promise.all(MODULES.map(load))));
 }
 

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
-import { ENTRY_HEADER_BYTES, type Entry } from '../../../src/base/entry.ts';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import type { Limits } from '../../../src/base/limits.ts';
-import type { Reply } from '../../../src/base/reply.ts';
+import { ENTRY_HEADER_BYTES, type Entry } from '../../../src/base/log/entry.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
+import type { Reply } from '../../../src/base/replies/reply.ts';
 import { type Command, decodeCommand } from '../../../src/kv/commands/command.ts';
 import { definitionOf } from '../../../src/kv/commands/definitions.ts';
 import { RESP_MEASURE } from '../../../src/kv/commands/reply-size.ts';

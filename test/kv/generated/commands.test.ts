@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { Prng } from '../../../src/base/prng.ts';
-import { installNodeNative } from '../../../src/host/native.ts';
 import { arityFits } from '../../../src/kv/commands/command-info.ts';
 import { replicatedCommands } from '../../../src/kv/commands/definitions.ts';
+import { installNodeNative } from '../../../src/nodejs/native.ts';
 import { amount, slow } from '../../amount.ts';
 import { machineOfLevel } from '../snapshots.ts';
 import { TestMachine } from '../test-machine.ts';

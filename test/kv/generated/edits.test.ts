@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bytesOf, EMPTY_BYTES } from '../../../src/base/bytes.ts';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { bytesOf, EMPTY_BYTES } from '../../../src/base/bytes/bytes.ts';
 import { defaultLimits, limitsAt } from '../../../src/base/limits.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { RereadFindings } from '../../../src/kv/memory/reread.ts';
 import type { StateSnapshot } from '../../../src/kv/snapshot/state-snapshot.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { defaultLimits, limitsAt } from '../../../src/base/limits.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { leavesOf } from '../../../src/kv/collections/block.ts';
 import { List } from '../../../src/kv/collections/list.ts';
 import { BLOCK_BYTES } from '../../../src/kv/collections/packing.ts';

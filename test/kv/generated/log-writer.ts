@@ -1,8 +1,8 @@
-import { bytesOf } from '../../../src/base/bytes.ts';
-import { type Entry, EntryType, sealEntry, unsealedRecord } from '../../../src/base/entry.ts';
-import { encodeFeatureLevel, LEVEL_WITH } from '../../../src/base/feature-level.ts';
-import { index, term } from '../../../src/base/ids.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import type { Limits } from '../../../src/base/limits.ts';
+import { type Entry, EntryType, sealEntry, unsealedRecord } from '../../../src/base/log/entry.ts';
+import { encodeFeatureLevel, LEVEL_WITH } from '../../../src/base/log/feature-level.ts';
+import { index, term } from '../../../src/base/log/ids.ts';
 import { arityFits } from '../../../src/kv/commands/command-info.ts';
 import { newSessionId } from '../../../src/kv/sessions/session-id.ts';
 import type { Build } from './build.ts';

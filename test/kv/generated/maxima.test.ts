@@ -1,5 +1,5 @@
 import { describe, it } from 'node:test';
-import { installNodeNative } from '../../../src/host/native.ts';
+import { installNodeNative } from '../../../src/nodejs/native.ts';
 import { slow } from '../../amount.ts';
 import { LARGEST_ENTRIES, maximalScenario } from './maxima.ts';
 import { runSeeds, SEEDS_PER_ROUND, seedsOfRounds } from './scenario.ts';

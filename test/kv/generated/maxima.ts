@@ -1,4 +1,4 @@
-import { byteString } from '../../../src/base/bytes.ts';
+import { byteString } from '../../../src/base/bytes/bytes.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { ELEMENTS_MAX } from '../../../src/kv/commands/checks.ts';

@@ -1,5 +1,5 @@
-import { bytesOf } from '../../../src/base/bytes.ts';
-import { sha1Hex } from '../../../src/base/sha1.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
+import { sha1Hex } from '../../../src/base/bytes/sha1.ts';
 import type { CommandGroup } from '../../../src/kv/commands/command-info.ts';
 import { CONSUMERS, element, FAT_BYTES, GROUP, START_MS } from './data.ts';
 

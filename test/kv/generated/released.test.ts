@@ -2,14 +2,14 @@ import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { before, describe, it } from 'node:test';
 import { defaultLimits, limitsAt } from '../../../src/base/limits.ts';
-import { nodeNative } from '../../../src/host/native.ts';
+import { nodeNative } from '../../../src/nodejs/native.ts';
 import { slow } from '../../amount.ts';
 import { cases } from '../../lua/cases.ts';
 import { ScriptGenerator } from '../../lua/generated-scripts.ts';
 import { ScriptMutator } from '../../lua/mutated-scripts.ts';
 import { importFromRelease, missingRelease } from '../../real/upgrade-build.ts';
 import { LAST_RELEASE, RELEASE_TABLE } from '../../releases.ts';
-import { type Build, loadBuild, MODULES, THIS_BUILD } from './build.ts';
+import { type Build, loadBuild, MODULES, NATIVE, NATIVE_TO_LEVEL_14, THIS_BUILD } from './build.ts';
 import { drawEdits } from './edits.ts';
 import { drawLayouts } from './layouts.ts';
 import { LogWriter } from './log-writer.ts';
@@ -35,8 +35,9 @@ const skip = slow || (checkout === undefined && missingRelease(RELEASE));
 
 async function loadRelease(): Promise<Build> {
   if (checkout !== undefined) return loadBuild(join(checkout, 'build/src'));
-  type WithNative = Build & typeof import('../../../src/base/native.ts');
-  const build = await importFromRelease<WithNative>(RELEASE, [...MODULES, 'base/native.js']);
+  type WithNative = Build & typeof import('../../../src/base/bytes/native.ts');
+  const native = LAST_RELEASE.level > 14 ? NATIVE : NATIVE_TO_LEVEL_14;
+  const build = await importFromRelease<WithNative>(RELEASE, [...MODULES, native]);
   build.installNative(nodeNative);
   return build;
 }

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { inspect } from 'node:util';
-import { ByteWriter } from '../../../src/base/bytes.ts';
-import { unpack, writeReply } from '../../../src/base/packed-reply.ts';
-import type { Reply } from '../../../src/base/reply.ts';
+import { ByteWriter } from '../../../src/base/bytes/bytes.ts';
+import { unpack, writeReply } from '../../../src/base/replies/packed-reply.ts';
+import type { Reply } from '../../../src/base/replies/reply.ts';
 
 /** The same for a packed reply and one of objects, and with or without the mark on an error. */
 function bytesOf(reply: Reply): Uint8Array {

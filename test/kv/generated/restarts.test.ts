@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { before, describe, it } from 'node:test';
-import { writeMemoryLimit } from '../../../src/base/command-time.ts';
-import { ENTRY_HEADER_BYTES, type Entry } from '../../../src/base/entry.ts';
-import { FEATURE_LEVEL, LEVEL_WITH } from '../../../src/base/feature-level.ts';
 import { type Limits, limitsAt } from '../../../src/base/limits.ts';
-import type { Reply } from '../../../src/base/reply.ts';
-import { installNodeNative } from '../../../src/host/native.ts';
+import { writeMemoryLimit } from '../../../src/base/log/command-time.ts';
+import { ENTRY_HEADER_BYTES, type Entry } from '../../../src/base/log/entry.ts';
+import { FEATURE_LEVEL, LEVEL_WITH } from '../../../src/base/log/feature-level.ts';
+import type { Reply } from '../../../src/base/replies/reply.ts';
 import { StateMachine } from '../../../src/kv/state-machine.ts';
+import { installNodeNative } from '../../../src/nodejs/native.ts';
 import { slow } from '../../amount.ts';
 import { cases } from '../../lua/cases.ts';
 import { RELEASE_TABLE } from '../../releases.ts';

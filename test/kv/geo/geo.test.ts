@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
+import { sha1Hex } from '../../../src/base/bytes/sha1.ts';
 import { Prng } from '../../../src/base/prng.ts';
-import { sha1Hex } from '../../../src/base/sha1.ts';
 import { keyPlaces } from '../../../src/kv/commands/command-info.ts';
 import { replicatedCommand } from '../../../src/kv/commands/definitions.ts';
 import { arcsine, cosine, sine } from '../../../src/kv/geo/trigonometry.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { bytesOf, concatBytes } from '../../../src/base/bytes.ts';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { bytesOf, concatBytes } from '../../../src/base/bytes/bytes.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import type { Keyspace } from '../../../src/kv/memory/keyspace.ts';
 import { slow } from '../../amount.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { chunksOf, leavesOf } from '../../../src/kv/collections/block.ts';
 import { BLOCK_OVERHEAD_BYTES } from '../../../src/kv/collections/footprint.ts';
 import { List } from '../../../src/kv/collections/list.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { slow } from '../../amount.ts';
 import { applyLines, words } from '../entry-lines.ts';
 import { machineOfLevel, restoreMachine, takeAll } from '../snapshots.ts';

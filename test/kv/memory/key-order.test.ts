@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
-import { revision } from '../../../src/base/ids.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
+import { revision } from '../../../src/base/log/ids.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { BTree } from '../../../src/kv/memory/b-tree.ts';
 import { Cells } from '../../../src/kv/memory/cells.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { byteString } from '../../../src/base/bytes.ts';
-import { revision } from '../../../src/base/ids.ts';
+import { byteString } from '../../../src/base/bytes/bytes.ts';
+import { revision } from '../../../src/base/log/ids.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { Keyspace } from '../../../src/kv/memory/keyspace.ts';
 import { slow } from '../../amount.ts';

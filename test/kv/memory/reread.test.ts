@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { index, revision } from '../../../src/base/ids.ts';
+import { sha1Hex } from '../../../src/base/bytes/sha1.ts';
+import { index, revision } from '../../../src/base/log/ids.ts';
 import { Prng } from '../../../src/base/prng.ts';
-import { sha1Hex } from '../../../src/base/sha1.ts';
 import { Users } from '../../../src/kv/access/users.ts';
 import { History, SET } from '../../../src/kv/changes/history.ts';
 import { type Reread, RereadFindings } from '../../../src/kv/memory/reread.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { RereadFindings } from '../../../src/kv/memory/reread.ts';
 import { RestingHashes } from '../../../src/kv/memory/resting-hashes.ts';

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict';
 import { parentPort } from 'node:worker_threads';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
-import { installNodeNative } from '../../../src/host/native.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
+import { installNodeNative } from '../../../src/nodejs/native.ts';
 import { RespWriter } from '../../../src/protocol/resp/reply-writer.ts';
 import { machineOfLevel } from '../snapshots.ts';
 import { TestMachine } from '../test-machine.ts';

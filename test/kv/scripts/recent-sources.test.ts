@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { RecentSources } from '../../../src/kv/scripts/recent-sources.ts';
 
 test('sources of the same length are not mistaken for each other', () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Prng } from '../../../src/base/prng.ts';
-import { installNodeNative } from '../../../src/host/native.ts';
+import { installNodeNative } from '../../../src/nodejs/native.ts';
 import { amount, slow } from '../../amount.ts';
 import { ScriptMutator } from '../../lua/mutated-scripts.ts';
 import { CommandGenerator } from '../../real/redis/generated-commands.ts';

@@ -1,7 +1,7 @@
 import { parentPort, workerData } from 'node:worker_threads';
-import { pack, ReplyCursor } from '../../../src/base/packed-reply.ts';
-import type { Reply } from '../../../src/base/reply.ts';
-import { installNodeNative } from '../../../src/host/native.ts';
+import { pack, ReplyCursor } from '../../../src/base/replies/packed-reply.ts';
+import type { Reply } from '../../../src/base/replies/reply.ts';
+import { installNodeNative } from '../../../src/nodejs/native.ts';
 import { machineOfLevel } from '../snapshots.ts';
 import { TestMachine } from '../test-machine.ts';
 

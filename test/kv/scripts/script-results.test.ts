@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
-import { sha1Hex } from '../../../src/base/sha1.ts';
-import { installNodeNative } from '../../../src/host/native.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
+import { sha1Hex } from '../../../src/base/bytes/sha1.ts';
+import { installNodeNative } from '../../../src/nodejs/native.ts';
 import { slow } from '../../amount.ts';
 import { machineOfLevel, restoreMachine, takeAll } from '../snapshots.ts';
 import { TestMachine } from '../test-machine.ts';

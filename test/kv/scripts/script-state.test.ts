@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { sha1Hex } from '../../../src/base/bytes/sha1.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
-import { sha1Hex } from '../../../src/base/sha1.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { configSet } from '../../../src/kv/commands/cluster/settings.ts';
 import { levelOf } from '../../../src/kv/commands/command.ts';
 import { scriptCacheLimits } from '../../../src/kv/scripts/script-cache.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
-import { sha1Hex } from '../../../src/base/sha1.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
+import { sha1Hex } from '../../../src/base/bytes/sha1.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { ScriptCache } from '../../../src/kv/scripts/script-cache.ts';
 import type { StateSnapshot } from '../../../src/kv/snapshot/state-snapshot.ts';
 import { amount, slow } from '../../amount.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { EntryType, sealEntry, unsealedRecord } from '../../../src/base/entry.ts';
-import { encodeFeatureLevel, type FeatureLevel } from '../../../src/base/feature-level.ts';
-import { index, term } from '../../../src/base/ids.ts';
+import { EntryType, sealEntry, unsealedRecord } from '../../../src/base/log/entry.ts';
+import { encodeFeatureLevel, type FeatureLevel } from '../../../src/base/log/feature-level.ts';
+import { index, term } from '../../../src/base/log/ids.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { type Command, encodeCommand, stampTime } from '../../../src/kv/commands/command.ts';
 import { asFollowerId, asOrderedId, newSessionId } from '../../../src/kv/sessions/session-id.ts';

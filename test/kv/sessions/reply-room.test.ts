@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { EntryType, sealEntry, unsealedRecord } from '../../../src/base/entry.ts';
-import { encodeFeatureLevel, type FeatureLevel } from '../../../src/base/feature-level.ts';
-import { index, term } from '../../../src/base/ids.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
+import { EntryType, sealEntry, unsealedRecord } from '../../../src/base/log/entry.ts';
+import { encodeFeatureLevel, type FeatureLevel } from '../../../src/base/log/feature-level.ts';
+import { index, term } from '../../../src/base/log/ids.ts';
 import { type CommandSession, encodeCommand, stampTime } from '../../../src/kv/commands/command.ts';
 import type { ReplicatedCommand } from '../../../src/kv/commands/definitions.ts';
 import { asOrderedId, newSessionId } from '../../../src/kv/sessions/session-id.ts';

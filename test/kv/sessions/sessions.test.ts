@@ -1,12 +1,21 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
-import { EntryType, sealEntry, unsealedRecord } from '../../../src/base/entry.ts';
-import { encodeFeatureLevel } from '../../../src/base/feature-level.ts';
-import { index, term } from '../../../src/base/ids.ts';
-import { parseInt64 } from '../../../src/base/int64.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { defaultLimits, type SessionLimits } from '../../../src/base/limits.ts';
-import { array, bulk, error, integer, map, NULL, OK, type Reply } from '../../../src/base/reply.ts';
+import { EntryType, sealEntry, unsealedRecord } from '../../../src/base/log/entry.ts';
+import { encodeFeatureLevel } from '../../../src/base/log/feature-level.ts';
+import { index, term } from '../../../src/base/log/ids.ts';
+import { parseInt64 } from '../../../src/base/numbers/int64.ts';
+import {
+  array,
+  bulk,
+  error,
+  integer,
+  map,
+  NULL,
+  OK,
+  type Reply,
+} from '../../../src/base/replies/reply.ts';
 import { type Command, encodeCommand, stampTime } from '../../../src/kv/commands/command.ts';
 import { followerWritesMax } from '../../../src/kv/sessions/follower-sessions.ts';
 import {

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
-import { installNodeNative } from '../../../src/host/native.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
+import { installNodeNative } from '../../../src/nodejs/native.ts';
 import { applyLines, nextEntry, words } from '../entry-lines.ts';
 import { machineOfLevel, restoreMachine, takeAll } from '../snapshots.ts';
 

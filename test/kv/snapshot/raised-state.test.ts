@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import type { Revision } from '../../../src/base/ids.ts';
+import type { Revision } from '../../../src/base/log/ids.ts';
 import { RaisedState, raisedRevision } from '../../../src/kv/snapshot/raised-state.ts';
 import { StateItemReader } from '../../../src/kv/snapshot/state-item-reader.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { concatBytes, EMPTY_BYTES, writeU32 } from '../../../src/base/bytes.ts';
-import { index, revision } from '../../../src/base/ids.ts';
+import { concatBytes, EMPTY_BYTES, writeU32 } from '../../../src/base/bytes/bytes.ts';
+import { index, revision } from '../../../src/base/log/ids.ts';
 import { murmur3 } from '../../../src/kv/murmur3.ts';
 import { itemShare, stateHash } from '../../../src/kv/snapshot/state-hash.ts';
 import { StateRestorer } from '../../../src/kv/snapshot/state-restorer.ts';

@@ -1,10 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
-import { revision } from '../../../src/base/ids.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
+import { revision } from '../../../src/base/log/ids.ts';
 import { Prng } from '../../../src/base/prng.ts';
-import { installNodeNative } from '../../../src/host/native.ts';
 import { murmur3 } from '../../../src/kv/murmur3.ts';
 import { itemShare, stateHash } from '../../../src/kv/snapshot/state-hash.ts';
 import {
@@ -15,6 +14,7 @@ import {
   UnknownState,
 } from '../../../src/kv/snapshot/state-stream.ts';
 import { StateVerifier } from '../../../src/kv/snapshot/state-verifier.ts';
+import { installNodeNative } from '../../../src/nodejs/native.ts';
 import { slow } from '../../amount.ts';
 import { applyLines, words } from '../entry-lines.ts';
 import { changeWithoutStoring } from '../half-change.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { after, describe } from 'node:test';
-import { NodeClock } from '../../../src/host/clock.ts';
-import { NodeNetwork } from '../../../src/host/network.ts';
+import { NodeNetwork } from '../../../src/nodejs/network/network.ts';
+import { NodeClock } from '../../../src/nodejs/time/clock.ts';
 import { networkConformance } from '../../conformance/network.ts';
-import { pass, until } from '../../host/host.ts';
+import { pass, until } from '../../nodejs/host.ts';
 import { TrunkNetwork } from './trunk-network.ts';
 import { TrunkWorld } from './trunk-world.ts';
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { bytesOf, concatBytes } from '../../../src/base/bytes.ts';
+import { bytesOf, concatBytes } from '../../../src/base/bytes/bytes.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import type { Stream, StreamHandlers } from '../../../src/platform/network.ts';
 import {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { WINDOW_BYTES } from '../../../src/protocol/trunk/frames.ts';
 import { slow } from '../../amount.ts';
 import { Recorder } from '../../conformance/network.ts';

@@ -1,4 +1,4 @@
-import { byteString } from '../../../src/base/bytes.ts';
+import { byteString } from '../../../src/base/bytes/bytes.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
 import { DialedTrunk } from '../../../src/gateway/cluster/dialed-trunk.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
@@ -14,8 +14,8 @@ import {
 } from '../../../src/platform/network.ts';
 import { encodeGreeting } from '../../../src/protocol/trunk/greeting.ts';
 import type { Trunk } from '../../../src/protocol/trunk/trunk.ts';
-import { Places } from '../../../src/service/clients/places.ts';
-import { AcceptedTrunk, Trunks } from '../../../src/service/gateway/trunks.ts';
+import { Places } from '../../../src/service/connections/places.ts';
+import { AcceptedTrunk, Trunks } from '../../../src/service/connections/trunks.ts';
 
 export const GREETING = { name: 'test', number: 1 };
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { connect, TooOldError } from '../../../src/api/index.ts';
-import { packageRoot } from '../../../src/host/package-root.ts';
+import { packageRoot } from '../../../src/nodejs/package-root.ts';
 import { commitOf } from '../../releases.ts';
 import { PATIENCE_MS, until } from '../../until.ts';
 import { GuidePage } from '../guide-page.ts';

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { promisify } from 'node:util';
 import { BackupFetcher } from '../../../src/backup/snapshot/fetch.ts';
-import { byteString } from '../../../src/base/bytes.ts';
+import { byteString } from '../../../src/base/bytes/bytes.ts';
 import { PartFile } from '../../../src/cli/backup/part-file.ts';
 import { FetchProgress } from '../../../src/cli/backup/progress.ts';
 import { main } from '../../../src/cli/main.ts';

@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { connect } from '../../../src/api/client.ts';
 import { connect as connectDatabase } from '../../../src/api/index.ts';
-import { byteString } from '../../../src/base/bytes.ts';
+import { byteString } from '../../../src/base/bytes/bytes.ts';
 import type { Client } from '../../../src/client/client.ts';
 import { PATIENCE_MS, until } from '../../until.ts';
 import { withCluster } from '../cluster.ts';

@@ -5,7 +5,7 @@ import { type TestContext, test } from 'node:test';
 import { TypedLine } from '../../../src/cli/demo/inline-connection.ts';
 import { checkPorts, localMembers } from '../../../src/cli/local/local-ports.ts';
 import { findRunning } from '../../../src/cli/local/running-cluster.ts';
-import { isRunning, type ProcessIdentity } from '../../../src/host/lock/process-identity.ts';
+import { isRunning, type ProcessIdentity } from '../../../src/nodejs/lock/process-identity.ts';
 import { until } from '../../until.ts';
 import { LocalUser } from './local-user.ts';
 

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { describe, it } from 'node:test';
 import { main } from '../../../src/cli/main.ts';
-import { dkvsProgram } from '../../../src/host/package-root.ts';
+import { dkvsProgram } from '../../../src/nodejs/package-root.ts';
 import { FakeIo } from '../../cli/fake-io.ts';
 import { freePorts } from '../../cli/ports.ts';
 import { page } from '../../structure/documents.ts';

@@ -4,7 +4,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
 import { LockKey } from '../../../src/client/lock/lock-key.ts';
-import { uniqueName } from '../../../src/host/unique-name.ts';
+import { uniqueName } from '../../../src/nodejs/files/unique-name.ts';
 import { sleep, until } from '../../until.ts';
 import { type Cluster, USUAL_TIMING, withCluster } from '../cluster.ts';
 import { DKVS, Program } from '../program.ts';

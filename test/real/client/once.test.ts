@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process';
 import { describe, it } from 'node:test';
 import { promisify } from 'node:util';
 import { connect } from '../../../src/api/client.ts';
-import { byteString } from '../../../src/base/bytes.ts';
+import { byteString } from '../../../src/base/bytes/bytes.ts';
 import { sleep } from '../../until.ts';
 import { type Cluster, withCluster } from '../cluster.ts';
 import { DKVS } from '../program.ts';

@@ -7,7 +7,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { certificateFiles, writeCertificates } from '../../../src/host/tls/local-certificates.ts';
+import { certificateFiles, writeCertificates } from '../../../src/nodejs/tls/local-certificates.ts';
 import { fetchWhole } from '../../fetch-whole.ts';
 import { sleep, until } from '../../until.ts';
 import { production } from '../profile.ts';

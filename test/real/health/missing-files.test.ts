@@ -11,8 +11,8 @@ import {
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { TRUST_MS } from '../../../src/host/lock/directory-lock.ts';
-import { acquireDirectoryLock } from '../../../src/host/lock.ts';
+import { TRUST_MS } from '../../../src/nodejs/lock/directory-lock.ts';
+import { acquireDirectoryLock } from '../../../src/nodejs/lock/lock.ts';
 import { until } from '../../until.ts';
 import { withCluster } from '../cluster.ts';
 import { httpGet } from '../http-get.ts';

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { figureIn } from '../../../src/host/memory-limit.ts';
+import { figureIn } from '../../../src/nodejs/memory/memory-limit.ts';
 
 const READ_MS = 50;
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
-import { installNodeNative } from '../../../src/host/native.ts';
+import { installNodeNative } from '../../../src/nodejs/native.ts';
 import { decodeSlot, SLOT_NAMES } from '../../../src/storage/state/hard-state.ts';
 import { FILE_SYSTEMS, Guest, missingGuest } from './guest.ts';
 import { lossesIn } from './losses.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { type Client, connect } from '../../../src/api/client.ts';
-import { nodeTransport } from '../../../src/host/client-transport.ts';
+import { nodeTransport } from '../../../src/nodejs/network/client-transport.ts';
 import type { DataCalls, QueryOf, ReplyOf, ValueQuery } from '../../../src/page/data/messages.ts';
 import { TOKEN_HEADER } from '../../../src/page/delivery.ts';
 import { dataLimits } from '../../../src/server/http/data/limits.ts';

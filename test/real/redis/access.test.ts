@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import type { SimClient } from '../../replica/world.ts';
 import { missingTool } from '../../tools.ts';

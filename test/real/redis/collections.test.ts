@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, describe, it } from 'node:test';
-import { byteString } from '../../../src/base/bytes.ts';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { byteString } from '../../../src/base/bytes/bytes.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import type { RespValue } from '../../../src/protocol/resp/reply-reader.ts';
 import { firstSeed } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';

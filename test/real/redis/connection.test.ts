@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { connectionCommands } from '../../../src/protocol/commands/connection.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { fc } from '../../properties.ts';

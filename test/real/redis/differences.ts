@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict';
-import { addDecimals, parseDecimal } from '../../../src/base/decimal.ts';
-import { EntryType, sealEntry } from '../../../src/base/entry.ts';
-import type { FeatureLevel } from '../../../src/base/feature-level.ts';
-import { index, term } from '../../../src/base/ids.ts';
 import { defaultLimits, limitsAt } from '../../../src/base/limits.ts';
-import type { Reply } from '../../../src/base/reply.ts';
+import { EntryType, sealEntry } from '../../../src/base/log/entry.ts';
+import type { FeatureLevel } from '../../../src/base/log/feature-level.ts';
+import { index, term } from '../../../src/base/log/ids.ts';
+import { addDecimals, parseDecimal } from '../../../src/base/numbers/decimal.ts';
+import type { Reply } from '../../../src/base/replies/reply.ts';
 import { encodeCommand, stampTime } from '../../../src/kv/commands/command.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { resolveCommand } from '../../../src/protocol/commands/command-table.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, it } from 'node:test';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { pick } from '../../kv/generated/syntax.ts';
 import { firstSeed } from '../../seeds.ts';

@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
-import { LOCAL_HOSTS, writeCertificates } from '../../../src/host/tls/local-certificates.ts';
+import { LOCAL_HOSTS, writeCertificates } from '../../../src/nodejs/tls/local-certificates.ts';
 import { type Answer, FakeServer } from '../../cli/fake-server.ts';
 import { answerOf, newKv } from '../../cli/test-machine-server.ts';
 import { dryRun, importInto, runImport } from '../../interchange/importing.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { xxh3Hex } from '../../../src/kv/commands/strings/xxh3.ts';
 import { bytes } from '../../protocol/chunks.ts';
 import { firstSeed } from '../../seeds.ts';

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import { byteString } from '../../../src/base/bytes.ts';
+import { byteString } from '../../../src/base/bytes/bytes.ts';
 import { RespReader } from '../../../src/protocol/resp/reply-reader.ts';
 import { type PortBlock, reservePorts } from '../ports.ts';
 import { RedisServer } from './redis-server.ts';

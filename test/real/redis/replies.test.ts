@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, describe, it } from 'node:test';
-import { parseDecimal } from '../../../src/base/decimal.ts';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
 import { DATABASES } from '../../../src/base/limits.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
+import { parseDecimal } from '../../../src/base/numbers/decimal.ts';
 import { commands } from '../../../src/protocol/commands/command-table.ts';
 import { firstSeed } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
-import { sha1Hex } from '../../../src/base/sha1.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
+import { sha1Hex } from '../../../src/base/bytes/sha1.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { firstSeed } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';
 import { abortAtLimit } from './abort-at-limit.ts';

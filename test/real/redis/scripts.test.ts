@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
-import { byteString, bytesOf } from '../../../src/base/bytes.ts';
-import type { Reply } from '../../../src/base/reply.ts';
-import { sha1Hex } from '../../../src/base/sha1.ts';
+import { byteString, bytesOf } from '../../../src/base/bytes/bytes.ts';
+import { sha1Hex } from '../../../src/base/bytes/sha1.ts';
+import type { Reply } from '../../../src/base/replies/reply.ts';
 import { invalidScriptReply } from '../../../src/lua/redis/redis-script.ts';
 import { compile } from '../../../src/lua/script.ts';
 import { cases } from '../../lua/cases.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { after, describe, it } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import type { SimClient, World } from '../../replica/world.ts';

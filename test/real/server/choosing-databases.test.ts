@@ -4,7 +4,7 @@ import { after, before, describe, it, type TestContext } from 'node:test';
 import { connect as connectClient } from '../../../src/api/client.ts';
 import { connect } from '../../../src/api/index.ts';
 import { Session } from '../../../src/cli/prompt/session.ts';
-import { loginOf } from '../../../src/host/client-transport.ts';
+import { loginOf } from '../../../src/nodejs/network/client-transport.ts';
 import { show } from '../../replica/world.ts';
 import { Cluster } from '../cluster.ts';
 import { DKVS } from '../program.ts';

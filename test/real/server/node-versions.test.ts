@@ -10,7 +10,12 @@ import { mayMiss } from '../../tools.ts';
  * supported version. The gate has run them on the machine's own.
  */
 
-const FILES = ['host/network', 'host/tls/network', 'host/tls/bridge', 'host/tls/crowds'];
+const FILES = [
+  'nodejs/network/network',
+  'nodejs/tls/network',
+  'nodejs/tls/bridge',
+  'nodejs/tls/crowds',
+];
 
 /** The variable that names each program, and its name in `.ci/tools`. */
 const VERSIONS = { IMAGE_NODE: 'image-node', NODE_24: 'node-24', NEWEST_NODE: 'newest-npm' };

@@ -9,7 +9,7 @@ import { promisify } from 'node:util';
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { connect } from '../../../src/api/client.ts';
-import { certificateFiles, writeCertificates } from '../../../src/host/tls/local-certificates.ts';
+import { certificateFiles, writeCertificates } from '../../../src/nodejs/tls/local-certificates.ts';
 import { mayMiss, missingTool, pythonWithRedis } from '../../tools.ts';
 import { until } from '../../until.ts';
 import { Cluster, withCluster } from '../cluster.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { basename } from 'node:path';
-import { decodeEntry, type Entry } from '../../../src/base/entry.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
+import { decodeEntry, type Entry } from '../../../src/base/log/entry.ts';
 import { FrameReader } from '../../../src/protocol/peer/frame-reader.ts';
 import type { Message } from '../../../src/raft/messages.ts';
 import { BATCH_HEADER_BYTES } from '../../../src/storage/log/batch.ts';

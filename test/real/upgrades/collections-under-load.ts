@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { connect } from '../../../src/api/client.ts';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import type { Client } from '../../../src/client/client.ts';
 import type { RespValue } from '../../../src/protocol/resp/reply-reader.ts';
 import { RELEASE_TABLE, type ReleaseRow } from '../../releases.ts';

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { before, describe, it } from 'node:test';
 import { promisify } from 'node:util';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { TypedLine } from '../../../src/cli/demo/inline-connection.ts';
 import type { Writers } from '../../../src/cli/demo/writers.ts';
 import { main } from '../../../src/cli/main.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { index } from '../../../src/base/ids.ts';
 import type { Limits } from '../../../src/base/limits.ts';
+import { index } from '../../../src/base/log/ids.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { flipValue } from '../../../src/sim/faults/memory-flip.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { timingFor } from '../../../src/raft/timing.ts';
 import { YIELD_PAUSE_MS } from '../../../src/replica/lateness/yielding.ts';
 import { Peers } from '../../../src/replica/peers/peers.ts';

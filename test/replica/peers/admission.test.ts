@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { nodeId } from '../../../src/base/ids.ts';
+import { nodeId } from '../../../src/base/log/ids.ts';
 import { Admission, othersNeeded } from '../../../src/replica/peers/admission.ts';
 
 const others = (count: number) =>

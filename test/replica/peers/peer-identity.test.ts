@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { concatBytes } from '../../../src/base/bytes.ts';
-import { incarnation, type NodeId, nodeId } from '../../../src/base/ids.ts';
+import { concatBytes } from '../../../src/base/bytes/bytes.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
-import { STARTS_MAX, withStart } from '../../../src/base/start-history.ts';
+import { incarnation, type NodeId, nodeId } from '../../../src/base/log/ids.ts';
+import { STARTS_MAX, withStart } from '../../../src/base/log/start-history.ts';
 import type {
   CloseReason,
   Network,

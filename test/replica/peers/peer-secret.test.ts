@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { bytesOf, concatBytes, readU32, writeU32 } from '../../../src/base/bytes.ts';
-import { incarnation, index, nodeId, term } from '../../../src/base/ids.ts';
+import { bytesOf, concatBytes, readU32, writeU32 } from '../../../src/base/bytes/bytes.ts';
+import { native } from '../../../src/base/bytes/native.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
-import { native } from '../../../src/base/native.ts';
+import { incarnation, index, nodeId, term } from '../../../src/base/log/ids.ts';
+import { withStart } from '../../../src/base/log/start-history.ts';
 import { Prng } from '../../../src/base/prng.ts';
-import { withStart } from '../../../src/base/start-history.ts';
 import type { CloseReason, Stream, StreamHandlers } from '../../../src/platform/network.ts';
 import {
   encodeChallenge,

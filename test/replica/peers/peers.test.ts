@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { EntryType, sealEntry, unsealedRecord } from '../../../src/base/entry.ts';
-import { index, nodeId, term } from '../../../src/base/ids.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
+import { EntryType, sealEntry, unsealedRecord } from '../../../src/base/log/entry.ts';
+import { index, nodeId, term } from '../../../src/base/log/ids.ts';
 import { PING } from '../../../src/protocol/peer/frame-encoder.ts';
 import type { AppendEntries } from '../../../src/raft/messages.ts';
 import { defaultPipeOptions } from '../../../src/sim/platform/network.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { nodeId } from '../../../src/base/ids.ts';
+import { nodeId } from '../../../src/base/log/ids.ts';
 import { introduce, isClaimed, type SelfIdentity } from '../../../src/replica/peers/identity.ts';
 import { slow } from '../../amount.ts';
 import { add, type Node, World } from '../world.ts';

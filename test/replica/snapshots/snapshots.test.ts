@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
 import { setImmediate } from 'node:timers/promises';
-import { EMPTY_BYTES } from '../../../src/base/bytes.ts';
+import { EMPTY_BYTES } from '../../../src/base/bytes/bytes.ts';
 import type { Limits } from '../../../src/base/limits.ts';
-import { NodeMemory } from '../../../src/host/memory.ts';
 import type { Cells } from '../../../src/kv/memory/cells.ts';
 import type { ReplicatedState } from '../../../src/kv/replicated-state.ts';
+import { NodeMemory } from '../../../src/nodejs/memory/memory.ts';
 import { Raft } from '../../../src/raft/raft.ts';
 import type { ReplicaContext } from '../../../src/replica/replica-context.ts';
 import { SnapshotInstaller } from '../../../src/replica/snapshots/snapshot-installer.ts';

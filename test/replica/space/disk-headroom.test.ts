@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { index } from '../../../src/base/ids.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
+import { index } from '../../../src/base/log/ids.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { DiskHeadroom } from '../../../src/replica/space/disk-headroom.ts';
 import type { Turns } from '../../../src/replica/turns.ts';

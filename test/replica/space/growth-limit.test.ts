@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
-import { index, nodeId } from '../../../src/base/ids.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
+import { index, nodeId } from '../../../src/base/log/ids.ts';
 import { encodeCommand } from '../../../src/kv/commands/command.ts';
 import { resolveCommand } from '../../../src/protocol/commands/command-table.ts';
 import { Quorum } from '../../../src/raft/quorum.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { nodeId } from '../../../src/base/ids.ts';
+import { nodeId } from '../../../src/base/log/ids.ts';
 import { problemsOf } from '../../../src/protocol/problems.ts';
 import type { Raft } from '../../../src/raft/raft.ts';
 import { MemoryBudget } from '../../../src/replica/space/memory-budget.ts';

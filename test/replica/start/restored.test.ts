@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
-import { index, term } from '../../../src/base/ids.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
+import { index, term } from '../../../src/base/log/ids.ts';
 import { encodeConfiguration } from '../../../src/raft/configuration.ts';
 import { restoredMembersImage } from '../../../src/replica/peers/identity-store.ts';
 import { createDirectoryFromSnapshot } from '../../../src/storage/state/create-directory.ts';

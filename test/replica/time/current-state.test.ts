@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { index, nodeId, term } from '../../../src/base/ids.ts';
+import { index, nodeId, term } from '../../../src/base/log/ids.ts';
 import { encodeConfiguration } from '../../../src/raft/configuration.ts';
 import { withoutMember } from '../../../src/raft/configuration-change.ts';
 import { CurrentState } from '../../../src/replica/time/current-state.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { nodeId } from '../../../src/base/ids.ts';
+import { nodeId } from '../../../src/base/log/ids.ts';
 import { reachedByMajority } from '../../../src/raft/quorum.ts';
 import { LeaderClock } from '../../../src/replica/time/leader-clock.ts';
 import { MemberClocks } from '../../../src/replica/time/member-clocks.ts';

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { writeTime } from '../../../src/base/command-time.ts';
-import { ENTRY_HEADER_BYTES, EntryType, sealEntry } from '../../../src/base/entry.ts';
-import { LEVEL_WITH } from '../../../src/base/feature-level.ts';
-import { index, nodeId, term } from '../../../src/base/ids.ts';
+import { writeTime } from '../../../src/base/log/command-time.ts';
+import { ENTRY_HEADER_BYTES, EntryType, sealEntry } from '../../../src/base/log/entry.ts';
+import { LEVEL_WITH } from '../../../src/base/log/feature-level.ts';
+import { index, nodeId, term } from '../../../src/base/log/ids.ts';
 import { decodeCommand, encodeCommand } from '../../../src/kv/commands/command.ts';
 import type { LogLine } from '../../../src/platform/log.ts';
 import type { Raft } from '../../../src/raft/raft.ts';

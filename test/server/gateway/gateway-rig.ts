@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
 import { main } from '../../../src/cli/main.ts';
-import { certificateFiles, writeCertificates } from '../../../src/host/tls/local-certificates.ts';
+import { certificateFiles, writeCertificates } from '../../../src/nodejs/tls/local-certificates.ts';
 import { FakeIo } from '../../cli/fake-io.ts';
 import { fetchWhole } from '../../fetch-whole.ts';
 import { reservePorts } from '../../real/ports.ts';

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { parseArguments } from '../../../src/cli/arguments/arguments.ts';
 import { command } from '../../../src/cli/commands/gateway.ts';
-import { type CliError, ExitCode } from '../../../src/host/exit.ts';
-import { resolveSettings } from '../../../src/host/settings/settings.ts';
+import { type CliError, ExitCode } from '../../../src/nodejs/exit.ts';
+import { resolveSettings } from '../../../src/nodejs/settings/settings.ts';
 import { gatewaySettings } from '../../../src/server/gateway/gateway-settings.ts';
 
 function settingsOf(line: string) {

@@ -5,7 +5,7 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, it } from 'node:test';
-import { UnixNetwork } from '../../../src/host/unix-network.ts';
+import { UnixNetwork } from '../../../src/nodejs/network/unix-network.ts';
 import { slow } from '../../amount.ts';
 import { Recorder } from '../../conformance/network.ts';
 import { GatewayRig, typeAt } from './gateway-rig.ts';

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { describe, it, type TestContext } from 'node:test';
 import type { Login } from '../../../src/client/transport.ts';
-import { nodeTransport } from '../../../src/host/client-transport.ts';
+import { nodeTransport } from '../../../src/nodejs/network/client-transport.ts';
 import { GatewayConnection } from '../../../src/server/http/gateway-connection.ts';
 
 /** Sends a write to a server that answers with `reply`, or closes the connection if that is null. */

@@ -6,8 +6,8 @@ import type { LiveCluster } from '../../../src/page/live-cluster.ts';
 import { LivePage } from '../../../src/server/http/live-page.ts';
 import { slow } from '../../amount.ts';
 import { type Answer, bulk, FakeServer } from '../../cli/fake-server.ts';
-import { DelayProxy } from '../../host/delay-proxy.ts';
-import { pass, until } from '../../host/host.ts';
+import { pass, until } from '../../nodejs/host.ts';
+import { DelayProxy } from '../../nodejs/network/delay-proxy.ts';
 import { leads, STATUS, TestSite } from './visitor.ts';
 
 /** Far more than between continents. The first answer takes several of it. */

@@ -4,7 +4,7 @@ import { Agent, request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it, type TestContext } from 'node:test';
-import { certificateFiles, writeCertificates } from '../../../src/host/tls/local-certificates.ts';
+import { certificateFiles, writeCertificates } from '../../../src/nodejs/tls/local-certificates.ts';
 import { slow } from '../../amount.ts';
 import { freePorts } from '../../cli/ports.ts';
 import { ServedNode } from '../served-node.ts';

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { Agent, request } from 'node:https';
 import { describe, it } from 'node:test';
 import type { TLSSocket } from 'node:tls';
-import { nodeTransport } from '../../../src/host/client-transport.ts';
-import { Credentials } from '../../../src/host/tls/credentials.ts';
-import type { TlsIdentity } from '../../../src/host/tls/settings.ts';
+import { nodeTransport } from '../../../src/nodejs/network/client-transport.ts';
+import { Credentials } from '../../../src/nodejs/tls/credentials.ts';
+import type { TlsIdentity } from '../../../src/nodejs/tls/settings.ts';
 import { listenHttp } from '../../../src/server/http/http-server.ts';
 import { slow } from '../../amount.ts';
-import { issue, newAuthority } from '../../host/tls/certificates.ts';
+import { issue, newAuthority } from '../../nodejs/tls/certificates.ts';
 
 const SITE = {
   transport: nodeTransport,

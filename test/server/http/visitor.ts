@@ -1,5 +1,5 @@
 import { type IncomingHttpHeaders, type OutgoingHttpHeaders, request } from 'node:http';
-import { nodeTransport } from '../../../src/host/client-transport.ts';
+import { nodeTransport } from '../../../src/nodejs/network/client-transport.ts';
 import { type HttpServer, listenHttp } from '../../../src/server/http/http-server.ts';
 import type { LocalCluster, Site } from '../../../src/server/http/site.ts';
 import { type Answer, bulk, FakeServer } from '../../cli/fake-server.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { byteString } from '../../../src/base/bytes.ts';
+import { byteString } from '../../../src/base/bytes/bytes.ts';
 import type { RespValue } from '../../../src/protocol/resp/reply-reader.ts';
 import {
   BACKUP_BEHIND_MS,

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
-import { revision } from '../../../src/base/ids.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
+import { revision } from '../../../src/base/log/ids.ts';
 import { Prng } from '../../../src/base/prng.ts';
-import type { Reply } from '../../../src/base/reply.ts';
+import type { Reply } from '../../../src/base/replies/reply.ts';
 import { FEED_BYTES_PER_TURN } from '../../../src/base/shares.ts';
 import { Users } from '../../../src/kv/access/users.ts';
 import { FLUSHDB, History, SET } from '../../../src/kv/changes/history.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LEVEL_WITH } from '../../../src/base/feature-level.ts';
+import { LEVEL_WITH } from '../../../src/base/log/feature-level.ts';
 import { timingFor } from '../../../src/raft/timing.ts';
 import { slow } from '../../amount.ts';
 import { World } from '../../replica/world.ts';

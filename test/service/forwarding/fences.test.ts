@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { nodeId } from '../../../src/base/ids.ts';
+import { nodeId } from '../../../src/base/log/ids.ts';
 import { defaultTiming } from '../../../src/raft/timing.ts';
 import { Fences } from '../../../src/service/forwarding/fences.ts';
 import type { ServiceContext } from '../../../src/service/service-context.ts';

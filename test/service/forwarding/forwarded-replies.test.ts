@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { defaultLimits, type Limits } from '../../../src/base/limits.ts';
 import { slow } from '../../amount.ts';
 import { WorldClient } from '../../client/world-client.ts';

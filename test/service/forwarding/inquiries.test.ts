@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { index, term } from '../../../src/base/ids.ts';
+import { index, term } from '../../../src/base/log/ids.ts';
 import { RequestHarness } from '../requests/harness.ts';
 
 const INQUIRY = 'ONCE S1 1 ACK 0';

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { bytesOf, EMPTY_BYTES } from '../../../src/base/bytes.ts';
-import { nodeId } from '../../../src/base/ids.ts';
+import { bytesOf, EMPTY_BYTES } from '../../../src/base/bytes/bytes.ts';
+import { nodeId } from '../../../src/base/log/ids.ts';
 import type { Clock } from '../../../src/platform/clock.ts';
 import type { Network, Stream } from '../../../src/platform/network.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { defaultTiming } from '../../../src/raft/timing.ts';
 import type { NodeView } from '../../../src/replica/node-view.ts';
-import type { ClientRequester } from '../../../src/service/clients/client-requester.ts';
+import type { ClientRequester } from '../../../src/service/connections/client-requester.ts';
 import type { Forwarder } from '../../../src/service/forwarding/forwarder.ts';
 import { LeaderConnection } from '../../../src/service/forwarding/leader-connection.ts';
 import type { NodeOptions } from '../../../src/service/options.ts';

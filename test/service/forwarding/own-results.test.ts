@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { writeTime } from '../../../src/base/command-time.ts';
-import { ENTRY_HEADER_BYTES } from '../../../src/base/entry.ts';
-import { index, term } from '../../../src/base/ids.ts';
-import { error } from '../../../src/base/reply.ts';
+import { writeTime } from '../../../src/base/log/command-time.ts';
+import { ENTRY_HEADER_BYTES } from '../../../src/base/log/entry.ts';
+import { index, term } from '../../../src/base/log/ids.ts';
+import { error } from '../../../src/base/replies/reply.ts';
 import { droppedReply } from '../../../src/protocol/errors.ts';
 import { defaultRequestTiming } from '../../../src/service/options.ts';
 import { ELSEWHERE } from '../../../src/service/requests/request.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
-import { INDEX_ZERO } from '../../../src/base/ids.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
+import { INDEX_ZERO } from '../../../src/base/log/ids.ts';
 import { encodeCommand } from '../../../src/kv/commands/command.ts';
 import { newSessionId } from '../../../src/kv/sessions/session-id.ts';
 import { OwnSession, PendingWrites } from '../../../src/service/forwarding/pending-writes.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { ENTRY_HEADER_BYTES } from '../../../src/base/entry.ts';
+import { ENTRY_HEADER_BYTES } from '../../../src/base/log/entry.ts';
 import { sessionOf } from '../../../src/kv/commands/command.ts';
 import { ELSEWHERE } from '../../../src/service/requests/request.ts';
 import { limited, RequestHarness, textOf, withoutSessions, wordsOf } from '../requests/harness.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
-import { LEVEL_WITH } from '../../../src/base/feature-level.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
+import { LEVEL_WITH } from '../../../src/base/log/feature-level.ts';
 import { isFollowerId } from '../../../src/kv/sessions/session-id.ts';
 import { NEW_ID_MS } from '../../../src/protocol/session.ts';
 import type { NodeOptions } from '../../../src/service/options.ts';

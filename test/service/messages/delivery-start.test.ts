@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { index, TERM_ZERO, term } from '../../../src/base/ids.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
+import { index, TERM_ZERO, term } from '../../../src/base/log/ids.ts';
 import { StateMachine } from '../../../src/kv/state-machine.ts';
 import { DeliveryStart } from '../../../src/service/messages/delivery-start.ts';
 import { Subscribed } from '../../../src/service/messages/subscribed.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Limits } from '../../../src/base/limits.ts';
-import { NodeHost } from '../../../src/host/process-stats.ts';
+import { NodeHost } from '../../../src/nodejs/process-stats.ts';
 import { slow } from '../../amount.ts';
 import { type Node, type SimClient, show, smallLimits, World } from '../../replica/world.ts';
 

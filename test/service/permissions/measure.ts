@@ -1,4 +1,4 @@
-import { bytesOf } from '../../../src/base/bytes.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { keyPlaces } from '../../../src/kv/commands/command-info.ts';
 import { type CommandSpec, commands } from '../../../src/protocol/commands/command-table.ts';
 import { PermissionsCluster, type Role, roles } from './cluster.ts';

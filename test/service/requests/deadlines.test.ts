@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { droppedReply } from '../../../src/protocol/errors.ts';
 import { defaultRequestTiming } from '../../../src/service/options.ts';
 import { limited, RequestHarness, textOf, withoutSessions } from './harness.ts';

@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
-import { byteString, bytesOf } from '../../../src/base/bytes.ts';
-import { EntryType, sealEntry, unsealedRecord } from '../../../src/base/entry.ts';
-import { encodeFeatureLevel, FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
-import { INDEX_ZERO, index, nodeId, term } from '../../../src/base/ids.ts';
+import { byteString, bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
+import { EntryType, sealEntry, unsealedRecord } from '../../../src/base/log/entry.ts';
+import { encodeFeatureLevel, FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
+import { INDEX_ZERO, index, nodeId, term } from '../../../src/base/log/ids.ts';
 import { Prng } from '../../../src/base/prng.ts';
-import type { Reply } from '../../../src/base/reply.ts';
+import type { Reply } from '../../../src/base/replies/reply.ts';
 import type { ReplicatedCommand } from '../../../src/kv/commands/definitions.ts';
 import { StateMachine } from '../../../src/kv/state-machine.ts';
 import type { Address, StreamHandlers } from '../../../src/platform/network.ts';
@@ -18,7 +18,7 @@ import {
   type RequestingClient,
   type RequestParts,
   type Services,
-} from '../../../src/service/clients/client.ts';
+} from '../../../src/service/caller/client.ts';
 import { defaultRequestTiming, type NodeOptions } from '../../../src/service/options.ts';
 import { newRequest } from '../../../src/service/requests/new-request.ts';
 import { Proposals } from '../../../src/service/requests/proposals.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { defaultLimits, type Limits, limitsAt } from '../../../src/base/limits.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { limitsFor } from '../../../src/server/settings/serve-settings.ts';
 import { slow } from '../../amount.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { LEVEL_WITH } from '../../../src/base/feature-level.ts';
-import { blob } from '../../../src/base/reply.ts';
+import { LEVEL_WITH } from '../../../src/base/log/feature-level.ts';
+import { blob } from '../../../src/base/replies/reply.ts';
 import { defaultRequestTiming } from '../../../src/service/options.ts';
 import { RequestHarness, textOf } from './harness.ts';
 

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { ENTRY_HEADER_BYTES } from '../../../src/base/entry.ts';
-import { LEVEL_WITH } from '../../../src/base/feature-level.ts';
-import { error, type Reply } from '../../../src/base/reply.ts';
+import { ENTRY_HEADER_BYTES } from '../../../src/base/log/entry.ts';
+import { LEVEL_WITH } from '../../../src/base/log/feature-level.ts';
+import { error, type Reply } from '../../../src/base/replies/reply.ts';
 import { scopeOf } from '../../../src/kv/commands/command.ts';
-import { newProfile, type OuterCommand } from '../../../src/service/clients/client.ts';
+import { newProfile, type OuterCommand } from '../../../src/service/caller/client.ts';
+import { reads } from '../../../src/service/commands/reads-command.ts';
 import type { FollowerMode } from '../../../src/service/options.ts';
-import { reads } from '../../../src/service/requests/reads-command.ts';
 import type { Request, Route } from '../../../src/service/requests/request.ts';
 import type { Router } from '../../../src/service/requests/router.ts';
 import { limited, member, RequestHarness, textOf, withoutSessions, wordsOf } from './harness.ts';

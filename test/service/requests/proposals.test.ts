@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { beforeEach, test } from 'node:test';
-import { EMPTY_BYTES } from '../../../src/base/bytes.ts';
-import { index, nodeId, term } from '../../../src/base/ids.ts';
-import { OK } from '../../../src/base/reply.ts';
-import type { LogPoint } from '../../../src/base/snapshot.ts';
+import { EMPTY_BYTES } from '../../../src/base/bytes/bytes.ts';
+import { index, nodeId, term } from '../../../src/base/log/ids.ts';
+import type { LogPoint } from '../../../src/base/log/snapshot.ts';
+import { OK } from '../../../src/base/replies/reply.ts';
 import { errorCode } from '../../../src/protocol/errors.ts';
 import type { Member } from '../../../src/raft/configuration.ts';
 import type { ReplicaView } from '../../../src/replica/reports/replica-view.ts';
-import type { ClientRequester } from '../../../src/service/clients/client-requester.ts';
+import type { ClientRequester } from '../../../src/service/connections/client-requester.ts';
 import { defaultRequestTiming } from '../../../src/service/options.ts';
 import { Proposals } from '../../../src/service/requests/proposals.ts';
 import { REDIRECTED, Request } from '../../../src/service/requests/request.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { index } from '../../../src/base/ids.ts';
-import { error, OK } from '../../../src/base/reply.ts';
+import { index } from '../../../src/base/log/ids.ts';
+import { error, OK } from '../../../src/base/replies/reply.ts';
 import { newSessionId } from '../../../src/kv/sessions/session-id.ts';
 import { defaultRequestTiming, type NodeOptions } from '../../../src/service/options.ts';
 import { RefusalWindow } from '../../../src/service/requests/refusal-window.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { concatBytes } from '../../../src/base/bytes.ts';
+import { concatBytes } from '../../../src/base/bytes/bytes.ts';
 import type { CloseReason } from '../../../src/platform/network.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { SimProcess } from '../../../src/sim/platform/process.ts';

@@ -1,4 +1,4 @@
-import { concatBytes } from '../../../src/base/bytes.ts';
+import { concatBytes } from '../../../src/base/bytes/bytes.ts';
 import type { Limits } from '../../../src/base/limits.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { type Node, type SimClient, show, smallLimits, World } from '../../replica/world.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { index, nodeId } from '../../../src/base/ids.ts';
+import { index, nodeId } from '../../../src/base/log/ids.ts';
 import type { NodeView } from '../../../src/replica/node-view.ts';
 import { CommandTrace, NEVER } from '../../../src/service/timing/command-trace.ts';
 import { explanationOf } from '../../../src/service/timing/explanation.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
-import { OK } from '../../../src/base/reply.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
+import { OK } from '../../../src/base/replies/reply.ts';
 import { encodeCommand } from '../../../src/kv/commands/command.ts';
 import type { StateView } from '../../../src/kv/state-view.ts';
 import type { Clock } from '../../../src/platform/clock.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { timingFor } from '../../../src/raft/timing.ts';
 import type { FollowerMode } from '../../../src/service/options.ts';

@@ -1,9 +1,9 @@
 import { describe, test } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
-import { EntryType, sealEntry } from '../../../src/base/entry.ts';
-import { INDEX_ZERO, index, term } from '../../../src/base/ids.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
-import { integer, OK } from '../../../src/base/reply.ts';
+import { EntryType, sealEntry } from '../../../src/base/log/entry.ts';
+import { INDEX_ZERO, index, term } from '../../../src/base/log/ids.ts';
+import { integer, OK } from '../../../src/base/replies/reply.ts';
 import { encodeCommand, stampTime } from '../../../src/kv/commands/command.ts';
 import type { Command } from '../../../src/kv/commands/definitions.ts';
 import { pexpire } from '../../../src/kv/commands/keys/expiry.ts';

@@ -1,8 +1,8 @@
 import { describe, test } from 'node:test';
-import { type Entry, EntryType, sealEntry, unsealedRecord } from '../../../src/base/entry.ts';
-import { encodeFeatureLevel } from '../../../src/base/feature-level.ts';
-import { index, revision, term } from '../../../src/base/ids.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
+import { type Entry, EntryType, sealEntry, unsealedRecord } from '../../../src/base/log/entry.ts';
+import { encodeFeatureLevel } from '../../../src/base/log/feature-level.ts';
+import { index, revision, term } from '../../../src/base/log/ids.ts';
 import type { Change } from '../../../src/kv/changes/history.ts';
 import { StateMachine } from '../../../src/kv/state-machine.ts';
 import { ChangesChecker } from '../../../src/sim/checkers/clients/changes.ts';

@@ -1,6 +1,6 @@
 import { describe, test } from 'node:test';
-import { EntryType, sealEntry, unsealedRecord } from '../../../src/base/entry.ts';
-import { index, nodeId, term } from '../../../src/base/ids.ts';
+import { EntryType, sealEntry, unsealedRecord } from '../../../src/base/log/entry.ts';
+import { index, nodeId, term } from '../../../src/base/log/ids.ts';
 import { type Configuration, encodeConfiguration } from '../../../src/raft/configuration.ts';
 import {
   finished,

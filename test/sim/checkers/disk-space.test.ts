@@ -1,6 +1,6 @@
 import { describe, test } from 'node:test';
-import { index, term } from '../../../src/base/ids.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
+import { index, term } from '../../../src/base/log/ids.ts';
 import { DiskSpaceChecker } from '../../../src/sim/checkers/storage/disk-space.ts';
 import { encodeSegmentHeader, segmentName } from '../../../src/storage/log/segment.ts';
 import { snapshotName } from '../../../src/storage/snapshot/snapshot-file.ts';

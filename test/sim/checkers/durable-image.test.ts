@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { index } from '../../../src/base/ids.ts';
+import { index } from '../../../src/base/log/ids.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import { DurableImage } from '../../../src/sim/checkers/run-history/durable-image.ts';
 import { crcOf, LogModel } from '../../../src/sim/checkers/run-history/log-model.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { index, nodeId, term } from '../../../src/base/ids.ts';
+import { index, nodeId, term } from '../../../src/base/log/ids.ts';
 import { MatchIndexChecker } from '../../../src/sim/checkers/consensus/match-index.ts';
 import { CommitDurabilityChecker } from '../../../src/sim/checkers/storage/commit-durability.ts';
 import { PromiseChecker } from '../../../src/sim/checkers/storage/promises.ts';

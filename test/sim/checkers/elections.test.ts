@@ -1,5 +1,5 @@
 import { describe, test } from 'node:test';
-import { nodeId, term } from '../../../src/base/ids.ts';
+import { nodeId, term } from '../../../src/base/log/ids.ts';
 import { ElectionChecker } from '../../../src/sim/checkers/consensus/elections.ts';
 import { TermChecker } from '../../../src/sim/checkers/consensus/terms.ts';
 import { CheckerHarness, catches } from './harness.ts';

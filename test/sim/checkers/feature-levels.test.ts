@@ -1,8 +1,8 @@
 import { describe, test } from 'node:test';
-import { EntryType, sealEntry, unsealedRecord } from '../../../src/base/entry.ts';
-import { encodeFeatureLevel } from '../../../src/base/feature-level.ts';
-import { index, term } from '../../../src/base/ids.ts';
-import { OK } from '../../../src/base/reply.ts';
+import { EntryType, sealEntry, unsealedRecord } from '../../../src/base/log/entry.ts';
+import { encodeFeatureLevel } from '../../../src/base/log/feature-level.ts';
+import { index, term } from '../../../src/base/log/ids.ts';
+import { OK } from '../../../src/base/replies/reply.ts';
 import { FeatureLevelChecker } from '../../../src/sim/checkers/consensus/feature-levels.ts';
 import { CheckerHarness, catches } from './harness.ts';
 

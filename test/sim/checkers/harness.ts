@@ -1,14 +1,21 @@
 import assert from 'node:assert/strict';
-import { bytesOf, concatBytes } from '../../../src/base/bytes.ts';
-import { type Entry, EntryType, sealEntry, unsealedRecord } from '../../../src/base/entry.ts';
-import { FEATURE_LEVEL } from '../../../src/base/feature-level.ts';
-import { incarnation, index, type NodeId, nodeId, type Term, term } from '../../../src/base/ids.ts';
+import { bytesOf, concatBytes } from '../../../src/base/bytes/bytes.ts';
+import { native } from '../../../src/base/bytes/native.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
-import { native } from '../../../src/base/native.ts';
+import { type Entry, EntryType, sealEntry, unsealedRecord } from '../../../src/base/log/entry.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
+import {
+  incarnation,
+  index,
+  type NodeId,
+  nodeId,
+  type Term,
+  term,
+} from '../../../src/base/log/ids.ts';
+import { LOG_START, type SnapshotInfo } from '../../../src/base/log/snapshot.ts';
+import { TermRuns } from '../../../src/base/log/term-runs.ts';
 import { Prng } from '../../../src/base/prng.ts';
-import type { Reply } from '../../../src/base/reply.ts';
-import { LOG_START, type SnapshotInfo } from '../../../src/base/snapshot.ts';
-import { TermRuns } from '../../../src/base/term-runs.ts';
+import type { Reply } from '../../../src/base/replies/reply.ts';
 import type { Outcome } from '../../../src/client/outcome.ts';
 import { type Command, encodeCommand } from '../../../src/kv/commands/command.ts';
 import { StateMachine } from '../../../src/kv/state-machine.ts';

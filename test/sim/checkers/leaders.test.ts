@@ -1,5 +1,5 @@
 import { describe, test } from 'node:test';
-import { index, nodeId } from '../../../src/base/ids.ts';
+import { index, nodeId } from '../../../src/base/log/ids.ts';
 import { Follower } from '../../../src/raft/roles.ts';
 import { defaultTiming } from '../../../src/raft/timing.ts';
 import { LeadershipTransferChecker } from '../../../src/sim/checkers/liveness/leadership-transfer.ts';

@@ -1,8 +1,8 @@
 import { describe, test } from 'node:test';
-import { EntryType, sealEntry, unsealedRecord } from '../../../src/base/entry.ts';
-import { encodeFeatureLevel } from '../../../src/base/feature-level.ts';
-import { index, term } from '../../../src/base/ids.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
+import { EntryType, sealEntry, unsealedRecord } from '../../../src/base/log/entry.ts';
+import { encodeFeatureLevel } from '../../../src/base/log/feature-level.ts';
+import { index, term } from '../../../src/base/log/ids.ts';
 import type { Command } from '../../../src/kv/commands/command.ts';
 import { replicatedCommand } from '../../../src/kv/commands/definitions.ts';
 import { ListingChecker } from '../../../src/sim/checkers/clients/listings.ts';

@@ -1,6 +1,6 @@
 import { describe, test } from 'node:test';
-import { index } from '../../../src/base/ids.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
+import { index } from '../../../src/base/log/ids.ts';
 import { LogMemoryChecker } from '../../../src/sim/checkers/storage/log-memory.ts';
 import { CheckerHarness, catches } from './harness.ts';
 

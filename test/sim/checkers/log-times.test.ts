@@ -1,6 +1,6 @@
 import { describe, test } from 'node:test';
-import { index } from '../../../src/base/ids.ts';
-import { OK } from '../../../src/base/reply.ts';
+import { index } from '../../../src/base/log/ids.ts';
+import { OK } from '../../../src/base/replies/reply.ts';
 import { Leader } from '../../../src/raft/leader.ts';
 import { LogTimeChecker } from '../../../src/sim/checkers/consensus/log-times.ts';
 import { entryAt, setCommand } from '../../kv/commands.ts';

@@ -1,7 +1,7 @@
 import { describe, test } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
-import { index, term } from '../../../src/base/ids.ts';
-import { OK } from '../../../src/base/reply.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
+import { index, term } from '../../../src/base/log/ids.ts';
+import { OK } from '../../../src/base/replies/reply.ts';
 import { LinearizabilityChecker } from '../../../src/sim/checkers/clients/linearizability.ts';
 import { ReadIndexChecker } from '../../../src/sim/checkers/clients/read-index.ts';
 import { StaleReadChecker } from '../../../src/sim/checkers/clients/stale-reads.ts';

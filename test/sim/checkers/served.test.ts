@@ -1,6 +1,6 @@
 import { describe, test } from 'node:test';
-import { Entry, EntryType } from '../../../src/base/entry.ts';
-import { index, term } from '../../../src/base/ids.ts';
+import { Entry, EntryType } from '../../../src/base/log/entry.ts';
+import { index, term } from '../../../src/base/log/ids.ts';
 import { ServedEntryChecker } from '../../../src/sim/checkers/storage/served-entries.ts';
 import { CheckerHarness, catches, entryOf, setEntry } from './harness.ts';
 

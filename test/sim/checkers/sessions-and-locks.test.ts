@@ -1,6 +1,6 @@
 import { describe, test } from 'node:test';
-import { EntryType, sealEntry } from '../../../src/base/entry.ts';
-import { index, term } from '../../../src/base/ids.ts';
+import { EntryType, sealEntry } from '../../../src/base/log/entry.ts';
+import { index, term } from '../../../src/base/log/ids.ts';
 import { encodeCommand } from '../../../src/kv/commands/command.ts';
 import { ClaimChecker } from '../../../src/sim/checkers/clients/claims.ts';
 import { LockChecker } from '../../../src/sim/checkers/clients/locks.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { index } from '../../../src/base/ids.ts';
+import { index } from '../../../src/base/log/ids.ts';
 import { LogChecker } from '../../../src/sim/checkers/consensus/logs.ts';
 import { StateMachineChecker } from '../../../src/sim/checkers/consensus/state-machines.ts';
 import { SnapshotChecker } from '../../../src/sim/checkers/storage/snapshots.ts';

@@ -1,5 +1,5 @@
 import { describe, test } from 'node:test';
-import { bytesOf } from '../../../src/base/bytes.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { SubscriptionChecker } from '../../../src/sim/checkers/clients/subscriptions.ts';
 import { CheckerHarness, catches, commandEntry } from './harness.ts';
 

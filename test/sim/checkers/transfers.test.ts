@@ -1,5 +1,5 @@
 import { describe, test } from 'node:test';
-import { incarnation, index } from '../../../src/base/ids.ts';
+import { incarnation, index } from '../../../src/base/log/ids.ts';
 import type { InstallSnapshot } from '../../../src/raft/messages.ts';
 import type { Progress } from '../../../src/raft/progress.ts';
 import { defaultTiming } from '../../../src/raft/timing.ts';

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { incarnation, index, nodeId, term } from '../../../src/base/ids.ts';
+import { incarnation, index, nodeId, term } from '../../../src/base/log/ids.ts';
 import type { TraceEvent } from '../../../src/raft/trace.ts';
 import { CoreChecker } from '../../../src/sim/core/core-checker.ts';
 import { Violation } from '../../../src/sim/observer.ts';

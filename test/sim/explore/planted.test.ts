@@ -6,7 +6,7 @@ import { after, describe, it } from 'node:test';
 import { pathToFileURL } from 'node:url';
 import { build, type Plugin, stop } from 'esbuild';
 import type { runSearches } from '../../../src/cli/sim/explore.ts';
-import { Settings } from '../../../src/host/settings/settings.ts';
+import { Settings } from '../../../src/nodejs/settings/settings.ts';
 import { slow } from '../../amount.ts';
 import { FakeIo } from '../../cli/fake-io.ts';
 import { replay } from '../../raft/script.ts';

@@ -1,16 +1,16 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { byteString, bytesOf, EMPTY_BYTES } from '../../../src/base/bytes.ts';
+import { byteString, bytesOf, EMPTY_BYTES } from '../../../src/base/bytes/bytes.ts';
+import { defaultLimits } from '../../../src/base/limits.ts';
 import {
   ENTRY_HEADER_BYTES,
   EntryType,
   sealEntry,
   unsealedRecord,
-} from '../../../src/base/entry.ts';
-import { encodeFeatureLevel } from '../../../src/base/feature-level.ts';
-import { index, term } from '../../../src/base/ids.ts';
-import { INT64_MAX, INT64_MIN, type Int64 } from '../../../src/base/int64.ts';
-import { defaultLimits } from '../../../src/base/limits.ts';
+} from '../../../src/base/log/entry.ts';
+import { encodeFeatureLevel } from '../../../src/base/log/feature-level.ts';
+import { index, term } from '../../../src/base/log/ids.ts';
+import { INT64_MAX, INT64_MIN, type Int64 } from '../../../src/base/numbers/int64.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import {
   type Command,

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ENTRY_HEADER_BYTES, EntryType, sealEntry } from '../../../src/base/entry.ts';
-import { index, term } from '../../../src/base/ids.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
+import { ENTRY_HEADER_BYTES, EntryType, sealEntry } from '../../../src/base/log/entry.ts';
+import { index, term } from '../../../src/base/log/ids.ts';
 import {
   type CommandUser,
   decodeCommand,

@@ -1,5 +1,5 @@
 import { assert } from '../../../src/base/assert.ts';
-import { native } from '../../../src/base/native.ts';
+import { native } from '../../../src/base/bytes/native.ts';
 import type { Prng } from '../../../src/base/prng.ts';
 import { isRefusal } from '../../../src/storage/recovery/refusal.ts';
 import { SLOT_NAMES } from '../../../src/storage/state/hard-state.ts';

@@ -1,9 +1,9 @@
 import { assert } from '../../../src/base/assert.ts';
-import { readU32 } from '../../../src/base/bytes.ts';
-import type { Entry } from '../../../src/base/entry.ts';
-import { INDEX_ZERO, type Index, index } from '../../../src/base/ids.ts';
-import type { HardState, Persist } from '../../../src/base/persist.ts';
-import type { LogPoint, SnapshotInfo } from '../../../src/base/snapshot.ts';
+import { readU32 } from '../../../src/base/bytes/bytes.ts';
+import type { Entry } from '../../../src/base/log/entry.ts';
+import { INDEX_ZERO, type Index, index } from '../../../src/base/log/ids.ts';
+import type { HardState, Persist } from '../../../src/base/log/persist.ts';
+import type { LogPoint, SnapshotInfo } from '../../../src/base/log/snapshot.ts';
 import type { Storage } from '../../../src/storage/storage.ts';
 
 /** A value that is valid from disk operation `at` on. */

@@ -1,9 +1,9 @@
 import { assert } from '../../../src/base/assert.ts';
-import { bytesEqual, concatBytes } from '../../../src/base/bytes.ts';
-import { INDEX_ZERO, incarnation, nodeId, walSequence } from '../../../src/base/ids.ts';
+import { bytesEqual, concatBytes } from '../../../src/base/bytes/bytes.ts';
 import type { Limits } from '../../../src/base/limits.ts';
-import type { Persist } from '../../../src/base/persist.ts';
-import { LOG_START, type LogPoint } from '../../../src/base/snapshot.ts';
+import { INDEX_ZERO, incarnation, nodeId, walSequence } from '../../../src/base/log/ids.ts';
+import type { Persist } from '../../../src/base/log/persist.ts';
+import { LOG_START, type LogPoint } from '../../../src/base/log/snapshot.ts';
 import type { Disk } from '../../../src/platform/disk.ts';
 import { inspect } from '../../../src/storage/recovery/inspect.ts';
 import { isRefusal, type Refusal } from '../../../src/storage/recovery/refusal.ts';

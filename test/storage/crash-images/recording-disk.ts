@@ -1,4 +1,4 @@
-import { concatBytes } from '../../../src/base/bytes.ts';
+import { concatBytes } from '../../../src/base/bytes/bytes.ts';
 import { type Disk, type DiskDone, DiskError, type DiskFile } from '../../../src/platform/disk.ts';
 import { overwritten } from '../../../src/sim/platform/inode.ts';
 

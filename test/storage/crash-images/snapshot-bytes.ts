@@ -1,6 +1,6 @@
 import { assert } from '../../../src/base/assert.ts';
-import { bytesOf } from '../../../src/base/bytes.ts';
-import type { Index } from '../../../src/base/ids.ts';
+import { bytesOf } from '../../../src/base/bytes/bytes.ts';
+import type { Index } from '../../../src/base/log/ids.ts';
 import {
   chunkEnd,
   type Snapshot,

@@ -1,4 +1,4 @@
-import { byteString, bytesOf, EMPTY_BYTES } from '../../../base/bytes.ts';
+import { byteString, bytesOf, EMPTY_BYTES } from '../../../base/bytes/bytes.ts';
 import type { Entry } from '../entry.ts';
 import { join, keyOf, PartReader } from './parts.ts';
 import {

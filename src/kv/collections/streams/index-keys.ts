@@ -1,4 +1,4 @@
-import { ByteWriter, copyBytes } from '../../../base/bytes.ts';
+import { ByteWriter, copyBytes } from '../../../base/bytes/bytes.ts';
 import type { BlockTree } from '../block-tree.ts';
 import { type Entry, entryEnd, NO_EXPIRY, SHORT_HEAD_BYTES, writeEntryHead } from '../entry.ts';
 import { VISIT_UNITS } from '../entry-range.ts';

@@ -1,7 +1,7 @@
-import { shortLived } from '../../../base/arena.ts';
-import { copyBytes, EMPTY_BYTES } from '../../../base/bytes.ts';
-import { writeDigits } from '../../../base/digits.ts';
-import { native } from '../../../base/native.ts';
+import { shortLived } from '../../../base/bytes/arena.ts';
+import { copyBytes, EMPTY_BYTES } from '../../../base/bytes/bytes.ts';
+import { native } from '../../../base/bytes/native.ts';
+import { writeDigits } from '../../../base/numbers/digits.ts';
 import { idOf, msOf, type StreamId } from './stream-id.ts';
 
 /**

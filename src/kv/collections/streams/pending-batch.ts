@@ -1,5 +1,5 @@
-import { shortLived } from '../../../base/arena.ts';
-import { copyBytes } from '../../../base/bytes.ts';
+import { shortLived } from '../../../base/bytes/arena.ts';
+import { copyBytes } from '../../../base/bytes/bytes.ts';
 import { Entry, entryBytes, NO_EXPIRY, writeEntry, writeEntryHead } from '../entry.ts';
 import { TreeBuilder } from '../tree-builder.ts';
 import { IndexKeys, PendingPart } from './index-keys.ts';

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '../../../base/bytes.ts';
+import { EMPTY_BYTES } from '../../../base/bytes/bytes.ts';
 import type { BlockTree } from '../block-tree.ts';
 import { Elements } from '../elements.ts';
 import { type Entry, entryHash } from '../entry.ts';

@@ -1,5 +1,5 @@
 import { assert } from '../../../base/assert.ts';
-import { copyBytes } from '../../../base/bytes.ts';
+import { copyBytes } from '../../../base/bytes/bytes.ts';
 import type { Entry } from '../entry.ts';
 import type { TreeCursor } from '../tree-cursor.ts';
 import type { Group } from './group.ts';

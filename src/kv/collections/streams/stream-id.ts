@@ -1,4 +1,4 @@
-import { byteString } from '../../../base/bytes.ts';
+import { byteString } from '../../../base/bytes/bytes.ts';
 
 /** The ID of an entry, as "1700000000000-0": milliseconds times 2^64, plus a sequence number. */
 export type StreamId = bigint;

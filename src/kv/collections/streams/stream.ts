@@ -1,5 +1,5 @@
-import { shortLived } from '../../../base/arena.ts';
-import { EMPTY_BYTES } from '../../../base/bytes.ts';
+import { shortLived } from '../../../base/bytes/arena.ts';
+import { EMPTY_BYTES } from '../../../base/bytes/bytes.ts';
 import { type Entry, entryBytes, NO_EXPIRY, packedEntries, writeEntry } from '../entry.ts';
 import type { Stored } from '../stored.ts';
 import type { TreeContext } from '../tree-context.ts';

@@ -1,4 +1,4 @@
-import { array, type Reply } from '../../../base/reply.ts';
+import { array, type Reply } from '../../../base/replies/reply.ts';
 import { READ_WRITE } from '../../access/user.ts';
 import { ValueType } from '../../collections/value-type.ts';
 import { keysError } from '../checks.ts';

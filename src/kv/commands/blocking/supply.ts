@@ -1,5 +1,5 @@
 import { unreachable } from '../../../base/assert.ts';
-import { bytesEqual } from '../../../base/bytes.ts';
+import { bytesEqual } from '../../../base/bytes/bytes.ts';
 import type { Stream } from '../../collections/streams/stream.ts';
 import type { StreamId } from '../../collections/streams/stream-id.ts';
 import { ValueType } from '../../collections/value-type.ts';

@@ -1,4 +1,4 @@
-import { type ErrorReply, error } from '../../../base/reply.ts';
+import { type ErrorReply, error } from '../../../base/replies/reply.ts';
 import type { ValueType } from '../../collections/value-type.ts';
 import type { Parse } from '../definition.ts';
 import { parseScore } from '../sorted-sets/scores.ts';

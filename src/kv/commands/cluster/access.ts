@@ -1,5 +1,5 @@
-import { byteString } from '../../../base/bytes.ts';
-import { LEVEL_WITH } from '../../../base/feature-level.ts';
+import { byteString } from '../../../base/bytes/bytes.ts';
+import { LEVEL_WITH } from '../../../base/log/feature-level.ts';
 import {
   array,
   bulk,
@@ -10,7 +10,7 @@ import {
   map,
   NULL,
   OK,
-} from '../../../base/reply.ts';
+} from '../../../base/replies/reply.ts';
 import {
   holdsPassword,
   isWithoutEffect,

@@ -1,5 +1,5 @@
-import { LEVEL_WITH } from '../../../base/feature-level.ts';
-import { OK } from '../../../base/reply.ts';
+import { LEVEL_WITH } from '../../../base/log/feature-level.ts';
+import { OK } from '../../../base/replies/reply.ts';
 import { shiftExpiries } from '../../shift-expiries.ts';
 import { defineOperation } from '../definition.ts';
 import { fields } from '../encoding.ts';

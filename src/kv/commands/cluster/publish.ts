@@ -1,6 +1,6 @@
-import { byteString } from '../../../base/bytes.ts';
+import { byteString } from '../../../base/bytes/bytes.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
-import { integer } from '../../../base/reply.ts';
+import { integer } from '../../../base/replies/reply.ts';
 import { NO_KEYS } from '../command-info.ts';
 import { defineAlias, defineCommand } from '../definition.ts';
 import { fields } from '../encoding.ts';

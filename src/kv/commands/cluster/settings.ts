@@ -1,8 +1,8 @@
-import { byteString } from '../../../base/bytes.ts';
-import { LEVEL_WITH } from '../../../base/feature-level.ts';
+import { byteString } from '../../../base/bytes/bytes.ts';
 import { DATABASES } from '../../../base/limits.ts';
+import { LEVEL_WITH } from '../../../base/log/feature-level.ts';
 import { LOGIN_ADVICE } from '../../../base/redis-logins.ts';
-import { type ErrorReply, error, OK } from '../../../base/reply.ts';
+import { type ErrorReply, error, OK } from '../../../base/replies/reply.ts';
 import { EARLIER_EVENTS, EVENTS_MAX, parseKeyEvents } from '../../changes/key-events.ts';
 import { DATABASES_SETTING, databaseCountOf } from '../../database-count.ts';
 import { rulesAt } from '../../earlier/levels.ts';

@@ -1,6 +1,6 @@
-import { byteString, bytesOf } from '../../../base/bytes.ts';
-import { ENTRY_HEADER_BYTES } from '../../../base/entry.ts';
-import { type Index, index } from '../../../base/ids.ts';
+import { byteString, bytesOf } from '../../../base/bytes/bytes.ts';
+import { ENTRY_HEADER_BYTES } from '../../../base/log/entry.ts';
+import { type Index, index } from '../../../base/log/ids.ts';
 import { encodeCommand, findOperation } from '../command.ts';
 import { stateCheck } from './tick.ts';
 

@@ -1,4 +1,4 @@
-import { OK } from '../../../base/reply.ts';
+import { OK } from '../../../base/replies/reply.ts';
 import { defineOperation } from '../definition.ts';
 import { fields } from '../encoding.ts';
 

@@ -1,4 +1,11 @@
-import { array, bulk, double, type ErrorReply, error, type Reply } from '../../../base/reply.ts';
+import {
+  array,
+  bulk,
+  double,
+  type ErrorReply,
+  error,
+  type Reply,
+} from '../../../base/replies/reply.ts';
 import { fixed } from '../../../lua/numbers/number-format.ts';
 import { isOnMap, type Point } from '../../geo/geohash.ts';
 import type { Rules } from '../../rules.ts';

@@ -1,6 +1,6 @@
-import { bytesOf } from '../../../base/bytes.ts';
+import { bytesOf } from '../../../base/bytes/bytes.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
-import { bulk, NULL, NULL_ARRAY, type Reply } from '../../../base/reply.ts';
+import { bulk, NULL, NULL_ARRAY, type Reply } from '../../../base/replies/reply.ts';
 import { READ, WRITE } from '../../access/user.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { distanceMeters } from '../../geo/distance.ts';

@@ -1,6 +1,6 @@
-import { byteString } from '../../../base/bytes.ts';
-import { parseInt64 } from '../../../base/int64.ts';
-import { type ErrorReply, error } from '../../../base/reply.ts';
+import { byteString } from '../../../base/bytes/bytes.ts';
+import { parseInt64 } from '../../../base/numbers/int64.ts';
+import { type ErrorReply, error } from '../../../base/replies/reply.ts';
 import type { Point } from '../../geo/geohash.ts';
 import { notAnInteger, syntaxError } from '../errors.ts';
 import { isWord } from '../keywords.ts';

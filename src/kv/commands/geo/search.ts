@@ -1,6 +1,6 @@
-import { doubleBytes, readDouble } from '../../../base/double.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
-import { array, bulk, error, integer, type Reply } from '../../../base/reply.ts';
+import { doubleBytes, readDouble } from '../../../base/numbers/double.ts';
+import { array, bulk, error, integer, type Reply } from '../../../base/replies/reply.ts';
 import { READ, WRITE } from '../../access/user.ts';
 import type { Entry } from '../../collections/entry.ts';
 import { byScore, readScore } from '../../collections/sort-keys.ts';

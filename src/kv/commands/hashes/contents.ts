@@ -1,5 +1,5 @@
-import { widthOf } from '../../../base/packed-reply.ts';
-import { bulk, integer, type Reply } from '../../../base/reply.ts';
+import { widthOf } from '../../../base/replies/packed-reply.ts';
+import { bulk, integer, type Reply } from '../../../base/replies/reply.ts';
 import { METADATA, READ } from '../../access/user.ts';
 import type { Entry } from '../../collections/entry.ts';
 import type { Fields } from '../../collections/fields.ts';

@@ -1,8 +1,8 @@
-import { byteString } from '../../../base/bytes.ts';
-import { parseInt64 } from '../../../base/int64.ts';
+import { byteString } from '../../../base/bytes/bytes.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
-import { oneLine } from '../../../base/one-line.ts';
-import { array, type ErrorReply, error, integer } from '../../../base/reply.ts';
+import { parseInt64 } from '../../../base/numbers/int64.ts';
+import { oneLine } from '../../../base/replies/one-line.ts';
+import { array, type ErrorReply, error, integer } from '../../../base/replies/reply.ts';
 import { METADATA, READ_WRITE, WRITE } from '../../access/user.ts';
 import { type Entry, NO_EXPIRY } from '../../collections/entry.ts';
 import type { Fields } from '../../collections/fields.ts';

@@ -1,5 +1,5 @@
 import type { CommandLimits } from '../../../base/limits.ts';
-import { type ErrorReply, integer, OK } from '../../../base/reply.ts';
+import { type ErrorReply, integer, OK } from '../../../base/replies/reply.ts';
 import { METADATA, WRITE } from '../../access/user.ts';
 import { elementsError } from '../checks.ts';
 import { defineAlias, defineCommand } from '../definition.ts';

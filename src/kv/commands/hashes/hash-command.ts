@@ -1,5 +1,5 @@
-import { LEVEL_WITH } from '../../../base/feature-level.ts';
-import { bulk, NULL, type Reply } from '../../../base/reply.ts';
+import { LEVEL_WITH } from '../../../base/log/feature-level.ts';
+import { bulk, NULL, type Reply } from '../../../base/replies/reply.ts';
 import { READ } from '../../access/user.ts';
 import { type Entry, NO_EXPIRY } from '../../collections/entry.ts';
 import { Fields } from '../../collections/fields.ts';

@@ -1,7 +1,7 @@
-import { byteString, bytesOf } from '../../../base/bytes.ts';
-import { addDecimals, formatDecimal, parseDecimal } from '../../../base/decimal.ts';
-import { addInt64, formatInt64, parseInt64 } from '../../../base/int64.ts';
-import { bulk, error, integer } from '../../../base/reply.ts';
+import { byteString, bytesOf } from '../../../base/bytes/bytes.ts';
+import { addDecimals, formatDecimal, parseDecimal } from '../../../base/numbers/decimal.ts';
+import { addInt64, formatInt64, parseInt64 } from '../../../base/numbers/int64.ts';
+import { bulk, error, integer } from '../../../base/replies/reply.ts';
 import { READ_WRITE } from '../../access/user.ts';
 import { elementsError } from '../checks.ts';
 import { defineCommand } from '../definition.ts';

@@ -1,8 +1,8 @@
-import { byteString } from '../../../base/bytes.ts';
-import { LEVEL_WITH } from '../../../base/feature-level.ts';
-import { parseInt64 } from '../../../base/int64.ts';
+import { byteString } from '../../../base/bytes/bytes.ts';
 import { type CommandLimits, DATABASES } from '../../../base/limits.ts';
-import { type ErrorReply, integer, OK } from '../../../base/reply.ts';
+import { LEVEL_WITH } from '../../../base/log/feature-level.ts';
+import { parseInt64 } from '../../../base/numbers/int64.ts';
+import { type ErrorReply, integer, OK } from '../../../base/replies/reply.ts';
 import { METADATA, WRITE } from '../../access/user.ts';
 import { rulesAt } from '../../earlier/levels.ts';
 import { NO_KEYS } from '../command-info.ts';

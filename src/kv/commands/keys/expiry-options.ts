@@ -1,6 +1,6 @@
-import { byteString } from '../../../base/bytes.ts';
-import { INT64_MAX, INT64_MIN, type Int64, parseInt64 } from '../../../base/int64.ts';
-import type { ErrorReply } from '../../../base/reply.ts';
+import { byteString } from '../../../base/bytes/bytes.ts';
+import { INT64_MAX, INT64_MIN, type Int64, parseInt64 } from '../../../base/numbers/int64.ts';
+import type { ErrorReply } from '../../../base/replies/reply.ts';
 import type { CommandContext } from '../../command-context.ts';
 import type { Expiry } from '../encoding.ts';
 import { invalidExpireTime, notAnInteger, syntaxError } from '../errors.ts';

@@ -1,7 +1,7 @@
-import { byteString } from '../../../base/bytes.ts';
+import { byteString } from '../../../base/bytes/bytes.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
-import { oneLine } from '../../../base/one-line.ts';
-import { bulk, type ErrorReply, error, integer, NULL } from '../../../base/reply.ts';
+import { oneLine } from '../../../base/replies/one-line.ts';
+import { bulk, type ErrorReply, error, integer, NULL } from '../../../base/replies/reply.ts';
 import { READ, READ_WRITE, WRITE } from '../../access/user.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { keyError } from '../checks.ts';

@@ -1,5 +1,5 @@
-import { parseInt64 } from '../../../base/int64.ts';
-import { bulk, integer, NULL } from '../../../base/reply.ts';
+import { parseInt64 } from '../../../base/numbers/int64.ts';
+import { bulk, integer, NULL } from '../../../base/replies/reply.ts';
 import { METADATA } from '../../access/user.ts';
 import { ValueType } from '../../collections/value-type.ts';
 import { KEY_OVERHEAD_BYTES } from '../../memory/key-overhead.ts';

@@ -1,6 +1,6 @@
-import { bytesEqual } from '../../../base/bytes.ts';
-import { LEVEL_WITH } from '../../../base/feature-level.ts';
-import { error, integer, OK, type Reply, simple } from '../../../base/reply.ts';
+import { bytesEqual } from '../../../base/bytes/bytes.ts';
+import { LEVEL_WITH } from '../../../base/log/feature-level.ts';
+import { error, integer, OK, type Reply, simple } from '../../../base/replies/reply.ts';
 import { databaseRefusal } from '../../access/refusal.ts';
 import { METADATA, READ, READ_WRITE, WRITE } from '../../access/user.ts';
 import { OWN_EVENTS } from '../../changes/key-events.ts';

@@ -1,5 +1,5 @@
-import { byteString } from '../../../base/bytes.ts';
-import { array, bulk, type Reply } from '../../../base/reply.ts';
+import { byteString } from '../../../base/bytes/bytes.ts';
+import { array, bulk, type Reply } from '../../../base/replies/reply.ts';
 
 // What both orders of SCAN have in common.
 

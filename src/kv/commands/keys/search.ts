@@ -1,6 +1,6 @@
-import { byteString, bytesOf } from '../../../base/bytes.ts';
+import { byteString, bytesOf } from '../../../base/bytes/bytes.ts';
 import { Prng } from '../../../base/prng.ts';
-import { bulk, NULL } from '../../../base/reply.ts';
+import { bulk, NULL } from '../../../base/replies/reply.ts';
 import { READ } from '../../access/user.ts';
 import { boundedKeys } from '../../earlier/bounded-reads.ts';
 import { rulesAt } from '../../earlier/levels.ts';

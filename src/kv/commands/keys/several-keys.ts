@@ -1,7 +1,7 @@
-import { byteString } from '../../../base/bytes.ts';
-import { parseInt64 } from '../../../base/int64.ts';
+import { byteString } from '../../../base/bytes/bytes.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
 import { loopStep } from '../../../base/long-loops.ts';
+import { parseInt64 } from '../../../base/numbers/int64.ts';
 import {
   bulk,
   type ErrorReply,
@@ -10,7 +10,7 @@ import {
   NULL,
   OK,
   type Reply,
-} from '../../../base/reply.ts';
+} from '../../../base/replies/reply.ts';
 import { METADATA, READ, WRITE } from '../../access/user.ts';
 import { ValueType } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';

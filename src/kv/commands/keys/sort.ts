@@ -1,6 +1,13 @@
-import { byteString, bytesOf } from '../../../base/bytes.ts';
-import { type Int64, parseInt64 } from '../../../base/int64.ts';
-import { bulk, type ErrorReply, error, integer, NULL, type Reply } from '../../../base/reply.ts';
+import { byteString, bytesOf } from '../../../base/bytes/bytes.ts';
+import { type Int64, parseInt64 } from '../../../base/numbers/int64.ts';
+import {
+  bulk,
+  type ErrorReply,
+  error,
+  integer,
+  NULL,
+  type Reply,
+} from '../../../base/replies/reply.ts';
 import { READ, WRITE } from '../../access/user.ts';
 import type { Entry } from '../../collections/entry.ts';
 import { List } from '../../collections/list.ts';

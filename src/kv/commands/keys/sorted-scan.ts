@@ -1,6 +1,6 @@
-import { byteString, bytesOf, hex } from '../../../base/bytes.ts';
-import { LEVEL_WITH } from '../../../base/feature-level.ts';
-import { bulk, type Reply } from '../../../base/reply.ts';
+import { byteString, bytesOf, hex } from '../../../base/bytes/bytes.ts';
+import { LEVEL_WITH } from '../../../base/log/feature-level.ts';
+import { bulk, type Reply } from '../../../base/replies/reply.ts';
 import { typeName } from '../../collections/value-type.ts';
 import { defineOperation, type SortedCursor } from '../definition.ts';
 import { fields } from '../encoding.ts';

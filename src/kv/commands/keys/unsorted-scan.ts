@@ -1,5 +1,5 @@
-import { byteString } from '../../../base/bytes.ts';
-import { bulk, type Reply } from '../../../base/reply.ts';
+import { byteString } from '../../../base/bytes/bytes.ts';
+import { bulk, type Reply } from '../../../base/replies/reply.ts';
 import { typeName } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';
 import type { Item } from '../../memory/item.ts';

@@ -1,4 +1,4 @@
-import { bytesOf } from '../../../base/bytes.ts';
+import { bytesOf } from '../../../base/bytes/bytes.ts';
 import type { KeyRange } from '../../access/readable-ranges.ts';
 import { READ } from '../../access/user.ts';
 import type { CommandContext } from '../../command-context.ts';

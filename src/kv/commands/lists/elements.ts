@@ -1,6 +1,6 @@
-import { byteString } from '../../../base/bytes.ts';
-import { INT64_MIN, type Int64, parseInt64 } from '../../../base/int64.ts';
-import { bulk, type ErrorReply, error, integer, NULL, OK } from '../../../base/reply.ts';
+import { byteString } from '../../../base/bytes/bytes.ts';
+import { INT64_MIN, type Int64, parseInt64 } from '../../../base/numbers/int64.ts';
+import { bulk, type ErrorReply, error, integer, NULL, OK } from '../../../base/replies/reply.ts';
 import { METADATA, WRITE } from '../../access/user.ts';
 import type { List } from '../../collections/list.ts';
 import { RankList } from '../../collections/rank-list.ts';

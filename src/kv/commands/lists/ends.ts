@@ -1,5 +1,5 @@
-import { byteString, bytesEqual } from '../../../base/bytes.ts';
-import { array, bulk, integer, NULL, NULL_ARRAY } from '../../../base/reply.ts';
+import { byteString, bytesEqual } from '../../../base/bytes/bytes.ts';
+import { array, bulk, integer, NULL, NULL_ARRAY } from '../../../base/replies/reply.ts';
 import { READ_WRITE, WRITE } from '../../access/user.ts';
 import { OWN_EVENTS } from '../../changes/key-events.ts';
 import { ValueType } from '../../collections/value-type.ts';

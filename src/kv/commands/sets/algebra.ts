@@ -1,7 +1,7 @@
-import { parseInt64 } from '../../../base/int64.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
 import { mapLong } from '../../../base/long-loops.ts';
-import { type ErrorReply, integer, type Reply } from '../../../base/reply.ts';
+import { parseInt64 } from '../../../base/numbers/int64.ts';
+import { type ErrorReply, integer, type Reply } from '../../../base/replies/reply.ts';
 import { READ, WRITE } from '../../access/user.ts';
 import type { BlockTree } from '../../collections/block-tree.ts';
 import { Entry } from '../../collections/entry.ts';

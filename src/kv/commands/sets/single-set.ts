@@ -1,5 +1,5 @@
-import { bytesEqual } from '../../../base/bytes.ts';
-import { array, bulk, integer } from '../../../base/reply.ts';
+import { bytesEqual } from '../../../base/bytes/bytes.ts';
+import { array, bulk, integer } from '../../../base/replies/reply.ts';
 import { METADATA, READ, READ_WRITE, WRITE } from '../../access/user.ts';
 import { OWN_EVENTS } from '../../changes/key-events.ts';
 import { Members } from '../../collections/member-set.ts';

@@ -1,8 +1,15 @@
-import { byteString, bytesOf } from '../../../base/bytes.ts';
-import { parseInt64 } from '../../../base/int64.ts';
+import { byteString, bytesOf } from '../../../base/bytes/bytes.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
 import { mapLong } from '../../../base/long-loops.ts';
-import { array, bulk, type ErrorReply, error, integer, NULL_ARRAY } from '../../../base/reply.ts';
+import { parseInt64 } from '../../../base/numbers/int64.ts';
+import {
+  array,
+  bulk,
+  type ErrorReply,
+  error,
+  integer,
+  NULL_ARRAY,
+} from '../../../base/replies/reply.ts';
 import { READ, READ_WRITE, WRITE } from '../../access/user.ts';
 import type { BlockTree } from '../../collections/block-tree.ts';
 import { Entry } from '../../collections/entry.ts';

@@ -1,6 +1,6 @@
-import { byteString } from '../../../base/bytes.ts';
-import { type Int64, parseInt64 } from '../../../base/int64.ts';
-import { type ErrorReply, error, integer, type Reply } from '../../../base/reply.ts';
+import { byteString } from '../../../base/bytes/bytes.ts';
+import { type Int64, parseInt64 } from '../../../base/numbers/int64.ts';
+import { type ErrorReply, error, integer, type Reply } from '../../../base/replies/reply.ts';
 import { READ, WRITE } from '../../access/user.ts';
 import { SCORE_BYTES } from '../../collections/sort-keys.ts';
 import { SortedSet } from '../../collections/sorted-set.ts';

@@ -1,4 +1,4 @@
-import { byteString } from '../../../base/bytes.ts';
+import { byteString } from '../../../base/bytes/bytes.ts';
 import { parseNumber, SAFE_DIGITS_MAX } from '../../../lua/numbers/parse-number.ts';
 import type { SortedSet } from '../../collections/sorted-set.ts';
 import { isWord } from '../keywords.ts';

@@ -1,5 +1,5 @@
-import { formatDouble } from '../../../base/double.ts';
 import { loopStep } from '../../../base/long-loops.ts';
+import { formatDouble } from '../../../base/numbers/double.ts';
 import {
   array,
   bulk,
@@ -9,7 +9,7 @@ import {
   NULL,
   NULL_ARRAY,
   type Reply,
-} from '../../../base/reply.ts';
+} from '../../../base/replies/reply.ts';
 import { METADATA, READ, READ_WRITE, WRITE } from '../../access/user.ts';
 import type { Entry } from '../../collections/entry.ts';
 import { SortedSet, scoreIn } from '../../collections/sorted-set.ts';

@@ -1,6 +1,6 @@
-import { byteString, EMPTY_BYTES } from '../../../base/bytes.ts';
-import { type Int64, parseInt64 } from '../../../base/int64.ts';
-import { array, bulk, type ErrorReply, error, type Reply } from '../../../base/reply.ts';
+import { byteString, EMPTY_BYTES } from '../../../base/bytes/bytes.ts';
+import { type Int64, parseInt64 } from '../../../base/numbers/int64.ts';
+import { array, bulk, type ErrorReply, error, type Reply } from '../../../base/replies/reply.ts';
 import type { Entry } from '../../collections/entry.ts';
 import { fieldsIn, idTextIn, Stream } from '../../collections/streams/stream.ts';
 import { HALF_MAX, ID_MAX, parseId, type StreamId } from '../../collections/streams/stream-id.ts';

@@ -1,5 +1,5 @@
-import { byteString, EMPTY_BYTES } from '../../../base/bytes.ts';
-import { type Int64, parseInt64 } from '../../../base/int64.ts';
+import { byteString, EMPTY_BYTES } from '../../../base/bytes/bytes.ts';
+import { type Int64, parseInt64 } from '../../../base/numbers/int64.ts';
 import {
   array,
   bulk,
@@ -9,7 +9,7 @@ import {
   NULL,
   NULL_ARRAY,
   type Reply,
-} from '../../../base/reply.ts';
+} from '../../../base/replies/reply.ts';
 import { READ, READ_WRITE } from '../../access/user.ts';
 import { OWN_EVENTS } from '../../changes/key-events.ts';
 import type { Group } from '../../collections/streams/group.ts';

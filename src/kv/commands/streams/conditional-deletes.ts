@@ -1,6 +1,6 @@
-import { byteString } from '../../../base/bytes.ts';
-import { parseInt64 } from '../../../base/int64.ts';
-import { array, type ErrorReply, error, integer, type Reply } from '../../../base/reply.ts';
+import { byteString } from '../../../base/bytes/bytes.ts';
+import { parseInt64 } from '../../../base/numbers/int64.ts';
+import { array, type ErrorReply, error, integer, type Reply } from '../../../base/replies/reply.ts';
 import { WRITE } from '../../access/user.ts';
 import { OWN_EVENTS } from '../../changes/key-events.ts';
 import type { Stream } from '../../collections/streams/stream.ts';

@@ -1,5 +1,5 @@
-import { writeBulk, writeHead } from '../../../base/packed-reply.ts';
-import type { Reply } from '../../../base/reply.ts';
+import { writeBulk, writeHead } from '../../../base/replies/packed-reply.ts';
+import type { Reply } from '../../../base/replies/reply.ts';
 import { Entry } from '../../collections/entry.ts';
 import { writeIdText } from '../../collections/streams/stream.ts';
 import type { CommandContext } from '../../command-context.ts';

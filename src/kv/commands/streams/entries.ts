@@ -1,5 +1,5 @@
-import { byteString, EMPTY_BYTES } from '../../../base/bytes.ts';
-import { type Int64, parseInt64 } from '../../../base/int64.ts';
+import { byteString, EMPTY_BYTES } from '../../../base/bytes/bytes.ts';
+import { type Int64, parseInt64 } from '../../../base/numbers/int64.ts';
 import {
   bulk,
   type ErrorReply,
@@ -9,7 +9,7 @@ import {
   NULL_ARRAY,
   OK,
   type Reply,
-} from '../../../base/reply.ts';
+} from '../../../base/replies/reply.ts';
 import { METADATA, READ, WRITE } from '../../access/user.ts';
 import type { Range } from '../../collections/streams/records.ts';
 import type { Stream } from '../../collections/streams/stream.ts';

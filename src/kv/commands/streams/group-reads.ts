@@ -1,4 +1,4 @@
-import { byteString } from '../../../base/bytes.ts';
+import { byteString } from '../../../base/bytes/bytes.ts';
 import {
   array,
   bulk,
@@ -7,7 +7,7 @@ import {
   integer,
   NULL_ARRAY,
   type Reply,
-} from '../../../base/reply.ts';
+} from '../../../base/replies/reply.ts';
 import { OWN_EVENTS } from '../../changes/key-events.ts';
 import { Entry } from '../../collections/entry.ts';
 import type { Group } from '../../collections/streams/group.ts';

@@ -1,7 +1,7 @@
-import { byteString } from '../../../base/bytes.ts';
-import { type Int64, parseInt64 } from '../../../base/int64.ts';
+import { byteString } from '../../../base/bytes/bytes.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
-import { type ErrorReply, error, integer, OK, type Reply } from '../../../base/reply.ts';
+import { type Int64, parseInt64 } from '../../../base/numbers/int64.ts';
+import { type ErrorReply, error, integer, OK, type Reply } from '../../../base/replies/reply.ts';
 import { WRITE } from '../../access/user.ts';
 import { OWN_EVENTS } from '../../changes/key-events.ts';
 import type { Group } from '../../collections/streams/group.ts';

@@ -1,6 +1,6 @@
-import { byteString } from '../../../base/bytes.ts';
-import { parseInt64 } from '../../../base/int64.ts';
-import { array, bulk, error, integer, map, NULL, type Reply } from '../../../base/reply.ts';
+import { byteString } from '../../../base/bytes/bytes.ts';
+import { parseInt64 } from '../../../base/numbers/int64.ts';
+import { array, bulk, error, integer, map, NULL, type Reply } from '../../../base/replies/reply.ts';
 import { READ } from '../../access/user.ts';
 import type { Group } from '../../collections/streams/group.ts';
 import { lagOf } from '../../collections/streams/progress.ts';

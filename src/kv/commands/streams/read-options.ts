@@ -1,9 +1,9 @@
-import { byteString } from '../../../base/bytes.ts';
-import { FEATURE_LEVEL, type FeatureLevel } from '../../../base/feature-level.ts';
-import { parseInt64 } from '../../../base/int64.ts';
+import { byteString } from '../../../base/bytes/bytes.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
+import { FEATURE_LEVEL, type FeatureLevel } from '../../../base/log/feature-level.ts';
 import { loopStep } from '../../../base/long-loops.ts';
-import { type ErrorReply, error } from '../../../base/reply.ts';
+import { parseInt64 } from '../../../base/numbers/int64.ts';
+import { type ErrorReply, error } from '../../../base/replies/reply.ts';
 import { READ } from '../../access/user.ts';
 import { parseId } from '../../collections/streams/stream-id.ts';
 import { ValueType } from '../../collections/value-type.ts';

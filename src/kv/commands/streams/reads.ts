@@ -1,5 +1,5 @@
-import { byteString } from '../../../base/bytes.ts';
-import { bulk, NULL_ARRAY } from '../../../base/reply.ts';
+import { byteString } from '../../../base/bytes/bytes.ts';
+import { bulk, NULL_ARRAY } from '../../../base/replies/reply.ts';
 import type { Entry } from '../../collections/entry.ts';
 import type { Stream } from '../../collections/streams/stream.ts';
 import { ID_MAX, parseId, type StreamId } from '../../collections/streams/stream-id.ts';

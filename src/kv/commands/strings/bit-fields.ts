@@ -1,7 +1,14 @@
-import { byteString, EMPTY_BYTES } from '../../../base/bytes.ts';
-import { parseInt64 } from '../../../base/int64.ts';
+import { byteString, EMPTY_BYTES } from '../../../base/bytes/bytes.ts';
 import { loopStep } from '../../../base/long-loops.ts';
-import { array, type ErrorReply, error, integer, NULL, type Reply } from '../../../base/reply.ts';
+import { parseInt64 } from '../../../base/numbers/int64.ts';
+import {
+  array,
+  type ErrorReply,
+  error,
+  integer,
+  NULL,
+  type Reply,
+} from '../../../base/replies/reply.ts';
 import { READ, READ_WRITE } from '../../access/user.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { rulesAt } from '../../earlier/levels.ts';

@@ -1,4 +1,4 @@
-import { EMPTY_BYTES } from '../../../base/bytes.ts';
+import { EMPTY_BYTES } from '../../../base/bytes/bytes.ts';
 import { loopStep } from '../../../base/long-loops.ts';
 import type { Work } from '../../work.ts';
 

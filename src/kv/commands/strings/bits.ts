@@ -1,6 +1,6 @@
-import { byteString, EMPTY_BYTES, equalBytes, readU32 } from '../../../base/bytes.ts';
-import { type Int64, parseInt64 } from '../../../base/int64.ts';
-import { type ErrorReply, error, integer, limitError } from '../../../base/reply.ts';
+import { byteString, EMPTY_BYTES, equalBytes, readU32 } from '../../../base/bytes/bytes.ts';
+import { type Int64, parseInt64 } from '../../../base/numbers/int64.ts';
+import { type ErrorReply, error, integer, limitError } from '../../../base/replies/reply.ts';
 import { READ, READ_WRITE, WRITE } from '../../access/user.ts';
 import { ValueType } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';

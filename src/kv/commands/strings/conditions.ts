@@ -1,7 +1,7 @@
 import { unreachable } from '../../../base/assert.ts';
-import { byteString, bytesOf } from '../../../base/bytes.ts';
+import { byteString, bytesOf } from '../../../base/bytes/bytes.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
-import type { ErrorReply } from '../../../base/reply.ts';
+import type { ErrorReply } from '../../../base/replies/reply.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { BYTES_PER_UNIT } from '../../work.ts';
 import { valueError } from '../checks.ts';

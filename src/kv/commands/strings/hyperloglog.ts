@@ -1,5 +1,5 @@
-import { byteString, EMPTY_BYTES } from '../../../base/bytes.ts';
-import { type ErrorReply, error, integer, OK } from '../../../base/reply.ts';
+import { byteString, EMPTY_BYTES } from '../../../base/bytes/bytes.ts';
+import { type ErrorReply, error, integer, OK } from '../../../base/replies/reply.ts';
 import { READ, READ_WRITE, WRITE } from '../../access/user.ts';
 import { ValueType } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';

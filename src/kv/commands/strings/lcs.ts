@@ -1,6 +1,14 @@
-import { byteString, EMPTY_BYTES } from '../../../base/bytes.ts';
-import { parseInt64 } from '../../../base/int64.ts';
-import { array, bulk, error, integer, limitError, map, type Reply } from '../../../base/reply.ts';
+import { byteString, EMPTY_BYTES } from '../../../base/bytes/bytes.ts';
+import { parseInt64 } from '../../../base/numbers/int64.ts';
+import {
+  array,
+  bulk,
+  error,
+  integer,
+  limitError,
+  map,
+  type Reply,
+} from '../../../base/replies/reply.ts';
 import { READ } from '../../access/user.ts';
 import { ValueType } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';

@@ -1,12 +1,12 @@
-import { byteString, bytesOf } from '../../../base/bytes.ts';
+import { byteString, bytesOf } from '../../../base/bytes/bytes.ts';
 import {
   addDecimals,
   formatDecimal,
   NUMBER_TEXT_MAX,
   parseDecimal,
-} from '../../../base/decimal.ts';
-import { addInt64, formatInt64, negateInt64, parseInt64 } from '../../../base/int64.ts';
-import { bulk, error, integer } from '../../../base/reply.ts';
+} from '../../../base/numbers/decimal.ts';
+import { addInt64, formatInt64, negateInt64, parseInt64 } from '../../../base/numbers/int64.ts';
+import { bulk, error, integer } from '../../../base/replies/reply.ts';
 import { READ_WRITE } from '../../access/user.ts';
 import { keyError } from '../checks.ts';
 import { defineAlias, defineCommand } from '../definition.ts';

@@ -1,8 +1,8 @@
 import { unreachable } from '../../../base/assert.ts';
-import { byteString, EMPTY_BYTES, readU32, writeU32 } from '../../../base/bytes.ts';
-import { LEVEL_WITH } from '../../../base/feature-level.ts';
+import { byteString, EMPTY_BYTES, readU32, writeU32 } from '../../../base/bytes/bytes.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
-import { bulk, type ErrorReply, NULL, OK, type Reply } from '../../../base/reply.ts';
+import { LEVEL_WITH } from '../../../base/log/feature-level.ts';
+import { bulk, type ErrorReply, NULL, OK, type Reply } from '../../../base/replies/reply.ts';
 import { type KeyAccess, READ_WRITE, WRITE } from '../../access/user.ts';
 import { ValueType } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';
@@ -180,7 +180,7 @@ export const set = defineCommand({
     return { kind: 'setex', condition, get, ...time, key, value, comparand };
   },
   // A SET without options usually never gets here: `StateMachine.runOperation` applies it through
-  // `PlainSet`. test/service/clients/plain-set.test.ts checks that both have the same effects.
+  // `PlainSet`. test/service/connections/plain-set.test.ts checks that both have the same effects.
   apply: (state, command) => applySet(state, command, NEVER),
 });
 

@@ -1,6 +1,6 @@
-import { byteString, bytesOf } from '../../../base/bytes.ts';
-import { addInt64, type Int64, parseInt64 } from '../../../base/int64.ts';
+import { byteString, bytesOf } from '../../../base/bytes/bytes.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
+import { addInt64, type Int64, parseInt64 } from '../../../base/numbers/int64.ts';
 import {
   bulk,
   type ErrorReply,
@@ -9,7 +9,7 @@ import {
   limitError,
   NULL,
   type Reply,
-} from '../../../base/reply.ts';
+} from '../../../base/replies/reply.ts';
 import { METADATA, READ, READ_WRITE, WRITE } from '../../access/user.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { BYTES_PER_UNIT } from '../../work.ts';

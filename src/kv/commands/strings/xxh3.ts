@@ -1,4 +1,4 @@
-import { readU32 } from '../../../base/bytes.ts';
+import { readU32 } from '../../../base/bytes/bytes.ts';
 
 /**
  * XXH3, 64 bits, seed 0 (Yann Collet's xxHash, from its specification): what Redis 8.4

@@ -1,5 +1,5 @@
-import { EMPTY_BYTES } from '../../../base/bytes.ts';
-import type { Entry } from '../../../base/entry.ts';
+import { EMPTY_BYTES } from '../../../base/bytes/bytes.ts';
+import type { Entry } from '../../../base/log/entry.ts';
 import type { Change } from '../../../kv/changes/history.ts';
 import {
   type SimChanges,

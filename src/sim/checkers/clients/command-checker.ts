@@ -1,4 +1,4 @@
-import type { Entry } from '../../../base/entry.ts';
+import type { Entry } from '../../../base/log/entry.ts';
 import type { SimNode } from '../../observer.ts';
 import { Checker } from '../checker.ts';
 import type { InternedCommand } from '../run-history/command-interner.ts';

@@ -1,4 +1,4 @@
-import type { Entry } from '../../../base/entry.ts';
+import type { Entry } from '../../../base/log/entry.ts';
 import type { Outcome } from '../../../client/outcome.ts';
 import { type SimNode, type SimOperation, Violation } from '../../observer.ts';
 import { respText } from '../../reference/command-text.ts';

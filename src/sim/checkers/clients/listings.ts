@@ -1,5 +1,5 @@
-import { type Entry, EntryType } from '../../../base/entry.ts';
-import { decodeFeatureLevel } from '../../../base/feature-level.ts';
+import { type Entry, EntryType } from '../../../base/log/entry.ts';
+import { decodeFeatureLevel } from '../../../base/log/feature-level.ts';
 import { type SimNode, type SimScan, Violation } from '../../observer.ts';
 import { databaseOf } from '../../reference/store.ts';
 import { Checker } from '../checker.ts';

@@ -1,5 +1,5 @@
-import type { Entry } from '../../../base/entry.ts';
-import type { SnapshotInfo } from '../../../base/snapshot.ts';
+import type { Entry } from '../../../base/log/entry.ts';
+import type { SnapshotInfo } from '../../../base/log/snapshot.ts';
 import type { Message } from '../../../raft/messages.ts';
 import type { TraceEvent } from '../../../raft/trace.ts';
 import { type SimNode, type SimStaleRead, Violation } from '../../observer.ts';

@@ -1,5 +1,5 @@
-import { type Entry, EntryType } from '../../../base/entry.ts';
-import { decodeFeatureLevel, LEVEL_WITH } from '../../../base/feature-level.ts';
+import { type Entry, EntryType } from '../../../base/log/entry.ts';
+import { decodeFeatureLevel, LEVEL_WITH } from '../../../base/log/feature-level.ts';
 import type { TraceEvent } from '../../../raft/trace.ts';
 import { type SimNode, Violation } from '../../observer.ts';
 import { Checker } from '../checker.ts';

@@ -1,4 +1,4 @@
-import { EntryType } from '../../../base/entry.ts';
+import { EntryType } from '../../../base/log/entry.ts';
 import type { TraceEvent } from '../../../raft/trace.ts';
 import { wrongStep } from '../../configuration-step.ts';
 import { Observer, type SimNode, Violation } from '../../observer.ts';

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../base/ids.ts';
+import type { NodeId } from '../../../base/log/ids.ts';
 import type { Message } from '../../../raft/messages.ts';
 import type { TraceEvent } from '../../../raft/trace.ts';
 import { areMajorities } from '../../majorities.ts';

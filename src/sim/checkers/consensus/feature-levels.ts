@@ -1,10 +1,10 @@
-import { type Entry, EntryType } from '../../../base/entry.ts';
+import { type Entry, EntryType } from '../../../base/log/entry.ts';
 import {
   decodeFeatureLevel,
   type FeatureLevel,
   FIRST_FEATURE_LEVEL,
-} from '../../../base/feature-level.ts';
-import type { Index } from '../../../base/ids.ts';
+} from '../../../base/log/feature-level.ts';
+import type { Index } from '../../../base/log/ids.ts';
 import type { TraceEvent } from '../../../raft/trace.ts';
 import { type SimNode, Violation } from '../../observer.ts';
 import { Checker } from '../checker.ts';

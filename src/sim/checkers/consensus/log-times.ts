@@ -1,5 +1,5 @@
-import { timeOf } from '../../../base/command-time.ts';
-import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../../../base/entry.ts';
+import { timeOf } from '../../../base/log/command-time.ts';
+import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../../../base/log/entry.ts';
 import { reachedByMajority } from '../../../raft/quorum.ts';
 import type { TraceEvent } from '../../../raft/trace.ts';
 import { Observer, type SimNode, type SimWorldView, Violation } from '../../observer.ts';

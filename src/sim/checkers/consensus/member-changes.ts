@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../base/ids.ts';
+import type { NodeId } from '../../../base/log/ids.ts';
 import type { RespValue } from '../../../protocol/resp/reply-reader.ts';
 import type { Member } from '../../../raft/configuration.ts';
 import type { Membership } from '../../../raft/membership.ts';

@@ -1,7 +1,7 @@
-import { ENTRY_HEADER_BYTES, type Entry } from '../../../base/entry.ts';
-import { native } from '../../../base/native.ts';
-import type { Reply } from '../../../base/reply.ts';
-import type { SnapshotInfo } from '../../../base/snapshot.ts';
+import { native } from '../../../base/bytes/native.ts';
+import { ENTRY_HEADER_BYTES, type Entry } from '../../../base/log/entry.ts';
+import type { SnapshotInfo } from '../../../base/log/snapshot.ts';
+import type { Reply } from '../../../base/replies/reply.ts';
 import { mix } from '../../../kv/murmur3.ts';
 import { SKIPPED } from '../../../kv/skipped-reads.ts';
 import { type SimNode, Violation } from '../../observer.ts';

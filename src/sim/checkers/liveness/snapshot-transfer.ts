@@ -1,4 +1,4 @@
-import type { SnapshotInfo } from '../../../base/snapshot.ts';
+import type { SnapshotInfo } from '../../../base/log/snapshot.ts';
 import type { InstallSnapshot, InstallSnapshotResponse, Message } from '../../../raft/messages.ts';
 import type { Progress } from '../../../raft/progress.ts';
 import type { RaftState } from '../../../raft/state.ts';

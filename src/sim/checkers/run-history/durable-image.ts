@@ -1,5 +1,5 @@
-import { byteString, readU32, readU64 } from '../../../base/bytes.ts';
-import { native } from '../../../base/native.ts';
+import { byteString, readU32, readU64 } from '../../../base/bytes/bytes.ts';
+import { native } from '../../../base/bytes/native.ts';
 import type { DurableChange } from '../../observer.ts';
 import { DurableFiles } from './durable-files.ts';
 import { LogModel } from './log-model.ts';

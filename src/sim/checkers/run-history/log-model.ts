@@ -1,5 +1,5 @@
-import { readU32 } from '../../../base/bytes.ts';
-import type { Entry } from '../../../base/entry.ts';
+import { readU32 } from '../../../base/bytes/bytes.ts';
+import type { Entry } from '../../../base/log/entry.ts';
 import { mix } from '../../../kv/murmur3.ts';
 
 /**

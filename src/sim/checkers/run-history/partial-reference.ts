@@ -1,5 +1,5 @@
-import { EMPTY_BYTES } from '../../../base/bytes.ts';
-import type { Reply } from '../../../base/reply.ts';
+import { EMPTY_BYTES } from '../../../base/bytes/bytes.ts';
+import type { Reply } from '../../../base/replies/reply.ts';
 import type { SimNode } from '../../observer.ts';
 import { replyText } from '../../reference/command-text.ts';
 import { keysOf } from '../../reference/commands.ts';

@@ -1,6 +1,6 @@
-import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../../../base/entry.ts';
-import { decodeFeatureLevel } from '../../../base/feature-level.ts';
-import type { Reply } from '../../../base/reply.ts';
+import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../../../base/log/entry.ts';
+import { decodeFeatureLevel } from '../../../base/log/feature-level.ts';
+import type { Reply } from '../../../base/replies/reply.ts';
 import { aboveCeiling } from '../../../kv/ceiling.ts';
 import {
   type Command,

@@ -1,5 +1,5 @@
-import { byteString, readU32, readU64 } from '../../../base/bytes.ts';
-import { native } from '../../../base/native.ts';
+import { byteString, readU32, readU64 } from '../../../base/bytes/bytes.ts';
+import { native } from '../../../base/bytes/native.ts';
 
 /** The last entry that an intact snapshot file covers. */
 export interface SnapshotImage {

@@ -1,6 +1,6 @@
-import { bytesOf, hex } from '../../../base/bytes.ts';
-import { ENTRY_HEADER_BYTES } from '../../../base/entry.ts';
+import { bytesOf, hex } from '../../../base/bytes/bytes.ts';
 import type { CommandLimits } from '../../../base/limits.ts';
+import { ENTRY_HEADER_BYTES } from '../../../base/log/entry.ts';
 import { type Command, encodeCommand } from '../../../kv/commands/command.ts';
 import { definitionOf, replicatedCommands } from '../../../kv/commands/definitions.ts';
 import { resolveCommand } from '../../../protocol/commands/command-table.ts';

@@ -1,4 +1,4 @@
-import type { NodeId } from '../../../base/ids.ts';
+import type { NodeId } from '../../../base/log/ids.ts';
 import type { TraceEvent } from '../../../raft/trace.ts';
 import { type DurableChange, type SimNode, type SimRecovery, Violation } from '../../observer.ts';
 import { Checker } from '../checker.ts';

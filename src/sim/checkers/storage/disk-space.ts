@@ -1,7 +1,7 @@
-import { EMPTY_BYTES } from '../../../base/bytes.ts';
-import type { Index } from '../../../base/ids.ts';
+import { EMPTY_BYTES } from '../../../base/bytes/bytes.ts';
 import type { Limits } from '../../../base/limits.ts';
-import type { SnapshotInfo } from '../../../base/snapshot.ts';
+import type { Index } from '../../../base/log/ids.ts';
+import type { SnapshotInfo } from '../../../base/log/snapshot.ts';
 import type { Message } from '../../../raft/messages.ts';
 import type { TraceEvent } from '../../../raft/trace.ts';
 import { BATCH_HEADER_BYTES } from '../../../storage/log/batch.ts';

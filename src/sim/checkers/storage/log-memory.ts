@@ -1,4 +1,4 @@
-import { type Index, indexPlus } from '../../../base/ids.ts';
+import { type Index, indexPlus } from '../../../base/log/ids.ts';
 import type { Leader } from '../../../raft/leader.ts';
 import type { RaftState } from '../../../raft/state.ts';
 import { type SimNode, Violation } from '../../observer.ts';

@@ -1,6 +1,6 @@
-import { readU64 } from '../../../base/bytes.ts';
-import type { Entry } from '../../../base/entry.ts';
-import { native } from '../../../base/native.ts';
+import { readU64 } from '../../../base/bytes/bytes.ts';
+import { native } from '../../../base/bytes/native.ts';
+import type { Entry } from '../../../base/log/entry.ts';
 import { mix } from '../../../kv/murmur3.ts';
 import type { AppendEntries, Message } from '../../../raft/messages.ts';
 import { type SimNode, Violation } from '../../observer.ts';

@@ -1,4 +1,4 @@
-import type { SnapshotInfo } from '../../../base/snapshot.ts';
+import type { SnapshotInfo } from '../../../base/log/snapshot.ts';
 import { type SimNode, Violation } from '../../observer.ts';
 import { Checker } from '../checker.ts';
 

@@ -7,7 +7,7 @@ import { Redis } from 'ioredis';
 import {
   certificateFiles,
   writeCertificates,
-} from '../../../../src/host/tls/local-certificates.ts';
+} from '../../../../src/nodejs/tls/local-certificates.ts';
 import { until } from '../../../until.ts';
 import { Cluster } from '../../cluster.ts';
 import { reservePorts } from '../../ports.ts';

@@ -1,0 +1,150 @@
+import { readU32, writeU32 } from '../bytes/bytes.ts';
+import type { Index } from './ids.ts';
+
+/**
+ * What a build can do, as one number. Builds of one level write and read the same commands,
+ * configurations and snapshots. The cluster has a level too: replicated state that only rises, once
+ * every member supports the new one. A node uses a feature only when the cluster's level covers it.
+ */
+export type FeatureLevel = number;
+
+/** The first release, which doesn't announce a level. */
+export const FIRST_FEATURE_LEVEL: FeatureLevel = 1;
+
+/** The level that this build supports. */
+export const FEATURE_LEVEL: FeatureLevel = 15;
+
+/**
+ * The level that brings each behaviour. Below it, nodes behave as the older builds do. A command names
+ * its own level in its definition, and kv/rules.ts has what only the state machine needs. The rows of
+ * released levels never change.
+ */
+export const LEVEL_WITH = {
+  /** Entries carry the leader's time, so keys can expire. */
+  logTime: 2,
+  /** A command in a session takes effect once. */
+  sessions: 2,
+  /** The commands TRANSACTION, GETREV and KEYREV exist. */
+  transactions: 2,
+  /** The state has a history of changes, for CHANGES. */
+  changeFeed: 3,
+  /** EVAL runs scripts, in the first edition of the Lua interpreter. */
+  scripts: 3,
+  /** Configurations have voters and learners, so members can change. */
+  memberChanges: 4,
+  /** The cluster has users with permissions. */
+  users: 5,
+  /** Reads can be confirmed by a majority without a log entry. */
+  readIndex: 6,
+  /** Keys can hold hashes, sets, sorted sets, lists and streams. */
+  collections: 7,
+  /** Nodes compare the hashes of their states. */
+  stateChecks: 7,
+  /** A follower forwards writes in a session of its own. */
+  followerSessions: 7,
+  /** The ACL categories `connection` and `dangerous` contain the same commands as in Redis. */
+  completeAclCategories: 7,
+  /** An entry says how large the data may become. */
+  dataCeiling: 8,
+  /** Values and entries may be larger, and a command may have more keys and arguments
+   *  (base/limits.ts). */
+  largerCommands: 8,
+  /** A candidate can win an election that takes longer than its timeout. */
+  slowElections: 8,
+  /** The id of a session can say that it is a follower's (kv/sessions/follower-sessions.ts). */
+  followerSessionIds: 9,
+  /** Members tell each other that a long message or command makes progress. */
+  progressReports: 9,
+  /** A leader answers several pending requests of one follower for a read index. */
+  overlappingReads: 9,
+  /** ONCE WAIT waits for an element without taking it. */
+  waitsWithoutTaking: 9,
+  /** A step of the log's time doesn't shorten the TTLs that were granted while it was unsettled. */
+  unsettledTime: 9,
+  /** A state whose time was reset by a restore refuses the sessions from before it. */
+  clockReset: 9,
+  /** A cluster can have several databases. */
+  databases: 9,
+  /** SCAN has the option SORTED. */
+  sortedScans: 10,
+  /** A user can be limited to some databases, with rules such as `+select|1`. */
+  databaseRules: 10,
+  /** Clients are told the addresses of `--announce`. */
+  announcedAddresses: 10,
+  /** Members report what their connections deliver, and a follower measures its links for a leader. */
+  rateTrials: 11,
+  /** An entry can carry the limit of the members' memory, which acts like `maxmemory`. */
+  memoryLimit: 11,
+  /** A leader counts the receivers of a PUBLISH in a follower's session. */
+  publishInSessions: 12,
+  /** A command may have more keys and arguments, and a transaction more commands and watched keys. */
+  higherCounts: 12,
+  /** SET has the option LEASE, with which locks work on a full cluster. */
+  leaseWrites: 12,
+  /** A session can demand that its commands are applied in order (kv/sessions/session-id.ts). */
+  orderedSessions: 13,
+  /** The setting `timeout` closes idle clients. */
+  idleTimeout: 15,
+} as const satisfies Readonly<Record<string, FeatureLevel>>;
+
+/** Whether this rise marks a new cluster, which gets all databases at once. The leader of any other
+ *  cluster takes two steps (replica/level-steps.ts). */
+export const isRiseOfNewCluster = (from: FeatureLevel, to: FeatureLevel): boolean =>
+  from === FIRST_FEATURE_LEVEL && to >= LEVEL_WITH.databases;
+
+/** The payload of a FeatureLevel entry: u32, little-endian. */
+export function encodeFeatureLevel(level: FeatureLevel): Uint8Array {
+  const payload = new Uint8Array(4);
+  writeU32(payload, 0, level);
+  return payload;
+}
+
+/** Decodes the payload of a FeatureLevel entry. @returns null if it isn't a valid level */
+export function decodeFeatureLevel(payload: Uint8Array): FeatureLevel | null {
+  if (payload.length !== 4) return null;
+  const level = readU32(payload, 0);
+  return level > FIRST_FEATURE_LEVEL ? level : null;
+}
+
+/** The cluster's level is `level` from the entry at `from` on. */
+export interface LevelRise {
+  readonly from: Index;
+  readonly level: FeatureLevel;
+}
+
+/** The cluster's feature level at the end of a log: that of its last FeatureLevel entry, committed or
+ *  not, or of the snapshot before it. */
+export class LevelHistory {
+  /** The entries that raised the level, in the order of the log. Each has a higher level than the
+   *  last. */
+  private rises: LevelRise[];
+
+  constructor(rises: readonly LevelRise[] = []) {
+    this.rises = rises.slice();
+  }
+
+  get current(): FeatureLevel {
+    return this.rises.at(-1)?.level ?? FIRST_FEATURE_LEVEL;
+  }
+
+  /** Records the level in a FeatureLevel entry that was appended at the index `from`. */
+  append(from: Index, payload: Uint8Array): void {
+    const level = decodeFeatureLevel(payload);
+    if (level !== null && level > this.current) this.rises.push({ from, level });
+  }
+
+  /** Forgets the rises from entry `from` on, because the log was truncated there. */
+  truncate(from: Index): void {
+    while (this.rises.length > 0 && this.rises.at(-1)!.from >= from) this.rises.pop();
+  }
+
+  /** Takes over the level of a snapshot that ends at `index`. */
+  restore(index: Index, level: FeatureLevel): void {
+    const later = this.rises.filter((rise) => rise.from > index && rise.level > level);
+    this.rises = level > FIRST_FEATURE_LEVEL ? [{ from: index, level }, ...later] : later;
+  }
+
+  copy(): readonly LevelRise[] {
+    return this.rises.slice();
+  }
+}

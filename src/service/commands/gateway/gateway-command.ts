@@ -1,0 +1,165 @@
+import { byteString, bytesOf } from '../../../base/bytes/bytes.ts';
+import { LEVEL_WITH } from '../../../base/log/feature-level.ts';
+import { parseDigits } from '../../../base/numbers/digits.ts';
+import { error, type Reply, simple } from '../../../base/replies/reply.ts';
+import {
+  asFollowerId,
+  asOrderedId,
+  formatSessionId,
+  newSessionId,
+  SESSION_ID_BYTES,
+} from '../../../kv/sessions/session-id.ts';
+import { resolveCommand } from '../../../protocol/commands/command-table.ts';
+import { EARLY, SUBSCRIBING } from '../../../protocol/deliveries.ts';
+import { notLoggedIn, syntaxError, tryAgain } from '../../../protocol/errors.ts';
+import {
+  formatState,
+  GATEWAY_CLIENT_ID_MIN,
+  type NewCommand,
+  parseState,
+  REPEATS_LOGIN,
+  TIMES_CLIENT,
+} from '../../../protocol/gateway.ts';
+import { parseProgram } from '../../../protocol/gateway-introduction.ts';
+import { parseGreeting, TRUNKS_FROM_LEVEL } from '../../../protocol/trunk/greeting.ts';
+import type {
+  ConnectionHandler,
+  ListedClient,
+  RequestingClient,
+  RequestParts,
+} from '../../caller/client.ts';
+import { AwaitedReply } from '../../requests/awaited-reply.ts';
+import { once } from '../transactions/once.ts';
+import { resume, stateOf } from './connection-state.ts';
+import { addressesOf, clusterHashOf, reportOf } from './node-report.ts';
+import {
+  awaitConfirmation,
+  awaitMessages,
+  replay,
+  resubscribe,
+  sendsDeliveries,
+  subscribeEarly,
+} from './resubscribing.ts';
+
+// The node's side of protocol/gateway.ts.
+
+type Handler = ConnectionHandler<
+  RequestParts | 'gateways' | 'isolation' | 'random' | 'runId' | 'subscriptions' | 'waiting',
+  ListedClient & RequestingClient
+>;
+
+/** The longest argument that a gateway sends, except in CLASSIFY and RESUBSCRIBE. */
+const WORD_BYTES_MAX = 2048;
+/** An id from the future, which opens no session. A real one would tell how long the log is. */
+const ID_WITHOUT_LOGIN = simple('ff'.repeat(SESSION_ID_BYTES));
+
+const NOT_FIRST = error('ERR GATEWAY TRUNK must be the only command of a new connection');
+
+const textOf = (word: Uint8Array | undefined): string =>
+  word === undefined || word.length > WORD_BYTES_MAX ? '' : byteString(word);
+
+const stateReply = (client: ListedClient): Reply => simple(formatState(stateOf(client)));
+
+const attach: Handler = (client, { view }, [cluster, id, kindWord, ...rest]) => {
+  const clientId = id === undefined ? null : parseDigits(id);
+  const kind = textOf(kindWord);
+  if (clientId === null || clientId < GATEWAY_CLIENT_ID_MIN) return syntaxError;
+  if (kind !== 'commands' && kind !== 'relayed') return syntaxError;
+  if (textOf(cluster) !== clusterHashOf(view))
+    return tryAgain('this node belongs to a different cluster');
+  const repeatsLogin = textOf(rest.at(-1)) === REPEATS_LOGIN;
+  const isTimedByGateway = textOf(rest[2]) === TIMES_CLIENT;
+  client.attach({ clientId, kind, program: parseProgram(rest), repeatsLogin, isTimedByGateway });
+  return stateReply(client);
+};
+
+const trunk: Handler = (client, { view }, args) => {
+  const greeting = parseGreeting(args.slice(0, 3).map(textOf));
+  // Only tests lower the level of a build, to make it act as an older one.
+  if (greeting === null || view.featureLevel < TRUNKS_FROM_LEVEL) return syntaxError;
+  return client.becomeTrunk(greeting) ? null : NOT_FIRST;
+};
+
+const state: Handler = (client, services, args) => {
+  const { machine, router, view } = services;
+  const reply = () => stateReply(client);
+  const mayMove = sendsDeliveries(view) && machine.featureLevel >= LEVEL_WITH.readIndex;
+  if (textOf(args[0]) === SUBSCRIBING && mayMove && client.identity.account !== null) {
+    const early = textOf(args[1]) === EARLY ? subscribeEarly(client, services, reply) : null;
+    return early ?? awaitMessages(client, services, reply);
+  }
+  const confirming = awaitConfirmation(client, services, reply);
+  if (confirming !== null) return confirming;
+  const isFollower = view.leader !== null && view.role !== 'leader';
+  const mustCatchUp = args.length > 0 && isFollower && client.identity.account !== null;
+  const hasCaughtUp = mustCatchUp ? router.reads.beginCatchUp() : null;
+  if (hasCaughtUp === null) return stateReply(client);
+  return new AwaitedReply(services.now() + router.timing.electionWaitMs, (_nowMs, isLate) =>
+    isLate || hasCaughtUp() ? stateReply(client) : null,
+  );
+};
+
+const session: Handler = ({ identity }, { machine, random }) => {
+  if (identity.account === null) return ID_WITHOUT_LOGIN;
+  const { clockMs, featureLevel, lastApplied } = machine;
+  let id = newSessionId(clockMs, lastApplied, [random.u32(), random.u32()]);
+  if (featureLevel >= LEVEL_WITH.orderedSessions) id = asOrderedId(id);
+  else if (featureLevel >= LEVEL_WITH.followerSessionIds) id = asFollowerId(id);
+  return simple(formatSessionId(id));
+};
+
+const outcome: Handler = (client, services, [id, number]) => {
+  if (client.identity.account === null) return notLoggedIn;
+  const sequence = number === undefined ? null : parseDigits(number);
+  if (sequence === null) return syntaxError;
+  const words = ['ONCE', textOf(id), `${sequence}`, 'ACK', `${sequence - 1}`];
+  return once(client, services, words.map(bytesOf));
+};
+
+const reject: Handler = ({ dispatcher, transaction }, _services, [name, text]) => {
+  if (!/^ERR [ -~]*$/.test(textOf(text))) return syntaxError;
+  transaction.arrived(name!);
+  dispatcher.rejectRequest([name!], error(textOf(text)));
+  return null;
+};
+
+const classify: Handler = ({ dispatcher, transaction }, _services, args) => {
+  if (args.length === 0) return syntaxError;
+  const spec = resolveCommand(args);
+  if ('kind' in spec) {
+    transaction.arrived(args[0]!);
+    dispatcher.rejectUnknown(args, spec);
+    return null;
+  }
+  const kind: NewCommand = spec.where !== 'connection' && spec.waiting === null ? 'write' : 'relay';
+  return simple(kind);
+};
+
+const HANDLERS: ReadonlyMap<string, Handler> = new Map(
+  Object.entries<Handler>({
+    PROBE(client, services, args) {
+      services.gateways.probed(client.remote, args, services.now());
+      return simple(JSON.stringify(reportOf(services, client.probed())));
+    },
+    MEMBERS: ({ identity }, { view }) =>
+      identity.account === null ? notLoggedIn : simple(addressesOf(view)),
+    TRUNK: trunk,
+    ATTACH: attach,
+    STATE: state,
+    RESUME(client, services, [text]) {
+      const earlier = parseState(textOf(text));
+      return earlier === null ? syntaxError : resume(client, services, earlier);
+    },
+    RESUBSCRIBE: resubscribe,
+    REPLAY: replay,
+    SESSION: session,
+    OUTCOME: outcome,
+    REJECT: reject,
+    CLASSIFY: classify,
+  }),
+);
+
+export const gateway: Handler = (client, services, args) => {
+  const handler = HANDLERS.get(textOf(args[1]).toUpperCase());
+  return handler === undefined ? syntaxError : handler(client, services, args.slice(2));
+};

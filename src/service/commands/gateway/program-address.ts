@@ -1,0 +1,36 @@
+import { type Address, formatAddress } from '../../../platform/network.ts';
+import { UNIX_HOST } from '../../../protocol/gateway-introduction.ts';
+import type { MeasuredClient } from '../../load/measured-client.ts';
+
+// The address under which CLIENT and SLOWLOG know a client. For a gateway's client it is that of the
+// program. A node can't verify it, so throttles and limits use `remote`.
+
+type Addressed = Pick<MeasuredClient, 'gateway' | 'identity' | 'remote'>;
+
+const LOOPBACK = /^(::1$|(::ffff:)?127\.)/;
+
+/** The address that the gateway reports. It counts only after a login, so that an unauthenticated client
+ *  can't pose as a different client. */
+const claimedBy = ({ gateway, identity }: Addressed): Address | null =>
+  identity.account === null ? null : (gateway?.program ?? null);
+
+/** A program on its gateway's machine has a loopback address, so it is shown with the gateway's host. A
+ *  program at a Unix socket has no port either, so its client id serves as the port. */
+export function addressOf(client: Addressed): Address {
+  const { gateway, remote } = client;
+  const program = claimedBy(client);
+  if (program === null) return remote;
+  if (program.host === UNIX_HOST)
+    return { host: `${UNIX_HOST}@${remote.host}`, port: gateway!.clientId };
+  return LOOPBACK.test(program.host) ? { host: remote.host, port: program.port } : program;
+}
+
+/** A caller on the same machine as the program sees the address of the program's own socket. */
+export function addressShownTo(caller: Addressed, client: Addressed): string {
+  const program = claimedBy(client);
+  const isOwn = program?.host !== UNIX_HOST && caller.remote.host === client.remote.host;
+  return formatAddress((isOwn ? program : null) ?? addressOf(client));
+}
+
+export const hasAddress = (caller: Addressed, client: Addressed, address: string): boolean =>
+  address === addressShownTo(caller, client) || address === formatAddress(addressOf(client));

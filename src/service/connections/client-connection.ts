@@ -1,0 +1,180 @@
+import type { Permissions } from '../../kv/access/permissions.ts';
+import type { Address, Stream } from '../../platform/network.ts';
+import type { ProtocolVersion } from '../../protocol/resp/reply-writer.ts';
+import type { Greeting } from '../../protocol/trunk/greeting.ts';
+import { Identity } from '../access/identity.ts';
+import {
+  type ClientProfile,
+  type ListedClient,
+  newProfile,
+  type RequestingClient,
+} from '../caller/client.ts';
+import { ClientActivity } from '../caller/client-activity.ts';
+import { ClientOutput } from '../caller/client-output.ts';
+import { RejectedModes } from '../caller/rejected-modes.ts';
+import { Transaction } from '../caller/transaction.ts';
+import { MEMBER_LIBRARY } from '../forwarding/member-connection.ts';
+import type { GatewayLink } from '../gateway/gateway-link.ts';
+import { Subscribed } from '../messages/subscribed.ts';
+import type { Cursor } from '../messages/subscriber.ts';
+import { type FollowerMode, isOneServer } from '../options.ts';
+import { type Capabilities, noCapabilities } from '../requests/capabilities.ts';
+import { routeOf } from '../requests/route.ts';
+import type { ServerMode } from '../sentinel/server-mode.ts';
+import type { ClientKind } from '../unserved/table.ts';
+import { ClientRequester } from './client-requester.ts';
+import { ClientSocket } from './client-socket.ts';
+import { Dispatcher } from './dispatcher.ts';
+import type { NodeServices } from './node-services.ts';
+import type { Occupant } from './places.ts';
+
+/** One client, as command handlers get it (client.ts). Its parts own the state. */
+export class ClientConnection implements ListedClient, RequestingClient, Occupant {
+  readonly id: number;
+  readonly remote: Address;
+  readonly activity: Readonly<ClientActivity>;
+  private readonly node: NodeServices;
+
+  // Only `attach` changes these.
+  gateway: GatewayLink | null = null;
+  follower: FollowerMode;
+  seesOneServer: boolean;
+  private portMode: ServerMode;
+
+  // What the client's commands have set up.
+  readonly identity: Identity;
+  readonly profile: ClientProfile = newProfile();
+  readonly capabilities: Capabilities = noCapabilities();
+  readonly rejectedModes = new RejectedModes();
+  readonly transaction = new Transaction();
+  readonly subscribed = new Subscribed();
+  cursor: Cursor | null = null;
+
+  // A command passes these in order: it is parsed, routed, awaited, and its reply is encoded.
+  readonly socket: ClientSocket;
+  readonly dispatcher: Dispatcher;
+  readonly requester: ClientRequester;
+  readonly output: ClientOutput;
+
+  constructor(stream: Stream, node: NodeServices, id: number, remote: Address, mode: ServerMode) {
+    this.id = id;
+    this.remote = remote;
+    this.activity = new ClientActivity(node.now());
+    this.follower = mode === 'standalone' ? 'standalone' : node.follower;
+    this.seesOneServer = isOneServer(this.follower);
+    this.portMode = mode;
+    this.node = node;
+    this.identity = new Identity(node.machine, node.firstAdministrator);
+    this.output = new ClientOutput(this, stream, node.stats, node.clients.limits.fanout);
+    this.requester = new ClientRequester(this, node);
+    this.dispatcher = new Dispatcher(this, node);
+    this.socket = new ClientSocket(this, node, stream);
+  }
+
+  attach(link: GatewayLink): void {
+    this.gateway = link;
+    this.follower = 'standalone';
+    this.seesOneServer = true;
+    this.portMode = 'standalone';
+    this.capabilities.codes = link.kind === 'commands';
+    this.output.marksResults = link.kind === 'commands';
+    if (link.kind === 'relayed') this.socket.distrustLateInput();
+  }
+
+  becomeTrunk(greeting: Greeting): boolean {
+    const { activity, output, requester, socket } = this;
+    const isUsed =
+      activity.commands > 0 || requester.owesReplies || output.sentBytes + output.unsentBytes > 0;
+    if (isUsed || !socket.mayHandOver) return false;
+    socket.handOver((stream) => this.node.clients.openTrunk(this, stream, this.portMode, greeting));
+    return true;
+  }
+
+  get permissions(): Permissions | null {
+    return this.identity.permissions;
+  }
+
+  /** The RESP version in which the next replies are written. */
+  get protocol(): ProtocolVersion {
+    return this.output.writer.protocol;
+  }
+
+  /** Whether this is DKVS's own client or another member, which find the leader without a Sentinel. */
+  get isOwnClient(): boolean {
+    return this.capabilities.redirect || this.capabilities.ordered || this.isMember;
+  }
+
+  private get isMember(): boolean {
+    const { identity, profile } = this;
+    return (
+      identity.isMember ||
+      identity.challenge !== null ||
+      profile.libraryName.startsWith(MEMBER_LIBRARY)
+    );
+  }
+
+  get isInternal(): boolean {
+    return this.isProbe || (this.gateway === null && this.isMember);
+  }
+
+  /** Whether the connection has only sent GATEWAY, and is no client's link. */
+  private get isProbe(): boolean {
+    return this.gateway === null && this.activity.lastCommand?.name === 'gateway';
+  }
+
+  probed(): boolean {
+    const { places } = this.node.clients;
+    if (this.isProbe) places.usedByGateway(this);
+    return places.isFullFor(this);
+  }
+
+  /** See `Occupant`. A probe proves nothing, even where no login is needed. */
+  get isInUse(): boolean {
+    const { activity, identity, node } = this;
+    if (identity.isMember) return true;
+    if (this.isProbe) return node.clients.places.servesUsers(this);
+    return activity.lastCommand !== null && identity.account !== null;
+  }
+
+  /** Whether the setting `timeout` spares the connection. A backup pauses while its output is slow. */
+  get mayBeIdle(): boolean {
+    const { activity, gateway, subscribed } = this;
+    if (gateway?.isTimedByGateway === true || !subscribed.isEmpty) return true;
+    return this.isMember || activity.lastCommand?.name.startsWith('backup|') === true;
+  }
+
+  get kind(): ClientKind {
+    const { activity, capabilities, dispatcher, follower, node } = this;
+    if (capabilities.codes || this.isOwnClient || dispatcher.wasInline) return 'codes';
+    if (isOneServer(follower)) return follower;
+    // With `--follower proxy`, a plain client would report MOVED to its program.
+    return activity.hasAskedCluster || routeOf(this, node) !== 'proxy' ? 'cluster' : 'codes';
+  }
+
+  get mode(): ServerMode {
+    return this.portMode === 'standalone' && this.isOwnClient ? 'cluster' : this.portMode;
+  }
+
+  // Subscriptions, waiting commands and fences know a client only by these methods.
+
+  deliver(messages: Uint8Array): void {
+    this.socket.deliver(messages);
+  }
+
+  proceed(nowMs: number): boolean {
+    return this.socket.proceed(nowMs);
+  }
+
+  fence(): void {
+    this.requester.fence();
+  }
+
+  shed(): void {
+    this.socket.shed();
+  }
+
+  expel(): void {
+    this.socket.expel(true);
+    this.node.subscriptions.leave(this);
+  }
+}

@@ -1,0 +1,113 @@
+import type { Limits } from '../../base/limits.ts';
+import type { Stream } from '../../platform/network.ts';
+import { RespParser, requestLimits } from '../../protocol/resp/request-parser.ts';
+import { HEAP } from '../requests/heap-use.ts';
+import type { RefusalWindow } from '../requests/refusal-window.ts';
+import { InputBacklog } from './input-backlog.ts';
+
+/** Where the next bytes of a client go. Each state may follow any other. */
+type Flow =
+  /** To the parser, after the backlog if there is one. */
+  | 'parsing'
+  /** To the backlog: no command runs, but the node reads ahead (read-ahead.ts). */
+  | 'buffering'
+  /** They stay in the kernel. */
+  | 'stopped';
+
+/** The bytes that a client has sent, until they are commands. */
+export class ClientInput {
+  private readonly stream: Stream;
+  private readonly parser: RespParser;
+  private readonly window: RefusalWindow;
+  /** The input that follows the parser's; null if there is none. */
+  private backlog: InputBacklog | null = null;
+  private flow: Flow = 'parsing';
+  private isAtEnd = false;
+
+  constructor(stream: Stream, limits: Limits, window: RefusalWindow) {
+    this.stream = stream;
+    this.parser = new RespParser(requestLimits(limits));
+    this.window = window;
+  }
+
+  get isPaused(): boolean {
+    return this.flow !== 'parsing';
+  }
+
+  /** Whether the client has closed its side. */
+  get hasEnded(): boolean {
+    return this.isAtEnd;
+  }
+
+  get hasBacklog(): boolean {
+    return this.backlog !== null;
+  }
+
+  get backlogBytes(): number {
+    return this.backlog?.bytes ?? 0;
+  }
+
+  get unparsedBytes(): number {
+    return this.parser.unread + this.backlogBytes;
+  }
+
+  /** See `RespParser.expectedBytes`. */
+  get expectedBytes(): number {
+    return this.parser.expectedBytes;
+  }
+
+  get heldBytes(): number {
+    return this.parser.heldBytes + (this.backlog?.heldBytes ?? 0) + (this.stream.heldBytes ?? 0);
+  }
+
+  get heapBytes(): number {
+    return this.parser.argumentsRead * HEAP.offsets;
+  }
+
+  /**
+   * Takes a chunk, which must stay valid until `keep`.
+   * @param isHolding whether an earlier command is parsed, but hasn't been dispatched yet
+   */
+  push(chunk: Uint8Array, nowMs: number, isHolding: boolean): void {
+    this.window.received(nowMs, isHolding || this.unparsedBytes > 0);
+    if (this.isPaused) this.backlog ??= new InputBacklog();
+    if (this.backlog === null) this.parser.feed(chunk);
+    else this.backlog.push(chunk);
+  }
+
+  next(): ReturnType<RespParser['next']> {
+    return this.parser.next();
+  }
+
+  /** Copies the rest of the last chunk. */
+  keep(): void {
+    this.parser.keep(this.flow === 'stopped');
+  }
+
+  /** Gives the parser the next block of the backlog. @returns false if there is none */
+  feedBacklog(): boolean {
+    if (this.backlog === null) return false;
+    this.parser.feed(this.backlog.shift());
+    if (this.backlog.bytes === 0) this.dropBacklog();
+    return true;
+  }
+
+  dropBacklog(): void {
+    this.backlog = null;
+  }
+
+  end(): void {
+    this.isAtEnd = true;
+  }
+
+  enter(flow: Flow): void {
+    const before = this.flow;
+    if (flow === before) return;
+    this.flow = flow;
+    if (before === 'stopped') this.stream.resume();
+    else if (flow === 'stopped') {
+      this.window.paused();
+      this.stream.pause();
+    }
+  }
+}

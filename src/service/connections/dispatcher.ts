@@ -1,0 +1,461 @@
+import { copyAll } from '../../base/long-loops.ts';
+import type { Reply } from '../../base/replies/reply.ts';
+import { isPublish } from '../../kv/commands/command.ts';
+import { hasTooMany } from '../../kv/commands/command-info.ts';
+import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
+import { isWord } from '../../kv/commands/keywords.ts';
+import { type CommandSpec, hasKey, resolveCommand } from '../../protocol/commands/command-table.ts';
+import type { ConnectionCommand } from '../../protocol/commands/connection.ts';
+import { isExecOnce } from '../../protocol/commands/once.ts';
+import { type ErrorReply, wrongArity } from '../../protocol/errors.ts';
+import type { ReadLevel } from '../../protocol/read-level.ts';
+import type { OuterCommand, RequestEntrance } from '../caller/client.ts';
+import { catchUpWith, changesChecks, readsState } from '../caller/own-writes.ts';
+import {
+  hashPasswords,
+  hasPasswords,
+  maySetUsers,
+  refusalOfNewRules,
+} from '../commands/access/hash-passwords.ts';
+import { connectionHandlers } from '../commands/handlers.ts';
+import { typedHelp } from '../commands/help.ts';
+import { redirectWhileQueueing } from '../commands/transactions/transaction-commands.ts';
+import { hidesOnce } from '../gateway/gateway-link.ts';
+import { addOwnReceivers, countIfRepeated } from '../messages/own-receivers.ts';
+import { refusalInSubscribedMode } from '../messages/subscribed-mode.ts';
+import { type Deferred, isDeferred } from '../requests/deferred-reply.ts';
+import { HEAP } from '../requests/heap-use.ts';
+import { newRequest } from '../requests/new-request.ts';
+import { redirectFormOf } from '../requests/redirects.ts';
+import type { Request } from '../requests/request.ts';
+import { routeOf } from '../requests/route.ts';
+import { refusalInMode } from '../sentinel/server-mode.ts';
+import { deferUntilAclApplied } from './await-acl.ts';
+import type { ClientConnection } from './client-connection.ts';
+import { delayOf, makesRequest } from './command-delay.ts';
+import type { NodeServices } from './node-services.ts';
+
+/** The extra cost of a slow command in the budget of a turn, where every command costs 1. A slow command
+ *  takes about a hundred microseconds, and most commands take one. */
+const SLOW_COMMAND_COST = 15;
+/** How often a delayed command checks whether the node can take it. */
+const DELAY_CHECK_MS = 5;
+
+type Args = readonly Uint8Array[];
+
+/** A command that has been parsed, and keeps the connection from parsing the next one. */
+type Postponed =
+  /** The command is held, and is dispatched again when all earlier commands are answered. */
+  | { readonly kind: 'held'; readonly args: Args; readonly bytes: number }
+  /** The command waits for the hashes of its passwords, or for the node (command-delay.ts). Then it
+   *  is held. */
+  | { readonly kind: 'waiting'; readonly bytes: number };
+
+/**
+ * Takes the parsed commands of one connection through four stages. Any stage may answer it:
+ *
+ * 1. **Check**: does the command exist, and may this client use it now? If not, it gets an error.
+ * 2. **Order**: could it overtake an earlier command of this client? Then it is *held*, and starts
+ *    again at stage 1 when all earlier ones are answered. It also waits if the node can't take it yet.
+ * 3. **Prepare**: passwords are replaced by their hashes, and after MULTI the command is queued.
+ * 4. **Route**: a connection command runs here, a blocking command begins to wait, and every other one
+ *    becomes a `Request` for the router (requests/router.ts).
+ */
+export class Dispatcher implements RequestEntrance {
+  postponed: Postponed | null = null;
+  private readonly connection: ClientConnection;
+  private readonly node: NodeServices;
+  /** The command that is being dispatched, as the client has sent it; null between two commands. */
+  private current: Args | null = null;
+  /** The read level of the unanswered reads that need no log entry. They all have the same level. */
+  private readsLevel: ReadLevel = 'log';
+  /** The latest unanswered command without a key that this follower has forwarded to the leader; null if
+   *  there is none. */
+  private keyless: Request | null = null;
+  /** An earlier command may change the users or the databases, so the next one can't be checked yet. */
+  private hasChangedChecks = false;
+  /** The current command has waited for the client's forwarded writes, perhaps in vain. */
+  private hasAwaitedWrites = false;
+  /** The number of arguments of the command that was dispatched last. */
+  private lastArguments = 0;
+  /** Whether that command was typed as a line. */
+  wasInline = false;
+  /** The sum of `heapBytes` of the unanswered requests. */
+  private requestsHeapBytes = 0;
+
+  constructor(connection: ClientConnection, node: NodeServices) {
+    this.connection = connection;
+    this.node = node;
+  }
+
+  /** What the unanswered commands keep on the JavaScript heap. Only the last one can be postponed or
+   *  deferred, and then it may keep its arguments. */
+  get heapBytes(): number {
+    const { deferred } = this.connection.socket;
+    if (deferred === null && this.postponed === null) return this.requestsHeapBytes;
+    return this.requestsHeapBytes + this.lastArguments * HEAP.argument + (deferred?.heapBytes ?? 0);
+  }
+
+  /**
+   * Takes one parsed command through all stages.
+   * @param args valid only during this call
+   * @param inline the command was typed as a line
+   */
+  dispatch(args: Args, inline: boolean): void {
+    this.current = args;
+    this.wasInline = inline;
+    this.lastArguments = args.length;
+    const spec = this.hasChangedChecks && this.awaitsChange(args) ? null : this.check(args);
+    if (spec !== null && this.order(spec, args) && this.prepare(spec, args)) {
+      this.route(spec, args, inline);
+    }
+    if (this.postponed === null) this.hasAwaitedWrites = false;
+    this.current = null;
+  }
+
+  /** Dispatches the held command. @returns false if there is none */
+  resume(): boolean {
+    const { postponed } = this;
+    if (postponed?.kind !== 'held') return false;
+    this.postponed = null;
+    this.dispatch(postponed.args, this.wasInline);
+    return true;
+  }
+
+  // Stage 1: check that the command exists and is allowed.
+
+  /** Holds the command until this node has applied the change. @returns false if it needn't wait */
+  private awaitsChange(args: Args): boolean {
+    const { capabilities, transaction } = this.connection;
+    // A queued change takes effect with EXEC, and a follower holds the commands of its clients itself.
+    if (transaction.isQueueing || capabilities.nowait) return false;
+    this.hasChangedChecks = this.hold(args) || this.awaitsWrites(args);
+    return this.hasChangedChecks;
+  }
+
+  /**
+   * Finds the command and checks that the client may use it.
+   * @returns null if the command was rejected or held
+   */
+  private check(args: Args): CommandSpec | null {
+    const { connection } = this;
+    if (connection.rejectedModes.isActive && this.answerInRejectedMode(args)) return null;
+    const spec = resolveCommand(args);
+    if ('kind' in spec) {
+      if (!this.answerHelp(args)) this.rejectRequest(args, spec);
+      return null;
+    }
+    const forbidden = connection.identity.refusalTo(spec, args);
+    if (forbidden !== null) {
+      // An earlier command may still grant the permission.
+      if (this.hold(args)) return null;
+      this.node.stats.commands.rejected(spec);
+      this.rejectRequest(args, forbidden);
+      return null;
+    }
+    const refusal =
+      refusalInMode(connection, spec, args) ?? refusalInSubscribedMode(connection, spec);
+    if (refusal !== null) {
+      connection.requester.reply(connection.transaction.reject(args[0]!, refusal));
+      return null;
+    }
+    connection.activity.accepted(spec);
+    return spec;
+  }
+
+  /** Answers a typed HELP outside a transaction. @returns false for any other command */
+  private answerHelp(args: Args): boolean {
+    const { requester, transaction } = this.connection;
+    const help = this.wasInline && !transaction.isQueueing ? typedHelp(args) : null;
+    if (help === null) return false;
+    this.node.turns.budget.spend(SLOW_COMMAND_COST);
+    requester.reply(help);
+    return true;
+  }
+
+  /**
+   * Answers a command that depends on an earlier rejected one, such as MULTI.
+   * @returns false if it depends on none
+   */
+  private answerInRejectedMode(args: Args): boolean {
+    const { rejectedModes, transaction } = this.connection;
+    const wasInTransaction = rejectedModes.isInTransaction;
+    const answer = isWord(args[0]!, 'gateway') ? null : rejectedModes.answerTo(this.asSent(args));
+    if (answer === null) return false;
+    if (transaction.isQueueing) transaction.abort();
+    else if (wasInTransaction && !rejectedModes.isInTransaction) transaction.end();
+    this.connection.requester.reply(answer);
+    return true;
+  }
+
+  /** EXEC without the ONCE that a gateway has added, or else the same arguments. */
+  private asSent(args: Args): Args {
+    return hidesOnce(this.connection) && isExecOnce(args) ? args.slice(-1) : args;
+  }
+
+  rejectUnknown(args: Args, why: ErrorReply): void {
+    if (!this.answerInRejectedMode(args)) this.rejectRequest(args, why);
+  }
+
+  /** Answers a command that can't run. Between MULTI and EXEC, that makes EXEC fail.
+   *  @param args at least the command's name */
+  rejectRequest(args: Args, why: ErrorReply): void {
+    this.reject(args, this.connection.transaction.reject(this.asSent(args)[0]!, why));
+  }
+
+  private reject(args: Args, why: ErrorReply): void {
+    const { connection } = this;
+    if (!connection.transaction.isQueueing) connection.rejectedModes.add(args, why);
+    connection.requester.reply(why);
+  }
+
+  // Stage 2: keep the client's commands in order.
+
+  /**
+   * Holds a command that could overtake an earlier one.
+   * @returns false if the command is held
+   */
+  private order(spec: CommandSpec, args: Args): boolean {
+    const { connection, node } = this;
+    if (connection.requester.owesReplies && this.mustRunAlone(spec, args) && this.hold(args))
+      return false;
+    if (readsState(spec) && !connection.requester.owesReplies && this.awaitsWrites(args))
+      return false;
+    const mustWait = this.mayBeLate(spec)
+      ? () => connection.socket.mayBeReset
+      : (delayOf(node, spec, args, connection.activity.activeMs) ??
+        this.delayInSession(spec, args));
+    if (mustWait !== null) this.delay(args, mustWait);
+    return mustWait === null;
+  }
+
+  private delayInSession({ name }: CommandSpec, args: Args): ((nowMs: number) => boolean) | null {
+    const { connection, node } = this;
+    if (name !== 'once' || !hidesOnce(connection) || args.length < 4) return null;
+    return isWord(args[1]!, 'wait') ? null : node.clients.sessionQueue.delayOf(connection, args);
+  }
+
+  /** Whether the command has no session to protect it, as with INDB, and its gateway may have given up on
+   *  it (rule 4 in trunk.ts). */
+  private mayBeLate({ name, where }: CommandSpec): boolean {
+    const isProtected = where !== 'connection' || name === 'once' || name === 'gateway';
+    return !isProtected && hidesOnce(this.connection) && this.connection.socket.mayBeReset;
+  }
+
+  /** Delays the command until this node has applied the client's writes. @returns false if it has */
+  private awaitsWrites(args: Args): boolean {
+    const catchUp = this.hasAwaitedWrites
+      ? null
+      : catchUpWith(this.connection.requester, this.node);
+    this.hasAwaitedWrites = true;
+    if (catchUp !== null) this.delay(args, catchUp.mustWait);
+    return catchUp !== null;
+  }
+
+  /** Dispatches the command again when its wait is over. */
+  delay(args: Args, mustWait: (nowMs: number) => boolean): void {
+    const { connection, node } = this;
+    this.keep(copyAll(args));
+    const held = this.postponed!;
+    this.postponed = { kind: 'waiting', bytes: held.bytes };
+    const check = () => {
+      if (connection.socket.isClosed) return;
+      const nowMs = node.clock.now();
+      if (mustWait(nowMs)) node.clock.timer(nowMs + DELAY_CHECK_MS, check);
+      else {
+        this.postponed = held;
+        node.turns.resumeLater(connection.socket);
+      }
+    };
+    node.clock.timer(node.now() + DELAY_CHECK_MS, check);
+  }
+
+  /**
+   * Whether the command has to wait for the replies to all earlier ones. Two more cases are known
+   * only in stage 4: a read of another level (`submit`), and some forms of EXEC.
+   */
+  private mustRunAlone(spec: CommandSpec, args: Args): boolean {
+    const { connection, node } = this;
+    // A write must not take effect before earlier reads, which are answered from a later state.
+    if (connection.requester.counts.reads > 0 && !spec.isRead) return true;
+    // A forwarded command is pending. This command would take another route, and could overtake it.
+    if (this.keyless !== null) return true;
+    if (node.router.isCrowded && makesRequest(spec)) return true;
+    if (spec.where === 'connection') return spec.inOrder && !hasTooMany(spec, args.length);
+    if (connection.transaction.isQueueing) return false;
+    if (this.blocks(spec, args)) return true;
+    return routeOf(connection, node, () => !hasKey(spec, args)) === 'keyless';
+  }
+
+  hold(args: Args): boolean {
+    if (!this.connection.requester.owesReplies) return false;
+    this.keep(copyAll(args)); // the input buffer will be reused
+    return true;
+  }
+
+  private keep(args: Args): void {
+    if (this.postponed !== null)
+      this.connection.requester.violated('two commands are held at once');
+    const bytes = args.reduce((sum, { length }) => sum + length, 0);
+    this.postponed = { kind: 'held', args, bytes };
+  }
+
+  // Stage 3: hash passwords, and queue the commands of a transaction.
+
+  /**
+   * Prepares a command for routing.
+   * @returns false if the command is queued, rejected, or waits for its hashes
+   */
+  private prepare(spec: CommandSpec, args: Args): boolean {
+    if (maySetUsers(spec, args) && !this.prepareRules(spec, args)) return false;
+    return !(this.connection.transaction.isQueueing && this.queue(spec, args));
+  }
+
+  /** Prepares the rules of an ACL SETUSER. @returns false if it is rejected, or waits for its hashes */
+  private prepareRules(spec: CommandSpec, args: Args): boolean {
+    const refusal = refusalOfNewRules(this.node, args);
+    if (refusal !== null) this.rejectRequest(args, refusal);
+    else if (hasPasswords(args)) this.hashPasswords(spec, args);
+    else return true;
+    return false;
+  }
+
+  /** Hashes the passwords in a command, which is then dispatched again. A node that would redirect the
+   *  command skips the hashing. */
+  private hashPasswords(spec: CommandSpec, args: Args): void {
+    const { connection, node } = this;
+    const name = args[0]!.slice();
+    const route = routeOf(connection, node, () => spec.where !== 'connection');
+    const mayRedirect = route === 'redirect' && !connection.transaction.isQueueing;
+    const elsewhere = mayRedirect ? node.router.redirectTo(redirectFormOf(connection)) : null;
+    this.postponed = { kind: 'waiting', bytes: 0 };
+    const wrong =
+      elsewhere ??
+      hashPasswords(node, args, (hashed) => {
+        this.postponed = null;
+        if (connection.socket.isClosed) return;
+        if ('kind' in hashed) this.rejectRequest([name], hashed);
+        else this.keep(hashed);
+        node.turns.resumeLater(connection.socket);
+      });
+    if (wrong === null) return;
+    this.postponed = null;
+    this.rejectRequest(args, wrong);
+  }
+
+  /** Takes a command after MULTI. @returns false if it runs at once, as EXEC does */
+  private queue(spec: CommandSpec, args: Args): boolean {
+    const { connection, node } = this;
+    const elsewhere = redirectWhileQueueing(connection, node, spec, args);
+    if (elsewhere !== null) {
+      this.rejectRequest(args, elsewhere);
+      return true;
+    }
+    this.hasChangedChecks ||= changesChecks(spec);
+    const answer = connection.transaction.add(spec, args, node, connection.follower);
+    if (answer?.kind === 'error') node.stats.commands.rejected(spec);
+    else if (answer !== null && spec.where !== 'connection') node.stats.commands.called(spec);
+    if (answer !== null) connection.requester.reply(answer);
+    return answer !== null;
+  }
+
+  // Stage 4: run the command here, or route it to the log.
+
+  private route(spec: CommandSpec, args: Args, inline: boolean): void {
+    const { connection, node } = this;
+    connection.socket.charge.spoke();
+    if (spec.where === 'connection') {
+      const answer = this.run(spec, args);
+      if (answer === null) return;
+      if (!isDeferred(answer) && answer.kind === 'error') this.reject(args, answer);
+      else connection.socket.answerWith(answer);
+      return;
+    }
+    connection.activity.countCommand();
+    if (this.blocks(spec, args)) {
+      node.stats.commands.called(spec);
+      connection.socket.answerWith(node.waiting.begin(connection, node, spec, args, inline));
+      if (connection.socket.hasInputEnded) connection.socket.deferred?.endInput?.();
+    } else this.replicate(spec, args, inline, null);
+  }
+
+  /** Whether the command may wait for a key, as BLPOP does. */
+  private blocks({ waiting }: ReplicatedCommand, args: Args): boolean {
+    const { nowait } = this.connection.capabilities;
+    return waiting !== null && !nowait && waiting.timeoutMs(args) !== null;
+  }
+
+  run(spec: ConnectionCommand, args: Args): Reply | Deferred | null {
+    const { connection, node } = this;
+    // No statistics count what a gateway asks for itself.
+    if (spec.name === 'gateway') return connectionHandlers.gateway(connection, node, args);
+    connection.activity.countCommand();
+    if (hasTooMany(spec, args.length)) return wrongArity(spec.name);
+    const waits = deferUntilAclApplied(spec, node, args, (kept) => {
+      const refusal = connection.identity.refusalTo(spec, kept);
+      return refusal ?? connectionHandlers[spec.name](connection, node, kept);
+    });
+    if (waits !== null) return waits;
+    if (!spec.flags.includes('fast')) node.turns.budget.spend(SLOW_COMMAND_COST);
+    const startedMs = node.measurements.isActive ? node.clock.now() : null;
+    const answer = connectionHandlers[spec.name](connection, node, args);
+    if (answer === null) return null;
+    if (startedMs !== null) node.measurements.answered(connection, spec, args, answer, startedMs);
+    if (isDeferred(answer)) node.stats.commands.called(spec);
+    else node.stats.commands.answered(spec, answer, node.now());
+    return answer;
+  }
+
+  replicate(
+    spec: ReplicatedCommand,
+    args: Args,
+    inline: boolean,
+    outer: OuterCommand | null,
+  ): void {
+    const request = newRequest(this.connection, this.node, spec, args, inline, outer);
+    if ('kind' in request) {
+      this.node.stats.commands.answered(spec, request, this.node.now());
+      this.connection.requester.reply(request);
+    } else this.submit(request, spec, args);
+  }
+
+  submit(request: Request, spec: ReplicatedCommand, args: Args): void {
+    const { connection } = this;
+    // Each read level has its own queue, so a read could overtake one of another level.
+    const mayOvertake = connection.requester.counts.reads > 0 && request.level !== this.readsLevel;
+    if (mayOvertake && this.hold(this.current!)) {
+      connection.activity.uncountCommand();
+      return;
+    }
+    this.readsLevel = request.level;
+    this.hasChangedChecks ||= changesChecks(spec);
+    // WATCH and EXEC go through the log as other commands (KEYREV and TRANSACTION), but the statistics
+    // count them under their own names.
+    const sent = connection.activity.lastCommand;
+    request.countAs(sent?.name === 'watch' || sent?.name === 'exec' ? sent : spec);
+    if (request.route === 'keyless') this.keyless = request;
+    this.requestsHeapBytes += request.traits.heapBytes;
+    connection.requester.expect(request);
+    if (request.route !== 'redirect') this.countReceivers(request, spec, args);
+    this.node.router.submit(request, spec, args);
+  }
+
+  private countReceivers(request: Request, { name }: ReplicatedCommand, args: Args): void {
+    const { subscriptions, turns, view } = this.node;
+    if (subscriptions.audiences.isEmpty || !isPublish(request.record)) return;
+    if (view.role !== 'leader') addOwnReceivers(request, subscriptions, name, args);
+    else if (hidesOnce(this.connection)) countIfRepeated(request, subscriptions, name, args);
+    else return;
+    turns.budget.spend(Math.min(subscriptions.audiences.count('pattern'), SLOW_COMMAND_COST));
+  }
+
+  /** Called when a request has its reply. */
+  answered(request: Request): void {
+    if (this.keyless === request) this.keyless = null;
+    this.requestsHeapBytes -= request.traits.heapBytes;
+    const { countedAs, reply, arrivedMs } = request;
+    if (request.level === 'log' && hidesOnce(this.connection) && !request.traits.isPlainRead)
+      this.node.clients.sessionQueue.answered(this.connection, countedAs?.name ?? '', reply!);
+    if (countedAs !== null) this.node.stats.commands.answered(countedAs, reply!, arrivedMs);
+  }
+}

@@ -1,0 +1,167 @@
+import { type FeatureLevel, LEVEL_WITH } from '../../base/log/feature-level.ts';
+import { loopStep } from '../../base/long-loops.ts';
+import type { Reply } from '../../base/replies/reply.ts';
+import type { Log } from '../../platform/log.ts';
+import type { NodeView } from '../../replica/node-view.ts';
+import { RAISING_LEVELS } from '../requests/level-limits.ts';
+import { stepsToLevel } from '../requests/refusals.ts';
+import type { ErrorStats } from '../timing/error-stats.ts';
+
+/*
+ * Logs the first refusal for each limit, because some client libraries hide errors from their programs.
+ *
+ * A limit may refuse a command in the parser, in a transaction or deep in a script, and the reply may
+ * come from a session or from the leader. All these ways end where the reply is written, and only its
+ * text survives them. So refusals are recognized there, by their texts.
+ */
+
+interface Kind {
+  /** Matches the part of the error that is logged, which must not contain a client's data. */
+  readonly text: RegExp;
+  readonly advice: string;
+  /** The feature levels that raise the limit. */
+  readonly risesAt: readonly FeatureLevel[];
+}
+
+const SPLIT = 'Split the command';
+const TOO_LONG = /is \d+ bytes; the limit is \d+|has more than \d+ bytes/;
+
+/** How the refusal for each limit is recognized, by the limit's name in docs/reference/limits.md. */
+const KINDS: Readonly<Record<string, Kind>> = {
+  keyBytesMax: {
+    text: /key is \d+ bytes; the limit is \d+/,
+    advice: 'Raise --key-bytes-max on all nodes',
+    risesAt: [],
+  },
+  valueBytesMax: {
+    text: /value[a-z ]* is \d+ bytes; the limit is \d+(?= \(--value)|string exceeds maximum allowed size/,
+    advice: 'Raise --value-bytes-max on all nodes',
+    risesAt: [LEVEL_WITH.largerCommands],
+  },
+  entryBytesMax: {
+    text: new RegExp(`(?:argument \\d+|command|message|script|transaction) (?:${TOO_LONG.source})`),
+    advice: `${SPLIT}, or raise --value-bytes-max on all nodes to half of its size`,
+    risesAt: [LEVEL_WITH.largerCommands],
+  },
+  commandKeysMax: {
+    text: /too many keys: \d+; the limit is \d+/,
+    advice: SPLIT,
+    risesAt: RAISING_LEVELS,
+  },
+  argumentsMax: {
+    text: /too many arguments: \d+; the limit is \d+(?: for a command on the elements of one key)?/,
+    advice: SPLIT,
+    risesAt: RAISING_LEVELS,
+  },
+  transactionCommandsMax: {
+    text: /too many commands in the transaction; the limit is \d+/,
+    advice: 'Split the transaction',
+    risesAt: [LEVEL_WITH.higherCounts],
+  },
+  stepsMax: {
+    text: /the script takes more than \d+ steps/,
+    advice: 'Raise the limit with CONFIG SET script-steps-max',
+    risesAt: [LEVEL_WITH.largerCommands],
+  },
+  memoryBytesMax: {
+    text: /the script (?:uses|allocates) more than \d+ bytes/,
+    advice: 'Handle less data in one script',
+    risesAt: [],
+  },
+  entryWorkMax: {
+    text: /this would keep all nodes busy for too long/,
+    advice: SPLIT,
+    risesAt: [],
+  },
+  replyBytesMax: {
+    text: /the (?:reply would be|values together are) longer than \d+ bytes/,
+    advice: 'Request fewer elements at once',
+    risesAt: [],
+  },
+  databases: {
+    text: /SELECT is not allowed in cluster mode|DKVS has only database 0/,
+    advice:
+      'A client that ignores this uses database 0. Once all members run version 0.9, CONFIG SET databases 16 ' +
+      'adds the others; see docs/building/databases.md for moving keys',
+    risesAt: [],
+  },
+  databaseIndex: {
+    text: /DB index is out of range(?!:)/,
+    advice: 'Use a number below that of CONFIG GET databases',
+    risesAt: [],
+  },
+  selectPermission: {
+    text: /no permissions to run the 'select' command/,
+    advice: 'Give the user +select with ACL SETUSER, or use database 0',
+    risesAt: [],
+  },
+  allowFlushall: {
+    text: /FLUSHALL and FLUSHDB are not allowed/,
+    advice: 'Start all nodes with --allow-flushall, or with --allow-flushdb for single databases',
+    risesAt: [],
+  },
+  allowFlushdb: {
+    text: /FLUSHDB is not allowed in database \d+/,
+    advice: 'Add that number to --allow-flushdb on all nodes',
+    risesAt: [],
+  },
+  maxmemory: {
+    text: /command not allowed when used memory > (?:'maxmemory'|the memory limit of a node)/,
+    advice:
+      'Delete keys, or raise the limit: CONFIG SET maxmemory if that is set, otherwise the memory of the nodes',
+    risesAt: [],
+  },
+};
+
+/** Only this many characters of an error are searched for the name of a limit, because a script may
+ *  return a long error. */
+const SEARCHED_CHARS = 256;
+
+export class LimitNotices {
+  private readonly view: NodeView;
+  private readonly log: Log;
+  /** Gets every error too, so that replies are searched only once. */
+  private readonly errors: ErrorStats;
+  /** The limits that weren't logged since the start of the node. */
+  private readonly unseen = new Map(Object.entries(KINDS));
+
+  constructor(view: NodeView, log: Log, errors: ErrorStats) {
+    this.errors = errors;
+    this.view = view;
+    this.log = log;
+  }
+
+  /** Logs the reply if it is the first refusal for a limit. It looks into arrays too, which hold the
+   *  errors of a transaction's commands. */
+  note(reply: Reply): void {
+    if (reply.kind === 'error') this.noteError(reply.text);
+    else if (reply.kind === 'array') {
+      for (const item of reply.items) if (item.kind === 'error') this.noteError(item.text);
+    }
+  }
+
+  private noteError(error: string): void {
+    const start = error.slice(0, SEARCHED_CHARS);
+    this.errors.count(start);
+    for (const [limit, kind] of this.unseen) {
+      loopStep();
+      const found = kind.text.exec(start)?.[0];
+      if (found === undefined) continue;
+      this.unseen.delete(limit);
+      const message =
+        `Refused a command: ${found}. ${this.adviceFor(kind, found)}. ` +
+        'Further refusals for this limit are not logged';
+      this.log({ level: 'warn', event: 'limit-reached', message, fields: { limit } });
+    }
+  }
+
+  private adviceFor({ advice, risesAt }: Kind, refusal: string): string {
+    const level = risesAt.find((level) => level > this.view.clusterLevel);
+    // No level raises the limit on elements.
+    if (level === undefined || refusal.endsWith('elements of one key')) return advice;
+    const steps = stepsToLevel(level, this.view);
+    return steps.length === 0
+      ? advice
+      : `Feature level ${level} raises the limit: ${steps.join(', ')}`;
+  }
+}

@@ -1,0 +1,44 @@
+import assert from 'node:assert/strict';
+import { execFileSync } from 'node:child_process';
+import { test } from 'node:test';
+import { slow } from '../../amount.ts';
+
+/** Keeps many objects in a new process with this limit, drops a third, and returns the heap's spaces. */
+function spacesWith(limitMib: number): { youngMib: number; oldUsedShare: number } {
+  const source = `
+    import { getHeapSpaceStatistics } from 'node:v8';
+    import { NodeMemory } from ${JSON.stringify(new URL('../../../src/nodejs/memory/memory.js', import.meta.url))};
+    const space = (name) => getHeapSpaceStatistics().find(({ space_name }) => space_name === name);
+    const memory = new NodeMemory(${limitMib} * 2 ** 20);
+    globalThis.kept = [];
+    for (let i = 0; i < 500_000; i++) {
+      kept.push({ i, a: 1, b: 2, c: 3 });
+      if (i % 1000 === 0) memory.limitHeap();
+    }
+    const youngMib = space('new_space').space_size / 2 ** 20;
+    memory.collectGarbage();
+    kept = kept.filter(({ i }) => i % 3 > 0);
+    for (let i = 0; i < 8; i++) memory.collectGarbage();
+    const { space_size, space_used_size } = space('old_space');
+    console.log(JSON.stringify({ youngMib, oldUsedShare: space_used_size / space_size }));`;
+  return JSON.parse(`${execFileSync(process.execPath, ['--input-type=module', '-e', source])}`);
+}
+
+test('a thorough collection frees old objects on every Node.js', { skip: slow }, () => {
+  const source = `
+    import { NodeMemory } from ${JSON.stringify(new URL('../../../src/nodejs/memory/memory.js', import.meta.url))};
+    const memory = new NodeMemory(null);
+    globalThis.kept = new Uint8Array(50e6);
+    for (let i = 0; i < 3; i++) memory.collectGarbage();
+    kept = null;
+    for (let i = 0; i < 2; i++) memory.collectGarbage('thorough');
+    console.log(String(memory.allocatedBytes()));`;
+  assert.ok(Number(execFileSync(process.execPath, ['--input-type=module', '-e', source])) < 50e6);
+});
+
+test('a node with little memory keeps its heap small and dense', { skip: slow }, () => {
+  const { youngMib, oldUsedShare } = spacesWith(128);
+  assert.ok(youngMib <= 8, `the young generation has ${youngMib} MiB`);
+  assert.ok(oldUsedShare > 0.8, `only ${oldUsedShare} of the old generation is used`);
+  assert.ok(spacesWith(4096).youngMib > 8);
+});
