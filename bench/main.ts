@@ -10,6 +10,11 @@ import { archive } from './archive.ts';
 import { archiveSize } from './archive-size.ts';
 import { complexity } from './complexity/complexity.ts';
 import { failover } from './failover/failover.ts';
+import { builds } from './gateway/builds.ts';
+import { manyConnections } from './gateway/connections.ts';
+import { gatewayRates } from './gateway/rates.ts';
+import { gatewaySpeed } from './gateway/speed.ts';
+import { subscribers } from './gateway/subscribers.ts';
 import { guard } from './guard.ts';
 import { idle } from './idle.ts';
 import { instructions } from './instructions/instructions.ts';
@@ -21,11 +26,6 @@ import { collections } from './memory/elements.ts';
 import { memory } from './memory/keys.ts';
 import { large } from './memory/large.ts';
 import { expiry } from './neighbours/expiry.ts';
-import { builds } from './one-address/builds.ts';
-import { manyConnections } from './one-address/connections.ts';
-import { gateways } from './one-address/gateways.ts';
-import { oneAddress } from './one-address/one-address.ts';
-import { subscribers } from './one-address/subscribers.ts';
 import { peers } from './peers/peers.ts';
 import { regions } from './regions/regions.ts';
 import { replication } from './replication/replication.ts';
@@ -46,7 +46,7 @@ const STOP_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 /** In the order of the help. The first case of a benchmark runs if the command names none. */
 export const benchmarks: readonly Benchmark[] = [
   peers,
-  ...[oneAddress, gateways, builds, manyConnections, subscribers],
+  ...[gatewaySpeed, gatewayRates, builds, manyConnections, subscribers],
   regions,
   throughput,
   latency,

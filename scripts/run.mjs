@@ -187,7 +187,7 @@ async function docs() {
   );
   const { referencePages } = await import('./docs/reference-docs.mjs');
   for (const [path, text] of await referencePages()) writeFileSync(join(checkout, path), text);
-  const { writePackageTable } = await import('./packages/table.mjs');
+  const { writePackageTable } = await import('./ecosystem/table.mjs');
   writePackageTable();
   const { replicationFiles } = await import('./docs/replication-page.mjs');
   for (const [path, text] of replicationFiles()) writeFileSync(join(checkout, path), text);
@@ -213,7 +213,7 @@ async function packageFiles() {
 
 /** Runs the quick starts of popular npm packages, and documents which of them work. */
 async function packages() {
-  const { runPackages } = await import('./packages/main.mjs');
+  const { runPackages } = await import('./ecosystem/main.mjs');
   process.exitCode = await runPackages(extra);
 }
 

@@ -19,7 +19,7 @@ export const addressAt = (port: number): string => `127.0.0.1:${port}`;
 /** `dkvs cluster` as a user starts it: three nodes, and the gateway in a process of its own. */
 export class LocalCluster {
   /** The port of the gateway. */
-  readonly standalonePort: number;
+  readonly gatewayPort: number;
   /** The process of the command, which runs the gateway. */
   readonly pid: number;
   readonly stop: () => Promise<void>;
@@ -31,11 +31,11 @@ export class LocalCluster {
   /** Starts the command. It stops when the run ends. */
   constructor({ directory, onEnd, port }: BenchContext, { dkvs }: Checkout) {
     this.ports = Array.from({ length: NODES }, (_, i) => port + i);
-    this.standalonePort = port + NODES;
+    this.gatewayPort = port + NODES;
     this.client = connect(this.ports.map(addressAt), { tls: false });
     const flags = [
       `--port=${port}`,
-      `--standalone-port=${this.standalonePort}`,
+      `--standalone-port=${this.gatewayPort}`,
       `--data=${directory}`,
     ];
     const child = spawn(process.execPath, [dkvs, 'cluster', ...flags], {

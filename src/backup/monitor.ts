@@ -6,7 +6,7 @@ export interface Monitor {
    * Shows the progress, handles signals, and waits for standard output to drain.
    * @param progress empty while the command may write to the terminal itself
    * @param ready is awaited too
-   * @throws RecoveryError after Ctrl-C or SIGTERM
+   * @throws BackupError after Ctrl-C or SIGTERM
    */
   pause(progress: string, ready?: Promise<void>): Promise<void>;
   /** Prints a line on standard output. */
@@ -14,7 +14,7 @@ export interface Monitor {
   /** Prints a line on standard error, unless it was printed before. */
   note(line: string): void;
   freeHeapBytes(): number;
-  /** Call it often while a state grows. @throws RecoveryError if the process is about to be killed */
+  /** Call it often while a state grows. @throws BackupError if the process is about to be killed */
   checkMemory(): void;
   /** Unpredictable bytes, for ids and the keys of hash tables. They never influence a state. */
   random(count: number): Uint8Array;

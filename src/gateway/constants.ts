@@ -21,7 +21,7 @@ export const RETRY_PAUSE_MAX_MS = 200;
 /** Unsent commands are refused after this time without a leader, if no election can succeed. */
 export const HOPELESS_MS = 1500;
 /** In any other trouble, they are refused after this time. */
-export const PATIENCE_MS = 10_000;
+export const RETRY_BUDGET_MS = 10_000;
 /** If a command has waited at a node for a key for this long, the node counts as having worked. */
 export const LONG_WAIT_MS = 1500;
 /** As at a node, a client that has closed its side is served through an outage of this length. */

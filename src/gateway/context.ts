@@ -1,8 +1,8 @@
 import type { Clock } from '../platform/clock.ts';
 import type { SessionPool } from './batches/sessions.ts';
-import type { Cluster } from './cluster/cluster.ts';
+import type { LeaderTracker } from './cluster/leader-tracker.ts';
+import type { BufferBudget } from './connections/buffer-budget.ts';
 import type { Departures } from './connections/departures.ts';
-import type { Memory } from './connections/memory.ts';
 import type { PinnedSubscribers } from './connections/pinned-subscribers.ts';
 import type { Scheduler, Semaphore } from './tasks.ts';
 
@@ -17,11 +17,11 @@ export type Phase =
 export interface Context {
   readonly clock: Clock;
   readonly onBug: (error: Error) => void;
-  readonly cluster: Cluster;
+  readonly tracker: LeaderTracker;
   readonly scheduler: Scheduler;
   readonly sessions: SessionPool;
   readonly departures: Departures;
-  readonly memory: Memory;
+  readonly buffers: BufferBudget;
   readonly pinned: PinnedSubscribers;
   /** A link needs a permit while it opens. */
   readonly openings: Semaphore;

@@ -7,13 +7,13 @@ import { GATEWAY_CLIENT_ID_MIN } from '../protocol/gateway.ts';
 import { type GatewayIdentity, introductionWords } from '../protocol/gateway-introduction.ts';
 import { encodeRequest } from '../protocol/resp/request-writer.ts';
 import { SessionPool } from './batches/sessions.ts';
-import { Cluster, type ClusterOptions } from './cluster/cluster.ts';
+import { LeaderTracker, type TrackerOptions } from './cluster/leader-tracker.ts';
 import { lineReply } from './cluster/replies.ts';
 import { serve } from './commands/serve.ts';
+import { BufferBudget } from './connections/buffer-budget.ts';
 import { Capacity } from './connections/capacity.ts';
 import { Connection } from './connections/connection.ts';
 import { Departures } from './connections/departures.ts';
-import { Memory } from './connections/memory.ts';
 import { PinnedSubscribers } from './connections/pinned-subscribers.ts';
 import { RefusedClients } from './connections/refused-clients.ts';
 import type { Setup } from './connections/setup.ts';
@@ -30,7 +30,7 @@ import {
 import type { Context, Counts, Phase } from './context.ts';
 import { Scheduler, Semaphore } from './tasks.ts';
 
-export interface GatewayOptions extends ClusterOptions {
+export interface GatewayOptions extends TrackerOptions {
   readonly clock: Clock;
   readonly random: Prng;
   /** Gets each exception in a client's task. That client is closed, and the others are still served. */
@@ -81,22 +81,22 @@ export class Gateway {
     const { identity } = options;
     const introduction = () => (identity ? introductionWords(identity, this.connections.size) : []);
     const probeRequest = () => encodeRequest(['GATEWAY', 'PROBE', ...introduction()]);
-    const cluster = new Cluster(options, {
+    const tracker = new LeaderTracker(options, {
       hurry: () => this.hurry(),
       destinationChanged: () => this.moveSubscribers(),
       probeRequest,
     });
     this.refusedClients = new RefusedClients(options.clock, options.log);
-    this.capacity = new Capacity(cluster, options.socketsMax);
+    this.capacity = new Capacity(tracker, options.socketsMax);
     this.firstId = GATEWAY_CLIENT_ID_MIN + options.random.u32() * 2 ** 16;
     this.context = {
       clock: options.clock,
       onBug: options.onBug,
-      cluster,
+      tracker,
       scheduler: new Scheduler(),
       sessions: new SessionPool(),
       departures: new Departures(options.clock),
-      memory: new Memory(cluster.limits),
+      buffers: new BufferBudget(tracker.limits),
       pinned: new PinnedSubscribers(),
       openings: new Semaphore(OPENING_LINKS_MAX),
       idleMoves: new Semaphore(IDLE_MOVES_MAX),
@@ -125,7 +125,7 @@ export class Gateway {
 
   get whyNotReady(): string | null {
     if (this.isStopping) return 'the gateway is stopping';
-    return this.isFull ? 'the gateway has too many clients' : this.context.cluster.whyNotReady;
+    return this.isFull ? 'the gateway has too many clients' : this.context.tracker.whyNotReady;
   }
 
   /** Whether a new client would be refused. A client that hasn't logged in would be closed to make
@@ -138,15 +138,15 @@ export class Gateway {
 
   /** Whether the gateway reaches the leader itself. */
   get isDirect(): boolean {
-    const { cluster } = this.context;
-    return cluster.target?.answers === true && !cluster.isForwarded;
+    const { tracker } = this.context;
+    return tracker.target?.answers === true && !tracker.isForwarded;
   }
 
   get stats(): GatewayStats {
     const {
-      cluster,
+      tracker,
       counts: { batches: _, ...counts },
-      memory,
+      buffers,
       sessions,
     } = this.context;
     const open = [...this.connections].filter(({ isGone }) => !isGone);
@@ -157,11 +157,11 @@ export class Gateway {
       relayedConnections: open.filter(({ activity }) => activity === 'relayed').length,
       subscribers: open.filter(({ subscriptions }) => subscriptions?.isEmpty === false).length,
       sessions: sessions.size,
-      bufferedBytes: memory.usedBytes,
-      moves: cluster.moves,
-      leader: cluster.target?.report?.leader ?? null,
-      isForwarded: cluster.isForwarded,
-      reached: cluster.reach.byMember,
+      bufferedBytes: buffers.usedBytes,
+      moves: tracker.moves,
+      leader: tracker.target?.report?.leader ?? null,
+      isForwarded: tracker.isForwarded,
+      reached: tracker.reach.byMember,
       refusedConnections: this.refusedClients.count,
     };
   }
@@ -169,7 +169,7 @@ export class Gateway {
   /** Describes what the gateway still holds for its clients. The list is empty once they have all
    *  left. */
   leftovers(): string[] {
-    const { counts, departures, idleMoves, memory, openings, sessions } = this.context;
+    const { counts, departures, idleMoves, buffers, openings, sessions } = this.context;
     return leftoversOf({
       connections: this.connections.size + this.refused.size,
       batches: counts.batches,
@@ -177,13 +177,13 @@ export class Gateway {
       sessions: sessions.permits.held,
       openings: openings.held + idleMoves.held,
       departures: departures.size,
-      bytes: memory.usedBytes,
+      bytes: buffers.usedBytes,
     });
   }
 
   /** The same for its connections to the nodes, which need a round trip longer. */
   linkLeftovers(): string[] {
-    return this.context.cluster.nodes.flatMap((node) => node.leftovers());
+    return this.context.tracker.nodes.flatMap((node) => node.leftovers());
   }
 
   readonly accept: Accept = (stream, remote) => {
@@ -194,7 +194,7 @@ export class Gateway {
     else if (this.makeRoom()) {
       this.connections.add(connection);
       connection.start(serve(connection));
-    } else if (refused.size < context.cluster.limits.clientRefusalsMax) {
+    } else if (refused.size < context.tracker.limits.clientRefusalsMax) {
       refused.add(connection);
       connection.send(lineReply(`-${TOO_MANY_CLIENTS}`));
       connection.finish();
@@ -206,7 +206,7 @@ export class Gateway {
   private makeRoom(): boolean {
     const {
       clock,
-      cluster: { limits },
+      tracker: { limits },
     } = this.context;
     const { clientsMax } = this.capacity;
     if (this.connections.size < clientsMax) return true;
@@ -237,23 +237,23 @@ export class Gateway {
   }
 
   private tick(): void {
-    const { clock, cluster, counts, memory } = this.context;
+    const { clock, tracker, counts, buffers } = this.context;
     const nowMs = clock.now();
     // If the gateway itself was paused, that time says nothing about the others.
     const elapsedMs = Math.min(nowMs - this.tickedAtMs, 2 * TICK_MS);
     this.tickedAtMs = nowMs;
     this.uncheckedMs += elapsedMs;
-    const { target } = cluster;
+    const { target } = tracker;
     const isHeldUp =
-      target === null || cluster.sleepers.size > 0 || (counts.batches > 0 && target.silentMs > 0);
-    const isUrgent = isHeldUp && !cluster.isRefusing;
+      target === null || tracker.sleepers.size > 0 || (counts.batches > 0 && target.silentMs > 0);
+    const isUrgent = isHeldUp && !tracker.isRefusing;
     const isCheckDue = this.uncheckedMs >= CHECK_MS || this.isStopping;
     this.timer = clock.timer(nowMs + (isUrgent ? URGENT_TICK_MS : TICK_MS), () => this.tick());
-    cluster.tick(elapsedMs);
-    if (isHeldUp || isCheckDue) for (const node of cluster.nodes) node.probe();
+    tracker.tick(elapsedMs);
+    if (isHeldUp || isCheckDue) for (const node of tracker.nodes) node.probe();
     if (isCheckDue) this.check(nowMs);
     // A socket reports no drain after a short write.
-    for (const { client, stream } of memory.messages.queues)
+    for (const { client, stream } of buffers.messages.queues)
       if (stream.bufferedBytes === 0) client.wake();
   }
 
@@ -264,17 +264,17 @@ export class Gateway {
   }
 
   private check(nowMs: number): void {
-    const { cluster, memory, sessions } = this.context;
+    const { tracker, buffers, sessions } = this.context;
     const elapsedMs = this.uncheckedMs;
     this.uncheckedMs = 0;
-    cluster.check(elapsedMs);
+    tracker.check(elapsedMs);
     this.capacity.check();
-    memory.check();
+    buffers.check();
     sessions.forgetExpired(nowMs);
     for (const connection of this.refused) connection.check(elapsedMs);
     // Idle clients move gradually, so that they don't delay the busy ones.
     let moves = 0;
-    let loanBytesLeft = STUCK_LOANS_SHARE * OFFERED_SHARE * cluster.limits.clientsBytesMax;
+    let loanBytesLeft = STUCK_LOANS_SHARE * OFFERED_SHARE * tracker.limits.clientsBytesMax;
     for (const connection of this.connections) {
       connection.check(elapsedMs);
       if (connection.stuckLoanBytes > loanBytesLeft) connection.returnLoan();
@@ -343,6 +343,6 @@ export class Gateway {
     this.timer?.cancel();
     this.stopTimer?.cancel();
     for (const connection of [...this.connections, ...this.refused]) connection.abort();
-    for (const node of this.context.cluster.nodes) node.close();
+    for (const node of this.context.tracker.nodes) node.close();
   }
 }

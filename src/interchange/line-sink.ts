@@ -1,5 +1,5 @@
 import { formatDouble } from '../base/numbers/double.ts';
-import { NO_EXPIRY, packedEntries } from '../kv/collections/entry.ts';
+import { NO_EXPIRY, packedElements } from '../kv/collections/element.ts';
 import { HASH_BYTES, SCORE_BYTES } from '../kv/collections/sort-keys.ts';
 import { scoreIn } from '../kv/collections/sorted-set.ts';
 import { bytesIn } from '../kv/collections/stored.ts';
@@ -39,7 +39,7 @@ function* elementsOf(packed: Uint8Array, type: number): Generator<Element, void>
   const name = TYPES[type & ~LARGE]!;
   const isHashed = type >= LARGE && (name === 'hash' || name === 'set');
   const sortBytes = name === 'zset' ? SCORE_BYTES : isHashed ? HASH_BYTES : 0;
-  for (const entry of packedEntries(packed, sortBytes)) {
+  for (const entry of packedElements(packed, sortBytes)) {
     const texts = [entry.nameBytes];
     if (name === 'zset') texts.push(Buffer.from(formatDouble(scoreIn(entry))));
     if (name === 'hash') texts.push(entry.valueBytes);

@@ -1,5 +1,5 @@
 import { byteString, bytesOf } from '../base/bytes/bytes.ts';
-import { type Entry, packedEntries } from '../kv/collections/entry.ts';
+import { type Element as PackedElement, packedElements } from '../kv/collections/element.ts';
 import { PartReader } from '../kv/collections/streams/parts.ts';
 import { Kind } from '../kv/collections/streams/record-keys.ts';
 import { fieldsIn, idTextIn } from '../kv/collections/streams/stream.ts';
@@ -16,7 +16,7 @@ export class StreamCommands {
   entriesOf(packed: Uint8Array): readonly Element[] {
     const commands: Element[] = [];
     let end = 0;
-    for (const entry of packedEntries(packed, 0)) {
+    for (const entry of packedElements(packed, 0)) {
       if (kindOf(entry) !== Kind.Entry) end = entry.to;
       else commands.push(commandOf(['XADD', idTextIn(entry), ...fieldsIn(entry)]));
     }
@@ -33,7 +33,7 @@ export class StreamCommands {
     const consumers = new Map<string, string>();
     let header: Header | undefined;
     for (const packed of this.others) {
-      for (const entry of packedEntries(packed, 0)) {
+      for (const entry of packedElements(packed, 0)) {
         const key = new PartReader(entry.bytes, entry.keyFrom);
         const value = new PartReader(entry.bytes, entry.valueFrom);
         switch (kindOf(entry)) {
@@ -84,7 +84,7 @@ function createGroup(header: Header, name: string, lastId: string, read: number)
   return [setId({ ...header, added: read }), create, setId(header)];
 }
 
-const kindOf = ({ bytes, keyFrom }: Entry): number => bytes[keyFrom]! >> 4;
+const kindOf = ({ bytes, keyFrom }: PackedElement): number => bytes[keyFrom]! >> 4;
 
 /** Makes the element that holds one command. @param words the command's words, as byte strings */
 const commandOf = (words: readonly string[]): Element => ({

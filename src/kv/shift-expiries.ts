@@ -37,7 +37,7 @@ function shiftFields(state: CommandContext, key: Uint8Array, byMs: number): void
   const { large, value } = state.copyOf(key);
   const before = new Fields(state.treeContext, large ?? value);
   const hash = openHash(state, key);
-  for (const { nameBytes, valueBytes, expiresAtMs } of before.entries()) {
+  for (const { nameBytes, valueBytes, expiresAtMs } of before.elements()) {
     if (expiresAtMs <= state.clockMs) continue;
     hash.set(
       nameBytes,

@@ -107,7 +107,7 @@ export class Work {
   }
 
   /** Sends the heartbeats that are due after this much work, without counting it. */
-  pulse(units: number): void {
+  keepAlive(units: number): void {
     this.heartbeatAt -= units;
     if (this.measured >= this.heartbeatAt) this.heartbeat();
   }
@@ -149,7 +149,7 @@ export class Work {
   /** Like `measure`, for work that earlier feature levels don't count. It sends heartbeats there too. */
   measureArithmetic(units: number): void {
     if (this.costs.measuresArithmetic) this.measure(units);
-    else this.pulse(units);
+    else this.keepAlive(units);
   }
 
   /** Adds the work done since the last call to the entry's cost. It is called before and after each

@@ -102,7 +102,7 @@ export class ClientService implements Service {
       hasRequests: () => this.router.unanswered > 0,
       lastId: () => clients.lastId,
       readAhead: () => clients.flushAll(),
-      pulse: (nowMs) => fences.check(nowMs),
+      tick: (nowMs) => fences.check(nowMs),
     });
     clients.listen(address, done);
   }
@@ -135,7 +135,7 @@ export class ClientService implements Service {
   beginTurn(): void {
     const { limits, outages, stats, turns } = this.node;
     stats.rate.sample(turns.readClock());
-    outages.pulse(turns.now());
+    outages.tick(turns.now());
     turns.begin(limits.commandsPerTurnMax);
   }
 

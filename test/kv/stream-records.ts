@@ -25,7 +25,7 @@ function checkRecords({ records }: Stream, key: string): number {
   const groups = new Set<number>();
   /** What each kind of record says, in the same words as the one that it belongs to. */
   const said = new Map<number, string[]>(Object.values(Kind).map((kind) => [kind, []]));
-  for (const { bytes, keyFrom, valueFrom, to } of records.entries()) {
+  for (const { bytes, keyFrom, valueFrom, to } of records.elements()) {
     const kind = bytes[keyFrom]! >> 4;
     const inKey = new PartReader(bytes, keyFrom);
     const inValue = new PartReader(bytes, valueFrom);

@@ -35,8 +35,8 @@ export interface ClusterOptions {
   readonly proxied?: boolean;
   /** Members and clients reach the nodes through this relay. The cluster closes it. */
   readonly relay?: SlowRelay;
-  /** `start` also serves a gateway in this process, at `standalonePort`. */
-  readonly oneAddress?: boolean;
+  /** `start` also serves a gateway in this process, at `gatewayPort`. */
+  readonly withGateway?: boolean;
   /** STEADY_MS by default. */
   readonly electionTimeoutMs?: (name: string) => number;
   /** Additional flags of a node's `serve`. They override those of the profile. */
@@ -53,7 +53,7 @@ export interface ClusterOptions {
 }
 
 export interface GatewayOptions {
-  /** `standalonePort` by default. */
+  /** `gatewayPort` by default. */
   readonly port?: number;
   readonly flags?: readonly string[];
   /** This build by default. */
@@ -123,7 +123,7 @@ export class Cluster extends Supervisor {
   private readonly loads: Writers[] = [];
   private readonly gateways: Program[] = [];
   private readonly relay: SlowRelay | null;
-  private oneAddress: OpenGateway | null = null;
+  private ownGateway: OpenGateway | null = null;
   private readonly ports: PortBlock;
   private readonly tls: ClientTls | undefined;
   private readonly isOver: () => void;
@@ -137,7 +137,7 @@ export class Cluster extends Supervisor {
       await cluster.firstWrite();
       await cluster.levelRaised();
       await cluster.setUp();
-      if (options.oneAddress) await cluster.openOneAddress();
+      if (options.withGateway) await cluster.openOwnGateway();
       return cluster;
     } catch (error) {
       await cluster.close();
@@ -195,26 +195,26 @@ export class Cluster extends Supervisor {
     this.isOver = explainFailures(() => this.names.map(logOf).join('\n'));
   }
 
-  get standalonePort(): number {
+  get gatewayPort(): number {
     return this.ports.first + GATEWAY_OFFSET;
   }
 
-  private async openOneAddress(): Promise<void> {
+  private async openOwnGateway(): Promise<void> {
     const { authority } = this.profile;
-    this.oneAddress = await openGateway({
+    this.ownGateway = await openGateway({
       nodes: this.members,
       tls: authority && { mode: 'required', files: { ca: authority.file } },
-      listen: { host: '127.0.0.1', port: this.standalonePort },
+      listen: { host: '127.0.0.1', port: this.gatewayPort },
       listenTls: null,
       clientsMax: defaultLimits.clientsMax,
       log: () => {},
     });
-    this.oneAddress.gateway.start();
+    this.ownGateway.gateway.start();
   }
 
   /** Starts `dkvs gateway`. It ends with the cluster, at the latest. */
   async startGateway({
-    port = this.standalonePort,
+    port = this.gatewayPort,
     flags = [],
     dkvs,
   }: GatewayOptions = {}): Promise<Program> {
@@ -235,7 +235,7 @@ export class Cluster extends Supervisor {
   }
 
   /** How a Redis client reaches a gateway, which has no TLS on loopback. */
-  atGateway(user: User = 'app', port: number = this.standalonePort): Endpoint {
+  atGateway(user: User = 'app', port: number = this.gatewayPort): Endpoint {
     return new Endpoint(port, null, this.profile.logins?.[user]);
   }
 
@@ -399,7 +399,7 @@ export class Cluster extends Supervisor {
 
   async close(): Promise<void> {
     this.isClosed = true;
-    this.oneAddress?.close();
+    this.ownGateway?.close();
     this.isOver();
     for (const writers of this.loads) writers.stop().catch(() => {});
     this.client.close();

@@ -20,7 +20,7 @@ interface PackageTable {
 }
 
 const { withPackageTable, RESULTS }: PackageTable = await import(
-  join(ROOT, 'scripts/packages/table.mjs')
+  join(ROOT, 'scripts/ecosystem/table.mjs')
 );
 
 test('the table of packages shows what was measured: `npm run docs` generates it', () => {

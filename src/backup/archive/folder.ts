@@ -1,7 +1,7 @@
 import { listed } from '../../base/texts.ts';
 import type { Compression } from '../../platform/compression.ts';
 import { type Disk, type DiskDone, DiskError, type DiskFile } from '../../platform/disk.ts';
-import { RecoveryError } from '../error.ts';
+import { BackupError } from '../error.ts';
 import { configurationOf, READ_BYTES, readBackup } from '../snapshot/backup-input.ts';
 import { CorruptSnapshot } from '../snapshot/snapshot-stream.ts';
 import { type Catalog, catalogOf } from './catalog.ts';
@@ -46,7 +46,7 @@ export class ArchiveFolder {
     this.path = path;
   }
 
-  /** Lists the files, including corrupt ones. @throws RecoveryError if they are of several clusters */
+  /** Lists the files, including corrupt ones. @throws BackupError if they are of several clusters */
   files(): readonly ArchiveFile[] {
     // A listing during a merge may miss both the new file and those that it replaces.
     let names = this.disk.list();
@@ -59,7 +59,7 @@ export class ArchiveFolder {
     const files = names.flatMap((name) => parseFileName(name) ?? []);
     const clusters = [...new Set(files.map(({ cluster }) => cluster))];
     if (clusters.length <= 1) return files;
-    throw new RecoveryError(
+    throw new BackupError(
       `${this.path} has files of several clusters: ${listed(clusters)}`,
       "a file's name ends with its cluster: move each cluster's files to a folder of their own",
     );

@@ -3,7 +3,7 @@ import { INDEX_ZERO, type Index } from '../../base/log/ids.ts';
 import type { Line } from '../../client/nodes/line.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { LogExtent } from '../../protocol/log-extent.ts';
-import { RecoveryError } from '../error.ts';
+import { BackupError } from '../error.ts';
 import { isNodesFault, NodeFailed } from '../snapshot/node-replies.ts';
 import { type ArchiveFile, clusterTag } from './file-names.ts';
 import { UnusableFile } from './folder.ts';
@@ -71,7 +71,7 @@ export class ArchiveFollower {
     this.history = new HistoryGuard(options.folder);
   }
 
-  /** Runs until `stop`. @throws DiskError, RecoveryError; ReplyError if the user lacks permission */
+  /** Runs until `stop`. @throws DiskError, BackupError; ReplyError if the user lacks permission */
   async run(): Promise<void> {
     try {
       await this.recover();
@@ -147,7 +147,7 @@ export class ArchiveFollower {
     const own = offers.filter(({ extent }) => extent.clusterId.startsWith(cluster));
     if (own.length === 0 && offers.length > 0) {
       const other = clusterTag(offers[0]!.extent.clusterId);
-      throw new RecoveryError(
+      throw new BackupError(
         `${folder.path} is the archive of cluster ${cluster}, but the nodes belong to cluster ${other}`,
         'check --connect; a new or restored cluster needs a new folder',
       );

@@ -2,7 +2,7 @@ import { bytesEqual } from '../../base/bytes/bytes.ts';
 import { type Index, indexPlus } from '../../base/log/ids.ts';
 import type { Line } from '../../client/nodes/line.ts';
 import type { LogExtent } from '../../protocol/log-extent.ts';
-import { RecoveryError } from '../error.ts';
+import { BackupError } from '../error.ts';
 import { clusterTag, markName } from './file-names.ts';
 import type { ArchiveFolder } from './folder.ts';
 import { decodeEntries, type LogBlock } from './log-blocks.ts';
@@ -29,7 +29,7 @@ export class HistoryGuard {
     this.folder = folder;
   }
 
-  /** Compares the archive's last entry with the node's, if it still has that entry. @throws RecoveryError */
+  /** Compares the archive's last entry with the node's, if it still has that entry. @throws BackupError */
   async compare(session: Line, extent: LogExtent, lastBlock: LogBlock | null): Promise<void> {
     const { folder } = this;
     let sameUntil = 0;
@@ -44,14 +44,14 @@ export class HistoryGuard {
     }
     const mark = folder.marks('forked').find(({ last }) => last > sameUntil);
     if (mark === undefined) return;
-    throw new RecoveryError(
+    throw new BackupError(
       `${folder.path} has met a second history of its cluster at entry ${mark.last}, ` +
         `and the log of ${extent.node} can't show that it is the first`,
       `${REMEDY}. If you know that it is the first, delete ${markName(mark)}`,
     );
   }
 
-  /** Refuses a working cluster whose logs all stay shorter than the archive. @throws RecoveryError */
+  /** Refuses a working cluster whose logs all stay shorter than the archive. @throws BackupError */
   checkLengths(extents: readonly LogExtent[], archived: Index, nowMs: number): void {
     const leader = extents.find(({ isCurrent, isLeader }) => isCurrent && isLeader);
     if (leader === undefined || extents.some(({ last }) => last >= archived)) {
@@ -67,6 +67,6 @@ export class HistoryGuard {
   private refuse({ clusterId }: LogExtent, last: Index, finding: string): never {
     const cluster = clusterTag(clusterId);
     this.folder.mark({ kind: 'forked', cluster, after: indexPlus(last, -1), last });
-    throw new RecoveryError(finding, REMEDY);
+    throw new BackupError(finding, REMEDY);
   }
 }

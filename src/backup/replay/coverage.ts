@@ -1,7 +1,7 @@
 import { ENTRY_HEADER_BYTES, type Entry, EntryType } from '../../base/log/entry.ts';
 import { findOperation, timeOf } from '../../kv/commands/command.ts';
 import { approximately } from '../../protocol/cluster-time.ts';
-import { RecoveryError } from '../error.ts';
+import { BackupError } from '../error.ts';
 import { type Monitor, UNMONITORED } from '../monitor.ts';
 import type { HistorySource, Span, Start } from '../sources/history-source.ts';
 import { AHEAD_MS_MAX, formatTime } from '../times.ts';
@@ -55,7 +55,7 @@ export async function warnIfAhead(
 }
 
 /** The error for a point outside of all spans. */
-export async function notCovered(source: HistorySource, point: Point): Promise<RecoveryError> {
+export async function notCovered(source: HistorySource, point: Point): Promise<BackupError> {
   const what =
     point.kind === 'time'
       ? formatTime(point.timeMs)
@@ -63,12 +63,12 @@ export async function notCovered(source: HistorySource, point: Point): Promise<R
         ? `entry ${point.index}`
         : 'any entry';
   const spans = (await describeSpans(source)).join('; and ');
-  return new RecoveryError(`${source.name} doesn't cover ${what}: it has ${spans}`);
+  return new BackupError(`${source.name} doesn't cover ${what}: it has ${spans}`);
 }
 
 /** The error for a source whose newest entries lie behind a gap after its last span. */
-export const endNotReached = (source: HistorySource, { last }: Span): RecoveryError =>
-  new RecoveryError(
+export const endNotReached = (source: HistorySource, { last }: Span): BackupError =>
+  new BackupError(
     `${source.name} goes on to entry ${source.last}, but entry ${last + 1} is missing, and no snapshot follows`,
     `take the missing files from a copy, or accept the older data with --until ${last}`,
   );

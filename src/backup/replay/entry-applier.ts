@@ -3,14 +3,14 @@ import type { Reply } from '../../base/replies/reply.ts';
 import type { ChangeRecorder, RecordedChange } from '../../kv/changes/change-recorder.ts';
 import { operationOf, printedName } from '../../kv/entry-operation.ts';
 import type { StateMachine } from '../../kv/state-machine.ts';
-import { RecoveryError } from '../error.ts';
+import { BackupError } from '../error.ts';
 import type { Monitor } from '../monitor.ts';
 
 /** An entry needs much memory once it has used this fraction of the free heap. */
 const HEAP_SHARE = 1 / 4;
 
 /** Thrown if an entry can't be applied. The state machine is unusable afterwards. */
-export class EntryFailed extends RecoveryError {}
+export class EntryFailed extends BackupError {}
 
 /**
  * Applies the entries of a replay. An entry that has crashed the nodes may crash this process too, so

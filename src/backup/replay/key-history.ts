@@ -49,7 +49,7 @@ export interface KeyChange {
 /**
  * Reports the changes of keys, oldest first. They are observed in a replay, because the arguments of a
  * command don't tell which keys it changes, if any.
- * @throws RecoveryError
+ * @throws BackupError
  */
 export async function searchHistory(
   source: HistorySource,

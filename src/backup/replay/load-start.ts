@@ -10,7 +10,7 @@ import { MalformedState, UnknownState } from '../../kv/snapshot/state-stream.ts'
 import { quotedKey } from '../../kv/snapshot/state-verifier.ts';
 import { StateMachine } from '../../kv/state-machine.ts';
 import { SnapshotVerifier } from '../../storage/snapshot/snapshot-verifier.ts';
-import { RecoveryError } from '../error.ts';
+import { BackupError } from '../error.ts';
 import type { Monitor } from '../monitor.ts';
 import { CorruptSnapshot } from '../snapshot/snapshot-stream.ts';
 import type { HistorySource, Start } from '../sources/history-source.ts';
@@ -35,9 +35,9 @@ export interface LoadOptions {
 }
 
 /** Thrown if none of the snapshots loads from which a replay could begin. */
-export class NoStart extends RecoveryError {}
+export class NoStart extends BackupError {}
 
-/** Loads the first usable start, and warns about those before it. @throws RecoveryError */
+/** Loads the first usable start, and warns about those before it. @throws BackupError */
 export async function loadStart(
   source: HistorySource,
   starts: readonly Start[],
@@ -91,7 +91,7 @@ export function newHashKey(monitor: Monitor): HashKey {
   return { low: readU32(bytes, 0) >>> 1, high: readU32(bytes, 4) >>> 1 };
 }
 
-/** Loads the state in a snapshot, which `file` verifies. @throws MalformedState, RecoveryError */
+/** Loads the state in a snapshot, which `file` verifies. @throws MalformedState, BackupError */
 export async function loadState(
   source: Pick<HistorySource, 'snapshot'>,
   start: Start,
@@ -133,7 +133,7 @@ export async function clockAt(
   });
 }
 
-/** Yields the verified blocks of a snapshot's state. @throws MalformedState, RecoveryError */
+/** Yields the verified blocks of a snapshot's state. @throws MalformedState, BackupError */
 async function* blocksOf(
   source: Pick<HistorySource, 'snapshot'>,
   start: Start,
@@ -174,8 +174,8 @@ async function attempt<T>(
   }
 }
 
-const tooNew = (): RecoveryError =>
-  new RecoveryError(
+const tooNew = (): BackupError =>
+  new BackupError(
     'a newer version of DKVS wrote the snapshot',
     'run this command with that version',
   );

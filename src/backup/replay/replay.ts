@@ -1,7 +1,7 @@
 import { assert } from '../../base/assert.ts';
 import { type Entry, EntryType } from '../../base/log/entry.ts';
 import { FEATURE_LEVEL, type FeatureLevel } from '../../base/log/feature-level.ts';
-import { RecoveryError } from '../error.ts';
+import { BackupError } from '../error.ts';
 import { type Monitor, UNMONITORED } from '../monitor.ts';
 import type { HistorySource, Span, Start } from '../sources/history-source.ts';
 import { formatTime } from '../times.ts';
@@ -27,14 +27,14 @@ export interface ReplayOptions extends LoadOptions {
 
 /**
  * Builds the state at a point, from the nearest snapshot that loads.
- * @throws RecoveryError, also if the source doesn't cover the point
+ * @throws BackupError, also if the source doesn't cover the point
  */
 export async function replay(source: HistorySource, options: ReplayOptions): Promise<PastState> {
   const { span, starts } = await locate(source, options.until, options.monitor ?? UNMONITORED);
   return await replaySpan(source, span, starts, options);
 }
 
-/** The span that may cover a point, and its starts up to it, newest first. @throws RecoveryError */
+/** The span that may cover a point, and its starts up to it, newest first. @throws BackupError */
 export async function locate(
   source: HistorySource,
   point: Point,
@@ -51,7 +51,7 @@ export async function locate(
 
 /**
  * Replays one span from the first of these starts that loads. None of them may be after `until`.
- * @throws RecoveryError
+ * @throws BackupError
  */
 export async function replaySpan(
   source: HistorySource,
@@ -75,7 +75,7 @@ export async function replaySpan(
       // Entries that this build doesn't know would change nothing, and their writes would be missing.
       if (machine.featureLevel > (options.featureLevel ?? FEATURE_LEVEL)) {
         const level = `feature level ${machine.featureLevel}`;
-        throw new RecoveryError(`${source.name} has entries of ${level}`, 'upgrade this dkvs');
+        throw new BackupError(`${source.name} has entries of ${level}`, 'upgrade this dkvs');
       }
       monitor.checkMemory();
       step(entry, applier);

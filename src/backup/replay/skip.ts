@@ -58,7 +58,7 @@ export interface SelectedState extends PastState {
   readonly report: SkipReport;
 }
 
-/** Builds the state at a point, without the skipped entries. @throws RecoveryError */
+/** Builds the state at a point, without the skipped entries. @throws BackupError */
 export async function replaySelection(
   source: HistorySource,
   selection: Selection,
@@ -102,7 +102,7 @@ function configurationAfter(
 /**
  * Runs the first replay, if one is needed.
  * @returns where the second may begin, newest start first, and what applies its entries
- * @throws RecoveryError
+ * @throws BackupError
  */
 export async function prepareSkipping(
   source: HistorySource,
@@ -207,7 +207,7 @@ export class Skipper {
     } else this.compare(entry, this.outcomes[at], applier);
   }
 
-  /** Checks that a replay up to this entry has met all skipped ones. @throws RecoveryError */
+  /** Checks that a replay up to this entry has met all skipped ones. @throws BackupError */
   checkReached(last: Index): void {
     const at = [...this.skipped].find((each) => each > last);
     if (at !== undefined)

@@ -1,7 +1,7 @@
 import { StateVerifier } from '../../kv/snapshot/state-verifier.ts';
 import { SnapshotEncoder } from '../../storage/snapshot/snapshot-encoder.ts';
 import { SNAPSHOT_BLOCK_BYTES_MAX } from '../../storage/snapshot/snapshot-file.ts';
-import { RecoveryError } from '../error.ts';
+import { BackupError } from '../error.ts';
 import type { Monitor } from '../monitor.ts';
 import type { BackupInput } from '../snapshot/backup-input.ts';
 import type { BackupSink } from '../snapshot/fetch.ts';
@@ -13,7 +13,7 @@ import { newHashKey } from './load-start.ts';
 
 const ID_BYTES = 6;
 
-/** Writes a state to a sink, and verifies that a node could load it. @throws RecoveryError */
+/** Writes a state to a sink, and verifies that a node could load it. @throws BackupError */
 export async function writeBackup(
   state: PastState,
   sink: BackupSink,
@@ -24,7 +24,7 @@ export async function writeBackup(
   const verify = (part: Uint8Array | null) => {
     if (part !== null) verifier.add(part);
     if (part === null ? verifier.defect === null : !verifier.hasFailed) return;
-    throw new RecoveryError(
+    throw new BackupError(
       `the data after entry ${state.last.index} would not load: ${verifier.defect}`,
       'find the entry that has caused it with "dkvs wal dump", and leave it out: dkvs recover --skip',
     );

@@ -16,7 +16,7 @@ import { newScriptHost } from '../../kv/scripts/script-host.ts';
 import { Sessions } from '../../kv/sessions/sessions.ts';
 import { keysWhere, shiftExpiries } from '../../kv/shift-expiries.ts';
 import type { RestoredState } from '../../kv/snapshot/state-restorer.ts';
-import { RecoveryError } from '../error.ts';
+import { BackupError } from '../error.ts';
 import type { RestoredCluster } from './identity.ts';
 import { shiftLibraryTimes } from './library-times.ts';
 
@@ -35,7 +35,7 @@ export function changedState(
   const rules = ['reset', 'on', `#${adminHash}`, 'allkeys', 'allchannels', 'allcommands'];
   const refusal = state.parts.users.set(ADMINISTRATOR, rules);
   if (refusal === null) return state;
-  throw new RecoveryError(`can't create the user ${ADMINISTRATOR}: ${refusal.text}`);
+  throw new BackupError(`can't create the user ${ADMINISTRATOR}: ${refusal.text}`);
 }
 
 /** Takes over a state as if it had been saved at `timeMs`. The keys that change get the next revision. */

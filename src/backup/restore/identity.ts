@@ -7,7 +7,7 @@ import { raisedRevision } from '../../kv/snapshot/raised-state.ts';
 import { encodeConfiguration, type Member } from '../../raft/configuration.ts';
 import { membersImage } from '../../replica/peers/identity-store.ts';
 import type { SnapshotMeta } from '../../storage/snapshot/snapshot-file.ts';
-import { RecoveryError } from '../error.ts';
+import { BackupError } from '../error.ts';
 import type { SelectedState, Selection } from '../replay/skip.ts';
 import { asBackup } from '../replay/state-backup.ts';
 import { type BackupInput, configurationOf } from '../snapshot/backup-input.ts';
@@ -91,7 +91,7 @@ export function replayedInput(
   };
 }
 
-/** Derives the identity of the new cluster, and the id of its first snapshot. @throws RecoveryError */
+/** Derives the identity of the new cluster, and the id of its first snapshot. @throws BackupError */
 export async function restoredCluster(
   { snapshot, shape, state }: WholeSnapshot,
   { content, above: inSource }: RestoreInput,
@@ -100,7 +100,7 @@ export async function restoredCluster(
   const last = Math.max(state.revision, above, inSource);
   const revision = raisedRevision(last);
   if (revision === null) {
-    throw new RecoveryError(`revision ${last} is too high to continue from`);
+    throw new BackupError(`revision ${last} is too high to continue from`);
   }
   const known = new ByteWriter();
   if (resetMs !== null) known.rawText('reset clock').u64(resetMs);

@@ -24,7 +24,7 @@ export function shiftLibraryTimes(state: CommandContext, key: Uint8Array, byMs: 
     state.keyspace.typeOf(bytesOf(queueKey(queue.name, 'jobs'))) === ValueType.Hash;
   const shift = isQueue ? shiftedJob : shiftedCall;
   const shifted = new SortedSet(state.treeContext);
-  for (const entry of new SortedSet(state.treeContext, state.elements(key)).entries()) {
+  for (const entry of new SortedSet(state.treeContext, state.elements(key)).elements()) {
     const next = shift([entry.name, scoreIn(entry)], byMs);
     if (next === null) return;
     shifted.set(bytesOf(next[0]), next[1]);
@@ -48,7 +48,7 @@ function shiftedCall([member, score]: Scored, byMs: number): Scored | null {
 function shiftSchedule(state: CommandContext, key: Uint8Array, byMs: number): void {
   const hash = openHash(state, key);
   const times = new Map<string, string>();
-  for (const { name, value } of hash.entries()) {
+  for (const { name, value } of hash.elements()) {
     if (!SCHEDULE_FIELDS.includes(name)) return;
     if (SCHEDULE_TIMES.includes(name)) times.set(name, value);
   }

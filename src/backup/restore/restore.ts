@@ -9,7 +9,7 @@ import { SNAPSHOT_NEXT_NAME, snapshotName } from '../../storage/snapshot/snapsho
 import { SnapshotVerifier } from '../../storage/snapshot/snapshot-verifier.ts';
 import { createDirectoryFromSnapshot } from '../../storage/state/create-directory.ts';
 import { markAsRestored } from '../../storage/state/restored-mark.ts';
-import { RecoveryError } from '../error.ts';
+import { BackupError } from '../error.ts';
 import type { Monitor } from '../monitor.ts';
 import { loadState, newHashKey } from '../replay/load-start.ts';
 import type { BackupInput } from '../snapshot/backup-input.ts';
@@ -39,7 +39,7 @@ export interface RestoredMember extends DataDirectory {
   readonly member: Member;
 }
 
-/** Verifies the whole input, and writes nothing. @throws CorruptSnapshot, RecoveryError */
+/** Verifies the whole input, and writes nothing. @throws CorruptSnapshot, BackupError */
 export async function prepareRestore(
   source: RestoreInput,
   choices: RestoreChoices,
@@ -95,14 +95,14 @@ async function changer(
   };
 }
 
-const hasChanged = ({ name }: BackupInput): RecoveryError =>
-  new RecoveryError(`${name} has changed while it was being restored`, NOT_RESTORED);
+const hasChanged = ({ name }: BackupInput): BackupError =>
+  new BackupError(`${name} has changed while it was being restored`, NOT_RESTORED);
 
 /**
  * Fills the data directories of members. All are marked first, so that none passes for the empty one of
  * a new cluster. Each then gets the snapshot, an empty log after it, and last the hard state, without
  * which no node starts. So a power cut leaves each directory whole or refused.
- * @throws CorruptSnapshot, RecoveryError
+ * @throws CorruptSnapshot, BackupError
  */
 export async function restoreMembers(
   restore: Restore,
@@ -132,7 +132,7 @@ export async function writing<T>(directory: string, work: () => Promise<T>): Pro
     return await work();
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
-    throw new RecoveryError(`can't write ${directory}: ${error.message}`, NOT_RESTORED);
+    throw new BackupError(`can't write ${directory}: ${error.message}`, NOT_RESTORED);
   }
 }
 

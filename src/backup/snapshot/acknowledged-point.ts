@@ -15,7 +15,7 @@ import { START_NODES } from '../../client/nodes/findings.ts';
 import { NodeGone } from '../../client/nodes/line.ts';
 import { pause } from '../../client/pause.ts';
 import { isAccessError } from '../../protocol/access-errors.ts';
-import { RecoveryError, unavailable } from '../error.ts';
+import { BackupError, unavailable } from '../error.ts';
 
 const PAUSE_MS = 50;
 
@@ -25,7 +25,7 @@ const PAUSE_MS = 50;
  * succeeds only on the real leader, and its entry comes after every acknowledged write. If the
  * leader can't be reached from here, a follower asks it (members/remote-leader.ts).
  * @returns the index, and what the members have said, which spares the caller two round trips
- * @throws RecoveryError when no leader answers within `deadlineMs`; ReplyError when the user lacks permission.
+ * @throws BackupError when no leader answers within `deadlineMs`; ReplyError when the user lacks permission.
  */
 export async function acknowledgedPoint(
   client: Client,
@@ -76,7 +76,7 @@ async function pointAt(
       (reply) => reply.kind === 'error' && isAccessError(reply.text),
     );
     if (refusal?.kind === 'error') throw new ReplyError(refusal.text);
-    if (point.kind === 'error') throw new RecoveryError(point.text);
+    if (point.kind === 'error') throw new BackupError(point.text);
     if (read.kind !== 'integer' || point.kind !== 'integer') return null;
     if (Number(point.value) > 0) return Number(point.value);
     if (level.kind === 'error') throw new ReplyError(level.text);

@@ -9,7 +9,7 @@ import { pause } from '../../client/pause.ts';
 import type { CancelSignal } from '../../client/transport.ts';
 import type { StateItemReader } from '../../kv/snapshot/state-item-reader.ts';
 import type { Clock, Timer } from '../../platform/clock.ts';
-import { interrupted, type RecoveryError, unavailable } from '../error.ts';
+import { type BackupError, interrupted, unavailable } from '../error.ts';
 import { allowedAmong, type RunningCluster } from '../sources/running-cluster.ts';
 import { acknowledgedPoint } from './acknowledged-point.ts';
 import { READ_MS, snapshotChunks } from './chunk-requests.ts';
@@ -77,7 +77,7 @@ export class BackupFetcher {
     this.options = options;
   }
 
-  /** Reads the backup into the sink. @throws RecoveryError, and whatever the sink throws. */
+  /** Reads the backup into the sink. @throws BackupError, and whatever the sink throws. */
   async run(): Promise<FetchedBackup> {
     const { client, seeds, timeoutMs, progress, sink } = this.options;
     const { point, reports } = await acknowledgedPoint(client, seeds, timeoutMs);
@@ -172,7 +172,7 @@ export class BackupFetcher {
     if (this.options.interruption.signal.aborted) throw interrupted();
   }
 
-  private noNode(why: string): RecoveryError {
+  private noNode(why: string): BackupError {
     const sender = this.options.node ?? 'No node';
     const verb = this.options.node === null ? 'could' : "couldn't";
     const reason = why === '' ? '' : ` (${why})`;

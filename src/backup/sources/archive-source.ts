@@ -4,7 +4,7 @@ import { type Catalog, startsOf } from '../archive/catalog.ts';
 import { type ArchiveFolder, UnusableFile } from '../archive/folder.ts';
 import { CorruptLog, entriesBetween } from '../archive/log-blocks.ts';
 import { recordedAheadMs } from '../archive/time-ahead.ts';
-import { RecoveryError } from '../error.ts';
+import { BackupError } from '../error.ts';
 import type { HistorySource, Span, Start, Stretch } from './history-source.ts';
 
 const spansOf = ({ runs }: Catalog): readonly Span[] =>
@@ -25,7 +25,7 @@ export class ArchiveSource implements HistorySource {
 
   /**
    * @param isAlone false if another source may have the snapshot that this one lacks
-   * @throws RecoveryError if nothing can be restored
+   * @throws BackupError if nothing can be restored
    */
   constructor(folder: ArchiveFolder, isAlone = true) {
     this.name = `the archive ${folder.path}`;
@@ -77,8 +77,8 @@ export class ArchiveSource implements HistorySource {
     }
   }
 
-  private unreadable(why: string): RecoveryError {
+  private unreadable(why: string): BackupError {
     const hint = `to see what it can restore: dkvs snapshot verify ${this.folder.path}`;
-    return new RecoveryError(`can't read ${this.name}: ${why}`, hint);
+    return new BackupError(`can't read ${this.name}: ${why}`, hint);
   }
 }

@@ -36,7 +36,7 @@ export interface Scratch {
 /**
  * The history of a running cluster, up to all acknowledged writes, from the node that reaches back
  * furthest. It is copied first, because a busy node would compact it during a replay.
- * @throws RecoveryError, or an error of the client library
+ * @throws BackupError, or an error of the client library
  */
 export async function clusterSource(
   cluster: RunningCluster,

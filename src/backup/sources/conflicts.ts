@@ -1,13 +1,13 @@
 import type { LogPoint } from '../../base/log/snapshot.ts';
 import { contradicts } from '../../raft/contradiction.ts';
-import { type RecoveryError, wrongInput } from '../error.ts';
+import { type BackupError, wrongInput } from '../error.ts';
 import { type MemberData, termAt } from './member-data.ts';
 
 // Sources of one cluster can have different committed entries if nodes have forgotten what they
 // acknowledged (raft/contradiction.ts). Either history may matter, so the operator decides.
 
 /** The refusal of two sources whose committed entries conflict. */
-export const conflict = (both: string, where: string): RecoveryError =>
+export const conflict = (both: string, where: string): BackupError =>
   wrongInput(
     `${both} have different histories: ${where}`,
     'each may have acknowledged writes that the other lacks. Run this for each history alone, and restore ' +
@@ -17,7 +17,7 @@ export const conflict = (both: string, where: string): RecoveryError =>
 /**
  * @param elsewhere the last entry of the archives and backups, which is committed too
  * @param others the names of those sources
- * @throws RecoveryError if the committed entries of two members conflict
+ * @throws BackupError if the committed entries of two members conflict
  */
 export function checkMembersAgree(
   members: readonly MemberData[],

@@ -9,7 +9,7 @@ import { isRefusal } from '../../storage/recovery/refusal.ts';
 import { snapshotName } from '../../storage/snapshot/snapshot-file.ts';
 import { readSlots } from '../../storage/state/hard-state-files.ts';
 import { clusterTag } from '../archive/file-names.ts';
-import { RecoveryError } from '../error.ts';
+import { BackupError } from '../error.ts';
 import { READ_BYTES } from '../snapshot/backup-input.ts';
 import type { Choice } from './choose.ts';
 import type { HistorySource } from './history-source.ts';
@@ -70,7 +70,7 @@ function* entriesOf(
 ): Generator<readonly Entry[]> {
   const slots = readSlots(disk);
   assert(!isRefusal(slots), () => 'the hard state was readable before');
-  const changed = () => new RecoveryError(`${directory} has changed while it was read`);
+  const changed = () => new BackupError(`${directory} has changed while it was read`);
   let next = after + 1;
   const offsets: number[] = [];
   let segment: Uint8Array | null = null;

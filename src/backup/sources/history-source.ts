@@ -5,7 +5,7 @@ import { INDEX_ZERO, type Index } from '../../base/log/ids.ts';
 /**
  * A source of a cluster's earlier states: snapshots, and the committed entries after them. Data
  * directories, an archive, a backup and a running cluster each provide one, for replay.ts.
- * It doesn't change while it is open, and can be read several times. It reports failures as RecoveryError.
+ * It doesn't change while it is open, and can be read several times. It reports failures as BackupError.
  */
 export interface HistorySource {
   /** The source in messages, as in "the archive ./archive" or "the log of n2". */

@@ -3,7 +3,7 @@ import type { Entry } from '../../base/log/entry.ts';
 import { type Index, index, indexPlus } from '../../base/log/ids.ts';
 import { LOG_START, type LogPoint } from '../../base/log/snapshot.ts';
 import { listed } from '../../base/texts.ts';
-import { RecoveryError, wrongInput } from '../error.ts';
+import { BackupError, wrongInput } from '../error.ts';
 import { CorruptSnapshot } from '../snapshot/snapshot-stream.ts';
 import { headerOf } from './backup-source.ts';
 import { conflict } from './conflicts.ts';
@@ -25,7 +25,7 @@ const stretchesOf = ({ spans, stretches }: HistorySource): readonly Stretch[] =>
 /** The newest entry of a source. */
 export const lastOf = (source: HistorySource): Index => stretchesOf(source).at(-1)!.last;
 
-/** @throws RecoveryError unless all sources have the same history */
+/** @throws BackupError unless all sources have the same history */
 export async function joinedSource(sources: readonly HistorySource[]): Promise<HistorySource> {
   if (sources.length === 1) return sources[0]!;
   await checkIsOneCluster(sources);
@@ -74,7 +74,7 @@ async function* entriesOf(
 ): AsyncGenerator<readonly Entry[]> {
   for (let position = after; position < last; ) {
     const before = position;
-    let failure = new RecoveryError(`no source has entry ${position + 1}`);
+    let failure = new BackupError(`no source has entry ${position + 1}`);
     for (const source of sources) {
       const stretch = stretchesOf(source).find(
         (each) => each.after <= position && position < each.last,
@@ -86,7 +86,7 @@ async function* entriesOf(
           yield entries;
         }
       } catch (error) {
-        if (!(error instanceof RecoveryError)) throw error;
+        if (!(error instanceof BackupError)) throw error;
         failure = error;
       }
     }
@@ -152,7 +152,7 @@ async function readable(
   try {
     for await (const entries of source.entries(after, last)) found.push(...entries);
   } catch (error) {
-    if (!(error instanceof RecoveryError)) throw error;
+    if (!(error instanceof BackupError)) throw error;
   }
   return found;
 }
@@ -172,7 +172,7 @@ async function readableEnd(source: HistorySource): Promise<LogPoint | null> {
   }
 }
 
-/** The index and term of the newest entry in these sources. @throws RecoveryError if none can read it */
+/** The index and term of the newest entry in these sources. @throws BackupError if none can read it */
 export async function endOf(sources: readonly HistorySource[]): Promise<LogPoint> {
   const last = index(Math.max(0, ...sources.map(lastOf)));
   if (last === 0) return LOG_START;
@@ -181,7 +181,7 @@ export async function endOf(sources: readonly HistorySource[]): Promise<LogPoint
     const end = await readableEnd(source);
     if (end !== null) return end;
   }
-  throw new RecoveryError(
+  throw new BackupError(
     `can't read entry ${last}, the last one in ${newest[0]!.name}`,
     'add a copy of that source, or move aside the files that "dkvs snapshot verify" calls corrupt',
   );

@@ -22,7 +22,7 @@ export interface RunningCluster {
   readonly node: string | null;
 }
 
-/** The members that may be read from. @throws RecoveryError if none has the requested name */
+/** The members that may be read from. @throws BackupError if none has the requested name */
 export function allowedAmong(
   { node }: RunningCluster,
   reports: readonly MemberReport[],

@@ -2,7 +2,7 @@ import { concatBytes, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import { timeOf } from '../../base/log/command-time.ts';
 import { EntryType } from '../../base/log/entry.ts';
 import { index } from '../../base/log/ids.ts';
-import { RecoveryError } from '../error.ts';
+import { BackupError } from '../error.ts';
 import { CorruptSnapshot, SnapshotStream } from '../snapshot/snapshot-stream.ts';
 import { formatTime } from '../times.ts';
 import type { HistorySource } from './history-source.ts';
@@ -25,7 +25,7 @@ export async function sourceEnd(source: HistorySource): Promise<SourceEnd> {
     const timeMs = await endMsOf(source);
     return { name, cluster, timeMs: timeMs - ((await source.aheadMs?.(timeMs)) ?? 0) };
   } catch (error) {
-    if (!(error instanceof RecoveryError || error instanceof CorruptSnapshot)) throw error;
+    if (!(error instanceof BackupError || error instanceof CorruptSnapshot)) throw error;
     return { name, cluster, timeMs: 0 };
   }
 }

@@ -22,7 +22,7 @@ export interface DataDirectory {
  * Reads the data directories of stopped members, without changing them.
  * @param copies whether two copies of one directory are used or refused.
  * @param pause awaited at intervals.
- * @throws RecoveryError if they belong to different clusters; DiskError
+ * @throws BackupError if they belong to different clusters; DiskError
  */
 export async function readStoppedMembers(
   directories: readonly DataDirectory[],

@@ -1,5 +1,5 @@
 import { LOG_START } from '../../base/log/snapshot.ts';
-import { RecoveryError } from '../error.ts';
+import { BackupError } from '../error.ts';
 import type { Monitor } from '../monitor.ts';
 import { type Choice, choose } from './choose.ts';
 import { checkMembersAgree } from './conflicts.ts';
@@ -27,7 +27,7 @@ export interface StoredData extends Omit<StoredSources, 'directories'> {
 /**
  * Joins all sources into one, and warns about what it may lack.
  * @param copies whether two copies of one data directory are used or refused
- * @throws RecoveryError, DiskError
+ * @throws BackupError, DiskError
  */
 export async function readStoredData(
   { directories, archives, backups }: StoredSources,
@@ -39,7 +39,7 @@ export async function readStoredData(
   const { members, problems } = await readStoppedMembers(directories, copies, pause);
   if (members.length === 0 && others.length === 0) {
     const names = directories.map(({ directory }) => directory).join(', ');
-    throw new RecoveryError(
+    throw new BackupError(
       problems.join('; ') || `no entries in the log of ${names}`,
       'name the data directory of another member, an archive or a backup',
     );
@@ -56,7 +56,7 @@ export async function readStoredData(
     choice === null ? others : [directorySource(members, choice), ...others],
   );
   if (source.spans.length === 0)
-    throw new RecoveryError(`no snapshot precedes the entries in ${source.name}`, 'add a backup');
+    throw new BackupError(`no snapshot precedes the entries in ${source.name}`, 'add a backup');
   if (choice?.isComplete === false) {
     const why =
       archives.length > 0

@@ -1,4 +1,4 @@
-import { RecoveryError } from '../../backup/error.ts';
+import { BackupError } from '../../backup/error.ts';
 import {
   ReplyError,
   UnavailableError,
@@ -56,7 +56,7 @@ const WAIT_LONGER = 'To wait longer, give --timeout a time with a unit, such as 
 const READ_FIRST =
   'It may still be applied. Once "dkvs status" shows a leader, read the key before you retry the command.';
 
-const EXIT_CODES: Record<(ImportError | RecoveryError)['kind'], ExitCode> = {
+const EXIT_CODES: Record<(ImportError | BackupError)['kind'], ExitCode> = {
   failed: ExitCode.Other,
   'wrong-input': ExitCode.Usage,
   unavailable: ExitCode.Unavailable,
@@ -64,7 +64,7 @@ const EXIT_CODES: Record<(ImportError | RecoveryError)['kind'], ExitCode> = {
 
 /** Gives an expected error of the layers below its exit code. Returns any other error unchanged. */
 export function asCliError(error: unknown): unknown {
-  if (error instanceof ImportError || error instanceof RecoveryError) {
+  if (error instanceof ImportError || error instanceof BackupError) {
     return new CliError(EXIT_CODES[error.kind], error.message, error.hint);
   }
   if (error instanceof KeyNotStored) {

@@ -1,5 +1,5 @@
 import { totalmem } from 'node:os';
-import { RecoveryError } from '../../backup/error.ts';
+import { BackupError } from '../../backup/error.ts';
 import { NodeMemory } from '../../nodejs/memory/memory.ts';
 import { type MemoryPool, memoryPool, swapBytesOf } from '../../nodejs/memory/memory-limit.ts';
 import { ResidentWatch } from '../../replica/space/resident-watch.ts';
@@ -50,7 +50,7 @@ export function memoryCheck(
     if (limitBytes - watch.residentBytes >= memory.reserveBytes) return;
     watch.collect(0);
     if (limitBytes - watch.residentBytes >= memory.reserveBytes) return;
-    throw new RecoveryError(
+    throw new BackupError(
       `this command needs memory for all data, but the processes in its container have almost reached the limit of ${Math.round(limitBytes / 2 ** 20)} MiB`,
       'run it in a container of its own, with at least as much memory as a node; to try it here anyway, set DKVS_MEMORY_LIMIT=off',
     );

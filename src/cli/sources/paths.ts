@@ -1,6 +1,6 @@
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { RecoveryError } from '../../backup/error.ts';
+import { BackupError } from '../../backup/error.ts';
 import type { Monitor } from '../../backup/monitor.ts';
 import { NoStart } from '../../backup/replay/load-start.ts';
 import { CorruptSnapshot } from '../../backup/snapshot/snapshot-stream.ts';
@@ -39,7 +39,7 @@ export interface PathOptions {
 
 /**
  * Lets `use` read backups, archives and the data directories of stopped members, which stay as they are.
- * @throws CliError, RecoveryError
+ * @throws CliError, BackupError
  */
 export async function withStoredData<T>(
   paths: readonly string[],
@@ -129,7 +129,7 @@ async function refuseFolderOfSources(folder: string, io: Io): Promise<void> {
   for (const path of namesIn(folder).map((name) => join(folder, name))) {
     if (!/\.backup(\.gz)?$/.test(path) && !isArchive(path)) continue;
     const unreadable = (error: unknown): SourceEnd => {
-      if (!(error instanceof CliError || error instanceof RecoveryError)) throw error;
+      if (!(error instanceof CliError || error instanceof BackupError)) throw error;
       return { name: path, cluster: 'unknown', timeMs: 0 };
     };
     ends.push(

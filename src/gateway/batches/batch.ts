@@ -13,7 +13,7 @@ import {
   IDLE_SESSION_BYTES,
   SHORT_OUTAGE_MS,
 } from '../constants.ts';
-import type { Outcome, Patience } from '../patience.ts';
+import type { Outcome, RetryBudget } from '../retry-budget.ts';
 import type { Task } from '../tasks.ts';
 import { mayPass } from './meaning.ts';
 import { ABANDONED, LOST_OUTCOME, LOST_REPLY, refusalFor, repliesEndingIn } from './refusals.ts';
@@ -107,13 +107,13 @@ export class Batch implements Work, Sender {
     }
   }
 
-  *attempt(patience: Patience): Task<Outcome> {
+  *attempt(retries: RetryBudget): Task<Outcome> {
     const { steps } = this;
     const { answered } = steps;
-    const outcome = yield* this.perform(this.nextAction(), patience);
+    const outcome = yield* this.perform(this.nextAction(), retries);
     if (outcome === 'done' || steps.areAnswered || this.isDropped) return 'done';
     if (steps.answered > answered || outcome === 'progress') return 'progress';
-    const mayRefuse = patience.hasRunOut && !steps.areInDoubt;
+    const mayRefuse = retries.hasRunOut && !steps.areInDoubt;
     return mayRefuse && outcome !== 'prepared' ? this.refuse(this.clusterDown()) : outcome;
   }
 
@@ -138,7 +138,7 @@ export class Batch implements Work, Sender {
     const isAbandoned = connection.state === 'abandoned';
     if (this.isDropped) return 'drop';
     if (isAbandoned && !steps.areInDoubt) return 'refuse';
-    if (connection.context.cluster.destination === null) return 'awaitLeader';
+    if (connection.context.tracker.destination === null) return 'awaitLeader';
     if (usableLink(connection) === null) return 'connect';
     if (this.awaitsReader) return 'awaitReader';
     if (steps.needSession && this.session === null) {
@@ -149,7 +149,7 @@ export class Batch implements Work, Sender {
     return isAbandoned || steps.first.rejection !== null ? 'inquire' : 'send';
   }
 
-  private *perform(action: Action, patience: Patience): Task<Outcome> {
+  private *perform(action: Action, retries: RetryBudget): Task<Outcome> {
     const { connection } = this;
     // If a node has expelled the client, its connection closes before its writes are cancelled.
     if (connection.isGone) connection.finish();
@@ -174,7 +174,7 @@ export class Batch implements Work, Sender {
       case 'inquire':
         return yield* this.inquire();
       case 'send':
-        return yield* this.send(patience);
+        return yield* this.send(retries);
       default:
         return unreachable(action);
     }
@@ -231,15 +231,15 @@ export class Batch implements Work, Sender {
   // Sending.
 
   /** @returns the outcome of the attempt, which counts only if no step was answered */
-  private *send(patience: Patience): Task<Outcome> {
+  private *send(retries: RetryBudget): Task<Outcome> {
     const { connection, kind, link, session, steps } = this;
     const { clock, departures } = connection.context;
     const { answered, needSession } = steps;
-    const sent = new Transmission(this, session?.isOrdered === false ? 1 : this.window, patience);
+    const sent = new Transmission(this, session?.isOrdered === false ? 1 : this.window, retries);
     const isEndless = kind === 'blocked' || steps.first.effect === 'unrepeatable';
-    const timeoutMs = isEndless ? UNLIMITED : patience.replyTimeoutMs;
+    const timeoutMs = isEndless ? UNLIMITED : retries.replyTimeoutMs;
     const sentAtMs = clock.now();
-    if (kind === 'blocked') patience.block();
+    if (kind === 'blocked') retries.block();
     connection.acknowledge();
     link.ask(sent.encode(session), sent.replyCount, (reply) => sent.receive(reply), timeoutMs);
     for (this.interrupt(link); link.owesReplies; this.interrupt(link)) {
@@ -249,7 +249,7 @@ export class Batch implements Work, Sender {
     connection.heldReplyBytes = 0;
     if (sent.isComplete && needSession) departures.noteReply(clock.now() - sentAtMs);
     else if (!sent.isComplete && !connection.mustEnd) connection.noteFailure();
-    if (link.closedBy === 'silent') patience.timedOut();
+    if (link.closedBy === 'silent') retries.timedOut();
     if (steps.answered > answered) this.window = 2 * (steps.answered - answered);
     this.conclude(sent);
     this.closeIfUnfit(link);
@@ -305,7 +305,7 @@ export class Batch implements Work, Sender {
     const { connection, steps } = this;
     if (steps.areAnswered) return;
     const isAhead = steps.unanswered.some((step) => this.changesState(step));
-    if (isAhead || link.node !== connection.context.cluster.destination) link.close();
+    if (isAhead || link.node !== connection.context.tracker.destination) link.close();
   }
 
   changesState({ command }: Step): boolean {
@@ -348,7 +348,7 @@ export class Batch implements Work, Sender {
   // Refusing.
 
   private clusterDown(): RawReply {
-    const { whyNotReady } = this.connection.context.cluster;
+    const { whyNotReady } = this.connection.context.tracker;
     return errorReply(clusterDown(whyNotReady ?? "the gateway's connections to the leader fail"));
   }
 

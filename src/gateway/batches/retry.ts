@@ -1,27 +1,27 @@
 import type { Connection } from '../connections/connection.ts';
 import { nap } from '../connections/links.ts';
-import { type Outcome, Patience } from '../patience.ts';
+import { type Outcome, RetryBudget } from '../retry-budget.ts';
 import type { Task } from '../tasks.ts';
 
 export interface Work {
   /** How long an outage may last before a client that has closed its side is abandoned. */
   readonly graceMs: number;
-  attempt(patience: Patience): Task<Outcome>;
+  attempt(retries: RetryBudget): Task<Outcome>;
 }
 
 /** The gateway's only retry loop. It repeats attempts until the work succeeds or gives up. */
 export function* retry(connection: Connection, work: Work): Task {
-  const { clock, cluster, counts } = connection.context;
-  const patience = new Patience(clock);
+  const { clock, tracker, counts } = connection.context;
+  const retries = new RetryBudget(clock);
   for (;;) {
-    if (connection.hasInputEnded && patience.isOutage(connection.failedAtMs, work.graceMs))
+    if (connection.hasInputEnded && retries.isOutage(connection.failedAtMs, work.graceMs))
       connection.abandon();
-    const { destination } = cluster;
-    patience.beginAttempt(cluster.isRefusing);
-    const outcome = yield* work.attempt(patience);
+    const { destination } = tracker;
+    retries.beginAttempt(tracker.isRefusing);
+    const outcome = yield* work.attempt(retries);
     if (outcome === 'done') return;
     if (outcome === 'prepared') continue;
-    const resumeAtMs = clock.now() + patience.endAttempt(outcome);
+    const resumeAtMs = clock.now() + retries.endAttempt(outcome);
     if (outcome === 'progress') continue;
     if (outcome === 'queued') {
       yield;
@@ -30,6 +30,6 @@ export function* retry(connection: Connection, work: Work): Task {
     if (outcome !== 'crowded') connection.noteFailure();
     if (outcome === 'leaderless') yield* nap(connection);
     else counts.retries++;
-    while (clock.now() < resumeAtMs && cluster.destination === destination) yield* nap(connection);
+    while (clock.now() < resumeAtMs && tracker.destination === destination) yield* nap(connection);
   }
 }

@@ -7,7 +7,7 @@ import { ONCE_BYTES_MAX, writeOnce } from '../../protocol/resp/once-writer.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import { codeOf, type RawReply, textOf } from '../cluster/replies.ts';
 import { changesChecks } from '../commands/command.ts';
-import type { Patience } from '../patience.ts';
+import type { RetryBudget } from '../retry-budget.ts';
 import { isInvalid, type Meaning, mayHaveRun, mayPass, meaningOf } from './meaning.ts';
 import { LOST_OUTCOME, LOST_REPLY, refusalFor } from './refusals.ts';
 import type { Session } from './sessions.ts';
@@ -39,7 +39,7 @@ export class Transmission {
   heldBytes = 0;
   private readonly sender: Sender;
   private readonly sent: readonly Step[];
-  private readonly patience: Patience;
+  private readonly retries: RetryBudget;
   /** Whether a copy from an earlier transmission may still be applied. */
   private readonly hasEarlierCopies: boolean;
   /** The position in `sent` of the step whose replies are arriving, and these replies. */
@@ -48,11 +48,11 @@ export class Transmission {
   /** The invalid steps with their replies; null if the node may have misjudged some. */
   private invalid: (readonly [Step, readonly RawReply[]])[] | null = [];
 
-  constructor(sender: Sender, stepsMax: number, patience: Patience) {
+  constructor(sender: Sender, stepsMax: number, retries: RetryBudget) {
     const { steps } = sender;
     this.sender = sender;
     this.sent = steps.unanswered.filter(({ state }) => state !== 'rejected').slice(0, stepsMax);
-    this.patience = patience;
+    this.retries = retries;
     this.hasEarlierCopies = steps.areInDoubt;
     for (const step of this.sent) step.send();
   }
@@ -122,7 +122,7 @@ export class Transmission {
       if (isInvalid(replies, last)) this.invalid?.push([step, replies]);
       steps.answer(replies);
     } else if (meaning === 'lostResult') steps.answer(replies.with(-1, LOST_REPLY));
-    else if (meaning === 'temporary' && this.patience.hasRunOut && !this.hasEarlierCopies) {
+    else if (meaning === 'temporary' && this.retries.hasRunOut && !this.hasEarlierCopies) {
       this.sender.noteRefusal();
       steps.answer(replies.map((one) => (mayPass(one) ? refusalFor(step.command, one) : one)));
     } else {

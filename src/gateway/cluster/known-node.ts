@@ -21,7 +21,7 @@ const OWN_ADDRESS = 'that is this gateway: give it the client addresses of the n
  *  endlessly. */
 const QUOTE_LENGTH_MAX = 300;
 
-/** The `Cluster`, as its nodes see it. */
+/** The `LeaderTracker`, as its nodes see it. */
 export interface NodeWatcher extends Dialer {
   readonly random: Prng;
   readonly log: Log;
@@ -30,7 +30,7 @@ export interface NodeWatcher extends Dialer {
   probeRequest(): Uint8Array;
   /** The hash of the cluster's id; null until a node has reported one. */
   readonly id: string | null;
-  /** See `ClusterOptions`. */
+  /** See `TrackerOptions`. */
   readonly onLink: ((stream: Stream, to: Address) => void) | null;
   /** Called when a probe has ended. */
   probed(node: KnownNode): void;

@@ -60,7 +60,7 @@ export class Link implements StreamHandlers {
   /** The number of replies to drop before the awaited ones. */
   private unwanted = 0;
   private silentMs = 0;
-  private patienceMs = 0;
+  private timeoutMs = 0;
   private hasEnded = false;
   private isPaused = false;
 
@@ -96,11 +96,11 @@ export class Link implements StreamHandlers {
     return this.isClosed ? 0 : this.stream.bufferedBytes;
   }
 
-  ask(bytes: Uint8Array, replies: number, onReply: Receiver, patienceMs: number = STUCK_MS): void {
+  ask(bytes: Uint8Array, replies: number, onReply: Receiver, timeoutMs: number = STUCK_MS): void {
     this.awaited = replies;
     this.onReply = onReply;
     this.silentMs = 0;
-    this.patienceMs = patienceMs + bytes.length / UPLOAD_BYTES_PER_MS;
+    this.timeoutMs = timeoutMs + bytes.length / UPLOAD_BYTES_PER_MS;
     this.stream.write(bytes);
   }
 
@@ -126,7 +126,7 @@ export class Link implements StreamHandlers {
   age(elapsedMs: number): void {
     if (!this.owesReplies || this.isPaused) return;
     this.silentMs += elapsedMs;
-    if (this.silentMs > this.patienceMs) this.close('silent');
+    if (this.silentMs > this.timeoutMs) this.close('silent');
   }
 
   /** Closes the sending side. The node then ends a blocking command, replies, and closes. */
@@ -161,7 +161,7 @@ export class Link implements StreamHandlers {
     this.hasReceived = true;
     this.silentMs = 0;
     // Messages and the replies to blocking commands don't prove that the node still hears the gateway.
-    if (this.listener === null && this.patienceMs < Number.POSITIVE_INFINITY) this.node.heard();
+    if (this.listener === null && this.timeoutMs < Number.POSITIVE_INFINITY) this.node.heard();
     if (this.listener !== null && chunk.length >= LONG_CHUNK_BYTES) this.node.isDelivering = true;
     // The splitter itself copies a chunk that continues a reply.
     if (this.splitter.input.unread > 0) this.split(chunk);

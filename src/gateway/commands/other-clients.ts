@@ -17,11 +17,11 @@ import type { Command } from './command.ts';
 
 /** Runs CLIENT LIST, KILL or UNBLOCK at every node that has clients of this gateway. */
 export function* aboutClients(connection: Connection, command: Command): Task<RawReply | null> {
-  const { cluster } = connection.context;
+  const { tracker } = connection.context;
   let reply = yield* ask(connection, new Step(command, 'local'));
   const asked = new Set([connection.link?.node.name]);
-  for (const node of cluster.nodes) {
-    if (reply === null || !node.hasClients || !cluster.isCurrent(node) || asked.has(node.name))
+  for (const node of tracker.nodes) {
+    if (reply === null || !node.hasClients || !tracker.isCurrent(node) || asked.has(node.name))
       continue;
     asked.add(node.name);
     const link = yield* openLink(connection, () => node, 'commands');

@@ -11,7 +11,7 @@ import { errorReply, isError, type RawReply, textOf } from '../cluster/replies.t
 import type { Connection } from '../connections/connection.ts';
 import { attachCommand, exchange, openLink, usableLink } from '../connections/links.ts';
 import { SHORT_OUTAGE_MS, SMALL_BYTES } from '../constants.ts';
-import type { Outcome } from '../patience.ts';
+import type { Outcome } from '../retry-budget.ts';
 import type { Task } from '../tasks.ts';
 import { AWAIT_MESSAGES, subscriptionsOf } from './subscribing.ts';
 
@@ -39,20 +39,20 @@ export function* relay(connection: Connection): Task {
 
 /** If no follower accepts a link, the client's next command gets an error. */
 function copyAtFollower(connection: Connection): Task {
-  const { cluster } = connection.context;
+  const { tracker } = connection.context;
   const command = connection.input.next;
   return retry(connection, {
     graceMs: SHORT_OUTAGE_MS,
-    *attempt(patience): Task<Outcome> {
+    *attempt(retries): Task<Outcome> {
       if (connection.mustEnd) return 'done';
       const isAbandoned = connection.state === 'abandoned';
-      if (cluster.destination !== null && !isAbandoned) {
-        const link = yield* openLink(connection, () => cluster.follower, 'relayed');
+      if (tracker.destination !== null && !isAbandoned) {
+        const link = yield* openLink(connection, () => tracker.follower, 'relayed');
         if (link !== null && (yield* copy(connection, link))) return 'done';
       }
-      if (!patience.hasRunOut && !isAbandoned)
-        return cluster.destination === null ? 'leaderless' : 'failed';
-      const why = cluster.whyNotReady ?? 'no node has accepted the connection in time';
+      if (!retries.hasRunOut && !isAbandoned)
+        return tracker.destination === null ? 'leaderless' : 'failed';
+      const why = tracker.whyNotReady ?? 'no node has accepted the connection in time';
       connection.send(refusalFor(command, errorReply(clusterDown(why))));
       return 'done';
     },

@@ -26,17 +26,17 @@ const NO_CAPABILITY = ownCommand('local', ['CLIENT', 'CAPA', 'none']);
 /** The main loop of a connection. It serves the client's commands in order, one batch at a time. */
 export function* serve(connection: Connection): Task {
   const {
-    context: { clock, cluster, counts },
+    context: { clock, tracker, counts },
     input,
   } = connection;
   try {
     // The parser needs the nodes' limits.
-    while (cluster.id === null && !cluster.isRefusing && !connection.mustEnd)
+    while (tracker.id === null && !tracker.isRefusing && !connection.mustEnd)
       yield* nap(connection);
     let followedAtMs = Number.NEGATIVE_INFINITY;
     for (let batches = 1; !connection.mustEnd; batches++) {
       const share = Math.max(BATCH_COMMANDS_MIN, ALL_BATCHES_COMMANDS / (counts.batches + 1));
-      input.parse(Math.min(share, cluster.limits.clientPipelineMax));
+      input.parse(Math.min(share, tracker.limits.clientPipelineMax));
       if (input.isExhausted && connection.hasInputEnded) break;
       if (input.isExhausted || connection.isOutputFull) {
         batches = 0;

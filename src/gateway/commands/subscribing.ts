@@ -24,7 +24,7 @@ const BEGIN_CHANGE = ownCommand('local', ['GATEWAY', 'STATE', SUBSCRIBING, EARLY
  * arrives between those two replies, or else the whole step is repeated on a new link.
  */
 export function* subscribe(connection: Connection, commands: readonly Command[]): Task {
-  const { cluster, counts } = connection.context;
+  const { tracker, counts } = connection.context;
   const subscriptions = subscriptionsOf(connection);
   const isChange = present(commands[0], 'a command').kind === 'subscription';
   // Redis never refuses a change of subscriptions, so after an error, libraries crash or forget their
@@ -33,10 +33,10 @@ export function* subscribe(connection: Connection, commands: readonly Command[])
   const mustWait = () =>
     isChange &&
     connection.state === 'open' &&
-    (cluster.destination !== null || !subscriptions.isEmpty);
+    (tracker.destination !== null || !subscriptions.isEmpty);
   let refusal: RawReply | null;
   do {
-    while (cluster.isRefusing && mustWait()) yield* nap(connection);
+    while (tracker.isRefusing && mustWait()) yield* nap(connection);
     refusal = yield* enclosed(connection, isChange ? BEGIN_CHANGE : STATE, commands);
   } while (refusal !== null && mustWait());
   if (refusal === null) counts.commands += commands.length;

@@ -5,11 +5,11 @@ import type { Link, LinkedNode, LinkOwner } from '../cluster/link.ts';
 import { SHORT_OUTAGE_MS, SMALL_BYTES, STOP_LINGER_MS } from '../constants.ts';
 import type { Context } from '../context.ts';
 import type { Task } from '../tasks.ts';
+import type { BufferUser } from './buffer-budget.ts';
 import type { Departure, Moment, Writer } from './departures.ts';
 import { IdleTime } from './idle-time.ts';
 import { Input } from './input.ts';
 import { type ClientState, legalEdges, traitsOf } from './lifecycle.ts';
-import type { MemoryUser } from './memory.ts';
 import { Output } from './output.ts';
 import { Setup } from './setup.ts';
 import type { Subscriptions } from './subscriptions.ts';
@@ -27,7 +27,7 @@ const RESET_BATCHES = 2;
  * Every event only changes the state (lifecycle.ts) and wakes the task. After each run of the task,
  * `step` updates the shared records of this client: its memory use, and its entry in `Departures`.
  */
-export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer {
+export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer {
   readonly context: Context;
   readonly remote: Address;
   readonly id: number;
@@ -78,13 +78,13 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
   ) {
     this.context = context;
     this.stream = stream;
-    this.output = new Output(this, stream, context.memory);
+    this.output = new Output(this, stream, context.buffers);
     this.remote = remote;
     this.id = id;
     this.onGone = onGone;
     this.connectedMs = context.clock.now();
     this.lastArrival = { count: 0, atMs: this.connectedMs };
-    this.input = new Input(context.cluster);
+    this.input = new Input(context.tracker);
   }
 
   // The state.
@@ -162,7 +162,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
   }
 
   logClose(reason: string): void {
-    this.context.cluster.log({
+    this.context.tracker.log({
       level: 'warn',
       event: 'client-disconnected',
       message: `Closed the connection of client ${this.id}, because ${reason}`,
@@ -191,15 +191,15 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
 
   /** The node that the client's link should lead to. */
   get destination(): LinkedNode | null {
-    const { cluster } = this.context;
-    return this.subscriptions === null ? cluster.destination : this.subscriptions.nodeIn(cluster);
+    const { tracker } = this.context;
+    return this.subscriptions === null ? tracker.destination : this.subscriptions.nodeIn(tracker);
   }
 
   /** Whether the client is idle and needs a new link, so that messages, CLIENT LIST and changes of users
    *  reach it. */
   get needsMove(): boolean {
     const { context, link, setup } = this;
-    if (context.cluster.target === null || this.activity !== 'idle') return false;
+    if (context.tracker.target === null || this.activity !== 'idle') return false;
     if (link === null || this.wantsLink) return !this.wantsLink;
     const mayStay = link.isPinned || setup.isInTransaction || link.node === this.destination;
     return this.isAdmitted && (link.isClosed || !mayStay);
@@ -320,7 +320,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
   }
 
   get isOutputFull(): boolean {
-    return this.output.bufferedBytes > this.context.cluster.limits.clientPauseOutputBytes;
+    return this.output.bufferedBytes > this.context.tracker.limits.clientPauseOutputBytes;
   }
 
   get stuckMs(): number {
@@ -351,7 +351,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
   /** @returns whether the link is paused */
   private limitBuffers(): boolean {
     const { context, input, link, subscriptions, takesReplies } = this;
-    const { limits } = context.cluster;
+    const { limits } = context.tracker;
     const unsentBytes = this.state === 'closed' ? 0 : this.output.bufferedBytes;
     const inBytes = input.heldBytes + this.setup.heldBytes + (link?.unsentBytes ?? 0);
     const outBytes = unsentBytes + this.heldReplyBytes + (link?.receivedBytes ?? 0);
@@ -361,7 +361,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
     const isFull = this.isOutputFull && !onlyListens;
     const mustRead = isFull && inBytes <= SMALL_BYTES;
     const bytes = takesReplies ? heldBytes : unsentBytes;
-    const mayGrow = context.memory.charge(this, bytes, mustRead, this.output.sharedBytes);
+    const mayGrow = context.buffers.charge(this, bytes, mustRead, this.output.sharedBytes);
     const pausesLink = takesReplies && (isFull || (!mayGrow && outBytes > SMALL_BYTES));
     link?.setPaused(pausesLink);
     link?.setStalled(takesReplies && isFull);
@@ -374,7 +374,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
   /** Many clients send a whole pipeline before they read, and a close arrives only after all input. So
    *  the gateway reads far ahead, unless commands are flowing. */
   private get isBacklogFull(): boolean {
-    const { clientPipelineBytesMax, clientsBytesMax } = this.context.cluster.limits;
+    const { clientPipelineBytesMax, clientsBytesMax } = this.context.tracker.limits;
     const { backlogBytes } = this.input;
     if (backlogBytes <= clientPipelineBytesMax) return false;
     const readsAhead = this.isOutputFull || this.activity === 'blocked' || this.hasJustFailed;
@@ -395,10 +395,10 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
     this.acknowledge();
     if (this.isInBatch) this.wake();
     if (state === 'closed') return;
-    const hasFailed = this.link?.isClosed && !this.wantsLink && context.cluster.target?.answers;
+    const hasFailed = this.link?.isClosed && !this.wantsLink && context.tracker.target?.answers;
     if (hasFailed) this.subscriptions?.failedFor(elapsedMs);
     output.age(elapsedMs);
-    const { clientLingerMs, clientStuckMs } = context.cluster.limits;
+    const { clientLingerMs, clientStuckMs } = context.tracker.limits;
     const lingerMs = context.phase === 'serving' ? clientLingerMs : STOP_LINGER_MS;
     const holdsUpWriters = this.activity === 'writing' && context.sessions.permits.areAwaited;
     const isWatched = state === 'ending' || this.isPaused || holdsUpWriters;
@@ -417,7 +417,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
       activity === 'relayed' || activity === 'blocked' || subscriptions?.isEmpty === false;
     const isWaiting = isSpared || (hasWork && !this.isOutputFull);
     const idleMs = this.idleTime.measure(elapsedMs, isWaiting, this.trafficBytes, unsentBytes);
-    const timeoutMs = context.cluster.target?.report?.idleTimeoutMs ?? 0;
+    const timeoutMs = context.tracker.target?.report?.idleTimeoutMs ?? 0;
     if (timeoutMs === 0 || idleMs <= timeoutMs) return;
     if (unsentBytes > 0) this.destroy();
     else this.finish();
@@ -428,7 +428,7 @@ export class Connection implements StreamHandlers, LinkOwner, MemoryUser, Writer
   onOpen(): void {}
 
   onBytes(chunk: Uint8Array): void {
-    if (this.trafficBytes === 0 && this.context.cluster.isOwnTrunk(chunk)) this.destroy();
+    if (this.trafficBytes === 0 && this.context.tracker.isOwnTrunk(chunk)) this.destroy();
     if (!this.takesReplies) return;
     const { clock, departures } = this.context;
     this.trafficBytes += chunk.length;

@@ -2,7 +2,7 @@ import { present } from '../../base/assert.ts';
 import { shortLivedCopy } from '../../base/bytes/bytes.ts';
 import { Queue } from '../../base/queue.ts';
 import { RespParser } from '../../protocol/resp/request-parser.ts';
-import type { Cluster } from '../cluster/cluster.ts';
+import type { LeaderTracker } from '../cluster/leader-tracker.ts';
 import { NEVER_WRITING } from '../commands/classes.ts';
 import {
   type Command,
@@ -22,7 +22,7 @@ export class Input {
   readonly commands: Queue<Command> = new Queue();
   /** The memory of the chunks that the parser hasn't got yet. */
   backlogBytes = 0;
-  private readonly cluster: Pick<Cluster, 'limits' | 'requestLimits'>;
+  private readonly tracker: Pick<LeaderTracker, 'limits' | 'requestLimits'>;
   private readonly chunks = new Queue<Uint8Array>();
   private parser: RespParser;
   private needsChunk = true;
@@ -32,9 +32,9 @@ export class Input {
   /** The memory of the commands that were taken since the last `parse`. */
   private takenBytes = 0;
 
-  constructor(cluster: Pick<Cluster, 'limits' | 'requestLimits'>) {
-    this.cluster = cluster;
-    this.parser = new RespParser(cluster.requestLimits);
+  constructor(tracker: Pick<LeaderTracker, 'limits' | 'requestLimits'>) {
+    this.tracker = tracker;
+    this.parser = new RespParser(tracker.requestLimits);
   }
 
   get heldBytes(): number {
@@ -75,7 +75,7 @@ export class Input {
   /** Parses the commands of the next batch. The earlier ones must have their replies. */
   parse(commandsMax: number): void {
     const { commands, parser } = this;
-    const { limits } = this.cluster;
+    const { limits } = this.tracker;
     this.takenBytes = 0;
     for (let left = commandsMax - commands.length; left > 0 && this.mayParse; left--) {
       if (this.needsChunk) {
@@ -100,7 +100,7 @@ export class Input {
     if (kind === 'relay' || kind === 'malformed') return false;
     if (this.mayQueue && (kind === 'login' || kind === 'subscription' || kind === 'capa'))
       return false;
-    return this.commandsBytes < this.cluster.limits.clientPipelineBytesMax;
+    return this.commandsBytes < this.tracker.limits.clientPipelineBytesMax;
   }
 
   private add(command: Command): void {
@@ -135,7 +135,7 @@ export class Input {
     const { rest } = this.parser;
     const parts: Uint8Array[] = [];
     while (this.commands.length > 0) parts.push(this.take().bytes);
-    this.parser = new RespParser(this.cluster.requestLimits);
+    this.parser = new RespParser(this.tracker.requestLimits);
     this.needsChunk = true;
     this.takenBytes = 0;
     return rest && [...parts, rest];

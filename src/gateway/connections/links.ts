@@ -25,7 +25,7 @@ export function* exchange(link: Link, command: Uint8Array): Task<RawReply | null
 
 /** Waits for the next tick, or a change of the cluster's destination. */
 export function* nap(connection: Connection): Task {
-  connection.context.cluster.sleep(connection);
+  connection.context.tracker.sleep(connection);
   yield;
 }
 
@@ -36,7 +36,7 @@ export function attachCommand(
   const words = [
     'GATEWAY',
     'ATTACH',
-    present(context.cluster.id, "the cluster's id"),
+    present(context.tracker.id, "the cluster's id"),
     `${id}`,
     kind,
     ...programWords(remote),
@@ -71,7 +71,7 @@ function* setUp(
   const isRejected = !hasFailed && replies.slice(0, commands.length).some(isError);
   const refusal = hasFailed ? undefined : replies.slice(commands.length, required).find(isError);
   if (refusal !== undefined && !isRejected)
-    subscriptions?.refusedWith(refusal, link.node, connection.context.cluster);
+    subscriptions?.refusedWith(refusal, link.node, connection.context.tracker);
   if (hasFailed || isRejected || refusal !== undefined) link.close();
   else if (state.isLoggedIn || setup.login.length > 0) admit(connection);
   if (isRejected) throw new Rejected('its password or its permission for its database has changed');
@@ -83,7 +83,7 @@ function* setUp(
 /** Called when a node has accepted the client's login, or needs none. */
 export function admit(connection: Connection): void {
   connection.isAdmitted = true;
-  connection.context.cluster.loggedIn(connection.setup.login);
+  connection.context.tracker.loggedIn(connection.setup.login);
 }
 
 /**
@@ -116,7 +116,7 @@ export function* openLink(
  *  move makes EXEC fail after WATCH. */
 export function usableLink({ context, destination, link, setup }: Connection): Link | null {
   if (link === null || !link.takesRequests) return null;
-  const mayStay = link.isPinned || (setup.isInTransaction && context.cluster.isCurrent(link.node));
+  const mayStay = link.isPinned || (setup.isInTransaction && context.tracker.isCurrent(link.node));
   return link.node === destination || mayStay ? link : null;
 }
 

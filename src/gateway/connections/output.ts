@@ -3,7 +3,7 @@ import type { Stream } from '../../platform/network.ts';
 import { MessageQueue, sliceBytesFor, writeSlices } from '../../protocol/fanout/message-queue.ts';
 import { sharedBytesMinOf } from '../../protocol/fanout/shared-messages.ts';
 import { WITHHOLD_MS } from '../constants.ts';
-import type { Memory, MemoryUser } from './memory.ts';
+import type { BufferBudget, BufferUser } from './buffer-budget.ts';
 
 /**
  * The replies on their way to one client.
@@ -22,16 +22,16 @@ export class Output {
   private quietMs = 0;
   private lastUnsentBytes = 0;
   private agedUnsentBytes = 0;
-  private readonly client: MemoryUser;
-  private readonly memory: Memory;
+  private readonly client: BufferUser;
+  private readonly buffers: BufferBudget;
   /** The output after the stream's, from the first long message that didn't fit there; else null. */
-  private queue: MessageQueue<MemoryUser> | null = null;
+  private queue: MessageQueue<BufferUser> | null = null;
   private isEnding = false;
 
-  constructor(client: MemoryUser, stream: Stream, memory: Memory) {
+  constructor(client: BufferUser, stream: Stream, buffers: BufferBudget) {
     this.client = client;
     this.stream = stream;
-    this.memory = memory;
+    this.buffers = buffers;
   }
 
   /** The length of the output that waits for the client. */
@@ -71,10 +71,10 @@ export class Output {
 
   /** Writes pub/sub messages. If long ones have to wait, all their subscribers share one copy. */
   deliver(messages: Uint8Array): void {
-    const { memory, queue, sliceBytes, stream } = this;
+    const { buffers, queue, sliceBytes, stream } = this;
     const { length } = messages;
     if (
-      length < sharedBytesMinOf(memory.limits) ||
+      length < sharedBytesMinOf(buffers.limits) ||
       (queue === null && stream.bufferedBytes + length <= sliceBytes)
     ) {
       this.write(messages);
@@ -83,12 +83,12 @@ export class Output {
     this.agedUnsentBytes = 0;
     const sentBytes = queue === null ? writeSlices(stream, messages, sliceBytes) : 0;
     if (sentBytes === length) return;
-    this.queue ??= new MessageQueue(this.client, stream, memory.messages);
-    this.queue.share(memory.messages.find(messages), sentBytes);
+    this.queue ??= new MessageQueue(this.client, stream, buffers.messages);
+    this.queue.share(buffers.messages.find(messages), sentBytes);
   }
 
   private get sliceBytes(): number {
-    const { limits, messages } = this.memory;
+    const { limits, messages } = this.buffers;
     return sliceBytesFor(messages.queues.size, limits.clientsBytesMax);
   }
 

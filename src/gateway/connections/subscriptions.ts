@@ -11,7 +11,7 @@ import {
 import { EXPELLED, STATE_PREFIX } from '../../protocol/gateway.ts';
 import { Type } from '../../protocol/resp/reply-reader.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
-import type { Cluster } from '../cluster/cluster.ts';
+import type { LeaderTracker } from '../cluster/leader-tracker.ts';
 import type { Link, LinkedNode } from '../cluster/link.ts';
 import {
   codeOf,
@@ -22,7 +22,7 @@ import {
   stringsIn,
   textOf,
 } from '../cluster/replies.ts';
-import { OBJECT_BYTES, PATIENCE_MS } from '../constants.ts';
+import { OBJECT_BYTES, RETRY_BUDGET_MS } from '../constants.ts';
 import type { PinnedSubscribers } from './pinned-subscribers.ts';
 import type { Setup } from './setup.ts';
 
@@ -90,8 +90,8 @@ export class Subscriptions {
 
   /** The node for the client's link. That is the cluster's destination, unless it is full or lacks the
    *  messages that the client needs, and a different node can serve the client. */
-  nodeIn(cluster: Cluster): LinkedNode | null {
-    const { destination } = cluster;
+  nodeIn(tracker: LeaderTracker): LinkedNode | null {
+    const { destination } = tracker;
     const { link, position } = this;
     if (destination === null || this.isEmpty || this.whyLost !== null) return destination;
     const remembers = ({ report }: LinkedNode) =>
@@ -100,18 +100,18 @@ export class Subscriptions {
     const suits = (node: LinkedNode) =>
       remembers(node) && !node.report?.isFull && !this.forgetful.includes(node);
     if (suits(destination)) return destination;
-    if (link?.takesRequests && cluster.isCurrent(link.node)) return link.node;
-    const others = cluster.nodes.filter((node) => node.answers && suits(node));
+    if (link?.takesRequests && tracker.isCurrent(link.node)) return link.node;
+    const others = tracker.nodes.filter((node) => node.answers && suits(node));
     // The gateway may hear of a new leader before its followers have reported the new term.
     const mayFollow = ({ report }: LinkedNode) => !report?.lacksMajority;
-    const best = others.find((node) => cluster.isCurrent(node)) ?? others.find(mayFollow);
+    const best = others.find((node) => tracker.isCurrent(node)) ?? others.find(mayFollow);
     return (
-      best ?? (this.forgetful.includes(destination) ? this.unasked(cluster) : null) ?? destination
+      best ?? (this.forgetful.includes(destination) ? this.unasked(tracker) : null) ?? destination
     );
   }
 
   /** A node that may still have the missed messages, whatever it last reported. */
-  private unasked({ nodes }: Cluster): LinkedNode | undefined {
+  private unasked({ nodes }: LeaderTracker): LinkedNode | undefined {
     // A node that is cut off accepts any position, and then sends nothing.
     const mayHave = ({ answers, report }: LinkedNode) =>
       answers && report?.messagesSinceMs !== undefined && !report.lacksMajority;
@@ -130,10 +130,10 @@ export class Subscriptions {
   }
 
   /** Records the first error among the replies to `commands`. */
-  refusedWith(reply: RawReply, node: LinkedNode, cluster: Cluster): void {
+  refusedWith(reply: RawReply, node: LinkedNode, tracker: LeaderTracker): void {
     if (textOf(reply) === FORGOTTEN) {
       this.forgetful = [...this.forgetful, node];
-      if (this.unasked(cluster) === undefined)
+      if (this.unasked(tracker) === undefined)
         this.refusal = 'no node has the messages that it has missed';
     } else if (codeOf(reply) === 'ERR') this.refusal = 'its next node is older than DKVS 0.15';
     else this.refusal = 'it may no longer subscribe to one of its channels';
@@ -142,7 +142,8 @@ export class Subscriptions {
   /** Called for the time during which the cluster works, but the client has no link. */
   failedFor(elapsedMs: number): void {
     this.failingMs += elapsedMs;
-    if (this.failingMs > PATIENCE_MS) this.refusal = 'no node has continued its messages in time';
+    if (this.failingMs > RETRY_BUDGET_MS)
+      this.refusal = 'no node has continued its messages in time';
   }
 
   /** Takes the messages from this link, and from no earlier one. */

@@ -50,14 +50,14 @@ function difference(one: Permissions, other: Permissions, work: Work): Omit<Read
     const same = new Set(rest.readPatterns.map(({ pattern }) => pattern));
     return own.readPatterns.filter(({ pattern, glob }) => {
       if (same.has(pattern)) return false;
-      work.pulse(same.size * RULE_UNITS);
+      work.keepAlive(same.size * RULE_UNITS);
       return !rest.mayReadAllWith(glob.prefix);
     });
   };
   const changed = [...onlyIn(one, other), ...onlyIn(other, one)];
   const prefixes = [...one.readPatterns, ...other.readPatterns].map(({ glob }) => glob.prefix);
   const kept = [...new Set(prefixes)].filter((prefix) => {
-    work.pulse(prefixes.length * RULE_UNITS);
+    work.keepAlive(prefixes.length * RULE_UNITS);
     return (
       changed.some(({ glob }) => glob.mayMatchWith(prefix)) &&
       one.mayReadAllWith(prefix) &&

@@ -1,8 +1,8 @@
 import { assert } from '../../base/assert.ts';
 import { borrowedBlock, leavesOf, weightOf } from './block.ts';
 import { BlockTree } from './block-tree.ts';
-import type { Entry } from './entry.ts';
-import type { EntryRange } from './entry-range.ts';
+import type { Element } from './element.ts';
+import type { ElementRange } from './element-range.ts';
 import type { Stored } from './stored.ts';
 import type { TreeContext } from './tree-context.ts';
 
@@ -26,18 +26,18 @@ export abstract class Elements {
   }
 
   /** The element at this rank, which must exist. Valid until the next call of any method. */
-  at(rank: number): Entry {
+  at(rank: number): Element {
     this.tree.toRank(rank);
-    return this.tree.entry;
+    return this.tree.element;
   }
 
   /** The elements with these ranks, or all. Nothing may change during the iteration. */
-  entries(from?: number, to?: number): EntryRange {
-    return this.tree.entries(from, to);
+  elements(from?: number, to?: number): ElementRange {
+    return this.tree.elements(from, to);
   }
 
   /** The elements with these ranks, or all, in reverse order. */
-  reversed(from?: number, to?: number): EntryRange {
+  reversed(from?: number, to?: number): ElementRange {
     return this.tree.reversed(from, to);
   }
 

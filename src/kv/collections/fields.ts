@@ -1,7 +1,7 @@
 import { EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import { BlockTree } from './block-tree.ts';
+import { type Element, elementHash, NO_EXPIRY } from './element.ts';
 import { Elements } from './elements.ts';
-import { type Entry, entryHash, NO_EXPIRY } from './entry.ts';
 import { sortedMemoryBytes } from './footprint.ts';
 import { scan } from './scan.ts';
 import { byExpiry, byHash, EXPIRY_BYTES, HASH_BYTES } from './sort-keys.ts';
@@ -52,9 +52,9 @@ export class Fields extends Elements {
     return { root, index: hasIndex ? index.root : null, bytes, blocks, digest, memoryBytes };
   }
 
-  /** The element with this name. Valid until the next call of any method, like all entries here. */
-  get(name: Uint8Array): Entry | undefined {
-    return this.find(this.keyOf(name)) ? this.tree.entry : undefined;
+  /** The element with this name. Valid until the next call of any method, like all elements here. */
+  get(name: Uint8Array): Element | undefined {
+    return this.find(this.keyOf(name)) ? this.tree.element : undefined;
   }
 
   /** Adds an element, or gives it another value and expiry time. The bytes are copied, and must not
@@ -66,7 +66,7 @@ export class Fields extends Elements {
     const isNew = !this.find(key);
     if (isNew) tree.insert(key, value, expiresAtMs);
     else {
-      this.leaving(tree.entry);
+      this.leaving(tree.element);
       tree.replace(value, expiresAtMs);
     }
     this.came(key, name, value, expiresAtMs);
@@ -77,17 +77,17 @@ export class Fields extends Elements {
   /** Removes the element with this name. @returns whether it existed */
   delete(name: Uint8Array): boolean {
     if (!this.find(this.keyOf(name))) return false;
-    this.leaving(this.tree.entry);
+    this.leaving(this.tree.element);
     this.tree.removeHere();
     this.convert();
     return true;
   }
 
   /** Removes the elements that `isRemoved` selects, in one pass. */
-  deleteWhere(isRemoved: (entry: Entry) => boolean): void {
-    this.tree.removeWhere(0, this.count, (entry) => {
-      if (!isRemoved(entry)) return false;
-      this.leaving(entry);
+  deleteWhere(isRemoved: (element: Element) => boolean): void {
+    this.tree.removeWhere(0, this.count, (element) => {
+      if (!isRemoved(element)) return false;
+      this.leaving(element);
       return true;
     });
     this.convert();
@@ -109,30 +109,30 @@ export class Fields extends Elements {
   inHashOrder(): BlockTree {
     if (this.isLarge) return this.tree;
     const sorter = new Sorter(this.context);
-    for (const entry of this.tree.entries()) sorter.addByHash(entry, null);
+    for (const element of this.tree.elements()) sorter.addByHash(element, null);
     return sorter.finish(HASH_BYTES);
   }
 
   /** Visits the next elements of a scan. A small collection is visited at once, a large one by hash
    *  (scan.ts). */
-  scan(cursor: number, countMin: number, visit: (entry: Entry) => void): number {
+  scan(cursor: number, countMin: number, visit: (element: Element) => void): number {
     if (this.isLarge) return scan(this.tree, cursor, countMin, visit);
-    for (const entry of this.tree.entries()) visit(entry);
+    for (const element of this.tree.elements()) visit(element);
     return 0;
   }
 
   /** The element that expires first, if any has a TTL. */
-  get nextToExpire(): Entry | undefined {
+  get nextToExpire(): Element | undefined {
     const { expiries, tree, isLarge } = this;
     if (isLarge) {
       if (expiries.count === 0) return undefined;
       expiries.toRank(0);
-      return this.get(expiries.entry.nameBytes);
+      return this.get(expiries.element.nameBytes);
     }
     let next = -1;
     let rank = 0;
     let earliestMs = Number.POSITIVE_INFINITY;
-    for (const { expiresAtMs } of tree.entries()) {
+    for (const { expiresAtMs } of tree.elements()) {
       if (expiresAtMs !== NO_EXPIRY && expiresAtMs < earliestMs) {
         earliestMs = expiresAtMs;
         next = rank;
@@ -151,10 +151,10 @@ export class Fields extends Elements {
     const { tree } = this;
     const from = tree.count;
     if (!tree.append(packed)) return false;
-    for (const entry of tree.entries(from)) {
-      const { nameBytes: name, valueBytes: value, expiresAtMs } = entry;
+    for (const element of tree.elements(from)) {
+      const { nameBytes: name, valueBytes: value, expiresAtMs } = element;
       const key = byHash(name);
-      if (entry.compare(key) !== 0) return false;
+      if (element.compare(key) !== 0) return false;
       this.came(key, name, value, expiresAtMs);
     }
     return true;
@@ -180,15 +180,15 @@ export class Fields extends Elements {
 
   private came(key: Uint8Array, name: Uint8Array, value: Uint8Array, expiresAtMs: number): void {
     if (!this.isLarge) return;
-    this.digest = (this.digest + entryHash(key, value, expiresAtMs)) | 0;
+    this.digest = (this.digest + elementHash(key, value, expiresAtMs)) | 0;
     if (expiresAtMs !== NO_EXPIRY) this.expiries.put(byExpiry(expiresAtMs, name), EMPTY_BYTES);
   }
 
-  private leaving(entry: Entry): void {
+  private leaving(element: Element): void {
     if (!this.isLarge) return;
-    this.digest = (this.digest - entry.hash) | 0;
-    if (entry.expiresAtMs === NO_EXPIRY) return;
-    this.expiries.find(byExpiry(entry.expiresAtMs, entry.nameBytes));
+    this.digest = (this.digest - element.hash) | 0;
+    if (element.expiresAtMs === NO_EXPIRY) return;
+    this.expiries.find(byExpiry(element.expiresAtMs, element.nameBytes));
     this.expiries.removeHere();
   }
 
@@ -200,7 +200,7 @@ export class Fields extends Elements {
     this.tree = new BlockTree(context, isLarge ? 0 : HASH_BYTES);
     this.index = null;
     this.digest = 0;
-    for (const { nameBytes: name, valueBytes: value, expiresAtMs } of tree.entries()) {
+    for (const { nameBytes: name, valueBytes: value, expiresAtMs } of tree.elements()) {
       const key = this.keyOf(name);
       this.find(key);
       this.tree.insert(key, value, expiresAtMs);

@@ -1,7 +1,7 @@
 import { APPENDED, BLOCK_BYTES } from './packing.ts';
 
 /*
- * Estimates the memory of a tree from the length and the number of its entries, and from the weight of
+ * Estimates the memory of a tree from the length and the number of its elements, and from the weight of
  * its blocks (`Packing.weigh`). A snapshot keeps all three, so a restart doesn't change the estimate. A
  * copy that shares its blocks counts in full.
  */
@@ -18,7 +18,7 @@ export function appendedMemoryBytes(bytes: number, blocks: number, count: number
   return Math.floor(bytes + Math.max(1, blocks, longBlocks) * BLOCK_OVERHEAD_BYTES);
 }
 
-/** For a tree that gets new entries anywhere. */
+/** For a tree that gets new elements anywhere. */
 export function sortedMemoryBytes(bytes: number, blocks: number): number {
   const capacity = Math.min(SPLIT_CAPACITY * bytes, blocks * BLOCK_BYTES);
   return Math.floor(Math.max(bytes, capacity) + blocks * BLOCK_OVERHEAD_BYTES);

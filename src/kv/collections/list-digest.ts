@@ -1,5 +1,5 @@
 import type { BlockTree } from './block-tree.ts';
-import type { Entry } from './entry.ts';
+import type { Element } from './element.ts';
 
 /** The base of the polynomial hash. It is odd, so it has a multiplicative inverse modulo 2^32. */
 const BASE = 0x01000193;
@@ -38,7 +38,7 @@ export class ListDigest {
     const after = this.value - this.below(tree, to);
     shorten();
     const removed = count - tree.count;
-    const between = share(tree.entries(from, to - removed), from);
+    const between = share(tree.elements(from, to - removed), from);
     this.value = (before + between + Math.imul(after, power(INVERSE, removed))) | 0;
   }
 
@@ -47,16 +47,16 @@ export class ListDigest {
   }
 
   /** Accounts for elements at the end of the list. @param rank the rank of the first of them */
-  append(entries: Iterable<Entry>, rank: number): void {
-    this.value = (this.value + share(entries, rank)) | 0;
+  append(elements: Iterable<Element>, rank: number): void {
+    this.value = (this.value + share(elements, rank)) | 0;
   }
 
   /** The part of the hash that comes from the elements with lower ranks. */
   private below(tree: BlockTree, rank: number): number {
     if (rank === 0) return 0;
     if (rank === tree.count) return this.value;
-    if (2 * rank <= tree.count) return share(tree.entries(0, rank), 0);
-    return (this.value - share(tree.entries(rank), rank)) | 0;
+    if (2 * rank <= tree.count) return share(tree.elements(0, rank), 0);
+    return (this.value - share(tree.elements(rank), rank)) | 0;
   }
 }
 
@@ -64,10 +64,10 @@ export class ListDigest {
  * The part of a list's hash that comes from these consecutive elements.
  * @param rank the rank of the first one
  */
-function share(entries: Iterable<Entry>, rank: number): number {
+function share(elements: Iterable<Element>, rank: number): number {
   let factor = power(BASE, rank);
   let sum = 0;
-  for (const { hash } of entries) {
+  for (const { hash } of elements) {
     sum = (sum + Math.imul(hash, factor)) | 0;
     factor = Math.imul(factor, BASE);
   }

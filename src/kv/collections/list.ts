@@ -1,14 +1,14 @@
 import { EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import type { BlockTree } from './block-tree.ts';
+import { elementHash } from './element.ts';
 import { Elements } from './elements.ts';
-import { entryHash } from './entry.ts';
 import { appendedMemoryBytes } from './footprint.ts';
 import { ListDigest } from './list-digest.ts';
 import type { RankList } from './rank-list.ts';
 import { PACKED_BYTES_MAX, SHRUNK_BYTES_MAX, type Stored } from './stored.ts';
 import type { TreeContext } from './tree-context.ts';
 
-/** The value of a Redis list. Each element is stored as the key of an entry without a value. Changes are
+/** The value of a Redis list. Each element is stored as a key without a value. Changes are
  *  made in place where possible, so the list must be stored again after a change. */
 export class List extends Elements {
   /** The hash of the content; null while the list is small. */
@@ -30,7 +30,7 @@ export class List extends Elements {
 
   /** Inserts an element before the one at this rank. */
   insert(rank: number, element: Uint8Array): void {
-    this.digest?.insert(this.tree, rank, entryHash(element, EMPTY_BYTES));
+    this.digest?.insert(this.tree, rank, elementHash(element, EMPTY_BYTES));
     this.tree.toRank(rank);
     this.tree.insert(element, EMPTY_BYTES);
     this.convert();
@@ -39,7 +39,7 @@ export class List extends Elements {
   replace(rank: number, element: Uint8Array): void {
     const { tree } = this;
     tree.toRank(rank);
-    this.digest?.replace(rank, tree.entry.hash, entryHash(element, EMPTY_BYTES));
+    this.digest?.replace(rank, tree.element.hash, elementHash(element, EMPTY_BYTES));
     tree.removeHere();
     tree.toRank(rank);
     tree.insert(element, EMPTY_BYTES);
@@ -68,7 +68,7 @@ export class List extends Elements {
 
   private newDigest(): ListDigest {
     const digest = new ListDigest();
-    digest.append(this.tree.entries(), 0);
+    digest.append(this.tree.elements(), 0);
     return digest;
   }
 
@@ -77,7 +77,7 @@ export class List extends Elements {
     const { tree } = this;
     const from = tree.count;
     if (!tree.append(packed)) return false;
-    this.digest!.append(tree.entries(from), from);
+    this.digest!.append(tree.elements(from), from);
     return true;
   }
 

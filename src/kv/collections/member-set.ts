@@ -1,8 +1,8 @@
 import { byteString, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import { type Int64, parseInt64 } from '../../base/numbers/int64.ts';
 import type { BlockTree } from './block-tree.ts';
-import type { Entry } from './entry.ts';
-import type { EntryRange } from './entry-range.ts';
+import type { Element } from './element.ts';
+import type { ElementRange } from './element-range.ts';
 import { Fields } from './fields.ts';
 import { HASH_BYTES } from './sort-keys.ts';
 import { EMPTY_LARGE, PACKED_BYTES_MAX, type Stored } from './stored.ts';
@@ -30,7 +30,7 @@ export class Members {
     // A small set stores no hashes, and the length of each key may then also take one byte less.
     if (bytes - count * (HASH_BYTES + 1) <= PACKED_BYTES_MAX) return null;
     let digest = 0;
-    for (const { hash } of members.entries()) digest = (digest + hash) | 0;
+    for (const { hash } of members.elements()) digest = (digest + hash) | 0;
     return new Members(context, { ...EMPTY_LARGE, root, blocks, bytes, digest }, false);
   }
 
@@ -80,22 +80,22 @@ export class Members {
   }
 
   /** Removes the members that `isRemoved` selects, in one pass. */
-  deleteWhere(isRemoved: (entry: Entry) => boolean): void {
+  deleteWhere(isRemoved: (element: Element) => boolean): void {
     this.fields.deleteWhere(isRemoved);
   }
 
   /** The member at this rank, which must exist. Valid until the next call of any method. */
-  at(rank: number): Entry {
+  at(rank: number): Element {
     return this.fields.at(rank);
   }
 
   /** The members with these ranks, or all. Nothing may change during the iteration. */
-  entries(from?: number, to?: number): EntryRange {
-    return this.fields.entries(from, to);
+  elements(from?: number, to?: number): ElementRange {
+    return this.fields.elements(from, to);
   }
 
   /** Visits the next members of a scan. @returns the next cursor; 0 at the end */
-  scan(cursor: number, countMin: number, visit: (entry: Entry) => void): number {
+  scan(cursor: number, countMin: number, visit: (element: Element) => void): number {
     return this.fields.scan(cursor, countMin, visit);
   }
 

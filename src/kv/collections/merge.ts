@@ -1,7 +1,7 @@
 import { loopStep } from '../../base/long-loops.ts';
 import { BYTES_PER_UNIT, type Work } from '../work.ts';
-import type { Entry } from './entry.ts';
-import type { EntryRange } from './entry-range.ts';
+import type { Element } from './element.ts';
+import type { ElementRange } from './element-range.ts';
 
 /** What it costs to compare two keys, besides their bytes (kv/work.ts). */
 const COMPARE_UNITS = 1 / 64;
@@ -9,18 +9,18 @@ const COMPARE_UNITS = 1 / 64;
 const ENDED = -1;
 
 /**
- * Visits the entries of one or more sorted ranges in the order of their keys. Equal keys come in the
+ * Visits the elements of one or more sorted ranges in the order of their keys. Equal keys come in the
  * order of their ranges.
  *
- * The next entries of the ranges play a tournament (Knuth, vol. 3, 5.4.1). Each match has a key that is
+ * The next elements of the ranges play a tournament (Knuth, vol. 3, 5.4.1). Each match has a key that is
  * new to that place, so a key pays for one comparison on each level. A heap could compare the same two
  * long keys again and again.
- * @param visit gets each entry with the index of its range
+ * @param visit gets each element with the index of its range
  */
 export function merge(
   work: Work,
-  ranges: readonly EntryRange[],
-  visit: (entry: Entry, range: number) => void,
+  ranges: readonly ElementRange[],
+  visit: (element: Element, range: number) => void,
 ): void {
   const { length } = ranges;
   const levels = 32 - Math.clz32(length - 1);
@@ -29,22 +29,22 @@ export function merge(
   const winners = new Array<number>(2 * length).fill(ENDED);
   const advance = (index: number): void => {
     const range = ranges[index]!;
-    const hasEntry = range.advance();
-    winners[length + index] = hasEntry ? index : ENDED;
-    const { keyFrom, valueFrom } = range.entry;
-    if (hasEntry) work.measureBytes(levels * (valueFrom - keyFrom), levels * COMPARE_UNITS);
+    const hasElement = range.advance();
+    winners[length + index] = hasElement ? index : ENDED;
+    const { keyFrom, valueFrom } = range.element;
+    if (hasElement) work.measureBytes(levels * (valueFrom - keyFrom), levels * COMPARE_UNITS);
   };
-  const compare = (a: Entry, b: Entry): number => {
+  const compare = (a: Element, b: Element): number => {
     const bytes = Math.min(a.valueFrom - a.keyFrom, b.valueFrom - b.keyFrom);
     // A key pays for its matches in advance, perhaps long before they are played.
-    work.pulse(COMPARE_UNITS + bytes / BYTES_PER_UNIT);
+    work.keepAlive(COMPARE_UNITS + bytes / BYTES_PER_UNIT);
     return a.compareTo(b);
   };
   const play = (place: number): void => {
     const a = winners[2 * place]!;
     const b = winners[2 * place + 1]!;
     if (a === ENDED || b === ENDED) winners[place] = a === ENDED ? b : a;
-    else winners[place] = (compare(ranges[a]!.entry, ranges[b]!.entry) || a - b) < 0 ? a : b;
+    else winners[place] = (compare(ranges[a]!.element, ranges[b]!.element) || a - b) < 0 ? a : b;
   };
   for (let index = 0; index < length; index++) {
     loopStep();
@@ -52,7 +52,7 @@ export function merge(
   }
   for (let place = length - 1; place > 0; place--) play(place);
   for (let first = winners[1]!; first !== ENDED; first = winners[1]!) {
-    visit(ranges[first]!.entry, first);
+    visit(ranges[first]!.element, first);
     advance(first);
     for (let place = (length + first) >> 1; place > 0; place >>= 1) play(place);
   }

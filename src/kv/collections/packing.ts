@@ -1,27 +1,28 @@
 /*
- * Decides how many entries share a block. A search and a change cost more in a block with many entries,
- * but the garbage collector's pauses grow with the number of blocks. So a few long entries may share a
+ * Decides how many elements share a block. A search and a change cost more in a block with many elements,
+ * but the garbage collector's pauses grow with the number of blocks. So a few long elements may share a
  * longer block than many short ones. No result of a command may depend on any of this.
  */
 
-/** Up to this length, a block may have any number of entries. */
+/** Up to this length, a block may have any number of elements. */
 export const BLOCK_BYTES = 2048;
-/** A longer block has at most this many entries. */
-export const FEW_ENTRIES = 32;
+/** A longer block has at most this many elements. */
+export const FEW_ELEMENTS = 32;
 /** A block is merged with a neighbour if it is filled to at most this share. */
 const SPARSE_SHARE = 1 / 4;
-/** The result of a merge leaves room, so that the next entry doesn't split it again. */
+/** The result of a merge leaves room, so that the next element doesn't split it again. */
 const MERGED_SHARE_MAX = 3 / 4;
 
 export class Packing {
-  /** Up to this length, a block may have `FEW_ENTRIES` entries. A longer entry has a block of its own. */
+  /** Up to this length, a block may have `FEW_ELEMENTS` elements. A longer element has a block of its
+   *  own. */
   readonly longBytes: number;
 
   constructor(longBytes: number) {
     this.longBytes = longBytes;
   }
 
-  /** Whether so many entries of this total length may be in one block. */
+  /** Whether so many elements of this total length may be in one block. */
   fits(length: number, count: number): boolean {
     return count === 1 || this.fillAtMost(1, length, count);
   }
@@ -35,17 +36,17 @@ export class Packing {
   }
 
   /**
-   * How much a block with this many entries adds to `LargeCollection.blocks`. A snapshot splits long
+   * How much a block with this many elements adds to `LargeCollection.blocks`. A snapshot splits long
    * blocks into chunks, and the loading node joins them differently. So where blocks can be long, each
-   * entry adds 1 / `FEW_ENTRIES`, up to 1 per block. The sum is then the same after a restart.
+   * element adds 1 / `FEW_ELEMENTS`, up to 1 per block. The sum is then the same after a restart.
    */
   weigh(count: number): number {
-    return Math.min(1, this.longBytes > BLOCK_BYTES ? count / FEW_ENTRIES : count);
+    return Math.min(1, this.longBytes > BLOCK_BYTES ? count / FEW_ELEMENTS : count);
   }
 
-  /** Whether the entries fill at most this share of a block. */
+  /** Whether the elements fill at most this share of a block. */
   private fillAtMost(share: number, length: number, count: number): boolean {
-    return length <= share * (count <= share * FEW_ENTRIES ? this.longBytes : BLOCK_BYTES);
+    return length <= share * (count <= share * FEW_ELEMENTS ? this.longBytes : BLOCK_BYTES);
   }
 }
 

@@ -1,6 +1,6 @@
 import { REREAD_BYTES, type Reread, type RereadFindings } from '../memory/reread.ts';
 import { blocksOf } from './block.ts';
-import { Entry } from './entry.ts';
+import { Element } from './element.ts';
 import { ListDigest } from './list-digest.ts';
 import type { LargeCollection } from './stored.ts';
 
@@ -15,20 +15,20 @@ export function* rereadLarge(
   findings: RereadFindings,
 ): Reread {
   const ranked = isList ? new ListDigest() : null;
-  const entry = new Entry();
+  const element = new Element();
   let sum = 0;
   let rank = 0;
   let bytes = 0;
   for (const packed of blocksOf(root)) {
-    for (let at = 0; at < packed.length; at = entry.to) {
-      entry.read(packed, at);
+    for (let at = 0; at < packed.length; at = element.to) {
+      element.read(packed, at);
       // A length is corrupt, so the next element can't be found.
-      if (!(entry.to <= packed.length)) {
+      if (!(element.to <= packed.length)) {
         findings.compare(digest + 1, digest);
         return;
       }
-      if (ranked === null) sum = (sum + entry.hash) | 0;
-      else ranked.append([entry], rank++);
+      if (ranked === null) sum = (sum + element.hash) | 0;
+      else ranked.append([element], rank++);
     }
     bytes += packed.length;
     if (bytes < REREAD_BYTES) continue;

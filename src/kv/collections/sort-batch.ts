@@ -1,39 +1,40 @@
-import { Entry } from './entry.ts';
+import { Element } from './element.ts';
 
 /*
- * Sorts a few thousand packed entries without a comparison function, whose calls would take most of the
- * time. Five bytes of a key and the index of its entry make one number, and typed arrays sort numbers
- * natively. Entries that agree in these bytes are then sorted by the next five (a radix sort, with the
+ * Sorts a few thousand packed elements without a comparison function, whose calls would take most of the
+ * time. Five bytes of a key and the index of its element make one number, and typed arrays sort numbers
+ * natively. Elements that agree in these bytes are then sorted by the next five (a radix sort, with the
  * most significant digit first).
  */
 
-/** The most entries in a batch. An index below this and five bytes of a key fit into one safe integer. */
+/** The most elements in a batch. An index below this and five bytes of a key fit into one safe
+ *  integer. */
 export const BATCH_MAX = 4096;
 const DIGIT_BYTES = 5;
 /** Each byte counts as its value plus 1, so that the end of a key is 0 and sorts first. */
 const RADIX = 257;
 
-// These arrays are shared by all calls. For each entry: where it starts, and where its key is.
+// These arrays are shared by all calls. For each element: where it starts, and where its key is.
 const starts = new Uint32Array(BATCH_MAX + 1);
 const keyFroms = new Uint32Array(BATCH_MAX);
 const keyTos = new Uint32Array(BATCH_MAX);
-/** The numbers that are sorted. Each combines five bytes of a key with the index of its entry. */
+/** The numbers that are sorted. Each combines five bytes of a key with the index of its element. */
 const order = new Float64Array(BATCH_MAX);
 
-/** Visits the entries in bytes[0, length) in the order of their keys. Equal keys keep their order.
- *  @param visit gets where each entry starts and ends, and must not sort */
+/** Visits the elements in bytes[0, length) in the order of their keys. Equal keys keep their order.
+ *  @param visit gets where each element starts and ends, and must not sort */
 export function sortBatch(
   bytes: Uint8Array,
   length: number,
   visit: (from: number, to: number) => void,
 ): void {
-  const entry = new Entry();
+  const element = new Element();
   let count = 0;
-  for (let at = 0; at < length; at = entry.to, count++) {
-    entry.read(bytes, at);
+  for (let at = 0; at < length; at = element.to, count++) {
+    element.read(bytes, at);
     starts[count] = at;
-    keyFroms[count] = entry.keyFrom;
-    keyTos[count] = entry.valueFrom;
+    keyFroms[count] = element.keyFrom;
+    keyTos[count] = element.valueFrom;
     order[count] = count;
   }
   starts[count] = length;

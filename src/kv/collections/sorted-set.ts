@@ -3,8 +3,8 @@ import { compareBytes, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import { doubleBytes, readDouble } from '../../base/numbers/double.ts';
 import { borrowedBlock } from './block.ts';
 import { BlockTree } from './block-tree.ts';
+import { type Element, elementHash } from './element.ts';
 import { Elements } from './elements.ts';
-import { type Entry, entryHash } from './entry.ts';
 import { indexMemoryBytes, sortedMemoryBytes } from './footprint.ts';
 import { scan } from './scan.ts';
 import { byHash, byScore, HASH_BYTES, nextScore, readScore, SCORE_BYTES } from './sort-keys.ts';
@@ -13,10 +13,11 @@ import { PACKED_BYTES_MAX, SHRUNK_BYTES_MAX, type Stored } from './stored.ts';
 import type { TreeContext } from './tree-context.ts';
 
 /** The score of an element of a sorted set. */
-export const scoreIn = ({ bytes, keyFrom }: Entry): number => readScore(bytes, keyFrom);
+export const scoreIn = ({ bytes, keyFrom }: Element): number => readScore(bytes, keyFrom);
 
-/** Reads the score from an entry of the index that is sorted by the members' hashes. */
-export const indexedScoreIn = ({ bytes, valueFrom }: Entry): number => readDouble(bytes, valueFrom);
+/** Reads the score from an element of the index that is sorted by the members' hashes. */
+export const indexedScoreIn = ({ bytes, valueFrom }: Element): number =>
+  readDouble(bytes, valueFrom);
 
 /**
  * Members with scores, sorted by score and then by the members' bytes. A large one also has an index
@@ -48,7 +49,7 @@ export class SortedSet extends Elements {
   inHashOrder(): BlockTree {
     if (this.members !== null) return this.members;
     const sorter = new Sorter(this.context);
-    for (const entry of this.tree.entries()) sorter.addByHash(entry, scoreIn(entry));
+    for (const element of this.tree.elements()) sorter.addByHash(element, scoreIn(element));
     return sorter.finish(HASH_BYTES);
   }
 
@@ -65,8 +66,8 @@ export class SortedSet extends Elements {
   /** The score of a member; undefined if it isn't in the set. */
   scoreOf(member: Uint8Array): number | undefined {
     const { tree, members } = this;
-    if (members === null) return tree.findName(member) ? scoreIn(tree.entry) : undefined;
-    return members.find(byHash(member)) ? indexedScoreIn(members.entry) : undefined;
+    if (members === null) return tree.findName(member) ? scoreIn(tree.element) : undefined;
+    return members.find(byHash(member)) ? indexedScoreIn(members.element) : undefined;
   }
 
   /** The rank of a member; undefined if it isn't in the set. */
@@ -102,13 +103,13 @@ export class SortedSet extends Elements {
     const { tree } = this;
     if (before !== undefined) {
       tree.find(byScore(before, member));
-      this.leaving(tree.entry);
+      this.leaving(tree.element);
       tree.removeHere();
     }
     const key = byScore(score, member);
     tree.put(key, EMPTY_BYTES);
     if (this.members !== null) {
-      this.digest = (this.digest + entryHash(key, EMPTY_BYTES)) | 0;
+      this.digest = (this.digest + elementHash(key, EMPTY_BYTES)) | 0;
       this.members.put(byHash(member), doubleBytes(score + 0));
     }
     this.convert();
@@ -125,12 +126,12 @@ export class SortedSet extends Elements {
   /** Removes the members with these ranks. */
   remove(from: number, to = from + 1): void {
     if (this.members !== null && this.context.work.isBulk(to - from, this.count)) {
-      for (const entry of this.tree.entries(from, to)) this.leaving(entry);
+      for (const element of this.tree.elements(from, to)) this.leaving(element);
       this.unindexInOnePass(this.members, from, to);
     } else if (this.members !== null) {
-      for (const entry of this.tree.entries(from, to)) {
-        this.leaving(entry);
-        this.members.find(byHash(entry.nameBytes));
+      for (const element of this.tree.elements(from, to)) {
+        this.leaving(element);
+        this.members.find(byHash(element.nameBytes));
         this.members.removeHere();
       }
     }
@@ -145,9 +146,11 @@ export class SortedSet extends Elements {
   scan(cursor: number, countMin: number, visit: (member: string, score: number) => void): number {
     const { members } = this;
     if (members !== null) {
-      return scan(members, cursor, countMin, (entry) => visit(entry.name, indexedScoreIn(entry)));
+      return scan(members, cursor, countMin, (element) =>
+        visit(element.name, indexedScoreIn(element)),
+      );
     }
-    for (const entry of this.tree.entries()) visit(entry.name, scoreIn(entry));
+    for (const element of this.tree.elements()) visit(element.name, scoreIn(element));
     return 0;
   }
 
@@ -156,9 +159,9 @@ export class SortedSet extends Elements {
     const { tree } = this;
     const from = tree.count;
     if (!tree.append(packed)) return false;
-    for (const entry of tree.entries(from)) {
-      if (entry.valueFrom - entry.keyFrom < SCORE_BYTES) return false;
-      this.comes(entry);
+    for (const element of tree.elements(from)) {
+      if (element.valueFrom - element.keyFrom < SCORE_BYTES) return false;
+      this.comes(element);
     }
     return true;
   }
@@ -175,19 +178,19 @@ export class SortedSet extends Elements {
   /** Removes the members with these ranks from the index. */
   private unindexInOnePass(members: BlockTree, from: number, to: number): void {
     const [sinceFirst, sinceLast] = [comparerTo(this.at(from)), comparerTo(this.at(to - 1))];
-    members.removeWhere(0, members.count, (entry) => {
-      const score = indexedScoreIn(entry);
-      return sinceFirst(score, entry) >= 0 && sinceLast(score, entry) <= 0;
+    members.removeWhere(0, members.count, (element) => {
+      const score = indexedScoreIn(element);
+      return sinceFirst(score, element) >= 0 && sinceLast(score, element) <= 0;
     });
   }
 
-  private comes(entry: Entry): void {
-    this.digest = (this.digest + entry.hash) | 0;
-    this.members!.put(byHash(entry.nameBytes), doubleBytes(scoreIn(entry)));
+  private comes(element: Element): void {
+    this.digest = (this.digest + element.hash) | 0;
+    this.members!.put(byHash(element.nameBytes), doubleBytes(scoreIn(element)));
   }
 
-  private leaving(entry: Entry): void {
-    if (this.members !== null) this.digest = (this.digest - entry.hash) | 0;
+  private leaving(element: Element): void {
+    if (this.members !== null) this.digest = (this.digest - element.hash) | 0;
   }
 
   /** Adds or drops the index if the set has become large or small. */
@@ -197,13 +200,13 @@ export class SortedSet extends Elements {
     this.digest = 0;
     this.members = members === null ? this.inHashOrder() : null;
     if (members === null)
-      for (const { hash } of tree.entries()) this.digest = (this.digest + hash) | 0;
+      for (const { hash } of tree.elements()) this.digest = (this.digest + hash) | 0;
     else this.tree = new BlockTree(context, SCORE_BYTES, borrowedBlock(tree.packed)!, tree.bytes);
   }
 }
 
 /** Returns a function that compares a member with this element: negative if the member sorts first. */
-function comparerTo(element: Entry): (score: number, member: Entry) => number {
+function comparerTo(element: Element): (score: number, member: Element) => number {
   const [bound, name] = [scoreIn(element), element.nameBytes];
   return (score, { bytes, nameFrom, valueFrom }) => {
     if (score !== bound) return score < bound ? -1 : 1;

@@ -2,27 +2,27 @@ import { shortLived } from '../../base/bytes/arena.ts';
 import { ByteWriter, copyBytes, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import { DOUBLE_BYTES, writeDouble } from '../../base/numbers/double.ts';
 import type { BlockTree } from './block-tree.ts';
-import { Entry, entryBytes, NO_EXPIRY, writeEntryHead } from './entry.ts';
-import type { EntryRange } from './entry-range.ts';
+import { Element, elementBytes, NO_EXPIRY, writeElementHead } from './element.ts';
+import type { ElementRange } from './element-range.ts';
 import { merge } from './merge.ts';
 import { BATCH_MAX, sortBatch } from './sort-batch.ts';
 import { HASH_BYTES, SCORE_BYTES, writeByHash, writeByScore } from './sort-keys.ts';
 import { TreeBuilder } from './tree-builder.ts';
 import type { TreeContext } from './tree-context.ts';
 
-/** What it costs to sort an entry, besides its bytes (kv/work.ts). */
+/** What it costs to sort an element, besides its bytes (kv/work.ts). */
 const SORT_UNITS = 1 / 8;
-/** A batch of long entries ends at this length, so that sorting it never takes long. */
+/** A batch of long elements ends at this length, so that sorting it never takes long. */
 const BATCH_BYTES_MAX = 256 * 1024;
 const FIRST_BATCH_BYTES = 1024;
-/** A sorter that keeps only N entries drops the surplus once it has collected 2 × N plus this many. */
+/** A sorter that keeps only N elements drops the surplus once it has collected 2 × N plus this many. */
 const SURPLUS_MIN = 64;
 
 /**
- * Sorts entries by the bytes of their keys, off the heap, and keeps only the first `countMax` of them.
+ * Sorts elements by the bytes of their keys, off the heap, and keeps only the first `countMax` of them.
  * Equal keys may occur more than once.
  *
- * It collects entries in batches. Each batch is sorted into a tree of its own, a *run*, and the runs are
+ * It collects elements in batches. Each batch is sorted into a tree of its own, a *run*, and the runs are
  * merged at the end. So work is counted, and heartbeats are sent, all the time.
  */
 export class Sorter {
@@ -32,13 +32,13 @@ export class Sorter {
   private readonly batch = new ByteWriter(shortLived(FIRST_BATCH_BYTES));
   private batchCount = 0;
   private runs: BlockTree[] = [];
-  /** The number of entries in the batch and the runs. */
+  /** The number of elements in the batch and the runs. */
   private count = 0;
-  /** The last entry that was kept when the surplus was dropped. New entries that sort after it are
+  /** The last element that was kept when the surplus was dropped. New elements that sort after it are
    *  ignored. */
-  private worst: Entry | null = null;
-  /** The entry that is being added. */
-  private readonly added = new Entry();
+  private worst: Element | null = null;
+  /** The element that is being added. */
+  private readonly added = new Element();
 
   constructor(context: TreeContext, isDescending = false, countMax = Number.POSITIVE_INFINITY) {
     this.context = context;
@@ -54,7 +54,7 @@ export class Sorter {
   }
 
   /** Adds an element's name, to be sorted by this score. */
-  addByScore(score: number, { bytes, nameFrom, valueFrom }: Entry): void {
+  addByScore(score: number, { bytes, nameFrom, valueFrom }: Element): void {
     const at = this.begin(SCORE_BYTES + valueFrom - nameFrom, 0);
     writeByScore(this.batch.bytes, at, score, bytes, nameFrom, valueFrom);
     this.end();
@@ -64,21 +64,21 @@ export class Sorter {
    * Adds an element's name, to be sorted by its hash.
    * @param score becomes the value, unless it is null
    */
-  addByHash({ bytes, nameFrom, valueFrom }: Entry, score: number | null): void {
+  addByHash({ bytes, nameFrom, valueFrom }: Element, score: number | null): void {
     const at = this.begin(HASH_BYTES + valueFrom - nameFrom, score === null ? 0 : DOUBLE_BYTES);
     const valueAt = writeByHash(this.batch.bytes, at, bytes, nameFrom, valueFrom);
     if (score !== null) writeDouble(this.batch.bytes, valueAt, score);
     this.end();
   }
 
-  /** The entries in order, after the first `skipped`. */
-  entries(skipped: number): EntryRange {
+  /** The elements in order, after the first `skipped`. */
+  elements(skipped: number): ElementRange {
     const tree = this.finish(0);
-    return this.isDescending ? tree.reversed(0, tree.count - skipped) : tree.entries(skipped);
+    return this.isDescending ? tree.reversed(0, tree.count - skipped) : tree.elements(skipped);
   }
 
   /**
-   * Builds a tree of the kept entries, in ascending order.
+   * Builds a tree of the kept elements, in ascending order.
    * @param sortBytes the length of each key's sort prefix
    */
   finish(sortBytes: number): BlockTree {
@@ -86,11 +86,11 @@ export class Sorter {
     const last = this.sortBatch(sortBytes);
     if (runs.length === 0 && count <= countMax) return last;
     const builder = new TreeBuilder(this.context);
-    // In descending order, the entries with the lowest keys are dropped.
+    // In descending order, the elements with the lowest keys are dropped.
     let rank = this.isDescending ? Math.min(0, countMax - count) : 0;
     merge(
       this.context.work,
-      [...runs, last].map((run) => run.entries()),
+      [...runs, last].map((run) => run.elements()),
       ({ bytes, from, to }) => {
         if (rank >= 0 && rank < countMax) builder.add(bytes, from, to);
         rank++;
@@ -99,16 +99,16 @@ export class Sorter {
     return builder.finish(sortBytes);
   }
 
-  /** Starts an entry after the end of the batch. @returns where its key and value have to be written */
+  /** Starts an element after the end of the batch. @returns where its key and value have to be written */
   private begin(keyLength: number, valueLength: number): number {
     const { batch } = this;
-    const length = entryBytes(keyLength, valueLength, NO_EXPIRY);
+    const length = elementBytes(keyLength, valueLength, NO_EXPIRY);
     this.context.work.measureBytes(length, SORT_UNITS);
     batch.reserve(length);
-    return writeEntryHead(batch.bytes, batch.length, keyLength, valueLength, NO_EXPIRY);
+    return writeElementHead(batch.bytes, batch.length, keyLength, valueLength, NO_EXPIRY);
   }
 
-  /** Makes the entry that was written a part of the batch, unless it can't be among those that are
+  /** Makes the element that was written a part of the batch, unless it can't be among those that are
    *  kept. */
   private end(): void {
     const { added, batch, countMax, isDescending, worst } = this;
@@ -127,10 +127,10 @@ export class Sorter {
     this.runs = [kept];
     this.count = kept.count;
     kept.toRank(this.isDescending ? 0 : kept.count - 1);
-    this.worst = kept.entry;
+    this.worst = kept.element;
   }
 
-  /** Empties the batch. @returns its entries in order */
+  /** Empties the batch. @returns its elements in order */
   private sortBatch(sortBytes: number): BlockTree {
     const { bytes, length } = this.batch;
     const builder = new TreeBuilder(this.context);

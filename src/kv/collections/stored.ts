@@ -1,6 +1,6 @@
 import { shortLived } from '../../base/bytes/arena.ts';
 import { readU64, writeU32, writeU64 } from '../../base/bytes/bytes.ts';
-import { NO_ENTRIES, type Node } from './block.ts';
+import { NO_ELEMENTS, type Node } from './block.ts';
 
 /** Up to this length, the packed elements of a collection are the value of their key, like a string. */
 export const PACKED_BYTES_MAX = 1024;
@@ -30,7 +30,7 @@ export interface LargeCollection {
 }
 
 export const EMPTY_LARGE: LargeCollection = {
-  root: NO_ENTRIES,
+  root: NO_ELEMENTS,
   index: null,
   bytes: 0,
   blocks: 0,

@@ -6,26 +6,26 @@ import { BlockTree } from './block-tree.ts';
 import { BLOCK_BYTES, packingOf } from './packing.ts';
 import type { TreeContext } from './tree-context.ts';
 
-/** What it costs to add an entry, besides its bytes (kv/work.ts). */
+/** What it costs to add an element, besides its bytes (kv/work.ts). */
 const ADD_UNITS = 1 / 16;
 
-/** Builds a tree from entries that arrive in their final order. It fills one block after another, so it
+/** Builds a tree from elements that arrive in their final order. It fills one block after another, so it
  *  never searches, moves or splits. */
 export class TreeBuilder {
   private readonly context: TreeContext;
   private readonly blocks: Block[] = [];
-  /** The `count` entries of the next block are pending[0, length). */
+  /** The `count` elements of the next block are pending[0, length). */
   private readonly pending = shortLived(BLOCK_BYTES);
   private length = 0;
   private count = 0;
-  /** The length of all entries. */
+  /** The length of all elements. */
   private bytes = 0;
 
   constructor(context: TreeContext) {
     this.context = context;
   }
 
-  /** Copies the packed entry bytes[from, to). */
+  /** Copies the packed element bytes[from, to). */
   add(bytes: Uint8Array, from: number, to: number): void {
     const length = to - from;
     this.context.work.measure(ADD_UNITS + length / BYTES_PER_UNIT);

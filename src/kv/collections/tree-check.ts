@@ -1,14 +1,14 @@
 import { assert } from '../../base/assert.ts';
 import type { Node } from './block.ts';
-import { Entry } from './entry.ts';
+import { Element } from './element.ts';
 import type { Packing } from './packing.ts';
 
-/** Throws an AssertionError if a tree is malformed. For tests, because it visits every entry.
+/** Throws an AssertionError if a tree is malformed. For tests, because it visits every element.
  *  @param isSorted whether it has keys
- *  @returns the length of all entries */
+ *  @returns the length of all elements */
 export function checkTree(root: Node, isSorted: boolean, packing: Packing): number {
   const depths = new Set<number>();
-  const entry = new Entry();
+  const element = new Element();
   let last: Uint8Array | null = null;
   let bytes = 0;
   const visit = (node: Node, depth: number): number => {
@@ -24,18 +24,18 @@ export function checkTree(root: Node, isSorted: boolean, packing: Packing): numb
     } else {
       depths.add(depth);
       bytes += node.length;
-      for (let at = 0; at < node.length; at = entry.to, count++) {
-        entry.read(node.bytes, at);
-        const isInOrder = !isSorted || last === null || entry.compare(last) > 0;
+      for (let at = 0; at < node.length; at = element.to, count++) {
+        element.read(node.bytes, at);
+        const isInOrder = !isSorted || last === null || element.compare(last) > 0;
         assert(isInOrder, () => 'keys that are not in order');
-        last = entry.bytes.slice(entry.keyFrom, entry.valueFrom);
-        assert(entry.to <= node.length, () => 'an entry beyond the end of its block');
+        last = element.bytes.slice(element.keyFrom, element.valueFrom);
+        assert(element.to <= node.length, () => 'an element beyond the end of its block');
       }
       const fits = packing.fits(node.length, count);
-      assert(fits, () => `a block of ${count} entries and ${node.length} bytes`);
+      assert(fits, () => `a block of ${count} elements and ${node.length} bytes`);
       assert(count > 0 || node === root, () => 'an empty block');
     }
-    assert(count === node.count, () => `${count} entries, but a count of ${node.count}`);
+    assert(count === node.count, () => `${count} elements, but a count of ${node.count}`);
     return count;
   };
   visit(root, 0);

@@ -32,7 +32,7 @@ export class TreeContext {
   /** No snapshot or memory check holds a node of this epoch, or of a later one. */
   private heldBelow = 0;
   private readonly journal = new Journal((bytes) =>
-    this.work.pulse(bytes / this.work.costs.bytesPerUnit),
+    this.work.keepAlive(bytes / this.work.costs.bytesPerUnit),
   );
   /** How many of the journal's changes have been stored. The others belong to the current command. */
   private committed = 0;

@@ -4,26 +4,26 @@ import {
   blocksOf,
   firstBlock,
   type Inner,
-  NO_ENTRIES,
+  NO_ELEMENTS,
   type Node,
   skip,
   startOf,
 } from './block.ts';
-import { Entry, entryEnd, isShort, SHORT_HEAD_BYTES } from './entry.ts';
-import { EntryRange } from './entry-range.ts';
+import { Element, elementEnd, isShort, SHORT_HEAD_BYTES } from './element.ts';
+import { ElementRange } from './element-range.ts';
 import type { TreeContext } from './tree-context.ts';
 
-/** What it costs to search for an entry, besides its bytes (kv/work.ts). */
+/** What it costs to search for an element, besides its bytes (kv/work.ts). */
 const SEARCH_UNITS = 3 / 16;
-/** Once a search has compared this many keys that begin alike, it leaps over several entries at a
+/** Once a search has compared this many keys that begin alike, it leaps over several elements at a
  *  time. */
 const TIES_BEFORE_LEAPS = 3;
-const LEAP_ENTRIES = 8;
+const LEAP_ELEMENTS = 8;
 
 /** The reading half of `BlockTree`: a place in a tree, which `find` and `toRank` move. */
 export class TreeCursor {
-  /** The entry at the current place; undefined after the last one. */
-  readonly entry: Entry;
+  /** The element at the current place; undefined after the last one. */
+  readonly element: Element;
   protected readonly context: TreeContext;
   protected readonly sortBytes: number;
   protected top: Node;
@@ -32,10 +32,10 @@ export class TreeCursor {
   /** Which child of each parent is on the way to the block. */
   protected readonly slots: number[] = [];
   protected depth = 0;
-  protected block: Block = NO_ENTRIES;
+  protected block: Block = NO_ELEMENTS;
   protected at = 0;
   protected index = 0;
-  /** After `find`, where the entry before the current place starts; otherwise 0. */
+  /** After `find`, where the element before the current place starts; otherwise 0. */
   private passed = 0;
   /** Whether the tree is unchanged since the last search, so that the next can continue from there. */
   protected isPlaced = false;
@@ -45,7 +45,7 @@ export class TreeCursor {
     this.context = context;
     this.top = root;
     this.sortBytes = sortBytes;
-    this.entry = new Entry(sortBytes, context.work);
+    this.element = new Element(sortBytes, context.work);
   }
 
   get root(): Node {
@@ -69,23 +69,23 @@ export class TreeCursor {
   /** Goes to key[from, to), or to where it belongs. @returns whether it is there. */
   find(key: Uint8Array, from = 0, to = key.length): boolean {
     this.context.work.measureBytes(to - from, SEARCH_UNITS);
-    const { block, entry } = this;
-    // Many commands read an entry, and then search for it again to change it.
-    const isAtEntry = this.isPlaced && this.at < block.length;
-    if (isAtEntry && compareAt(block.bytes, this.at, key, from, to, entry) === 0) {
-      entry.read(block.bytes, this.at);
+    const { block, element } = this;
+    // Many commands read an element, and then search for it again to change it.
+    const isAtElement = this.isPlaced && this.at < block.length;
+    if (isAtElement && compareAt(block.bytes, this.at, key, from, to, element) === 0) {
+      element.read(block.bytes, this.at);
       return true;
     }
     this.depth = 0;
     let node = this.top;
-    while (!node.isBlock) node = this.descend(node, childFor(node, key, from, to, entry));
+    while (!node.isBlock) node = this.descend(node, childFor(node, key, from, to, element));
     const { bytes, length } = node;
     // A search for the same key or a later one continues where the last search ended.
     const continues =
       this.isPlaced &&
       this.passed > 0 &&
       node === this.block &&
-      compareAt(bytes, this.passed, key, from, to, entry) < 0;
+      compareAt(bytes, this.passed, key, from, to, element) < 0;
     let passed = continues ? this.passed : 0;
     let index = continues ? this.index - 1 : 0;
     let at = passed;
@@ -98,17 +98,17 @@ export class TreeCursor {
         isShort(bytes, at) &&
         bytes[at]! >= PREFIX_BYTES &&
         prefixAt(bytes, at + SHORT_HEAD_BYTES) < prefix;
-      order = isLower ? -1 : compareAt(bytes, at, key, from, to, entry);
+      order = isLower ? -1 : compareAt(bytes, at, key, from, to, element);
       if (order >= 0) break;
       if (!isLower && ++ties === TIES_BEFORE_LEAPS) {
-        for (; index + LEAP_ENTRIES < node.count; index += LEAP_ENTRIES) {
-          const ahead = skip(node, at, LEAP_ENTRIES);
-          if (compareAt(bytes, ahead, key, from, to, entry) >= 0) break;
+        for (; index + LEAP_ELEMENTS < node.count; index += LEAP_ELEMENTS) {
+          const ahead = skip(node, at, LEAP_ELEMENTS);
+          if (compareAt(bytes, ahead, key, from, to, element) >= 0) break;
           at = ahead;
         }
       }
       passed = at;
-      at = entryEnd(bytes, at);
+      at = elementEnd(bytes, at);
     }
     this.block = node;
     this.isPlaced = true;
@@ -116,33 +116,33 @@ export class TreeCursor {
     this.index = index;
     this.at = at;
     if (at === length) return false;
-    entry.read(bytes, at);
+    element.read(bytes, at);
     return order === 0;
   }
 
-  /** Searches for the key of an entry of another tree. @returns whether it exists in this tree */
-  findKeyOf({ bytes, keyFrom, valueFrom }: Entry): boolean {
+  /** Searches for the key of an element of another tree. @returns whether it exists in this tree */
+  findKeyOf({ bytes, keyFrom, valueFrom }: Element): boolean {
     return this.find(bytes, keyFrom, valueFrom);
   }
 
-  /** Searches an unsorted tree of one block linearly. @returns whether an entry has this name */
+  /** Searches an unsorted tree of one block linearly. @returns whether an element has this name */
   findName(name: Uint8Array): boolean {
     this.toRank(0);
     const { bytes, length } = this.block;
     const keyLength = this.sortBytes + name.length;
     let at = 0;
     let index = 0;
-    for (; at < length; at = entryEnd(bytes, at), index++) {
+    for (; at < length; at = elementEnd(bytes, at), index++) {
       if (isShort(bytes, at) && bytes[at] !== keyLength) continue;
-      this.entry.read(bytes, at);
-      if (this.entry.isNamed(name)) break;
+      this.element.read(bytes, at);
+      if (this.element.isNamed(name)) break;
     }
     this.at = at;
     this.index = index;
     return at < length;
   }
 
-  /** Goes to the entry at this rank, or to the place after the last entry. */
+  /** Goes to the element at this rank, or to the place after the last element. */
   toRank(rank: number): void {
     this.context.work.measure(SEARCH_UNITS);
     this.seek(rank);
@@ -167,7 +167,7 @@ export class TreeCursor {
     this.isPlaced = true;
     this.index = rest;
     this.passed = 0;
-    if (this.at < node.length) this.entry.read(node.bytes, this.at);
+    if (this.at < node.length) this.element.read(node.bytes, this.at);
   }
 
   private descend(inner: Inner, slot: number): Node {
@@ -176,17 +176,17 @@ export class TreeCursor {
     return inner.children[slot]!;
   }
 
-  /** The entries with these ranks. */
-  entries(from = 0, to = this.count): EntryRange {
-    return new EntryRange(this.top, this.sortBytes, this.context.work, from, to, false);
+  /** The elements with these ranks. */
+  elements(from = 0, to = this.count): ElementRange {
+    return new ElementRange(this.top, this.sortBytes, this.context.work, from, to, false);
   }
 
-  /** The entries with these ranks, in reverse order. */
-  reversed(from = 0, to = this.count): EntryRange {
-    return new EntryRange(this.top, this.sortBytes, this.context.work, from, to, true);
+  /** The elements with these ranks, in reverse order. */
+  reversed(from = 0, to = this.count): ElementRange {
+    return new ElementRange(this.top, this.sortBytes, this.context.work, from, to, true);
   }
 
-  /** All entries, packed one after another. Valid until the next change. */
+  /** All elements, packed one after another. Valid until the next change. */
   get packed(): Uint8Array {
     const { top } = this;
     return top.isBlock ? top.bytes.subarray(0, top.length) : concatBytes([...blocksOf(top)]);
@@ -209,9 +209,9 @@ const prefixAt = (bytes: Uint8Array, at: number): number =>
   ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0;
 
 /**
- * Compares the key of the entry at bytes[at] with key[from, to): negative if the entry sorts first, 0 if
- * they are equal.
- * @param entry a scratch cursor, which may be moved
+ * Compares the key of the element at bytes[at] with key[from, to): negative if the element sorts first, 0
+ * if they are equal.
+ * @param element a scratch cursor, which may be moved
  */
 function compareAt(
   bytes: Uint8Array,
@@ -219,12 +219,12 @@ function compareAt(
   key: Uint8Array,
   from: number,
   to: number,
-  entry: Entry,
+  element: Element,
 ): number {
   const keyFrom = at + SHORT_HEAD_BYTES;
   if (isShort(bytes, at)) return compareBytes(bytes, keyFrom, keyFrom + bytes[at]!, key, from, to);
-  entry.read(bytes, at);
-  return entry.compare(key, from, to);
+  element.read(bytes, at);
+  return element.compare(key, from, to);
 }
 
 /** The last child whose keys can be at or before this one; 0 if there is none. */
@@ -233,7 +233,7 @@ function childFor(
   key: Uint8Array,
   from: number,
   to: number,
-  entry: Entry,
+  element: Element,
 ): number {
   const start = startOf(key, from, to);
   let low = 0;
@@ -242,7 +242,7 @@ function childFor(
     const middle = (low + high + 1) >> 1;
     let isAfter = starts[middle]! > start;
     if (starts[middle] === start)
-      isAfter = compareAt(firstBlock(children[middle]!).bytes, 0, key, from, to, entry) > 0;
+      isAfter = compareAt(firstBlock(children[middle]!).bytes, 0, key, from, to, element) > 0;
     if (isAfter) high = middle - 1;
     else low = middle;
   }

@@ -9,11 +9,11 @@ import {
   treeOver,
   weightOf,
 } from './block.ts';
-import type { Entry } from './entry.ts';
+import type { Element } from './element.ts';
 import type { Packing } from './packing.ts';
 
 /*
- * Changes many entries of a tree in one pass. It builds new nodes above the affected blocks and
+ * Changes many elements of a tree in one pass. It builds new nodes above the affected blocks and
  * shares all others. The old tree stays as it was, so there is nothing to undo if the command fails
  * halfway.
  */
@@ -74,19 +74,23 @@ export function sliced(block: Block, from: number, to: number, age: number): rea
   return [partOfBlock(block, start, skip(block, start, to - from), to - from, age)];
 }
 
-/** An edit that removes the entries that `isRemoved` selects. @param entry the cursor to use */
-export function filter(entry: Entry, age: number, isRemoved: (entry: Entry) => boolean): BlockEdit {
+/** An edit that removes the elements that `isRemoved` selects. @param element the cursor to use */
+export function filter(
+  element: Element,
+  age: number,
+  isRemoved: (element: Element) => boolean,
+): BlockEdit {
   return (block, from, to) => {
     const { bytes } = block;
     // The start and the end of each run of bytes that stays.
     const kept = [0];
     let { count, length } = block;
-    for (let rank = from, at = skip(block, 0, from); rank < to; rank++, at = entry.to) {
-      entry.read(bytes, at);
-      if (!isRemoved(entry)) continue;
-      kept.push(at, entry.to);
+    for (let rank = from, at = skip(block, 0, from); rank < to; rank++, at = element.to) {
+      element.read(bytes, at);
+      if (!isRemoved(element)) continue;
+      kept.push(at, element.to);
       count--;
-      length -= entry.to - at;
+      length -= element.to - at;
     }
     if (count === 0) return [];
     if (count === block.count) return [block];

@@ -10,8 +10,8 @@ import {
   writeScore,
 } from '../../base/replies/packed-reply.ts';
 import { bulk, double, NULL, type Reply } from '../../base/replies/reply.ts';
-import type { Entry } from '../collections/entry.ts';
-import { EntryRange } from '../collections/entry-range.ts';
+import type { Element } from '../collections/element.ts';
+import { ElementRange } from '../collections/element-range.ts';
 import type { CommandContext } from '../command-context.ts';
 import { ReplyTooLong } from './errors.ts';
 import type { ReplyMeasure } from './reply-size.ts';
@@ -76,11 +76,11 @@ export class ReplyList {
     else writeReply(writer, item);
   }
 
-  addName({ bytes, nameFrom, valueFrom }: Entry): void {
+  addName({ bytes, nameFrom, valueFrom }: Element): void {
     this.addBulk(bytes, nameFrom, valueFrom);
   }
 
-  addValue({ bytes, valueFrom, to }: Entry): void {
+  addValue({ bytes, valueFrom, to }: Element): void {
     this.addBulk(bytes, valueFrom, to);
   }
 
@@ -108,8 +108,8 @@ export class ReplyList {
    * script, which needs a string for each item anyway.
    * @returns whether the list is packed
    */
-  prepareFor(entries: Iterable<Entry>, itemsEach: number): boolean {
-    const count = entries instanceof EntryRange ? entries.remaining : 0;
+  prepareFor(entries: Iterable<Element>, itemsEach: number): boolean {
+    const count = entries instanceof ElementRange ? entries.remaining : 0;
     if (this.writer === null && count > OBJECT_ITEMS_MAX && !this.state.entry.runsScript)
       this.pack(Math.min(count * itemsEach * PACKED_ITEM_BYTES, 4 * OBJECT_BYTES_MAX));
     return this.writer !== null;
@@ -121,7 +121,7 @@ export class ReplyList {
     return this;
   }
 
-  addNames(entries: Iterable<Entry>): this {
+  addNames(entries: Iterable<Element>): this {
     this.prepareFor(entries, 1);
     for (const entry of entries) this.addName(entry);
     return this;

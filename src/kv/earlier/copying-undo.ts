@@ -142,7 +142,7 @@ class Undo {
     if (this.cleared !== null) return;
     for (const [name, before] of later.changed) {
       if (!this.changed.has(name)) this.add(name, before);
-      this.keyspace.treeContext.work.pulse(ABSORBED_UNITS);
+      this.keyspace.treeContext.work.keepAlive(ABSORBED_UNITS);
     }
     this.bytes += later.bytes;
     this.cleared = later.cleared;
@@ -158,7 +158,7 @@ class Undo {
     for (const name of [...this.changed.keys()].reverse()) {
       const { item, removal } = this.changed.get(name)!;
       const key = bytesOf(name);
-      keyspace.treeContext.work.pulse(
+      keyspace.treeContext.work.keepAlive(
         RESTORED_UNITS + (key.length + (item?.value.length ?? 0)) / BYTES_PER_UNIT,
       );
       keyspace.putBack(key, item && { ...item, value: expand(item.value) });

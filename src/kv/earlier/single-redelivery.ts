@@ -1,4 +1,4 @@
-import type { Entry } from '../collections/entry.ts';
+import type { Element } from '../collections/element.ts';
 import type { Group } from '../collections/streams/group.ts';
 import { type Delivery, deliveredAgain, type Pending } from '../collections/streams/pending.ts';
 import type { Redelivery } from '../collections/streams/redelivery.ts';
@@ -26,7 +26,7 @@ export class SingleRedelivery implements Redelivery {
     return this.group.longestIdle(position);
   }
 
-  entryOf({ id }: Pending): Entry | undefined {
+  entryOf({ id }: Pending): Element | undefined {
     return this.stream.entry(id);
   }
 

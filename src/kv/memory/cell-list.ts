@@ -62,7 +62,7 @@ export class CellList {
       const to = from + cells.keyLength(address);
       const hash = table.hash(key, from, to);
       if (table.find(hash, key, from, to) === NOWHERE) table.add(hash, address);
-      this.work.pulse(INDEX_UNITS + (to - from) / BYTES_PER_UNIT);
+      this.work.keepAlive(INDEX_UNITS + (to - from) / BYTES_PER_UNIT);
     }
     return table;
   }

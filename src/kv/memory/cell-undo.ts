@@ -52,7 +52,7 @@ export class CellUndo implements Savepoint {
   private readonly entryRevision: number;
   /** The kept cells, oldest first. A key may have two. */
   private readonly kept: CellList;
-  /** For each kept cell of a large collection: its tree, or the cell of its resting hash. */
+  /** For each kept cell of a large collection: its tree, or the cell of its off-heap hash. */
   private trees: Map<Address, LargeCollection | Address | undefined> | null = null;
   /** Those that were edited in place, and what takes that back. */
   private edits: Map<Address, EditUndo> | null = null;
@@ -120,13 +120,13 @@ export class CellUndo implements Savepoint {
     return tree;
   }
 
-  /** Releases the tree of a kept cell. @returns the tree, or a short-lived copy of a resting hash */
+  /** Releases the tree of a kept cell. @returns the tree, or a short-lived copy of an off-heap hash */
   private restoreTree(address: Address): LargeCollection | null {
     const tree = this.takeTree(address) ?? null;
     if (typeof tree !== 'number') return tree;
-    const { resting } = this.collections;
-    const copy = resting.copyOf(tree, this.keyspace.treeContext.epoch, shortLived);
-    resting.free(tree);
+    const { offHeap } = this.collections;
+    const copy = offHeap.copyOf(tree, this.keyspace.treeContext.epoch, shortLived);
+    offHeap.free(tree);
     return copy;
   }
 
@@ -223,13 +223,13 @@ export class CellUndo implements Savepoint {
           : outer?.keepsEdits(address, edits, this) || !edits.isReplaced;
       if (isKept !== true) cells.free(address);
       const tree = this.takeTree(address);
-      if (typeof tree === 'number') this.collections.resting.free(tree);
-      keyspace.treeContext.work.pulse(CELL_UNITS);
+      if (typeof tree === 'number') this.collections.offHeap.free(tree);
+      keyspace.treeContext.work.keepAlive(CELL_UNITS);
     }
     // Only now, or the outer savepoint would refuse the cells that these keys had before.
     for (const address of this.recreated?.addresses ?? []) {
       outer?.noteRecreated(address);
-      keyspace.treeContext.work.pulse(CELL_UNITS);
+      keyspace.treeContext.work.keepAlive(CELL_UNITS);
     }
     if (cleared !== null) outer?.keepCleared(cleared);
   }
@@ -261,7 +261,7 @@ export class CellUndo implements Savepoint {
 
   /** Sends the heartbeats that are due for handling this key, and returns it. */
   private paced(key: Uint8Array): Uint8Array {
-    this.keyspace.treeContext.work.pulse(KEY_UNITS + key.length / BYTES_PER_UNIT);
+    this.keyspace.treeContext.work.keepAlive(KEY_UNITS + key.length / BYTES_PER_UNIT);
     return key;
   }
 }

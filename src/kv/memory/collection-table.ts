@@ -7,7 +7,7 @@ import type { LargeCollection, Stored } from '../collections/stored.ts';
 import { TreeContext } from '../collections/tree-context.ts';
 import { ValueType } from '../collections/value-type.ts';
 import { Holes } from './holes.ts';
-import { canRest, RestingHashes } from './resting-hashes.ts';
+import { fitsOffHeap, OffHeapHashes } from './off-heap-hashes.ts';
 import { SerialMap } from './serial-map.ts';
 import type { Address } from './slab.ts';
 
@@ -19,11 +19,11 @@ export class CollectionTable {
   /** The sum of `LargeCollection.memoryBytes` for the trees. */
   treeBytes = 0;
   /** The large hashes that are stored in a cell instead of a tree. */
-  readonly resting = new RestingHashes();
+  readonly offHeap = new OffHeapHashes();
   /** When the first field of any hash expires, in ms since 1970; Infinity if none does. */
   earliestMs = Number.POSITIVE_INFINITY;
   private holes = new Holes();
-  /** The tree of each large collection, or the cell of a resting hash. */
+  /** The tree of each large collection, or the cell of an off-heap hash. */
   private readonly large = new SerialMap<LargeCollection | Address>();
   /** For each hash with fields that expire: when the first one does. */
   private readonly expiries = new SerialMap<number>();
@@ -32,19 +32,19 @@ export class CollectionTable {
 
   /** About how much memory the large collections take. */
   get memoryBytes(): number {
-    return this.treeBytes + this.resting.memoryBytes;
+    return this.treeBytes + this.offHeap.memoryBytes;
   }
 
   /** Uses the estimate of holes that all databases share. */
   shareHoles(holes: Holes): void {
     this.holes = holes;
-    this.resting.slab.holes = holes;
+    this.offHeap.slab.holes = holes;
   }
 
   /**
    * The large collection of a key; undefined for a small collection or a string.
    * @param epoch the current `TreeContext.epoch`
-   * @param allocate provides the bytes of a resting hash, which is copied
+   * @param allocate provides the bytes of an off-heap hash, which is copied
    */
   largeOf(
     serial: number,
@@ -52,18 +52,18 @@ export class CollectionTable {
     allocate: Allocate = ownBytes,
   ): LargeCollection | undefined {
     const large = this.large.get(serial);
-    return typeof large === 'number' ? this.resting.copyOf(large, epoch, allocate) : large;
+    return typeof large === 'number' ? this.offHeap.copyOf(large, epoch, allocate) : large;
   }
 
-  /** The tree of a key, or the cell of its resting hash. The caller shares that cell, and must free
+  /** The tree of a key, or the cell of its off-heap hash. The caller shares that cell, and must free
    *  it. */
   hold(serial: number): LargeCollection | Address | undefined {
     const large = this.large.get(serial);
-    if (typeof large === 'number') this.resting.share(large);
+    if (typeof large === 'number') this.offHeap.share(large);
     return large;
   }
 
-  isResting(serial: number): boolean {
+  isOffHeap(serial: number): boolean {
     return typeof this.large.get(serial) === 'number';
   }
 
@@ -94,10 +94,10 @@ export class CollectionTable {
   private setLarge(serial: number, large: LargeCollection | null, isHash: boolean): void {
     const before = this.large.get(serial);
     const cell = typeof before === 'number' ? before : null;
-    const rests = isHash && large !== null && canRest(large);
-    const after = rests ? this.resting.put(serial, large, cell) : large;
-    if (cell !== null && !rests) {
-      this.resting.free(cell);
+    const isOffHeap = isHash && large !== null && fitsOffHeap(large);
+    const after = isOffHeap ? this.offHeap.put(serial, large, cell) : large;
+    if (cell !== null && !isOffHeap) {
+      this.offHeap.free(cell);
       if (large !== null) ownBlocks(large);
     }
     const freedBytes = treeBytesIn(before) - treeBytesIn(after);
@@ -107,14 +107,14 @@ export class CollectionTable {
     else if (after !== before) this.large.set(serial, after);
   }
 
-  /** Continues to empty sparse pages of resting hashes (`Slab.compact`).
+  /** Continues to empty sparse pages of off-heap hashes (`Slab.compact`).
    *  @returns whether there is more to do */
   compact(workMax: number): boolean {
-    const { large, resting } = this;
-    const { slab } = resting;
+    const { large, offHeap } = this;
+    const { slab } = offHeap;
     if (!slab.needsCompaction) return false;
     return slab.compact(workMax, (address) => {
-      const serial = resting.serialAt(address);
+      const serial = offHeap.serialAt(address);
       // A corrupt serial must not give this cell to a different key.
       if (large.get(serial) !== address) return;
       large.set(serial, slab.copy(address));
@@ -122,9 +122,9 @@ export class CollectionTable {
     });
   }
 
-  /** Compacts sparse pages of resting hashes as fast as new pages are allocated. */
+  /** Compacts sparse pages of off-heap hashes as fast as new pages are allocated. */
   keepPace(workMax: number): void {
-    const { owedWork } = this.resting.slab;
+    const { owedWork } = this.offHeap.slab;
     if (owedWork > 0) this.compact(Math.min(owedWork, workMax));
   }
 
@@ -150,7 +150,7 @@ export class CollectionTable {
     const { order } = this;
     if (order.count === 0) return undefined;
     order.toRank(0);
-    const place = order.entry.nameBytes;
+    const place = order.element.nameBytes;
     const [expiresAtMs, serial] = [readExpiry(place, 0), readExpiry(place, EXPIRY_BYTES)];
     return { serial, expiresAtMs };
   }
@@ -159,7 +159,7 @@ export class CollectionTable {
 const treeBytesIn = (large: LargeCollection | Address | null | undefined): number =>
   typeof large === 'number' ? 0 : (large?.memoryBytes ?? 0);
 
-/** Gives a tree that has grown from the copy of a resting hash its own memory. The short-lived bytes of
+/** Gives a tree that has grown from the copy of an off-heap hash its own memory. The short-lived bytes of
  *  that copy would keep a whole block of the arena alive. */
 function ownBlocks({ root }: LargeCollection): void {
   for (const block of leavesOf(root))

@@ -131,7 +131,7 @@ export class Databases {
         const before = pending.bytes;
         keyspace.hashOldest();
         bytes -= before - pending.bytes;
-        work.pulse((before - pending.bytes) / work.costs.bytesPerUnit);
+        work.keepAlive((before - pending.bytes) / work.costs.bytesPerUnit);
       }
     }
   }

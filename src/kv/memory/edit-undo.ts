@@ -64,7 +64,7 @@ export class EditUndo {
     const from = cells.valueFrom(address);
     for (const { offset, bytes } of this.saved.reverse()) {
       page.set(bytes, from + offset);
-      work.pulse((PATCH_BYTES + bytes.length) / work.costs.bytesPerUnit);
+      work.keepAlive((PATCH_BYTES + bytes.length) / work.costs.bytesPerUnit);
     }
     cells.edit(address, { length: valueLength, patches: [] }, this.modRevision, this.expiresAtMs);
     cells.setShare(address, this.share, this.wasPending);

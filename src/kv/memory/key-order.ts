@@ -111,7 +111,7 @@ export class KeyOrder {
         break;
       }
       units += slice.value;
-      work.pulse(slice.value / UNITS_PER_WORK);
+      work.keepAlive(slice.value / UNITS_PER_WORK);
     }
     return units;
   }

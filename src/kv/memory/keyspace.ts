@@ -156,9 +156,9 @@ export class Keyspace {
     return cellBytes + indexBytes + this.collections.memoryBytes;
   }
 
-  /** The size of the free cells between the keys, and between the resting hashes. */
+  /** The size of the free cells between the keys, and between the off-heap hashes. */
   get gapBytes(): number {
-    return this.cells.slab.freeBytes + this.collections.resting.slab.freeBytes;
+    return this.cells.slab.freeBytes + this.collections.offHeap.slab.freeBytes;
   }
 
   /** The lengths of all keys and values, and `KEY_OVERHEAD_BYTES` for each key. It depends on nothing
@@ -489,7 +489,7 @@ export class Keyspace {
   closeGaps(workMax: number): boolean {
     if (this.order.isSorting) return this.arrange(workMax);
     this.cells.slab.sweepThoroughly();
-    this.collections.resting.slab.sweepThoroughly();
+    this.collections.offHeap.slab.sweepThoroughly();
     return this.compact(workMax);
   }
 

@@ -18,7 +18,7 @@ interface PartialCollection {
 
 /**
  * The large collections of a snapshot whose chunks haven't all arrived. Each moves to its table as soon
- * as its last chunk arrives, so that a loading node doesn't hold a tree for every future resting hash.
+ * as its last chunk arrives, so that a loading node doesn't hold a tree for every future off-heap hash.
  */
 export class PartialCollections {
   private readonly treeContext: TreeContext;

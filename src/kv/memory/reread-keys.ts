@@ -18,7 +18,7 @@ export interface RereadParts {
   readonly treeContext: TreeContext;
   readonly cells: Cells;
   readonly creation: CreationOrder;
-  readonly collections: Pick<CollectionTable, 'largeOf' | 'isResting'>;
+  readonly collections: Pick<CollectionTable, 'largeOf' | 'isOffHeap'>;
   readonly database: number;
   readonly table: CellTable;
 }
@@ -44,7 +44,7 @@ export function* rereadKeys(current: () => RereadParts, findings: RereadFindings
       last = serial;
       bytes += KEY_BYTES + cells.keyLength(address) + cells.valueLength(address);
       const elements = collections.largeOf(serial, treeContext.epoch, shortLived);
-      if (elements !== undefined && collections.isResting(serial)) {
+      if (elements !== undefined && collections.isOffHeap(serial)) {
         for (const readBytes of rereadLarge(false, elements, findings)) bytes += readBytes;
       } else if (elements !== undefined) {
         treeContext.hold();

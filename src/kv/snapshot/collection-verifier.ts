@@ -1,5 +1,5 @@
 import { readU32, readU64 } from '../../base/bytes/bytes.ts';
-import { Entry, packedEntries } from '../collections/entry.ts';
+import { Element, packedElements } from '../collections/element.ts';
 import { ListDigest } from '../collections/list-digest.ts';
 import { HASH_BYTES, readHash, SCORE_BYTES } from '../collections/sort-keys.ts';
 import { bytesIn, SUMMARY_BYTES } from '../collections/stored.ts';
@@ -10,7 +10,7 @@ import { murmur3 } from '../murmur3.ts';
  *  none. */
 export class CollectionVerifier {
   private readonly type: ValueType;
-  private readonly entry = new Entry();
+  private readonly entry = new Element();
   /** The totals that the collection's summary promises, which its elements must match. */
   private readonly expected: { readonly count: number; readonly digest: number };
   private bytesLeft: number;
@@ -47,7 +47,7 @@ export class CollectionVerifier {
     }
     if (this.type === ValueType.List) {
       const digest = new ListDigest(this.digest);
-      digest.append(packedEntries(packed, 0), rank);
+      digest.append(packedElements(packed, 0), rank);
       this.digest = digest.value;
     }
     this.bytesLeft -= packed.length;

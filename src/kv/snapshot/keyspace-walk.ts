@@ -164,8 +164,9 @@ export class KeyspaceWalk implements CellWatch {
     const large = this.collections.largeOf(serial, this.keyspace.treeContext.epoch, shortLived);
     if (large === undefined) return;
     const chunks = chunksOf(large.root);
-    // The copy of a resting hash goes into the stream immediately, where the budget for copies counts it.
-    if (this.collections.isResting(serial))
+    // The copy of an off-heap hash goes into the stream immediately, where the budget for copies counts
+    // it.
+    if (this.collections.isOffHeap(serial))
       for (const chunk of chunks) this.writeChunk(serial, chunk);
     else this.unwritten.push({ serial, chunks });
   }

@@ -18,7 +18,7 @@ export const Frame = {
   Ping: 7,
   Pong: 8,
   /** The node is reading, or is busy with a long command. */
-  Pulse: 9,
+  Heartbeat: 9,
 } as const;
 
 export type FrameKind = (typeof Frame)[keyof typeof Frame];

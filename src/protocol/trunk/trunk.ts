@@ -41,7 +41,7 @@ import { Sender } from './sender.ts';
  *    link's backlog, and the backlogs send one piece each in rotation. A `Ping` after each piece measures
  *    the network, and only as many pieces are in flight as arrive in two round trips and 100 ms
  *    (base/transfer-window.ts). So the kernel's buffers never hold seconds of data before a short write.
- * 3. **Silence means failure.** A node sends a `Pulse` while it reads, and during a long command.
+ * 3. **Silence means failure.** A node sends a `Heartbeat` while it reads, and during a long command.
  * 4. **A reset can overtake late input.** TCP's reset discards the bytes that a broken network hasn't
  *    delivered, but a `Reset` frame arrives after those bytes. A late command is harmless only in a
  *    session. After a silence, the node therefore holds commands without a session, and all input of
@@ -193,14 +193,14 @@ export class Trunk implements StreamHandlers, FrameHandlers, Carrier {
   }
 
   /** Sends a sign of life with the next flush. */
-  pulse(): void {
-    this.sender.signal(Frame.Pulse, NO_LINK);
+  sendHeartbeat(): void {
+    this.sender.signal(Frame.Heartbeat, NO_LINK);
   }
 
   /** Sends a sign of life immediately. It is safe in the middle of other work. */
-  pulseNow(): void {
+  sendHeartbeatNow(): void {
     if (!this.maySend) return;
-    this.pulse();
+    this.sendHeartbeat();
     this.sender.writeFrames();
   }
 
@@ -336,7 +336,7 @@ export class Trunk implements StreamHandlers, FrameHandlers, Carrier {
         return (value === 0 ? this.endDoubt() : sender.pieceArrived(value))
           ? null
           : 'it has answered a ping that was never sent';
-      case Frame.Pulse:
+      case Frame.Heartbeat:
         return null;
       default:
         return `it has sent a frame of kind ${kind} without a link`;

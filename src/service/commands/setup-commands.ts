@@ -32,7 +32,7 @@ import {
   newProfile,
   type Services,
 } from '../caller/client.ts';
-import { hidesOnce, shownId } from '../gateway/gateway-link.ts';
+import { isGatewayCommandLink, shownId } from '../gateway/gateway-link.ts';
 import { isInSubscribedMode } from '../messages/subscribed-mode.ts';
 import { usualLevelOf } from '../requests/read-level.ts';
 import { catchingUp, noLeader } from '../requests/refusals.ts';
@@ -56,7 +56,7 @@ function refusalOfPing(
   services: Services<'isolation' | 'router'>,
 ): ErrorReply | null {
   const { view } = services;
-  const expectsRedis = client.kind === 'standalone' || hidesOnce(client);
+  const expectsRedis = client.kind === 'standalone' || isGatewayCommandLink(client);
   if (!expectsRedis || client.activity.lastCommand?.name !== 'ping') return null;
   if (view.elections.leaders === 0 || usualLevelOf(client, services, null) === 'stale') return null;
   const cause = whyCantServe(services, 'pings');

@@ -12,7 +12,7 @@ import { EXPELLED } from '../../protocol/gateway.ts';
 import { oversizedError } from '../../protocol/resp/oversized-error.ts';
 import { LinkStream } from '../../protocol/trunk/link-stream.ts';
 import type { SocketControl } from '../caller/client.ts';
-import { hidesOnce } from '../gateway/gateway-link.ts';
+import { isGatewayCommandLink } from '../gateway/gateway-link.ts';
 import { isLibraryLogin } from '../requests/capabilities.ts';
 import { type Deferred, isDeferred } from '../requests/deferred-reply.ts';
 import { withdrawn } from '../requests/request.ts';
@@ -486,7 +486,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   }
 
   expel(isAbrupt: boolean): void {
-    this.isExpelled = hidesOnce(this.connection);
+    this.isExpelled = isGatewayCommandLink(this.connection);
     if (isAbrupt && !this.isExpelled) this.shed();
     else this.finish();
     if (isAbrupt) this.hangUp();

@@ -1,5 +1,5 @@
 import type { ListedClient, Services } from '../caller/client.ts';
-import { hidesOnce } from '../gateway/gateway-link.ts';
+import { isGatewayCommandLink } from '../gateway/gateway-link.ts';
 import { wantsAnnouncements } from '../sentinel/announcements.ts';
 import { whyCantServe } from '../unserved/causes.ts';
 
@@ -14,7 +14,7 @@ type Node = Services<'isolation' | 'router' | 'sentinel'>;
  */
 export function isDismissed(client: ListedClient, node: Node, hasJob: boolean): boolean {
   // A gateway knows best where its subscriber can continue.
-  if (hidesOnce(client) && client.cursor !== null) return false;
+  if (isGatewayCommandLink(client) && client.cursor !== null) return false;
   const needsAnotherNode =
     (!client.subscribed.isEmpty || isStranded(client, node)) &&
     whyCantServe(node, 'connections') !== null;

@@ -20,7 +20,7 @@ import {
 import { connectionHandlers } from '../commands/handlers.ts';
 import { typedHelp } from '../commands/help.ts';
 import { redirectWhileQueueing } from '../commands/transactions/transaction-commands.ts';
-import { hidesOnce } from '../gateway/gateway-link.ts';
+import { isGatewayCommandLink } from '../gateway/gateway-link.ts';
 import { addOwnReceivers, countIfRepeated } from '../messages/own-receivers.ts';
 import { refusalInSubscribedMode } from '../messages/subscribed-mode.ts';
 import { type Deferred, isDeferred } from '../requests/deferred-reply.ts';
@@ -190,7 +190,7 @@ export class Dispatcher implements RequestEntrance {
 
   /** EXEC without the ONCE that a gateway has added, or else the same arguments. */
   private asSent(args: Args): Args {
-    return hidesOnce(this.connection) && isExecOnce(args) ? args.slice(-1) : args;
+    return isGatewayCommandLink(this.connection) && isExecOnce(args) ? args.slice(-1) : args;
   }
 
   rejectUnknown(args: Args, why: ErrorReply): void {
@@ -231,7 +231,7 @@ export class Dispatcher implements RequestEntrance {
 
   private delayInSession({ name }: CommandSpec, args: Args): ((nowMs: number) => boolean) | null {
     const { connection, node } = this;
-    if (name !== 'once' || !hidesOnce(connection) || args.length < 4) return null;
+    if (name !== 'once' || !isGatewayCommandLink(connection) || args.length < 4) return null;
     return isWord(args[1]!, 'wait') ? null : node.clients.sessionQueue.delayOf(connection, args);
   }
 
@@ -239,7 +239,9 @@ export class Dispatcher implements RequestEntrance {
    *  it (rule 4 in trunk.ts). */
   private mayBeLate({ name, where }: CommandSpec): boolean {
     const isProtected = where !== 'connection' || name === 'once' || name === 'gateway';
-    return !isProtected && hidesOnce(this.connection) && this.connection.socket.mayBeReset;
+    return (
+      !isProtected && isGatewayCommandLink(this.connection) && this.connection.socket.mayBeReset
+    );
   }
 
   /** Delays the command until this node has applied the client's writes. @returns false if it has */
@@ -444,7 +446,8 @@ export class Dispatcher implements RequestEntrance {
     const { subscriptions, turns, view } = this.node;
     if (subscriptions.audiences.isEmpty || !isPublish(request.record)) return;
     if (view.role !== 'leader') addOwnReceivers(request, subscriptions, name, args);
-    else if (hidesOnce(this.connection)) countIfRepeated(request, subscriptions, name, args);
+    else if (isGatewayCommandLink(this.connection))
+      countIfRepeated(request, subscriptions, name, args);
     else return;
     turns.budget.spend(Math.min(subscriptions.audiences.count('pattern'), SLOW_COMMAND_COST));
   }
@@ -454,7 +457,11 @@ export class Dispatcher implements RequestEntrance {
     if (this.keyless === request) this.keyless = null;
     this.requestsHeapBytes -= request.traits.heapBytes;
     const { countedAs, reply, arrivedMs } = request;
-    if (request.level === 'log' && hidesOnce(this.connection) && !request.traits.isPlainRead)
+    if (
+      request.level === 'log' &&
+      isGatewayCommandLink(this.connection) &&
+      !request.traits.isPlainRead
+    )
       this.node.clients.sessionQueue.answered(this.connection, countedAs?.name ?? '', reply!);
     if (countedAs !== null) this.node.stats.commands.answered(countedAs, reply!, arrivedMs);
   }

@@ -9,7 +9,7 @@ import type { Occupant, Places } from './places.ts';
 // The node's end of protocol/trunk/trunk.ts.
 
 /** A node that reads or is busy sends a sign of life this often. */
-const PULSE_MS = 100;
+const HEARTBEAT_MS = 100;
 /** A gateway probes more often than this. So input after such a long silence may have been delayed. */
 const LATE_MS = 500;
 /** A trunk's links may borrow this share of the spare memory: half of the clients' memory limit, minus
@@ -50,7 +50,7 @@ export class Trunks {
   /** The last trunk that has opened a link, by the host and name of its gateway. */
   readonly current: Map<string, AcceptedTrunk> = new Map();
   isClosed = false;
-  private pulsedAtMs = Number.NEGATIVE_INFINITY;
+  private heartbeatAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(node: TrunkNode) {
     this.node = node;
@@ -58,9 +58,9 @@ export class Trunks {
 
   /** Called regularly during long work. */
   stillBusy(nowMs: number): void {
-    if (nowMs - this.pulsedAtMs < PULSE_MS) return;
-    this.pulsedAtMs = nowMs;
-    for (const { trunk } of this.all) trunk.pulseNow();
+    if (nowMs - this.heartbeatAtMs < HEARTBEAT_MS) return;
+    this.heartbeatAtMs = nowMs;
+    for (const { trunk } of this.all) trunk.sendHeartbeatNow();
   }
 
   /** Ends each trunk after the last replies of its links. */
@@ -77,7 +77,7 @@ export class AcceptedTrunk implements StreamHandlers, TrunkOwner, Occupant {
   private readonly gateway: string;
   private readonly number: number;
   private readAtMs: number;
-  private pulsedAtMs = Number.NEGATIVE_INFINITY;
+  private heartbeatAtMs = Number.NEGATIVE_INFINITY;
   private chargedBytes = 0;
 
   constructor(trunks: Trunks, connection: TrunkConnection, { name, number }: Greeting) {
@@ -188,9 +188,9 @@ export class AcceptedTrunk implements StreamHandlers, TrunkOwner, Occupant {
     // No new ping is sent while one is unanswered. Otherwise, a busy node could hold input forever.
     if (nowMs - this.readAtMs > LATE_MS && !trunk.isInputInDoubt) trunk.doubtInput();
     this.readAtMs = nowMs;
-    if (nowMs - this.pulsedAtMs >= PULSE_MS) {
-      this.pulsedAtMs = nowMs;
-      trunk.pulse();
+    if (nowMs - this.heartbeatAtMs >= HEARTBEAT_MS) {
+      this.heartbeatAtMs = nowMs;
+      trunk.sendHeartbeat();
     }
     trunk.onBytes(chunk);
   }

@@ -23,4 +23,5 @@ interface MayBeLink {
 export const shownId = ({ gateway, id }: MayBeLink): number => gateway?.clientId ?? id;
 
 /** Whether a gateway adds ONCE to this connection's commands. Its client must not notice that. */
-export const hidesOnce = ({ gateway }: MayBeLink): boolean => gateway?.kind === 'commands';
+export const isGatewayCommandLink = ({ gateway }: MayBeLink): boolean =>
+  gateway?.kind === 'commands';

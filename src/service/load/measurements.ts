@@ -9,7 +9,7 @@ import type { StateView } from '../../kv/state-view.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { CommandSpec } from '../../protocol/commands/command-table.ts';
 import type { Load } from '../../protocol/top.ts';
-import { hidesOnce } from '../gateway/gateway-link.ts';
+import { isGatewayCommandLink } from '../gateway/gateway-link.ts';
 import { type Deferred, isDeferred } from '../requests/deferred-reply.ts';
 import { keyId } from './key-loads.ts';
 import type { MeasuredClient } from './measured-client.ts';
@@ -128,7 +128,7 @@ export class Measurements {
   ): void {
     if (client.isInternal) return;
     const { name } =
-      spec.name === 'once' && hidesOnce(client) ? client.activity.lastCommand! : spec;
+      spec.name === 'once' && isGatewayCommandLink(client) ? client.activity.lastCommand! : spec;
     // Such a transaction counts when it is applied.
     if (name === 'exec' && isDeferred(answer)) return;
     const inBytes = args.reduce((sum, { length }) => sum + length, 0);

@@ -80,8 +80,8 @@ export class Router {
     const { isFull } = this;
     this.turns.soon();
     this.lastRequestMs = request.arrivedMs;
-    // The wait for a leader begins now, however long ago the last pulse was.
-    if (this.pendingRequests === 0) this.outages.pulse(request.arrivedMs);
+    // The wait for a leader begins now, however long ago the last tick was.
+    if (this.pendingRequests === 0) this.outages.tick(request.arrivedMs);
     this.pendingRequests++;
     this.pendingBytes += request.bytes;
     if (isFull || this.stopping !== null) {

@@ -1,7 +1,7 @@
 import type { Sender } from '../requests/request.ts';
+import { InputHold, QUIET_BYTES_MAX, STEP_MS } from './input-hold.ts';
 import { OUTAGE_MS } from './outage-detector.ts';
 import type { Outages } from './outages.ts';
-import { QUIET_BYTES_MAX, Review, STEP_MS } from './review.ts';
 
 /**
  * Gives one connection a review of its own, if a command from the time of an outage may have missed the
@@ -16,7 +16,7 @@ export class LateInput {
   isOld = false;
   private readonly outages: Outages;
   private readonly sender: Sender;
-  private review: Review | null = null;
+  private hold: InputHold | null = null;
   private commandAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(outages: Outages, sender: Sender) {
@@ -27,7 +27,7 @@ export class LateInput {
   /** The connection has delivered this many bytes, or its end. */
   read(bytes: number): void {
     this.outages.read(this.sender, bytes);
-    this.review?.read(bytes);
+    this.hold?.read(bytes);
   }
 
   /**
@@ -46,16 +46,16 @@ export class LateInput {
 
   /** @returns a function that must be called regularly, and tells whether the review continues */
   beginReview(beganAtMs: number): (nowMs: number) => boolean {
-    const review = new Review();
+    const hold = new InputHold();
     let stepAtMs = beganAtMs + STEP_MS;
-    this.review = review;
+    this.hold = hold;
     this.isOld = true;
     return (nowMs) => {
       if (nowMs < stepAtMs) return true;
       stepAtMs += STEP_MS;
-      review.step();
-      if (!review.isOver) return true;
-      this.review = null;
+      hold.step();
+      if (!hold.isOver) return true;
+      this.hold = null;
       this.isOld = this.sender.hasEnded;
       return false;
     };

@@ -3,13 +3,13 @@ import type { Clock, Timer } from '../../platform/clock.ts';
 import { clusterDown, tryAgain } from '../../protocol/errors.ts';
 import type { Request, Sender } from '../requests/request.ts';
 import type { ServiceContext } from '../service-context.ts';
+import { InputHold, STEP_MS } from './input-hold.ts';
 import { OUTAGE_MS, type OutageCause, OutageDetector } from './outage-detector.ts';
-import { Review, STEP_MS } from './review.ts';
 
 /** How often a node notes that it runs. Heartbeats wake it that often anyway, unless they are set to be
  *  rare. So the timer usually only bridges a time without them, which must not pass for a pause. */
-const PULSE_MS = 50;
-const FALLBACK_PULSE_MS = 500;
+const TICK_MS = 50;
+const FALLBACK_TICK_MS = 500;
 const LONG_AGO = Number.NEGATIVE_INFINITY;
 
 /** How long after an outage TCP may retransmit the bytes that were lost in it. Each wait is about as long
@@ -33,7 +33,7 @@ export interface OutageWatch {
   /** Makes every connection check whether it has to read ahead. */
   readAhead(): void;
   /** Called regularly while the node runs. */
-  pulse(nowMs: number): void;
+  tick(nowMs: number): void;
 }
 
 /** How outages have moved the deadlines of waiting requests. */
@@ -49,7 +49,7 @@ interface Grace {
  *
  * During an *outage* of this node (outage-detector.ts), a client may close its connection, and write
  * newer values at another node. Its old commands are still here, and the connection's end arrives only
- * after them. So an outage is followed by a *review* (review.ts), in which the node reads each
+ * after them. So an outage is followed by a *review* (input-hold.ts), in which the node reads each
  * connection as far as it goes, and starts none of its commands. From then on, one rule decides: **a
  * connection that has ended, and has sent nothing since the review, starts no command.** Its writes in
  * doubt are only asked about (forwarding/late-writes.ts). Input that misses the review gets one of its
@@ -66,10 +66,10 @@ export class Outages {
   private watch: OutageWatch | null = null;
   private detector: OutageDetector | null = null;
   private timer: Timer | null = null;
-  private pulsedAtMs = LONG_AGO;
+  private tickedAtMs = LONG_AGO;
   private hasServed = false;
   private readonly granted: Grace = { heldAtMs: LONG_AGO, resumedAtMs: LONG_AGO };
-  private review: Review | null = null;
+  private hold: InputHold | null = null;
   /** The newest connection at the last step of the review; null before the first. */
   private lastSeenId: number | null = null;
   /** The connections after this one were opened after the outage. */
@@ -105,7 +105,7 @@ export class Outages {
     if (sender === undefined) return 'starts';
     if (!sender.isFenced) {
       if (!this.covers(sender)) return 'starts';
-      if (!sender.hasEnded) return this.review === null ? 'starts' : 'waits';
+      if (!sender.hasEnded) return this.hold === null ? 'starts' : 'waits';
     }
     request.answer(sender.isFenced ? fenced : abandoned);
     return 'refused';
@@ -122,7 +122,7 @@ export class Outages {
    * @param sinceMs the earliest time at which the client can have sent it
    */
   missesReview(sender: Sender, sinceMs: number, delay: 'upload' | 'retransmission'): boolean {
-    if (!this.isOld(sender, sinceMs) || this.review?.endsSoon === false) return false;
+    if (!this.isOld(sender, sinceMs) || this.hold?.endsSoon === false) return false;
     return delay === 'upload' || this.clock.now() < this.lateUntilMs;
   }
 
@@ -135,22 +135,22 @@ export class Outages {
   private isOld(sender: Sender, timeMs: number): boolean {
     if (!sender.mayMove) return false;
     this.detector?.runs(this.clock.now());
-    return (this.review !== null || timeMs <= this.reviewedAtMs) && sender.id <= this.lastOldId;
+    return (this.hold !== null || timeMs <= this.reviewedAtMs) && sender.id <= this.lastOldId;
   }
 
   // The events.
 
   /** Does the regular work if it is due. Called for events that wake the node anyway. */
-  pulse(nowMs: number): void {
+  tick(nowMs: number): void {
     const { detector, watch } = this;
-    if (nowMs - this.pulsedAtMs < PULSE_MS / 2 || detector === null || watch === null) return;
-    this.pulsedAtMs = nowMs;
+    if (nowMs - this.tickedAtMs < TICK_MS / 2 || detector === null || watch === null) return;
+    this.tickedAtMs = nowMs;
     detector.runs(nowMs);
     if (this.context.view.leader !== null && !watch.hasRequests()) {
       detector.idles();
       this.hasServed = true;
     }
-    watch.pulse(nowMs);
+    watch.tick(nowMs);
   }
 
   /** Called regularly during long work. */
@@ -174,7 +174,7 @@ export class Outages {
   heard(from: NodeId, nowMs: number): void {
     const { view } = this.context;
     if (view.role === 'leader' || view.leaderId === from) this.detector?.hasContact(nowMs);
-    if (view.role !== 'leader') this.pulse(nowMs);
+    if (view.role !== 'leader') this.tick(nowMs);
   }
 
   /** A request has got its result through the log. */
@@ -185,9 +185,9 @@ export class Outages {
 
   /** A connection has delivered this many bytes, or its end. */
   read(sender: Sender, bytes: number): void {
-    if (this.review === null || !this.covers(sender)) return;
-    if (sender.hasEnded) this.review.extend();
-    else this.review.read(bytes);
+    if (this.hold === null || !this.covers(sender)) return;
+    if (sender.hasEnded) this.hold.extend();
+    else this.hold.read(bytes);
   }
 
   // The review.
@@ -202,13 +202,13 @@ export class Outages {
     }
     // The clients of a single node have nowhere else to write.
     if (this.context.view.members.length === 1) return;
-    if (this.review === null) {
+    if (this.hold === null) {
       // Deadlines begin again only once between two results, so repeated outages make no request hang.
       if (detector.wasServedAfter(this.reviewedAtMs)) granted.heldAtMs = nowMs;
       // The wait for the first leader is a normal part of a start.
       if (this.hasServed) this.report(cause, lastedMs);
     }
-    this.review = new Review();
+    this.hold = new InputHold();
     this.lastSeenId = null;
     this.lastOldId = Number.POSITIVE_INFINITY;
     this.lateUntilMs = Math.max(this.lateUntilMs, nowMs + retransmissionMs(lastedMs));
@@ -228,31 +228,31 @@ export class Outages {
     });
   }
 
-  private step(review: Review, lastId: number, nowMs: number): void {
+  private step(hold: InputHold, lastId: number, nowMs: number): void {
     // Old connections may still wait in the kernel, until a step passes in which none is accepted.
     const isAccepting = lastId !== this.lastSeenId && lastId < this.lastOldId;
     this.lastSeenId = lastId;
-    if (isAccepting) review.extend();
-    review.step();
-    if (!isAccepting || review.isOver) this.lastOldId = Math.min(this.lastOldId, lastId);
+    if (isAccepting) hold.extend();
+    hold.step();
+    if (!isAccepting || hold.isOver) this.lastOldId = Math.min(this.lastOldId, lastId);
     if (this.granted.heldAtMs > this.reviewedAtMs) this.granted.heldAtMs = nowMs;
-    if (!review.isOver) return;
-    this.review = null;
+    if (!hold.isOver) return;
+    this.hold = null;
     this.reviewedAtMs = nowMs;
     this.context.turns.soon();
   }
 
   private wakeLater(nowMs: number): void {
     const { heartbeatMs } = this.context.options.raftTiming;
-    const pulseMs = heartbeatMs > PULSE_MS ? PULSE_MS : FALLBACK_PULSE_MS;
+    const tickMs = heartbeatMs > TICK_MS ? TICK_MS : FALLBACK_TICK_MS;
     this.timer?.cancel();
-    this.timer = this.clock.timer(nowMs + (this.review === null ? pulseMs : STEP_MS), this.wake);
+    this.timer = this.clock.timer(nowMs + (this.hold === null ? tickMs : STEP_MS), this.wake);
   }
 
   private readonly wake = (): void => {
     const nowMs = this.clock.now();
-    this.pulse(nowMs);
-    if (this.review !== null) this.step(this.review, this.watch!.lastId(), nowMs);
+    this.tick(nowMs);
+    if (this.hold !== null) this.step(this.hold, this.watch!.lastId(), nowMs);
     this.wakeLater(nowMs);
   };
 }

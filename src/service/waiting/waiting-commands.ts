@@ -5,7 +5,7 @@ import type { Supply } from '../../kv/commands/blocking/supply.ts';
 import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type { RequestingClient, RequestParts, Services } from '../caller/client.ts';
-import { hidesOnce } from '../gateway/gateway-link.ts';
+import { isGatewayCommandLink } from '../gateway/gateway-link.ts';
 import { routeOf } from '../requests/route.ts';
 import type { ServiceContext } from '../service-context.ts';
 import { demandOf } from './demand.ts';
@@ -77,7 +77,8 @@ export class WaitingCommands {
     const parsed = spec.parse(kept, services.limits);
     if (parsed.kind === 'error') return parsed;
     const demand = demandOf(spec, kept, parsed, client.profile.database);
-    const ticket = !takes && hidesOnce(client) ? this.tickets.take(client, demand) : null;
+    const ticket =
+      !takes && isGatewayCommandLink(client) ? this.tickets.take(client, demand) : null;
     if (ticket?.unblockedWith) {
       this.tickets.answered(client, ticket, false);
       return ticket.unblockedWith;

@@ -1,4 +1,4 @@
-import { RecoveryError } from '../../backup/error.ts';
+import { BackupError } from '../../backup/error.ts';
 import { UNMONITORED } from '../../backup/monitor.ts';
 import { END, type Point } from '../../backup/replay/point.ts';
 import { replay } from '../../backup/replay/replay.ts';
@@ -105,9 +105,9 @@ export class RecoveryDrill {
     const featureLevel = plan.builds.to;
     const { last, machine } = await replay(source, { until, limits, featureLevel });
     if (last.index < least)
-      throw new RecoveryError(`${source.name} ends with entry ${last.index}, not ${least}`);
+      throw new BackupError(`${source.name} ends with entry ${last.index}, not ${least}`);
     if (machine.hash() === this.disasters.hashes.get(last.index)) return;
-    throw new RecoveryError(
+    throw new BackupError(
       `${source.name} gives another state after entry ${last.index} than the cluster had`,
     );
   }
@@ -117,7 +117,7 @@ async function check<T>(invariant: string, what: string, recover: () => Promise<
   try {
     return await recover();
   } catch (error) {
-    if (!(error instanceof RecoveryError)) throw error;
+    if (!(error instanceof BackupError)) throw error;
     throw new Violation(invariant, `recovery from ${what}: ${error.message}`);
   }
 }

@@ -107,7 +107,7 @@ test('a collection that has become large keeps no short-lived bytes', () => {
       `RPUSH short ${long.slice(1400)}`,
     ],
     `RPUSH short ${long.slice(1400)}`,
-    // A resting hash has no blocks. A field TTL turns its short-lived copy into a tree with blocks.
+    // An off-heap hash has no blocks. A field TTL turns its short-lived copy into a tree with blocks.
     'HEXPIRE hash 100 FIELDS 1 a',
   ];
   for (const line of lines) kv.run(line);

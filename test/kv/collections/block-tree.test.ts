@@ -10,7 +10,7 @@ import { slow } from '../../amount.ts';
 const NO_VALUE = new Uint8Array(0);
 
 const names = (tree: BlockTree, from?: number, to?: number): string[] =>
-  Array.from(tree.entries(from, to), ({ name }) => name);
+  Array.from(tree.elements(from, to), ({ name }) => name);
 
 /** Mostly short, sometimes longer than a block. */
 function randomText(random: Prng): string {
@@ -69,7 +69,7 @@ test('the journal takes back any changes of a stored tree, also if they are too 
   const random = new Prng(11);
   const context = new TreeContext();
   const pairsOf = (tree: BlockTree) =>
-    Array.from(tree.entries(), ({ name, value }) => name + value);
+    Array.from(tree.elements(), ({ name, value }) => name + value);
   let stored = new BlockTree(context, 0);
   for (let i = 0; i < 6000; i++) stored.put(random.bytes(3), bytesOf(randomText(random)));
   for (let round = 0; round < 150; round++) {
@@ -167,7 +167,7 @@ test('entries with keys stay sorted by their bytes', { skip: slow }, () => {
     const value = randomText(random);
     const isThere = tree.find(bytesOf(key));
     assert.equal(isThere, model.has(key));
-    if (isThere) assert.equal(tree.entry.value, model.get(key));
+    if (isThere) assert.equal(tree.element.value, model.get(key));
     if (random.chance(Math.floor(step / 10_000) % 2 === 0 ? 0.8 : 0.2)) {
       if (isThere) tree.replace(bytesOf(value));
       else tree.insert(bytesOf(key), bytesOf(value));

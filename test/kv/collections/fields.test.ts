@@ -72,7 +72,7 @@ class Model {
 }
 
 const contentOf = (fields: Fields): Field[] =>
-  Array.from(fields.entries(), ({ name, value, expiresAtMs }) => ({ name, value, expiresAtMs }));
+  Array.from(fields.elements(), ({ name, value, expiresAtMs }) => ({ name, value, expiresAtMs }));
 
 /** As the keyspace does it: packed elements are copied into a cell. */
 const keep = (fields: Fields): Stored => {

@@ -9,7 +9,7 @@ import { EMPTY_LARGE, type Stored, summaryOf } from '../../../src/kv/collections
 import { TreeContext } from '../../../src/kv/collections/tree-context.ts';
 import { slow } from '../../amount.ts';
 
-const contentOf = (list: List): string[] => Array.from(list.entries(), ({ name }) => name);
+const contentOf = (list: List): string[] => Array.from(list.elements(), ({ name }) => name);
 
 const keep = ({ stored }: List): Stored => (stored instanceof Uint8Array ? stored.slice() : stored);
 

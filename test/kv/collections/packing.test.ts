@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { bytesOf, concatBytes } from '../../../src/base/bytes/bytes.ts';
 import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { leavesOf } from '../../../src/kv/collections/block.ts';
-import { packedEntries } from '../../../src/kv/collections/entry.ts';
+import { packedElements } from '../../../src/kv/collections/element.ts';
 import type { LargeCollection } from '../../../src/kv/collections/stored.ts';
 import { StateItemReader } from '../../../src/kv/snapshot/state-item-reader.ts';
 import { contextOf } from '../context-of.ts';
@@ -68,7 +68,7 @@ test('a snapshot has no chunk that a released build would mistake for one long e
   while (reader.next()) {
     if (!reader.isChunk) continue;
     const chunk = reader.bytes.subarray(reader.keyTo, reader.valueTo);
-    const count = [...packedEntries(chunk, 0)].length;
+    const count = [...packedElements(chunk, 0)].length;
     assert.ok(count === 1 || chunk.length <= RELEASED_BLOCK_BYTES, `${chunk.length} bytes`);
     entries += count;
   }

@@ -17,7 +17,7 @@ const sorted = (model: Model): [string, number][] =>
   [...model].sort(([a, x], [b, y]) => (x < y ? -1 : x > y ? 1 : a < b ? -1 : 1));
 
 const contentOf = (set: SortedSet): [string, number][] =>
-  Array.from(set.entries(), (entry) => [entry.name, scoreIn(entry)]);
+  Array.from(set.elements(), (entry) => [entry.name, scoreIn(entry)]);
 
 function randomScore(random: Prng): number {
   if (random.chance(0.3)) return SPECIAL[random.below(SPECIAL.length)]!;

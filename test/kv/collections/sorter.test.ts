@@ -25,7 +25,7 @@ test('a sorter returns the first entries in the order of their bytes', { skip: s
       const sorted = isDescending ? keys.toSorted().reverse() : keys.toSorted();
       const skipped = random.below(3);
       assert.deepEqual(
-        Array.from(sorter.entries(skipped), ({ name, value }) => name + value),
+        Array.from(sorter.elements(skipped), ({ name, value }) => name + value),
         sorted.slice(skipped, countMax).map((key) => key + key.length),
       );
     }

@@ -8,8 +8,8 @@ import { List } from '../../../src/kv/collections/list.ts';
 import { BLOCK_BYTES } from '../../../src/kv/collections/packing.ts';
 import { Records } from '../../../src/kv/collections/streams/records.ts';
 import { ValueType } from '../../../src/kv/collections/value-type.ts';
+import { fitsOffHeap } from '../../../src/kv/memory/off-heap-hashes.ts';
 import { RereadFindings } from '../../../src/kv/memory/reread.ts';
-import { canRest } from '../../../src/kv/memory/resting-hashes.ts';
 import { pageOf, Slab } from '../../../src/kv/memory/slab.ts';
 import type { StateSnapshot } from '../../../src/kv/snapshot/state-snapshot.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
@@ -28,7 +28,7 @@ const build = await loadBuild(THIS_BUILD);
 const SEEDS = seeds(amount(4, 12), 0);
 /** At this feature level, an undo restores copies of keys. It shares no code with the current undo. */
 const COPYING_LEVEL = 8;
-const FORMS = ['small', 'resting', 'tree'] as const;
+const FORMS = ['small', 'offHeap', 'tree'] as const;
 
 const seen = new Set<string>();
 
@@ -37,7 +37,7 @@ function formOf(machine: StateMachine, name: string): (typeof FORMS)[number] | n
   if (state.keyspace.typeOf(key) !== ValueType.Hash) return null;
   const stored = state.elements(key);
   if (stored instanceof Uint8Array) return 'small';
-  return canRest(stored) ? 'resting' : 'tree';
+  return fitsOffHeap(stored) ? 'offHeap' : 'tree';
 }
 
 function checkMemory(machine: StateMachine): void {
@@ -85,8 +85,8 @@ function compare({ limits: own, steps }: Scenario, level: number): void {
     const isUndone = one!.reply.kind === 'error' && /undo/.test(one!.reply.text);
     for (const [at, key] of HASHES.entries()) {
       seen.add(`${before[at]} to ${formOf(steady, key)}`);
-      if (before[at] === 'resting' && isUndone) seen.add('undo');
-      if (before[at] === 'resting' && running !== null) seen.add('snapshot');
+      if (before[at] === 'offHeap' && isUndone) seen.add('undo');
+      if (before[at] === 'offHeap' && running !== null) seen.add('snapshot');
     }
     steady.closeGaps(1000);
     checkMemory(steady);

@@ -4,7 +4,7 @@ import type { Scenario, Step } from './scenario.ts';
 import { pick } from './syntax.ts';
 
 /* Commands that take a few collections across the bounds of their layouts, in both directions: small,
- * resting, and trees of short and long blocks. Some run in transactions and scripts that fail. */
+ * off the heap, and trees of short and long blocks. Some run in transactions and scripts that fail. */
 
 export const HASHES = ['a', 'b', 'c'];
 /** One or two fields of these lengths take a hash across 512, 1,024 or 2,048 bytes. */

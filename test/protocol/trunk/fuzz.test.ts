@@ -232,7 +232,7 @@ for (const victim of ['gateway', 'node'] as const) {
           () => [Frame.Data, 1 + random.below(4), 1 + random.below(PIECE_BYTES)],
           () => [victim === 'node' ? Frame.Open : Frame.Reset, 2 + random.below(20), 0],
           () => [pick(random, [Frame.End, Frame.Reset]), 1 + random.below(12), 0],
-          () => [pick(random, [Frame.Offer, Frame.Ping, Frame.Pulse]), 0, pick(random, VALUES)],
+          () => [pick(random, [Frame.Offer, Frame.Ping, Frame.Heartbeat]), 0, pick(random, VALUES)],
         ];
         for (let round = 0; round < 150; round++) {
           const { links, raw } = rawPeerOf(victim, world);

@@ -55,7 +55,7 @@ describe('the examples in the documentation', () => {
   let addresses: readonly string[];
 
   before(async () => {
-    cluster = await Cluster.start({ oneAddress: true, flags: () => ['--allow-flushall'] });
+    cluster = await Cluster.start({ withGateway: true, flags: () => ['--allow-flushall'] });
     await cluster.makeLeader('n1');
     addresses = cluster.addresses;
     process.chdir(directory);

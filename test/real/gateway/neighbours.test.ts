@@ -63,7 +63,7 @@ describe('beside a careless program at a different gateway, a polite one is serv
   before(async () => {
     const flags = [`--max-clients=${CLIENTS_MAX}`];
     cluster = await Cluster.start({ ...USUAL_TIMING, program: () => DKVS, flags: () => flags });
-    const ports = [cluster.standalonePort, cluster.standalonePort - 1] as const;
+    const ports = [cluster.gatewayPort, cluster.gatewayPort - 1] as const;
     for (const port of ports) await cluster.startGateway({ port, flags });
     careless = cluster.atGateway('app', ports[0]);
     polite = cluster.atGateway('app', ports[1]);

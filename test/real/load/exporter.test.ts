@@ -22,7 +22,7 @@ it("redis_exporter, with the manual's user, sees a queue, the memory limit and t
   return withCluster(options, async (cluster) => {
     await cluster.startGateway();
     await cluster.client.command(/^ACL SETUSER exporter .*/m.exec(MANUAL)![0].split(' '));
-    const port = cluster.standalonePort - 1;
+    const port = cluster.gatewayPort - 1;
     const exporter = new Program([
       EXPORTER,
       ...[

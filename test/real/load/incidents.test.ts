@@ -78,7 +78,7 @@ describe('an operator', () => {
     cluster = await Cluster.start({ program: () => DKVS });
     // The first address of --connect is a follower's.
     await cluster.makeLeader('n3');
-    ports = [cluster.standalonePort, cluster.standalonePort - 1];
+    ports = [cluster.gatewayPort, cluster.gatewayPort - 1];
     for (const port of ports) await cluster.startGateway({ port });
   });
   afterEach(async () => {

@@ -28,7 +28,7 @@ it('dkvs top names a node of 0.15, and sees the programs behind a gateway of 0.1
     );
     assert.equal(
       programs.find(({ name }) => name === 'shop')!.gateway,
-      `${hostname()}:${cluster.standalonePort}`,
+      `${hostname()}:${cluster.gatewayPort}`,
     );
     assert.match(
       (await dkvs(cluster, 'top --seconds 1')).stdout,

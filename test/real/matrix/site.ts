@@ -67,12 +67,12 @@ export class Site {
   private constructor(mode: Mode, cluster: Cluster, loadsSlowly: Set<string>) {
     const ports = cluster.members.map(({ port }) => port);
     const port = ports[0]! + BALANCER_OFFSET;
-    const hasOneAddress = mode === 'standalone' || mode === 'gateway';
+    const hasSinglePort = mode === 'standalone' || mode === 'gateway';
     this.cluster = cluster;
     this.loadsSlowly = loadsSlowly;
-    this.ports = hasOneAddress ? [port] : ports;
-    this.directory = writeQueueFiles(cluster, hasOneAddress ? 'standalone' : 'sentinel', (text) => {
-      if (hasOneAddress) return text.replaceAll(`${cluster.standalonePort}`, `${port}`);
+    this.ports = hasSinglePort ? [port] : ports;
+    this.directory = writeQueueFiles(cluster, hasSinglePort ? 'standalone' : 'sentinel', (text) => {
+      if (hasSinglePort) return text.replaceAll(`${cluster.gatewayPort}`, `${port}`);
       return mode === 'sentinel' ? text : withClusterClient(text);
     });
   }

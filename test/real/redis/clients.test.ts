@@ -108,7 +108,7 @@ describe('ioredis and node-redis', () => {
   let cluster: Cluster;
   const at = (name: string) => cluster.atNode(name);
   before(async () => {
-    cluster = await Cluster.start({ oneAddress: true });
+    cluster = await Cluster.start({ withGateway: true });
   });
   after(() => cluster.close());
 

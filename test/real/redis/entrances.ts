@@ -35,7 +35,7 @@ export const ENTRANCES: readonly Entrance[] = [
   {
     title: 'through the gateway',
     isGateway: true,
-    options: { oneAddress: true },
+    options: { withGateway: true },
     endpointOf: (cluster, _, user) => cluster.atGateway(user),
     simulate() {
       const world = new Front('gateway');

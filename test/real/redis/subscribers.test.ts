@@ -47,7 +47,7 @@ async function ofNodeRedis(name: string, client: NodeRedisSubscriber): Promise<L
 describe('subscribers', () => {
   let cluster: Cluster;
   before(async () => {
-    cluster = await Cluster.start({ oneAddress: true });
+    cluster = await Cluster.start({ withGateway: true });
     await cluster.leader();
   });
   after(() => cluster.close());

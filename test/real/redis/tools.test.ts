@@ -16,7 +16,7 @@ const skip = missingTool('redis-cli') || missingTool('redis-benchmark');
 describe('the tools of Redis', { skip }, () => {
   let cluster: Cluster;
   before(async () => {
-    cluster = await Cluster.start({ oneAddress: true });
+    cluster = await Cluster.start({ withGateway: true });
   });
   after(() => cluster.close());
 

@@ -71,7 +71,7 @@ const isBlocked = async (link: RawLink): Promise<boolean> => {
 describe('clients that wait', () => {
   let cluster: Cluster;
   before(async () => {
-    cluster = await Cluster.start({ oneAddress: true, flags: () => ['--allow-flushall'] });
+    cluster = await Cluster.start({ withGateway: true, flags: () => ['--allow-flushall'] });
     await cluster.levelRaised();
   });
   after(() => cluster.close());

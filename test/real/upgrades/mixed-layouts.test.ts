@@ -9,7 +9,7 @@ import { DKVS } from '../program.ts';
 import { buildRelease, missingRelease } from '../upgrade-build.ts';
 import { agree, checked } from './collections-under-load.ts';
 
-/** The last release without long blocks and resting hashes. */
+/** The last release without long blocks and off-heap hashes. */
 const RELEASE = commitOf('0.14');
 const NEW_NODE = 'n1';
 const JOBS = 60;

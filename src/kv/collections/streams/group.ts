@@ -1,5 +1,5 @@
 import { byteString, bytesOf, EMPTY_BYTES } from '../../../base/bytes/bytes.ts';
-import type { Entry } from '../entry.ts';
+import type { Element } from '../element.ts';
 import { join, keyOf, PartReader } from './parts.ts';
 import {
   BY_IDLE_TIME,
@@ -44,7 +44,7 @@ export class Group {
   /** @param from the record of an existing group, or the name and number of a new one */
   constructor(
     records: Records,
-    from: Entry | { readonly name: Uint8Array; readonly number: number },
+    from: Element | { readonly name: Uint8Array; readonly number: number },
   ) {
     this.records = records;
     if ('number' in from) {
@@ -81,7 +81,7 @@ export class Group {
   /** All consumers, sorted by name. The stream must not change during the iteration. */
   *consumers(): Generator<Consumer, void> {
     const { from, to } = this.ranks(Kind.Consumer);
-    for (const entry of this.records.entries(from, to)) yield consumerIn(entry);
+    for (const entry of this.records.elements(from, to)) yield consumerIn(entry);
   }
 
   get consumerCount(): number {
@@ -178,7 +178,7 @@ export class Group {
     { from, to }: Range,
     accepts?: (deliveredMs: number) => boolean,
   ): Generator<Pending, void> {
-    for (const entry of this.records.entries(from, to)) {
+    for (const entry of this.records.elements(from, to)) {
       if (accepts === undefined || accepts(deliveredMsIn(entry))) yield pendingIn(entry);
     }
   }
@@ -199,7 +199,7 @@ export class Group {
       if (++searches !== records.context.work.costs.bulkElementsMin) continue;
       const rest = this.passOver(this.pendingCount(consumer), pending.id + 1n, last);
       if (rest === null) continue;
-      for (const entry of records.entries(rest.from, rest.to))
+      for (const entry of records.elements(rest.from, rest.to))
         if (holderIn(entry) === consumer && accepts(deliveredMsIn(entry))) yield pendingIn(entry);
       return;
     }
@@ -213,7 +213,7 @@ export class Group {
       return (consumer) => this.pendingCount(consumer);
     }
     const counts = new Uint32Array(this.consumersCreated + 1);
-    for (const entry of this.records.entries(from, to)) counts[holderIn(entry)]!++;
+    for (const entry of this.records.elements(from, to)) counts[holderIn(entry)]!++;
     return (consumer) => counts[consumer]!;
   }
 
@@ -327,7 +327,7 @@ export class Group {
 const stored = (value: number | null): number => (value === null ? 0 : value + 1);
 const optional = (value: number): number | null => (value === 0 ? null : value - 1);
 
-function consumerIn(entry: Entry): Consumer {
+function consumerIn(entry: Element): Consumer {
   const { bytes, keyFrom, valueFrom } = entry;
   const key = new PartReader(bytes, keyFrom);
   key.number();

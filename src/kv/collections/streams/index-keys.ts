@@ -1,7 +1,13 @@
 import { ByteWriter, copyBytes } from '../../../base/bytes/bytes.ts';
 import type { BlockTree } from '../block-tree.ts';
-import { type Entry, entryEnd, NO_EXPIRY, SHORT_HEAD_BYTES, writeEntryHead } from '../entry.ts';
-import { VISIT_UNITS } from '../entry-range.ts';
+import {
+  type Element,
+  elementEnd,
+  NO_EXPIRY,
+  SHORT_HEAD_BYTES,
+  writeElementHead,
+} from '../element.ts';
+import { VISIT_UNITS } from '../element-range.ts';
 import { TreeBuilder } from '../tree-builder.ts';
 import type { TreeContext } from '../tree-context.ts';
 import { numberEnd, PartReader } from './parts.ts';
@@ -41,7 +47,7 @@ export class IndexKeys {
   }
 
   /** Adds the key for the record of a pending entry. IDs must ascend. */
-  add({ bytes, keyFrom, valueFrom }: Entry): void {
+  add({ bytes, keyFrom, valueFrom }: Element): void {
     const { packed, prefix } = this;
     this.context.work.measure(2 * VISIT_UNITS);
     const from = this.part === PendingPart.Consumer ? valueFrom : numberEnd(bytes, valueFrom);
@@ -56,7 +62,7 @@ export class IndexKeys {
     const idFrom = numberEnd(bytes, keyFrom);
     const length = prefix.length + (reader.at - from) + (valueFrom - idFrom);
     packed.reserve(SHORT_HEAD_BYTES + length);
-    let at = writeEntryHead(packed.bytes, packed.length, length, 0, NO_EXPIRY);
+    let at = writeElementHead(packed.bytes, packed.length, length, 0, NO_EXPIRY);
     at = copyBytes(prefix, 0, prefix.length, packed.bytes, at);
     at = copyBytes(bytes, from, reader.at, packed.bytes, at);
     packed.length = copyBytes(bytes, idFrom, valueFrom, packed.bytes, at);
@@ -69,7 +75,7 @@ export class IndexKeys {
     const builder = new TreeBuilder(this.context);
     for (let rank = 0; rank < this.count; rank++) {
       const start = this.starts[order === null ? rank : order[rank]!]!;
-      builder.add(bytes, start, entryEnd(bytes, start));
+      builder.add(bytes, start, elementEnd(bytes, start));
     }
     return builder.finish(0);
   }

@@ -1,6 +1,6 @@
 import { shortLived } from '../../../base/bytes/arena.ts';
 import { copyBytes } from '../../../base/bytes/bytes.ts';
-import { Entry, entryBytes, NO_EXPIRY, writeEntry, writeEntryHead } from '../entry.ts';
+import { Element, elementBytes, NO_EXPIRY, writeElement, writeElementHead } from '../element.ts';
 import { TreeBuilder } from '../tree-builder.ts';
 import { IndexKeys, PendingPart } from './index-keys.ts';
 import { join, keyOf } from './parts.ts';
@@ -36,12 +36,12 @@ export class PendingBatch {
       records.context.work.measure(ENCODE_UNITS);
       const key = keyOf(Kind.Pending, group, id);
       const value = join(consumer, deliveredMs, deliveries);
-      writeEntry(packed, 0, key, value, NO_EXPIRY);
-      builder.add(packed, 0, entryBytes(key.length, value.length, NO_EXPIRY));
+      writeElement(packed, 0, key, value, NO_EXPIRY);
+      builder.add(packed, 0, elementBytes(key.length, value.length, NO_EXPIRY));
     }
     const added = builder.finish(0);
     for (const index of this.indexes(added.count)) {
-      for (const entry of added.entries()) index.add(entry);
+      for (const entry of added.elements()) index.add(entry);
       records.setAll(index.finish());
     }
     records.setAll(added);
@@ -55,7 +55,7 @@ export class PendingBatch {
     const builder = new TreeBuilder(records.context);
     const cursor = records.cursor();
     const packed = shortLived(RECORD_BYTES_MAX);
-    const [before, after] = [cursor.entry, new Entry()];
+    const [before, after] = [cursor.element, new Element()];
     let deliveries = -1;
     let value = packed;
     for (const rank of ranks) {
@@ -66,7 +66,7 @@ export class PendingBatch {
         value = join(consumer, deliveredMs, deliveries + increment);
       }
       const { bytes, keyFrom, valueFrom } = before;
-      const keyAt = writeEntryHead(packed, 0, valueFrom - keyFrom, value.length, NO_EXPIRY);
+      const keyAt = writeElementHead(packed, 0, valueFrom - keyFrom, value.length, NO_EXPIRY);
       copyBytes(
         value,
         0,
@@ -95,7 +95,7 @@ export class PendingBatch {
   }
 
   /** Removes those pending entries of a range that `isRemoved` selects. */
-  removeWhere(range: Range, isRemoved: (entry: Entry) => boolean): void {
+  removeWhere(range: Range, isRemoved: (entry: Element) => boolean): void {
     const indexes = this.indexes(range.to - range.from);
     this.records.removeWhere(range, (entry) => {
       if (!isRemoved(entry)) return false;
@@ -108,7 +108,7 @@ export class PendingBatch {
   /** Adds a range of pending entries to the index by idle time. */
   indexIdleTimes({ from, to }: Range): void {
     const index = this.byIdleTime(to - from);
-    for (const all = this.records.entries(from, to); all.advance(); ) index.add(all.entry);
+    for (const all = this.records.elements(from, to); all.advance(); ) index.add(all.element);
     this.records.setAll(index.finish());
   }
 

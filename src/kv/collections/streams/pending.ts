@@ -1,4 +1,4 @@
-import type { Entry } from '../entry.ts';
+import type { Element } from '../element.ts';
 import { numberEnd, PartReader } from './parts.ts';
 import type { StreamId } from './stream-id.ts';
 
@@ -31,7 +31,7 @@ export const deliveredAgain = (
  *  entries by idle time. */
 export const BY_IDLE_TIME = 0;
 
-export function pendingIn({ bytes, keyFrom, valueFrom }: Entry): Pending {
+export function pendingIn({ bytes, keyFrom, valueFrom }: Element): Pending {
   const key = new PartReader(bytes, keyFrom);
   key.number();
   const value = new PartReader(bytes, valueFrom);
@@ -39,29 +39,29 @@ export function pendingIn({ bytes, keyFrom, valueFrom }: Entry): Pending {
   return { id, consumer: value.number(), deliveredMs: value.number(), deliveries: value.number() };
 }
 
-export function deliveredMsIn({ bytes, valueFrom }: Entry): number {
+export function deliveredMsIn({ bytes, valueFrom }: Element): number {
   const value = new PartReader(bytes, valueFrom);
   value.number();
   return value.number();
 }
 
-export function deliveriesIn({ bytes, valueFrom }: Entry): number {
+export function deliveriesIn({ bytes, valueFrom }: Element): number {
   return new PartReader(bytes, numberEnd(bytes, numberEnd(bytes, valueFrom))).number();
 }
 
-export function heldId({ bytes, keyFrom }: Entry): StreamId {
+export function heldId({ bytes, keyFrom }: Element): StreamId {
   const key = new PartReader(bytes, keyFrom);
   key.number();
   key.number();
   return key.id();
 }
 
-export function idleId({ bytes, keyFrom }: Entry): StreamId {
+export function idleId({ bytes, keyFrom }: Element): StreamId {
   const key = new PartReader(bytes, keyFrom);
   for (let numbers = 3; numbers > 0; numbers--) key.number();
   return key.id();
 }
 
 /** The number of the consumer that has a pending entry. */
-export const holderIn = ({ bytes, valueFrom }: Entry): number =>
+export const holderIn = ({ bytes, valueFrom }: Element): number =>
   new PartReader(bytes, valueFrom).number();

@@ -1,7 +1,7 @@
 import { EMPTY_BYTES } from '../../../base/bytes/bytes.ts';
 import type { BlockTree } from '../block-tree.ts';
+import { type Element, elementHash } from '../element.ts';
 import { Elements } from '../elements.ts';
-import { type Entry, entryHash } from '../entry.ts';
 import { appendedMemoryBytes } from '../footprint.ts';
 import { PACKED_BYTES_MAX, SHRUNK_BYTES_MAX, type Stored } from '../stored.ts';
 import { TreeBuilder } from '../tree-builder.ts';
@@ -38,8 +38,8 @@ export class Records extends Elements {
   }
 
   /** The record with this key. Valid until the next call of any method. */
-  get(key: Uint8Array): Entry | undefined {
-    return this.tree.find(key) ? this.tree.entry : undefined;
+  get(key: Uint8Array): Element | undefined {
+    return this.tree.find(key) ? this.tree.element : undefined;
   }
 
   /** A place of its own for searches. Valid until the next change. */
@@ -57,7 +57,7 @@ export class Records extends Elements {
     const { tree } = this;
     if (!tree.find(key)) tree.insert(key, value);
     else {
-      this.leaving(tree.entry);
+      this.leaving(tree.element);
       tree.replace(value);
     }
     this.comes(key, value);
@@ -75,7 +75,7 @@ export class Records extends Elements {
   delete(key: Uint8Array): boolean {
     const { tree } = this;
     if (!tree.find(key)) return false;
-    this.leaving(tree.entry);
+    this.leaving(tree.element);
     tree.removeHere();
     this.convert();
     return true;
@@ -83,13 +83,13 @@ export class Records extends Elements {
 
   /** Removes the records with these ranks. */
   remove(from: number, to: number): void {
-    if (this.digest !== null) for (const entry of this.tree.entries(from, to)) this.leaving(entry);
+    if (this.digest !== null) for (const entry of this.tree.elements(from, to)) this.leaving(entry);
     this.tree.remove(from, to);
     this.convert();
   }
 
   /** Removes those records of a range that `isRemoved` selects, in one pass. */
-  removeWhere({ from, to }: Range, isRemoved: (entry: Entry) => boolean): void {
+  removeWhere({ from, to }: Range, isRemoved: (entry: Element) => boolean): void {
     this.tree.removeWhere(from, to, (entry) => {
       if (!isRemoved(entry)) return false;
       this.leaving(entry);
@@ -104,7 +104,7 @@ export class Records extends Elements {
     if (added.count === 0) return;
     const { from, to } = this.spanOf(added);
     if (from < to || from === 0) {
-      for (const { nameBytes, valueBytes } of added.entries()) this.set(nameBytes, valueBytes);
+      for (const { nameBytes, valueBytes } of added.elements()) this.set(nameBytes, valueBytes);
       return;
     }
     if (this.digest !== null) this.digest = (this.digest + digestOf(added)) | 0;
@@ -122,18 +122,18 @@ export class Records extends Elements {
       return;
     }
     const merged = new TreeBuilder(this.context);
-    const old = this.tree.entries(from, to);
+    const old = this.tree.elements(from, to);
     let hasOld = old.advance();
-    for (const all = added.entries(); all.advance(); ) {
-      const { entry } = all;
+    for (const all = added.elements(); all.advance(); ) {
+      const { element } = all;
       for (; hasOld; hasOld = old.advance()) {
-        const order = old.entry.compareTo(entry);
+        const order = old.element.compareTo(element);
         if (order > 0) break;
-        if (order === 0) this.leaving(old.entry);
-        else merged.add(old.entry.bytes, old.entry.from, old.entry.to);
+        if (order === 0) this.leaving(old.element);
+        else merged.add(old.element.bytes, old.element.from, old.element.to);
       }
-      merged.add(entry.bytes, entry.from, entry.to);
-      this.digest = (this.digest + entry.hash) | 0;
+      merged.add(element.bytes, element.from, element.to);
+      this.digest = (this.digest + element.hash) | 0;
     }
     this.tree.remove(from, to);
     this.tree.insertAllAfter(from - 1, merged.finish(0));
@@ -144,15 +144,15 @@ export class Records extends Elements {
   deleteAll(keys: BlockTree): void {
     if (keys.count === 0) return;
     const span = this.spanOf(keys);
-    const rest = keys.entries();
+    const rest = keys.elements();
     if (!this.context.work.isBulk(keys.count, span.to - span.from)) {
       for (const { nameBytes } of rest) this.delete(nameBytes);
       return;
     }
     rest.advance();
     this.removeWhere(span, (entry) => {
-      let order = rest.entry.compareTo(entry);
-      while (order < 0 && rest.advance()) order = rest.entry.compareTo(entry);
+      let order = rest.element.compareTo(entry);
+      while (order < 0 && rest.advance()) order = rest.element.compareTo(entry);
       if (order === 0) rest.advance();
       return order === 0;
     });
@@ -162,10 +162,10 @@ export class Records extends Elements {
   private spanOf(keys: BlockTree): Range {
     const { tree } = this;
     keys.toRank(0);
-    tree.findKeyOf(keys.entry);
+    tree.findKeyOf(keys.element);
     const from = tree.rank;
     keys.toRank(keys.count - 1);
-    return { from, to: tree.findKeyOf(keys.entry) ? tree.rank + 1 : tree.rank };
+    return { from, to: tree.findKeyOf(keys.element) ? tree.rank + 1 : tree.rank };
   }
 
   /** Adds the next chunk from a snapshot. @returns false if it is malformed */
@@ -173,7 +173,7 @@ export class Records extends Elements {
     const { tree } = this;
     const from = tree.count;
     if (!tree.append(packed)) return false;
-    for (const { hash } of tree.entries(from)) this.digest = (this.digest! + hash) | 0;
+    for (const { hash } of tree.elements(from)) this.digest = (this.digest! + hash) | 0;
     return true;
   }
 
@@ -183,11 +183,11 @@ export class Records extends Elements {
   }
 
   private comes(key: Uint8Array, value: Uint8Array): void {
-    if (this.digest !== null) this.digest = (this.digest + entryHash(key, value)) | 0;
+    if (this.digest !== null) this.digest = (this.digest + elementHash(key, value)) | 0;
     this.convert();
   }
 
-  private leaving({ hash }: Entry): void {
+  private leaving({ hash }: Element): void {
     if (this.digest !== null) this.digest = (this.digest - hash) | 0;
   }
 
@@ -201,6 +201,6 @@ export class Records extends Elements {
 
 function digestOf(tree: BlockTree): number {
   let digest = 0;
-  for (const all = tree.entries(); all.advance(); ) digest = (digest + all.entry.hash) | 0;
+  for (const all = tree.elements(); all.advance(); ) digest = (digest + all.element.hash) | 0;
   return digest;
 }

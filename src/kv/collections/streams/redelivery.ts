@@ -1,6 +1,6 @@
 import { assert } from '../../../base/assert.ts';
 import { copyBytes } from '../../../base/bytes/bytes.ts';
-import type { Entry } from '../entry.ts';
+import type { Element } from '../element.ts';
 import type { TreeCursor } from '../tree-cursor.ts';
 import type { Group } from './group.ts';
 import { keyOf, markKind, numberEnd } from './parts.ts';
@@ -19,7 +19,7 @@ export interface Redelivery {
   /** The pending entry at this position in the index by idle time, where 0 has been idle the longest. */
   longestIdle(position: number): Pending | undefined;
   /** Its entry in the stream, unless that was deleted. Valid until the next call of any method. */
-  entryOf(pending: Pending): Entry | undefined;
+  entryOf(pending: Pending): Element | undefined;
   deliver(pending: Pending): void;
   /** The IDs of all calls must ascend. */
   acknowledge(pending: Pending): void;
@@ -41,7 +41,7 @@ export class BatchedRedelivery implements Redelivery {
   private readonly inPending: TreeCursor;
   private readonly inEntries: TreeCursor;
   /** The record of the current pending entry, and its rank. */
-  private record: Entry | null = null;
+  private record: Element | null = null;
   private rank = 0;
   private idleFrom: number | null = null;
   private idleCount = 0;
@@ -65,8 +65,8 @@ export class BatchedRedelivery implements Redelivery {
     const numbers = consumer === undefined ? [group.number] : [group.number, consumer];
     const end = nextKey(kind, ...numbers);
     let rank = records.rankOf(keyOf(kind, ...numbers, start));
-    for (const all = records.entries(rank); all.advance() && all.entry.compare(end) < 0; rank++)
-      yield kind === Kind.Held ? this.follow(all.entry, 2) : this.moveTo(all.entry, rank);
+    for (const all = records.elements(rank); all.advance() && all.element.compare(end) < 0; rank++)
+      yield kind === Kind.Held ? this.follow(all.element, 2) : this.moveTo(all.element, rank);
   }
 
   longestIdle(position: number): Pending | undefined {
@@ -80,11 +80,11 @@ export class BatchedRedelivery implements Redelivery {
     return this.follow(records.at(this.idleFrom + position), 3);
   }
 
-  entryOf(): Entry | undefined {
+  entryOf(): Element | undefined {
     const { bytes, keyFrom, valueFrom } = this.record!;
     const length = copyBytes(bytes, numberEnd(bytes, keyFrom), valueFrom, searched, 0);
     markKind(searched, Kind.Entry);
-    return this.inEntries.find(searched, 0, length) ? this.inEntries.entry : undefined;
+    return this.inEntries.find(searched, 0, length) ? this.inEntries.element : undefined;
   }
 
   deliver(): void {
@@ -115,7 +115,7 @@ export class BatchedRedelivery implements Redelivery {
 
   /** Goes to the pending entry that a record of an index stands for.
    *  @param numbers how many numbers its key has before the ID */
-  private follow({ bytes, keyFrom, valueFrom }: Entry, numbers: number): Pending {
+  private follow({ bytes, keyFrom, valueFrom }: Element, numbers: number): Pending {
     const { inPending, prefix } = this;
     let idFrom = keyFrom;
     for (let i = 0; i < numbers; i++) idFrom = numberEnd(bytes, idFrom);
@@ -126,10 +126,10 @@ export class BatchedRedelivery implements Redelivery {
       copyBytes(bytes, idFrom, valueFrom, searched, idAt),
     );
     assert(isFound, () => 'an index has an entry that is not pending');
-    return this.moveTo(inPending.entry, inPending.rank);
+    return this.moveTo(inPending.element, inPending.rank);
   }
 
-  private moveTo(record: Entry, rank: number): Pending {
+  private moveTo(record: Element, rank: number): Pending {
     this.record = record;
     this.rank = rank;
     return pendingIn(record);

@@ -1,6 +1,6 @@
 import { shortLived } from '../../../base/bytes/arena.ts';
 import { EMPTY_BYTES } from '../../../base/bytes/bytes.ts';
-import { type Entry, entryBytes, NO_EXPIRY, packedEntries, writeEntry } from '../entry.ts';
+import { type Element, elementBytes, NO_EXPIRY, packedElements, writeElement } from '../element.ts';
 import type { Stored } from '../stored.ts';
 import type { TreeContext } from '../tree-context.ts';
 import { Group } from './group.ts';
@@ -66,7 +66,7 @@ export class Stream {
   }
 
   /** The entry with this ID. Valid until the next call of any method. */
-  entry(id: StreamId): Entry | undefined {
+  entry(id: StreamId): Element | undefined {
     return this.records.get(entryKey(id));
   }
 
@@ -141,23 +141,23 @@ export class Stream {
 
 const entryKey = (id: StreamId): Uint8Array => keyOf(Kind.Entry, id);
 
-const isEntry = ({ bytes, keyFrom }: Entry): boolean => bytes[keyFrom]! >= ENTRIES[0]!;
+const isEntry = ({ bytes, keyFrom }: Element): boolean => bytes[keyFrom]! >= ENTRIES[0]!;
 
 /** Reads the ID of an entry. */
-export const idIn = ({ bytes, keyFrom }: Entry): StreamId => new PartReader(bytes, keyFrom).id();
+export const idIn = ({ bytes, keyFrom }: Element): StreamId => new PartReader(bytes, keyFrom).id();
 
 /** Reads the ID of an entry as text. */
-export const idTextIn = ({ bytes, keyFrom }: Entry): string =>
+export const idTextIn = ({ bytes, keyFrom }: Element): string =>
   new PartReader(bytes, keyFrom).idText();
 
 /** Writes the ID of an entry as text to the start of `text`. @returns its length */
-export const writeIdText = ({ bytes, keyFrom }: Entry, text: Uint8Array): number =>
+export const writeIdText = ({ bytes, keyFrom }: Element, text: Uint8Array): number =>
   new PartReader(bytes, keyFrom).writeIdText(text);
 
 /** The fields and values of an entry as byte strings, each name before its value. */
-export function fieldsIn({ valueBytes }: Entry): string[] {
+export function fieldsIn({ valueBytes }: Element): string[] {
   const fields: string[] = [];
-  for (const { name, value } of packedEntries(valueBytes, 0)) fields.push(name, value);
+  for (const { name, value } of packedElements(valueBytes, 0)) fields.push(name, value);
   return fields;
 }
 
@@ -165,13 +165,13 @@ export function fieldsIn({ valueBytes }: Entry): string[] {
 function packFields(fields: readonly Uint8Array[]): Uint8Array {
   let length = 0;
   for (let i = 0; i < fields.length; i += 2)
-    length += entryBytes(fields[i]!.length, fields[i + 1]!.length, NO_EXPIRY);
+    length += elementBytes(fields[i]!.length, fields[i + 1]!.length, NO_EXPIRY);
   const packed = shortLived(length);
   let at = 0;
   for (let i = 0; i < fields.length; i += 2) {
     const [name, value] = [fields[i]!, fields[i + 1]!];
-    writeEntry(packed, at, name, value, NO_EXPIRY);
-    at += entryBytes(name.length, value.length, NO_EXPIRY);
+    writeElement(packed, at, name, value, NO_EXPIRY);
+    at += elementBytes(name.length, value.length, NO_EXPIRY);
   }
   return packed;
 }

@@ -2,7 +2,7 @@ import type { CommandLimits } from '../../../base/limits.ts';
 import { doubleBytes, readDouble } from '../../../base/numbers/double.ts';
 import { array, bulk, error, integer, type Reply } from '../../../base/replies/reply.ts';
 import { READ, WRITE } from '../../access/user.ts';
-import type { Entry } from '../../collections/entry.ts';
+import type { Element } from '../../collections/element.ts';
 import { byScore, readScore } from '../../collections/sort-keys.ts';
 import { SortedSet, scoreIn } from '../../collections/sorted-set.ts';
 import { Sorter } from '../../collections/sorter.ts';
@@ -26,7 +26,7 @@ const noSuchMember = error('ERR could not decode requested zset member');
 
 /** A place that a search has found. Its `entry` is valid only until the search yields the next place. */
 interface GeoMatch {
-  readonly entry: Entry;
+  readonly entry: Element;
   /** The place's rank in the sorted set. */
   readonly rank: number;
   readonly meters: number;
@@ -44,7 +44,7 @@ function* placesIn(
     const { from, to } = scoresOf(cell);
     const first = set.countBelow(from);
     let rank = first;
-    for (const entry of set.entries(first, set.countBelow(to))) {
+    for (const entry of set.elements(first, set.countBelow(to))) {
       state.work.measure(PLACE_UNITS);
       const meters = metersWithin(area, pointOfScore(scoreIn(entry)));
       if (meters !== null) {
@@ -68,7 +68,7 @@ function* sorted(
   let position = 0;
   for (const { rank, meters } of places)
     sorter.add(byScore(sign * meters, doubleBytes(position++)), doubleBytes(rank));
-  for (const { bytes, keyFrom, valueFrom } of sorter.entries(0)) {
+  for (const { bytes, keyFrom, valueFrom } of sorter.elements(0)) {
     const rank = readDouble(bytes, valueFrom);
     yield { entry: set.at(rank), rank, meters: Math.abs(readScore(bytes, keyFrom)) };
   }

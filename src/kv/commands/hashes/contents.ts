@@ -1,7 +1,7 @@
 import { widthOf } from '../../../base/replies/packed-reply.ts';
 import { bulk, integer, type Reply } from '../../../base/replies/reply.ts';
 import { METADATA, READ } from '../../access/user.ts';
-import type { Entry } from '../../collections/entry.ts';
+import type { Element } from '../../collections/element.ts';
 import type { Fields } from '../../collections/fields.ts';
 import { RankList } from '../../collections/rank-list.ts';
 import type { CommandContext } from '../../command-context.ts';
@@ -24,21 +24,21 @@ function allOf(
   state: CommandContext,
   key: Uint8Array,
   kind: 'array' | 'map',
-  add: (found: ReplyList, entry: Entry) => void,
+  add: (found: ReplyList, entry: Element) => void,
 ): Reply {
   const hash = hashOf(state, key);
   state.spend(READ_UNITS * hash.count);
   const found = new ReplyList(state, kind);
-  const entries = hash.entries();
+  const entries = hash.elements();
   found.prepareFor(entries, widthOf(kind));
   for (const entry of entries) if (!isDue(state, entry)) add(found, entry);
   return found.finish();
 }
 
-const addName = (found: ReplyList, entry: Entry): void => found.addName(entry);
-const addValue = (found: ReplyList, entry: Entry): void => found.addValue(entry);
+const addName = (found: ReplyList, entry: Element): void => found.addName(entry);
+const addValue = (found: ReplyList, entry: Element): void => found.addValue(entry);
 
-function addField(found: ReplyList, entry: Entry): void {
+function addField(found: ReplyList, entry: Element): void {
   found.addName(entry);
   found.addValue(entry);
 }
@@ -134,7 +134,7 @@ function ranksOfLive(state: CommandContext, hash: Fields): RankList {
   state.spend(READ_UNITS * hash.count);
   const ranks = new RankList();
   let rank = 0;
-  for (const entry of hash.entries()) {
+  for (const entry of hash.elements()) {
     if (!isDue(state, entry)) ranks.push(rank);
     rank++;
   }
@@ -168,7 +168,7 @@ export const hscan = defineCommand({
   },
   apply(state, command) {
     const hash = hashOf(state, command.key);
-    return scanReply<Entry>(
+    return scanReply<Element>(
       state,
       command,
       (cursor, count, visit) =>

@@ -4,7 +4,7 @@ import { parseInt64 } from '../../../base/numbers/int64.ts';
 import { oneLine } from '../../../base/replies/one-line.ts';
 import { array, type ErrorReply, error, integer } from '../../../base/replies/reply.ts';
 import { METADATA, READ_WRITE, WRITE } from '../../access/user.ts';
-import { type Entry, NO_EXPIRY } from '../../collections/entry.ts';
+import { type Element, NO_EXPIRY } from '../../collections/element.ts';
 import type { Fields } from '../../collections/fields.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { elementsError } from '../checks.ts';
@@ -106,7 +106,7 @@ function expiryAfter(state: CommandContext, { expiry, ms }: ExpiryFields, before
 }
 
 /** Changes the expiry time of a field, or deletes the field if the new expiry time has passed. */
-function setTime(state: CommandContext, hash: Fields, entry: Entry, expiresAtMs: number) {
+function setTime(state: CommandContext, hash: Fields, entry: Element, expiresAtMs: number) {
   const { nameBytes, valueBytes } = entry;
   if (expiresAtMs === NO_EXPIRY || expiresAtMs > state.clockMs) {
     hash.set(nameBytes, valueBytes, expiresAtMs);

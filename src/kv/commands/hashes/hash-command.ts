@@ -1,7 +1,7 @@
 import { LEVEL_WITH } from '../../../base/log/feature-level.ts';
 import { bulk, NULL, type Reply } from '../../../base/replies/reply.ts';
 import { READ } from '../../access/user.ts';
-import { type Entry, NO_EXPIRY } from '../../collections/entry.ts';
+import { type Element, NO_EXPIRY } from '../../collections/element.ts';
 import { Fields } from '../../collections/fields.ts';
 import { ValueType } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';
@@ -25,11 +25,15 @@ export const store = (state: CommandContext, key: Uint8Array, hash: Fields): voi
   state.saveCollection(key, ValueType.Hash, hash);
 
 /** Whether a field has expired. As in Redis, only HLEN still counts such a field until it is removed. */
-export const isDue = (state: CommandContext, { expiresAtMs }: Entry): boolean =>
+export const isDue = (state: CommandContext, { expiresAtMs }: Element): boolean =>
   expiresAtMs !== NO_EXPIRY && expiresAtMs <= state.clockMs;
 
 /** The field, if it exists. Valid until the next call of any method of the hash. */
-export function fieldOf(state: CommandContext, hash: Fields, name: Uint8Array): Entry | undefined {
+export function fieldOf(
+  state: CommandContext,
+  hash: Fields,
+  name: Uint8Array,
+): Element | undefined {
   const entry = hash.get(name);
   return entry === undefined || isDue(state, entry) ? undefined : entry;
 }
@@ -46,7 +50,7 @@ export function setField(
   return hash.set(name, value, expiresAtMs) || wasDue;
 }
 
-export const valueReply = (entry: Entry | undefined): Reply =>
+export const valueReply = (entry: Element | undefined): Reply =>
   entry === undefined ? NULL : bulk(entry.value);
 
 /** The values of these fields, of which some may be named several times. */
@@ -65,7 +69,7 @@ export function valuesOf(
   return values.finish();
 }
 
-export function addValue(values: ReplyList, entry: Entry | undefined): void {
+export function addValue(values: ReplyList, entry: Element | undefined): void {
   if (entry === undefined) values.add(NULL);
   else values.addValue(entry);
 }

@@ -9,7 +9,7 @@ import {
   type Reply,
 } from '../../../base/replies/reply.ts';
 import { READ, WRITE } from '../../access/user.ts';
-import type { Entry } from '../../collections/entry.ts';
+import type { Element } from '../../collections/element.ts';
 import { List } from '../../collections/list.ts';
 import { SCORE_BYTES } from '../../collections/sort-keys.ts';
 import { Sorter } from '../../collections/sorter.ts';
@@ -104,7 +104,7 @@ const KEYS: KeyPositions = {
 
 interface Collection {
   readonly count: number;
-  entries(from?: number, to?: number): Iterable<Entry>;
+  elements(from?: number, to?: number): Iterable<Element>;
 }
 
 /** Opens the list, set or sorted set of a key. @returns null if the key has another type */
@@ -114,7 +114,7 @@ function collectionOf(state: CommandContext, key: Uint8Array, type: string): Col
   return type === 'zset' ? sortedSetOf(state, key) : null;
 }
 
-function* namesOf(entries: Iterable<Entry>): Iterable<string> {
+function* namesOf(entries: Iterable<Element>): Iterable<string> {
   for (const { name } of entries) yield name;
 }
 
@@ -145,7 +145,7 @@ const textKey = (text: string | null): string =>
 const numberIn = (text: string | null): number | null =>
   text ? parseScoreText(text.trimStart()) : 0;
 
-const numberInName = (entry: Entry): number | null =>
+const numberInName = (entry: Element): number | null =>
   digitsIn(entry.bytes, entry.nameFrom, entry.valueFrom) ?? numberIn(entry.name);
 
 /**
@@ -162,7 +162,7 @@ function sorted(
   const bytesMax = valuesBytesMax(state);
   let bytes = 0;
   let areNumbers = true;
-  for (const entry of elements.entries()) {
+  for (const entry of elements.elements()) {
     state.work.measure(ELEMENT_UNITS / 2);
     const text = by === null ? null : lookUp(state, by, entry.name);
     bytes += text?.length ?? 0;
@@ -178,7 +178,7 @@ function sorted(
   }
   if (!areNumbers) return notNumbers;
   return (function* () {
-    for (const entry of sorter.entries(from)) {
+    for (const entry of sorter.elements(from)) {
       if (!isAlphabetic)
         yield byteString(entry.bytes, entry.keyFrom + SCORE_BYTES, entry.valueFrom);
       else yield by === null ? entry.name : entry.value;
@@ -211,7 +211,7 @@ function selected(
   // A set has no defined order, so it is sorted anyway if the result is stored or goes to a script.
   if (type === 'set' && (storeAt !== -1 || state.entry.runsScript))
     return sorted(state, elements, { ...options, by: null, isAlphabetic: true }, { from, to });
-  return namesOf(elements.entries(from, to));
+  return namesOf(elements.elements(from, to));
 }
 
 /**

@@ -77,7 +77,7 @@ export const lrange = defineCommand({
     const list = listOf(state, key);
     const { from, to } = ranksBetween(list.count, start, stop);
     state.spend(READ_UNITS * (to - from));
-    return new ReplyList(state, 'array').addNames(list.entries(from, to)).finish();
+    return new ReplyList(state, 'array').addNames(list.elements(from, to)).finish();
   },
 });
 
@@ -185,7 +185,7 @@ function* ranksOf(
   const { count } = list;
   const length = Math.min(count, lengthMax);
   let passed = 0;
-  for (const entry of fromEnd ? list.reversed(count - length) : list.entries(0, length)) {
+  for (const entry of fromEnd ? list.reversed(count - length) : list.elements(0, length)) {
     state.work.surcharge(PASSED_UNITS);
     if (entry.isNamed(element)) yield fromEnd ? count - 1 - passed : passed;
     passed++;

@@ -87,7 +87,7 @@ function pop(state: CommandContext, key: Uint8Array, atEnd: boolean, countMax: n
   state.work.surcharge(WRITE_UNITS * count);
   state.events.useNames({ set: atEnd ? 'rpop' : 'lpop', del: 'del' });
   const from = atEnd ? list.count - count : 0;
-  popped.addNames(atEnd ? list.reversed(from) : list.entries(0, count));
+  popped.addNames(atEnd ? list.reversed(from) : list.elements(0, count));
   list.remove(from, from + count);
   store(state, key, list);
   return popped;

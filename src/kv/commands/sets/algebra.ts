@@ -4,7 +4,7 @@ import { parseInt64 } from '../../../base/numbers/int64.ts';
 import { type ErrorReply, integer, type Reply } from '../../../base/replies/reply.ts';
 import { READ, WRITE } from '../../access/user.ts';
 import type { BlockTree } from '../../collections/block-tree.ts';
-import { Entry } from '../../collections/entry.ts';
+import { Element } from '../../collections/element.ts';
 import { Members } from '../../collections/member-set.ts';
 import { merge } from '../../collections/merge.ts';
 import { HASH_BYTES } from '../../collections/sort-keys.ts';
@@ -68,11 +68,11 @@ export function spendOnSources(
 }
 
 /** Copies the members one at a time, because all of them at once could take gigabytes. */
-function* namesOf(entries: Iterable<Entry>): Generator<Uint8Array, void> {
+function* namesOf(entries: Iterable<Element>): Generator<Uint8Array, void> {
   for (const { nameBytes } of entries) yield nameBytes;
 }
 
-const membersOf = (set: Members): Iterable<Uint8Array> => namesOf(set.entries());
+const membersOf = (set: Members): Iterable<Uint8Array> => namesOf(set.elements());
 
 const bySize = (sets: readonly Members[]) =>
   sets.toSorted((a, b) => a.count - b.count) as [Members, ...Members[]];
@@ -82,9 +82,9 @@ function* filtered(
   set: Members,
   others: readonly Members[],
   isShared: boolean,
-): Generator<Entry, void> {
+): Generator<Element, void> {
   if (set.isSmall) {
-    for (const entry of set.entries()) {
+    for (const entry of set.elements()) {
       const member = entry.nameBytes;
       if (others.every((other) => other.has(member) === isShared)) yield entry;
     }
@@ -92,14 +92,14 @@ function* filtered(
   }
   // The members come in the order of their hashes, so each search continues after the last one.
   const trees = others.map((other) => other.inHashOrder());
-  for (const entry of set.entries())
+  for (const entry of set.elements())
     if (trees.every((tree) => tree.findKeyOf(entry) === isShared)) yield entry;
 }
 
 /** The members that all sets have, in the order of the smallest one. */
-function common(sets: readonly Members[]): Iterable<Entry> {
+function common(sets: readonly Members[]): Iterable<Element> {
   const [smallest, ...others] = bySize(sets);
-  return others.length === 0 ? smallest.entries() : filtered(smallest, others, true);
+  return others.length === 0 ? smallest.elements() : filtered(smallest, others, true);
 }
 
 /**
@@ -110,19 +110,19 @@ function common(sets: readonly Members[]): Iterable<Entry> {
 function subset(
   treeContext: TreeContext,
   source: Members,
-  members: () => Iterable<Entry>,
-  addAll: (members: () => Iterable<Entry>) => Members,
+  members: () => Iterable<Element>,
+  addAll: (members: () => Iterable<Element>) => Members,
 ): Members {
   if (source.isSmall) return addAll(members);
   const builder = new TreeBuilder(treeContext);
   for (const { bytes, from, to } of members()) builder.add(bytes, from, to);
   const tree = builder.finish(HASH_BYTES);
-  return Members.ifLarge(treeContext, tree) ?? addAll(() => tree.entries());
+  return Members.ifLarge(treeContext, tree) ?? addAll(() => tree.elements());
 }
 
 /** Creates a set of these members. As in Redis, it is sorted by number only if all members are
  *  integers. */
-function sortedIfIntegers(treeContext: TreeContext, members: () => Iterable<Entry>): Members {
+function sortedIfIntegers(treeContext: TreeContext, members: () => Iterable<Element>): Members {
   const integers = new Members(treeContext);
   for (const entry of members()) {
     if (parseInt64(entry.name) === null)
@@ -156,10 +156,10 @@ function merged(treeContext: TreeContext, sets: readonly Members[]): BlockTree {
   const builder = new TreeBuilder(treeContext);
   // `last` is the previous member. It starts empty, so it equals no real member, whose key includes a
   // hash.
-  const last = new Entry();
+  const last = new Element();
   merge(
     treeContext.work,
-    mapLong(sets, (set) => set.inHashOrder().entries()),
+    mapLong(sets, (set) => set.inHashOrder().elements()),
     (member) => {
       if (member.compareTo(last) === 0) return;
       builder.add(member.bytes, member.from, member.to);
@@ -188,12 +188,12 @@ function newSet(set: Members, members: Iterable<Uint8Array>): Members {
   return set;
 }
 
-const reply = (state: CommandContext, members: Iterable<Entry>): Reply =>
+const reply = (state: CommandContext, members: Iterable<Element>): Reply =>
   new ReplyList(state, 'set').addNames(members).finish();
 
 function combine(state: CommandContext, keys: readonly Uint8Array[], how: Combine): Reply {
   const sets = setsOf(state, keys);
-  return 'kind' in sets ? sets : reply(state, how(state, sets).entries());
+  return 'kind' in sets ? sets : reply(state, how(state, sets).elements());
 }
 
 /** Stores the combination of the sets. It replaces the destination's value and removes its TTL. */

@@ -12,7 +12,7 @@ import {
 } from '../../../base/replies/reply.ts';
 import { READ, READ_WRITE, WRITE } from '../../access/user.ts';
 import type { BlockTree } from '../../collections/block-tree.ts';
-import { Entry } from '../../collections/entry.ts';
+import { Element } from '../../collections/element.ts';
 import { merge } from '../../collections/merge.ts';
 import { HASH_BYTES, SCORE_BYTES } from '../../collections/sort-keys.ts';
 import { indexedScoreIn, SortedSet } from '../../collections/sorted-set.ts';
@@ -109,7 +109,7 @@ interface Source {
   /** The members in the order of their hashes, which is the same in all sets. So a union is a merge, and
    *  each search for a member continues after the last one. */
   readonly members: BlockTree;
-  scoreIn(member: Entry): number;
+  scoreIn(member: Element): number;
 }
 
 function sourceOf(state: CommandContext, { key, value }: Pair): Source {
@@ -150,16 +150,16 @@ const bySize = (sources: readonly Source[]): readonly Source[] =>
   [...sources].sort((a, b) => a.count - b.count);
 
 /** A callback that receives each member of the result. @returns whether more members are wanted */
-type Found = (member: Entry, score: number) => boolean;
+type Found = (member: Element, score: number) => boolean;
 
 function unite(work: Work, sources: readonly Source[], aggregate: number, found: Found): void {
   const sorted = bySize(sources);
   // The merge yields equal members in a row, so a member's score is final once a different member comes.
-  const last = new Entry(HASH_BYTES);
+  const last = new Element(HASH_BYTES);
   let sum: number | null = null;
   merge(
     work,
-    mapLong(sorted, ({ members }) => members.entries()),
+    mapLong(sorted, ({ members }) => members.elements()),
     (member, index) => {
       const { weight, scoreIn } = sorted[index]!;
       const weighted = orZero(weight * scoreIn(member));
@@ -176,20 +176,20 @@ function unite(work: Work, sources: readonly Source[], aggregate: number, found:
 
 function intersect(sources: readonly Source[], aggregate: number, found: Found): void {
   const [smallest, ...others] = bySize(sources) as [Source, ...Source[]];
-  for (const member of smallest.members.entries()) {
+  for (const member of smallest.members.elements()) {
     let sum = orZero(smallest.weight * smallest.scoreIn(member));
     let i = 0;
     for (; i < others.length; i++) {
       const { members, scoreIn, weight } = others[i]!;
       if (!members.findKeyOf(member)) break;
-      sum = aggregated(aggregate, sum, weight * scoreIn(members.entry));
+      sum = aggregated(aggregate, sum, weight * scoreIn(members.element));
     }
     if (i === others.length && !found(member, sum)) return;
   }
 }
 
 function subtract([first, ...others]: readonly Source[], found: Found): void {
-  for (const member of first!.members.entries())
+  for (const member of first!.members.elements())
     if (!others.some(({ members }) => members.findKeyOf(member)))
       found(member, first!.scoreIn(member));
 }
@@ -238,7 +238,7 @@ export const zunion = defineCommand({
   apply(state, command) {
     const set = combined(state, command);
     if ('kind' in set) return set;
-    return membersReply(state, set.entries(), command.withScores ? 'pairs' : 'members');
+    return membersReply(state, set.elements(), command.withScores ? 'pairs' : 'members');
   },
 });
 

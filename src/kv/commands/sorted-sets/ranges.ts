@@ -177,7 +177,7 @@ export const zrange = defineCommand({
     if ('kind' in ranks) return ranks;
     const { from, to } = ranks;
     state.spend(READ_UNITS * (to - from));
-    const entries = range.isReversed ? set.reversed(from, to) : set.entries(from, to);
+    const entries = range.isReversed ? set.reversed(from, to) : set.elements(from, to);
     return membersReply(state, entries, range.withScores ? 'pairs' : 'members');
   },
 });
@@ -250,7 +250,7 @@ export const zrangestore = defineCommand({
     const { from, to } = ranks;
     state.spend(WRITE_UNITS * (to - from));
     const copy = new TreeBuilder(state.treeContext);
-    for (const entry of set.entries(from, to)) copy.add(entry.bytes, entry.from, entry.to);
+    for (const entry of set.elements(from, to)) copy.add(entry.bytes, entry.from, entry.to);
     return replaceSortedSet(
       state,
       destination,

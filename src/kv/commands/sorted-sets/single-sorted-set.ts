@@ -11,7 +11,7 @@ import {
   type Reply,
 } from '../../../base/replies/reply.ts';
 import { METADATA, READ, READ_WRITE, WRITE } from '../../access/user.ts';
-import type { Entry } from '../../collections/entry.ts';
+import type { Element } from '../../collections/element.ts';
 import { SortedSet, scoreIn } from '../../collections/sorted-set.ts';
 import { ValueType } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';
@@ -44,7 +44,7 @@ export const openSortedSet = (state: CommandContext, key: Uint8Array): SortedSet
 export const storeSortedSet = (state: CommandContext, key: Uint8Array, set: SortedSet): void =>
   state.saveCollection(key, ValueType.SortedSet, set);
 
-function addScored(list: ReplyList, entry: Entry): void {
+function addScored(list: ReplyList, entry: Element): void {
   list.addName(entry);
   list.addDouble(scoreIn(entry));
 }
@@ -56,7 +56,7 @@ type Layout = 'members' | 'flat' | 'pairs' | 'arrays';
 /** Builds a reply that lists members of a sorted set. */
 export function membersReply(
   state: CommandContext,
-  entries: Iterable<Entry>,
+  entries: Iterable<Element>,
   layout: Layout,
 ): Reply {
   const list = new ReplyList(state, layout === 'pairs' ? 'pairs' : 'array');
@@ -312,7 +312,7 @@ export function popEntries(
   state.work.surcharge(WRITE_UNITS * count);
   state.events.useNames({ set: isMax ? 'zpopmax' : 'zpopmin', del: 'del' });
   const from = isMax ? set.count - count : 0;
-  const entries = isMax ? set.reversed(from) : set.entries(0, count);
+  const entries = isMax ? set.reversed(from) : set.elements(0, count);
   const popped = membersReply(state, entries, layout);
   set.remove(from, from + count);
   storeSortedSet(state, key, set);

@@ -1,7 +1,7 @@
 import { byteString, EMPTY_BYTES } from '../../../base/bytes/bytes.ts';
 import { type Int64, parseInt64 } from '../../../base/numbers/int64.ts';
 import { array, bulk, type ErrorReply, error, type Reply } from '../../../base/replies/reply.ts';
-import type { Entry } from '../../collections/entry.ts';
+import type { Element } from '../../collections/element.ts';
 import { fieldsIn, idTextIn, Stream } from '../../collections/streams/stream.ts';
 import { HALF_MAX, ID_MAX, parseId, type StreamId } from '../../collections/streams/stream-id.ts';
 import { ValueType } from '../../collections/value-type.ts';
@@ -179,5 +179,5 @@ export function parseTrimming(
 }
 
 /** An entry as replies have it: its ID, and then its fields and values. */
-export const entryReply = (entry: Entry): Reply =>
+export const entryReply = (entry: Element): Reply =>
   array([bulk(idTextIn(entry)), array(fieldsIn(entry).map(bulk))]);

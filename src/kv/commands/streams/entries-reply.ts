@@ -1,6 +1,6 @@
 import { writeBulk, writeHead } from '../../../base/replies/packed-reply.ts';
 import type { Reply } from '../../../base/replies/reply.ts';
-import { Entry } from '../../collections/entry.ts';
+import { Element } from '../../collections/element.ts';
 import { writeIdText } from '../../collections/streams/stream.ts';
 import type { CommandContext } from '../../command-context.ts';
 import { ReplyList } from '../reply-list.ts';
@@ -11,27 +11,27 @@ const idText = new Uint8Array(41);
 
 /** A list of entries of a stream, each as in `entryReply`. A long one is packed without an object or a
  *  string for each field. */
-export function entriesReply(state: CommandContext, entries: Iterable<Entry>): Reply {
+export function entriesReply(state: CommandContext, entries: Iterable<Element>): Reply {
   const list = new ReplyList(state, 'array');
   if (!list.prepareFor(entries, 4)) return list.addAll(entries, entryReply).finish();
-  const field = new Entry();
+  const field = new Element();
   for (const entry of entries) addPackedEntry(list, entry, field);
   return list.finish();
 }
 
 /** Adds an entry as in `entryReply`, but packed. @param field a cursor that it may move */
-export function addPackedEntry(list: ReplyList, entry: Entry, field: Entry): void {
+export function addPackedEntry(list: ReplyList, entry: Element, field: Element): void {
   const { measure } = list;
   const { bytes, valueFrom, to } = entry;
   const idLength = writeIdText(entry, idText);
   let texts = 0;
-  let entryBytes = measure.array(2) + measure.bulk(idLength);
+  let elementBytes = measure.array(2) + measure.bulk(idLength);
   for (let at = valueFrom; at < to; at = field.to, texts += 2) {
     field.read(bytes, at);
-    entryBytes +=
+    elementBytes +=
       measure.bulk(field.valueFrom - field.keyFrom) + measure.bulk(field.to - field.valueFrom);
   }
-  const writer = list.addPacked(entryBytes + measure.array(texts));
+  const writer = list.addPacked(elementBytes + measure.array(texts));
   writeHead(writer, 'array', 2);
   writeBulk(writer, idText, 0, idLength);
   writeHead(writer, 'array', texts);

@@ -300,7 +300,7 @@ export const xrange = defineCommand({
     state.spend(READ_UNITS * count);
     const entries = isReversed
       ? stream.records.reversed(to - count, to)
-      : stream.records.entries(from, from + count);
+      : stream.records.elements(from, from + count);
     return entriesReply(state, entries);
   },
 });

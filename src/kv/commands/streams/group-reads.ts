@@ -9,7 +9,7 @@ import {
   type Reply,
 } from '../../../base/replies/reply.ts';
 import { OWN_EVENTS } from '../../changes/key-events.ts';
-import { Entry } from '../../collections/entry.ts';
+import { Element } from '../../collections/element.ts';
 import type { Group } from '../../collections/streams/group.ts';
 import type { Pending } from '../../collections/streams/pending.ts';
 import { advance, type Counts, countsOf } from '../../collections/streams/progress.ts';
@@ -135,7 +135,7 @@ function readGroup(state: CommandContext, command: GroupRead, minIdleMs: number 
 }
 
 /** An entry as CLAIM returns it: with how long it was idle, and how often it was delivered before. */
-const claimReply = (entry: Entry, idleMs = 0, deliveries = 0): Reply =>
+const claimReply = (entry: Element, idleMs = 0, deliveries = 0): Reply =>
   array([
     bulk(idTextIn(entry)),
     array(fieldsIn(entry).map(bulk)),
@@ -220,7 +220,7 @@ function heldEntries(reader: Reader, after: StreamId, countMax: number): ReplyLi
   const redelivery = redeliveryTo(reader, 1);
   // Packing counts less work than `entryReply`, so it is a part of the rule.
   const mayPack = state.rules.batchedRedelivery;
-  const field = new Entry();
+  const field = new Element();
   for (const pending of redelivery.pendingFrom(after + 1n, consumer.number)) {
     state.spend(DELIVER_UNITS);
     const entry = redelivery.entryOf(pending);

@@ -136,7 +136,7 @@ export const xinfoStream = defineCommand({
     state.spend(ITEM_UNITS * (end - from));
     return named({
       ...factsOf(stream),
-      entries: listFor(state, stream.records.entries(from, end), entryReply),
+      entries: listFor(state, stream.records.elements(from, end), entryReply),
       groups: listFor(state, stream.groups(), (group) =>
         wholeGroup(state, stream, group, countMax),
       ),

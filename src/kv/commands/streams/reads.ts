@@ -1,6 +1,6 @@
 import { byteString } from '../../../base/bytes/bytes.ts';
 import { bulk, NULL_ARRAY } from '../../../base/replies/reply.ts';
-import type { Entry } from '../../collections/entry.ts';
+import type { Element } from '../../collections/element.ts';
 import type { Stream } from '../../collections/streams/stream.ts';
 import { ID_MAX, parseId, type StreamId } from '../../collections/streams/stream-id.ts';
 import { ValueType } from '../../collections/value-type.ts';
@@ -75,9 +75,9 @@ export function entriesAfter(
   stream: Stream,
   id: StreamId,
   countMax: number,
-): Iterable<Entry> {
+): Iterable<Element> {
   const { from, to } = stream.range(id + 1n);
   const end = countMax === 0 ? to : Math.min(to, from + countMax);
   state.spend(READ_UNITS * (end - from));
-  return stream.records.entries(from, end);
+  return stream.records.elements(from, end);
 }

@@ -14,7 +14,7 @@ import type {
   RequestParts,
   Services,
 } from '../../caller/client.ts';
-import { hidesOnce } from '../../gateway/gateway-link.ts';
+import { isGatewayCommandLink } from '../../gateway/gateway-link.ts';
 import type { Deferred } from '../../requests/deferred-reply.ts';
 import { needsUpgrade, noLeader } from '../../requests/refusals.ts';
 import { attemptInSession } from '../../waiting/session-attempt.ts';
@@ -62,10 +62,10 @@ export function once(
   if ('kind' in spec) return spec;
   const forbidden = connection.identity.refusalTo(spec, command);
   if (forbidden !== null)
-    return hidesOnce(connection)
+    return isGatewayCommandLink(connection)
       ? connection.transaction.reject(command[0]!, forbidden)
       : forbidden;
-  if (hidesOnce(connection)) connection.activity.accepted(spec);
+  if (isGatewayCommandLink(connection)) connection.activity.accepted(spec);
   if (spec.name === 'exec') return execute(connection, services, args, session);
   if (spec.where === 'connection') {
     return error(
@@ -73,7 +73,7 @@ export function once(
     );
   }
   const outer: OuterCommand = { session, level: 'log', args };
-  if (hidesOnce(connection) && isBlockingPop(spec, command))
+  if (isGatewayCommandLink(connection) && isBlockingPop(spec, command))
     return attemptInSession(connection, services, spec, command, outer);
   connection.dispatcher.replicate(spec, command, false, outer);
   return null;
@@ -102,7 +102,7 @@ function waitWithoutTaking(
   if (spec.where === 'connection' || !isBlockingPop(spec, command)) return onlyPops;
   if (connection.capabilities.nowait) return MAY_FIND;
   if (connection.dispatcher.hold(args)) return null;
-  if (hidesOnce(connection)) connection.activity.accepted(spec);
+  if (isGatewayCommandLink(connection)) connection.activity.accepted(spec);
   return waiting.begin(connection, services, spec, command, false, false);
 }
 

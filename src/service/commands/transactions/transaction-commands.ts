@@ -31,7 +31,7 @@ import type {
   Services,
 } from '../../caller/client.ts';
 import type { Queued } from '../../caller/transaction.ts';
-import { hidesOnce } from '../../gateway/gateway-link.ts';
+import { isGatewayCommandLink } from '../../gateway/gateway-link.ts';
 import type { Deferred } from '../../requests/deferred-reply.ts';
 import { HEAP } from '../../requests/heap-use.ts';
 import { recordOf } from '../../requests/new-request.ts';
@@ -231,7 +231,7 @@ export function execute(
     return new LocalCommands(connection, services, queue, heapBytes, request);
   };
   // A gateway's client gets the replies of a plain EXEC. After an error, the gateway asks for the outcome.
-  const isOwnSession = session !== null && !hidesOnce(connection);
+  const isOwnSession = session !== null && !isGatewayCommandLink(connection);
   if ((isAborted || hasMissedKeys) && isOwnSession) {
     const convert = (reply: Reply) => resultOf(reply, null, false);
     connection.dispatcher.submit(

@@ -62,7 +62,7 @@ function startIn(cwd: string, command: Command): Program {
 it('frameworks with a single URL find their data after kill -9 of the leader', {
   skip,
 }, async (t) => {
-  const cluster = await Cluster.start({ oneAddress: true, flags: () => ['--allow-flushdb=1'] });
+  const cluster = await Cluster.start({ withGateway: true, flags: () => ['--allow-flushdb=1'] });
   const cwd = writeFilesOf('docs/from-redis/frameworks.md', cluster);
   const laravel = readFileSync(join(cwd, 'phpredis.php'), 'utf8');
   writeFileSync(join(cwd, 'predis.php'), laravel.replaceAll('phpredis', 'predis'));
@@ -78,7 +78,7 @@ it('frameworks with a single URL find their data after kill -9 of the leader', {
   await allDo(all, 'store first');
   await allDo(queues, 'push ann');
   const leader = await cluster.leader();
-  assert.equal(await nodeBehind(`127.0.0.1:${cluster.standalonePort}`), leader);
+  assert.equal(await nodeBehind(`127.0.0.1:${cluster.gatewayPort}`), leader);
   await cluster.kill(leader);
   await cluster.leader(cluster.others(leader));
   await allDo(all, 'find first', 'store second', 'find second');

@@ -78,7 +78,7 @@ class JobQueue {
 
 async function runWorkers(t: TestContext, setup: QueueSetup): Promise<void> {
   const cluster = await Cluster.start({
-    ...(setup === 'sentinel' ? { flags: () => ['--follower=sentinel'] } : { oneAddress: true }),
+    ...(setup === 'sentinel' ? { flags: () => ['--follower=sentinel'] } : { withGateway: true }),
     program: () => DKVS,
   });
   const cwd = writeQueueFiles(cluster, setup);

@@ -2,8 +2,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { Prng } from '../../../src/base/prng.ts';
+import { OffHeapHashes } from '../../../src/kv/memory/off-heap-hashes.ts';
 import { RereadFindings } from '../../../src/kv/memory/reread.ts';
-import { RestingHashes } from '../../../src/kv/memory/resting-hashes.ts';
 import { StateRestorer } from '../../../src/kv/snapshot/state-restorer.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { flipBit } from '../../../src/sim/faults/memory-flip.ts';
@@ -64,7 +64,7 @@ test('a hash that has shrunk takes the same memory before and after a restart', 
   assert.equal(kv.machine.memoryBytes, 0);
 });
 
-test('a field of a resting hash can get a TTL, and then expires', () => {
+test('a field of an off-heap hash can get a TTL, and then expires', () => {
   const kv = withJobs(1);
   kv.run('HPEXPIRE job0 100 FIELDS 1 name');
   kv.run('HSET job0 other value');
@@ -73,7 +73,7 @@ test('a field of a resting hash can get a TTL, and then expires', () => {
   assert.equal(kv.plain('HLEN job0'), 2);
 });
 
-test('a failed script restores a resting hash that its transaction has changed', () => {
+test('a failed script restores an off-heap hash that its transaction has changed', () => {
   const kv = withJobs(1);
   const change = "redis.call('TRANSACTION', 4, 'HSET', 'job0', 'name', 'other')";
   assert.match(`${plain(kv.runWords(['EVAL', `${change} error('undo')`, '0']))}`, /undo/);
@@ -82,7 +82,7 @@ test('a failed script restores a resting hash that its transaction has changed',
 
 test('a script that deletes hashes or sets their TTLs copies none for its undo', (t) => {
   const kv = withJobs(20);
-  const copies = t.mock.method(RestingHashes.prototype, 'copyOf');
+  const copies = t.mock.method(OffHeapHashes.prototype, 'copyOf');
   const script =
     "for i = 0, 19 do redis.call('EXPIRE', 'job' .. i, 9) redis.call('DEL', 'job' .. i) end";
   kv.runWords(['EVAL', script, '0']);
@@ -137,7 +137,7 @@ test('hashes that change before a snapshot has reached them count as its copied 
   snapshot.end();
 });
 
-test('the memory check finds a flipped bit in a resting hash', () => {
+test('the memory check finds a flipped bit in an off-heap hash', () => {
   const kv = withJobs(3);
   assert.equal(corruptValuesOf(kv.machine), 0);
   const isWrong = () => kv.plain('HGET job1 data') !== payloadOf(1);

@@ -25,8 +25,8 @@ const LOADS: Readonly<Record<string, Partial<LoadOrder>>> = {
   'GET, 64 clients': { connections: 64, getPercent: 100 },
 };
 
-export const oneAddress: Benchmark = {
-  name: 'one-address speed',
+export const gatewaySpeed: Benchmark = {
+  name: 'gateway speed',
   summary: "How fast is the gateway of `dkvs cluster`, beside the leader's own port?",
   options: [
     text('only', 'waits|rates', 'only the waits of an idle cluster, or only the rates under load'),
@@ -74,7 +74,7 @@ async function run(context: BenchContext): Promise<Report> {
     terms.set(cluster, term);
     columns.push(
       { title: `${prefix}leader's port`, port, isRelayed: false },
-      { title: `${prefix}gateway`, port: cluster.standalonePort, isRelayed: true },
+      { title: `${prefix}gateway`, port: cluster.gatewayPort, isRelayed: true },
     );
   }
   const parts: Part[] = [];

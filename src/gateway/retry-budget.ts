@@ -2,7 +2,7 @@ import type { Clock } from '../platform/clock.ts';
 import {
   HOPELESS_MS,
   LONG_WAIT_MS,
-  PATIENCE_MS,
+  RETRY_BUDGET_MS,
   RETRY_PAUSE_MAX_MS,
   RETRY_PAUSE_MS,
   STUCK_MS,
@@ -17,8 +17,8 @@ import {
  *     `graceMs` of an outage                       abandons a client that has closed its side
  *     HOPELESS_MS without a leader or a majority   makes a last attempt for every command
  *     HOPELESS_MS of TRYAGAIN from a working node  makes a last attempt for this client's commands
- *     PATIENCE_MS of any other trouble             does the same
- *     PATIENCE_MS of failed moves                  closes a subscriber
+ *     RETRY_BUDGET_MS of any other trouble             does the same
+ *     RETRY_BUDGET_MS of failed moves                  closes a subscriber
  *
  * If the last attempt fails, commands that certainly weren't applied get an error. A write in doubt never
  * does: it waits for its result. So does a change of subscriptions (commands/subscribing.ts).
@@ -45,11 +45,11 @@ const NEVER = Number.POSITIVE_INFINITY;
 
 /** Whether the cluster has had no leader for so long that no command waits for one.
  *  @param isHopeless whether no election can succeed */
-export const isOutOfPatience = (leaderlessMs: number, isHopeless: boolean): boolean =>
-  leaderlessMs >= (isHopeless ? HOPELESS_MS : PATIENCE_MS);
+export const isOutOfRetries = (leaderlessMs: number, isHopeless: boolean): boolean =>
+  leaderlessMs >= (isHopeless ? HOPELESS_MS : RETRY_BUDGET_MS);
 
 /** Decides when to give up on one client's current work. Any progress restarts its timeouts. */
-export class Patience {
+export class RetryBudget {
   /** How long a link may be silent while its node answers probes. */
   replyTimeoutMs: number = STUCK_MS;
   private readonly clock: Clock;
@@ -87,14 +87,14 @@ export class Patience {
     return failedAtMs >= this.renewedAtMs && this.clock.now() - this.renewedAtMs >= graceMs;
   }
 
-  /** @param isRefusing whether the cluster as a whole `isOutOfPatience` */
+  /** @param isRefusing whether the cluster as a whole `isOutOfRetries` */
   beginAttempt(isRefusing: boolean): void {
     this.blockedAtMs = NEVER;
     this.isLast = isRefusing;
     if (this.stalledAtMs === NEVER) return;
     const nowMs = this.clock.now();
     this.isLast ||=
-      nowMs - this.stalledAtMs > PATIENCE_MS || nowMs - this.declinedAtMs > HOPELESS_MS;
+      nowMs - this.stalledAtMs > RETRY_BUDGET_MS || nowMs - this.declinedAtMs > HOPELESS_MS;
   }
 
   /** Lets the current attempt wait at its node without a timeout. */

@@ -37,8 +37,8 @@ const LOADS: Readonly<Record<string, Partial<LoadOrder> | null>> = {
   'SET of 4 MiB, 4 clients': { ...LONG, connections: 4 },
 };
 
-export const gateways: Benchmark = {
-  name: 'one-address gateways',
+export const gatewayRates: Benchmark = {
+  name: 'gateway rates',
   summary: "What does a gateway cost beside the leader's port, also with TLS or at a distance?",
   options: [
     text('only', 'PATTERN', 'only the loads whose titles match this regular expression'),

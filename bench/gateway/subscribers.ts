@@ -22,7 +22,7 @@ const DELIVERY_MS_MAX = 30_000;
 const PORTS_APART = 10;
 
 export const subscribers: Benchmark = {
-  name: 'one-address subscribers',
+  name: 'gateway subscribers',
   summary: 'What does a message cost for many subscribers of a gateway, and who pays?',
   options: [
     count('subscribers', 'N', 'subscribers of one channel', 1000),

@@ -6,14 +6,14 @@ import type { Log } from '../../platform/log.ts';
 import { type Address, formatAddress, type Network, type Stream } from '../../platform/network.ts';
 import { type RequestLimits, requestLimits } from '../../protocol/resp/request-parser.ts';
 import { CHECK_MS, DEAD_MS, SILENT_MS, TICK_MS } from '../constants.ts';
-import { isOutOfPatience } from '../patience.ts';
 import { Reach } from '../reach.ts';
+import { isOutOfRetries } from '../retry-budget.ts';
 import type { Waiter } from '../tasks.ts';
 import type { KnownNode, NodeWatcher } from './known-node.ts';
 import type { LinkedNode } from './link.ts';
 import { Members } from './members.ts';
 
-export interface ClusterOptions {
+export interface TrackerOptions {
   /** The client ports of some members. The gateway learns the others. */
   readonly nodes: readonly Address[];
   readonly network: Pick<Network, 'connect'>;
@@ -27,7 +27,7 @@ export interface ClusterOptions {
 }
 
 /** What the cluster needs of its gateway. */
-export interface ClusterOwner {
+export interface TrackerOwner {
   /** Makes the next tick come soon. */
   hurry(): void;
   destinationChanged(): void;
@@ -42,7 +42,7 @@ const UNCERTAIN_MS = 2 * TICK_MS;
 const leads = ({ report }: KnownNode): boolean => report !== null && report.leader === report.name;
 
 /** Chooses the node for commands, from the probes of all nodes. A wrong choice only costs time. */
-export class Cluster implements NodeWatcher {
+export class LeaderTracker implements NodeWatcher {
   readonly network: Pick<Network, 'connect'>;
   readonly clock: Clock;
   readonly random: Prng;
@@ -50,7 +50,7 @@ export class Cluster implements NodeWatcher {
   readonly onLink: NodeWatcher['onLink'];
   readonly reach: Reach;
   readonly probeRequest: () => Uint8Array;
-  private readonly owner: ClusterOwner;
+  private readonly owner: TrackerOwner;
   private readonly members: Members;
   /** These two objects are updated in place. */
   readonly limits: Limits;
@@ -75,7 +75,7 @@ export class Cluster implements NodeWatcher {
   private leaderlessMs = 0;
   private loggedState = '';
 
-  constructor(options: ClusterOptions, owner: ClusterOwner) {
+  constructor(options: TrackerOptions, owner: TrackerOwner) {
     this.probeRequest = owner.probeRequest;
     const { limits, log, network, nodes } = options;
     this.clock = options.clock;
@@ -192,7 +192,7 @@ export class Cluster implements NodeWatcher {
       answering.length > 0
         ? answering.every(({ report }) => report?.lacksMajority)
         : nodes.some(({ problem }) => problem?.isLasting);
-    this.isRefusing = isOutOfPatience(this.leaderlessMs, isHopeless);
+    this.isRefusing = isOutOfRetries(this.leaderlessMs, isHopeless);
     this.destination = this.target ?? (this.isRefusing ? (answering[0] ?? null) : null);
     this.noteTarget();
     if (this.destination === destination) return;

@@ -11,7 +11,7 @@ import { writeVarint } from '../snapshot/state-stream.ts';
 import type { Work } from '../work.ts';
 
 /*
- * The elements of a collection are packed entries, one after another:
+ * The elements of a collection are packed, one after another:
  *
  *   key length varint
  *   value length varint, doubled, plus 1 if there is an expiry time
@@ -26,20 +26,20 @@ export const NO_EXPIRY = 0;
 
 export const SHORT_HEAD_BYTES = 2;
 
-/** Whether the entry at bytes[at] has one byte for each length, and no TTL. Most entries do. */
+/** Whether the element at bytes[at] has one byte for each length, and no TTL. Most elements do. */
 export const isShort = (bytes: Uint8Array, at: number): boolean =>
   bytes[at]! < 0x80 && (bytes[at + 1]! & 0x81) === 0;
 
-/** A cursor that points at one packed entry and its parts. A change of the collection may overwrite these
- *  bytes, so read them at once. */
-export class Entry {
+/** A cursor that points at one packed element and its parts. A change of the collection may overwrite
+ *  these bytes, so read them at once. */
+export class Element {
   bytes: Uint8Array = EMPTY_BYTES;
-  /** The entry is bytes[from, to). Its key starts at `keyFrom` and ends where its value starts. */
+  /** The element is bytes[from, to). Its key starts at `keyFrom` and ends where its value starts. */
   from = 0;
   keyFrom = 0;
   valueFrom = 0;
   to = 0;
-  /** When the entry expires, in ms since 1970; 0 for never. */
+  /** When the element expires, in ms since 1970; 0 for never. */
   expiresAtMs = NO_EXPIRY;
   /** The length of the prefix of the key that only serves to sort it, such as a hash or a score. */
   private readonly sortBytes: number;
@@ -51,7 +51,7 @@ export class Entry {
     this.work = work;
   }
 
-  /** Goes to the entry that starts at bytes[from]. */
+  /** Goes to the element that starts at bytes[from]. */
   read(bytes: Uint8Array, from: number): void {
     this.bytes = bytes;
     this.from = from;
@@ -135,12 +135,12 @@ export class Entry {
     return compareBytes(this.bytes, this.keyFrom, this.valueFrom, key, from, to);
   }
 
-  /** Compares the keys of two entries: negative if this one sorts first, 0 if they are equal. */
-  compareTo({ bytes, keyFrom, valueFrom }: Entry): number {
+  /** Compares the keys of two elements: negative if this one sorts first, 0 if they are equal. */
+  compareTo({ bytes, keyFrom, valueFrom }: Element): number {
     return this.compare(bytes, keyFrom, valueFrom);
   }
 
-  /** A hash of the key, the value and the expiry time (`entryHash`). */
+  /** A hash of the key, the value and the expiry time (`elementHash`). */
   get hash(): number {
     const { bytes, keyFrom, valueFrom, to, expiresAtMs } = this;
     this.work?.measureBytes(to - keyFrom);
@@ -148,10 +148,10 @@ export class Entry {
   }
 }
 
-const passed = new Entry();
+const passed = new Element();
 
-/** Where the entry at bytes[at] ends. */
-export function entryEnd(bytes: Uint8Array, at: number): number {
+/** Where the element at bytes[at] ends. */
+export function elementEnd(bytes: Uint8Array, at: number): number {
   if (isShort(bytes, at)) return at + SHORT_HEAD_BYTES + bytes[at]! + (bytes[at + 1]! >> 1);
   passed.read(bytes, at);
   passed.bytes = EMPTY_BYTES;
@@ -159,34 +159,34 @@ export function entryEnd(bytes: Uint8Array, at: number): number {
 }
 
 /** A signed 32-bit hash of a key with its value and expiry time. */
-export const entryHash = (key: Uint8Array, value: Uint8Array, expiresAtMs = NO_EXPIRY): number =>
+export const elementHash = (key: Uint8Array, value: Uint8Array, expiresAtMs = NO_EXPIRY): number =>
   murmur3(value, 0, value.length, murmur3(key, 0, key.length, seedOf(expiresAtMs)));
 
 const seedOf = (expiresAtMs: number): number =>
   expiresAtMs === NO_EXPIRY ? 0 : mix(0, expiresAtMs);
 
-/** The length of an entry with a key and a value of these lengths. */
-export function entryBytes(keyLength: number, valueLength: number, expiresAtMs: number): number {
+/** The length of an element with a key and a value of these lengths. */
+export function elementBytes(keyLength: number, valueLength: number, expiresAtMs: number): number {
   const head = varintBytes(keyLength) + varintBytes(2 * valueLength);
   return (
     head + (expiresAtMs === NO_EXPIRY ? 0 : varintBytes(expiresAtMs)) + keyLength + valueLength
   );
 }
 
-/** Writes an entry to bytes[at], which must have room for it. */
-export function writeEntry(
+/** Writes an element to bytes[at], which must have room for it. */
+export function writeElement(
   bytes: Uint8Array,
   at: number,
   key: Uint8Array,
   value: Uint8Array,
   expiresAtMs: number,
 ): void {
-  const keyAt = writeEntryHead(bytes, at, key.length, value.length, expiresAtMs);
+  const keyAt = writeElementHead(bytes, at, key.length, value.length, expiresAtMs);
   copyBytes(value, 0, value.length, bytes, copyBytes(key, 0, key.length, bytes, keyAt));
 }
 
-/** Writes what an entry has before its key. @returns where the key has to be written */
-export function writeEntryHead(
+/** Writes what an element has before its key. @returns where the key has to be written */
+export function writeElementHead(
   bytes: Uint8Array,
   at: number,
   keyLength: number,
@@ -217,13 +217,13 @@ function varintBytes(value: number): number {
 }
 
 /**
- * The entries that are packed in these bytes, one after another. Each is valid until the next one.
+ * The elements that are packed in these bytes, one after another. Each is valid until the next one.
  * @param sortBytes the length of the sort prefix of each key, such as a hash or a score
  */
-export function* packedEntries(packed: Uint8Array, sortBytes: number): Generator<Entry, void> {
-  const entry = new Entry(sortBytes);
-  for (let at = 0; at < packed.length; at = entry.to) {
-    entry.read(packed, at);
-    yield entry;
+export function* packedElements(packed: Uint8Array, sortBytes: number): Generator<Element, void> {
+  const element = new Element(sortBytes);
+  for (let at = 0; at < packed.length; at = element.to) {
+    element.read(packed, at);
+    yield element;
   }
 }

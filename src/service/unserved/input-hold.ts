@@ -7,7 +7,7 @@ export const QUIET_BYTES_MAX = 16 * 1024;
 
 /** How long a node reads input without starting its commands, to see whether the end of the connection
  *  follows (outages.ts). */
-export class Review {
+export class InputHold {
   private steps = 0;
   private quietSteps = 0;
   /** The input since the quiet steps began. */

@@ -14,7 +14,7 @@ const FEW_WRITERS = 10;
 const SETTLE_MS = 3000;
 
 export const manyConnections: Benchmark = {
-  name: 'one-address connections',
+  name: 'gateway connections',
   summary: 'How much memory and time does the gateway need to move thousands of connections?',
   options: [
     count('busy', 'N', 'connections that write without a pause', 2000),
@@ -90,7 +90,7 @@ async function measure(context: BenchContext, checkout: Checkout, busy: number, 
   while (sends.length < busy + idle) {
     const length = Math.min(200, busy + idle - sends.length);
     const open = (_: unknown, i: number) =>
-      counters.open(cluster.standalonePort, sends.length + i < busy);
+      counters.open(cluster.gatewayPort, sends.length + i < busy);
     sends.push(...(await Promise.all(Array.from({ length }, open))));
   }
   await Promise.all(sends.slice(0, busy).map((send) => send()));

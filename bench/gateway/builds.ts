@@ -11,7 +11,7 @@ import { perSecond, type Report, roundsOf, table } from '../runner/report.ts';
 import { type Checkout, checkOut, here } from '../servers/checkout.ts';
 import { BenchCluster } from '../servers/cluster.ts';
 import { startGateway } from '../servers/gateway.ts';
-import { chosenLoads, KEYS, runLoad, USER, type Way } from './gateways.ts';
+import { chosenLoads, KEYS, runLoad, USER, type Way } from './rates.ts';
 
 const CLUSTER_PORTS = 20;
 const GATEWAY_OFFSET = 10;
@@ -19,7 +19,7 @@ const CONFIDENCE = 0.9;
 const WARM_UP_SECONDS = 2;
 
 export const builds: Benchmark = {
-  name: 'one-address builds',
+  name: 'gateway builds',
   summary: "With TLS and a login, are the nodes and the gateway slower than another commit's?",
   options: [
     text('against', 'COMMIT', 'the other commit; by default, the last one'),

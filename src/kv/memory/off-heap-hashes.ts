@@ -10,14 +10,14 @@ const LENGTH_AT = 8;
 const COUNT_AT = 12;
 const DIGEST_AT = 16;
 const HEAD_BYTES = 20;
-/** The memory of a resting hash besides its cell: its entry in a map. */
+/** The memory of an off-heap hash besides its cell: its entry in a map. */
 const OVERHEAD_BYTES = 40;
 /** A copy has room for a few more short fields. */
 const SPARE_BYTES = 96;
 
-/** Whether a large hash is stored as a resting hash. That depends only on its content, so a restart
- *  doesn't change it. Each command copies a resting hash, which would be too slow for longer hashes. */
-export const canRest = ({ bytes, index }: LargeCollection): boolean =>
+/** Whether a large hash is stored as an off-heap hash. That depends only on its content, so a restart
+ *  doesn't change it. Each command copies an off-heap hash, which would be too slow for longer hashes. */
+export const fitsOffHeap = ({ bytes, index }: LargeCollection): boolean =>
   index === null && bytes <= BLOCK_BYTES;
 
 /**
@@ -28,7 +28,7 @@ export const canRest = ({ bytes, index }: LargeCollection): boolean =>
  * or freed at any time. A change of a copy has no effect until the copy is put back. Only a savepoint
  * shares a cell, until its log entry ends. If it made copies instead, no memory limit would count them.
  */
-export class RestingHashes {
+export class OffHeapHashes {
   readonly slab = new Slab();
   private count = 0;
   /** For each shared cell, the number of its owners besides the first. Empty between entries. */
@@ -40,7 +40,7 @@ export class RestingHashes {
   }
 
   /**
-   * Stores a hash for which `canRest` holds.
+   * Stores a hash for which `fitsOffHeap` holds.
    * @param serial the serial of the hash's key
    * @param before the cell that it replaces, which is reused or freed
    */

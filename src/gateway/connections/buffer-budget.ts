@@ -5,7 +5,7 @@ import { SharedMessages } from '../../protocol/fanout/shared-messages.ts';
 import { SMALL_BYTES } from '../constants.ts';
 import type { Waiter } from '../tasks.ts';
 
-export interface MemoryUser extends Waiter {
+export interface BufferUser extends Waiter {
   /** The bytes received from the client and for it, since it connected. */
   readonly trafficBytes: number;
   /** Whether the client's memory will be freed as soon as the cluster answers. */
@@ -36,17 +36,17 @@ const READING_CHECKS_MAX = 3;
  * Above the limit, a client is disconnected as at a node: one that doesn't read, or else the one with the
  * most. Turns are slow near the limit, so that a client which only pauses for some seconds is spared.
  */
-export class Memory {
+export class BufferBudget {
   /** They count once, and toward no single client. */
-  readonly messages: SharedMessages<MemoryUser> = new SharedMessages();
+  readonly messages: SharedMessages<BufferUser> = new SharedMessages();
   readonly limits: Limits;
-  private readonly account = new MemoryAccount<MemoryUser>(Number.POSITIVE_INFINITY);
+  private readonly account = new MemoryAccount<BufferUser>(Number.POSITIVE_INFINITY);
   /** The part of `account` whose clients have to read before their buffers can grow. */
-  private readonly unread = new MemoryAccount<MemoryUser>(Number.POSITIVE_INFINITY);
+  private readonly unread = new MemoryAccount<BufferUser>(Number.POSITIVE_INFINITY);
   /** The part of that whose clients were expendable at the last check. */
   private expendableBytes = 0;
-  private readonly paused = new Set<MemoryUser>();
-  private favoured: { user: MemoryUser; trafficBytes: number; idleChecks: number } | null = null;
+  private readonly paused = new Set<BufferUser>();
+  private favoured: { user: BufferUser; trafficBytes: number; idleChecks: number } | null = null;
 
   constructor(limits: Limits) {
     this.limits = limits;
@@ -74,7 +74,7 @@ export class Memory {
    * @param sharedBytes the part of `bytes` that is in `messages`
    * @returns whether its buffers may grow. If not, it is woken when they may.
    */
-  charge(user: MemoryUser, bytes: number, mustRead: boolean, sharedBytes = 0): boolean {
+  charge(user: BufferUser, bytes: number, mustRead: boolean, sharedBytes = 0): boolean {
     const { paused } = this;
     const ownBytes = bytes - sharedBytes;
     if (ownBytes >= CHARGED_BYTES_MIN || this.usedBytes > 0)
@@ -91,7 +91,7 @@ export class Memory {
     return !needsFavour;
   }
 
-  private record(user: MemoryUser, bytes: number, mustRead: boolean): void {
+  private record(user: BufferUser, bytes: number, mustRead: boolean): void {
     this.account.set(user, bytes);
     this.unread.set(user, mustRead ? bytes : 0);
   }
