@@ -4,8 +4,6 @@ import type { ReadLevel } from '../protocol/read-level.ts';
 import type { ReplicaOptions } from '../replica/options.ts';
 import type { Probe } from '../replica/probe.ts';
 import type { Request } from './requests/request.ts';
-import type { ServerMode } from './sentinel/server-mode.ts';
-import type { ClientKind } from './unserved/table.ts';
 
 /**
  * `redirect`: answers with the address of the leader, and forwards only commands without a key.
@@ -74,7 +72,7 @@ export interface NodeOptions extends ReplicaOptions {
   readonly follower?: FollowerMode;
   /** The master names that SENTINEL MASTERS lists. Default: mymaster. */
   readonly sentinelMasters?: readonly string[];
-  /** A second port, which is only a Sentinel (sentinel/server-mode.ts). Default: 0, for none. */
+  /** A second port, which is only a Sentinel (caller/client-profile.ts). Default: 0, for none. */
   readonly sentinelPort?: number;
   /** The read level for clients that don't ask for one. Default: log. */
   readonly reads?: ReadLevel;
@@ -85,12 +83,3 @@ export interface NodeOptions extends ReplicaOptions {
 /** Whether a follower forwards commands with keys, too. */
 export const forwardsAll = ({ follower = 'redirect' }: NodeOptions): boolean =>
   follower !== 'redirect';
-
-/** Whether the Redis clients of this mode take the cluster for one server, and stay with one node. */
-export const isOneServer = (mode: FollowerMode | ClientKind): mode is 'standalone' | 'sentinel' =>
-  mode === 'standalone' || mode === 'sentinel';
-
-export function modeOfClientPort({ follower, sentinelPort = 0 }: NodeOptions): ServerMode {
-  if (follower === 'standalone') return 'standalone';
-  return follower === 'sentinel' && sentinelPort !== 0 ? 'sentinel-data' : 'cluster';
-}

@@ -1,6 +1,7 @@
 import { StateMachine } from '../../src/kv/state-machine.ts';
 import type { Stream } from '../../src/platform/network.ts';
 import type { NodeView } from '../../src/replica/node-view.ts';
+import { profileOfClientPort } from '../../src/service/caller/client-profile.ts';
 import { ClientConnection } from '../../src/service/connections/client-connection.ts';
 import type { NodeServices } from '../../src/service/connections/node-services.ts';
 import { CommandStats } from '../../src/service/timing/command-stats.ts';
@@ -41,7 +42,7 @@ export class LoneConnection {
       node,
       1,
       { host: 'h', port: 1 },
-      'cluster',
+      profileOfClientPort({}),
     );
   }
 

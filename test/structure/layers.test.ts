@@ -193,7 +193,6 @@ describe('the folders of service/', () => {
   const exceptions = [
     'caller/client.ts imports waiting/waiting-commands.ts',
     'load/measured-client.ts imports caller/client-activity.ts',
-    'messages/subscriber.ts imports sentinel/server-mode.ts',
     'requests/new-request.ts imports caller/client.ts',
     'requests/read-level.ts imports caller/client.ts',
     'requests/redirects.ts imports members/cluster-details.ts',

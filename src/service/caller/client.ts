@@ -27,28 +27,27 @@ import type { Members } from '../members/member-changes.ts';
 import type { OtherNodes } from '../messages/other-nodes.ts';
 import type { Subscriber } from '../messages/subscriber.ts';
 import type { Subscriptions } from '../messages/subscriptions.ts';
-import type { FollowerMode } from '../options.ts';
 import type { Capabilities } from '../requests/capabilities.ts';
 import type { Deferred } from '../requests/deferred-reply.ts';
 import type { Request, Requester } from '../requests/request.ts';
 import type { Router } from '../requests/router.ts';
 import type { Sentinel } from '../sentinel/sentinel.ts';
-import type { ServerMode } from '../sentinel/server-mode.ts';
 import type { CommandRate } from '../timing/command-rate.ts';
 import type { CommandStats } from '../timing/command-stats.ts';
 import type { ErrorStats } from '../timing/error-stats.ts';
 import type { SlowLog } from '../timing/slow-log.ts';
 import type { Traces } from '../timing/traces.ts';
 import type { Isolation } from '../unserved/isolation.ts';
-import type { ClientKind } from '../unserved/table.ts';
+import type { UnservedColumn } from '../unserved/table.ts';
 import type { WaitingCommands } from '../waiting/waiting-commands.ts';
 import type { ClientActivity } from './client-activity.ts';
 import type { ClientOutput } from './client-output.ts';
+import type { ClientProfile } from './client-profile.ts';
 import type { RejectedModes } from './rejected-modes.ts';
 import type { Transaction } from './transaction.ts';
 
 /** The settings of a connection that CLIENT LIST shows. */
-export interface ClientProfile {
+export interface ClientSettings {
   name: string;
   /** The database that the client has selected. */
   database: number;
@@ -63,7 +62,7 @@ export interface ClientProfile {
   tracking: boolean;
 }
 
-export const newProfile = (): ClientProfile => ({
+export const newSettings = (): ClientSettings => ({
   name: '',
   database: 0,
   libraryName: '',
@@ -84,18 +83,14 @@ export interface Client {
   readonly id: number;
   /** Null unless a gateway has opened the connection for one of its clients. */
   readonly gateway: GatewayLink | null;
-  /** The node's `--follower` mode, or `standalone` for the client of a gateway. */
-  readonly follower: FollowerMode;
-  /** Whether the client takes the cluster for one server, and stays with one node. */
-  readonly seesOneServer: boolean;
-  /** The kind of Redis that the node describes itself as on this connection. */
-  readonly mode: ServerMode;
+  /** What the client takes this node for. */
+  readonly profile: ClientProfile;
   /** What the client gets if this node can't serve it. */
-  readonly kind: ClientKind;
+  readonly unserved: UnservedColumn;
   readonly identity: Identity;
   /** The permissions of the client's user; null if the client has to log in. */
   readonly permissions: Permissions | null;
-  readonly profile: ClientProfile;
+  readonly settings: ClientSettings;
   readonly capabilities: Capabilities;
   readonly transaction: Transaction;
   readonly rejectedModes: RejectedModes;
@@ -104,6 +99,7 @@ export interface Client {
 /** A client connection, as seen by handlers that change the connection itself, such as HELLO, SUBSCRIBE
  *  and QUIT. */
 export interface ConnectedClient extends Client, Subscriber {
+  readonly profile: ClientProfile;
   /** The client's output, whose settings determine how the next replies are written. */
   readonly output: ClientOutput;
   readonly socket: SocketControl;

@@ -11,10 +11,10 @@ import {
   onlyDatabase,
   otherDatabase,
 } from '../../protocol/errors.ts';
-import { type FollowerMode, isOneServer } from '../options.ts';
 import { catchingUp, needsUpgrade } from '../requests/refusals.ts';
 import { SELECT_REFUSED_MARK } from '../requests/route.ts';
 import type { ConnectedClient, ConnectionHandler, RequestHandler, Services } from './client.ts';
+import type { ClientProfile } from './client-profile.ts';
 
 /**
  * Whether the cluster may have databases that this node hasn't heard of, because it has just started or
@@ -28,7 +28,7 @@ export const mayLackDatabases = ({ machine, view }: Services): boolean =>
 
 /** The database that SELECT chooses with this argument, or why it can't. */
 export function chosenDatabase(
-  follower: FollowerMode,
+  { seesOneServer }: ClientProfile,
   { machine }: Services,
   word: Uint8Array,
 ): number | ErrorReply {
@@ -36,13 +36,13 @@ export function chosenDatabase(
   if (index === null) return notAnInteger;
   if (index >= 0 && index < machine.databaseCount) return Number(index);
   if (machine.databaseCount > 1) return databaseOutOfRange;
-  return isOneServer(follower) ? onlyDatabase : otherDatabase;
+  return seesOneServer ? onlyDatabase : otherDatabase;
 }
 
 export const select: ConnectionHandler<never, ConnectedClient> = (client, services, args) => {
-  const database = chosenDatabase(client.follower, services, args[1]!);
+  const database = chosenDatabase(client.profile, services, args[1]!);
   if (typeof database === 'number') {
-    client.profile.database = database;
+    client.settings.database = database;
     client.rejectedModes.isSelectRefused = false;
     return OK;
   }
@@ -56,7 +56,7 @@ const onlyData = error('ERR INDB can only run a command about data');
 
 /** INDB index[?] command …: the state machine checks that the user may use the database. */
 export const indb: RequestHandler = (client, { limits, view }, args) => {
-  const { capabilities, dispatcher, identity, profile, rejectedModes } = client;
+  const { capabilities, dispatcher, identity, settings, rejectedModes } = client;
   const index = args[1]!;
   const isMarked = index.at(-1) === SELECT_REFUSED_MARK.charCodeAt(0);
   const database = parseDatabase(isMarked ? index.subarray(0, -1) : index, limits);
@@ -68,11 +68,11 @@ export const indb: RequestHandler = (client, { limits, view }, args) => {
   if ('kind' in spec) return spec;
   const forbidden = identity.refusalTo(spec, command);
   if (forbidden !== null) return forbidden;
-  const selected = profile.database;
+  const selected = settings.database;
   const { nowait } = capabilities;
   const { isSelectRefused } = rejectedModes;
   rejectedModes.isSelectRefused = isMarked;
-  profile.database = database;
+  settings.database = database;
   capabilities.nowait = true; // a command that waits would continue in the selected database
   try {
     if (spec.where === 'connection')
@@ -80,7 +80,7 @@ export const indb: RequestHandler = (client, { limits, view }, args) => {
     dispatcher.replicate(spec, command, false, { session: null, level: 'log', args: command });
     return null;
   } finally {
-    profile.database = selected;
+    settings.database = selected;
     rejectedModes.isSelectRefused = isSelectRefused;
     capabilities.nowait = nowait;
   }

@@ -17,11 +17,11 @@ import type { ConnectionCommand } from '../../protocol/commands/connection.ts';
 import { isExecOnce } from '../../protocol/commands/once.ts';
 import { type ErrorReply, tooManyArguments, transactionRefused } from '../../protocol/errors.ts';
 import type { Identity } from '../access/identity.ts';
-import type { FollowerMode } from '../options.ts';
 import { HEAP } from '../requests/heap-use.ts';
 import { MAY_RUN_SCRIPTS } from '../requests/new-request.ts';
 import { catchingUp, needsUpgrade } from '../requests/refusals.ts';
 import type { Services } from './client.ts';
+import type { ClientProfile } from './client-profile.ts';
 import { chosenDatabase, mayLackDatabases } from './select.ts';
 
 /** How many keys of unserved WATCH commands a connection remembers. */
@@ -248,7 +248,7 @@ export class Transaction {
     spec: CommandSpec,
     args: readonly Uint8Array[],
     services: Services,
-    follower: FollowerMode,
+    profile: ClientProfile,
   ): Reply | null {
     if (ENDING.has(spec.name) || isExecOnce(args)) return null;
     if (spec.name === 'gateway') return null; // the client hasn't sent it
@@ -268,7 +268,7 @@ export class Transaction {
       return this.refuse(error(`ERR the transaction has more than ${limits.entryBytesMax} bytes`));
     }
     if (spec.where === 'connection') {
-      if (spec.name === 'select') return this.addSelect({ spec, args: kept }, services, follower);
+      if (spec.name === 'select') return this.addSelect({ spec, args: kept }, services, profile);
       this.queue.push({ spec, args: kept });
       return QUEUED;
     }
@@ -287,8 +287,8 @@ export class Transaction {
     return QUEUED;
   }
 
-  private addSelect(local: LocalCommand, services: Services, follower: FollowerMode): Reply {
-    const database = chosenDatabase(follower, services, local.args[1]!);
+  private addSelect(local: LocalCommand, services: Services, profile: ClientProfile): Reply {
+    const database = chosenDatabase(profile, services, local.args[1]!);
     this.isSelectRefused = typeof database !== 'number';
     if (typeof database !== 'number') {
       if (mayLackDatabases(services)) return this.refuse(catchingUp(services.view));

@@ -28,7 +28,7 @@ const NAME = bytesOf('changes');
 /** The client connection that waits for the reply to CHANGES. */
 interface Reader {
   readonly identity: Identity;
-  readonly profile: { readonly database: number };
+  readonly settings: { readonly database: number };
   /** Continues the client's deferred reply. @returns true if it was written, or the client is gone */
   proceed(nowMs: number): boolean;
 }
@@ -79,7 +79,7 @@ export class ChangeWait implements Deferred {
     this.machine = machine;
     this.readers = readers;
     this.prefix = prefix;
-    this.database = connection.profile.database;
+    this.database = connection.settings.database;
     this.view = new FeedView(connection.identity.permissions!, prefix);
     this.from = from;
     this.state = readers.isWalkPlanned && from <= machine.revision ? 'shared' : 'alone';

@@ -57,35 +57,35 @@ export const capa: ConnectionHandler<'fences', ListedClient> = (connection, serv
 
 export const id: ConnectionHandler = (connection) => integer(shownId(connection));
 
-export const getName: ConnectionHandler = ({ profile }) =>
-  profile.name === '' ? NULL : bulk(profile.name);
+export const getName: ConnectionHandler = ({ settings }) =>
+  settings.name === '' ? NULL : bulk(settings.name);
 
-export const setName: ConnectionHandler = ({ profile }, _services, args) => {
+export const setName: ConnectionHandler = ({ settings }, _services, args) => {
   const wrong = nameError(args[2]!, badClientName);
   if (wrong !== null) return wrong;
-  profile.name = byteString(args[2]!);
+  settings.name = byteString(args[2]!);
   return OK;
 };
 
-export const setInfo: ConnectionHandler = ({ profile }, _services, args) => {
+export const setInfo: ConnectionHandler = ({ settings }, _services, args) => {
   const [, , option, value] = args as [Uint8Array, Uint8Array, Uint8Array, Uint8Array];
   const isName = isWord(option, 'lib-name');
   if (!isName && !isWord(option, 'lib-ver')) return unrecognizedOption(option);
   const wrong = nameError(value, badLibraryText(isName ? 'lib-name' : 'lib-ver'));
   if (wrong !== null) return wrong;
-  if (isName) profile.libraryName = byteString(value);
-  else profile.libraryVersion = byteString(value);
+  if (isName) settings.libraryName = byteString(value);
+  else settings.libraryVersion = byteString(value);
   return OK;
 };
 
-export const noEvict: ConnectionHandler = ({ profile }, _services, args) =>
+export const noEvict: ConnectionHandler = ({ settings }, _services, args) =>
   onOrOff(args[2]!, (on) => {
-    profile.noEvict = on;
+    settings.noEvict = on;
   });
 
-export const noTouch: ConnectionHandler = ({ profile }, _services, args) =>
+export const noTouch: ConnectionHandler = ({ settings }, _services, args) =>
   onOrOff(args[2]!, (on) => {
-    profile.noTouch = on;
+    settings.noTouch = on;
   });
 
 function onOrOff(word: Uint8Array, set: (on: boolean) => void): Reply {
@@ -110,14 +110,14 @@ export const reply: ConnectionHandler<never, ConnectedClient> = ({ output }, _se
  * holds only for keys that the client names with CLIENT CACHING YES. DKVS accepts only OPTIN and always
  * rejects CLIENT CACHING YES, so it keeps the promise without tracking anything.
  */
-export const tracking: ConnectionHandler = ({ profile }, _services, args) => {
+export const tracking: ConnectionHandler = ({ settings }, _services, args) => {
   const on = isWord(args[2]!, 'on');
   if (!on && !isWord(args[2]!, 'off')) return syntaxError;
   const options = args.slice(3);
   const optsIn = options.some((option) => isWord(option, 'optin'));
   const isPlain = options.every((option) => isWord(option, 'optin') || isWord(option, 'noloop'));
   if (on && !(optsIn && isPlain)) return trackingNeedsOptIn;
-  profile.tracking = on;
+  settings.tracking = on;
   return OK;
 };
 
@@ -165,36 +165,36 @@ function clientLine(
   services: Services<'address'>,
 ): string {
   const { activity } = client;
-  const { profile, subscribed, transaction } = client;
+  const { settings, subscribed, transaction } = client;
   const queued = transaction.isQueueing ? transaction.queue.length : -1;
   const nowMs = services.now();
   const seconds = (sinceMs: number) => Math.max(0, Math.floor((nowMs - sinceMs) / 1000));
   return (
     `id=${shownId(client)} addr=${addressShownTo(caller, client)} ` +
-    `laddr=${formatAddress(services.address)} fd=0 name=${profile.name} ` +
+    `laddr=${formatAddress(services.address)} fd=0 name=${settings.name} ` +
     `age=${seconds(activity.connectedMs)} idle=${seconds(activity.activeMs)} ` +
-    `flags=${flagsOf(client)} db=${client.profile.database} ` +
+    `flags=${flagsOf(client)} db=${client.settings.database} ` +
     `sub=${subscribed.count('channel')} psub=${subscribed.count('pattern')} ` +
     `ssub=${subscribed.count('shard')} ` +
     `multi=${queued} watch=${transaction.guards.size} ` +
     `qbuf=${client.socket.unparsedBytes} qbuf-free=0 argv-mem=0 ` +
     `multi-mem=${transaction.queuedBytes} rbs=0 rbp=0 ` +
     `obl=${client.output.unsentBytes} oll=0 omem=0 tot-mem=0 events=r ` +
-    `cmd=${activity.lastCommand?.name ?? 'NULL'} user=${client.identity.name} redir=${profile.tracking ? 0 : -1} ` +
+    `cmd=${activity.lastCommand?.name ?? 'NULL'} user=${client.identity.name} redir=${settings.tracking ? 0 : -1} ` +
     `resp=${client.protocol} ` +
-    `lib-name=${profile.libraryName} lib-ver=${profile.libraryVersion} ` +
+    `lib-name=${settings.libraryName} lib-ver=${settings.libraryVersion} ` +
     `tot-net-in=${activity.inputBytes} tot-net-out=${client.output.sentBytes} tot-cmds=${activity.commands}`
   );
 }
 
-function flagsOf({ profile, socket, subscribed }: ListedClient): string {
+function flagsOf({ settings, socket, subscribed }: ListedClient): string {
   const flags =
     (subscribed.isEmpty ? '' : 'P') +
     (socket.isWaiting ? 'b' : '') +
-    (profile.readonly ? 'r' : '') +
-    (profile.tracking ? 't' : '') +
-    (profile.noEvict ? 'e' : '') +
-    (profile.noTouch ? 'T' : '');
+    (settings.readonly ? 'r' : '') +
+    (settings.tracking ? 't' : '') +
+    (settings.noEvict ? 'e' : '') +
+    (settings.noTouch ? 'T' : '');
   return flags === '' ? 'N' : flags;
 }
 

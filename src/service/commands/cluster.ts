@@ -57,7 +57,7 @@ const KEYS_PER_TURN = 4096;
  * which takes several turns. A key that exists from the beginning to the end is counted once; one that is
  * added or removed in the meantime may be counted or not.
  */
-export const countKeysInSlot: ConnectionHandler = ({ profile }, services, args) => {
+export const countKeysInSlot: ConnectionHandler = ({ settings }, services, args) => {
   const slot = parseInt64(byteString(args[2]!));
   if (slot === null) return notAnInteger;
   if (slot < 0 || slot >= SLOTS) return invalidSlot;
@@ -66,7 +66,7 @@ export const countKeysInSlot: ConnectionHandler = ({ profile }, services, args) 
   return inSlices(() => {
     if (services.machine.hasDroppedKeys) return catchingUp(services.view);
     let looked = 0;
-    for (const { key, serial } of services.machine.keysBefore(before, profile.database)) {
+    for (const { key, serial } of services.machine.keysBefore(before, settings.database)) {
       if (keySlot(bytesOf(key)) === slot) count++;
       if (++looked === KEYS_PER_TURN) {
         before = serial;

@@ -4,7 +4,7 @@ import { bulk, map, type Reply } from '../../base/replies/reply.ts';
 import { formatKeyEvents } from '../../kv/changes/key-events.ts';
 import { tooLong } from '../../protocol/errors.ts';
 import type { ConnectionHandler, Services } from '../caller/client.ts';
-import type { ServerMode } from '../sentinel/server-mode.ts';
+import type { ClientProfile } from '../caller/client-profile.ts';
 import { NamePattern, PATTERN_BYTES_MAX } from './name-pattern.ts';
 
 /**
@@ -12,14 +12,14 @@ import { NamePattern, PATTERN_BYTES_MAX } from './name-pattern.ts';
  * tools read them first. It also returns the read level, and the node's limits at the cluster's feature
  * level (base/limits.ts).
  */
-export const get: ConnectionHandler<'router' | 'sentinel'> = ({ mode }, services, args) => {
+export const get: ConnectionHandler<'router' | 'sentinel'> = ({ profile }, services, args) => {
   const patterns: NamePattern[] = [];
   for (const arg of args.slice(2)) {
     if (arg.length > PATTERN_BYTES_MAX) return tooLong('pattern', arg.length, PATTERN_BYTES_MAX);
     patterns.push(new NamePattern(byteString(arg)));
   }
   const found: [Reply, Reply][] = [];
-  for (const [name, value] of settings(services, mode)) {
+  for (const [name, value] of settings(services, profile)) {
     const match = patterns.find((pattern) => pattern.matches(name));
     // A name without wildcards is returned in the case in which it was sent.
     const isName = match?.text.toLowerCase() === name;
@@ -30,7 +30,7 @@ export const get: ConnectionHandler<'router' | 'sentinel'> = ({ mode }, services
 
 function settings(
   { limits, machine, router, sentinel, view }: Services<'router' | 'sentinel'>,
-  mode: ServerMode,
+  { redisMode }: ClientProfile,
 ): readonly (readonly [string, string])[] {
   const redis: (readonly [string, string])[] = [
     ['client-output-buffer-limit', outputLimits(limits)],
@@ -41,7 +41,7 @@ function settings(
     ['proto-max-bulk-len', String(limits.valueBytesMax)],
     ...machine.shownSettings,
   ];
-  if (mode !== 'cluster') redis.push(['cluster-enabled', 'no']);
+  if (redisMode !== 'cluster') redis.push(['cluster-enabled', 'no']);
   if (sentinel?.port) redis.push(['sentinel-port', String(sentinel.port)]);
   const { flushableDatabases, ...others } = limits;
   const allowFlushdb = [...Array(DATABASES).keys()]

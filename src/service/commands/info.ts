@@ -6,7 +6,6 @@ import { isSilent, type NodeView } from '../../replica/node-view.ts';
 import { ASSURED_PART, dataBudgetOf } from '../../replica/space/memory-budget.ts';
 import type { Client, ConnectionHandler, Services } from '../caller/client.ts';
 import { asAnnounced, asToldTo } from '../members/client-addresses.ts';
-import { redisModeOf } from '../sentinel/server-mode.ts';
 
 type Counters = 'fences' | 'outages' | 'stats';
 /** The parts of the node whose stats INFO shows. */
@@ -35,7 +34,10 @@ const sections: readonly Section[] = [
   ['CPU', cpuFields],
   ['Commandstats', ({ stats }) => stats.commands.fields],
   ['Errorstats', ({ stats }) => stats.errors.fields],
-  ['Cluster', (_services, { mode }) => [['cluster_enabled', mode === 'cluster' ? 1 : 0]]],
+  [
+    'Cluster',
+    (_services, { profile }) => [['cluster_enabled', profile.redisMode === 'cluster' ? 1 : 0]],
+  ],
   ['Raft', raftFields],
   ['Gateways', gatewayFields],
   ['Keyspace', keyspaceFields],
@@ -59,13 +61,13 @@ const ABOUT_ALL_KEYS =
 
 /** INFO [section …]: as in Redis, each section appears once, in the standard order. */
 export const info: ConnectionHandler<Counted> = (client, services, args) => {
-  const { mode, permissions } = client;
+  const { permissions, profile } = client;
   const asked = new Set(args.slice(1).map((arg) => byteString(arg).toLowerCase()));
   const all = asked.has('all') || asked.has('everything');
   const isDefault = asked.size === 0 || asked.has('default');
   const seesAll = permissions?.mayAccessAllKeys(0) === true;
   const isVisible = ([field]: Fields[number]) => seesAll || !ABOUT_ALL_KEYS.test(field);
-  const texts = (mode === 'sentinel' ? sentinelSections : sections)
+  const texts = (profile.isOnlySentinel ? sentinelSections : sections)
     .filter(
       ([name]) => all || asked.has(name.toLowerCase()) || (isDefault && name !== NOT_BY_DEFAULT),
     )
@@ -78,14 +80,14 @@ export const info: ConnectionHandler<Counted> = (client, services, args) => {
   return verbatim(texts.join('\r\n'));
 };
 
-function serverFields({ runId, sentinel, view }: Services<Counted>, { mode }: Client): Fields {
+function serverFields({ runId, sentinel, view }: Services<Counted>, { profile }: Client): Fields {
   const seconds = Math.floor(view.stats.uptimeMs / 1000);
   const { host } = view.stats;
   return [
     ['redis_version', REDIS_VERSION],
     ['server_name', 'dkvs'],
     ['dkvs_version', VERSION],
-    ['redis_mode', redisModeOf(mode)],
+    ['redis_mode', profile.redisMode],
     // Clients take this for the width of integers and offsets, which is the same on every host.
     ['arch_bits', 64],
     ...(host === null
@@ -96,7 +98,7 @@ function serverFields({ runId, sentinel, view }: Services<Counted>, { mode }: Cl
           ['process_id', host.processId],
         ] as const)),
     ['run_id', runId],
-    ['tcp_port', mode === 'sentinel' ? sentinel!.port : view.self.port],
+    ['tcp_port', profile.isOnlySentinel ? sentinel!.port : view.self.port],
     ['server_time_usec', Math.floor(view.wallMs * 1000)],
     ['uptime_in_seconds', seconds],
     ['uptime_in_days', Math.floor(seconds / 86_400)],
@@ -233,9 +235,9 @@ function statsFields(services: Services<Counted>): Fields {
 function replicationFields({ sentinel, view }: Services<'sentinel'>, client: Client): Fields {
   sentinel?.toldRole(client);
   const leader = view.leader && asToldTo(client, view, view.leader);
-  const isStandalone = client.mode === 'standalone';
-  if (isStandalone || view.role === 'leader') {
-    const heard = isStandalone ? [] : view.followers.filter((follower) => !isSilent(follower));
+  const { isAlwaysMaster } = client.profile;
+  if (isAlwaysMaster || view.role === 'leader') {
+    const heard = isAlwaysMaster ? [] : view.followers.filter((follower) => !isSilent(follower));
     const followers = heard.map(({ id, matchIndex, lastHeardMs }, i) => {
       const member = view.members.find((other) => other.id === id)!;
       const { host, port } = asToldTo(client, view, member);

@@ -23,12 +23,12 @@ const needsSecret = error(
  *   counts
  */
 function withOtherNodes(
-  { capabilities, identity, mode }: Client,
+  { capabilities, identity, profile }: Client,
   { otherNodes, peerAuth, sentinel }: Services<Parts>,
   args: readonly Uint8Array[],
   combine: (others: readonly Reply[]) => Reply,
 ): Reply | Deferred {
-  const countsAll = (sentinel !== null || mode === 'standalone') && !capabilities.local;
+  const countsAll = (sentinel !== null || profile.isAlwaysMaster) && !capabilities.local;
   if (!countsAll) return combine([]);
   if (identity.forEntry !== null && peerAuth === null) return needsSecret;
   return otherNodes.ask(args, combine);

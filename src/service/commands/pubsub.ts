@@ -54,7 +54,7 @@ const subscribing =
     const canDeliver = () =>
       connection.cursor !== null ||
       (subscriptions.start.isKnown &&
-        (!connection.seesOneServer || whyCantServe(services, 'connections') === null));
+        (!connection.profile.seesOneServer || whyCantServe(services, 'connections') === null));
     if (canDeliver()) return subscribe();
     const kept = copyAll(args); // the input buffer will be reused
     // Permissions are checked again after the wait. The user may have lost them while there was no

@@ -21,7 +21,7 @@ export const reads: RequestHandler = (connection, services, args) => {
   const level = parseReadLevel(args[1]!);
   if (typeof level !== 'string') return level;
   if (args.length === 2) {
-    connection.profile.reads = level;
+    connection.settings.reads = level;
     return OK;
   }
   const command = args.slice(2);

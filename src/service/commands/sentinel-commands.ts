@@ -4,6 +4,7 @@ import { array, bulk, error, map, type Reply, simple } from '../../base/replies/
 import type { Member } from '../../raft/configuration.ts';
 import type { NodeView } from '../../replica/node-view.ts';
 import type { ConnectionHandler, Services } from '../caller/client.ts';
+import type { ClientProfile } from '../caller/client-profile.ts';
 import { asAnnounced } from '../members/client-addresses.ts';
 import { nodeName } from '../members/cluster-details.ts';
 import { AwaitedReply } from '../requests/awaited-reply.ts';
@@ -11,7 +12,6 @@ import type { Deferred } from '../requests/deferred-reply.ts';
 import { noLeader } from '../requests/refusals.ts';
 import type { Instance } from '../sentinel/announcements.ts';
 import type { Sentinel } from '../sentinel/sentinel.ts';
-import type { ServerMode } from '../sentinel/server-mode.ts';
 
 // The subcommands of SENTINEL. The leader is the master, the other voters are replicas, and every member
 // is a Sentinel.
@@ -23,7 +23,7 @@ type Fields = Readonly<Record<string, string | number>>;
 interface Query {
   readonly view: NodeView;
   readonly sentinel: Sentinel;
-  readonly mode: ServerMode;
+  readonly profile: ClientProfile;
   /** The master name in the command; empty if it has none. */
   readonly name: string;
 }
@@ -32,12 +32,12 @@ const isOff = error('ERR this node is no Sentinel: start it with --follower sent
 
 const subcommand =
   (answer: (query: Query, services: Services<'router'>) => Reply | Deferred): Handler =>
-  ({ mode }, services, args) => {
+  ({ profile }, services, args) => {
     const { sentinel, view } = services;
     if (sentinel === null) return isOff;
     const name = args[2] === undefined ? '' : byteString(args[2]);
     sentinel.announcements.askedFor(name);
-    return answer({ view, sentinel, mode, name }, services);
+    return answer({ view, sentinel, profile, name }, services);
   };
 
 /**
@@ -86,8 +86,8 @@ export const replicas: Handler = aboutLeader((leader, { sentinel }) =>
   ),
 );
 
-export const sentinels: Handler = subcommand(({ mode, sentinel }) =>
-  array(sentinel.otherSentinels(mode === 'sentinel').map((other) => describe(other, {}))),
+export const sentinels: Handler = subcommand(({ profile, sentinel }) =>
+  array(sentinel.otherSentinels(profile.isOnlySentinel).map((other) => describe(other, {}))),
 );
 
 export const myId: Handler = subcommand(({ view }) => bulk(nodeName(view, view.self)));

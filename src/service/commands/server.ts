@@ -26,10 +26,10 @@ export const time: ConnectionHandler = (_connection, { view }) => {
 
 /** ROLE. Its replication offsets are log indexes, where Redis counts bytes. */
 export const role: ConnectionHandler<'sentinel'> = (client, { sentinel, view }): Reply => {
-  const { mode } = client;
+  const { isAlwaysMaster, isOnlySentinel } = client.profile;
   sentinel?.toldRole(client);
-  if (mode === 'standalone') return array([bulk('master'), integer(view.lastIndex), array([])]);
-  if (mode === 'sentinel') {
+  if (isAlwaysMaster) return array([bulk('master'), integer(view.lastIndex), array([])]);
+  if (isOnlySentinel) {
     return array([bulk('sentinel'), array(sentinel!.masterNames.map((name) => bulk(name)))]);
   }
   if (view.role === 'leader') {

@@ -29,15 +29,15 @@ import {
   type ConnectedClient,
   type ConnectionHandler,
   type ListedClient,
-  newProfile,
+  newSettings,
   type Services,
 } from '../caller/client.ts';
 import { isGatewayCommandLink, shownId } from '../gateway/gateway-link.ts';
 import { isInSubscribedMode } from '../messages/subscribed-mode.ts';
 import { usualLevelOf } from '../requests/read-level.ts';
 import { catchingUp, noLeader } from '../requests/refusals.ts';
-import { redisModeOf } from '../sentinel/server-mode.ts';
 import { whyCantServe } from '../unserved/causes.ts';
+import { isBehindBalancer } from '../unserved/table.ts';
 
 // The commands that set up a connection.
 
@@ -56,7 +56,7 @@ function refusalOfPing(
   services: Services<'isolation' | 'router'>,
 ): ErrorReply | null {
   const { view } = services;
-  const expectsRedis = client.kind === 'standalone' || isGatewayCommandLink(client);
+  const expectsRedis = isBehindBalancer(client) || isGatewayCommandLink(client);
   if (!expectsRedis || client.activity.lastCommand?.name !== 'ping') return null;
   if (view.elections.leaders === 0 || usualLevelOf(client, services, null) === 'stale') return null;
   const cause = whyCantServe(services, 'pings');
@@ -88,13 +88,13 @@ export const quit: ConnectionHandler<never, ConnectedClient> = (connection) => {
  *  effect. */
 export const asking: ConnectionHandler = () => OK;
 
-export const readonly: ConnectionHandler = ({ profile }) => {
-  profile.readonly = true;
+export const readonly: ConnectionHandler = ({ settings }) => {
+  settings.readonly = true;
   return OK;
 };
 
-export const readwrite: ConnectionHandler = ({ profile }) => {
-  profile.readonly = false;
+export const readwrite: ConnectionHandler = ({ settings }) => {
+  settings.readonly = false;
   return OK;
 };
 
@@ -102,8 +102,8 @@ export const reset: ConnectionHandler<'subscriptions', ConnectedClient> = (
   connection,
   services,
 ) => {
-  const { libraryName, libraryVersion } = connection.profile;
-  Object.assign(connection.profile, newProfile(), { libraryName, libraryVersion });
+  const { libraryName, libraryVersion } = connection.settings;
+  Object.assign(connection.settings, newSettings(), { libraryName, libraryVersion });
   connection.identity.logIn(null);
   const { output } = connection;
   output.writer.protocol = 2;
@@ -133,7 +133,7 @@ export const auth: ConnectionHandler<'logins' | 'sentinel', ListedClient> = (
     // A node that has just restarted may not have applied the entry with the password yet. The clients
     // of a Sentinel or a load balancer log in at any node, and would exit after "no password is set".
     const { sentinel, view } = services;
-    const isAnyNode = sentinel !== null || connection.mode === 'standalone';
+    const isAnyNode = sentinel !== null || connection.profile.isAlwaysMaster;
     return isAnyNode && view.stateAgeMs === null ? catchingUp(view) : noPassword;
   }
   const name = args.length === 2 ? DEFAULT_NAME : byteString(args[1]!);
@@ -160,7 +160,7 @@ export const hello: ConnectionHandler<'logins' | 'sentinel', ListedClient> = (
   const options = helloOptions(args);
   if ('kind' in options) return options;
   const greet = (): Reply => {
-    if (options.name !== null) connection.profile.name = options.name;
+    if (options.name !== null) connection.settings.name = options.name;
     connection.output.writer.protocol = version;
     return greeting(connection, services);
   };
@@ -180,7 +180,7 @@ export const hello: ConnectionHandler<'logins' | 'sentinel', ListedClient> = (
 
 function tellRole(client: ConnectedClient, { sentinel, view }: Services<'sentinel'>): Reply {
   sentinel?.toldRole(client);
-  return bulk(client.mode === 'standalone' || view.role === 'leader' ? 'master' : 'replica');
+  return bulk(client.profile.isAlwaysMaster || view.role === 'leader' ? 'master' : 'replica');
 }
 
 const greeting = (connection: ConnectedClient, services: Services<'sentinel'>): Reply =>
@@ -189,8 +189,8 @@ const greeting = (connection: ConnectedClient, services: Services<'sentinel'>): 
     [bulk('version'), bulk(REDIS_VERSION)],
     [bulk('proto'), integer(connection.protocol)],
     [bulk('id'), integer(shownId(connection))],
-    [bulk('mode'), bulk(redisModeOf(connection.mode))],
-    ...(connection.mode === 'sentinel'
+    [bulk('mode'), bulk(connection.profile.redisMode)],
+    ...(connection.profile.isOnlySentinel
       ? []
       : [[bulk('role'), tellRole(connection, services)] as const]),
     [bulk('modules'), array([])],

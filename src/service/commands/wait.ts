@@ -24,8 +24,8 @@ export const wait: ConnectionHandler<'otherNodes' | 'router', RequestingClient> 
   services,
   args,
 ) => {
-  const isStandalone = connection.mode === 'standalone';
-  if (!isStandalone && services.view.role !== 'leader') return waitOnReplica;
+  const { isAlwaysMaster } = connection.profile;
+  if (!isAlwaysMaster && services.view.role !== 'leader') return waitOnReplica;
   const wanted = parseInt64(byteString(args[1]!));
   if (wanted === null) return notAnInteger;
   const timeoutMs = parseInt64(byteString(args[2]!));
@@ -37,7 +37,7 @@ export const wait: ConnectionHandler<'otherNodes' | 'router', RequestingClient> 
   // The client of a gateway may have written on an earlier link.
   const lastIndex =
     gateway !== null && requester.lastIndex === INDEX_ZERO ? ELSEWHERE : requester.lastIndex;
-  if (isStandalone) return new WaitAtAnyNode(services, lastIndex, Number(wanted), untilMs);
+  if (isAlwaysMaster) return new WaitAtAnyNode(services, lastIndex, Number(wanted), untilMs);
   // The index of a forwarded command is not known here. The command was committed, so this node's last
   // index covers it.
   const index = lastIndex < ELSEWHERE ? lastIndex : services.view.lastIndex;

@@ -4,24 +4,23 @@ import type { ProtocolVersion } from '../../protocol/resp/reply-writer.ts';
 import type { Greeting } from '../../protocol/trunk/greeting.ts';
 import { Identity } from '../access/identity.ts';
 import {
-  type ClientProfile,
+  type ClientSettings,
   type ListedClient,
-  newProfile,
+  newSettings,
   type RequestingClient,
 } from '../caller/client.ts';
 import { ClientActivity } from '../caller/client-activity.ts';
 import { ClientOutput } from '../caller/client-output.ts';
+import { type ClientProfile, ONE_MASTER } from '../caller/client-profile.ts';
 import { RejectedModes } from '../caller/rejected-modes.ts';
 import { Transaction } from '../caller/transaction.ts';
 import { MEMBER_LIBRARY } from '../forwarding/member-connection.ts';
 import type { GatewayLink } from '../gateway/gateway-link.ts';
 import { Subscribed } from '../messages/subscribed.ts';
 import type { Cursor } from '../messages/subscriber.ts';
-import { type FollowerMode, isOneServer } from '../options.ts';
 import { type Capabilities, noCapabilities } from '../requests/capabilities.ts';
 import { routeOf } from '../requests/route.ts';
-import type { ServerMode } from '../sentinel/server-mode.ts';
-import type { ClientKind } from '../unserved/table.ts';
+import type { UnservedColumn } from '../unserved/table.ts';
 import { ClientRequester } from './client-requester.ts';
 import { ClientSocket } from './client-socket.ts';
 import { Dispatcher } from './dispatcher.ts';
@@ -37,13 +36,11 @@ export class ClientConnection implements ListedClient, RequestingClient, Occupan
 
   // Only `attach` changes these.
   gateway: GatewayLink | null = null;
-  follower: FollowerMode;
-  seesOneServer: boolean;
-  private portMode: ServerMode;
+  private portProfile: ClientProfile;
 
   // What the client's commands have set up.
   readonly identity: Identity;
-  readonly profile: ClientProfile = newProfile();
+  readonly settings: ClientSettings = newSettings();
   readonly capabilities: Capabilities = noCapabilities();
   readonly rejectedModes = new RejectedModes();
   readonly transaction = new Transaction();
@@ -56,13 +53,17 @@ export class ClientConnection implements ListedClient, RequestingClient, Occupan
   readonly requester: ClientRequester;
   readonly output: ClientOutput;
 
-  constructor(stream: Stream, node: NodeServices, id: number, remote: Address, mode: ServerMode) {
+  constructor(
+    stream: Stream,
+    node: NodeServices,
+    id: number,
+    remote: Address,
+    profile: ClientProfile,
+  ) {
     this.id = id;
     this.remote = remote;
     this.activity = new ClientActivity(node.now());
-    this.follower = mode === 'standalone' ? 'standalone' : node.follower;
-    this.seesOneServer = isOneServer(this.follower);
-    this.portMode = mode;
+    this.portProfile = profile;
     this.node = node;
     this.identity = new Identity(node.machine, node.firstAdministrator);
     this.output = new ClientOutput(this, stream, node.stats, node.clients.limits.fanout);
@@ -73,9 +74,7 @@ export class ClientConnection implements ListedClient, RequestingClient, Occupan
 
   attach(link: GatewayLink): void {
     this.gateway = link;
-    this.follower = 'standalone';
-    this.seesOneServer = true;
-    this.portMode = 'standalone';
+    this.portProfile = ONE_MASTER;
     this.capabilities.codes = link.kind === 'commands';
     this.output.marksResults = link.kind === 'commands';
     if (link.kind === 'relayed') this.socket.distrustLateInput();
@@ -86,7 +85,9 @@ export class ClientConnection implements ListedClient, RequestingClient, Occupan
     const isUsed =
       activity.commands > 0 || requester.owesReplies || output.sentBytes + output.unsentBytes > 0;
     if (isUsed || !socket.mayHandOver) return false;
-    socket.handOver((stream) => this.node.clients.openTrunk(this, stream, this.portMode, greeting));
+    socket.handOver((stream) =>
+      this.node.clients.openTrunk(this, stream, this.portProfile, greeting),
+    );
     return true;
   }
 
@@ -105,11 +106,11 @@ export class ClientConnection implements ListedClient, RequestingClient, Occupan
   }
 
   private get isMember(): boolean {
-    const { identity, profile } = this;
+    const { identity, settings } = this;
     return (
       identity.isMember ||
       identity.challenge !== null ||
-      profile.libraryName.startsWith(MEMBER_LIBRARY)
+      settings.libraryName.startsWith(MEMBER_LIBRARY)
     );
   }
 
@@ -143,16 +144,17 @@ export class ClientConnection implements ListedClient, RequestingClient, Occupan
     return this.isMember || activity.lastCommand?.name.startsWith('backup|') === true;
   }
 
-  get kind(): ClientKind {
-    const { activity, capabilities, dispatcher, follower, node } = this;
-    if (capabilities.codes || this.isOwnClient || dispatcher.wasInline) return 'codes';
-    if (isOneServer(follower)) return follower;
-    // With `--follower proxy`, a plain client would report MOVED to its program.
-    return activity.hasAskedCluster || routeOf(this, node) !== 'proxy' ? 'cluster' : 'codes';
+  get profile(): ClientProfile {
+    const { ofOwnClients } = this.portProfile;
+    return ofOwnClients !== null && this.isOwnClient ? ofOwnClients : this.portProfile;
   }
 
-  get mode(): ServerMode {
-    return this.portMode === 'standalone' && this.isOwnClient ? 'cluster' : this.portMode;
+  get unserved(): UnservedColumn {
+    const { activity, capabilities, dispatcher, node, profile } = this;
+    if (capabilities.codes || this.isOwnClient || dispatcher.wasInline) return 'codes';
+    if (profile.seesOneServer) return profile.unserved;
+    const followsMoved = activity.hasAskedCluster || routeOf(this, node) !== 'proxy';
+    return followsMoved ? 'cluster' : profile.unserved;
   }
 
   // Subscriptions, waiting commands and fences know a client only by these methods.

@@ -9,11 +9,16 @@ import {
 } from '../../protocol/errors.ts';
 import { FENCE_NOTICE } from '../../protocol/forwarding.ts';
 import { addressOf } from '../commands/gateway/program-address.ts';
-import { isOneServer } from '../options.ts';
 import { RefusalWindow } from '../requests/refusal-window.ts';
 import type { Origin, Request, Requester, Sender } from '../requests/request.ts';
 import { FallbackRedirect } from '../unserved/fallback-redirect.ts';
-import { type Answer, answerTo, EXEC_WITHOUT_LEADER, UNSERVED } from '../unserved/table.ts';
+import {
+  type Answer,
+  answerTo,
+  EXEC_WITHOUT_LEADER,
+  isClosedWithoutLeader,
+  UNSERVED,
+} from '../unserved/table.ts';
 import type { ClientConnection } from './client-connection.ts';
 import { makesRequest } from './command-delay.ts';
 import type { NodeServices } from './node-services.ts';
@@ -58,10 +63,10 @@ export class ClientRequester implements Requester, Sender {
   }
 
   get origin(): Origin {
-    const { capabilities, profile } = this.connection;
+    const { capabilities, settings } = this.connection;
     const remote = addressOf(this.connection);
     // The library name of a follower's shared connection names that follower.
-    return { remote, name: capabilities.nowait ? profile.libraryName : profile.name };
+    return { remote, name: capabilities.nowait ? settings.libraryName : settings.name };
   }
 
   get refusalWindow(): RefusalWindow | null {
@@ -69,7 +74,7 @@ export class ClientRequester implements Requester, Sender {
   }
 
   get needsOutcome(): boolean {
-    return UNSERVED.unknown[this.connection.kind] === 'waitThenClose';
+    return UNSERVED.unknown[this.connection.unserved] === 'waitThenClose';
   }
 
   get id(): number {
@@ -175,8 +180,8 @@ export class ClientRequester implements Requester, Sender {
   }
 
   private answerTo(reply: ErrorReply): Answer {
-    const { activity, kind } = this.connection;
-    return answerTo(reply, kind, activity.lastCommand?.name);
+    const { activity, unserved } = this.connection;
+    return answerTo(reply, unserved, activity.lastCommand?.name);
   }
 
   private writeReady(): void {
@@ -196,7 +201,7 @@ export class ClientRequester implements Requester, Sender {
     }
     const answer = reply.kind === 'error' ? this.answerTo(reply) : 'error';
     if (answer === 'loadingThenClose') this.isSentAway = true;
-    else if (reply === EXEC_WITHOUT_LEADER) this.isSentAway = isOneServer(connection.kind);
+    else if (reply === EXEC_WITHOUT_LEADER) this.isSentAway = isClosedWithoutLeader(connection);
     // What a client has pipelined after a refused WATCH doesn't show that the node serves again.
     else this.isSentAway &&= connection.transaction.isQueueing || reply === transactionAborted;
     if (reply.kind === 'error' && (answer === 'close' || answer === 'waitThenClose')) {

@@ -456,7 +456,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     const { connection, hasJob, node } = this;
     const mustGo =
       connection.requester.isSentAway ||
-      (connection.seesOneServer && isDismissed(connection, node, hasJob));
+      (connection.profile.seesOneServer && isDismissed(connection, node, hasJob));
     return mustGo && !connection.isOwnClient;
   }
 

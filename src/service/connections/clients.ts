@@ -5,9 +5,13 @@ import type { Address, Listener, Stream, StreamHandlers } from '../../platform/n
 import type { Greeting } from '../../protocol/trunk/greeting.ts';
 import type { Listening } from '../../replica/service.ts';
 import type { MemoryBudget } from '../../replica/space/memory-budget.ts';
-import { modeOfClientPort, type NodeOptions } from '../options.ts';
+import {
+  type ClientProfile,
+  ONLY_SENTINEL,
+  profileOfClientPort,
+} from '../caller/client-profile.ts';
+import type { NodeOptions } from '../options.ts';
 import { withdrawn } from '../requests/request.ts';
-import type { ServerMode } from '../sentinel/server-mode.ts';
 import { ClientConnection } from './client-connection.ts';
 import { ClientLimits } from './client-limits.ts';
 import { IdleClients } from './idle-clients.ts';
@@ -24,7 +28,7 @@ import { AcceptedTrunk, Trunks } from './trunks.ts';
  *  another node than the one that has given out the id. */
 const IDS_PER_MEMBER = 10_000_000_000;
 
-type Port = readonly [ServerMode, Address];
+type Port = readonly [ClientProfile, Address];
 
 /** The open connections of one node. It accepts them, and releases what they hold when they close. */
 export class Clients {
@@ -111,15 +115,15 @@ export class Clients {
 
   listen(address: Address, done: Listening): void {
     const port = this.node.sentinel?.port ?? 0;
-    const ports: Port[] = [[modeOfClientPort(this.options), address]];
-    if (port !== 0) ports.push(['sentinel', { host: address.host, port }]);
+    const ports: Port[] = [[profileOfClientPort(this.options), address]];
+    if (port !== 0) ports.push([ONLY_SENTINEL, { host: address.host, port }]);
     this.listenAt(ports, done);
   }
 
   /** Opens the ports in order, and stops at the first error. */
   private listenAt([first, ...rest]: readonly Port[], done: Listening): void {
-    const [mode, address] = first!;
-    const accept = (stream: Stream, remote: Address) => this.accept(stream, remote, mode, null);
+    const [profile, address] = first!;
+    const accept = (stream: Stream, remote: Address) => this.accept(stream, remote, profile, null);
     const listener = this.options.network.listen(address, accept, (error) => {
       if (error !== null || rest.length === 0) done(error, address);
       else this.listenAt(rest, done);
@@ -131,16 +135,16 @@ export class Clients {
   private accept(
     stream: Stream,
     remote: Address,
-    mode: ServerMode,
+    profile: ClientProfile,
     trunk: Occupant | null,
   ): StreamHandlers {
     const { node } = this;
     this.count++;
-    const connection = new ClientConnection(stream, node, this.lastId, remote, mode);
+    const connection = new ClientConnection(stream, node, this.lastId, remote, profile);
     const { socket } = connection;
     const origin = { host: remote.host, trunk };
     // Lettuce asks the next Sentinel only if it can't connect to this one.
-    if (mode === 'sentinel' && node.sentinel!.isCutOff) socket.shed();
+    if (profile.isOnlySentinel && node.sentinel!.isCutOff) socket.shed();
     else if (!this.tryPlace(connection, origin, null))
       return this.acceptBeyondLimit(connection, origin);
     return socket;
@@ -181,12 +185,12 @@ export class Clients {
   openTrunk(
     former: ClientConnection,
     stream: Stream,
-    mode: ServerMode,
+    profile: ClientProfile,
     greeting: Greeting,
   ): AcceptedTrunk {
     const { remote } = former;
     const accept = (link: Stream, trunk: Occupant) =>
-      this.isListening ? this.accept(link, remote, mode, trunk) : null;
+      this.isListening ? this.accept(link, remote, profile, trunk) : null;
     const charge = (bytes: number) =>
       bytes === 0 ? this.limits.left(former) : this.limits.charge(former, bytes, 0);
     return new AcceptedTrunk(this.trunks, { stream, host: remote.host, accept, charge }, greeting);

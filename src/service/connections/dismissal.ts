@@ -2,6 +2,7 @@ import type { ListedClient, Services } from '../caller/client.ts';
 import { isGatewayCommandLink } from '../gateway/gateway-link.ts';
 import { wantsAnnouncements } from '../sentinel/announcements.ts';
 import { whyCantServe } from '../unserved/causes.ts';
+import { isBehindBalancer } from '../unserved/table.ts';
 
 type Node = Services<'isolation' | 'router' | 'sentinel'>;
 
@@ -18,7 +19,7 @@ export function isDismissed(client: ListedClient, node: Node, hasJob: boolean): 
   const needsAnotherNode =
     (!client.subscribed.isEmpty || isStranded(client, node)) &&
     whyCantServe(node, 'connections') !== null;
-  if (client.follower !== 'sentinel') return needsAnotherNode;
+  if (!client.profile.remembersRole) return needsAnotherNode;
   const mayStay = hasJob && client.subscribed.isEmpty;
   return (
     (needsAnotherNode || (!mayStay && node.sentinel!.hasOldRole(client))) &&
@@ -30,12 +31,13 @@ export function isDismissed(client: ListedClient, node: Node, hasJob: boolean): 
  *  serves it, and a new connection would lose that level. */
 const isStranded = (client: ListedClient, { isolation }: Node): boolean =>
   client.id <= isolation.lastStrandedId &&
-  client.kind === 'standalone' &&
+  isBehindBalancer(client) &&
   !client.isInternal &&
-  client.profile.reads !== 'stale';
+  client.settings.reads !== 'stale';
 
 /** Before its first command, a connection may turn out to be anything. */
-function mayUseAsSentinel({ activity: { lastCommand }, mode, subscribed }: ListedClient): boolean {
-  if (mode === 'sentinel' || lastCommand === null || lastCommand.name === 'gateway') return true;
+function mayUseAsSentinel({ activity, profile, subscribed }: ListedClient): boolean {
+  const { lastCommand } = activity;
+  if (profile.isOnlySentinel || lastCommand === null || lastCommand.name === 'gateway') return true;
   return lastCommand.name.startsWith('sentinel|') || wantsAnnouncements(subscribed);
 }

@@ -29,7 +29,6 @@ import { newRequest } from '../requests/new-request.ts';
 import { redirectFormOf } from '../requests/redirects.ts';
 import type { Request } from '../requests/request.ts';
 import { routeOf } from '../requests/route.ts';
-import { refusalInMode } from '../sentinel/server-mode.ts';
 import { deferUntilAclApplied } from './await-acl.ts';
 import type { ClientConnection } from './client-connection.ts';
 import { delayOf, makesRequest } from './command-delay.ts';
@@ -154,7 +153,7 @@ export class Dispatcher implements RequestEntrance {
       return null;
     }
     const refusal =
-      refusalInMode(connection, spec, args) ?? refusalInSubscribedMode(connection, spec);
+      connection.profile.refusal?.(spec, args) ?? refusalInSubscribedMode(connection, spec);
     if (refusal !== null) {
       connection.requester.reply(connection.transaction.reject(args[0]!, refusal));
       return null;
@@ -354,7 +353,7 @@ export class Dispatcher implements RequestEntrance {
       return true;
     }
     this.hasChangedChecks ||= changesChecks(spec);
-    const answer = connection.transaction.add(spec, args, node, connection.follower);
+    const answer = connection.transaction.add(spec, args, node, connection.profile);
     if (answer?.kind === 'error') node.stats.commands.rejected(spec);
     else if (answer !== null && spec.where !== 'connection') node.stats.commands.called(spec);
     if (answer !== null) connection.requester.reply(answer);

@@ -16,14 +16,14 @@ export class ForwardedUploads {
 
   /** Called for each chunk from a follower. @param hasCommand whether it has completed a command */
   received(connection: ListedClient, hasCommand: boolean): void {
-    const { profile } = connection;
+    const { settings } = connection;
     const { activeMs } = connection.activity;
     const sinceMs = this.sinceMs.get(connection);
     if (hasCommand) this.sinceMs.delete(connection);
     else if (sinceMs === undefined) this.sinceMs.set(connection, activeMs);
     else if (activeMs > sinceMs + LONG_WORK_MS) {
       const { members, parts } = this.view;
-      const follower = members.find(({ name }) => libraryNameOf(name) === profile.libraryName);
+      const follower = members.find(({ name }) => libraryNameOf(name) === settings.libraryName);
       if (follower !== undefined) parts?.peers.sendBusy(follower.id);
     }
   }

@@ -21,7 +21,6 @@ import type { Measurements } from '../load/measurements.ts';
 import { Members } from '../members/member-changes.ts';
 import { OtherNodes } from '../messages/other-nodes.ts';
 import type { Subscriptions } from '../messages/subscriptions.ts';
-import type { FollowerMode } from '../options.ts';
 import type { Router } from '../requests/router.ts';
 import { Sentinel } from '../sentinel/sentinel.ts';
 import type { ServiceContext } from '../service-context.ts';
@@ -80,8 +79,6 @@ export class NodeServices implements NodeParts {
   };
 
   // Only for the parts of a connection.
-  /** The value of `--follower`. A connection goes by `Client.follower`. */
-  readonly follower: FollowerMode;
   readonly clients: Clients;
   readonly turns: ClientTurns;
   readonly firstAdministrator: FirstAdministrator;
@@ -91,7 +88,7 @@ export class NodeServices implements NodeParts {
 
   constructor(context: ServiceContext, router: Router) {
     const { machine, options, storage, turns, view } = context;
-    const { follower = 'redirect', limits } = options;
+    const { follower, limits } = options;
     const clients = new Clients(options, this, context.memory);
     this.fullLimits = limits;
     this.view = view;
@@ -103,7 +100,6 @@ export class NodeServices implements NodeParts {
     this.changeReaders = new ChangeReaders(machine);
     this.waiting = new WaitingCommands(context);
     this.subscriptions = context.subscriptions;
-    this.follower = follower;
     this.isolation = new Isolation(context, clients);
     this.otherNodes = new OtherNodes(context);
     this.sentinel =

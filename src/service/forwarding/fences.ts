@@ -10,7 +10,7 @@ const GAP_MAX_MS = 300;
 interface ForwardingConnection {
   readonly activity: { readonly activeMs: number };
   readonly identity: { readonly isMember: boolean };
-  readonly profile: { readonly libraryName: string };
+  readonly settings: { readonly libraryName: string };
   readonly socket: { readonly isClosed: boolean };
   /** Refuses all further commands, and tells the member. */
   fence(): void;
@@ -46,8 +46,8 @@ export class Fences {
 
   add(connection: ForwardingConnection): void {
     const { options, view } = this.context;
-    const { identity, profile } = connection;
-    const member = view.members.find(({ name }) => libraryNameOf(name) === profile.libraryName);
+    const { identity, settings } = connection;
+    const member = view.members.find(({ name }) => libraryNameOf(name) === settings.libraryName);
     if (member === undefined || (options.peerAuth !== null && !identity.isMember)) return;
     const older = this.watched.get(member.id);
     if (older !== undefined) this.fence(older, 'has opened a newer one');

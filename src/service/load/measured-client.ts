@@ -9,7 +9,7 @@ export interface MeasuredClient {
   readonly gateway: GatewayLink | null;
   readonly isInternal: boolean;
   readonly identity: { readonly name: string; readonly account: object | null };
-  readonly profile: { readonly name: string; readonly libraryName: string };
+  readonly settings: { readonly name: string; readonly libraryName: string };
   readonly activity: Readonly<ClientActivity>;
   readonly output: { readonly sentBytes: number };
   readonly socket: { readonly isClosed: boolean };

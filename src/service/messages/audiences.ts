@@ -150,7 +150,7 @@ const ONLY_COUNTED: Distribution = { isFor: () => false, give() {}, spend() {} }
 
 /** @param key only clients that may read this key get the message; null if all do */
 function mayReceive(subscriber: Subscriber, key: string | null, isAnnouncement: boolean): boolean {
-  if (subscriber.mode === 'sentinel' && !isAnnouncement) return false;
+  if (subscriber.profile.isOnlySentinel && !isAnnouncement) return false;
   if (key === null) return true;
   const { permissions } = subscriber;
   return permissions !== null && (permissions.areFull || permissions.mayAccess(key, READ));

@@ -1,7 +1,6 @@
 import type { Permissions } from '../../kv/access/permissions.ts';
 import type { ProtocolVersion } from '../../protocol/resp/reply-writer.ts';
 import type { GatewayLink } from '../gateway/gateway-link.ts';
-import type { ServerMode } from '../sentinel/server-mode.ts';
 import type { Subscribed } from './subscribed.ts';
 
 /** The part of a client connection that pub/sub uses. */
@@ -12,7 +11,7 @@ export interface Subscriber {
   readonly gateway: GatewayLink | null;
   readonly protocol: ProtocolVersion;
   /** A client of the Sentinel port gets only announcements. */
-  readonly mode: ServerMode;
+  readonly profile: { readonly isOnlySentinel: boolean };
   /** The permissions of the client's user; null if the client has to log in. */
   readonly permissions: Permissions | null;
   readonly output: { readonly unsentBytes: number };

@@ -47,11 +47,11 @@ export function newRequest(
   outer: OuterCommand | null = null,
   requester: Requester = connection.requester,
 ): Request | ErrorReply {
-  const { profile } = connection;
+  const { settings } = connection;
   const { isSelectRefused } = connection.rejectedModes;
-  let command = parseWithin(services.limits, spec, args, profile.database, isSelectRefused);
+  let command = parseWithin(services.limits, spec, args, settings.database, isSelectRefused);
   if (command.kind === 'error') {
-    const later = levelThatAllows(services, spec, args, profile.database, isSelectRefused);
+    const later = levelThatAllows(services, spec, args, settings.database, isSelectRefused);
     return later === null ? command : needsLargerLimits(command, later, services.view);
   }
   const level = services.view.clusterLevel;
@@ -97,7 +97,7 @@ function traitsOfRead(
 
 /** Encodes a client's command for the log, with its user and database. */
 export function recordOf(
-  { identity, profile: { database } }: Client,
+  { identity, settings: { database } }: Client,
   { limits, records, view: { clusterLevel } }: Services<'records'>,
   command: Command,
   session: CommandSession | null,

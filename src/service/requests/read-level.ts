@@ -8,12 +8,12 @@ import type { Client, RequestingClient, Services } from '../caller/client.ts';
  * @param asked the level in READS; null if the command has none
  */
 export function usualLevelOf(
-  { follower, profile }: Client,
+  { profile, settings }: Client,
   { router, view }: Services<'router'>,
   asked: ReadLevel | null,
 ): ReadLevel {
-  const wanted = asked ?? profile.reads ?? (profile.readonly ? 'index' : null);
-  const isHere = view.role === 'leader' || wanted !== null || follower !== 'redirect';
+  const wanted = asked ?? settings.reads ?? (settings.readonly ? 'index' : null);
+  const isHere = view.role === 'leader' || wanted !== null || profile.forwards;
   return isHere ? (wanted ?? router.readLevel) : 'log';
 }
 

@@ -15,15 +15,15 @@ const forwarded = new Arena();
  * @param isKeyless whether the command may take the route `keyless`. It is only called on a follower.
  */
 export function routeOf(
-  { capabilities, follower, identity }: Client,
+  { capabilities, identity, profile }: Client,
   { peerAuth, view }: Services<'peerAuth'>,
   isKeyless: () => boolean = () => false,
 ): Route {
-  const isProxy = follower !== 'redirect';
-  if (capabilities.redirect && !(capabilities.forward && isProxy)) return 'redirect';
+  const { forwards } = profile;
+  if (capabilities.redirect && !(capabilities.forward && forwards)) return 'redirect';
   // To act for a user, a follower must prove that it is a member, which takes the peer secret.
   if (identity.forEntry !== null && peerAuth === null) return 'redirect';
-  if (isProxy) return 'proxy';
+  if (forwards) return 'proxy';
   return view.role !== 'leader' && isKeyless() ? 'keyless' : 'redirect';
 }
 

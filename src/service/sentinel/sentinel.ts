@@ -20,7 +20,7 @@ import { SentinelPorts } from './sentinel-ports.ts';
  *   (requests/route.ts).
  * - A connection ends where it would get an error that Redis never sends (unserved/table.ts).
  * - PUBSUB counts the subscribers of all nodes (messages/other-nodes.ts).
- * - With `--sentinel-port`, the Sentinel and the master have a port each (server-mode.ts).
+ * - With `--sentinel-port`, the Sentinel and the master have a port each (client-profile.ts).
  */
 
 /** The default master name. Redis's examples use it, and many clients default to it. */

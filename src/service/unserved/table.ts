@@ -11,13 +11,14 @@ import { clusterErrorCode } from '../../protocol/cluster-error.ts';
  * when a connection closes, so a refusal must not cost another command its reply.
  */
 
-export type ClientKind =
+/** The columns of the table, by what the client understands. */
+export type UnservedColumn =
   /** It knows DKVS's error codes, or is a plain client with `--follower proxy`. */
   | 'codes'
   /** It takes the nodes for a Redis Cluster. */
   | 'cluster'
   /** It takes the nodes for one Redis, behind a load balancer. */
-  | 'standalone'
+  | 'balancer'
   /** It takes the nodes for Sentinels and their master. */
   | 'sentinel';
 
@@ -40,12 +41,12 @@ export type Answer =
 
 const row = (
   cluster: Answer,
-  standalone: Answer,
+  balancer: Answer,
   sentinel: Answer,
-): Record<ClientKind, Answer> => ({
+): Record<UnservedColumn, Answer> => ({
   codes: 'error',
   cluster,
-  standalone,
+  balancer,
   sentinel,
 });
 
@@ -65,19 +66,31 @@ export const UNSERVED = {
   unknown: row('error', 'waitThenClose', 'waitThenClose'),
 } as const;
 
+interface Client {
+  readonly unserved: UnservedColumn;
+}
+
+/** Whether a new connection would take the client to a node that works. */
+export const isBehindBalancer = ({ unserved }: Client): boolean => unserved === 'balancer';
+
+export function isClosedWithoutLeader({ unserved }: Client): boolean {
+  const answer = UNSERVED.noLeader[unserved];
+  return answer === 'close' || answer === 'loadingThenClose';
+}
+
 const SETS_UP: ReadonlySet<string> = new Set(['auth', 'hello', 'select']);
 
 /** @param command the name of the client's latest command */
-export function answerTo(reply: ErrorReply, kind: ClientKind, command = ''): Answer {
+export function answerTo(reply: ErrorReply, column: UnservedColumn, command = ''): Answer {
   switch (clusterErrorCode(reply)) {
     case 'CLUSTERDOWN':
-      return UNSERVED.noLeader[kind];
+      return UNSERVED.noLeader[column];
     case 'NOTAPPLIED':
-      return UNSERVED.deposed[kind];
+      return UNSERVED.deposed[column];
     case 'TRYAGAIN':
-      return (SETS_UP.has(command) ? UNSERVED.catchingUp : UNSERVED.overloaded)[kind];
+      return (SETS_UP.has(command) ? UNSERVED.catchingUp : UNSERVED.overloaded)[column];
     case 'UNKNOWN':
-      return UNSERVED.unknown[kind];
+      return UNSERVED.unknown[column];
     default:
       return 'error';
   }

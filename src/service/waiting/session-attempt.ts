@@ -30,7 +30,7 @@ export function attemptInSession(
     client.dispatcher.replicate(spec, args, false, outer);
     return null;
   }
-  const ticket = tickets.take(client, demandOf(spec, kept, parsed, client.profile.database));
+  const ticket = tickets.take(client, demandOf(spec, kept, parsed, client.settings.database));
   ticket.arrive(null);
   const { isTurnedAway } = ticket;
   ticket.isDue = false;

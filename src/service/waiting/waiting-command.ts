@@ -259,7 +259,7 @@ export class WaitingCommand implements Deferred, Requester, Waiter {
     });
     const parsed = command.spec.parse(args, services.limits);
     if (parsed.kind === 'error') return;
-    const demand = demandOf(command.spec, args, parsed, this.client.profile.database);
+    const demand = demandOf(command.spec, args, parsed, this.client.settings.database);
     this.command = { ...command, args, demand };
     this.others.enqueue(this);
   }

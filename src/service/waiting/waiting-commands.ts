@@ -76,7 +76,7 @@ export class WaitingCommands {
     const kept = copyAll(args);
     const parsed = spec.parse(kept, services.limits);
     if (parsed.kind === 'error') return parsed;
-    const demand = demandOf(spec, kept, parsed, client.profile.database);
+    const demand = demandOf(spec, kept, parsed, client.settings.database);
     const ticket =
       !takes && isGatewayCommandLink(client) ? this.tickets.take(client, demand) : null;
     if (ticket?.unblockedWith) {

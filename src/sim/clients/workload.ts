@@ -2,7 +2,7 @@ import type { Prng } from '../../base/prng.ts';
 import type { Outcome } from '../../client/outcome.ts';
 import type { Address } from '../../platform/network.ts';
 import { DELIVERIES_FROM_LEVEL } from '../../protocol/deliveries.ts';
-import { isOneServer } from '../../service/options.ts';
+import { profileOfClientPort } from '../../service/caller/client-profile.ts';
 import type { SimOperation } from '../observer.ts';
 import { SimClock } from '../platform/clock.ts';
 import { SimProcess } from '../platform/process.ts';
@@ -83,7 +83,10 @@ export class Workload {
         ...this.makeGatewayPrograms(gateway),
         ...this.makeGatewayListeners(gateway),
       ];
-    } else this.operators = isOneServer(follower) ? this.makePrograms() : this.makeClusterClients();
+    } else {
+      const { seesOneServer } = profileOfClientPort({ follower });
+      this.operators = seesOneServer ? this.makePrograms() : this.makeClusterClients();
+    }
   }
 
   private makeClusterClients(): (Listener | Operator | Reader)[] {

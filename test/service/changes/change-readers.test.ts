@@ -81,7 +81,7 @@ class Feeds {
         this.asking.push(() => ask(firstOf(reply)));
         return true;
       };
-      const client = { identity, profile: { database }, proceed };
+      const client = { identity, settings: { database }, proceed };
       const wait = new ChangeWait(client, this.readers, this.machine, bytesOf(prefix), from);
       wait.countMax = countMax;
       wait.wakeAtMs = Number.POSITIVE_INFINITY;

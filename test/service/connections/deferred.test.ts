@@ -62,7 +62,7 @@ test('a reply that is deferred during a turn waits for the next one', () => {
 
 test('CLIENT LIST makes some hundred lines in each turn', () => {
   const client = {
-    profile: {},
+    settings: {},
     transaction: new Transaction(),
     subscribed: new Subscribed(),
     identity: { name: 'default' },

@@ -18,7 +18,7 @@ function fencesInScripts(input: 'heartbeats' | 'commands' | 'nothing'): boolean 
   fences.add({
     activity,
     identity: { isMember: true },
-    profile: { libraryName: 'dkvs-follower-n2' },
+    settings: { libraryName: 'dkvs-follower-n2' },
     socket: { isClosed: false },
     fence: () => (isFenced = true),
   });

@@ -37,7 +37,7 @@ describe("a follower's session", () => {
     const harness = inSession();
     Object.assign(harness.services, { peerAuth: {} });
     const client = harness.newClient({ identity: { forEntry: { name: 'ann', version: 1 } } });
-    client.profile.database = 12;
+    client.settings.database = 12;
     harness.submit('INCR b', client);
     harness.expectSent('INDB 12 AS ann ONCE S2 1 ACK 0 INCR b');
     harness.replies('-NOSESSION why');

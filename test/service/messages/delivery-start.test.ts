@@ -36,7 +36,7 @@ test('a client that subscribes during the replay gets none of its messages', () 
     subscribed: new Subscribed(),
     protocol: 2,
     gateway: null,
-    mode: 'cluster',
+    profile: { isOnlySentinel: false },
     permissions: null,
     deliver,
     shed() {},

@@ -13,13 +13,18 @@ import { resolveCommand } from '../../../src/protocol/commands/command-table.ts'
 import type { Member } from '../../../src/raft/configuration.ts';
 import { defaultTiming } from '../../../src/raft/timing.ts';
 import {
-  newProfile,
+  newSettings,
   type OuterCommand,
   type RequestingClient,
   type RequestParts,
   type Services,
 } from '../../../src/service/caller/client.ts';
-import { defaultRequestTiming, type NodeOptions } from '../../../src/service/options.ts';
+import { profileOfClientPort } from '../../../src/service/caller/client-profile.ts';
+import {
+  defaultRequestTiming,
+  type FollowerMode,
+  type NodeOptions,
+} from '../../../src/service/options.ts';
 import { newRequest } from '../../../src/service/requests/new-request.ts';
 import { Proposals } from '../../../src/service/requests/proposals.ts';
 import { Request, type Requester } from '../../../src/service/requests/request.ts';
@@ -107,7 +112,7 @@ export class RequestHarness {
   readonly router: Router;
   readonly services: Services<RequestParts>;
   readonly client: RequestingClient & Requester;
-  private readonly follower: string;
+  private readonly follower: FollowerMode;
   handlers: StreamHandlers | null = null;
   private readonly commands = new Map<Request, string>();
   private readonly events: string[] = [];
@@ -120,7 +125,7 @@ export class RequestHarness {
     const now = () => this.nowMs;
     const options = {
       name: 'n2',
-      follower: 'proxy',
+      follower: 'proxy' as FollowerMode,
       limits: defaultLimits,
       raftTiming: defaultTiming,
       requestTiming: defaultRequestTiming,
@@ -156,8 +161,8 @@ export class RequestHarness {
       get requester() {
         return this;
       },
-      follower: this.follower,
-      profile: newProfile(),
+      profile: profileOfClientPort({ follower: this.follower }),
+      settings: newSettings(),
       capabilities: { redirect: false, forward: false },
       identity: { forEntry: null, refusalTo: () => null },
       rejectedModes: { isSelectRefused: false },

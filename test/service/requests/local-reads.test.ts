@@ -91,7 +91,7 @@ describe('a read at level index', () => {
 
     test(`that needs an entry after all takes the usual route from a follower (${follower})`, (t) => {
       const harness = new RequestHarness({ follower });
-      harness.client.profile.reads = 'index';
+      harness.client.settings.reads = 'index';
       t.mock.method(harness.machine, 'read', () => null, { times: 1 });
       const read = harness.submit('GET a');
       confirm(harness, 1, 1);

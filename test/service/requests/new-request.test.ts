@@ -4,7 +4,7 @@ import { ENTRY_HEADER_BYTES } from '../../../src/base/log/entry.ts';
 import { LEVEL_WITH } from '../../../src/base/log/feature-level.ts';
 import { error, type Reply } from '../../../src/base/replies/reply.ts';
 import { scopeOf } from '../../../src/kv/commands/command.ts';
-import { newProfile, type OuterCommand } from '../../../src/service/caller/client.ts';
+import { newSettings, type OuterCommand } from '../../../src/service/caller/client.ts';
 import { reads } from '../../../src/service/commands/reads-command.ts';
 import type { FollowerMode } from '../../../src/service/options.ts';
 import type { Request, Route } from '../../../src/service/requests/request.ts';
@@ -58,13 +58,13 @@ describe('the route of a command', () => {
 });
 
 describe('with --reads stale, the level of a read', () => {
-  const asks = { profile: { ...newProfile(), reads: 'stale' } };
+  const asks = { settings: { ...newSettings(), reads: 'stale' } };
   const rows: readonly [what: string, view: object, client: object, level: string][] = [
     ['on the leader', { role: 'leader' }, {}, 'stale'],
     ['on a leader that stops', { role: 'leader', phase: 'stopping' }, {}, 'stale'],
     ['on a follower that redirects', {}, {}, 'log'],
     ['after READS STALE', {}, asks, 'stale'],
-    ['after READONLY', {}, { profile: { ...newProfile(), readonly: true } }, 'index'],
+    ['after READONLY', {}, { settings: { ...newSettings(), readonly: true } }, 'index'],
     ['on a follower that stops', { phase: 'stopping' }, asks, 'log'],
     ['after a pending write', {}, { ...asks, counts: { entries: 1 } }, 'log'],
     ['after WATCH', {}, { ...asks, transaction: { isGuarded: true } }, 'index'],
@@ -87,7 +87,7 @@ test('a follower answers no read beside a write if it is wrapped, or of a client
     [isPlain(null), isPlain({ session: null, level: null, args: [] })],
     [true, false],
   );
-  harness.client.profile.reads = 'stale';
+  harness.client.settings.reads = 'stale';
   assert.equal(isPlain(null), false);
 });
 

@@ -183,7 +183,7 @@ describe('the budget for pending requests', () => {
         assert.equal(state(), expected);
       }
       const reader = harness.newClient();
-      reader.profile.reads = 'stale';
+      reader.settings.reads = 'stale';
       assert.match(textOf(harness.submit('GET b', reader)), /^TRYAGAIN too many requests/);
       assert.deepEqual(reader.counts, { entries: 0, reads: 0 });
       // Only a result shows that a crowded node makes progress.

@@ -27,9 +27,9 @@ type Handler = ConnectionHandler<Parts>;
 const inProgress = error('ERR hotkey tracking session already in progress');
 const stopFirst = error('ERR hotkey tracking session in progress, stop tracking first');
 
-export const start: Handler = ({ mode }, services, args) => {
+export const start: Handler = ({ profile }, services, args) => {
   if (services.measurements.hotKeys?.isRunning) return inProgress;
-  const options = parseHotKeys(args, mode === 'cluster');
+  const options = parseHotKeys(args, profile.redisMode === 'cluster');
   if ('kind' in options) return options;
   services.measurements.hotKeys = new HotKeys(options, services);
   return OK;

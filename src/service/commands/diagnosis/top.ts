@@ -129,11 +129,11 @@ class TopMeasurement implements Measurement {
   }
 
   private programOf(client: MeasuredClient): Program {
-    const { gateway, identity, profile, remote } = client;
+    const { gateway, identity, settings, remote } = client;
     const { host, port } = addressOf(client);
     return {
       user: client.isInternal ? '' : identity.name,
-      name: profile.name || (profile.libraryName && `(${profile.libraryName})`),
+      name: settings.name || (settings.libraryName && `(${settings.libraryName})`),
       host,
       gateway: gateway === null ? null : this.services.gateways.nameAt(remote),
       port,

@@ -4,7 +4,7 @@ import { databaseRefusal } from '../../../kv/access/refusal.ts';
 import { notLoggedIn, syntaxError } from '../../../protocol/errors.ts';
 import type { ConnectionState } from '../../../protocol/gateway.ts';
 import { parseReadLevel } from '../../../protocol/read-level.ts';
-import type { ClientProfile, ConnectedClient, Services } from '../../caller/client.ts';
+import type { ClientSettings, ConnectedClient, Services } from '../../caller/client.ts';
 import { mayLackDatabases } from '../../caller/select.ts';
 import { catchingUp } from '../../requests/refusals.ts';
 import { CLIENT_TEXT_MAX } from '../setup-commands.ts';
@@ -24,13 +24,13 @@ export function stateOf(client: ConnectedClient): ConnectionState {
 }
 
 /** No name contains a space. */
-function formatProfile({ profile, rejectedModes }: ConnectedClient): string {
-  const { database, libraryName, libraryVersion, name, reads } = profile;
+function formatProfile({ settings, rejectedModes }: ConnectedClient): string {
+  const { database, libraryName, libraryVersion, name, reads } = settings;
   const flags =
-    (profile.noEvict ? 'e' : '') +
-    (profile.noTouch ? 'T' : '') +
-    (profile.readonly ? 'r' : '') +
-    (profile.tracking ? 't' : '') +
+    (settings.noEvict ? 'e' : '') +
+    (settings.noTouch ? 'T' : '') +
+    (settings.readonly ? 'r' : '') +
+    (settings.tracking ? 't' : '') +
     (rejectedModes.isSelectRefused ? '?' : '') +
     (rejectedModes.isInTransaction ? 'm' : '');
   return `${database} ${flags} ${reads ?? ''} ${name} ${libraryName} ${libraryVersion}`;
@@ -49,7 +49,7 @@ export function resume(client: ConnectedClient, services: Services, state: Conne
   const database = Number(index);
   const refusal = database === 0 ? null : refusalOfDatabase(client, services, database);
   if (refusal !== null) return refusal;
-  Object.assign(client.profile, {
+  Object.assign(client.settings, {
     database,
     reads,
     name,
@@ -59,7 +59,7 @@ export function resume(client: ConnectedClient, services: Services, state: Conne
     noTouch: flags.includes('T'),
     readonly: flags.includes('r'),
     tracking: flags.includes('t'),
-  } satisfies ClientProfile);
+  } satisfies ClientSettings);
   client.output.writer.protocol = state.protocol;
   rejectedModes.isSelectRefused = flags.includes('?');
   if (state.isWatching) transaction.watchWasLost();

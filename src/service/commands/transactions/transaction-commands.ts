@@ -100,7 +100,7 @@ export const multi: ConnectionHandler<'router'> = (connection, services) => {
     if (elsewhere !== null) return elsewhere;
   }
   transaction.isQueueing = true;
-  transaction.database = connection.profile.database;
+  transaction.database = connection.settings.database;
   transaction.isSelectRefused = connection.rejectedModes.isSelectRefused;
   transaction.checkedAt = services.machine.users.changes;
   return OK;
@@ -145,7 +145,7 @@ export const watch: RequestHandler = (connection, services, args) => {
   if (view.clusterLevel < LEVEL_WITH.transactions) {
     return needsUpgrade('watch', LEVEL_WITH.transactions, view);
   }
-  const { database } = connection.profile;
+  const { database } = connection.settings;
   const { distinct, watched } = transaction.planWatch(args.slice(1), database);
   const looking =
     watched > guardsMaxOf(limits)
@@ -219,7 +219,7 @@ export function execute(
   }
   const { hasMissedKeys, hasScriptAfterRefusal, heapBytes, queue } = transaction;
   const isAborted = transaction.isAborted || transaction.openWatches > 0;
-  const guards = transaction.guardsFrom(connection.profile.database);
+  const guards = transaction.guardsFrom(connection.settings.database);
   transaction.end();
   /** Submits the request, and runs the commands that aren't replicated after it. */
   const submit = (request: Request): Deferred | null => {
