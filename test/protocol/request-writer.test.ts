@@ -1,9 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Arena } from '../../src/base/bytes/arena.ts';
 import { byteString } from '../../src/base/bytes/bytes.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
 import { RespParser, requestLimits } from '../../src/protocol/resp/request-parser.ts';
-import { encodeRequest, encodeRequests } from '../../src/protocol/resp/request-writer.ts';
+import {
+  encodeRequest,
+  encodeRequestIn,
+  encodeRequests,
+} from '../../src/protocol/resp/request-writer.ts';
 import { slow } from '../amount.ts';
 import { fc } from '../properties.ts';
 import { pullAll } from './chunks.ts';
@@ -13,6 +18,20 @@ test('requests are arrays of bulk strings, with text as UTF-8', () => {
     byteString(encodeRequest(['SET', 'ключ', Uint8Array.of(0, 255)])),
     '*3\r\n$3\r\nSET\r\n$8\r\n\xd0\xba\xd0\xbb\xd1\x8e\xd1\x87\r\n$2\r\n\0\xff\r\n',
   );
+});
+
+test('a request in an arena is the same, and takes no second buffer unless a text is not ASCII', () => {
+  const arena = new Arena(2 ** 20);
+  const lengths = [0, 9, 10, 99, 100, 128, 129, 999, 1000];
+  for (const words of [
+    ...lengths.map((length) => ['AS', new Uint8Array(length).fill(7), 'x'.repeat(length)]),
+    ...lengths.map((length) => Array<string>(length).fill('a')),
+  ]) {
+    const encoded = encodeRequestIn(arena, words);
+    assert.deepEqual(encoded, encodeRequest(words));
+    assert.ok(encoded.buffer.byteLength >= 4 * encoded.length, 'it is a piece of a block');
+  }
+  assert.deepEqual(encodeRequestIn(arena, ['GET', 'é']), encodeRequest(['GET', 'é']));
 });
 
 test('the request parser reads what the writer wrote', { skip: slow }, () => {

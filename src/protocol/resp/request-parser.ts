@@ -24,6 +24,9 @@ const COUNT_MAX = 2 ** 31 - 1;
 /** After skipping this many empty requests, the parser lets the turn end. They take time too, though less
  *  than a command. */
 const EMPTIES_AT_ONCE = 16;
+/** The array of offsets is reused after a command of up to this many arguments. Growing a new one would
+ *  cost a short command 1 % of its instructions. */
+const REUSED_ARGUMENTS_MAX = 16;
 
 /**
  * Limits for requests, in bytes as sent. A larger request is skipped and returned as an
@@ -82,7 +85,9 @@ export class RespParser {
   private bulkLength = -1;
   /** The position after the part of the array that has been read. */
   private cursor = 0;
-  /** Start and end of each complete argument. */
+  /** How many arguments of an incomplete command have arrived. Only the parser changes it. */
+  argumentsRead = 0;
+  /** Start and end of each of those arguments, followed by leftovers of earlier commands. */
   private offsets: number[] = [];
   /** Skips the rest of a request that is too large. */
   private skipper: ArraySkipper | LineSkipper | null = null;
@@ -100,11 +105,6 @@ export class RespParser {
   /** Memory kept by the parser, in bytes. */
   get heldBytes(): number {
     return this.input.heldBytes;
-  }
-
-  /** How many arguments of an incomplete command have arrived. */
-  get argumentsRead(): number {
-    return this.offsets.length / 2;
   }
 
   /** The likely length of the incomplete command, if its missing arguments are like the others; 0 if none
@@ -172,7 +172,7 @@ export class RespParser {
       this.argsLeft = count;
       this.cursor = input.lineEnd - input.at;
     }
-    if (this.argsLeft > this.limits.argumentsMax && this.offsets.length === 0) {
+    if (this.argsLeft > this.limits.argumentsMax && this.argumentsRead === 0) {
       const isTooLong = this.hasTooManyWords();
       if (isTooLong === null) return 'more';
       if (isTooLong) return this.skipArray({ kind: 'arguments', count: this.argsLeft });
@@ -204,7 +204,9 @@ export class RespParser {
       const to = from + this.bulkLength;
       if (to + 2 > end) return 'more';
       if (bytes[to] !== CR || bytes[to + 1] !== LF) return this.fail(protocolErrors.bulkEnd);
-      this.offsets.push(this.cursor, to - at);
+      const pair = 2 * this.argumentsRead++;
+      this.offsets[pair] = this.cursor;
+      this.offsets[pair + 1] = to - at;
       this.cursor = to + 2 - at;
       this.bulkLength = -1;
       this.argsLeft--;
@@ -224,8 +226,7 @@ export class RespParser {
     if (length === LENGTH_MORE) return 'more';
     if (length < 0 || length > BULK_BYTES_MAX) return this.fail(protocolErrors.bulkLength);
     if (length > this.limits.bulkBytesMax) {
-      const index = this.offsets.length / 2;
-      return this.skipArray({ kind: 'argument', index, bytes: length });
+      return this.skipArray({ kind: 'argument', index: this.argumentsRead, bytes: length });
     }
     const cursor = input.lineEnd - input.at;
     if (cursor + length + 2 > this.limits.requestBytesMax) {
@@ -241,14 +242,13 @@ export class RespParser {
    * @param excess the limit that it exceeds; null if the sum of all arguments is too large
    */
   private skipArray(excess: Excess | null): OversizedRequest | 'more' | 'again' | ProtocolError {
-    const { input, offsets, argsLeft } = this;
-    const [from, to] = offsets;
-    const name = to === undefined ? null : input.slice(input.at + from!, input.at + to);
+    const { input, offsets, argsLeft, argumentsRead } = this;
+    const name = argumentsRead === 0 ? null : this.argumentAt(0);
     let bytes = 0;
-    for (let i = 0; i < offsets.length; i += 2) bytes += offsets[i + 1]! - offsets[i]!;
+    for (let i = 0; i < 2 * argumentsRead; i += 2) bytes += offsets[i + 1]! - offsets[i]!;
     input.at += this.cursor;
     this.argsLeft = 0;
-    this.offsets = [];
+    this.forgetArguments();
     return this.skip(new ArraySkipper(name, excess, argsLeft, bytes));
   }
 
@@ -268,16 +268,26 @@ export class RespParser {
   }
 
   private finishArray(): Request | ProtocolError {
-    const { input, offsets } = this;
+    const { input } = this;
     const args: Uint8Array[] = [];
-    for (let i = 0; i < offsets.length; i += 2) {
+    for (let i = 0; i < this.argumentsRead; i++) {
       loopStep();
-      args.push(input.slice(input.at + offsets[i]!, input.at + offsets[i + 1]!));
+      args.push(this.argumentAt(i));
     }
-    this.offsets = [];
+    this.forgetArguments();
     if (isOtherProtocol(args[0]!)) return this.fail(protocolErrors.otherProtocol);
     input.at += this.cursor;
     return { args, inline: false };
+  }
+
+  private argumentAt(index: number): Uint8Array {
+    const { input, offsets } = this;
+    return input.slice(input.at + offsets[2 * index]!, input.at + offsets[2 * index + 1]!);
+  }
+
+  private forgetArguments(): void {
+    if (this.argumentsRead > REUSED_ARGUMENTS_MAX) this.offsets = [];
+    this.argumentsRead = 0;
   }
 
   /** Parses the next typed line. Returns null for an empty line, which is ignored. */
@@ -316,7 +326,7 @@ export class RespParser {
     this.failed = { protocolError: text };
     this.input.at = this.input.end;
     this.input.release();
-    this.offsets = [];
+    this.forgetArguments();
     return this.failed;
   }
 }

@@ -9,10 +9,6 @@ export type RequestWords = readonly (string | Uint8Array)[];
 
 /** An estimate, usually too high, of the RESP framing bytes of one request. */
 const REQUEST_BYTES = 64;
-/** The RESP framing bytes of a word below 10 MB, at most. */
-const WORD_BYTES = 12;
-/** The longest line with a length, which is a safe integer. */
-const LENGTH_LINE_BYTES_MAX = 19;
 /** Texts up to this length are written byte by byte. Longer ones go to the platform's UTF-8 encoder. */
 const SHORT_LENGTH_MAX = 128;
 const ARRAY = 0x2a;
@@ -31,12 +27,15 @@ export function encodeRequest(words: RequestWords): Uint8Array {
 
 /** Encodes one request as a piece of the arena, which saves two allocations and a copy. */
 export function encodeRequestIn(arena: Arena, words: RequestWords): Uint8Array {
-  let bytes = LENGTH_LINE_BYTES_MAX;
+  let bytes = lengthLineBytes(words.length);
   for (const { length } of words) {
     loopStep();
-    bytes += length + WORD_BYTES;
+    bytes += lengthLineBytes(length) + length + 2;
   }
-  return write(new ByteWriter(arena.take(bytes)), [words]).view();
+  const piece = arena.take(bytes);
+  const out = write(new ByteWriter(piece), [words]);
+  // The piece fits exactly, unless a text isn't ASCII.
+  return out.bytes === piece ? piece : out.view();
 }
 
 /** Encodes several requests one after another. Those that are already encoded are copied. */
@@ -95,9 +94,15 @@ function writeAscii(out: ByteWriter, text: string): boolean {
   return true;
 }
 
+function lengthLineBytes(length: number): number {
+  let bytes = '$0\r\n'.length;
+  for (let limit = 10; length >= limit; limit *= 10) bytes++;
+  return bytes;
+}
+
 /** Writes a line such as `$12`. */
 function writeLength(out: ByteWriter, kind: number, length: number): void {
-  out.reserve(LENGTH_LINE_BYTES_MAX);
+  out.reserve(lengthLineBytes(length));
   const { bytes } = out;
   bytes[out.length] = kind;
   const at = writeDigits(bytes, out.length + 1, length);
