@@ -30,6 +30,22 @@ export const REPEATS_LOGIN = 'AGAIN';
  *  for too long. The node does that for the clients of older gateways, and for relayed ones. */
 export const TIMES_CLIENT = 'TIMED';
 
+/** For how long a client has been connected to its gateway, and has sent nothing. */
+export interface ClientAge {
+  readonly ageMs: number;
+  readonly idleMs: number;
+}
+
+/** A word of ATTACH, so that a move to another node doesn't hide a leak. Nodes up to 0.15 ignore it. */
+export const formatAge = ({ ageMs, idleMs }: ClientAge): string =>
+  `AGE=${Math.floor(ageMs)},${Math.floor(idleMs)}`;
+
+/** @returns null for any other word */
+export function parseAge(word: string): ClientAge | null {
+  const match = /^AGE=(\d{1,15}),(\d{1,15})$/.exec(word);
+  return match === null ? null : { ageMs: Number(match[1]), idleMs: Number(match[2]) };
+}
+
 /** The ids that gateways give to their clients begin here, above those that nodes give. */
 export const GATEWAY_CLIENT_ID_MIN = 2 ** 48;
 

@@ -73,6 +73,27 @@ const gatewaysAt = (admin: SimClient): readonly Record<string, unknown>[] =>
 const addressIn = (line: string): string => /addr=(\S+)/.exec(line)![1]!;
 
 describe('a node', { skip: slow }, () => {
+  test("shows the age and the idle time of a gateway's client that has moved to it", () => {
+    const world = protectedWorld();
+    const { program } = startGateway(world, 'app');
+    const [leaked, busy] = ['leaked', 'busy'].map((name) => {
+      const client = program();
+      client.ask('CLIENT', 'SETNAME', name);
+      return client;
+    });
+    world.run(10_000);
+    world.kill(world.leader!);
+    const admin = loggedIn(world.client(world.elect()));
+    world.run(2000);
+    assert.equal(busy!.ask('INCR', 'n'), ':1');
+    const list = admin.ask('CLIENT', 'LIST');
+    assert.match(list, /name=leaked age=1[2-4] idle=1[2-4] /);
+    assert.match(list, /name=busy age=1[2-4] idle=0 /);
+    assert.equal(admin.ask('CLIENT', 'KILL', 'MAXAGE', '11', 'USER', 'admin'), ':2');
+    world.run(500);
+    assert.deepEqual([leaked!.closed, admin.closed], [true, false]);
+  });
+
   test('shows each gateway once, and forgets one that has stopped or is cut off', () => {
     const world = protectedWorld();
     const seeds = [{ host: 'alias', port: 7001 }, ...world.members];

@@ -1,7 +1,13 @@
 import { present } from '../../base/assert.ts';
 import { EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import { TOO_MANY_CLIENTS } from '../../protocol/errors.ts';
-import { type LinkKind, parseState, REPEATS_LOGIN, TIMES_CLIENT } from '../../protocol/gateway.ts';
+import {
+  formatAge,
+  type LinkKind,
+  parseState,
+  REPEATS_LOGIN,
+  TIMES_CLIENT,
+} from '../../protocol/gateway.ts';
 import { programWords } from '../../protocol/gateway-introduction.ts';
 import { encodeRequest, encodeRequests } from '../../protocol/resp/request-writer.ts';
 import { Link, type LinkedNode } from '../cluster/link.ts';
@@ -30,9 +36,10 @@ export function* nap(connection: Connection): Task {
 }
 
 export function attachCommand(
-  { context, id, remote, setup }: Connection,
+  { connectedMs, context, id, lastArrival, remote, setup }: Connection,
   kind: LinkKind,
 ): Uint8Array {
+  const nowMs = context.clock.now();
   const words = [
     'GATEWAY',
     'ATTACH',
@@ -41,6 +48,7 @@ export function attachCommand(
     kind,
     ...programWords(remote),
     ...(kind === 'commands' ? [TIMES_CLIENT] : []),
+    formatAge({ ageMs: nowMs - connectedMs, idleMs: nowMs - lastArrival.atMs }),
   ];
   return encodeRequest(setup.login.length > 0 ? [...words, REPEATS_LOGIN] : words);
 }

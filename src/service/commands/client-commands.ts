@@ -172,7 +172,7 @@ function clientLine(
   return (
     `id=${shownId(client)} addr=${addressShownTo(caller, client)} ` +
     `laddr=${formatAddress(services.address)} fd=0 name=${settings.name} ` +
-    `age=${seconds(activity.connectedMs)} idle=${seconds(activity.activeMs)} ` +
+    `age=${seconds(activity.connectedMs)} idle=${seconds(activity.idleSinceMs)} ` +
     `flags=${flagsOf(client)} db=${client.settings.database} ` +
     `sub=${subscribed.count('channel')} psub=${subscribed.count('pattern')} ` +
     `ssub=${subscribed.count('shard')} ` +

@@ -75,6 +75,7 @@ export class ClientConnection implements ListedClient, RequestingClient, Occupan
   attach(link: GatewayLink): void {
     this.gateway = link;
     this.portProfile = ONE_MASTER;
+    if (link.age !== null) this.activity.continueFrom(link.age);
     this.capabilities.codes = link.kind === 'commands';
     this.output.marksResults = link.kind === 'commands';
     if (link.kind === 'relayed') this.socket.distrustLateInput();

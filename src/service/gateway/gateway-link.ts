@@ -1,5 +1,5 @@
 import type { Address } from '../../platform/network.ts';
-import type { LinkKind } from '../../protocol/gateway.ts';
+import type { ClientAge, LinkKind } from '../../protocol/gateway.ts';
 
 /** What a node knows about a connection that a gateway has opened for one of its clients. */
 export interface GatewayLink {
@@ -12,6 +12,8 @@ export interface GatewayLink {
   readonly isTimedByGateway: boolean;
   /** The client's address, as the gateway claims; null from a gateway of 0.14. */
   readonly program: Address | null;
+  /** When the link was attached; null from a gateway up to 0.15. */
+  readonly age: ClientAge | null;
 }
 
 interface MayBeLink {

@@ -16,6 +16,7 @@ import {
   formatState,
   GATEWAY_CLIENT_ID_MIN,
   type NewCommand,
+  parseAge,
   parseState,
   REPEATS_LOGIN,
   TIMES_CLIENT,
@@ -69,7 +70,9 @@ const attach: Handler = (client, { view }, [cluster, id, kindWord, ...rest]) => 
     return tryAgain('this node belongs to a different cluster');
   const repeatsLogin = textOf(rest.at(-1)) === REPEATS_LOGIN;
   const isTimedByGateway = textOf(rest[2]) === TIMES_CLIENT;
-  client.attach({ clientId, kind, program: parseProgram(rest), repeatsLogin, isTimedByGateway });
+  const age = parseAge(textOf(rest.at(repeatsLogin ? -2 : -1)));
+  const program = parseProgram(rest);
+  client.attach({ clientId, kind, program, age, repeatsLogin, isTimedByGateway });
   return stateReply(client);
 };
 
