@@ -5,20 +5,16 @@ import { test } from 'node:test';
 import { byteString } from '../../src/base/bytes/bytes.ts';
 import { Link } from '../../src/gateway/cluster/link.ts';
 import { decode, stringsIn } from '../../src/gateway/cluster/replies.ts';
-import { RespReader } from '../../src/protocol/resp/reply-reader.ts';
 import { GATEWAY } from '../../src/sim/programs/gateway-host.ts';
 import { slow } from '../amount.ts';
+import { valuesIn } from '../protocol/raw-replies.ts';
 import { show } from '../replica/world.ts';
 import { ROOT } from '../structure/sources.ts';
 import { GatewayWorld } from './gateway-world.ts';
 
 /** The commands in a request, without the words that differ from run to run. */
 function commandsIn(bytes: Uint8Array): string[] {
-  const reader = new RespReader();
-  const commands: string[] = [];
-  reader.feed(bytes);
-  for (let next = reader.next(); typeof next === 'object' && 'kind' in next; next = reader.next())
-    commands.push(stringsIn(next).join(' '));
+  const commands = valuesIn(bytes).map((request) => stringsIn(request).join(' '));
   return commands.map((one) =>
     one.replace(/\b[0-9a-f]{32}\b/, 's').replace(/^(GATEWAY (ATTACH|RESUME)) .*/, '$1 …'),
   );

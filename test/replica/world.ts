@@ -10,7 +10,7 @@ import type { HostStats } from '../../src/platform/process-stats.ts';
 import type { Announced } from '../../src/protocol/announced.ts';
 import { NONCE_BYTES } from '../../src/protocol/peer/peer-proof.ts';
 import type { ReadLevel } from '../../src/protocol/read-level.ts';
-import { RespReader, type RespValue } from '../../src/protocol/resp/reply-reader.ts';
+import type { RespValue } from '../../src/protocol/resp/reply-reader.ts';
 import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
 import { decodeConfiguration, type Member } from '../../src/raft/configuration.ts';
 import { defaultTiming } from '../../src/raft/timing.ts';
@@ -24,6 +24,7 @@ import { SimDisk } from '../../src/sim/platform/disk.ts';
 import { SimNetwork } from '../../src/sim/platform/network.ts';
 import { SimProcess } from '../../src/sim/platform/process.ts';
 import { Scheduler } from '../../src/sim/platform/scheduler.ts';
+import { readReplies } from '../protocol/raw-replies.ts';
 import { LendingNetwork } from './lending-network.ts';
 
 const KIB = 1024;
@@ -301,7 +302,10 @@ export class SimClient {
   onChange: () => void = () => {};
   private readonly world: World;
   private readonly stream: Stream;
-  private readonly reader = new RespReader();
+  private readonly read = readReplies((reply) => {
+    this.replies.push(reply);
+    this.onChange();
+  });
 
   constructor(world: World, host: string, to: { readonly place: Address }, port: number) {
     this.world = world;
@@ -371,12 +375,7 @@ export class SimClient {
 
   private onBytes(chunk: Uint8Array): void {
     if (this.heard !== null) this.heard += byteString(chunk);
-    this.reader.feed(chunk);
-    for (let next = this.reader.next(); next !== 'more'; next = this.reader.next()) {
-      if ('protocolError' in next) throw new Error(next.protocolError);
-      this.replies.push(next);
-      this.onChange();
-    }
+    this.read(chunk);
   }
 }
 

@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Client, connect } from '../../../src/api/client.ts';
 import { Supervisor } from '../../../src/cli/local/supervisor.ts';
-import { RespReader } from '../../../src/protocol/resp/reply-reader.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { parseMembers } from '../../../src/server/settings/member-addresses.ts';
+import { readReplies } from '../../protocol/raw-replies.ts';
 import { until } from '../../until.ts';
 import { DKVS } from '../program.ts';
 import { CLIENTS, cut, HOSTS, healAll, makeHosts, type Way, type WriteOutcome } from './hosts.ts';
@@ -77,22 +77,21 @@ class Asker {
 
   /** @param greeting sent first; null for none */
   constructor(name: string, greeting: readonly string[] | null) {
-    const reader = new RespReader();
     let replies = greeting === null ? 0 : -1;
     this.socket = createConnection(PORT, HOSTS.get(name)!);
     this.socket.on('error', () => {});
     this.socket.on('close', () => {
       this.isClosed = true;
     });
-    this.socket.on('data', (chunk) => {
-      reader.feed(chunk);
-      while (reader.next() !== 'more') replies++;
-      reader.keep();
-      if (replies < 3) return;
-      replies = 0;
-      this.answers++;
-      setTimeout(() => this.ask(), 10);
-    });
+    this.socket.on(
+      'data',
+      readReplies(() => {
+        if (++replies < 3) return;
+        replies = 0;
+        this.answers++;
+        setTimeout(() => this.ask(), 10);
+      }),
+    );
     if (greeting !== null) this.socket.write(encodeRequest(greeting));
     this.ask();
   }

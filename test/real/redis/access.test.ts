@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes/bytes.ts';
-import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import type { SimClient } from '../../replica/world.ts';
 import { missingTool } from '../../tools.ts';
+import type { RawLink } from '../raw-link.ts';
 import { ENTRANCES, type Entrance } from './entrances.ts';
-import { type RedisConnection, ReferenceServer } from './reference-server.ts';
+import { ReferenceServer } from './reference-server.ts';
 
 const skip = missingTool('redis-server');
 
@@ -81,7 +81,7 @@ ACL SETUSER default nopass
 
 function compareReplies(entrance: Entrance): void {
   let server: ReferenceServer;
-  let redis: RedisConnection;
+  let redis: RawLink;
   let dkvs: SimClient;
   before(async () => {
     server = await ReferenceServer.start();
@@ -96,7 +96,7 @@ function compareReplies(entrance: Entrance): void {
   it('in replies and errors', async () => {
     for (const line of lines.trim().split('\n')) {
       const args = line.split(' ').map(bytesOf);
-      const theirs = await redis.ask(encodeRequest(args));
+      const theirs = await redis.askText(args);
       dkvs.heard = '';
       dkvs.ask(...args);
       // This Redis serves no slot, but checks the permissions first.

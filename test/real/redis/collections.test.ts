@@ -3,12 +3,13 @@ import { after, describe, it } from 'node:test';
 import { byteString } from '../../../src/base/bytes/bytes.ts';
 import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import type { RespValue } from '../../../src/protocol/resp/reply-reader.ts';
+import { valueIn } from '../../protocol/raw-replies.ts';
 import { firstSeed } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';
 import { CollectionCommands } from './collection-commands.ts';
 import { InProcess } from './differences.ts';
 import type { Words } from './generated-commands.ts';
-import { missingCurrentRedis, valueIn } from './redis-replies.ts';
+import { missingCurrentRedis } from './redis-replies.ts';
 import { RedisServer } from './redis-server.ts';
 
 const COUNT = 10_000;

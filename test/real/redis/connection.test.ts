@@ -3,11 +3,11 @@ import { after, before, describe, it } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { connectionCommands } from '../../../src/protocol/commands/connection.ts';
-import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { fc } from '../../properties.ts';
 import { type SimClient, World } from '../../replica/world.ts';
 import { missingTool } from '../../tools.ts';
-import { type RedisConnection, ReferenceServer } from './reference-server.ts';
+import type { RawLink } from '../raw-link.ts';
+import { ReferenceServer } from './reference-server.ts';
 
 const skip = missingTool('redis-server');
 
@@ -180,7 +180,7 @@ const wordsOf = (line: string): Uint8Array[] =>
 
 describe('redis-server and DKVS send the same bytes', { skip }, () => {
   let server: ReferenceServer;
-  let redis: RedisConnection;
+  let redis: RawLink;
   let world: World;
   let dkvs: SimClient;
   before(async () => {
@@ -204,7 +204,7 @@ describe('redis-server and DKVS send the same bytes', { skip }, () => {
   }
 
   async function both(args: readonly Uint8Array[]): Promise<{ theirs: string; ours: string }> {
-    const theirs = await redis.ask(encodeRequest(args));
+    const theirs = await redis.askText(args);
     dkvs.heard = '';
     dkvs.ask(...args);
     return { theirs, ours: dkvs.heard };

@@ -9,9 +9,9 @@ import { encodeCommand, stampTime } from '../../../src/kv/commands/command.ts';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
 import { resolveCommand } from '../../../src/protocol/commands/command-table.ts';
 import { machineOfLevel } from '../../kv/snapshots.ts';
+import { itemsOf, replyEnd } from '../../protocol/raw-replies.ts';
 import { respOf } from '../../protocol/written.ts';
 import { type Words, wordBytes } from './generated-commands.ts';
-import { replyEnd } from './redis-server.ts';
 
 /** The comparison gives Redis the same limit on values. */
 const limits = { ...limitsAt(defaultLimits, 7), allowFlushall: true };
@@ -54,16 +54,11 @@ export const REFUSED_HERE = [
 ];
 
 /** The elements of an array reply in any order. */
-function unordered(reply: Buffer): string {
-  const items: string[] = [];
-  let at = reply.indexOf('\n') + 1;
-  for (; at < reply.length; ) {
-    const end = replyEnd(reply, at);
-    items.push(reply.toString('latin1', at, end));
-    at = end;
-  }
-  return items.sort().join('');
-}
+const unordered = (reply: Buffer): string =>
+  itemsOf(reply)
+    .map((item) => item.toString('latin1'))
+    .sort()
+    .join('');
 
 export const isError = (reply: Buffer) => reply[0] === 0x2d;
 

@@ -5,11 +5,11 @@ import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { Prng } from '../../../src/base/prng.ts';
 import type { RespValue } from '../../../src/protocol/resp/reply-reader.ts';
 import { pick } from '../../kv/generated/syntax.ts';
+import { valueIn } from '../../protocol/raw-replies.ts';
 import { firstSeed } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';
 import { InProcess } from './differences.ts';
 import type { Words } from './generated-commands.ts';
-import { valueIn } from './redis-replies.ts';
 import { RedisServer } from './redis-server.ts';
 
 const COUNT = 4000;

@@ -1,14 +1,13 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { describe, it } from 'node:test';
-import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { mayMiss, missingTool } from '../../tools.ts';
 import { until } from '../../until.ts';
 import { withCluster } from '../cluster.ts';
 import { reservePorts } from '../ports.ts';
 import { production } from '../profile.ts';
+import { RawLink } from '../raw-link.ts';
 import { NEWEST_REDIS, RedisServer } from './redis-server.ts';
-import { RedisConnection } from './reference-server.ts';
 
 function missingHotKeys(): string | false {
   const version = /v=([\d.]+)/.exec(
@@ -81,13 +80,16 @@ const LINES = [
 const shapeOf = (reply: string): string =>
   reply.replaceAll(/((?:-us|-ms|bytes[\w-]*|\na)\r\n:)\d+/g, '$1N');
 
-async function compare(redis: RedisConnection, dkvs: RedisConnection): Promise<void> {
+async function compare(redis: RawLink, dkvs: RawLink): Promise<void> {
   for (const protocol of ['2', '3']) {
-    for (const connection of [redis, dkvs])
-      await connection.ask(encodeRequest(['HELLO', protocol]));
+    for (const connection of [redis, dkvs]) await connection.askText(['HELLO', protocol]);
     for (const line of LINES) {
-      const request = encodeRequest(line.split(' '));
-      assert.equal(shapeOf(await dkvs.ask(request)), shapeOf(await redis.ask(request)), line);
+      const request = line.split(' ');
+      assert.equal(
+        shapeOf(await dkvs.askText(request)),
+        shapeOf(await redis.askText(request)),
+        line,
+      );
     }
   }
   for (const connection of [redis, dkvs]) connection.close();
@@ -101,8 +103,8 @@ describe('HOTKEYS has the syntax, errors and replies of Redis', {
       const redis = await RedisServer.startNewest();
       t.after(() => redis.stop());
       await cluster.startGateway();
-      const dkvs = new RedisConnection(await cluster.atGateway('admin').dial());
-      await compare(new RedisConnection(await redis.socket()), dkvs);
+      const dkvs = new RawLink(await cluster.atGateway('admin').dial());
+      await compare(new RawLink(await redis.socket()), dkvs);
     }));
 
   it('at a node, as in a Redis Cluster', (t) =>
@@ -117,7 +119,7 @@ describe('HOTKEYS has the syntax, errors and replies of Redis', {
       await redis.ask([['CLUSTER', 'ADDSLOTSRANGE', '0', '16383']]);
       const serves = async () => `${await redis.ask([['CLUSTER', 'INFO']])}`.includes('state:ok');
       await until(serves, () => 'the slots of Redis');
-      const dkvs = new RedisConnection(await cluster.atNode('n1', 'admin').dial());
-      await compare(new RedisConnection(await redis.socket()), dkvs);
+      const dkvs = new RawLink(await cluster.atNode('n1', 'admin').dial());
+      await compare(new RawLink(await redis.socket()), dkvs);
     }));
 });

@@ -8,6 +8,7 @@ import { LOCAL_HOSTS, writeCertificates } from '../../../src/nodejs/tls/local-ce
 import { type Answer, FakeServer } from '../../cli/fake-server.ts';
 import { answerOf, newKv } from '../../cli/test-machine-server.ts';
 import { dryRun, importInto, runImport } from '../../interchange/importing.ts';
+import { bulkIn } from '../../protocol/raw-replies.ts';
 import { missingTool } from '../../tools.ts';
 import { until } from '../../until.ts';
 import { reservePorts } from '../ports.ts';
@@ -152,7 +153,8 @@ describe('dkvs import from a real Redis', { skip }, () => {
     const settings = () => ({ 'cluster-enabled': 'yes', 'repl-diskless-sync-delay': '0' });
     const nodes = [await start(t, settings), await start(t, settings), await start(t, settings)];
     const [a, b, replica] = [nodes[0]!, nodes[1]!, nodes[2]!];
-    const idOf = async ({ ask }: typeof a) => (await ask('CLUSTER MYID')).split('\r\n')[1]!;
+    const idOf = async ({ redis }: typeof a) =>
+      bulkIn((await redis.ask([['CLUSTER', 'MYID']]))[0]!);
     await a.ask('CLUSTER SET-CONFIG-EPOCH 1', 'CLUSTER ADDSLOTSRANGE 0 8000');
     await b.ask('CLUSTER SET-CONFIG-EPOCH 2', 'CLUSTER ADDSLOTSRANGE 8001 16383');
     await a.ask(`CLUSTER MEET 127.0.0.1 ${b.port}`, `CLUSTER MEET 127.0.0.1 ${replica.port}`);

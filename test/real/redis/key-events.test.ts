@@ -1,12 +1,14 @@
 import assert from 'node:assert/strict';
 import { after, describe, it } from 'node:test';
 import { Prng } from '../../../src/base/prng.ts';
+import { bulkIn, itemsOf } from '../../protocol/raw-replies.ts';
 import { type SimClient, show, smallLimits, World } from '../../replica/world.ts';
 import { firstSeed } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';
 import { sleep, until } from '../../until.ts';
+import type { RawLink } from '../raw-link.ts';
 import type { Words } from './generated-commands.ts';
-import { type RawLink, RedisServer } from './redis-server.ts';
+import { RedisServer } from './redis-server.ts';
 
 const COMMANDS = 1000;
 
@@ -142,10 +144,10 @@ class Theirs {
     for (;;) {
       this.heard.push(...this.subscriber.takeHeard());
       for (let reply = this.heard.shift(); reply !== undefined; reply = this.heard.shift()) {
-        // *4, then the length and the bytes of each: pmessage, the pattern, the channel, the text.
-        const lines = reply.toString('latin1').split('\r\n');
-        const [channel, text] = [lines[6], lines[8]];
-        if (channel === undefined || text === undefined) continue;
+        // The confirmation of a subscription has three elements.
+        const items = itemsOf(reply);
+        if (items.length < 4) continue;
+        const [_kind, _pattern, channel, text] = items.map(bulkIn);
         if (channel === END) return events;
         events.push(`${channel}: ${text}`);
       }

@@ -1,7 +1,5 @@
-import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { REDIS_VERSION } from '../../../src/base/version.ts';
-import { RespReader, type RespValue } from '../../../src/protocol/resp/reply-reader.ts';
 import { mayMiss, missingTool } from '../../tools.ts';
 import { NEWEST_REDIS } from './redis-server.ts';
 
@@ -16,12 +14,4 @@ export function missingCurrentRedis(): string | false {
   const version = /v=([\d.]+)/.exec(text)![1]!;
   const isOlder = version.localeCompare(REDIS_VERSION, 'en', { numeric: true }) < 0;
   return isOlder && mayMiss('current-redis', `Redis ${version} is older than ${REDIS_VERSION}`);
-}
-
-export function valueIn(reply: Buffer): RespValue {
-  const reader = new RespReader();
-  reader.feed(new Uint8Array(reply));
-  const value = reader.next();
-  assert.ok(typeof value === 'object' && 'kind' in value);
-  return value;
 }

@@ -4,9 +4,9 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { until } from '../../until.ts';
-import { type Words, wordBytes } from './generated-commands.ts';
+import { RawLink } from '../raw-link.ts';
+import type { Words } from './generated-commands.ts';
 
 /** `.ci/run` names a newer server than the system's. */
 export const NEWEST_REDIS = process.env['REFERENCE_REDIS'] ?? 'redis-server';
@@ -70,67 +70,6 @@ export class RedisServer {
     await gone;
     rmSync(this.directory, { recursive: true });
   }
-}
-
-/** A connection for pipelined requests that returns the bytes of each reply. */
-export class RawLink {
-  private readonly socket: Socket;
-  private unread: Buffer = Buffer.alloc(0);
-  private replies: Buffer[] = [];
-  private wanted = 0;
-  private done: (replies: Buffer[]) => void = () => {};
-
-  constructor(socket: Socket) {
-    this.socket = socket;
-    socket.on('data', (chunk) => this.read(chunk));
-  }
-
-  ask(requests: readonly Words[]): Promise<Buffer[]> {
-    if (requests.length === 0) return Promise.resolve([]);
-    this.wanted = requests.length;
-    return new Promise((resolve) => {
-      this.done = resolve;
-      this.socket.write(Buffer.concat(requests.map((words) => encodeRequest(wordBytes(words)))));
-    });
-  }
-
-  /** What came without a request: messages. */
-  takeHeard(): Buffer[] {
-    return this.replies.splice(0);
-  }
-
-  close(): void {
-    this.socket.destroy();
-  }
-
-  private read(chunk: Buffer): void {
-    this.unread = this.unread.length === 0 ? chunk : Buffer.concat([this.unread, chunk]);
-    let at = 0;
-    for (;;) {
-      const end = replyEnd(this.unread, at);
-      if (end < 0) break;
-      this.replies.push(this.unread.subarray(at, end));
-      at = end;
-    }
-    this.unread = this.unread.subarray(at);
-    if (this.wanted === 0 || this.replies.length < this.wanted) return;
-    const replies = this.replies;
-    this.replies = [];
-    this.wanted = 0;
-    this.done(replies);
-  }
-}
-
-/** The end of the reply that starts at `at`; -1 if it is incomplete. */
-export function replyEnd(bytes: Buffer, at: number): number {
-  const line = bytes.indexOf('\r\n', at);
-  if (line < 0) return -1;
-  const type = bytes[at];
-  const length = Number(bytes.toString('latin1', at + 1, line));
-  let end = line + 2;
-  if (type === 0x24 && length >= 0) end += length + 2;
-  if (type === 0x2a) for (let i = 0; i < length && end >= 0; i++) end = replyEnd(bytes, end);
-  return end > bytes.length ? -1 : end;
 }
 
 const connected = (child: ChildProcess, path: string): Promise<Socket> =>

@@ -7,6 +7,7 @@ import { commands } from '../../../src/protocol/commands/command-table.ts';
 import { firstSeed } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';
 import { Cluster } from '../cluster.ts';
+import { RawLink } from '../raw-link.ts';
 import {
   bulkText,
   differences,
@@ -17,7 +18,7 @@ import {
   REFUSED_HERE,
 } from './differences.ts';
 import { CommandGenerator, type Words } from './generated-commands.ts';
-import { RawLink, RedisServer } from './redis-server.ts';
+import { RedisServer } from './redis-server.ts';
 
 const COUNT = 25_000;
 const LIVE_COUNT = 3000;

@@ -3,12 +3,13 @@ import { after, before, describe, it } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { sha1Hex } from '../../../src/base/bytes/sha1.ts';
 import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
+import { itemsOf } from '../../protocol/raw-replies.ts';
 import { firstSeed } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';
 import { abortAtLimit } from './abort-at-limit.ts';
 import { differences, InProcess, isError, noteApart, REFUSED_HERE } from './differences.ts';
 import { CommandGenerator, type Words } from './generated-commands.ts';
-import { RedisServer, replyEnd } from './redis-server.ts';
+import { RedisServer } from './redis-server.ts';
 
 const COUNT = 2500;
 
@@ -86,18 +87,6 @@ class ScriptRequests {
     // an order of their own, and tell the type of a key before the limit on memory.
     return /\0|^h/i.test(words[0]!) || this.omitted.test(words[0]!) ? this.command() : words;
   }
-}
-
-/** The elements of an array reply. */
-function itemsOf(reply: Buffer): Buffer[] {
-  const items: Buffer[] = [];
-  let at = reply.indexOf('\n') + 1;
-  while (at < reply.length) {
-    const end = replyEnd(reply, at);
-    items.push(reply.subarray(at, end));
-    at = end;
-  }
-  return items;
 }
 
 const isArray = (reply: Buffer) => reply[0] === 0x2a;

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { after, describe, it } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { Prng } from '../../../src/base/prng.ts';
-import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import type { SimClient, World } from '../../replica/world.ts';
 import { firstSeed } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';
 import { sleep } from '../../until.ts';
+import type { RawLink } from '../raw-link.ts';
 import { ENTRANCES, type Entrance } from './entrances.ts';
-import { type RedisConnection, ReferenceServer } from './reference-server.ts';
+import { ReferenceServer } from './reference-server.ts';
 
 const SESSIONS = 60;
 const COMMANDS = 40;
@@ -72,12 +72,12 @@ function anyCommand(random: Prng, isQueueing: boolean): Words {
 /** A client of both servers. */
 class Pair {
   private readonly ours: SimClient;
-  private readonly theirs: RedisConnection;
+  private readonly theirs: RawLink;
   /** What the last comparison showed. */
   shown = '';
   isQueueing = false;
 
-  constructor(ours: SimClient, theirs: RedisConnection) {
+  constructor(ours: SimClient, theirs: RawLink) {
     this.ours = ours;
     this.theirs = theirs;
   }
@@ -85,7 +85,7 @@ class Pair {
   send(words: Words): void {
     this.ours.heard ??= '';
     this.ours.send(...words.map(bytesOf));
-    this.theirs.send(encodeRequest(words.map(bytesOf)));
+    this.theirs.send([words]);
   }
 
   /** Switches to RESP3. The servers introduce themselves with different words. */
@@ -94,7 +94,7 @@ class Pair {
     world.run(20);
     while (!this.theirs.heard.endsWith('modules\r\n*0\r\n')) await sleep(1);
     this.ours.heard = '';
-    this.theirs.heard = '';
+    this.theirs.takeHeard();
   }
 
   /** Redis iterates over subscriptions in the order of a hash table, so the bytes may have another
@@ -106,7 +106,7 @@ class Pair {
     }
     const theirs = this.theirs.heard;
     this.ours.heard = '';
-    this.theirs.heard = '';
+    this.theirs.takeHeard();
     this.shown = `here  ${JSON.stringify(ours)}\nredis ${JSON.stringify(theirs)}`;
     return ours === theirs || sorted(ours) === sorted(theirs);
   }
@@ -128,9 +128,9 @@ function compareSessions(entrance: Entrance): void {
     const redis = await ReferenceServer.start();
     after(() => redis.close());
     const setup = await redis.connect();
-    await setup.ask(encodeRequest(['CLUSTER', 'ADDSLOTSRANGE', '0', '16383']));
-    const get = encodeRequest(['GET', 'missing']);
-    while ((await setup.ask(get)).startsWith('-CLUSTERDOWN')) await sleep(10);
+    await setup.askText(['CLUSTER', 'ADDSLOTSRANGE', '0', '16383']);
+    const get = ['GET', 'missing'];
+    while ((await setup.askText(get)).startsWith('-CLUSTERDOWN')) await sleep(10);
     const { world, connect } = entrance.simulate(firstSeed);
     const random = new Prng(firstSeed);
     for (let session = 0; session < SESSIONS; session++) {
@@ -142,7 +142,7 @@ function compareSessions(entrance: Entrance): void {
         world.run(20);
         // After CLIENT REPLY OFF, no reply shows that Redis has run the command, and the next one, from
         // another connection, could overtake it. Redis answers this PING only after all earlier input.
-        await setup.ask(encodeRequest(['PING']));
+        await setup.askText(['PING']);
         story.push(`${client}: ${words.join(' ')}`);
         for (const [i, other] of pairs.entries()) {
           assert.ok(await other.compare(), `${story.join('\n')}\nclient ${i}:\n${other.shown}`);

@@ -1,14 +1,16 @@
 import assert from 'node:assert/strict';
 import { after, describe, it } from 'node:test';
 import { DATABASES } from '../../../src/base/limits.ts';
+import { itemsOf } from '../../protocol/raw-replies.ts';
 import { firstSeed } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';
 import { Cluster } from '../cluster.ts';
+import { RawLink } from '../raw-link.ts';
 import { abortAtLimit } from './abort-at-limit.ts';
 import { differences } from './differences.ts';
 import { ENTRANCES, type Entrance } from './entrances.ts';
 import { CommandGenerator, type Words } from './generated-commands.ts';
-import { RawLink, RedisServer, replyEnd } from './redis-server.ts';
+import { RedisServer } from './redis-server.ts';
 
 const SESSIONS = 400;
 
@@ -60,16 +62,8 @@ class SessionGenerator {
 }
 
 /** The replies in the reply of an EXEC; null if it ran nothing. */
-function repliesIn(reply: Buffer): Buffer[] | null {
-  if (reply[0] !== 0x2a || reply[1] === 0x2d) return null;
-  const found: Buffer[] = [];
-  for (let at = reply.indexOf('\n') + 1; at < reply.length; ) {
-    const end = replyEnd(reply, at);
-    found.push(reply.subarray(at, end));
-    at = end;
-  }
-  return found;
-}
+const repliesIn = (reply: Buffer): Buffer[] | null =>
+  reply[0] !== 0x2a || reply[1] === 0x2d ? null : itemsOf(reply);
 
 /** Whether the replies are equal, or differ in a way that is permitted. */
 function agree(words: Words, here: Buffer, there: Buffer): boolean {

@@ -5,10 +5,11 @@ import { missingTool } from '../../tools.ts';
 import { sleep, until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
 import { forIoredisCluster, forNodeRedisCluster } from '../endpoint.ts';
+import { RawLink } from '../raw-link.ts';
 import { closableCluster } from './client-drivers.ts';
 import { ENTRANCES } from './entrances.ts';
 import type { Words } from './generated-commands.ts';
-import { RawLink, RedisServer } from './redis-server.ts';
+import { RedisServer } from './redis-server.ts';
 
 /** What one client waits with, and what another one does meanwhile. */
 const scenes: readonly (readonly [waiting: string, ...meanwhile: string[]])[] = [

@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
-import { RespReader, type RespValue } from '../../../../src/protocol/resp/reply-reader.ts';
+import type { RespValue } from '../../../../src/protocol/resp/reply-reader.ts';
 import { encodeRequest } from '../../../../src/protocol/resp/request-writer.ts';
+import { readReplies } from '../../../protocol/raw-replies.ts';
 import type { Endpoint } from '../../endpoint.ts';
 
 const textOf = (value: RespValue | undefined): string =>
@@ -16,7 +17,6 @@ export class RawSubscriber {
   readonly socket: Socket;
   /** The channel whose messages are 1, 2, 3 and so on. */
   private readonly numbers: string;
-  private readonly reader = new RespReader();
   private readonly waiting: ((reply: RespValue | null) => void)[] = [];
   private readonly messageKind: 'array' | 'push';
 
@@ -38,7 +38,10 @@ export class RawSubscriber {
     this.numbers = numbers;
     this.messageKind = protocol === 2 ? 'array' : 'push';
     this.socket = socket
-      .on('data', (chunk) => this.read(chunk))
+      .on(
+        'data',
+        readReplies((reply) => this.onReply(reply)),
+      )
       .on('error', () => {})
       .on('close', () => {
         for (const resolve of this.waiting.splice(0)) resolve(null);
@@ -52,15 +55,11 @@ export class RawSubscriber {
     return new Promise((resolve) => this.waiting.push(resolve));
   }
 
-  private read(chunk: Buffer): void {
-    this.reader.feed(chunk);
-    for (let value = this.reader.next(); value !== 'more'; value = this.reader.next()) {
-      assert.ok('kind' in value, 'a reply is not valid RESP');
-      const [word, channel, text] = value.kind === this.messageKind ? value.items.map(textOf) : [];
-      if (word === 'message') {
-        if (channel === this.numbers) this.heard.push(Number(text));
-      } else if (this.waiting.length > 0) this.waiting.shift()!(value);
-      else this.unexpected.push(`${value.kind} ${word}`);
-    }
+  private onReply(value: RespValue): void {
+    const [word, channel, text] = value.kind === this.messageKind ? value.items.map(textOf) : [];
+    if (word === 'message') {
+      if (channel === this.numbers) this.heard.push(Number(text));
+    } else if (this.waiting.length > 0) this.waiting.shift()!(value);
+    else this.unexpected.push(`${value.kind} ${word}`);
   }
 }

@@ -5,7 +5,7 @@ import { connect, type Socket } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { RespReader } from '../../../../src/protocol/resp/reply-reader.ts';
+import { readReplies } from '../../../protocol/raw-replies.ts';
 import { show } from '../../../replica/world.ts';
 import { missingTool } from '../../../tools.ts';
 import { until } from '../../../until.ts';
@@ -36,17 +36,15 @@ class Connection {
   readonly socket: Socket;
 
   constructor(port: number, line: string) {
-    const reader = new RespReader();
     this.socket = connect(port, '127.0.0.1').on('error', () => {});
     this.socket.write(`${line}\r\n`);
-    this.socket.on('data', (chunk) => {
-      reader.feed(chunk);
-      for (let next = reader.next(); next !== 'more'; next = reader.next()) {
-        assert.ok(!('protocolError' in next));
-        this.heard.push(show(next));
+    this.socket.on(
+      'data',
+      readReplies((reply) => {
+        this.heard.push(show(reply));
         this.socket.emit('reply');
-      }
-    });
+      }),
+    );
   }
 
   static async open(port: number, line: string): Promise<Connection> {
