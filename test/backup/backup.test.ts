@@ -10,6 +10,7 @@ import { NodeClock } from '../../src/nodejs/time/clock.ts';
 import { slow } from '../amount.ts';
 import { FakeIo } from '../cli/fake-io.ts';
 import { type Answer, bulk, FakeServer } from '../cli/fake-server.ts';
+import { runDkvs } from '../cli/run-dkvs.ts';
 import { until } from '../until.ts';
 import { backupOf } from './backup-file.ts';
 
@@ -97,11 +98,7 @@ function chunkEnd(file: Uint8Array, offset: number, end: number): number {
   return offset < footerAt ? Math.min(end, footerAt) : file.length;
 }
 
-async function backup(...argv: string[]): Promise<{ code: number; out: string; err: string }> {
-  const io = new FakeIo();
-  const code = await main(['backup', ...argv], io);
-  return { code, out: io.stdout.text, err: io.stderr.text };
-}
+const backup = (...argv: string[]) => runDkvs(['backup', ...argv]);
 
 let names = 0;
 const newPath = (): string => join(root, `b${++names}`);

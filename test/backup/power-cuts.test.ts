@@ -14,11 +14,12 @@ import { snapshotName } from '../../src/storage/snapshot/snapshot-file.ts';
 import { RESTORED_MARK } from '../../src/storage/state/restored-mark.ts';
 import { Storage } from '../../src/storage/storage.ts';
 import { slow } from '../amount.ts';
+import { runDkvs } from '../cli/run-dkvs.ts';
 import { Reachable } from '../storage/crash-images/reachable.ts';
 import { type Image, Killed, RecordingDisk } from '../storage/crash-images/recording-disk.ts';
 import { smallLimits } from '../storage/world.ts';
 import { backupOf, oldMembers } from './backup-file.ts';
-import { ArchivedLog, dkvs, newFolder } from './replay/archived-log.ts';
+import { ArchivedLog, newFolder } from './replay/archived-log.ts';
 import { SyncedTree } from './synced-tree.ts';
 
 const BOUNDS = { statesMax: 64, samples: 16 };
@@ -121,7 +122,7 @@ describe('a power cut at each operation on real files', { skip: slow }, () => {
         tree.onOperation = () =>
           void seen.push(tree.afterCut('kept').get('file'), tree.afterCut('lost').get('file'));
         const words = command.split(' ').map((word) => (word === 'FILE' ? file : word));
-        assert.equal((await dkvs(...words, source, flag)).code, 0);
+        assert.equal((await runDkvs([...words, source, flag])).code, 0);
         const after = readFileSync(file);
         const distinct = (files: typeof seen) =>
           new Set(files.map((bytes) => bytes?.toString('hex')));
@@ -158,7 +159,7 @@ describe('a power cut at each operation on real files', { skip: slow }, () => {
     const [source, root] = [archive(), newFolder()];
     const tree = new SyncedTree(root, t);
     assert.equal(
-      (await dkvs('restore', source, '--nodes=1', '--data', join(root, 'new', 'path'))).code,
+      (await runDkvs(['restore', source, '--nodes=1', '--data', join(root, 'new', 'path')])).code,
       0,
     );
     const paths = [...tree.afterCut('kept').keys()];

@@ -6,13 +6,12 @@ import { after, before, describe, it } from 'node:test';
 import { type Entry, EntryType, sealEntry, unsealedRecord } from '../../src/base/log/entry.ts';
 import { encodeFeatureLevel, FEATURE_LEVEL } from '../../src/base/log/feature-level.ts';
 import { index, term } from '../../src/base/log/ids.ts';
-import { main } from '../../src/cli/main.ts';
 import type { CommandSession } from '../../src/kv/commands/command.ts';
 import { newSessionId } from '../../src/kv/sessions/session-id.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
 import { installNodeNative } from '../../src/nodejs/native.ts';
 import { slow } from '../amount.ts';
-import { FakeIo } from '../cli/fake-io.ts';
+import { runDkvs } from '../cli/run-dkvs.ts';
 import { nextEntry, words } from '../kv/entry-lines.ts';
 import { changeWithoutStoring } from '../kv/half-change.ts';
 import { takeAll } from '../kv/snapshots.ts';
@@ -84,17 +83,11 @@ class Member {
   }
 }
 
-async function run(...argv: string[]) {
-  const io = new FakeIo();
-  const code = await main(argv, io);
-  return { code, out: io.stdout.text, err: io.stderr.text };
-}
-
 /** With the keys of the backup, and the values of those that are strings. */
 async function recover(directory: string, ...flags: string[]) {
   const file = join(parent, `${++files}.backup`);
-  const result = await run('recover', directory, '--to', file, ...flags);
-  const exported = result.code === 0 ? (await run('export', '--from', file)).out : '';
+  const result = await runDkvs(['recover', directory, '--to', file, ...flags]);
+  const exported = result.code === 0 ? (await runDkvs(['export', '--from', file])).out : '';
   const items = exported.split('\n').flatMap((line) => (line === '' ? [] : JSON.parse(line)));
   const keys = new Set(
     items.map(({ key, value }) => (value === undefined ? key : `${key}=${value}`)),
@@ -229,8 +222,8 @@ describe('dkvs recover with a snapshot that does not load', () => {
   for (const change of ['add', 'remove', 'replace'] as const) {
     it(`otherwise saves all other keys: ${change}`, { skip: slow }, async () => {
       const directory = afterBug(change, 'compacted');
-      assert.match((await run('wal', 'verify', directory)).out, /doesn't load.*"jobs"/);
-      assert.match((await run('export', '--data', directory)).err, /try "dkvs recover"/);
+      assert.match((await runDkvs(['wal', 'verify', directory])).out, /doesn't load.*"jobs"/);
+      assert.match((await runDkvs(['export', '--data', directory])).err, /try "dkvs recover"/);
       const { out, state } = await recover(directory);
       assert.match(out, /^left out the key "jobs"/m);
       assert.equal(state, 'a=1 b=2 first last');

@@ -5,10 +5,9 @@ import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import type { Entry } from '../../src/base/log/entry.ts';
 import { index } from '../../src/base/log/ids.ts';
-import { main } from '../../src/cli/main.ts';
 import { acquireDirectoryLock } from '../../src/nodejs/lock/lock.ts';
 import { slow } from '../amount.ts';
-import { FakeIo } from '../cli/fake-io.ts';
+import { runDkvs } from '../cli/run-dkvs.ts';
 import { clusterOf, logOf, MemberDirectory, votersIn } from './member-directory.ts';
 
 describe('dkvs recover', () => {
@@ -17,12 +16,6 @@ describe('dkvs recover', () => {
     parent = mkdtempSync(join(tmpdir(), 'dkvs-recover-'));
   });
   after(() => rmSync(parent, { recursive: true }));
-
-  async function run(...argv: string[]) {
-    const io = new FakeIo();
-    const code = await main(argv, io);
-    return { code, out: io.stdout.text, err: io.stderr.text };
-  }
 
   /** The data directory of a member of a cluster of five. */
   function survivor(id: number, words: string, directory: string): string {
@@ -36,7 +29,7 @@ describe('dkvs recover', () => {
     const late = survivor(2, '1:a=x 3:a=z', 'n2');
     const files = readdirSync(late).sort();
     const file = join(parent, 'rescued.backup');
-    const { code, out } = await run('recover', long, late, `${late}/`, '--to', file);
+    const { code, out } = await runDkvs(['recover', long, late, `${late}/`, '--to', file]);
     assert.equal(code, 0, out);
     const lines = out.split('\n');
     assert.equal(lines[0], `n1 in ${long}: last entry 5 of term 2`);
@@ -47,7 +40,7 @@ describe('dkvs recover', () => {
 
     const command = /^ {2}dkvs (restore .*)$/m.exec(out)![1]!;
     assert.match(command, /--name n2 --cluster n2=10\.0\.0\.9:7002 --data \S+n2-2$/);
-    const restored = await run(...command.split(' '));
+    const restored = await runDkvs([...command.split(' ')]);
     assert.equal(restored.code, 0, restored.err);
     assert.match(restored.out, /^restored n2 of the new cluster \w+: 1 key/);
   });
@@ -55,11 +48,11 @@ describe('dkvs recover', () => {
   /** The state that `recover` saves, which `export --data` must print too, and all other output. */
   async function rescued(...directories: readonly string[]) {
     const file = `${join(parent, 'rescued')}-${++files}.backup`;
-    const { code, out, err } = await run('recover', ...directories, '--to', file);
+    const { code, out, err } = await runDkvs(['recover', ...directories, '--to', file]);
     assert.equal(code, 0, err);
-    const exported = await run('export', '--from', file);
+    const exported = await runDkvs(['export', '--from', file]);
     const flags = directories.flatMap((directory) => ['--data', directory]);
-    assert.deepEqual(await run('export', ...flags), { code: 0, out: exported.out, err });
+    assert.deepEqual(await runDkvs(['export', ...flags]), { code: 0, out: exported.out, err });
     const pairs = exported.out.split('\n').filter((line) => line !== '');
     const state = pairs.map((line) => JSON.parse(line)).map(({ key, value }) => `${key}=${value}`);
     return { state: state.sort().join(' '), out, err };
@@ -102,7 +95,7 @@ describe('dkvs recover', () => {
     const compacted = new MemberDirectory(1).write(ours, 4).snapshot(ours, five);
     const backupOfLog = async (log: readonly Entry[]) => {
       const file = join(parent, `${++files}.backup`);
-      assert.equal((await run('recover', member(3, log, log.length), '--to', file)).code, 0);
+      assert.equal((await runDkvs(['recover', member(3, log, log.length), '--to', file])).code, 0);
       return file;
     };
     const longer = logOf(five, '1:a=x 2:b=z 2:c=z 2:d=z');
@@ -119,7 +112,12 @@ describe('dkvs recover', () => {
       [alone, await backupOfLog(longer)],
     ]) {
       for (const named of [sources, sources.toReversed()]) {
-        const { code, err } = await run('recover', ...named, '--to', join(parent, 'never.backup'));
+        const { code, err } = await runDkvs([
+          'recover',
+          ...named,
+          '--to',
+          join(parent, 'never.backup'),
+        ]);
         assert.equal(code, 2, named.join());
         assert.match(err, /different histories|can't be combined/);
       }
@@ -165,7 +163,7 @@ describe('dkvs recover', () => {
     const copy = old.copyBelow(parent, 'old-n1');
     const newer = old.write(log.slice(2)).restart().saveBelow(parent, 'newer-n1');
     const file = join(parent, 'copies.backup');
-    const { code, err } = await run('recover', copy, newer, '--to', file);
+    const { code, err } = await runDkvs(['recover', copy, newer, '--to', file]);
     assert.equal(code, 0, err);
     assert.match(err, /old-n1 is an older copy of \S+newer-n1; used up to entry 2\n/);
     assert.match(err, /intact data of 1 of 3 members/);
@@ -181,13 +179,13 @@ describe('dkvs recover', () => {
     const mine = member(1, logOf(five, '1:a=x'));
     const restored = member(2, logOf(clusterOf(5, 'another cluster!'), '9:a=z'));
     const to = join(parent, 'mixed');
-    const mixed = await run('recover', mine, restored, '--to', to);
+    const mixed = await runDkvs(['recover', mine, restored, '--to', to]);
     assert.deepEqual([mixed.code, existsSync(to)], [2, false]);
     assert.match(mixed.err, /n1 and \S+n2 belong to different clusters/);
-    assert.equal((await run('recover', mine, '--to', to)).code, 0);
-    const again = await run('recover', mine, '--to', to);
+    assert.equal((await runDkvs(['recover', mine, '--to', to])).code, 0);
+    const again = await runDkvs(['recover', mine, '--to', to]);
     assert.match(again.err, /mixed already exists\n {2}name another file, or add --force/);
-    assert.equal((await run('recover', mine, '--to', to, '--force')).code, 0);
+    assert.equal((await runDkvs(['recover', mine, '--to', to, '--force'])).code, 0);
   });
 
   it('refuses what it could not use, and writes nothing', async () => {
@@ -203,7 +201,7 @@ describe('dkvs recover', () => {
       [[directory, '--to', join(to, 'file')], 1, /^dkvs: can't write .*never\/file: no such file/],
     ];
     for (const [argv, expectedCode, expected] of wrong) {
-      const { code, err } = await run('recover', ...argv);
+      const { code, err } = await runDkvs(['recover', ...argv]);
       assert.match(err, expected);
       assert.equal(code, expectedCode);
     }
@@ -215,7 +213,7 @@ describe('dkvs recover', () => {
     const lock = await acquireDirectoryLock(directory, {});
     assert.ok('release' in lock);
     try {
-      const { code, err } = await run('recover', directory, '--to', join(parent, 'never'));
+      const { code, err } = await runDkvs(['recover', directory, '--to', join(parent, 'never')]);
       assert.equal(code, 1);
       assert.match(
         err,

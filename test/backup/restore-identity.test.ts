@@ -9,10 +9,11 @@ import { main } from '../../src/cli/main.ts';
 import { packageRoot } from '../../src/nodejs/package-root.ts';
 import { slow } from '../amount.ts';
 import { FakeIo } from '../cli/fake-io.ts';
+import { runDkvs } from '../cli/run-dkvs.ts';
 import { reservePorts } from '../real/ports.ts';
 import { ARCHIVING_RELEASES, buildRelease, missingRelease } from '../real/upgrade-build.ts';
 import { backupOf } from './backup-file.ts';
-import { ArchivedLog, dkvs, newFolder, timeAt } from './replay/archived-log.ts';
+import { ArchivedLog, newFolder, timeAt } from './replay/archived-log.ts';
 
 const MEMBERS = '--cluster=n1=127.0.0.1:7001,n2=127.0.0.1:7002';
 const OLD_HASH = `#scrypt$15$${'0'.repeat(32)}$${'0'.repeat(64)}`;
@@ -36,7 +37,7 @@ const snapshotIn = (data: string) =>
 
 async function restore(source: string, ...flags: string[]) {
   const data = newFolder();
-  const { code, out, err } = await dkvs(
+  const { code, out, err } = await runDkvs([
     'restore',
     source,
     MEMBERS,
@@ -45,7 +46,7 @@ async function restore(source: string, ...flags: string[]) {
     data,
     '--json',
     ...flags,
-  );
+  ]);
   assert.equal(code, 0, err);
   return { ...JSON.parse(out), data, err };
 }
@@ -110,7 +111,13 @@ describe('a restored cluster', { skip: slow }, () => {
     assert.match((await restore(backup)).err, /^warning: .*fencing tokens.*--above/);
     let above = 0;
     for (const source of [archive, backup, backup, archive]) {
-      const { out, err } = await dkvs('restore', source, '--data', newFolder(), `--above=${above}`);
+      const { out, err } = await runDkvs([
+        'restore',
+        source,
+        '--data',
+        newFolder(),
+        `--above=${above}`,
+      ]);
       const next = Number(/if you restore again, add --above (\d+)/.exec(out)![1]);
       assert.ok(err === '' && next >= above + 2 ** 32, out + err);
       above = next;
@@ -155,11 +162,11 @@ describe('a restored cluster', { skip: slow }, () => {
         password,
       );
       await using _node = await startNode({ name: 'n1', cluster: { n1: address }, data, log() {} });
-      const { out, err } = await dkvs('acl', 'list', ...login);
+      const { out, err } = await runDkvs(['acl', 'list', ...login]);
       assert.match(out, /user admin on .*~\* resetchannels &\* \+@all/, err);
-      await dkvs('del', 'a', ...login);
-      const [deletion] = (await dkvs('history', 'a', ...login)).out.split(' ');
-      const revived = await dkvs('export', `--skip=${deletion}`, ...login);
+      await runDkvs(['del', 'a', ...login]);
+      const [deletion] = (await runDkvs(['history', 'a', ...login])).out.split(' ');
+      const revived = await runDkvs(['export', `--skip=${deletion}`, ...login]);
       assert.equal(revived.out, '{"key":"a","value":"1"}\n', revived.err);
     }
   });

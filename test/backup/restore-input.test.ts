@@ -7,10 +7,9 @@ import { gzipSync } from 'node:zlib';
 import { FEATURE_LEVEL } from '../../src/base/log/feature-level.ts';
 import { Prng } from '../../src/base/prng.ts';
 import { serveCommand } from '../../src/cli/commands/serve.ts';
-import { commandTable, tableOf } from '../../src/cli/commands.ts';
-import { main } from '../../src/cli/main.ts';
+import { tableOf } from '../../src/cli/commands.ts';
 import { slow } from '../amount.ts';
-import { FakeIo } from '../cli/fake-io.ts';
+import { runDkvs } from '../cli/run-dkvs.ts';
 import { applyLines, words } from '../kv/entry-lines.ts';
 import { changeWithoutStoring } from '../kv/half-change.ts';
 import { machineOfLevel } from '../kv/snapshots.ts';
@@ -27,19 +26,12 @@ after(() => {
 const small = backupOf([['greeting', 'hello']]);
 const ALONE = ['--name=n1', '--cluster=n1=127.0.0.1:7001'];
 
-async function dkvs(argv: readonly string[], stdin?: Uint8Array, table = commandTable) {
-  const io = new FakeIo();
-  if (stdin !== undefined) io.stdin = stdin;
-  const code = await main(argv, io, table);
-  return { code, out: io.stdout.text, err: io.stderr.text };
-}
-
 let restores = 0;
 
 /** @returns the snapshot in the new directory */
 async function restored(file: string, entry: number, stdin?: Uint8Array): Promise<Buffer> {
   const data = `data-${++restores}`;
-  const { code, err } = await dkvs(['restore', file, '--data', data, ...ALONE], stdin);
+  const { code, err } = await runDkvs(['restore', file, '--data', data, ...ALONE], { stdin });
   assert.equal(code, 0, err);
   return readFileSync(join(data, `snapshot-${String(entry).padStart(16, '0')}`));
 }
@@ -53,9 +45,9 @@ describe('a backup', () => {
     writeFileSync('large', large);
     writeFileSync('large.gz', gzipSync(large, { level: 1 }));
     assert.ok((await restored('large.gz', 4)).equals(await restored('large', 4)));
-    assert.match((await dkvs(['snapshot', 'verify', 'large.gz'])).out, /^ok: .*4 keys/);
-    assert.match((await dkvs(['snapshot', 'inspect', 'large.gz'])).out, /state +4 keys/);
-    const { out } = await dkvs(['export', '--from', 'large.gz']);
+    assert.match((await runDkvs(['snapshot', 'verify', 'large.gz'])).out, /^ok: .*4 keys/);
+    assert.match((await runDkvs(['snapshot', 'inspect', 'large.gz'])).out, /state +4 keys/);
+    const { out } = await runDkvs(['export', '--from', 'large.gz']);
     assert.equal(out.split('\n').length, 5);
   });
 
@@ -64,14 +56,16 @@ describe('a backup', () => {
     const expected = await restored('small', 1);
     for (const input of [small, gzipSync(small)]) {
       assert.deepEqual(await restored('-', 1, input), expected);
-      assert.match((await dkvs(['export', '--from', '-'], input)).out, /"greeting"/);
-      assert.match((await dkvs(['snapshot', 'verify', '-'], input)).out, /^ok: /);
+      assert.match((await runDkvs(['export', '--from', '-'], { stdin: input })).out, /"greeting"/);
+      assert.match((await runDkvs(['snapshot', 'verify', '-'], { stdin: input })).out, /^ok: /);
     }
   });
 
   it('is refused before anything is written if it is truncated', async () => {
     for (const input of [small.slice(0, -1), gzipSync(small).subarray(0, -3), small.slice(0, 0)]) {
-      const { code, err } = await dkvs(['restore', '-', '--data', 'never', ...ALONE], input);
+      const { code, err } = await runDkvs(['restore', '-', '--data', 'never', ...ALONE], {
+        stdin: input,
+      });
       assert.equal(code, 1);
       assert.match(err, /standard input is not an intact backup/);
       assert.equal(existsSync('never'), false);
@@ -83,13 +77,13 @@ describe('a backup', () => {
     applyLines(machine, `RPUSH list ${words(130, (at) => `element-number-${at}`)}`);
     changeWithoutStoring(machine, 'list', 'replace');
     writeFileSync('unloadable', backupOfMachine(machine));
-    assert.match((await dkvs(['snapshot', 'verify', 'unloadable'])).out, /^damaged: .*"list"/);
-    assert.equal((await dkvs(['restore', 'unloadable', '--data', 'never', ...ALONE])).code, 1);
+    assert.match((await runDkvs(['snapshot', 'verify', 'unloadable'])).out, /^damaged: .*"list"/);
+    assert.equal((await runDkvs(['restore', 'unloadable', '--data', 'never', ...ALONE])).code, 1);
   });
 
   it('is not called corrupt if another program has compressed it', async () => {
     writeFileSync('small.zst', Buffer.from('28b52ffd0458', 'hex'));
-    const { err } = await dkvs(['restore', 'small.zst', '--data', 'never', ...ALONE]);
+    const { err } = await runDkvs(['restore', 'small.zst', '--data', 'never', ...ALONE]);
     assert.match(err, /small.zst is compressed with zstd\n.*zstd -dc small.zst \| dkvs restore -/);
   });
 });
@@ -99,12 +93,12 @@ describe('the commands that dkvs restore prints', () => {
     it(`start a node at ${host}`, async () => {
       writeFileSync('small', small);
       const member = ['--name=n1', `--cluster=n1=${host}:7001`, `--data=at-${host}`];
-      const { out } = await dkvs(['restore', 'small', ...member]);
+      const { out } = await runDkvs(['restore', 'small', ...member]);
       const lines = [...out.matchAll(/\bdkvs (.*)/g)].map(([, words]) => words!.split(' '));
       const serve = lines.pop()!;
-      for (const line of lines) assert.equal((await dkvs(line)).code, 0);
+      for (const line of lines) assert.equal((await runDkvs(line)).code, 0);
       const table = tableOf([serveCommand(() => Promise.reject(new Error('would listen now')))]);
-      assert.match((await dkvs(serve, undefined, table)).err, /would listen now/);
+      assert.match((await runDkvs(serve, { table })).err, /would listen now/);
     });
   }
 });

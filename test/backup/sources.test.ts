@@ -15,10 +15,11 @@ import { EntryType, sealEntry } from '../../src/base/log/entry.ts';
 import { index, term } from '../../src/base/log/ids.ts';
 import { encodeCommand } from '../../src/kv/commands/command.ts';
 import { slow } from '../amount.ts';
+import { runDkvs } from '../cli/run-dkvs.ts';
 import { setCommand } from '../kv/commands.ts';
 import { backupOf } from './backup-file.ts';
 import { clusterOf, logOf, MemberDirectory } from './member-directory.ts';
-import { ArchivedLog, dkvs, newFolder, timeAt } from './replay/archived-log.ts';
+import { ArchivedLog, newFolder, timeAt } from './replay/archived-log.ts';
 
 const newPath = () => join(newFolder(), 'new');
 /** Entry N, from 3 to 12, appends the digit N - 3. */
@@ -33,7 +34,7 @@ function survivor({ entries }: ArchivedLog, last: number, committed = last): str
 }
 
 async function succeeds(...argv: string[]) {
-  const result = await dkvs(...argv);
+  const result = await runDkvs(argv);
   assert.equal(result.code, 0, result.err);
   return result;
 }
@@ -80,10 +81,10 @@ describe('each command', { skip: slow }, () => {
     for (const source of [digits().archive(), survivor(digits(), 12), zipped])
       await checkCommands(source, '0123456789');
     assert.match(
-      (await dkvs('history', 'n', '--from', zipped)).err,
+      (await runDkvs(['history', 'n', '--from', zipped])).err,
       /a backup has the data of one moment/,
     );
-    assert.equal((await dkvs('restore', zipped, '--skip=5', '--data', newPath())).code, 2);
+    assert.equal((await runDkvs(['restore', zipped, '--skip=5', '--data', newPath()])).code, 2);
   });
 
   it('takes --skip with --until, and reports the changed outcomes', async () => {
@@ -107,7 +108,7 @@ describe('each command', { skip: slow }, () => {
       '--skip=8 --until=7',
       `--skip=8 --until=${timeAt(7)}`,
     ]) {
-      const { code, out, err } = await dkvs('export', '--from', archive, ...flags.split(' '));
+      const { code, out, err } = await runDkvs(['export', '--from', archive, ...flags.split(' ')]);
       assert.deepEqual([code, out], [2, ''], flags);
       assert.match(err, /can't skip entry/);
     }
@@ -146,7 +147,7 @@ describe('dkvs recover with several sources', { skip: slow }, () => {
     const holed = digits().archive([3, 5], [8, 12]);
     rmSync(fileIn(holed, 'snapshot', 1));
     assert.equal((await recover(holed, survivor(digits(), 9))).value, '0123456789');
-    const short = await dkvs('recover', holed, survivor(digits(), 6), '--to', newPath());
+    const short = await runDkvs(['recover', holed, survivor(digits(), 6), '--to', newPath()]);
     assert.match(short.err, /entry 7 is missing.*--until 6/s);
     const corrupt = digits().archive();
     truncateSync(fileIn(corrupt, 'log'), 40);
@@ -154,7 +155,10 @@ describe('dkvs recover with several sources', { skip: slow }, () => {
     const headless = digits().archive([5, 12]);
     rmSync(fileIn(headless, 'snapshot'));
     assert.equal((await recover(headless, survivor(digits(), 6))).value, '0123456789');
-    assert.match((await dkvs('export', '--from', headless)).err, /no snapshot before its entries/);
+    assert.match(
+      (await runDkvs(['export', '--from', headless])).err,
+      /no snapshot before its entries/,
+    );
   });
 
   it('keeps a backup that leaves out an entry apart from the real history', async () => {
@@ -162,7 +166,7 @@ describe('dkvs recover with several sources', { skip: slow }, () => {
     const { file } = await recover(archive, '--skip=5', '--until=9');
     for (const edited of [file, (await recover(file)).file]) {
       for (const other of [archive, (await recover(archive, '--skip=6')).file]) {
-        const { code, err } = await dkvs('recover', other, edited, '--to', newPath());
+        const { code, err } = await runDkvs(['recover', other, edited, '--to', newPath()]);
         assert.equal(code, 2);
         assert.match(err, /made with --skip/);
       }
@@ -191,7 +195,13 @@ describe('dkvs recover with several sources', { skip: slow }, () => {
       [new ArchivedLog('SET n other').archive(), /different histories: entry 3/],
       [text, /not an intact backup/],
     ] as const) {
-      const { code, err } = await dkvs('recover', digits().archive(), other, '--to', newPath());
+      const { code, err } = await runDkvs([
+        'recover',
+        digits().archive(),
+        other,
+        '--to',
+        newPath(),
+      ]);
       assert.equal(code, 2);
       assert.match(err, why);
     }
@@ -201,7 +211,7 @@ describe('dkvs recover with several sources', { skip: slow }, () => {
 describe('a hint', { skip: slow }, () => {
   it('says that "dkvs backup verify" verifies nothing', async () => {
     for (const more of [['monday.backup'], []]) {
-      const { err } = await dkvs('backup', 'verify', ...more, '--from', newPath());
+      const { err } = await runDkvs(['backup', 'verify', ...more, '--from', newPath()]);
       assert.match(err, /dkvs snapshot verify FILE/);
     }
   });
@@ -213,24 +223,29 @@ describe('a hint', { skip: slow }, () => {
     ] as const) {
       const path = join(newFolder(), name);
       renameSync(source, path);
-      const { err } = await dkvs('recover', dirname(path), '--to', newPath());
+      const { err } = await runDkvs(['recover', dirname(path), '--to', newPath()]);
       assert.match(err.split(path)[1]!, /^: cluster \w{12}, ends at 20\d\d-/);
     }
   });
 
   it('names the gap after an entry that cannot be skipped', async () => {
-    const { err } = await dkvs('export', '--from', digits().archive([0, 6], [9, 12]), '--skip=5');
+    const { err } = await runDkvs([
+      'export',
+      '--from',
+      digits().archive([0, 6], [9, 12]),
+      '--skip=5',
+    ]);
     assert.match(err, /has a gap after entry 6.*--until 6/s);
   });
 
   it('names the databases that dkvs history has not searched', async () => {
     const archive = new ArchivedLog('SET k v', 'MOVE k 3').archive();
     assert.match(
-      (await dkvs('history', 'k', '--from', archive)).err,
+      (await runDkvs(['history', 'k', '--from', archive])).err,
       /only database 0; .*add --database 3/,
     );
     assert.doesNotMatch(
-      (await dkvs('history', 'k', '--from', archive, '--database=3')).err,
+      (await runDkvs(['history', 'k', '--from', archive, '--database=3'])).err,
       /hint/,
     );
   });

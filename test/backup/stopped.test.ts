@@ -6,10 +6,9 @@ import { after, describe, it } from 'node:test';
 import { EntryType, sealEntry, unsealedRecord } from '../../src/base/log/entry.ts';
 import { encodeFeatureLevel } from '../../src/base/log/feature-level.ts';
 import { index, term } from '../../src/base/log/ids.ts';
-import { main } from '../../src/cli/main.ts';
 import { acquireDirectoryLock } from '../../src/nodejs/lock/lock.ts';
 import { slow } from '../amount.ts';
-import { FakeIo } from '../cli/fake-io.ts';
+import { runDkvs } from '../cli/run-dkvs.ts';
 import { entryAt, setCommand } from '../kv/commands.ts';
 import { clusterOf, logOf, MemberDirectory } from './member-directory.ts';
 
@@ -21,27 +20,14 @@ const newParent = (): string => join(root, `cluster${++parents}`);
 const three = clusterOf(3);
 const WARNING = /warning: acknowledged writes may be missing/;
 
-interface Ran {
-  readonly code: number;
-  readonly out: string;
-  readonly err: string;
-}
-
-async function dkvs(...argv: readonly string[]): Promise<Ran> {
-  const io = new FakeIo();
-  const code = await main(argv, io);
-  assert.equal(io.listeners, 0);
-  return { code, out: io.stdout.text, err: io.stderr.text };
-}
-
 /** Exports these directories. @returns the state, as in `a=x b=y`, and standard error. */
 async function exported(
   ...directories: readonly string[]
 ): Promise<{ state: string; err: string }> {
-  const { code, out, err } = await dkvs(
+  const { code, out, err } = await runDkvs([
     'export',
     ...directories.flatMap((each) => ['--data', each]),
-  );
+  ]);
   assert.equal(code, 0, err);
   const pairs = out.split('\n').filter((line) => line !== '');
   const texts = pairs.map((line) => JSON.parse(line)).map(({ key, value }) => `${key}=${value}`);
@@ -78,7 +64,7 @@ describe('the state of stopped members', () => {
       entryAt(5, setCommand('a', 'x'), last),
     ];
     const directory = new MemberDirectory(1).write(entries, 5).saveBelow(newParent(), 'n1');
-    const { out } = await dkvs('export', '--data', directory);
+    const { out } = await runDkvs(['export', '--data', directory]);
     assert.equal(out, '{"key":"kept","value":"v","expiresAtMs":5000}\n{"key":"a","value":"x"}\n');
   });
 
@@ -145,13 +131,13 @@ describe('the state of stopped members', () => {
     const parent = newParent();
     const file = `${parent}.backup`;
     const flags = directories.flatMap((each) => ['--data', each]);
-    const made = await dkvs('backup', file, ...flags, '--json');
+    const made = await runDkvs(['backup', file, ...flags, '--json']);
     assert.equal(made.code, 0, made.err);
     const facts = JSON.parse(made.out);
     assert.deepEqual([facts.index, facts.keys, facts.revision, facts.complete], [3, 2, 2, true]);
-    const verified = JSON.parse((await dkvs('snapshot', 'verify', file, '--json')).out);
+    const verified = JSON.parse((await runDkvs(['snapshot', 'verify', file, '--json'])).out);
     assert.deepEqual([verified.verdict, verified.id], ['ok', facts.id]);
-    const restored = await dkvs('restore', file, '--data', parent);
+    const restored = await runDkvs(['restore', file, '--data', parent]);
     assert.equal(restored.code, 0, restored.err);
     assert.deepEqual(await exported(parent), { state: 'a=x b=y', err: '' });
   });
@@ -193,7 +179,7 @@ describe('corrupt data of stopped members', () => {
   it('is skipped if nothing in it is usable', async () => {
     const [n1, n2] = membersWith('1:a=x', '1:a=x');
     for (const slot of ['state.0', 'state.1']) writeFileSync(join(n1!, slot), 'x');
-    const alone = await dkvs('export', '--data', n1!);
+    const alone = await runDkvs(['export', '--data', n1!]);
     assert.deepEqual([alone.code, alone.out], [1, '']);
     assert.match(alone.err, /n1 can't be used: .*both slots of the hard state are corrupt/);
     const beside = await exported(n1!, n2!);
@@ -213,7 +199,7 @@ describe('corrupt data of stopped members', () => {
       const bytes = readFileSync(snapshot);
       bytes[600]! ^= 1;
       writeFileSync(snapshot, bytes);
-      return await dkvs('export', '--data', directory);
+      return await runDkvs(['export', '--data', directory]);
     };
     const inOneSegment = await corruptSnapshot(10);
     assert.equal(inOneSegment.out.split('\n').length, 13, inOneSegment.err);
@@ -228,7 +214,10 @@ describe('corrupt data of stopped members', () => {
 
 describe('--data', () => {
   const refused = async (pattern: RegExp, ...directories: readonly string[]) => {
-    const { code, out, err } = await dkvs('export', ...directories.map((each) => `--data=${each}`));
+    const { code, out, err } = await runDkvs([
+      'export',
+      ...directories.map((each) => `--data=${each}`),
+    ]);
     assert.notEqual(code, 0);
     assert.equal(out, '');
     assert.match(err, pattern);

@@ -3,7 +3,6 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { main } from '../../src/cli/main.ts';
 import { Credentials } from '../../src/nodejs/tls/credentials.ts';
 import { TlsPolicy } from '../../src/nodejs/tls/policy.ts';
 import { openServer, type RunningServer } from '../../src/server/open-server.ts';
@@ -11,8 +10,8 @@ import { slow } from '../amount.ts';
 import { DelayProxy } from '../nodejs/network/delay-proxy.ts';
 import { issue, newAuthority } from '../nodejs/tls/certificates.ts';
 import { members } from '../replica/peer-world.ts';
-import { FakeIo } from './fake-io.ts';
 import { freePorts } from './ports.ts';
+import { runDkvs } from './run-dkvs.ts';
 
 const HOST = '127.0.0.1';
 
@@ -52,24 +51,22 @@ for (const isTls of [false, true]) {
       rmSync(directory, { recursive: true });
     });
 
-    const dkvs = async (...argv: string[]) => {
-      const io = new FakeIo();
-      io.env['DKVS_CONNECT'] = `${HOST}:${proxy.port}`;
-      if (isTls) io.env['DKVS_TLS_CA'] = ca;
-      const code = await main(argv, io);
-      return [code, io.stdout.text + io.stderr.text] as const;
+    const codeAndText = async (...argv: string[]) => {
+      const env = { DKVS_CONNECT: `${HOST}:${proxy.port}`, ...(isTls && { DKVS_TLS_CA: ca }) };
+      const { code, out, err } = await runDkvs(argv, { env });
+      return [code, out + err] as const;
     };
 
     it('works if the user allows the time', { skip: slow }, async () => {
-      assert.deepEqual(await dkvs('set', 'a', '1', '--timeout=20s'), [0, 'OK\n']);
-      assert.deepEqual(await dkvs('get', 'a', '--timeout=20s'), [0, '1\n']);
-      const [code, text] = await dkvs('status', '--timeout=20s', '--json');
+      assert.deepEqual(await codeAndText('set', 'a', '1', '--timeout=20s'), [0, 'OK\n']);
+      assert.deepEqual(await codeAndText('get', 'a', '--timeout=20s'), [0, '1\n']);
+      const [code, text] = await codeAndText('status', '--timeout=20s', '--json');
       assert.equal(code, 0, text);
       assert.match(text, /"role":"leader"/);
     });
 
     it('ends when the user wants it to', async () => {
-      const [code, text] = await dkvs('get', 'a', '--timeout=300ms');
+      const [code, text] = await codeAndText('get', 'a', '--timeout=300ms');
       assert.equal(code, 5, text);
     });
   });

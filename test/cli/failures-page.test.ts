@@ -3,10 +3,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { it } from 'node:test';
-import { main } from '../../src/cli/main.ts';
 import { clusterOf, logOf, MemberDirectory } from '../backup/member-directory.ts';
 import { page } from '../structure/documents.ts';
-import { FakeIo } from './fake-io.ts';
+import { runDkvs } from './run-dkvs.ts';
 
 it('the commands on the page "Failures" find a corrupt log, and accept it', async (t) => {
   const root = mkdtempSync(join(tmpdir(), 'dkvs-failures-'));
@@ -22,9 +21,10 @@ it('the commands on the page "Failures" find a corrupt log, and accept it', asyn
   const scripts = page('docs/operating/failures.md').blocks.filter((one) => one.language === 'sh');
   const results: string[] = [];
   for (const line of scripts.flatMap(({ lines }) => lines)) {
-    const io = new FakeIo();
-    const code = await main(line.replace('/var/lib/dkvs', directory).split(' ').slice(1), io);
-    results.push(`${code} ${io.stdout.text}${io.stderr.text}`);
+    const { code, out, err } = await runDkvs(
+      line.replace('/var/lib/dkvs', directory).split(' ').slice(1),
+    );
+    results.push(`${code} ${out}${err}`);
   }
   assert.equal(results.length, 2);
   assert.match(results[0]!, /^1 .*corrupt: wal-0000000001/s);

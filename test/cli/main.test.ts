@@ -6,22 +6,17 @@ import { commandTable, tableOf } from '../../src/cli/commands.ts';
 import { main } from '../../src/cli/main.ts';
 import { slow } from '../amount.ts';
 import { FakeIo } from './fake-io.ts';
+import { runDkvs } from './run-dkvs.ts';
 
 const commands = await commandTable.all();
 /** The cluster of `npm start` may be running in the default folder. */
 const CLUSTER = ['cluster', '--data', 'no-such-folder'];
 
-async function dkvs(...argv: string[]): Promise<{ code: number; out: string; err: string }> {
-  const io = new FakeIo();
-  const code = await main(argv, io);
-  return { code, out: io.stdout.text, err: io.stderr.text };
-}
-
 describe('help', () => {
   it('lists every command with help, --help and -h', async () => {
-    const { code, out } = await dkvs('help');
+    const { code, out } = await runDkvs(['help']);
     assert.equal(code, 0);
-    const data = (await dkvs('help', 'data')).out;
+    const data = (await runDkvs(['help', 'data'])).out;
     for (const { name, summary } of commands) {
       assert.match(out, new RegExp(` ${name}\\s`));
       const row = (line: string) => line.startsWith(`  ${name} `) && line.endsWith(summary);
@@ -29,34 +24,37 @@ describe('help', () => {
     }
     assert.ok(out.split('\n').length <= 80, 'the data commands are grouped');
     assert.match(out, /^ {2}hashes +hdel hexists /m);
-    for (const word of ['--help', '-h']) assert.equal((await dkvs(word)).out, out);
+    for (const word of ['--help', '-h']) assert.equal((await runDkvs([word])).out, out);
   });
 
   it('for a command shows its usage, an example and its flags', { skip: slow }, async () => {
     for (const { name, options } of commands) {
-      const { code, out } = await dkvs(name, '--help');
+      const { code, out } = await runDkvs([name, '--help']);
       assert.equal(code, 0);
       assert.match(out, new RegExp(`usage: dkvs ${name}`));
       assert.match(out, new RegExp(`Examples\n {2}dkvs ${name}`));
       for (const option of options) assert.ok(out.includes(`--${option.name}`), option.name);
-      assert.equal((await dkvs('help', name)).out, out);
+      assert.equal((await runDkvs(['help', name])).out, out);
     }
   });
 
   it('fits into 100 columns, and the flags into 80', async () => {
     for (const { name } of commands) {
-      const [text, flags] = (await dkvs('help', name)).out.split('\nFlags\n');
+      const [text, flags] = (await runDkvs(['help', name])).out.split('\nFlags\n');
       for (const line of text!.split('\n')) assert.ok(line.length <= 100, line);
       for (const line of flags!.split('\n')) assert.ok(line.length <= 80, line);
     }
   });
 
   it('of monitor says which reads are log entries', async () => {
-    assert.match((await dkvs('help', 'monitor')).out, /reads of level log/);
+    assert.match((await runDkvs(['help', 'monitor'])).out, /reads of level log/);
   });
 
   it('--version prints the version of the package', async () => {
-    assert.match((await dkvs('--version')).out, /^dkvs \d+\.\d+\.\d+( \(build [0-9a-f]{12}\))?\n$/);
+    assert.match(
+      (await runDkvs(['--version'])).out,
+      /^dkvs \d+\.\d+\.\d+( \(build [0-9a-f]{12}\))?\n$/,
+    );
   });
 });
 
@@ -94,8 +92,8 @@ describe('flags before the command', () => {
 
   it('leave help and the version within reach', async () => {
     for (const argv of [['help'], ['help', 'serve'], ['version'], ['--version'], ['-h']])
-      assert.deepEqual(await dkvs('--raw', '--timeout', '1s', ...argv), await dkvs(...argv));
-    assert.deepEqual(await dkvs('--help', 'backup'), await dkvs('backup', '--help'));
+      assert.deepEqual(await runDkvs(['--raw', '--timeout', '1s', ...argv]), await runDkvs(argv));
+    assert.deepEqual(await runDkvs(['--help', 'backup']), await runDkvs(['backup', '--help']));
   });
 });
 
@@ -110,7 +108,7 @@ describe('-h without a host', () => {
   ];
   for (const line of [...lines, 'backup -h localhost --help']) {
     it(`prints help and exits with 0: dkvs ${line}`, async () => {
-      const { code, out, err } = await dkvs(...line.split(' '));
+      const { code, out, err } = await runDkvs([...line.split(' ')]);
       assert.deepEqual([code, err], [0, '']);
       assert.match(out, /usage/i);
     });
@@ -191,7 +189,7 @@ describe('a usage error', () => {
   ];
   for (const [argv, expected] of cases) {
     it(`exits with 2 and a hint: dkvs ${argv.join(' ')}`, async () => {
-      const { code, out, err } = await dkvs(...argv);
+      const { code, out, err } = await runDkvs(argv);
       assert.equal(code, 2);
       assert.equal(out, '');
       if (!argv.includes('--json')) assert.match(err, expected);
@@ -199,7 +197,7 @@ describe('a usage error', () => {
   }
 
   it('is a JSON object with --json', async () => {
-    const { err } = await dkvs('get', '--json');
+    const { err } = await runDkvs(['get', '--json']);
     const hint = 'usage: dkvs get key';
     assert.deepEqual(JSON.parse(err), {
       error: { exitCode: 2, message: 'too few arguments', hint },

@@ -19,6 +19,7 @@ import { clusterOf, logOf, MemberDirectory } from '../backup/member-directory.ts
 import { DKVS_IN_SHELL, shellWord } from '../real/program.ts';
 import { missingFile, missingTool } from '../tools.ts';
 import { FakeIo } from './fake-io.ts';
+import { runDkvs } from './run-dkvs.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'dkvs-target-'));
 after(() => rmSync(root, { recursive: true, force: true }));
@@ -28,11 +29,8 @@ writeFileSync(source, backupOf([['a', 'x']]));
 const LINE = '{"key":"a","value":"x"}\n';
 const data = new MemberDirectory(1).write(logOf(clusterOf(1), '1:a=x')).saveBelow(root, 'n1');
 
-async function exportTo(file: string, ...flags: string[]): Promise<{ code: number; err: string }> {
-  const io = new FakeIo();
-  const code = await main(['export', file, '--from', source, ...flags], io);
-  return { code, err: io.stderr.text };
-}
+const exportTo = (file: string, ...flags: string[]) =>
+  runDkvs(['export', file, '--from', source, ...flags]);
 
 describe('the file that a backup or an export is written to', () => {
   it('may be a device, which is not replaced', async () => {

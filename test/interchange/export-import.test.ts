@@ -15,6 +15,7 @@ import { slow } from '../amount.ts';
 import { backupOf, backupOfMachine } from '../backup/backup-file.ts';
 import { FakeIo } from '../cli/fake-io.ts';
 import { type Answer, FakeServer, keyspace } from '../cli/fake-server.ts';
+import { type DkvsResult, runDkvs } from '../cli/run-dkvs.ts';
 import { newKv, serveTold } from '../cli/test-machine-server.ts';
 import { fc } from '../properties.ts';
 
@@ -40,27 +41,14 @@ const LINES = [
 const backup = join(root, 'b');
 writeFileSync(backup, backupOf(pairs));
 
-interface Ran {
-  readonly code: number;
-  readonly out: string;
-  readonly err: string;
-}
-
-async function dkvs(argv: readonly string[], stdin = ''): Promise<Ran> {
-  const io = new FakeIo();
-  io.stdin = Buffer.from(stdin);
-  const code = await main(argv, io);
-  return { code, out: io.stdout.text, err: io.stderr.text };
-}
-
 async function importInto(
   answer: Answer,
   lines: string,
   ...flags: string[]
-): Promise<Ran & { sent: readonly string[][] }> {
+): Promise<DkvsResult & { sent: readonly string[][] }> {
   const server = await FakeServer.listen(answer);
   try {
-    const ran = await dkvs(['import', '--connect', server.address, ...flags], lines);
+    const ran = await runDkvs(['import', '--connect', server.address, ...flags], { stdin: lines });
     return { ...ran, sent: server.received.filter(([name]) => name === 'SET') };
   } finally {
     await server.close();
@@ -71,22 +59,22 @@ const line = (key: string, value: string) => `{"key":"${key}","value":"${value}"
 
 describe('dkvs export', () => {
   it('prints the keys of a backup as JSON lines in creation order', async () => {
-    const { code, out, err } = await dkvs(['export', '--from', backup]);
+    const { code, out, err } = await runDkvs(['export', '--from', backup]);
     assert.equal(code, 0, err);
     assert.equal(out, LINES);
     const file = join(root, 'lines');
-    const into = await dkvs(['export', file, '--from', backup]);
+    const into = await runDkvs(['export', file, '--from', backup]);
     assert.equal(into.err, `${file}: 5 keys\n`);
     assert.equal(readFileSync(file, 'utf8'), LINES);
-    const again = await dkvs(['export', file, '--from', backup]);
+    const again = await runDkvs(['export', file, '--from', backup]);
     assert.equal(again.code, 2);
     assert.match(again.err, /lines already exists\n {2}name another file, or add --force/);
-    assert.equal((await dkvs(['export', file, '--from', backup, '--force'])).code, 0);
+    assert.equal((await runDkvs(['export', file, '--from', backup, '--force'])).code, 0);
   });
 
   it('says that it writes JSON lines if the name promises a different format', async () => {
     const file = join(root, 'out.csv');
-    const { code, err } = await dkvs(['export', file, '--from', backup]);
+    const { code, err } = await runDkvs(['export', file, '--from', backup]);
     assert.deepEqual([code, readFileSync(file, 'utf8')], [0, LINES]);
     assert.match(err, /out.csv has uncompressed JSON lines/);
   });
@@ -96,11 +84,11 @@ describe('dkvs export', () => {
     bytes[bytes.length - 40]! ^= 1;
     const bad = join(root, 'bad');
     writeFileSync(bad, bytes);
-    const { code, out, err } = await dkvs(['export', '--from', bad]);
+    const { code, out, err } = await runDkvs(['export', '--from', bad]);
     assert.deepEqual([code, out], [1, '']);
     assert.match(err, /is not an intact backup: block 0 is corrupt/);
     const file = join(root, 'none');
-    assert.equal((await dkvs(['export', file, '--from', bad])).code, 1);
+    assert.equal((await runDkvs(['export', file, '--from', bad])).code, 1);
     const fragments = readdirSync(dirname(file)).filter((name) => name.endsWith('.part'));
     assert.deepEqual([existsSync(file), fragments], [false, []]);
   });
@@ -234,15 +222,15 @@ describe('dkvs import', () => {
       from.run('XDEL events 300');
       const file = join(root, 'hashes');
       writeFileSync(file, backupOfMachine(from.machine));
-      const { out } = await dkvs(['export', '--from', file]);
+      const { out } = await runDkvs(['export', '--from', file]);
       assert.match(out, /"hash64":\{"eg==":"MQ==","\/w==":"Mg=="\}/);
       assert.ok(out.split('"more":true').length > 2);
       const withoutStart = out.replace(/^\{"key":"list".*\n/m, '');
-      const damaged = await dkvs(['import', '--dry-run'], withoutStart);
+      const damaged = await runDkvs(['import', '--dry-run'], { stdin: withoutStart });
       assert.match(damaged.err, /\d+ elements of key "list" should come before it, but 0 do/);
       to.run('HSET large old 1');
       const server = await serveTold(to);
-      const ran = await dkvs(['import', '--connect', server.address], out);
+      const ran = await runDkvs(['import', '--connect', server.address], { stdin: out });
       assert.equal(ran.err, '12 keys set\n');
       for (const line of [
         'HGETALL large',
@@ -269,7 +257,7 @@ describe('dkvs import', () => {
       }
       to.run('DEL small');
       to.run('HSET large old 1');
-      const kept = await dkvs(['import', '--nx', '--connect', server.address], out);
+      const kept = await runDkvs(['import', '--nx', '--connect', server.address], { stdin: out });
       await server.close();
       assert.match(kept.err, /^kept: "large" has another value\n1 key set, 11 skipped/);
       assert.deepEqual(to.run('HLEN large'), integer(5001));

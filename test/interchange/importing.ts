@@ -1,6 +1,6 @@
 import { Readable } from 'node:stream';
-import { main } from '../../src/cli/main.ts';
 import { FakeIo } from '../cli/fake-io.ts';
+import { type DkvsResult, runDkvs } from '../cli/run-dkvs.ts';
 import { serveTold } from '../cli/test-machine-server.ts';
 import type { TestMachine } from '../kv/test-machine.ts';
 
@@ -9,31 +9,27 @@ export const latin1 = (text: string): Buffer => Buffer.from(text, 'latin1');
 /** `FakeIo` delivers a few bytes at a time, which takes too long for a larger input. */
 const SMALL_BYTES = 4096;
 
-export interface Ran {
-  readonly code: number;
-  readonly out: string;
-  readonly err: string;
-}
-
 /** Runs `dkvs import` with this standard input. */
-export async function runImport(input: Uint8Array | string, ...flags: string[]): Promise<Ran> {
+export async function runImport(
+  input: Uint8Array | string,
+  ...flags: string[]
+): Promise<DkvsResult> {
   const io = new FakeIo();
   io.stdin = Buffer.from(input);
   if (input.length > SMALL_BYTES) {
     Object.defineProperty(io, 'input', { value: { chunks: () => Readable.from([io.stdin]) } });
   }
-  const code = await main(['import', ...flags], io);
-  return { code, out: io.stdout.text, err: io.stderr.text };
+  return await runDkvs(['import', ...flags], { io });
 }
 
-export const dryRun = (input: Uint8Array | string, ...flags: string[]): Promise<Ran> =>
+export const dryRun = (input: Uint8Array | string, ...flags: string[]): Promise<DkvsResult> =>
   runImport(input, '--dry-run', ...flags);
 
 export async function importInto(
   kv: TestMachine,
   input: Uint8Array | string,
   ...flags: string[]
-): Promise<Ran> {
+): Promise<DkvsResult> {
   const server = await serveTold(kv);
   try {
     return await runImport(input, '--connect', server.address, '--timeout=120s', ...flags);

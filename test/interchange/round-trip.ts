@@ -4,11 +4,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DATABASES, defaultLimits } from '../../src/base/limits.ts';
-import { main } from '../../src/cli/main.ts';
 import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
 import { backupOfMachine } from '../backup/backup-file.ts';
-import { FakeIo } from '../cli/fake-io.ts';
 import { type Answer, FakeServer } from '../cli/fake-server.ts';
+import { runDkvs } from '../cli/run-dkvs.ts';
 import { answerOf, newKv } from '../cli/test-machine-server.ts';
 import { plain, type TestMachine } from '../kv/test-machine.ts';
 
@@ -39,18 +38,15 @@ export async function checkRoundTrip(
   try {
     const [backup, lines] = [join(folder, 'backup'), join(folder, 'lines')];
     writeFileSync(backup, backupOfMachine(source.machine));
-    await dkvs('export', lines, '--from', backup);
-    await dkvs('import', lines, '--connect', server.address, '--timeout=120s');
+    await runDkvs(['export', lines, '--from', backup], { expectedCode: 0 });
+    await runDkvs(['import', lines, '--connect', server.address, '--timeout=120s'], {
+      expectedCode: 0,
+    });
   } finally {
     rmSync(folder, { recursive: true });
     await server.close();
   }
   assert.deepEqual(contentsOf(target), expected);
-}
-
-async function dkvs(...argv: string[]): Promise<void> {
-  const io = new FakeIo();
-  assert.equal(await main(argv, io), 0, `${argv[0]}: ${io.stderr.text.slice(0, 500)}`);
 }
 
 /** A long text is replaced by its hash, so that a difference can be printed. */

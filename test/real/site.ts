@@ -2,8 +2,7 @@ import assert from 'node:assert/strict';
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { main } from '../../src/cli/main.ts';
-import { FakeIo } from '../cli/fake-io.ts';
+import { runDkvs } from '../cli/run-dkvs.ts';
 import { until } from '../until.ts';
 import type { GuidePage, Step } from './guide-page.ts';
 import { type PortBlock, reservePorts } from './ports.ts';
@@ -128,12 +127,10 @@ export class Site {
 
   /** Runs `dkvs` in this process, where it finds the cluster at any address of the page. */
   async dkvs(args: string): Promise<{ readonly code: number; readonly output: string }> {
-    const io = new FakeIo();
     const everywhere = this.hosts.map((host) => `${host}:7001`).join(',');
-    Object.assign(io.env, PATIENT);
-    io.env['DKVS_CONNECT'] = this.toLocal(everywhere, OPERATOR);
-    const code = await main(args.split(' '), io);
-    return { code, output: this.toPage(io.stdout.text + io.stderr.text, OPERATOR) };
+    const env = { ...PATIENT, DKVS_CONNECT: this.toLocal(everywhere, OPERATOR) };
+    const { code, out, err } = await runDkvs(args.split(' '), { env });
+    return { code, output: this.toPage(out + err, OPERATOR) };
   }
 
   /** Starts a script with local addresses and paths. The caller ends it. */

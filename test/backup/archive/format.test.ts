@@ -6,10 +6,9 @@ import { fileURLToPath } from 'node:url';
 import { examine } from '../../../src/backup/archive/examine.ts';
 import { merge } from '../../../src/backup/archive/maintenance.ts';
 import { ArchiveSource } from '../../../src/backup/sources/archive-source.ts';
-import { main } from '../../../src/cli/main.ts';
 import { packageRoot } from '../../../src/nodejs/package-root.ts';
 import { slow } from '../../amount.ts';
-import { FakeIo } from '../../cli/fake-io.ts';
+import { outputOfDkvs } from '../../cli/run-dkvs.ts';
 import { folderOf, hashAt } from './followed-world.ts';
 
 /** An archive in version 1 of the format. Every later build must read it, so it never changes. */
@@ -22,20 +21,14 @@ const image = (folder = FIXTURE) =>
 const [run] = folderOf(image()).catalog().runs;
 const logs = run!.logs.filter(({ after, last }) => last > after);
 
-async function dkvs(...args: string[]): Promise<string> {
-  const io = new FakeIo();
-  assert.equal(await main(args, io), 0, io.stderr.text);
-  return io.stdout.text;
-}
-
 describe('the format of an archive', () => {
   it('stays readable', async () => {
     assert.match(
-      await dkvs('snapshot', 'verify', FIXTURE),
+      await outputOfDkvs(['snapshot', 'verify', FIXTURE]),
       /^ok: .*\n {2}restores entries \d+ to \d+, from 20/,
     );
     const lines = ['{"key":"before","value":"1"}', '{"key":"count","value":"3"}'];
-    assert.equal(await dkvs('export', '--from', FIXTURE), `${lines.join('\n')}\n`);
+    assert.equal(await outputOfDkvs(['export', '--from', FIXTURE]), `${lines.join('\n')}\n`);
   });
 
   it('is not ok without a readable file', async () => {
@@ -43,8 +36,8 @@ describe('the format of an archive', () => {
   });
 
   it('stays readable in version 2', async () => {
-    const exported = await dkvs('export', '--from', FIXTURE.replace(/1$/, '2'));
-    assert.equal(exported, await dkvs('export', '--from', FIXTURE));
+    const exported = await outputOfDkvs(['export', '--from', FIXTURE.replace(/1$/, '2')]);
+    assert.equal(exported, await outputOfDkvs(['export', '--from', FIXTURE]));
   });
 
   for (const version of [1, 2]) {

@@ -19,7 +19,8 @@ import { withSharedFolder } from '../../../src/cli/archive/open-folder.ts';
 import { systemText } from '../../../src/nodejs/system-error.ts';
 import { SimDisk } from '../../../src/sim/platform/disk.ts';
 import { slow } from '../../amount.ts';
-import { ArchivedLog, dkvs, newFolder, timeAt } from '../replay/archived-log.ts';
+import { runDkvs } from '../../cli/run-dkvs.ts';
+import { ArchivedLog, newFolder, timeAt } from '../replay/archived-log.ts';
 
 const HOUR_MS = 3_600_000;
 
@@ -27,10 +28,10 @@ const logOf = (count = 18) =>
   new ArchivedLog(...Array.from({ length: count }, (_, i) => `SET key:${i} ${i}`));
 const fileIn = (path: string, name: RegExp) =>
   join(path, readdirSync(path).find((each) => name.test(each))!);
-const exported = async (path: string) => (await dkvs('export', '--from', path)).out;
+const exported = async (path: string) => (await runDkvs(['export', '--from', path])).out;
 
 async function snapshot(...args: string[]) {
-  const { code, out } = await dkvs('snapshot', ...args, '--json');
+  const { code, out } = await runDkvs(['snapshot', ...args, '--json']);
   return { code, ...JSON.parse(out || '{}') };
 }
 
@@ -127,7 +128,7 @@ describe('keeping an archive', { skip: slow }, () => {
     ] as const) {
       const path = logOf().archive();
       const warning = async (until: string) =>
-        (await dkvs('export', '--from', path, '--until', until)).err;
+        (await runDkvs(['export', '--from', path, '--until', until])).err;
       assert.doesNotMatch(await warning(timeAt(9)), /ahead/);
       await rewrite(path, changes);
       if (!('aheadMs' in changes))
@@ -140,7 +141,7 @@ describe('keeping an archive', { skip: slow }, () => {
       assert.match(await warning(timeAt(9)), /warning: the cluster's time was \d hours ahead/);
       assert.doesNotMatch(await warning('9'), /ahead/);
       const joined = ['--from', path, '--data', logOf().archive([0, 5])];
-      assert.match((await dkvs('export', ...joined, '--until', timeAt(9))).err, /hours ahead/);
+      assert.match((await runDkvs(['export', ...joined, '--until', timeAt(9)])).err, /hours ahead/);
     }
   });
 

@@ -8,12 +8,10 @@ import { concatBytes } from '../../../src/base/bytes/bytes.ts';
 import { type Entry, EntryType, sealEntry, unsealedRecord } from '../../../src/base/log/entry.ts';
 import { encodeFeatureLevel, FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { index, term } from '../../../src/base/log/ids.ts';
-import { main } from '../../../src/cli/main.ts';
 import { StateMachine } from '../../../src/kv/state-machine.ts';
 import { installNodeNative } from '../../../src/nodejs/native.ts';
 import { SnapshotEncoder } from '../../../src/storage/snapshot/snapshot-encoder.ts';
 import { SNAPSHOT_BLOCK_BYTES_MAX } from '../../../src/storage/snapshot/snapshot-file.ts';
-import { FakeIo } from '../../cli/fake-io.ts';
 import { nextEntry } from '../../kv/entry-lines.ts';
 import { takeAll } from '../../kv/snapshots.ts';
 import { clusterOf, logOf } from '../member-directory.ts';
@@ -28,12 +26,6 @@ const msAt = (seconds: number): number => Date.UTC(2020, 0, 1) + 1000 * seconds;
 /** Entry N has the time `timeAt(N)`. */
 export const timeAt = (seconds: number): string => new Date(msAt(seconds)).toISOString();
 export const newFolder = (): string => mkdtempSync(join(tmpdir(), 'dkvs-past-'));
-
-export async function dkvs(...argv: string[]) {
-  const io = new FakeIo();
-  const code = await main(argv, io);
-  return { code, out: io.stdout.text, err: io.stderr.text };
-}
 
 /** The log of a cluster, from which tests make archives. Its commands begin with entry 3. */
 export class ArchivedLog {

@@ -1,10 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { ArchivedLog, dkvs, timeAt } from './archived-log.ts';
+import { runDkvs } from '../../cli/run-dkvs.ts';
+import { ArchivedLog, timeAt } from './archived-log.ts';
 
 /** Index, user, event and the name of the command of each change. */
 async function history(archive: string, ...args: string[]): Promise<readonly string[]> {
-  const { code, out, err } = await dkvs('history', ...args, '--from', archive, '--json');
+  const { code, out, err } = await runDkvs(['history', ...args, '--from', archive, '--json']);
   assert.equal(code, 0, err);
   return out
     .split('\n')
@@ -19,7 +20,7 @@ describe('dkvs history', () => {
   it('prints index, time, user and command', async () => {
     const log = new ArchivedLog('ACL SETUSER ann on nopass ~* +@all', 'SET k 1', 'SET kk 1');
     log.send('DEL k kk', { user: log.machine.users.find('ann')! });
-    const { out, err } = await dkvs('history', 'k', '--from', log.archive());
+    const { out, err } = await runDkvs(['history', 'k', '--from', log.archive()]);
     assert.equal(
       out,
       `4  ${timeAt(4)}  default  set  "k"  SET "k" "1"\n6  ${timeAt(6)}  ann  del  "k"  DEL "k" "kk"\n`,
@@ -63,7 +64,10 @@ describe('dkvs history', () => {
       (await history(archive, '--prefix=')).map((change) => change.split(' ').at(-1)),
       lines.map((line) => line.split(' ')[0]),
     );
-    assert.match((await dkvs('history', 'k', '--from', archive)).out, /RPUSH "k" "a" "b" "c"$/m);
+    assert.match(
+      (await runDkvs(['history', 'k', '--from', archive])).out,
+      /RPUSH "k" "a" "b" "c"$/m,
+    );
   });
 
   it('blames no user for an expiry', async () => {
@@ -118,10 +122,16 @@ describe('dkvs history', () => {
     await assert.rejects(indexes('--since=12', '--until=4'), /--since is later than --until/);
     await assert.rejects(indexes('--since=5m', '--until=10m'), /--since is later than --until/);
     for (const command of ['history', 'export'])
-      assert.match((await dkvs(command, '--prefix=k*', '--from', archive)).err, /not a pattern/);
-    assert.match((await dkvs('history', 'k', '--from', archive)).err, /has a gap after entry 6/);
+      assert.match(
+        (await runDkvs([command, '--prefix=k*', '--from', archive])).err,
+        /not a pattern/,
+      );
     assert.match(
-      (await dkvs('history', 'k', '--from', archive, '--until=7')).err,
+      (await runDkvs(['history', 'k', '--from', archive])).err,
+      /has a gap after entry 6/,
+    );
+    assert.match(
+      (await runDkvs(['history', 'k', '--from', archive, '--until=7'])).err,
       /doesn't cover entry 7/,
     );
   });

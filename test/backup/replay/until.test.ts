@@ -6,8 +6,9 @@ import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { main } from '../../../src/cli/main.ts';
 import { slow } from '../../amount.ts';
 import { FakeIo } from '../../cli/fake-io.ts';
+import { runDkvs } from '../../cli/run-dkvs.ts';
 import { words } from '../../kv/entry-lines.ts';
-import { ArchivedLog, dkvs, newFolder, timeAt } from './archived-log.ts';
+import { ArchivedLog, newFolder, timeAt } from './archived-log.ts';
 
 /** After entry N, from 3 to 20, the key has the value N. */
 const counting = () => new ArchivedLog(...Array.from({ length: 18 }, (_, i) => `SET n ${i + 3}`));
@@ -20,7 +21,7 @@ describe('--until', () => {
     const archive = counting().archive([0, 5], [5, 8], [12, 15], [15, 18]);
     const spans = `entries 1 to 8, ${timeAt(3)} to ${timeAt(8.5)}; and entries 12 to 18, ${timeAt(12)} to ${timeAt(18.5)}`;
     const check = async (until: string, entry: number | null) => {
-      const { code, out, err } = await dkvs('export', '--from', archive, '--until', until);
+      const { code, out, err } = await runDkvs(['export', '--from', archive, '--until', until]);
       assert.deepEqual([code, out], entry === null ? [1, ''] : [0, line(entry)], until);
       assert.ok(
         err.includes(entry === null ? spans : `after entry ${entry} at ${timeAt(entry)}`),
@@ -39,10 +40,10 @@ describe('--until', () => {
       .raiseTo(FEATURE_LEVEL + 1)
       .send('SET n 5')
       .archive();
-    const { code, err } = await dkvs('export', '--from', archive);
+    const { code, err } = await runDkvs(['export', '--from', archive]);
     assert.equal(code, 1);
     assert.match(err, /has entries of feature level \d+.*upgrade this dkvs/is);
-    assert.equal((await dkvs('export', '--from', archive, '--until', '3')).out, line(3));
+    assert.equal((await runDkvs(['export', '--from', archive, '--until', '3'])).out, line(3));
   });
 
   it('is needed if a gap keeps a replay from the end of the archive', async () => {
@@ -53,11 +54,11 @@ describe('--until', () => {
       ['history', 'n', '--from', archive],
       ['restore', archive, '--data', join(newFolder(), 'restored')],
     ]) {
-      const { code, err } = await dkvs(...args);
+      const { code, err } = await runDkvs(args);
       assert.equal(code, 1, args[0]);
       assert.match(err, /goes on to entry 20, but entry 9 is missing.*--until 8/s);
     }
-    assert.equal((await dkvs('export', '--from', archive, '--until=8')).out, line(8));
+    assert.equal((await runDkvs(['export', '--from', archive, '--until=8'])).out, line(8));
   });
 
   it('falls back to an older snapshot', async () => {
@@ -72,7 +73,7 @@ describe('--until', () => {
       50,
     );
     for (const until of ['12', timeAt(12)]) {
-      const { out, err } = await dkvs('export', '--from', archive, '--until', until);
+      const { out, err } = await runDkvs(['export', '--from', archive, '--until', until]);
       assert.equal(out, line(12));
       assert.match(err, /the snapshot at entry 10 .* doesn't load/);
     }
@@ -80,15 +81,18 @@ describe('--until', () => {
 
   it('makes a backup, which has no other moment', async () => {
     const file = join(newFolder(), 'old.backup');
-    await dkvs('backup', file, '--from', counting().archive(), '--until', '7');
-    assert.equal((await dkvs('export', '--from', file)).out, line(7));
-    assert.match((await dkvs('export', '--from', file, '--until', '6')).err, /is not an archive/);
+    await runDkvs(['backup', file, '--from', counting().archive(), '--until', '7']);
+    assert.equal((await runDkvs(['export', '--from', file])).out, line(7));
+    assert.match(
+      (await runDkvs(['export', '--from', file, '--until', '6'])).err,
+      /is not an archive/,
+    );
   });
 
   it('goes with --prefix, also beside large collections', { skip: slow }, async () => {
     const elements = words(1000, (at) => `element-${at}`);
     const log = new ArchivedLog(`SADD other ${elements}`, `SADD a:1 ${elements}`, 'MSET a 1 a: 2');
-    const { out } = await dkvs('export', '--from', log.archive(), '--prefix', 'a:');
+    const { out } = await runDkvs(['export', '--from', log.archive(), '--prefix', 'a:']);
     const lines = out
       .trim()
       .split('\n')
@@ -101,13 +105,13 @@ describe('--until', () => {
 
   it('overwrites no file of the archive', async () => {
     const archive = counting().archive();
-    const { err } = await dkvs(
+    const { err } = await runDkvs([
       'export',
       join(archive, readdirSync(archive)[0]!),
       '--force',
       '--from',
       archive,
-    );
+    ]);
     assert.match(err, /is an input of this command/);
   });
 
@@ -128,7 +132,17 @@ describe('--until', () => {
 describe('dkvs restore of an archive', { skip: slow }, () => {
   const members = '--cluster=n1=127.0.0.1:7001,n2=127.0.0.1:7002';
   const restore = (archive: string, name: string, ...flags: string[]) =>
-    dkvs('restore', archive, members, '--name', name, '--data', newFolder(), '--json', ...flags);
+    runDkvs([
+      'restore',
+      archive,
+      members,
+      '--name',
+      name,
+      '--data',
+      newFolder(),
+      '--json',
+      ...flags,
+    ]);
 
   for (const flags of [[], [`--reset-clock=${timeAt(0)}`]]) {
     it(`gives the same cluster on hosts whose copies begin and end differently ${flags}`, async () => {
@@ -146,7 +160,10 @@ describe('dkvs restore of an archive', { skip: slow }, () => {
       );
       assert.notEqual(first.clusterId, other.clusterId);
       assert.ok(second.continuesFrom >= log.machine.revision + 2 ** 32);
-      assert.equal((await dkvs('export', '--data', second.directories[0].directory)).out, line(12));
+      assert.equal(
+        (await runDkvs(['export', '--data', second.directories[0].directory])).out,
+        line(12),
+      );
     });
   }
 

@@ -7,6 +7,7 @@ import { main } from '../../../src/cli/main.ts';
 import { slow } from '../../amount.ts';
 import { clusterOf, logOf, MemberDirectory } from '../../backup/member-directory.ts';
 import { FakeIo } from '../fake-io.ts';
+import { runDkvs } from '../run-dkvs.ts';
 
 let root: string;
 const path = (name: string): string => join(root, name);
@@ -19,11 +20,8 @@ beforeEach(() => {
 });
 afterEach(() => fs.rmSync(root, { recursive: true }));
 
-async function backUp(data: string, metrics = 'backup.prom') {
-  const io = new FakeIo();
-  const flags = ['--force', '--data', path(data), '--metrics-file', path(metrics)];
-  return { code: await main(['backup', path('b'), ...flags], io), err: io.stderr.text };
-}
+const backUp = (data: string, metrics = 'backup.prom') =>
+  runDkvs(['backup', path('b'), '--force', '--data', path(data), '--metrics-file', path(metrics)]);
 
 function gauges(): { seconds: number; unfinished: number } {
   const value = (name: string) =>

@@ -13,9 +13,8 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
-import { main } from '../../../src/cli/main.ts';
 import { slow } from '../../amount.ts';
-import { FakeIo } from '../fake-io.ts';
+import { runDkvs } from '../run-dkvs.ts';
 
 describe('dkvs certificates', () => {
   const newDirectory = () => {
@@ -25,16 +24,12 @@ describe('dkvs certificates', () => {
   };
   const directory = newDirectory();
 
-  const run = async (...args: string[]) => {
-    const io = new FakeIo();
-    const code = await main(['certificates', ...args], io);
-    return { code, out: io.stdout.text, error: io.stderr.text };
-  };
+  const run = (...args: string[]) => runDkvs(['certificates', ...args]);
   const certificate = (name: string) => new X509Certificate(readFileSync(join(directory, name)));
 
   it('creates an authority once, and renews the certificates', async () => {
     const first = await run(directory, '--hosts=10.0.0.1,db.example.org', '--days=7');
-    assert.equal(first.code, 0, first.error);
+    assert.equal(first.code, 0, first.err);
     assert.match(first.out, /^Created an authority and certificates in .*, valid for 7 days/);
     const authority = certificate('ca.pem');
     const node = certificate('node.pem');
@@ -68,11 +63,11 @@ describe('dkvs certificates', () => {
 
   it('creates no authority by accident', async () => {
     const own = newDirectory();
-    assert.match((await run(own, '--renew')).error, /has no authority/);
+    assert.match((await run(own, '--renew')).err, /has no authority/);
     assert.deepEqual(readdirSync(own), []);
     await run(own);
     for (const name of ['ca.pem', 'ca-key.pem']) rmSync(join(own, name));
-    assert.match((await run(own)).error, /ca\.pem is missing/);
+    assert.match((await run(own)).err, /ca\.pem is missing/);
   });
 
   it('keeps the mode of a renewed file, and with --renew creates no secret', async () => {
@@ -105,13 +100,13 @@ describe('dkvs certificates', () => {
     for (const path of [own, join(own, 'ca-key.pem')]) chownSync(path, user, user);
     chownSync(join(own, 'node.pem'), other, other);
     // The keys belong to root, as after a renewal with 0.10.
-    assert.equal((await renew()).error, '');
+    assert.equal((await renew()).err, '');
     assert.equal(statSync(key).uid, user);
     chownSync(key, other, other);
-    assert.match((await renew()).error, /node-key\.pem would get another owner/);
+    assert.match((await renew()).err, /node-key\.pem would get another owner/);
     chownSync(key, user, other);
     chmodSync(key, 0o640);
-    assert.match((await renew()).error, /node-key\.pem would get another owner or group/);
+    assert.match((await renew()).err, /node-key\.pem would get another owner or group/);
   });
 
   it('never replaces an authority of which a part is missing', async () => {
@@ -121,7 +116,7 @@ describe('dkvs certificates', () => {
     for (const name of ['ca-key.pem', 'ca.pem']) {
       const before = readdirSync(own).map((file) => readFileSync(join(own, file), 'latin1'));
       renameSync(join(own, name), join(safe, name));
-      const { code, error } = await run(own);
+      const { code, err: error } = await run(own);
       assert.equal(code, 1);
       assert.match(error, new RegExp(`${name} is missing. Put it back`));
       renameSync(join(safe, name), join(own, name));
@@ -151,7 +146,7 @@ describe('dkvs certificates', () => {
 
   it('refuses what is not a host', async () => {
     for (const host of ['10.0.0.1:7001', '[::1]', 'a b', 'x;y']) {
-      const { code, error } = await run(directory, `--hosts=${host}`);
+      const { code, err: error } = await run(directory, `--hosts=${host}`);
       assert.equal(code, 2);
       assert.match(error, /is not a host\n.*leave out ports/);
     }

@@ -1,14 +1,16 @@
 import assert from 'node:assert/strict';
-import { execFile, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { after, before, describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { dataCommands } from '../../../src/cli/commands/data.ts';
 import { main } from '../../../src/cli/main.ts';
 import { commands } from '../../../src/protocol/commands/command-table.ts';
 import { slow } from '../../amount.ts';
+import { spawnDkvs } from '../../real/spawn-dkvs.ts';
 import { until } from '../../until.ts';
 import { FakeIo } from '../fake-io.ts';
 import { bulk, FakeServer, keyspace } from '../fake-server.ts';
+import { runDkvs } from '../run-dkvs.ts';
 
 const BIN = fileURLToPath(new URL('../../../../bin/dkvs.mjs', import.meta.url));
 
@@ -19,8 +21,9 @@ describe('a data command', () => {
   });
   after(() => server.close());
 
-  const dkvs = (...argv: string[]) => run(new FakeIo(), server, ...argv);
-  const inTerminal = (...argv: string[]) => run(new FakeIo().terminal(), server, ...argv);
+  const dkvs = (...argv: string[]) => runDkvs(argv, { env: { DKVS_CONNECT: server.address } });
+  const inTerminal = (...argv: string[]) =>
+    runDkvs(argv, { io: new FakeIo().terminal(), env: { DKVS_CONNECT: server.address } });
 
   it('prints the value and a newline on a pipe, and nothing for a missing key', async () => {
     assert.deepEqual(await dkvs('set', 'a', 'hello'), { code: 0, out: 'OK\n', err: '' });
@@ -49,9 +52,9 @@ describe('a data command', () => {
     const io = new FakeIo();
     const bytes = Uint8Array.from({ length: 256 }, (_, i) => i);
     io.stdin = bytes;
-    await run(io, server, 'set', 'bin', '--stdin');
+    await runDkvs(['set', 'bin', '--stdin'], { io, env: { DKVS_CONNECT: server.address } });
     const out = new FakeIo();
-    await run(out, server, 'get', 'bin');
+    await runDkvs(['get', 'bin'], { io: out, env: { DKVS_CONNECT: server.address } });
     assert.deepEqual(out.stdout.bytes, Buffer.concat([bytes, Buffer.from('\n')]));
     const { out: json } = await dkvs('get', 'bin', '--json');
     assert.deepEqual(Buffer.from(JSON.parse(json).base64, 'base64'), Buffer.from(bytes));
@@ -74,10 +77,7 @@ describe('a data command', () => {
   it('runs as a process, and ends without an error if its reader is gone', {
     skip: slow,
   }, async () => {
-    const [out, code] = await new Promise<[string, unknown]>((resolve) => {
-      const args = [BIN, 'get', 'a', '--connect', server.address];
-      execFile(process.execPath, args, (error, text) => resolve([text, error?.code ?? 0]));
-    });
+    const { out, code } = await spawnDkvs(['get', 'a', '--connect', server.address]);
     assert.deepEqual([out, code], ['hello\n', 0]);
     const child = spawn(process.execPath, [BIN, 'status', '--watch', '--connect', server.address]);
     let err = '';
@@ -115,7 +115,9 @@ describe('the exit code of a SET with GET', () => {
   for (const [words, reply, expected] of cases) {
     it(`is ${expected} for ${words.join(' ')} with the reply ${JSON.stringify(reply)}`, async () => {
       const server = await FakeServer.listen(() => reply);
-      const { code } = await run(new FakeIo(), server, 'set', 'k', 'v', ...words);
+      const { code } = await runDkvs(['set', 'k', 'v', ...words], {
+        env: { DKVS_CONNECT: server.address },
+      });
       await server.close();
       assert.equal(code, expected);
     });
@@ -138,7 +140,9 @@ describe('every command of the table', () => {
       assert.ok(!isForUsers || dataCommands.some((command) => command.name === container), name);
     }
     const server = await FakeServer.listen(() => '+OK\r\n');
-    const { code, err } = await run(new FakeIo(), server, 'xgroup', 'create', 's', 'g', '$');
+    const { code, err } = await runDkvs(['xgroup', 'create', 's', 'g', '$'], {
+      env: { DKVS_CONNECT: server.address },
+    });
     await server.close();
     assert.equal(code, 0, err);
     assert.deepEqual(server.received.at(-1), ['XGROUP', 'create', 's', 'g', '$']);
@@ -159,7 +163,7 @@ describe('every command of the table', () => {
           .replaceAll("'", '')
           .split(' ')
           .slice(1);
-        const { code, err } = await run(new FakeIo(), server, ...argv);
+        const { code, err } = await runDkvs(argv, { env: { DKVS_CONNECT: server.address } });
         await server.close();
         assert.equal(code, 0, `${line}: ${err}`);
         const sent = server.received.find(([word]) => word === name.toUpperCase());
@@ -200,7 +204,9 @@ describe('every command of the table', () => {
       skip: slow,
     }, async () => {
       const server = await FakeServer.listen(() => reply);
-      const { code } = await run(new FakeIo(), server, ...line.split(' '));
+      const { code } = await runDkvs([...line.split(' ')], {
+        env: { DKVS_CONNECT: server.address },
+      });
       await server.close();
       assert.equal(code, expected);
     });
@@ -220,7 +226,11 @@ describe('information about a node', () => {
       const server = await FakeServer.listen(() => reply);
       const io = new FakeIo().terminal();
       io.env['NO_COLOR'] = '1';
-      assert.deepEqual(await run(io, server, ...words), { code: 0, out: shown, err: '' });
+      assert.deepEqual(await runDkvs(words, { io, env: { DKVS_CONNECT: server.address } }), {
+        code: 0,
+        out: shown,
+        err: '',
+      });
       await server.close();
       assert.deepEqual(server.received.at(-1), [words[0]!.toUpperCase(), ...words.slice(1)]);
     });
@@ -228,9 +238,11 @@ describe('information about a node', () => {
 
   it('does not include connection commands or `dkvs cluster`', async () => {
     const server = await FakeServer.listen(() => '+OK\r\n');
-    const setname = await run(new FakeIo(), server, 'client', 'setname', 'x');
+    const setname = await runDkvs(['client', 'setname', 'x'], {
+      env: { DKVS_CONNECT: server.address },
+    });
     assert.deepEqual([setname.code, server.received.length], [2, 0]);
-    const cluster = await run(new FakeIo(), server, 'cluster', 'info');
+    const cluster = await runDkvs(['cluster', 'info'], { env: { DKVS_CONNECT: server.address } });
     assert.equal(cluster.code, 2);
     assert.match(cluster.err, /to send it to a node: echo 'CLUSTER INFO' \| dkvs/);
     await server.close();
@@ -264,11 +276,9 @@ describe('a failure', () => {
   for (const [what, reply, expected, message] of cases) {
     it(`of ${what} exits with ${expected}`, async () => {
       const server = await FakeServer.listen(() => reply);
-      const { code, out, err } = await run(
-        new FakeIo(),
-        server,
-        ...['incr', 'k', '--timeout', '200ms'],
-      );
+      const { code, out, err } = await runDkvs([...['incr', 'k', '--timeout', '200ms']], {
+        env: { DKVS_CONNECT: server.address },
+      });
       await server.close();
       assert.equal(code, expected);
       assert.equal(out, '');
@@ -279,7 +289,9 @@ describe('a failure', () => {
   it('to reach any node exits with 5', async () => {
     const server = await FakeServer.listen(() => null);
     await server.close();
-    const { code, err } = await run(new FakeIo(), server, 'set', 'k', 'v', '--timeout', '100');
+    const { code, err } = await runDkvs(['set', 'k', 'v', '--timeout', '100'], {
+      env: { DKVS_CONNECT: server.address },
+    });
     assert.equal(code, 5);
     assert.match(
       err,
@@ -289,7 +301,9 @@ describe('a failure', () => {
 
   it('of a read with an unfinished reply names --timeout, and blames no election', async () => {
     const server = await FakeServer.listen(() => '$4000000\r\nabc');
-    const { code, err } = await run(new FakeIo(), server, 'get', 'k', '--timeout', '200');
+    const { code, err } = await runDkvs(['get', 'k', '--timeout', '200'], {
+      env: { DKVS_CONNECT: server.address },
+    });
     await server.close();
     assert.equal(code, 5);
     assert.match(err, /--timeout a time with a unit/);
@@ -298,7 +312,9 @@ describe('a failure', () => {
 
   it('of a write without a reply exits with 6', async () => {
     const server = await FakeServer.listen(() => null);
-    const { code } = await run(new FakeIo(), server, 'set', 'k', 'v', '--timeout', '100');
+    const { code } = await runDkvs(['set', 'k', 'v', '--timeout', '100'], {
+      env: { DKVS_CONNECT: server.address },
+    });
     await server.close();
     assert.equal(code, 6);
     assert.equal(server.received.filter(([name]) => name === 'SET').length, 1);
@@ -309,7 +325,7 @@ describe('a redirect', () => {
   it('is followed', async () => {
     const leader = await FakeServer.listen(keyspace());
     const follower = await FakeServer.listen(() => `-REDIRECT ${leader.address}\r\n`);
-    const set = await run(new FakeIo(), follower, 'set', 'k', 'v');
+    const set = await runDkvs(['set', 'k', 'v'], { env: { DKVS_CONNECT: follower.address } });
     await until(
       () => leader.connections + follower.connections === 0,
       () => 'closed sockets',
@@ -322,9 +338,3 @@ describe('a redirect', () => {
     );
   });
 });
-
-async function run(io: FakeIo, server: FakeServer, ...argv: string[]) {
-  io.env['DKVS_CONNECT'] = server.address;
-  const code = await main(argv, io);
-  return { code, out: io.stdout.text, err: io.stderr.text };
-}

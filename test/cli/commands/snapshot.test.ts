@@ -12,7 +12,6 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, it } from 'node:test';
-import { main } from '../../../src/cli/main.ts';
 import {
   BLOCK_HEADER_BYTES,
   SNAPSHOT_FOOTER_BYTES,
@@ -21,7 +20,7 @@ import { slow } from '../../amount.ts';
 import { backupOf, backupOfMachine } from '../../backup/backup-file.ts';
 import { machineOfLevel } from '../../kv/snapshots.ts';
 import { TestMachine } from '../../kv/test-machine.ts';
-import { FakeIo } from '../fake-io.ts';
+import { runDkvs } from '../run-dkvs.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'dkvs-snapshot-'));
 after(() => rmSync(root, { recursive: true, force: true }));
@@ -41,12 +40,6 @@ const CLUSTER = 'n2=10.0.0.2:7001,n1=10.0.0.1:7001,n3=10.0.0.3:7001';
 let names = 0;
 const newPath = (): string => join(root, `path-${++names}`);
 
-async function dkvs(...argv: string[]): Promise<{ code: number; out: string; err: string }> {
-  const io = new FakeIo();
-  const code = await main(argv, io);
-  return { code, out: io.stdout.text, err: io.stderr.text };
-}
-
 function fileOf(contents: Uint8Array): string {
   const path = newPath();
   writeFileSync(path, contents);
@@ -61,7 +54,7 @@ function flipped(at: number): Uint8Array {
 
 describe('dkvs snapshot', () => {
   it('prints the entry, the cluster and the contents of a snapshot with inspect', async () => {
-    const { code, out } = await dkvs('snapshot', 'inspect', backup, '--json');
+    const { code, out } = await runDkvs(['snapshot', 'inspect', backup, '--json']);
     assert.equal(code, 0);
     const { file, members, ...facts } = JSON.parse(out);
     assert.equal(file, backup);
@@ -78,7 +71,7 @@ describe('dkvs snapshot', () => {
       clusterId: Buffer.from('the old cluster!').toString('hex'),
     });
     assert.deepEqual(members[1], { name: 'n2', address: '10.0.0.9:7002' });
-    const human = await dkvs('snapshot', 'inspect', backup);
+    const human = await runDkvs(['snapshot', 'inspect', backup]);
     assert.match(
       human.out,
       /entry {4}40 \(term 3\)\n {2}state {4}40 keys.*, revision 40\n {2}level {4}feature level 1\n/,
@@ -90,7 +83,11 @@ describe('dkvs snapshot', () => {
   }, async () => {
     const kv = new TestMachine({}, machineOfLevel(8));
     kv.run(`SET large ${'x'.repeat(1_100_000)}`);
-    const { code, out } = await dkvs('snapshot', 'inspect', fileOf(backupOfMachine(kv.machine)));
+    const { code, out } = await runDkvs([
+      'snapshot',
+      'inspect',
+      fileOf(backupOfMachine(kv.machine)),
+    ]);
     assert.match(out, /state +1 key/);
     assert.equal(code, 0);
   });
@@ -98,11 +95,11 @@ describe('dkvs snapshot', () => {
   it('verifies every byte, and names the first corrupt block and its offset', {
     skip: slow,
   }, async () => {
-    const good = await dkvs('snapshot', 'verify', backup);
+    const good = await runDkvs(['snapshot', 'verify', backup]);
     assert.equal(good.code, 0);
     assert.match(good.out, /^ok: .* is intact: \d+ blocks, .*40 keys at revision 40\n$/);
     for (let at = 0; at < bytes.length; at += 13) {
-      const { code, out } = await dkvs('snapshot', 'verify', fileOf(flipped(at)), '--json');
+      const { code, out } = await runDkvs(['snapshot', 'verify', fileOf(flipped(at)), '--json']);
       assert.equal(code, 1, `byte ${at}`);
       const { verdict, offset, block } = JSON.parse(out);
       assert.equal(verdict, 'damaged');
@@ -118,28 +115,28 @@ describe('dkvs snapshot', () => {
 
   it('detects files that are truncated, too long, or not a snapshot', async () => {
     for (const length of [0, 100, HEADER_BYTES, bytes.length - 33, bytes.length - 1]) {
-      const { code, out } = await dkvs('snapshot', 'verify', fileOf(bytes.slice(0, length)));
+      const { code, out } = await runDkvs(['snapshot', 'verify', fileOf(bytes.slice(0, length))]);
       assert.equal(code, 1);
       assert.match(out, /^damaged: /, `${length} bytes`);
     }
-    const long = await dkvs('snapshot', 'verify', fileOf(Buffer.concat([bytes, bytes])));
+    const long = await runDkvs(['snapshot', 'verify', fileOf(Buffer.concat([bytes, bytes]))]);
     assert.match(long.out, /data follows the end of the snapshot/);
-    const other = await dkvs('snapshot', 'inspect', fileOf(Buffer.from('hello')));
+    const other = await runDkvs(['snapshot', 'inspect', fileOf(Buffer.from('hello'))]);
     assert.equal(other.code, 1);
     assert.match(other.out, /the header is corrupt/);
   });
 
   it('rejects wrong arguments with a hint', async () => {
-    assert.match((await dkvs('snapshot', 'verfy', backup)).err, /did you mean `verify`/);
-    assert.match((await dkvs('snapshot', 'verify')).err, /name one file or data directory/);
-    assert.match((await dkvs('snapshot', 'verify', newPath())).err, /doesn't exist/);
-    assert.equal((await dkvs('snapshot', 'verify', root)).code, 2);
+    assert.match((await runDkvs(['snapshot', 'verfy', backup])).err, /did you mean `verify`/);
+    assert.match((await runDkvs(['snapshot', 'verify'])).err, /name one file or data directory/);
+    assert.match((await runDkvs(['snapshot', 'verify', newPath()])).err, /doesn't exist/);
+    assert.equal((await runDkvs(['snapshot', 'verify', root])).code, 2);
   });
 });
 
 describe('dkvs restore', () => {
   const member = (name: string, directory: string, ...more: string[]) =>
-    dkvs('restore', backup, `--name=${name}`, `--data=${directory}`, '--json', ...more);
+    runDkvs(['restore', backup, `--name=${name}`, `--data=${directory}`, '--json', ...more]);
 
   it('creates members of the same cluster with their own identities', async () => {
     const shuffled = CLUSTER.split(',').reverse().join(',');
@@ -166,13 +163,13 @@ describe('dkvs restore', () => {
     assert.equal(new Set(snapshots).size, 1, 'the same file on all of them');
     const states = [...made.values()].map((directory) => readFileSync(join(directory, 'state.0')));
     assert.equal(new Set(states.map(String)).size, 3, 'each directory has an id of its own');
-    const verified = await dkvs('snapshot', 'verify', made.get('n2')!, '--json');
+    const verified = await runDkvs(['snapshot', 'verify', made.get('n2')!, '--json']);
     const { verdict, id, clusterId, revision } = JSON.parse(verified.out);
     assert.equal(revision, 40 + RAISE);
     assert.equal(verdict, 'ok');
     assert.notEqual(id, 4711, 'not the file that the backup is');
     assert.deepEqual([clusterId], [...ids]);
-    assert.equal((await dkvs('wal', 'verify', made.get('n1')!)).code, 0);
+    assert.equal((await runDkvs(['wal', 'verify', made.get('n1')!])).code, 0);
   });
 
   it('creates another cluster for another token, other members or another backup', {
@@ -180,7 +177,7 @@ describe('dkvs restore', () => {
   }, async () => {
     const idOf = async (file: string, cluster: string, ...more: string[]) => {
       const flags = [`--name=n1`, `--data=${newPath()}`, `--cluster=${cluster}`, '--json'];
-      const { out, err } = await dkvs('restore', file, ...flags, ...more);
+      const { out, err } = await runDkvs(['restore', file, ...flags, ...more]);
       assert.match(err, /^(warning: .*--above.*\n)?$/);
       return JSON.parse(out).clusterId as string;
     };
@@ -202,7 +199,13 @@ describe('dkvs restore', () => {
 
   it('continues above the revisions of an earlier restore', async () => {
     const restore = async (...flags: string[]) => {
-      const { out, err } = await dkvs('restore', backup, `--data=${newPath()}`, '--json', ...flags);
+      const { out, err } = await runDkvs([
+        'restore',
+        backup,
+        `--data=${newPath()}`,
+        '--json',
+        ...flags,
+      ]);
       return out === '' ? err : JSON.parse(out).continuesFrom;
     };
     assert.equal(await restore('--above=39'), 40 + RAISE, 'the backup has more');
@@ -212,21 +215,21 @@ describe('dkvs restore', () => {
 
   it('creates directories that can be backed up and restored again', async () => {
     const [data, file] = [newPath(), newPath()];
-    assert.equal((await dkvs('restore', backup, `--data=${data}`)).code, 0);
-    const made = await dkvs('backup', file, `--data=${data}`, '--json');
+    assert.equal((await runDkvs(['restore', backup, `--data=${data}`])).code, 0);
+    const made = await runDkvs(['backup', file, `--data=${data}`, '--json']);
     assert.equal(made.code, 0, made.err);
     assert.equal(JSON.parse(made.out).revision, 40 + RAISE);
-    const again = await dkvs('restore', file, `--data=${newPath()}`, '--json');
+    const again = await runDkvs(['restore', file, `--data=${newPath()}`, '--json']);
     assert.equal(JSON.parse(again.out).continuesFrom, 40 + 2 * RAISE);
-    const exported = await dkvs('export', `--data=${data}`);
-    assert.equal(exported.out, (await dkvs('export', `--from=${backup}`)).out);
+    const exported = await runDkvs(['export', `--data=${data}`]);
+    assert.equal(exported.out, (await runDkvs(['export', `--from=${backup}`])).out);
   });
 
   it('creates the directories of a local cluster, with a new cluster id each time', async () => {
     const ids = new Set<string>();
     for (const nodes of [3, 5]) {
       const data = newPath();
-      const { out, err } = await dkvs('restore', backup, `--data=${data}`, `--nodes=${nodes}`);
+      const { out, err } = await runDkvs(['restore', backup, `--data=${data}`, `--nodes=${nodes}`]);
       assert.match(
         out,
         /^restored n1, n2, n3.* of the new cluster [0-9a-f]{32}: 40 keys, revision 40\n/,
@@ -245,7 +248,7 @@ describe('dkvs restore', () => {
   it('writes nothing if the backup is corrupt', async () => {
     const data = newPath();
     const bad = fileOf(flipped(bytes.length - 300));
-    const { code, err } = await dkvs('restore', bad, `--data=${data}`);
+    const { code, err } = await runDkvs(['restore', bad, `--data=${data}`]);
     assert.equal(code, 1);
     assert.match(err, /is not an intact backup: block \d+ is corrupt/);
     assert.equal(existsSync(data), false);
@@ -259,31 +262,31 @@ describe('dkvs restore', () => {
       ['--data', join(data, 'n2'), '--name=n2', `--cluster=${CLUSTER}`],
       ['--data', data],
     ]) {
-      const { code, err } = await dkvs('restore', backup, ...flags);
+      const { code, err } = await runDkvs(['restore', backup, ...flags]);
       assert.equal(code, 2);
       assert.match(err, /is not empty: it contains (precious|n2)/);
     }
     assert.deepEqual(readdirSync(data), ['n2']);
     const empty = newPath();
     mkdirSync(empty);
-    const made = await dkvs(
+    const made = await runDkvs([
       'restore',
       backup,
       '--data',
       empty,
       '--name=n2',
       `--cluster=${CLUSTER}`,
-    );
+    ]);
     assert.equal(made.code, 0, made.err);
     assert.equal(statSync(join(empty, 'state.0')).size, 4096);
-    const again = await dkvs(
+    const again = await runDkvs([
       'restore',
       backup,
       '--data',
       empty,
       '--name=n2',
       `--cluster=${CLUSTER}`,
-    );
+    ]);
     assert.equal(again.code, 2);
   });
 
@@ -294,21 +297,21 @@ describe('dkvs restore', () => {
       writeFileSync(join(volume, name, 'x'), 'x');
     }
     const flags = ['--data', volume, '--name=n2', `--cluster=${CLUSTER}`];
-    const { code, err } = await dkvs('restore', backup, ...flags);
+    const { code, err } = await runDkvs(['restore', backup, ...flags]);
     assert.equal(code, 0, err);
     assert.equal(readdirSync(join(volume, 'lost+found')).length, 1);
     const shared = newPath();
     mkdirSync(join(shared, 'lost+found'), { recursive: true });
-    assert.equal((await dkvs('restore', backup, '--data', shared)).code, 0);
-    const again = await dkvs('restore', backup, '--data', shared, '--nodes=1');
+    assert.equal((await runDkvs(['restore', backup, '--data', shared])).code, 0);
+    const again = await runDkvs(['restore', backup, '--data', shared, '--nodes=1']);
     assert.equal(again.code, 2);
-    const inside = await dkvs('restore', backup, '--data', join(shared, 'n1'));
+    const inside = await runDkvs(['restore', backup, '--data', join(shared, 'n1')]);
     assert.match(inside.err, /n1 is the data directory of a member/);
   });
 
   it('names the missing argument', async () => {
     const refused = async (...flags: string[]) => {
-      const { code, err } = await dkvs('restore', ...flags);
+      const { code, err } = await runDkvs(['restore', ...flags]);
       assert.equal(code, 2);
       return err;
     };

@@ -14,6 +14,7 @@ import { slow } from '../../amount.ts';
 import { until } from '../../until.ts';
 import { FakeIo } from '../fake-io.ts';
 import { bulk, FakeServer } from '../fake-server.ts';
+import { runDkvs } from '../run-dkvs.ts';
 
 describe('dkvs status', () => {
   const servers: FakeServer[] = [];
@@ -59,12 +60,8 @@ describe('dkvs status', () => {
   });
   after(() => Promise.all(servers.map((server) => server.close())));
 
-  async function status(...argv: string[]) {
-    const io = new FakeIo();
-    io.env['DKVS_CONNECT'] = servers[0]!.address;
-    const code = await main(['status', ...argv], io);
-    return { code, out: io.stdout.text, err: io.stderr.text };
-  }
+  const status = (...argv: string[]) =>
+    runDkvs(['status', ...argv], { env: { DKVS_CONNECT: servers[0]!.address } });
 
   it('prints one object per member with --json, whichever member it asks', async () => {
     const { code, out } = await status('--json');

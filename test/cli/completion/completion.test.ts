@@ -5,17 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { commandTable } from '../../../src/cli/commands.ts';
-import { main } from '../../../src/cli/main.ts';
 import { slow } from '../../amount.ts';
 import { shellWord } from '../../real/program.ts';
 import { missingTool } from '../../tools.ts';
-import { FakeIo } from '../fake-io.ts';
+import { outputOfDkvs } from '../run-dkvs.ts';
 
-async function scriptFor(shell: string): Promise<string> {
-  const io = new FakeIo();
-  assert.equal(await main(['completion', shell], io), 0);
-  return io.stdout.text;
-}
+const scriptFor = (shell: string) => outputOfDkvs(['completion', shell]);
 
 /** Runs a program with this text as standard input. @returns its output. */
 function printed(program: readonly [string, ...string[]], text: string): Promise<string> {

@@ -1,15 +1,11 @@
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
 import { describe, it } from 'node:test';
-import { main } from '../../../src/cli/main.ts';
 import { wordsOf } from '../../../src/cli/prompt/quoting.ts';
-import { FakeIo } from '../fake-io.ts';
+import { runDkvs } from '../run-dkvs.ts';
 
-async function errorOf(...argv: readonly string[]): Promise<string> {
-  const io = new FakeIo();
-  assert.equal(await main(argv, io), 2, io.stderr.text);
-  return io.stderr.text;
-}
+const errorOf = async (...argv: readonly string[]) =>
+  (await runDkvs(argv, { expectedCode: 2 })).err;
 
 describe('a mistaken command for a local cluster', () => {
   for (const [line, hint] of [

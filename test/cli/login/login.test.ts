@@ -13,6 +13,7 @@ import { missingFile } from '../../tools.ts';
 import { until } from '../../until.ts';
 import { FakeIo } from '../fake-io.ts';
 import { type Answer, bulk, FakeServer, keyspace } from '../fake-server.ts';
+import { runDkvs } from '../run-dkvs.ts';
 
 const BIN = fileURLToPath(new URL('../../../../bin/dkvs.mjs', import.meta.url));
 const directory = mkdtempSync(join(tmpdir(), 'dkvs-login-'));
@@ -47,16 +48,18 @@ beforeEach(async () => {
 });
 afterEach(() => server.close());
 
-async function dkvs(env: Record<string, string>, ...argv: string[]): Promise<[number, string]> {
-  const io = new FakeIo();
-  Object.assign(io.env, env, { DKVS_CONNECT: server.address });
-  return [await main(argv, io), io.stderr.text];
+async function codeAndError(
+  env: Record<string, string>,
+  ...argv: string[]
+): Promise<[number, string]> {
+  const { code, err } = await runDkvs(argv, { env: { ...env, DKVS_CONNECT: server.address } });
+  return [code, err];
 }
 const logins = () => server.received.filter(([name]) => name === 'AUTH').map(String);
 
 describe('dkvs with a URL', () => {
   const set = (url: string, env: Record<string, string> = {}, ...flags: string[]) =>
-    dkvs(env, 'set', 'a', '1', '--connect', url.replace('NODE', server.address), ...flags);
+    codeAndError(env, 'set', 'a', '1', '--connect', url.replace('NODE', server.address), ...flags);
 
   it('takes its login before that of variables, and after that of flags', async () => {
     const file = `--password-file=${fileWith(password)}`;
@@ -112,7 +115,7 @@ describe('dkvs with a URL', () => {
     const urls = ['rediss://app:s3c/r@t@NODE', 'redis://s3c@NODE', 'valkey://NODE?password=a@s3c'];
     for (const words of [[], ['status'], ['status', '--json'], ['import'], ['export', '--from']]) {
       for (const url of urls) {
-        const [, text] = await dkvs(
+        const [, text] = await codeAndError(
           { DKVS_PASSWORD: password },
           ...words,
           url.replace('NODE', server.address),
@@ -155,10 +158,16 @@ describe('dkvs with --user', () => {
   it('takes the password from a file, without its line end and byte order mark', async () => {
     for (const content of [' pw ', ' pw \n', ' pw \r\n', '\xef\xbb\xbf pw \n']) {
       const login = ['--user', 'app', '--password-file', fileWith(content)];
-      assert.deepEqual(await dkvs({}, 'set', 'a', '1', ...login), [0, '']);
+      assert.deepEqual(await codeAndError({}, 'set', 'a', '1', ...login), [0, '']);
       assert.equal(logins().at(-1), 'AUTH,app, pw ');
     }
-    const [code] = await dkvs({}, 'get', 'a', '--user=app', `--password-file=${fileWith('pw\n')}`);
+    const [code] = await codeAndError(
+      {},
+      'get',
+      'a',
+      '--user=app',
+      `--password-file=${fileWith('pw\n')}`,
+    );
     assert.equal(code, 7);
   });
 
@@ -178,13 +187,17 @@ describe('dkvs with --user', () => {
         [{}, ['--password-file', fileWith(content)]],
       ] as const) {
         const given = JSON.stringify([content, stored, flags]);
-        assert.deepEqual(await dkvs(env, 'set', 'a', '1', ...flags), [0, ''], given);
+        assert.deepEqual(await codeAndError(env, 'set', 'a', '1', ...flags), [0, ''], given);
         assert.equal(logins().at(-1), `AUTH,default,${stored}`);
       }
     }
     password = 'pw';
     for (const wrong of ['p\n', 'pw\n\n', ' pw\n', 'pw \n', '\npw']) {
-      assert.equal((await dkvs({ DKVS_PASSWORD: wrong }, 'get', 'a'))[0], 7, JSON.stringify(wrong));
+      assert.equal(
+        (await codeAndError({ DKVS_PASSWORD: wrong }, 'get', 'a'))[0],
+        7,
+        JSON.stringify(wrong),
+      );
     }
   });
 
@@ -198,13 +211,14 @@ describe('dkvs with --user', () => {
       [{ DKVS_PASSWORD: '', DKVS_PASSWORD_FILE: right }, ['--user', 'app'], 'app'],
     ];
     for (const [env, flags, user] of cases) {
-      assert.deepEqual(await dkvs(env, 'set', 'a', '1', ...flags), [0, '']);
+      assert.deepEqual(await codeAndError(env, 'set', 'a', '1', ...flags), [0, '']);
       assert.equal(logins().at(-1), `AUTH,${user}, pw `);
     }
   });
 
   it('explains a file that holds no password', async () => {
-    const login = async (file: string) => await dkvs({}, 'get', 'a', '--password-file', file);
+    const login = async (file: string) =>
+      await codeAndError({}, 'get', 'a', '--password-file', file);
     for (const [file, reason] of [
       [fileWith('\n'), 'is empty'],
       [fileWith('\xff\xfep\0w\0'), 'is UTF-16'],
@@ -224,16 +238,20 @@ describe('dkvs with --user', () => {
       ['--password', 'hunter2', 'get', 'a'],
       ['--pass', 'hunter2'],
     ]) {
-      const [code, error] = await dkvs({}, ...argv);
+      const [code, error] = await codeAndError({}, ...argv);
       assert.equal(code, 2);
       assert.match(error, /no flag --pass.*\n.*--password-file FILE.*DKVS_PASSWORD.*--user/);
       assert.doesNotMatch(error, /hunter2/);
     }
-    assert.equal((await dkvs({}, 'set', 'a', '--password'))[0], 0, 'it can still be a value');
+    assert.equal(
+      (await codeAndError({}, 'set', 'a', '--password'))[0],
+      0,
+      'it can still be a value',
+    );
   });
 
   it('needs a password if it can not ask for one', async () => {
-    const [code, error] = await dkvs({}, 'get', 'a', '--user', 'app');
+    const [code, error] = await codeAndError({}, 'get', 'a', '--user', 'app');
     assert.equal(code, 2);
     assert.match(error, /password of the user "app" is missing\n.*--password-file.*DKVS_PASSWORD/);
   });
@@ -274,11 +292,11 @@ describe('dkvs with --user', () => {
       'watch a',
       'member list',
     ]) {
-      const [code, error] = await dkvs(env, ...command.split(' '));
+      const [code, error] = await codeAndError(env, ...command.split(' '));
       assert.deepEqual([command, code], [command, 7]);
       assert.match(error, /WRONGPASS wrong\.\n.*--user/);
     }
-    const [code, error] = await dkvs(env, 'lock', 'l', '--', 'true');
+    const [code, error] = await codeAndError(env, 'lock', 'l', '--', 'true');
     assert.equal(code, 124);
     assert.match(error, /WRONGPASS wrong\. Check --user/);
   });

@@ -11,6 +11,7 @@ import { clusterOf, logOf, MemberDirectory } from '../../backup/member-directory
 import { DKVS, Program } from '../../real/program.ts';
 import { until } from '../../until.ts';
 import { FakeIo } from '../fake-io.ts';
+import { runDkvs } from '../run-dkvs.ts';
 
 const startedIn = process.cwd();
 const programs: Program[] = [];
@@ -34,11 +35,6 @@ const backupWith = (value: string): Uint8Array => backupOf([['a', value]]);
 const lineWith = (value: string): string => `{"key":"a","value":"${value}"}\n`;
 const names = (directory = '.'): string[] => fs.readdirSync(directory).sort();
 const fragments = (): string[] => names().filter((name) => name.endsWith('.part'));
-
-async function dkvs(...argv: string[]) {
-  const io = new FakeIo();
-  return { code: await main(argv, io), err: io.stderr.text };
-}
 
 /** Starts an export, which has begun its file and waits for a backup on its standard input. */
 async function waitingExport(...argv: string[]): Promise<Program> {
@@ -83,7 +79,7 @@ describe('runs that write the same file', () => {
     skip: slow,
   }, async () => {
     const first = await waitingExport('f');
-    const second = await dkvs('export', 'f', '--from=b');
+    const second = await runDkvs(['export', 'f', '--from=b']);
     assert.equal(second.code, 2);
     assert.match(second.err, /\.part exists: another run is writing it/);
     fs.writeFileSync('f', 'precious');
@@ -105,7 +101,7 @@ describe('the fragment of a file', () => {
     skip: slow,
   }, async () => {
     await kill(await waitingExport('monday'), 'SIGKILL');
-    const { code, err } = await dkvs('export', 'tuesday', '--from=b');
+    const { code, err } = await runDkvs(['export', 'tuesday', '--from=b']);
     assert.deepEqual([code, names()], [0, ['b', 'tuesday']]);
     assert.match(err, /^removed monday\.\S+\.part, which a killed run had left\n/);
   });
@@ -113,23 +109,23 @@ describe('the fragment of a file', () => {
   it('of another machine is reported, and removed after a day without a change', async () => {
     const fragment = 'monday.dkvs-00000000-1-00000000.part';
     for (const name of [fragment, 'download.part']) fs.writeFileSync(name, '');
-    const { code, err } = await dkvs('export', 'tuesday', '--from=b');
+    const { code, err } = await runDkvs(['export', 'tuesday', '--from=b']);
     assert.equal(code, 0);
     assert.match(err, /^warning: monday\.\S+\.part exists: another run is writing it, or was/);
     const then = new Date(Date.now() - 25 * 3_600_000);
     for (const name of fragments()) fs.utimesSync(name, then, then);
-    await dkvs('export', 'wednesday', '--from=b');
+    await runDkvs(['export', 'wednesday', '--from=b']);
     assert.deepEqual(fragments(), ['download.part']);
   });
 
   it('of an older version is removed with --force', async () => {
     fs.writeFileSync('f.part', '');
-    assert.equal((await dkvs('export', 'f', '--from=b', '--force')).code, 0);
+    assert.equal((await runDkvs(['export', 'f', '--from=b', '--force'])).code, 0);
     assert.deepEqual(names(), ['b', 'f']);
   });
 
   it('has a name that fits, however long that of the file is', async () => {
-    const { code, err } = await dkvs('export', 'ä'.repeat(125), '--from=b');
+    const { code, err } = await runDkvs(['export', 'ä'.repeat(125), '--from=b']);
     assert.equal(code, 0, err);
   });
 });
@@ -138,12 +134,12 @@ describe('a restore that does not complete', () => {
   it('removes the members that it has already restored', async () => {
     fs.mkdirSync('d/n2', { recursive: true });
     fs.symlinkSync('nowhere/n3', 'd/n3');
-    const { code, err } = await dkvs('restore', 'b', '--data=d');
+    const { code, err } = await runDkvs(['restore', 'b', '--data=d']);
     assert.match(err, /can't create d\/n3/);
     const left = names('d/n2').filter((name) => !name.startsWith('lock.'));
     assert.deepEqual([code, names('d'), left], [2, ['n2', 'n3'], []]);
     fs.rmSync('d/n3');
-    assert.equal((await dkvs('restore', 'b', '--data=d')).code, 0);
+    assert.equal((await runDkvs(['restore', 'b', '--data=d'])).code, 0);
   });
 
   it('removes its directories at a signal', { skip: slow }, async () => {
@@ -173,10 +169,10 @@ describe('certificates', () => {
   const contents = () => names('tls').map((name) => [name, fs.readFileSync(`tls/${name}`, 'utf8')]);
 
   it('stay as they are while another run writes them', async () => {
-    await dkvs('certificates', 'tls');
+    await runDkvs(['certificates', 'tls']);
     fs.writeFileSync('tls/node.pem.dkvs-00000000-1-00000000.part', '');
     const before = contents();
-    const { code, err } = await dkvs('certificates', 'tls');
+    const { code, err } = await runDkvs(['certificates', 'tls']);
     assert.deepEqual([code, contents()], [1, before]);
     assert.match(err, /another run is writing/);
   });
@@ -199,12 +195,12 @@ describe('an output that is also an input', () => {
         [name, 'b'],
         ['b', name],
       ]) {
-        const { code, err } = await dkvs('export', to!, `--from=${from}`, '--force');
+        const { code, err } = await runDkvs(['export', to!, `--from=${from}`, '--force']);
         assert.equal(code, 2, `${to} from ${from}`);
         assert.match(err, /is an input of this command/);
       }
     }
-    assert.equal((await dkvs('snapshot', 'verify', 'b')).code, 0);
+    assert.equal((await runDkvs(['snapshot', 'verify', 'b'])).code, 0);
   });
 
   it('is refused if the shell has opened it', { skip: slow }, async () => {
@@ -218,8 +214,8 @@ describe('an output that is also an input', () => {
   it('is refused if it holds settings, or has the name of an old fragment', async () => {
     fs.writeFileSync('c', '{}');
     fs.copyFileSync('b', 'f.part');
-    assert.equal((await dkvs('export', 'c', '--from=b', '--config=c', '--force')).code, 2);
-    assert.equal((await dkvs('export', 'f', '--from=f.part', '--force')).code, 2);
+    assert.equal((await runDkvs(['export', 'c', '--from=b', '--config=c', '--force'])).code, 2);
+    assert.equal((await runDkvs(['export', 'f', '--from=f.part', '--force'])).code, 2);
     assert.deepEqual(names(), ['b', 'c', 'f.part']);
   });
 
@@ -233,11 +229,11 @@ describe('an output that is also an input', () => {
         ['export', file, '--data', data],
         ['recover', data, '--to', file],
       ]) {
-        assert.equal((await dkvs(...argv, '--force')).code, 2, argv.join(' '));
+        assert.equal((await runDkvs([...argv, '--force'])).code, 2, argv.join(' '));
       }
     }
     fs.writeFileSync('d/n1/last.backup', '');
-    assert.equal((await dkvs('backup', 'd/n1/last.backup', '--data=d', '--force')).code, 0);
+    assert.equal((await runDkvs(['backup', 'd/n1/last.backup', '--data=d', '--force'])).code, 0);
   });
 });
 
@@ -254,7 +250,7 @@ describe('an empty path', () => {
       ['snapshot', 'verify', ''],
       ['wal', 'verify', ''],
     ]) {
-      const { code, err } = await dkvs(...argv);
+      const { code, err } = await runDkvs(argv);
       assert.deepEqual([code, names()], [2, ['b']], argv.join(' '));
       assert.match(err, /must name a (file|directory)/);
     }

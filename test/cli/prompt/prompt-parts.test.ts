@@ -23,6 +23,7 @@ import { fc } from '../../properties.ts';
 import { until } from '../../until.ts';
 import { FakeIo } from '../fake-io.ts';
 import { FakeServer, keyspace } from '../fake-server.ts';
+import { runDkvs } from '../run-dkvs.ts';
 
 const bytes = (text: string) => Buffer.from(text);
 const texts = (words: readonly Uint8Array[] | null) => words?.map((word) => `${Buffer.from(word)}`);
@@ -262,13 +263,10 @@ describe('commands from a pipe', () => {
   });
   afterEach(() => server.close());
 
-  async function pipe(text: string | Uint8Array, ...argv: string[]) {
+  async function pipe(stdin: string | Uint8Array, ...argv: string[]) {
     const io = new FakeIo();
-    io.stdin = Buffer.from(text as string);
-    io.env['DKVS_CONNECT'] = server.address;
-    const code = await main(argv, io);
-    assert.equal(io.listeners, 0);
-    return { code, out: io.stdout.bytes.toString('latin1'), err: io.stderr.text };
+    const result = await runDkvs(argv, { io, stdin, env: { DKVS_CONNECT: server.address } });
+    return { ...result, out: io.stdout.bytes.toString('latin1') };
   }
 
   it('run one per line, and print one raw reply per line', async () => {

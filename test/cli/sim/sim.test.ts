@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { main } from '../../../src/cli/main.ts';
 import { clusterMode } from '../../../src/cli/sim/clusters.ts';
 import { CoreReport, coreMode } from '../../../src/cli/sim/cores.ts';
 import type { SimMode } from '../../../src/cli/sim/mode.ts';
@@ -10,12 +9,9 @@ import type { CoreRunResult } from '../../../src/sim/core/run.ts';
 import type { RunFailure } from '../../../src/sim/run-failure.ts';
 import { slow } from '../../amount.ts';
 import { FakeIo } from '../fake-io.ts';
+import { runDkvs } from '../run-dkvs.ts';
 
-async function sim(...argv: string[]): Promise<{ code: number; out: string; err: string }> {
-  const io = new FakeIo();
-  const code = await main(['sim', ...argv], io);
-  return { code, out: io.stdout.text, err: io.stderr.text };
-}
+const sim = (...argv: string[]) => runDkvs(['sim', ...argv]);
 
 /** Runs that always fail like this. */
 function failing(kind: RunFailure['kind'], invariant: string): SimMode<CoreRunResult> {

@@ -8,7 +8,6 @@ import { type Entry, EntryType, sealEntry, unsealedRecord } from '../../../src/b
 import { encodeFeatureLevel } from '../../../src/base/log/feature-level.ts';
 import { index, nodeId, term } from '../../../src/base/log/ids.ts';
 import { tearTail } from '../../../src/cli/demo/logs.ts';
-import { main } from '../../../src/cli/main.ts';
 import {
   type Command,
   type CommandSession,
@@ -20,17 +19,13 @@ import { acquireDirectoryLock } from '../../../src/nodejs/lock/lock.ts';
 import { encodeConfiguration } from '../../../src/raft/configuration.ts';
 import { compact, snapshotLimits, take } from '../../storage/snapshots.ts';
 import { create, entries } from '../../storage/world.ts';
-import { FakeIo } from '../fake-io.ts';
+import { runDkvs } from '../run-dkvs.ts';
 
 const root = mkdtempSync(join(tmpdir(), 'dkvs-wal-'));
 after(() => rmSync(root, { recursive: true, force: true }));
 const SEGMENT = 'wal-0000000001';
 
-async function wal(...argv: string[]): Promise<{ code: number; out: string; err: string }> {
-  const io = new FakeIo();
-  const code = await main(['wal', ...argv], io);
-  return { code, out: io.stdout.text, err: io.stderr.text };
-}
+const wal = (...argv: string[]) => runDkvs(['wal', ...argv]);
 
 const set = (key: string | Uint8Array, value: string, more: object = {}): Command => ({
   kind: 'set',

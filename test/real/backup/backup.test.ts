@@ -1,10 +1,8 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
-import { promisify } from 'node:util';
 import { BackupFetcher } from '../../../src/backup/snapshot/fetch.ts';
 import { byteString } from '../../../src/base/bytes/bytes.ts';
 import { PartFile } from '../../../src/cli/backup/part-file.ts';
@@ -13,9 +11,11 @@ import { main } from '../../../src/cli/main.ts';
 import { Interruption } from '../../../src/cli/output/interruption.ts';
 import type { Client } from '../../../src/client/client.ts';
 import { FakeIo } from '../../cli/fake-io.ts';
+import { outputOfDkvs } from '../../cli/run-dkvs.ts';
 import { sleep, until } from '../../until.ts';
 import { Cluster, withCluster } from '../cluster.ts';
-import { DKVS, PATIENT } from '../program.ts';
+import { PATIENT } from '../program.ts';
+import { spawnDkvs } from '../spawn-dkvs.ts';
 
 const KEYS = 200;
 const VALUE_BYTES = 10_000;
@@ -23,19 +23,10 @@ const VALUE_BYTES = 10_000;
 const KILL_AT_BYTES = (KEYS * VALUE_BYTES) / 3;
 const FLAGS = { flags: () => [] };
 
-async function dkvs(...argv: string[]): Promise<string> {
-  const [program, script] = DKVS;
-  const { stdout } = await promisify(execFile)(program, [script, ...argv]);
-  return stdout;
-}
+const online = async (...argv: string[]) => (await spawnDkvs(argv, { expectedCode: 0 })).out;
 
 /** Runs `dkvs` in this process, for commands that need no cluster. */
-async function offline(...argv: string[]): Promise<string> {
-  const io = new FakeIo();
-  Object.assign(io.env, PATIENT);
-  assert.equal(await main(argv, io), 0, io.stderr.text);
-  return io.stdout.text;
-}
+const offline = (...argv: string[]) => outputOfDkvs(argv, { env: PATIENT });
 
 /** Sets keys, one at a time, and remembers the acknowledged ones. */
 class Writer {
@@ -111,7 +102,7 @@ describe('a backup of a running cluster', () => {
           () => 'some writes',
         );
         for (const writer of writers) for (const pair of writer.acknowledged) before.set(...pair);
-        facts = JSON.parse(await dkvs('backup', file, '--json', ...cluster.cliFlags));
+        facts = JSON.parse(await online('backup', file, '--json', ...cluster.cliFlags));
         assert.notEqual(facts.node, await cluster.leader(), 'the leader is not burdened');
         await cluster.client.command(['SET', 'late', 'x']);
         for (const writer of writers) await writer.stop();
@@ -199,10 +190,10 @@ describe('a backup of a running cluster', () => {
         const odd = Uint8Array.of(0xff, 0, 10);
         await client.command(['SET', odd, odd]);
         await client.command(['SET', 'a', 'old']);
-        await dkvs('export', file, ...cluster.cliFlags);
+        await online('export', file, ...cluster.cliFlags);
         await client.command(['DEL', odd]);
         await client.command(['SET', 'a', 'new']);
-        const kept = await dkvs('import', file, '--nx', '--json', ...cluster.cliFlags);
+        const kept = await online('import', file, '--nx', '--json', ...cluster.cliFlags);
         assert.deepEqual(JSON.parse(kept), {
           set: 1,
           kept: 2,
@@ -214,7 +205,7 @@ describe('a backup of a running cluster', () => {
         assert.equal(await stored(client, 'a'), 'new');
         const restored = await client.command(['GET', odd]);
         assert.deepEqual(restored.kind === 'bulk' && [...restored.bytes], [...odd]);
-        await dkvs('import', file, ...cluster.cliFlags);
+        await online('import', file, ...cluster.cliFlags);
         assert.equal(await stored(client, 'a'), 'old');
         // All members are killed, so the export reads their data directories.
         await cluster.killAll();

@@ -1,19 +1,17 @@
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { until } from '../../until.ts';
 import { SMALL_DKVS, withCluster } from '../cluster.ts';
 import type { Command } from '../program.ts';
+import { spawnDkvs } from '../spawn-dkvs.ts';
 
 /** A script may fill far more than this heap. */
 const TINY_DKVS: Command = [process.execPath, '--max-old-space-size=32', SMALL_DKVS[1]!];
 const SCRIPT = 'local t={} while true do t[#t+1]={id=#t} end';
 
-function dkvs(...args: readonly string[]) {
-  return spawnSync(TINY_DKVS[0]!, [...TINY_DKVS.slice(1), ...args], { encoding: 'utf8' });
-}
+const dkvs = (...args: string[]) => spawnDkvs(args, { program: TINY_DKVS });
 
 test('a node whose heap an entry fills names it, and dkvs recover gets past it', async () => {
   await withCluster({ size: 1, program: () => TINY_DKVS }, async (cluster) => {
@@ -38,10 +36,13 @@ test('a node whose heap an entry fills names it, and dkvs recover gets past it',
       join(cluster.directory, name),
     );
     renameSync(data!, old!);
-    assert.match(dkvs('recover', old!, '--to', backup!).stderr, new RegExp(`--skip ${entry}\\b`));
-    const { stdout } = dkvs('recover', old!, '--skip', entry!, '--to', backup!, '--force');
-    const restore = /dkvs (restore .* --data) /.exec(stdout)![1]!.split(' ');
-    assert.equal(dkvs(...restore, data!).status, 0);
+    assert.match(
+      (await dkvs('recover', old!, '--to', backup!)).err,
+      new RegExp(`--skip ${entry}\\b`),
+    );
+    const { out } = await dkvs('recover', old!, '--skip', entry!, '--to', backup!, '--force');
+    const restore = /dkvs (restore .* --data) /.exec(out)![1]!.split(' ');
+    assert.equal((await dkvs(...restore, data!)).code, 0);
     await cluster.start('n1');
     await cluster.leader();
     assert.equal((await cluster.ask('n1', 'GET', 'precious')).text, '"data"');

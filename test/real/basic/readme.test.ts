@@ -9,6 +9,7 @@ import { TypedLine } from '../../../src/cli/demo/inline-connection.ts';
 import { main } from '../../../src/cli/main.ts';
 import { runsAll, slow } from '../../amount.ts';
 import { FakeIo } from '../../cli/fake-io.ts';
+import { runDkvs } from '../../cli/run-dkvs.ts';
 import { Terminal } from '../../cli/terminal.ts';
 import { World } from '../../replica/world.ts';
 import { allPages } from '../../structure/documents.ts';
@@ -67,7 +68,7 @@ describe('the examples in the documentation', () => {
     rmSync(directory, { recursive: true, force: true });
   });
   beforeEach(async () => {
-    assert.equal((await dkvs('flushall')).code, 0);
+    assert.equal((await atTerminal('flushall')).code, 0);
   });
 
   function terminal(): FakeIo {
@@ -79,11 +80,9 @@ describe('the examples in the documentation', () => {
   }
 
   /** Runs `dkvs` like a user at a terminal. */
-  async function dkvs(line: string) {
-    const io = terminal();
-    const code = await main(line.split(' '), io);
-    const shown = io.stdout.text.replaceAll('\x1b[K', '').trimEnd().split('\n');
-    return { code, shown, problem: io.stderr.text };
+  async function atTerminal(line: string) {
+    const { code, out, err } = await runDkvs(line.split(' '), { io: terminal() });
+    return { code, shown: out.replaceAll('\x1b[K', '').trimEnd().split('\n'), problem: err };
   }
 
   async function nodes() {
@@ -160,14 +159,14 @@ describe('the examples in the documentation', () => {
 
     async jsonl(lines) {
       writeFileSync('example.jsonl', lines.join('\n'));
-      const { code, problem } = await dkvs('import example.jsonl');
+      const { code, problem } = await atTerminal('import example.jsonl');
       assert.equal(code, 0, problem);
     },
 
     async console(lines) {
       const startMs = performance.now();
       for (const { typed, shown } of stepsOf(lines, /^\$ (npx )?dkvs /)) {
-        const { code, shown: printed, problem } = await dkvs(typed);
+        const { code, shown: printed, problem } = await atTerminal(typed);
         assert.equal(code, 0, `${typed}: ${problem}`);
         if (typed.startsWith('ttl ')) checkTtl(printed, shown, performance.now() - startMs);
         else if (shown.length > 0) assert.deepEqual(printed, shown, typed);
@@ -248,11 +247,11 @@ describe('the examples in the documentation', () => {
   });
 
   it('return the exit codes of the page about errors', async () => {
-    await dkvs('set greeting hello');
-    assert.equal((await dkvs('get nothing')).code, 3);
-    assert.equal((await dkvs('set greeting again NX')).code, 4);
-    assert.equal((await dkvs('set greeting')).code, 2);
-    assert.equal((await dkvs('incr greeting')).code, 1);
-    assert.equal((await dkvs('get greeting --connect 127.0.0.1:1 --timeout 300ms')).code, 5);
+    await atTerminal('set greeting hello');
+    assert.equal((await atTerminal('get nothing')).code, 3);
+    assert.equal((await atTerminal('set greeting again NX')).code, 4);
+    assert.equal((await atTerminal('set greeting')).code, 2);
+    assert.equal((await atTerminal('incr greeting')).code, 1);
+    assert.equal((await atTerminal('get greeting --connect 127.0.0.1:1 --timeout 300ms')).code, 5);
   });
 });

@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { type Client, connect, ReplyError } from '../../../src/api/client.ts';
 import { MessageStream } from '../../../src/client/messages/message-stream.ts';
 import { until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
-import { DKVS } from '../program.ts';
+import { spawnDkvs } from '../spawn-dkvs.ts';
 
 const APP = { user: 'app', password: 'pw' };
 
@@ -31,15 +30,8 @@ describe('a cluster in which only users may work', () => {
     await cluster?.close();
   });
 
-  const dkvs = (...args: string[]): Promise<{ code: number; error: string }> => {
-    const [program, script] = DKVS;
-    const env = { ...process.env, DKVS_CONNECT: nodes.join(','), DKVS_PASSWORD: 'pw' };
-    return new Promise((resolve) => {
-      execFile(program, [script, ...args], { env }, (error, _out, text) => {
-        resolve({ code: Number(error?.code ?? 0), error: text });
-      });
-    });
-  };
+  const dkvs = (...args: string[]) =>
+    spawnDkvs(args, { env: { DKVS_CONNECT: nodes.join(','), DKVS_PASSWORD: 'pw' } });
 
   it('refuses a wrong password long before the deadline', async () => {
     const client = connect(nodes, { user: 'app', password: 'wrong', deadlineMs: 600_000 });
@@ -53,7 +45,7 @@ describe('a cluster in which only users may work', () => {
     const file = join(cluster.directory, 'backup');
     const refused = await dkvs('backup', file, '--user=app');
     assert.equal(refused.code, 7);
-    assert.match(refused.error, /^dkvs: NOPERM .*\n.*--user/);
+    assert.match(refused.err, /^dkvs: NOPERM .*\n.*--user/);
     assert.deepEqual((await dkvs('backup', file, '--user=keeper', '--json')).code, 0);
   });
 

@@ -1,12 +1,10 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { describe, it } from 'node:test';
-import { promisify } from 'node:util';
 import { connect } from '../../../src/api/client.ts';
 import { byteString } from '../../../src/base/bytes/bytes.ts';
 import { sleep } from '../../until.ts';
 import { type Cluster, withCluster } from '../cluster.ts';
-import { DKVS } from '../program.ts';
+import { spawnDkvs } from '../spawn-dkvs.ts';
 
 const INCREMENTS = 100;
 
@@ -45,13 +43,11 @@ describe('writes while the leader is killed', () => {
 
   it('end with their results for the dkvs command, too', async () => {
     await withCluster({}, async (cluster) => {
-      const [program, ...first] = DKVS;
-      const args = [...first, 'incr', 'n', '--timeout', '10s', ...cluster.cliFlags];
+      const args = ['incr', 'n', '--timeout', '10s', ...cluster.cliFlags];
       const leader = await cluster.leader();
       const killed = sleep(300).then(() => cluster.kill(leader));
-      const run = promisify(execFile);
       for (let i = 1; i <= 8; i++) {
-        assert.equal((await run(program, args)).stdout.trim(), String(i));
+        assert.equal((await spawnDkvs(args, { expectedCode: 0 })).out.trim(), String(i));
       }
       await killed;
       assert.equal(await read(cluster, 'n'), '8');

@@ -1,6 +1,5 @@
-import { main } from '../../../src/cli/main.ts';
 import type { Status } from '../../../src/protocol/status.ts';
-import { FakeIo } from '../../cli/fake-io.ts';
+import { runDkvs } from '../../cli/run-dkvs.ts';
 import { until } from '../../until.ts';
 import type { Cluster } from '../cluster.ts';
 
@@ -15,8 +14,5 @@ export async function untilProblem(cluster: Cluster, name: string, code: string,
   );
 }
 
-export async function dkvsStatus(cluster: Cluster, ...flags: readonly string[]) {
-  const io = new FakeIo();
-  const args = ['status', ...cluster.cliFlags, '--timeout=60s', ...flags];
-  return { code: await main(args, io), out: io.stdout.text, err: io.stderr.text };
-}
+export const dkvsStatus = (cluster: Cluster, ...flags: readonly string[]) =>
+  runDkvs(['status', ...cluster.cliFlags, '--timeout=60s', ...flags]);

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
-import { main } from '../../../src/cli/main.ts';
 import { FakeIo } from '../../cli/fake-io.ts';
+import { runDkvs } from '../../cli/run-dkvs.ts';
 import type { Cluster } from '../cluster.ts';
 import { PATIENT } from '../program.ts';
 
@@ -34,8 +34,8 @@ export function operatorIo(cluster: Cluster): FakeIo {
 }
 
 export async function dkvs(cluster: Cluster, line: string, io: FakeIo = operatorIo(cluster)) {
-  const code = await main(line.split(' '), io);
-  return { code, stdout: io.stdout.text, stderr: io.stderr.text };
+  const { code, out, err } = await runDkvs(line.split(' '), { io });
+  return { code, stdout: out, stderr: err };
 }
 
 export async function top(cluster: Cluster, seconds = 1): Promise<Top> {

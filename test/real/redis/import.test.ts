@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { main } from '../../../src/cli/main.ts';
 import { FakeIo } from '../../cli/fake-io.ts';
+import { runDkvs } from '../../cli/run-dkvs.ts';
 import { newKv, serveTold } from '../../cli/test-machine-server.ts';
 import { contentOf } from '../../interchange/key-content.ts';
 import { dataCommands, streamCommands } from '../../interchange/rdb-samples.ts';
@@ -37,7 +38,6 @@ describe('dkvs import --from a running Redis', { skip: missingTool('redis-server
     ...flags: string[]
   ) {
     const server = await serveTold(kv);
-    const io = new FakeIo();
     const from = `redis://${login}127.0.0.1:${ports.first}${database}`;
     const argv = [
       'import',
@@ -48,9 +48,9 @@ describe('dkvs import --from a running Redis', { skip: missingTool('redis-server
       '--timeout=120s',
       ...flags,
     ];
-    const code = await main(argv, io);
+    const { code, err } = await runDkvs(argv);
     await server.close();
-    return { code, err: io.stderr.text };
+    return { code, err };
   }
 
   it('copies all keys with their times', async () => {

@@ -4,8 +4,7 @@ import { join } from 'node:path';
 import { describe, it } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { connect } from '../../../src/api/index.ts';
-import { main } from '../../../src/cli/main.ts';
-import { FakeIo } from '../../cli/fake-io.ts';
+import { bothOutputs, runDkvs } from '../../cli/run-dkvs.ts';
 import { until } from '../../until.ts';
 import { type Cluster, type ClusterOptions, withCluster } from '../cluster.ts';
 
@@ -29,11 +28,8 @@ function shift({ directory }: Cluster, names: readonly string[], errorMs: number
 }
 
 /** Runs a command that must succeed, and returns all that it has printed. */
-async function dkvs(...argv: readonly string[]): Promise<string> {
-  const io = new FakeIo();
-  assert.equal(await main(argv, io), 0, io.stderr.text);
-  return io.stdout.text + io.stderr.text;
-}
+const printedBy = (...argv: readonly string[]) =>
+  runDkvs(argv, { expectedCode: 0 }).then(bothOutputs);
 
 const connectTo = (cluster: Cluster, names = cluster.names): readonly string[] => [
   `--connect=${names.map((name) => cluster.address(name)).join()}`,
@@ -43,7 +39,7 @@ const connectTo = (cluster: Cluster, names = cluster.names): readonly string[] =
 async function statusShows(cluster: Cluster, text: RegExp): Promise<void> {
   let shown = '';
   const shows = async () => {
-    shown = await dkvs('status', ...connectTo(cluster)).catch(String);
+    shown = await printedBy('status', ...connectTo(cluster)).catch(String);
     return text.test(shown) || null;
   };
   await until(shows, () => `${text} in\n${shown}`);
@@ -139,14 +135,14 @@ describe('nodes with wrong clocks', () => {
         await db.queue('mail').add('hello');
         await send(cluster, 'SET key 1 EX 600');
         const backup = join(directory, 'future.backup');
-        await dkvs('backup', backup, ...connectTo(cluster), '--timeout=120s');
+        await printedBy('backup', backup, ...connectTo(cluster), '--timeout=120s');
         await cluster.killAll();
         const members = names.map((name) => `${name}=${cluster.address(name)}`).join();
         const flags = [`--cluster=${members}`, `--reset-clock=${new Date().toISOString()}`];
         for (const name of names) {
           const data = cluster.dataDirectory(name);
           rmSync(data, { recursive: true });
-          await dkvs('restore', backup, '--name', name, '--data', data, ...flags);
+          await printedBy('restore', backup, '--name', name, '--data', data, ...flags);
         }
         await cluster.startAll();
         await assertTtl(cluster, 'key', 600);
@@ -167,7 +163,7 @@ describe('nodes with wrong clocks', () => {
       const file = join(cluster.directory, 'keys.jsonl');
       writeFileSync(file, `{"key":"live","value":"1","expiresAtMs":${Date.now() + 600_000}}\n`);
       assert.equal(
-        await dkvs('import', file, ...connectTo(cluster, follower), '--timeout=120s'),
+        await printedBy('import', file, ...connectTo(cluster, follower), '--timeout=120s'),
         '1 key set\n',
       );
       await assertTtl(cluster, 'live', 600);

@@ -5,7 +5,7 @@ import { describe, it } from 'node:test';
 import { decodeSlot } from '../../../src/storage/state/hard-state.ts';
 import { until } from '../../until.ts';
 import { type Cluster, withCluster } from '../cluster.ts';
-import { DKVS, Program } from '../program.ts';
+import { spawnDkvs } from '../spawn-dkvs.ts';
 
 const WRITES = 500;
 const FIRST_SEGMENT = 'wal-0000000001';
@@ -41,12 +41,6 @@ async function writeWithoutThird(cluster: Cluster, before: (witness: string) => 
   }
   await Promise.all([cluster.kill(leader), cluster.kill(witness)]);
   return { leader, absent, witness };
-}
-
-async function dkvs(...args: string[]): Promise<Program> {
-  const program = new Program([...DKVS, ...args]);
-  await program.ended();
-  return program;
 }
 
 describe('a follower that has forgotten acknowledged writes', () => {
@@ -101,10 +95,16 @@ describe('a follower that has forgotten acknowledged writes', () => {
       }
       assert.deepEqual(dataIn(at(leader)), data);
 
-      const joined = await dkvs('recover', at(leader), at(absent), '--to', at('joined.backup'));
+      const joined = await spawnDkvs([
+        'recover',
+        at(leader),
+        at(absent),
+        '--to',
+        at('joined.backup'),
+      ]);
       assert.equal(joined.code, 2);
-      const alone = await dkvs('recover', at(leader), '--to', at('alone.backup'));
-      assert.match(alone.stdout, new RegExp(`saved ${WRITES + 1} keys`));
+      const alone = await spawnDkvs(['recover', at(leader), '--to', at('alone.backup')]);
+      assert.match(alone.out, new RegExp(`saved ${WRITES + 1} keys`));
     });
   });
 });

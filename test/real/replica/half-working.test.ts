@@ -1,24 +1,19 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { promisify } from 'node:util';
+import { bothOutputs } from '../../cli/run-dkvs.ts';
 import { until } from '../../until.ts';
 import { type Cluster, withCluster } from '../cluster.ts';
-import { DKVS } from '../program.ts';
 import { missingMount, SmallDisk } from '../small-disk.ts';
+import { spawnDkvs } from '../spawn-dkvs.ts';
 
 const KIB = 1024;
 const PROXIED = { proxied: true, electionTimeoutMs: () => 2000 };
 
-async function dkvs(cluster: Cluster, ...args: string[]): Promise<string> {
-  const [file, ...first] = DKVS;
-  const all = [...first, ...args, ...cluster.cliFlags, '--timeout=60s'];
-  const { stderr, stdout } = await promisify(execFile)(file, all);
-  return stdout + stderr;
-}
+const dkvs = (cluster: Cluster, ...args: string[]) =>
+  spawnDkvs([...args, ...cluster.cliFlags, '--timeout=60s'], { expectedCode: 0 }).then(bothOutputs);
 
 const untilStatus = (cluster: Cluster, pattern: RegExp) =>
   until(

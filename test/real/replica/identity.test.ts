@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { cpSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import type { NodeExit } from '../../../src/cli/local/supervisor.ts';
 import { formatAddress } from '../../../src/client/address.ts';
+import type { DkvsResult } from '../../cli/run-dkvs.ts';
 import { until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
-import { DKVS } from '../program.ts';
+import { spawnDkvs } from '../spawn-dkvs.ts';
 
 /** The node whose data directory is changed. The other two must continue. */
 const VICTIM = 'n3';
@@ -36,23 +36,20 @@ describe('a data directory', () => {
   }
 
   it('rejects a second process and names the id of the first', async () => {
-    const { code, stderr } = await serve(cluster, { name: 'n1' });
+    const { code, err } = await serve(cluster, { name: 'n1' });
     assert.equal(code, 1);
-    assert.match(stderr, new RegExp(`process ${cluster.pid('n1')} has the directory .*/n1`));
+    assert.match(err, new RegExp(`process ${cluster.pid('n1')} has the directory .*/n1`));
   });
 
   it('rejects another node name and non-members', async () => {
     await cluster.stop(VICTIM);
     const wrongName = await serve(cluster, { name: 'n2', data: VICTIM });
     assert.equal(wrongName.code, 1);
-    assert.match(
-      wrongName.stderr,
-      /^dkvs: this data directory belongs to n3, not to n2\n.*--name n3/,
-    );
+    assert.match(wrongName.err, /^dkvs: this data directory belongs to n3, not to n2\n.*--name n3/);
     const wrongMembers = await serve(cluster, { name: VICTIM, more: 'n9=127.0.0.1:7009' });
     assert.equal(wrongMembers.code, 1);
     assert.match(
-      wrongMembers.stderr,
+      wrongMembers.err,
       /^dkvs: n9 in --cluster is not a member of the cluster in this data directory\nTo add n9/m,
     );
     await cluster.start(VICTIM);
@@ -93,9 +90,9 @@ describe('a data directory', () => {
       assert.match(said, /^dkvs: n[12] refuses this data directory: n3 was known at start/m);
       assert.match(said, /^ *Put the newest copy of the directory in its place/m);
       for (let again = 0; again < ago; again++) {
-        const { code: next, stderr } = await serve(cluster, { name: VICTIM });
+        const { code: next, err } = await serve(cluster, { name: VICTIM });
         assert.equal(next, 1);
-        assert.match(stderr, /^dkvs: .*this is an old copy.*\n *Put the newest copy/m);
+        assert.match(err, /^dkvs: .*this is an old copy.*\n *Put the newest copy/m);
       }
       await othersGoOn('old');
       rmSync(data, { recursive: true });
@@ -110,9 +107,9 @@ describe('a node that listens beyond loopback', () => {
   it('needs a secret or --insecure', async () => {
     const members = 'n1=192.0.2.1:7001,n2=192.0.2.2:7001,n3=192.0.2.3:7001';
     const line = ['serve', '--name=n1', `--cluster=${members}`, '--data=/nonexistent/never-made'];
-    const { code, stderr } = await dkvs(line);
+    const { code, err } = await spawnDkvs(line);
     assert.equal(code, 2);
-    assert.match(stderr, /^dkvs: 192\.0\.2\.1:7001 is not loopback.*say --insecure/s);
+    assert.match(err, /^dkvs: 192\.0\.2\.1:7001 is not loopback.*say --insecure/s);
   });
 });
 
@@ -125,24 +122,14 @@ interface ServeLine {
 }
 
 /** Runs a `dkvs serve` that must refuse to start. */
-function serve(cluster: Cluster, { name, data, more }: ServeLine): Promise<Exit> {
+function serve(cluster: Cluster, { name, data, more }: ServeLine): Promise<DkvsResult> {
   const members = cluster.members.map((member) => `${member.name}=${formatAddress(member)}`);
   if (more !== undefined) members.push(more);
   const directory = join(cluster.directory, data ?? name);
-  return dkvs(['serve', `--name=${name}`, `--cluster=${members.join(',')}`, `--data=${directory}`]);
-}
-
-interface Exit {
-  readonly code: number | null;
-  readonly stderr: string;
-}
-
-function dkvs(args: readonly string[]): Promise<Exit> {
-  const [program, ...first] = DKVS;
-  return new Promise((resolve) => {
-    const options = { timeout: 120_000 };
-    const child = execFile(program, [...first, ...args], options, (_error, _stdout, stderr) => {
-      resolve({ code: child.exitCode, stderr });
-    });
-  });
+  return spawnDkvs([
+    'serve',
+    `--name=${name}`,
+    `--cluster=${members.join(',')}`,
+    `--data=${directory}`,
+  ]);
 }

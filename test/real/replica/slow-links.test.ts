@@ -1,15 +1,14 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, it } from 'node:test';
-import { promisify } from 'node:util';
 import { SlowRelay } from '../../../bench/servers/slow-relay.ts';
 import { until } from '../../until.ts';
 import { Cluster, type ClusterOptions, USUAL_TIMING, withCluster } from '../cluster.ts';
 import { PLAIN } from '../profile.ts';
 import { DKVS } from '../program.ts';
+import { spawnDkvs } from '../spawn-dkvs.ts';
 
 const KIB = 1024;
 const MIB = KIB * KIB;
@@ -19,11 +18,8 @@ after(() => rmSync(directory, { recursive: true }));
 /** With the limits of the product, which allow large values. */
 const WHOLE: ClusterOptions = { program: () => DKVS };
 
-async function dkvs(cluster: Cluster, ...args: string[]): Promise<string> {
-  const [file, ...first] = DKVS;
-  const all = [...first, ...args, ...cluster.cliFlags, '--timeout=60s'];
-  return (await promisify(execFile)(file, all)).stdout;
-}
+const dkvs = async (cluster: Cluster, ...args: string[]) =>
+  (await spawnDkvs([...args, ...cluster.cliFlags, '--timeout=60s'], { expectedCode: 0 })).out;
 
 const untilHealth = (cluster: Cluster, name: string, health: string) =>
   until(

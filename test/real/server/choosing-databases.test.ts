@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
 import { after, before, describe, it, type TestContext } from 'node:test';
 import { connect as connectClient } from '../../../src/api/client.ts';
 import { connect } from '../../../src/api/index.ts';
 import { Session } from '../../../src/cli/prompt/session.ts';
 import { loginOf } from '../../../src/nodejs/network/client-transport.ts';
+import { bothOutputs } from '../../cli/run-dkvs.ts';
 import { show } from '../../replica/world.ts';
 import { Cluster } from '../cluster.ts';
-import { DKVS } from '../program.ts';
+import { spawnDkvs } from '../spawn-dkvs.ts';
 
 describe('a database is chosen', () => {
   let cluster: Cluster;
@@ -26,45 +26,42 @@ describe('a database is chosen', () => {
 
   const url = (path: string) => `dkvs://${cluster.addresses.join()}${path}`;
 
-  function dkvs(words: string, path: string, env: object = {}, input = ''): string {
-    const [file, ...first] = DKVS;
-    const args = [...first, ...words.split(' '), '--timeout=30s', `--connect=${url(path)}`];
-    const options = {
-      env: { ...process.env, ...cluster.profile.cliEnvironment, ...env },
-      input,
-      encoding: 'utf8',
-    } as const;
-    const { stdout, stderr } = spawnSync(file, args, options);
-    return stdout + stderr;
-  }
-
   function open(t: TestContext, path: string, options: object = {}) {
     const db = connect(url(path), { ...cluster.libraryOptions(), timeout: '30s', ...options });
     t.after(() => db.close());
     return db;
   }
 
-  it('by the flag, then the URL, then the variable', () => {
+  const dkvs = (words: string, path: string, env: Record<string, string> = {}, stdin = '') =>
+    spawnDkvs([...words.split(' '), '--timeout=30s', `--connect=${url(path)}`], {
+      env: { ...cluster.profile.cliEnvironment, ...env },
+      stdin,
+    }).then(bothOutputs);
+
+  it('by the flag, then the URL, then the variable', async () => {
     const env = { DKVS_DATABASE: '3' };
-    assert.equal(dkvs('get where --database 1', '/2', env), '1\n');
-    assert.equal(dkvs('get where', '/2', env), '2\n');
-    assert.equal(dkvs('get where', '', env), '3\n');
-    assert.match(dkvs('get where --database 16', ''), /from 0 to 15/);
+    assert.equal(await dkvs('get where --database 1', '/2', env), '1\n');
+    assert.equal(await dkvs('get where', '/2', env), '2\n');
+    assert.equal(await dkvs('get where', '', env), '3\n');
+    assert.match(await dkvs('get where --database 16', ''), /from 0 to 15/);
   });
 
-  it('by SELECT at the prompt', () => {
+  it('by SELECT at the prompt', async () => {
     const lines = 'GET where\nSELECT 2\nGET where\nselect 0\nGET where\nSELECT 16\n';
-    assert.match(dkvs('prompt', '/1', {}, lines), /^1\nOK\n2\nOK\n0\n.*out of range/);
+    assert.match(await dkvs('prompt', '/1', {}, lines), /^1\nOK\n2\nOK\n0\n.*out of range/);
   });
 
-  it('not by a refused SELECT, after which the prompt refuses FLUSHDB', () => {
+  it('not by a refused SELECT, after which the prompt refuses FLUSHDB', async () => {
     const flushes = `FLUSHDB\nEVAL "redis.call('flushdb')" 0\nTRANSACTION 1 FLUSHDB`;
     const lines = `SET k kept\nSELECT 16\n${flushes}\nGET k\nSELECT 4\nFLUSHDB\nDBSIZE\n`;
-    assert.match(dkvs('prompt', '/4', {}, lines), /^OK\nkept\nOK\nOK\n0\n.*SELECT before it/s);
+    assert.match(
+      await dkvs('prompt', '/4', {}, lines),
+      /^OK\nkept\nOK\nOK\n0\n.*SELECT before it/s,
+    );
   });
 
-  it('for `dkvs flushdb`, whose refusal names the flag, and no other user', () => {
-    assert.match(dkvs('flushdb', '/1'), /--allow-flushdb 1\n$/);
+  it('for `dkvs flushdb`, whose refusal names the flag, and no other user', async () => {
+    assert.match(await dkvs('flushdb', '/1'), /--allow-flushdb 1\n$/);
   });
 
   it('also by a SELECT that got no reply', async (t) => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { dkvs } from '../../backup/replay/archived-log.ts';
+import { runDkvs } from '../../cli/run-dkvs.ts';
 import { fileOf, runImport, text } from '../../interchange/importing.ts';
 import { commitOf } from '../../releases.ts';
 import { missingTool } from '../../tools.ts';
@@ -23,7 +23,7 @@ const withCopy = (use: (copy: Copy, connect: string[]) => Promise<void>) =>
     const copy: Copy = async (input, ...flags) => {
       await cluster.client.command(['FLUSHALL']);
       const { code, err } = await runImport(input, ...connect, ...flags);
-      const { out } = await dkvs('export', ...connect);
+      const { out } = await runDkvs(['export', ...connect]);
       return [code, out.split('\n').slice(0, -1).sort(), err];
     };
     await use(copy, connect);
@@ -43,12 +43,12 @@ it('export and import keep the databases of files apart', async () => {
     ].join('\n');
     const [ab, xy] = ['"list":["a","b"]', '"list":["x","y"]'];
     assert.deepEqual(await copy(chunks), [0, [line(15, xy), line(0, ab)], '2 keys set\n']);
-    assert.equal((await dkvs('export', ...connect, '--database=15')).out, `${line(15, xy)}\n`);
-    const byUrl = await dkvs(
+    assert.equal((await runDkvs(['export', ...connect, '--database=15'])).out, `${line(15, xy)}\n`);
+    const byUrl = await runDkvs([
       'export',
       `${connect[0]!.replace('=', '=redis://')}/15`,
       ...connect.slice(1),
-    );
+    ]);
     assert.equal(byUrl.out, `${line(15, xy)}\n`);
     assert.match(byUrl.err, /only database 15/);
     assert.deepEqual((await copy(chunks, '--db=15', '--database=2'))[1], [line(2, xy)]);
@@ -71,8 +71,11 @@ it('export and import keep the databases of files apart', async () => {
 it('history needs no permission for SELECT', async () => {
   await withCopy(async (copy, connect) => {
     await copy(value(2, 'v'));
-    assert.equal((await dkvs('acl', ...connect, '--', 'setuser', 'default', '-select')).code, 0);
-    assert.match((await dkvs('history', 'k', '--database=2', ...connect)).out, / set {2}"k"/);
+    assert.equal(
+      (await runDkvs(['acl', ...connect, '--', 'setuser', 'default', '-select'])).code,
+      0,
+    );
+    assert.match((await runDkvs(['history', 'k', '--database=2', ...connect])).out, / set {2}"k"/);
   });
 });
 

@@ -13,7 +13,7 @@ import { certificateFiles, writeCertificates } from '../../../src/nodejs/tls/loc
 import { mayMiss, missingTool, pythonWithRedis } from '../../tools.ts';
 import { until } from '../../until.ts';
 import { Cluster, withCluster } from '../cluster.ts';
-import { DKVS } from '../program.ts';
+import { spawnDkvs } from '../spawn-dkvs.ts';
 
 const run = promisify(execFile);
 
@@ -96,23 +96,24 @@ describe('a cluster with TLS', () => {
   });
 
   it('gives dkvs a hint when its settings are wrong', async () => {
-    const dkvs = async (...flags: string[]) => {
-      const [program, script] = DKVS;
-      const args = [script, 'get', 'a', `--connect=127.0.0.1:${port}`, '--timeout=5s', ...flags];
-      const failed = run(program, args).then(
-        ({ stdout }) => stdout,
-        ({ stderr }: { stderr: string }) => stderr,
-      );
-      return await failed;
+    const get = async (...flags: string[]) => {
+      const { code, out, err } = await spawnDkvs([
+        'get',
+        'a',
+        `--connect=127.0.0.1:${port}`,
+        '--timeout=5s',
+        ...flags,
+      ]);
+      return code === 0 ? out : err;
     };
     // These try until their time is over, which must be enough for an answer from a busy machine.
     const url = `--connect=rediss://127.0.0.1:${port}`;
-    const [plain, distrustful, byUrl] = await Promise.all([dkvs(), dkvs('--tls'), dkvs(url)]);
+    const [plain, distrustful, byUrl] = await Promise.all([get(), get('--tls'), get(url)]);
     assert.match(byUrl, /unknown authority/);
     assert.match(plain, /only accepts connections with TLS.*\n.*--tls-ca/s);
     assert.match(distrustful, /unknown authority.*\n.*--tls-ca/s);
-    assert.match(await dkvs('--tls-ca=/no/such/file'), /\/no\/such\/file doesn't exist/);
-    assert.match(await dkvs('--tls=maybe'), /must be one of required, optional, off/);
+    assert.match(await get('--tls-ca=/no/such/file'), /\/no\/such\/file doesn't exist/);
+    assert.match(await get('--tls=maybe'), /must be one of required, optional, off/);
   });
 
   it('uses new certificates after SIGHUP', async () => {

@@ -1,24 +1,22 @@
 import assert from 'node:assert/strict';
-import { execFile } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { before, describe, it } from 'node:test';
-import { promisify } from 'node:util';
 import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { TypedLine } from '../../../src/cli/demo/inline-connection.ts';
 import type { Writers } from '../../../src/cli/demo/writers.ts';
-import { main } from '../../../src/cli/main.ts';
 import { formatAddress } from '../../../src/client/address.ts';
 import type { Client } from '../../../src/client/client.ts';
 import { ReplyError } from '../../../src/client/errors.ts';
 import type { RespValue } from '../../../src/protocol/resp/reply-reader.ts';
 import { backupOf } from '../../backup/backup-file.ts';
-import { FakeIo } from '../../cli/fake-io.ts';
+import { outputOfDkvs } from '../../cli/run-dkvs.ts';
 import { commitOf } from '../../releases.ts';
 import { PATIENCE_MS, sleep, until } from '../../until.ts';
 import { Cluster, type ClusterOptions, USUAL_TIMING, withCluster } from '../cluster.ts';
 import { type Command, DKVS, PATIENT, Program } from '../program.ts';
+import { spawnDkvs } from '../spawn-dkvs.ts';
 import { ARCHIVING_RELEASES, buildRelease, missingRelease } from '../upgrade-build.ts';
 
 /** The first released build. */
@@ -116,24 +114,17 @@ async function changeBuild(
 }
 
 /** Runs a command of one build. @returns what it prints */
-async function dkvs(build: Command, ...args: string[]): Promise<string> {
-  if (build === NEW) {
-    // In this process: starting another one for each command would take most of the test's time.
-    const io = new FakeIo();
-    Object.assign(io.env, PATIENT);
-    assert.equal(await main(args, io), 0, `dkvs ${args.join(' ')}: ${io.stderr.text}`);
-    return io.stdout.text;
-  }
-  const [program, ...first] = build;
-  const { stdout } = await promisify(execFile)(program, [...first, ...args]);
-  return stdout;
+async function runWith(build: Command, ...args: string[]): Promise<string> {
+  // In this process: starting another one for each command would take most of the test's time.
+  if (build === NEW) return await outputOfDkvs(args, { env: PATIENT });
+  return (await spawnDkvs(args, { program: build, expectedCode: 0 })).out;
 }
 
 const sortedLines = (text: string) => text.split('\n').sort();
 
 /** What `status --json` says of each member that doesn't change from one moment to the next. */
 async function statusBy(build: Command, connect: string) {
-  const lines = (await dkvs(build, 'status', '--json', connect)).trim().split('\n');
+  const lines = (await runWith(build, 'status', '--json', connect)).trim().split('\n');
   return lines.map((line) => {
     const { name, address, role, term, leader, phase, storage, suspect } = JSON.parse(line);
     return { name, address, role, term, leader, phase, storage, suspect };
@@ -153,14 +144,14 @@ async function passOn(
 ): Promise<readonly string[]> {
   const file = join(directory, `of-${node}.backup`);
   const copy = join(directory, `restored-from-${node}`);
-  await dkvs(writer, 'backup', file, '--node', node, connect);
+  await runWith(writer, 'backup', file, '--node', node, connect);
   const [verified, exported] = await Promise.all([
-    dkvs(reader, 'snapshot', 'verify', file, '--json'),
-    dkvs(reader, 'export', '--from', file),
-    dkvs(reader, 'restore', file, '--data', copy),
+    runWith(reader, 'snapshot', 'verify', file, '--json'),
+    runWith(reader, 'export', '--from', file),
+    runWith(reader, 'restore', file, '--data', copy),
   ]);
   assert.equal(JSON.parse(verified).verdict, 'ok');
-  await dkvs(writer, 'wal', 'verify', join(copy, 'n1'));
+  await runWith(writer, 'wal', 'verify', join(copy, 'n1'));
   return sortedLines(exported);
 }
 
@@ -173,7 +164,7 @@ async function withRestored(
   const cluster = await Cluster.create();
   try {
     const port = `--port=${cluster.members[0]!.port}`;
-    await dkvs(build, 'restore', source, '--data', cluster.directory, port);
+    await runWith(build, 'restore', source, '--data', cluster.directory, port);
     await Promise.all(cluster.names.map((name) => cluster.start(name)));
     await body(cluster);
   } finally {
@@ -182,7 +173,7 @@ async function withRestored(
 }
 
 const exportOf = async ({ addresses }: Cluster) =>
-  sortedLines(await dkvs(NEW, 'export', `--connect=${addresses.join(',')}`));
+  sortedLines(await runWith(NEW, 'export', `--connect=${addresses.join(',')}`));
 
 /** Nodes of both builds serve what the current one has restored from a backup. They refuse a member that
  *  the released build has restored, which has another state. */
@@ -193,7 +184,7 @@ async function refusesOtherRestore(): Promise<void> {
   writeFileSync(backup, backupOf([['greeting', 'hello']]));
   const restore = (build: Command, name: string) => {
     const flags = ['--name', name, '--data', cluster.dataDirectory(name)];
-    return dkvs(build, 'restore', backup, ...flags, '--cluster', members.join(','));
+    return runWith(build, 'restore', backup, ...flags, '--cluster', members.join(','));
   };
   try {
     await restore(NEW, 'n1');
@@ -240,7 +231,7 @@ async function refusesToStart(cluster: Cluster, name: string): Promise<void> {
   const members = cluster.members.map((member) => `${member.name}=${formatAddress(member)}`);
   const data = cluster.dataDirectory(name);
   await assert.rejects(
-    dkvs(OLD, 'serve', '--name', name, '--cluster', members.join(','), '--data', data),
+    runWith(OLD, 'serve', '--name', name, '--cluster', members.join(','), '--data', data),
     /format version unknown here\nStart it with the version of DKVS that wrote it, or a newer one/,
   );
 }
@@ -286,14 +277,14 @@ describe('a cluster of the first released build', { skip: missingRelease(FIRST) 
         const [byNew, byOld, now] = await Promise.all([
           passOn(NEW, OLD, back, connect, directory),
           passOn(OLD, NEW, other, connect, directory),
-          dkvs(NEW, 'export', connect),
+          runWith(NEW, 'export', connect),
         ]);
         assert.ok(byNew.length > 100);
         assert.deepEqual(byNew, sortedLines(now));
         assert.deepEqual(byOld, sortedLines(now));
         await cluster.killAll();
-        await dkvs(NEW, 'wal', 'verify', cluster.dataDirectory(back));
-        await dkvs(OLD, 'wal', 'verify', cluster.dataDirectory(other));
+        await runWith(NEW, 'wal', 'verify', cluster.dataDirectory(back));
+        await runWith(OLD, 'wal', 'verify', cluster.dataDirectory(other));
         await withRestored(OLD, join(directory, `of-${back}.backup`), async (restored) => {
           assert.deepEqual(await exportOf(restored), sortedLines(now));
         });
@@ -421,7 +412,7 @@ for (const { release, version, level, format } of ARCHIVING_RELEASES) {
         const archives = async (step: string) => {
           await cluster.client.command(['SET', 'step', step], { deadlineMs: PATIENCE_MS });
           const { commitIndex } = await status();
-          const inspect = () => dkvs(NEW, 'snapshot', 'inspect', archive, '--json');
+          const inspect = () => runWith(NEW, 'snapshot', 'inspect', archive, '--json');
           await until(
             async () => JSON.parse(await inspect()).spans.at(-1).last >= commitIndex || null,
             () => `entry ${commitIndex} in the archive`,
@@ -452,8 +443,8 @@ for (const { release, version, level, format } of ARCHIVING_RELEASES) {
         assert.equal(await archiver.end('SIGTERM'), 0);
         await cluster.killAll();
 
-        assert.match(await dkvs(NEW, 'snapshot', 'verify', archive), /^ok: /);
-        const earlier = await dkvs(NEW, 'export', '--from', archive, `--until=${beforeUpgrade}`);
+        assert.match(await runWith(NEW, 'snapshot', 'verify', archive), /^ok: /);
+        const earlier = await runWith(NEW, 'export', '--from', archive, `--until=${beforeUpgrade}`);
         assert.match(earlier, /"key":"step","value":"before"/);
         await withRestored(NEW, archive, async (restored) => {
           assert.deepEqual(await exportOf(restored), live);
