@@ -7,6 +7,7 @@ import {
   type ClusterOptions,
   SimulatedCluster,
 } from '../../src/sim/test-cluster/simulated-cluster.ts';
+import { amount } from '../amount.ts';
 
 /** A simulated cluster, with the warnings and commands of its clients. */
 export interface World {
@@ -38,14 +39,19 @@ export async function startWorld(options: ClusterOptions = {}): Promise<World> {
   return { cluster, warnings, commands };
 }
 
+/** For tests that don't depend on replication. Starting the nodes takes most of their time. */
+export const ONE_NODE_IF_QUICK: ClusterOptions = { nodes: amount(1, 3) };
+
 /** Call it once in a file. @returns a function that starts a world, which is closed after its test */
-export function worlds(): (options?: ClusterOptions) => Promise<World> {
+export function worlds(
+  defaults: ClusterOptions = {},
+): (options?: ClusterOptions) => Promise<World> {
   const open: World[] = [];
   afterEach(() => {
     for (const { cluster } of open.splice(0)) cluster.close();
   });
   return async (options) => {
-    const world = await startWorld(options);
+    const world = await startWorld({ ...defaults, ...options });
     open.push(world);
     return world;
   };

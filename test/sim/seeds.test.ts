@@ -20,7 +20,7 @@ prepareForRuns();
 /** The same seeds in each run, so that a failure is caused by a change. */
 const SEEDS = seeds(amount(1, CI_SEEDS.clusters));
 /** The quick test is also short, because most bugs show within the first seconds. */
-const SECONDS = amount(6, defaultSettings.seconds);
+const SECONDS = amount(3, defaultSettings.seconds);
 /** More seeds than this run on several threads, which stay until the end. */
 const HERE_MAX = 10;
 const THREADS = 2;

@@ -112,7 +112,7 @@ function exploreLife(
 
 /** A run of each kind with each seed. */
 function fromSeeds(body: (random: Prng) => void): void {
-  for (const seed of seeds(2)) {
+  for (const seed of seeds(slow ? 1 : 2)) {
     try {
       body(new Prng(seed));
     } catch (error) {

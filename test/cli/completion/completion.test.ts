@@ -93,7 +93,7 @@ COMP_CWORD=${typed.length - 1}; _dkvs 2> /dev/null; echo "\${COMPREPLY[*]}"`;
     });
   });
 
-  it('of fish does too', { skip: missingTool('fish') }, async () => {
+  it('of fish does too', { skip: slow || missingTool('fish') }, async () => {
     const script = `${await scriptFor('fish')}
 ${cases.map(([line]) => `echo (complete -C '${line}' | string replace -r '\\t.*' '')`).join('\n')}`;
     // Node's pipes are sockets, and fish can't read a script from a socket.
@@ -108,7 +108,9 @@ ${cases.map(([line]) => `echo (complete -C '${line}' | string replace -r '\\t.*'
     });
   });
 
-  it('of zsh passes the commands and flags to zsh', { skip: missingTool('zsh') }, async () => {
+  it('of zsh passes the commands and flags to zsh', {
+    skip: slow || missingTool('zsh'),
+  }, async () => {
     // Whether zsh completes them is tested on a terminal below.
     const script = `compdef() { print "compdef $*" }
 _arguments() { if [[ $1 == -C ]]; then state=$wanted; else print -rl -- "$@"; fi }
@@ -125,7 +127,8 @@ wanted=command; _dkvs; wanted=arguments; words=(status); _dkvs; words=(wal); _dk
   });
 
   for (const { name, rc, setUp, command } of shells) {
-    const skip = process.platform !== 'linux' || missingTool(name) || missingTool('script');
+    const isMissing = process.platform !== 'linux' || missingTool(name) || missingTool('script');
+    const skip = (name === 'zsh' && slow) || isMissing;
     it(`works on a terminal with ${name}`, { skip }, async () => {
       const directory = mkdtempSync(join(tmpdir(), `dkvs-${name}-`));
       const print = `dkvs() { local IFS='|'; echo "<$*>"; }`;

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { slow } from '../../amount.ts';
-import { worlds } from '../test-world.ts';
+import { ONE_NODE_IF_QUICK, worlds } from '../test-world.ts';
 
-const start = worlds();
+const start = worlds(ONE_NODE_IF_QUICK);
 const LIMIT = 2n ** 53n;
 
 describe('a number beyond 2^53', () => {

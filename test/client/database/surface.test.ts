@@ -11,9 +11,9 @@ import {
 } from '../../../src/api/index.ts';
 import { slow } from '../../amount.ts';
 import { ROOT } from '../../structure/sources.ts';
-import { worlds } from '../test-world.ts';
+import { ONE_NODE_IF_QUICK, worlds } from '../test-world.ts';
 
-const start = worlds();
+const start = worlds(ONE_NODE_IF_QUICK);
 
 type Result<T> = ReturnType<StandardSchema<T>['~standard']['validate']>;
 const schemaOf = <T>(validate: (value: unknown) => Result<T>): StandardSchema<T> => ({

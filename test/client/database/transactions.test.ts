@@ -4,9 +4,9 @@ import { type Database, ReplyError, UnavailableError } from '../../../src/api/in
 import type { Caller } from '../../../src/client/context/caller.ts';
 import { TransactionRun } from '../../../src/client/transactions/transaction-run.ts';
 import { slow } from '../../amount.ts';
-import { killAll, watch, worlds } from '../test-world.ts';
+import { killAll, ONE_NODE_IF_QUICK, watch, worlds } from '../test-world.ts';
 
-const start = worlds();
+const start = worlds(ONE_NODE_IF_QUICK);
 
 const transfer = (db: Database, amount: number) =>
   db.transaction((tx) => {

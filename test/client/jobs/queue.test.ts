@@ -3,10 +3,10 @@ import { describe, it } from 'node:test';
 import { type FailedJob, UsageError } from '../../../src/api/index.ts';
 import { QUEUE_PARTS, queueKey, queueOfKey } from '../../../src/client/jobs/queue-layout.ts';
 import { slow } from '../../amount.ts';
-import { worlds } from '../test-world.ts';
+import { ONE_NODE_IF_QUICK, worlds } from '../test-world.ts';
 import { allKeys, forever, nowOf } from './helpers.ts';
 
-const start = worlds();
+const start = worlds(ONE_NODE_IF_QUICK);
 const quiet = { onProblem: () => {} };
 const fail = (): never => {
   throw new Error('no luck');
