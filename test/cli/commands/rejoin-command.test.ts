@@ -15,6 +15,7 @@ import { refusal } from '../../../src/storage/recovery/refusal.ts';
 import { slow } from '../../amount.ts';
 import { members } from '../../replica/peer-world.ts';
 import { FakeIo } from '../fake-io.ts';
+import { runDkvs } from '../run-dkvs.ts';
 
 const LINE = ['--cluster', 'n1=127.0.0.1:7001,n2=127.0.0.1:7002@9', '--data', './d/'];
 const broken = refusal('rot', 'log-1', 0, 'corrupt');
@@ -22,11 +23,9 @@ const corruption: Failure = { code: 'rot', message: broken.message, remedy: brok
 
 /** What `dkvs serve` prints if the start fails like this. @returns the command, or null */
 async function commandAfter(error: Error, ...flags: readonly string[]): Promise<string | null> {
-  const io = new FakeIo();
-  const start = () => Promise.reject(error);
-  const argv = ['serve', '--name', 'n2', ...flags];
-  assert.equal(await main(argv, io, tableOf([serveCommand(start)])), 1);
-  return /^ {2}(dkvs serve .*)$/m.exec(io.stderr.text)?.[1] ?? null;
+  const table = tableOf([serveCommand(() => Promise.reject(error))]);
+  const { err } = await runDkvs(['serve', '--name', 'n2', ...flags], { table, expectedCode: 1 });
+  return /^ {2}(dkvs serve .*)$/m.exec(err)?.[1] ?? null;
 }
 
 describe('the command after a refused start', () => {

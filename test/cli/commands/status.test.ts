@@ -249,11 +249,9 @@ describe('dkvs status', () => {
     t.after(() => Promise.all([refusing.close(), silent.close()]));
     await once(silent, 'listening');
     const errorAt = async (port: number, timeout: string) => {
-      const io = new FakeIo();
-      io.env['DKVS_PASSWORD'] = 'password';
+      const env = { DKVS_PASSWORD: 'password' };
       const flags = [`--connect=127.0.0.1:${port}`, '--user=admin', `--timeout=${timeout}`];
-      assert.equal(await main(['status', ...flags], io), 5);
-      return io.stderr.text;
+      return (await runDkvs(['status', ...flags], { env, expectedCode: 5 })).err;
     };
     assert.match(
       await errorAt(refusing.port, '60s'),
