@@ -117,9 +117,10 @@ describe('the command after a refused start of a systemd service', () => {
 
 describe('dkvs join', () => {
   const refusal = async (...flags: readonly string[]) => {
-    const io = new FakeIo();
-    assert.equal(await main(['join', '--name', 'n2', '--data', 'd', ...flags], io), 2);
-    return io.stderr.text;
+    const { err } = await runDkvs(['join', '--name', 'n2', '--data', 'd', ...flags], {
+      expectedCode: 2,
+    });
+    return err;
   };
 
   it('needs its own name and a running member in the list', { skip: slow }, async () => {
