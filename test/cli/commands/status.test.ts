@@ -14,6 +14,7 @@ import { slow } from '../../amount.ts';
 import { until } from '../../until.ts';
 import { FakeIo } from '../fake-io.ts';
 import { bulk, FakeServer } from '../fake-server.ts';
+import { runDkvs } from '../run-dkvs.ts';
 
 describe('dkvs status', () => {
   const servers: FakeServer[] = [];
@@ -59,12 +60,8 @@ describe('dkvs status', () => {
   });
   after(() => Promise.all(servers.map((server) => server.close())));
 
-  async function status(...argv: string[]) {
-    const io = new FakeIo();
-    io.env['DKVS_CONNECT'] = servers[0]!.address;
-    const code = await main(['status', ...argv], io);
-    return { code, out: io.stdout.text, err: io.stderr.text };
-  }
+  const status = (...argv: string[]) =>
+    runDkvs(['status', ...argv], { env: { DKVS_CONNECT: servers[0]!.address } });
 
   it('prints one object per member with --json, whichever member it asks', async () => {
     const { code, out } = await status('--json');
@@ -252,11 +249,9 @@ describe('dkvs status', () => {
     t.after(() => Promise.all([refusing.close(), silent.close()]));
     await once(silent, 'listening');
     const errorAt = async (port: number, timeout: string) => {
-      const io = new FakeIo();
-      io.env['DKVS_PASSWORD'] = 'password';
+      const env = { DKVS_PASSWORD: 'password' };
       const flags = [`--connect=127.0.0.1:${port}`, '--user=admin', `--timeout=${timeout}`];
-      assert.equal(await main(['status', ...flags], io), 5);
-      return io.stderr.text;
+      return (await runDkvs(['status', ...flags], { env, expectedCode: 5 })).err;
     };
     assert.match(
       await errorAt(refusing.port, '60s'),
