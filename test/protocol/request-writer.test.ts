@@ -29,7 +29,7 @@ test('a request in an arena is the same, and takes no second buffer unless a tex
   ]) {
     const encoded = encodeRequestIn(arena, words);
     assert.deepEqual(encoded, encodeRequest(words));
-    assert.ok(encoded.buffer.byteLength >= 4 * encoded.length, 'it is a piece of a block');
+    assert.equal(encoded.buffer.byteLength % 4096, 0, 'it is a piece of a block');
   }
   assert.deepEqual(encodeRequestIn(arena, ['GET', 'é']), encodeRequest(['GET', 'é']));
 });
