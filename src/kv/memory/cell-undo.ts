@@ -1,3 +1,4 @@
+import { assert } from '../../base/assert.ts';
 import { shortLived } from '../../base/bytes/arena.ts';
 import { bytesOf } from '../../base/bytes/bytes.ts';
 import type { LargeCollection } from '../collections/stored.ts';
@@ -20,6 +21,10 @@ const SERIAL_BYTES = 48;
 const KEY_UNITS = 2;
 const CELL_UNITS = 1 / 8;
 
+const endsOutOfOrder = (): string => 'a savepoint ends twice, or before a savepoint within it';
+const isReplacedTwice = (): string => 'a savepoint is offered a cell that was replaced already';
+const isNotRestored = (): string => 'a rollback has not restored the number and size of the keys';
+
 /** How things stood when a savepoint was opened. */
 export interface UndoStart {
   readonly keysCreated: number;
@@ -38,6 +43,27 @@ export interface UndoStart {
  *
  * The kept cells also tell which keys existed before the entry. If such a key is deleted and created
  * again, it gets its serial back (`reclaimSerial`). So it keeps its place in every running scan.
+ *
+ * Invariants. An *old* key is one that existed when this savepoint was opened.
+ *
+ * 1. **Savepoints end once, the innermost first.** Only the innermost one is offered cells: by the
+ *    keyspace, or by a nested savepoint that is being committed.
+ * 2. **A rollback finds every key that was created since.** Its serial is above `keysCreated`, unless it
+ *    got its serial back. Then it is in `recreated`, or `kept` has a cell of it.
+ * 3. **The first cell of an old key in `kept` is its version at the opening,** after `edits` is undone.
+ *    Every old key that has changed before a flush has such a cell. `needs` can't always tell whether a
+ *    cell with the entry's revision is that version, so it may keep a second cell. A rollback links the
+ *    first and frees the second.
+ * 4. **A kept cell is in no index, and nothing changes it.** The exception is a cell in `edits`, which is
+ *    still the key's cell until `isReplaced` is set. After that, it is never offered again.
+ * 5. **Each kept cell has one owner.** At the end it is linked again, passed to `outer` or freed, unless
+ *    it is still the key's cell. `takeTree` hands out its tree only once.
+ * 6. **After a flush, nothing more is kept.** `cleared` has the keyspace as it was before the flush, and
+ *    all kept cells belong to that one. A rollback restores it first.
+ *
+ * So a rollback restores the keyspace exactly. Assertions check 1 and the end of 4 directly. They check
+ * 2, 3 and 6 by their result: the number and the size of the keys. Comparing the digest would cost
+ * pending hashes, so only test/kv/memory/cell-undo.test.ts does that.
  */
 export class CellUndo implements Savepoint {
   /** The length of the kept keys and values that are older than the entry. */
@@ -50,6 +76,9 @@ export class CellUndo implements Savepoint {
   private readonly stableSerials: boolean;
   private readonly keysCreated: number;
   private readonly entryRevision: number;
+  /** The keyspace's `storedSize` and `dataBytes` at the opening. Only an assertion reads them. */
+  private readonly storedSize: number;
+  private readonly dataBytes: number;
   /** The kept cells, oldest first. A key may have two. */
   private readonly kept: CellList;
   /** For each kept cell of a large collection: its tree, or the cell of its off-heap hash. */
@@ -80,6 +109,8 @@ export class CellUndo implements Savepoint {
     this.kept = new CellList(cells, hashKey, keyspace.treeContext.work);
     this.keysCreated = keysCreated;
     this.entryRevision = entryRevision;
+    this.storedSize = keyspace.storedSize;
+    this.dataBytes = keyspace.dataBytes;
     this.serials = hasChanged ? new Set() : null;
   }
 
@@ -98,6 +129,7 @@ export class CellUndo implements Savepoint {
     const isNeeded = this.needs(address);
     const edits = this.edits?.get(address);
     if (edits !== undefined) {
+      assert(!edits.isReplaced, isReplacedTwice);
       edits.isReplaced = true;
       return true;
     }
@@ -214,6 +246,7 @@ export class CellUndo implements Savepoint {
 
   commit(): void {
     const { cells, cleared, keyspace, outer } = this;
+    assert(keyspace.undo === this, endsOutOfOrder);
     keyspace.undo = outer;
     for (const address of this.kept.addresses) {
       const edits = this.edits?.get(address);
@@ -238,6 +271,7 @@ export class CellUndo implements Savepoint {
   rollBack(): void {
     const { cells, cleared, keysCreated, keyspace } = this;
     const kept = this.kept.addresses;
+    assert(keyspace.undo === this, endsOutOfOrder);
     keyspace.undo = null;
     if (cleared !== null) keyspace.undoClear(cleared);
     for (const [address, edits] of this.edits ?? []) {
@@ -256,6 +290,8 @@ export class CellUndo implements Savepoint {
       const key = this.paced(keyspace.keyAt(address));
       if (!keyspace.link(key, address, this.restoreTree(address))) cells.free(address);
     }
+    const { dataBytes, storedSize } = keyspace;
+    assert(storedSize === this.storedSize && dataBytes === this.dataBytes, isNotRestored);
     keyspace.undo = this.outer;
   }
 

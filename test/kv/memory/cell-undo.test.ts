@@ -80,3 +80,14 @@ test('a key that gets its serial back counts no more against a script than a new
   });
   assert.deepEqual(asOld, asNew);
 });
+
+test('a savepoint that ends twice, or before a nested one, fails an assertion', () => {
+  const start = { keysCreated: 0, entryRevision: 1, hasChanged: false, stableSerials: true };
+  for (const end of ['commit', 'rollBack'] as const) {
+    const keyspace = new Keyspace({ low: 1, high: 2 });
+    const [outer, inner] = [keyspace.savepoint(start), keyspace.savepoint(start)];
+    assert.throws(() => outer[end](), /before a savepoint within it/);
+    inner[end]();
+    assert.throws(() => inner[end](), /ends twice/);
+  }
+});
