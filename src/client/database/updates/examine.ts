@@ -1,6 +1,32 @@
+import { assert } from '../../../base/assert.ts';
 import { OldValue, type Origin, partAt, strippedIn } from './old-value.ts';
 import { type Edit, type Parse, Probe, REJECTED, replaceAll } from './probe.ts';
-import { groupBy, isFields, isSame, opaquesIn, type Tree } from './tree.ts';
+import { type Fields, groupBy, isFields, isSame, opaquesIn, type Tree } from './tree.ts';
+
+/*
+ * Explains each difference between a stored value and the output that its schema makes of it. A schema
+ * can't be inspected, so it is run on variants of the value (probe.ts). The verdicts are:
+ *
+ *     difference                  experiment                            verdict
+ *     the output lacks a field    the output changes without it         consumed, otherwise stripped
+ *     a field is added or changed its output doesn't read back as such  transformed
+ *     a field is changed          nonsense gives the same output        caught
+ *     a list has lost items       none                                  caught, unless transformed
+ *     a list's items can't be     none                                  unpaired, if they have stripped
+ *       matched with stored ones                                        fields
+ *
+ * Without a verdict, the output of a changed field is stored, which makes a default or a migration
+ * permanent. A verdict is a guess, because fields are tested in groups, and a schema is any function.
+ * So schema-update.ts reads its result back before it stores it. These invariants hold for every schema,
+ * and `assertExplained` checks them:
+ *
+ * 1. The experiments leave the stored value as it was.
+ * 2. Each stored field that the output lacks is either stripped or consumed, and never both.
+ * 3. A changed field keeps its stored form if JSON can't hold its output. So does a list that has lost
+ *    items.
+ * 4. The root `hidesData` exactly if a field is stripped, or a part is caught or unpaired. Otherwise the
+ *    update returns the function's result as it is.
+ */
 
 /** Each group of fields costs a run of the schema. More groups, as in a record, are merged. */
 const GROUPS_MAX = 32;
@@ -8,10 +34,11 @@ const GROUPS_MAX = 32;
 const NONSENSE: Tree = [[{ '?': null }]];
 
 /** Finds out why a schema's output differs from the stored value. If the schema has only stripped
- *  fields, it isn't run again. */
+ *  fields, it isn't run again, except to see whether it sorts a list. */
 export async function examine(parse: Parse, stored: Tree, output: Tree): Promise<OldValue> {
   const probe = new Probe(parse, stored, output);
   let old = new OldValue(stored, output);
+  const text = old.converted.length + old.unproven.length > 0 ? JSON.stringify(stored) : null;
   const sorted = old.reduced.length > 0 ? await sortedAmong(old.unproven, probe) : [];
   if (sorted.length > 0) old = new OldValue(stored, output, new Set(sorted));
   if (old.converted.length > 0) {
@@ -31,7 +58,34 @@ export async function examine(parse: Parse, stored: Tree, output: Tree): Promise
   for (const list of old.unpaired)
     if (list.keeps === null && strippedIn(list).length > 0) old.noteKept(list, 'unpaired');
   old.noteStripped();
+  assertExplained(old, text);
   return old;
+}
+
+/** @param text the stored value before the experiments; null if it needed none */
+function assertExplained(old: OldValue, text: string | null): void {
+  const { converted, filtered, kept, reduced, root } = old;
+  assert(
+    text === null || text === JSON.stringify(root.stored),
+    () => 'testing the schema has changed the stored value',
+  );
+  assert(reduced.every(isDivided), () => 'a missing field is not either stripped or consumed');
+  assert(
+    converted.every(({ keeps, output }) => keeps !== null || opaquesIn(output).length === 0) &&
+      filtered.every(({ keeps }) => keeps !== null),
+    () => 'an output that lacks stored data would be stored',
+  );
+  const hidesData =
+    reduced.some(({ stripped }) => stripped.length > 0) ||
+    kept.some(({ keeps }) => keeps !== 'transformed');
+  assert(root.place.hidesData === hidesData, () => 'hidden data is not noted at the root');
+}
+
+/** Whether `stripped` and `consumed` together have as many names as the output lacks. */
+function isDivided({ consumed, output, stored, stripped }: Origin): boolean {
+  let lacking = 0;
+  for (const name in stored as Fields) if (!Object.hasOwn(output as Fields, name)) lacking++;
+  return stripped.length + consumed.length === lacking;
 }
 
 const replace = ({ parent, storedName }: Origin, part: Tree): Edit => [
