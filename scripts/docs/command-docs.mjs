@@ -2,6 +2,7 @@
 // COMMAND DOCS and `dkvs help` use too: `npm run docs`.
 
 import { readFileSync } from 'node:fs';
+import { isDeepStrictEqual } from 'node:util';
 import { built, code, linkTo, paragraphs, prose, table } from './generated-parts.mjs';
 
 /** Redis's commands for keys, their values and connections, and the ones that DKVS won't have. */
@@ -133,6 +134,11 @@ export function clientLists(commands) {
   const isStored = ({ where }) => where === 'replicated';
   const hasKeys = ({ keys }) =>
     keys.first > 0 || keys.countAt !== undefined || keys.after !== undefined;
+  /** Commands that don't block, and have their keys at these positions (`KeyPositions`). */
+  const withKeys = (first, last, step, countAt) => (spec) =>
+    isStored(spec) &&
+    spec.waiting === null &&
+    isDeepStrictEqual({ countAt: undefined, ...spec.keys }, { first, last, step, countAt });
   return [
     '// Generated from the definitions of the commands: `npm run docs`.\n',
     '/** The commands that only read keys, and so can be retried. */',
@@ -153,5 +159,14 @@ export function clientLists(commands) {
     list('SUBCOMMANDS', (spec) => isStored(spec) && spec.keys.first === 2),
     '/** The commands whose first key comes after the word STREAMS. */',
     list('STREAMS', ({ keys }) => keys.after !== undefined && keys.first === 0),
+    "// The following lists have only commands that don't block.\n",
+    '/** The commands whose arguments are all keys. */',
+    list('ALL_KEYS', withKeys(1, -1, 1)),
+    '/** The commands whose arguments are keys, each followed by a value. */',
+    list('KEYS_AND_VALUES', withKeys(1, -1, 2)),
+    '/** The commands whose first two arguments are keys. */',
+    list('TWO_KEYS', withKeys(1, 2, 1)),
+    '/** The commands with a key, and then a number that says how many keys follow. */',
+    list('KEY_AND_COUNTED', withKeys(1, 1, 1, 2)),
   ].join('\n');
 }

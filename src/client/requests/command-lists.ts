@@ -54,3 +54,22 @@ bitop xgroup`;
 /** The commands whose first key comes after the word STREAMS. */
 export const STREAMS = `
 xread xreadgroup`;
+
+// The following lists have only commands that don't block.
+
+/** The commands whose arguments are all keys. */
+export const ALL_KEYS = `
+mget pfcount pfmerge sinter sunion sdiff sinterstore sunionstore sdiffstore del unlink exists
+touch keyrev`;
+
+/** The commands whose arguments are keys, each followed by a value. */
+export const KEYS_AND_VALUES = `
+mset msetnx`;
+
+/** The commands whose first two arguments are keys. */
+export const TWO_KEYS = `
+lcs smove zrangestore geosearchstore lmove rpoplpush rename renamenx copy`;
+
+/** The commands with a key, and then a number that says how many keys follow. */
+export const KEY_AND_COUNTED = `
+zunionstore zinterstore zdiffstore`;

@@ -1,6 +1,7 @@
 import { utf8Decode } from '../../base/bytes/utf8.ts';
 import type { Argument } from './argument.ts';
-import { firstKey } from './known-commands.ts';
+import * as lists from './command-lists.ts';
+import { firstKey, words } from './known-commands.ts';
 
 /** Finds the keys among the arguments of a command, which begin with its name. */
 type KeyFinder = (args: readonly Argument[]) => readonly Argument[];
@@ -14,8 +15,8 @@ const isWord = (arg: Argument | undefined, word: string): boolean =>
 /** The keys after the argument that has their number. @param step 2 if a value follows each key */
 function counted(args: readonly Argument[], countAt: number, step = 1): readonly Argument[] {
   const count = Number(textOf(args[countAt]));
-  const words = count > 0 ? args.slice(countAt + 1, countAt + 1 + count * step) : [];
-  return words.filter((_, at) => at % step === 0);
+  const following = count > 0 ? args.slice(countAt + 1, countAt + 1 + count * step) : [];
+  return following.filter((_, at) => at % step === 0);
 }
 
 /** The first argument, and the destination that STORE or STOREDIST names. */
@@ -66,26 +67,24 @@ function inTransaction(args: readonly Argument[]): readonly Argument[] {
   return keys;
 }
 
-const each = (names: string, find: KeyFinder) =>
-  names.split(' ').map((name) => [name, find] as const);
+const BLOCKING = words(lists.BLOCKING);
 
-/** The commands that have other keys than `firstKey` finds. A test compares them with the server's
- *  table. */
+const each = (names: string, find: KeyFinder): (readonly [string, KeyFinder])[] =>
+  [...words(names)].map((name) => [name, find]);
+
+/** The commands that have other keys than `firstKey` finds. A later row overrides an earlier one. A test
+ *  compares them with the server's table. */
 const FINDERS: ReadonlyMap<string, KeyFinder> = new Map([
-  ...each('mget del unlink exists touch keyrev pfcount pfmerge', (args) => args.slice(1)),
-  ...each('sinter sunion sdiff sinterstore sunionstore sdiffstore', (args) => args.slice(1)),
-  ...each('mset msetnx', (args) => args.filter((_, at) => at % 2 === 1)),
+  ...each(lists.ALL_KEYS, (args) => args.slice(1)),
+  ...each(lists.KEYS_AND_VALUES, (args) => args.filter((_, at) => at % 2 === 1)),
+  ...each(lists.TWO_KEYS, (args) => args.slice(1, 3)),
+  ...each(lists.COUNTED_FIRST, (args) => counted(args, 1)),
+  ...each(lists.COUNTED, (args) => counted(args, 2)).filter(([name]) => !BLOCKING.has(name)),
+  ...each(lists.KEY_AND_COUNTED, (args) => [...args.slice(1, 2), ...counted(args, 2)]),
+  // Only a command whose keys fit none of the generated lists needs a row of its own.
   ...each('msetex', (args) => counted(args, 1, 2)),
-  ...each('geosearchstore', (args) => args.slice(1, 3)),
-  ...each('lcs smove zrangestore lmove rpoplpush rename renamenx copy', (args) => args.slice(1, 3)),
   ...each('bitop', (args) => args.slice(2)),
   ...each('xinfo object memory', (args) => args.slice(2, 3)),
-  ...each('sintercard zmpop zunion zinter zdiff zintercard lmpop', (args) => counted(args, 1)),
-  ...each('eval evalsha eval_ro evalsha_ro', (args) => counted(args, 2)),
-  ...each('zunionstore zinterstore zdiffstore', (args) => [
-    ...args.slice(1, 2),
-    ...counted(args, 2),
-  ]),
   ...each('sort georadius georadiusbymember', withDestination),
   ...each('xread', (args) => streams(args, 1)),
   ...each('xreadgroup', (args) => streams(args, 4)),

@@ -6,7 +6,7 @@ import * as lists from './command-lists.ts';
  * What the client must know about commands. It doesn't import the nodes' table of commands, which
  * would be most of the library's size.
  */
-const words = (text: string): ReadonlySet<string> => new Set(text.trim().split(/\s+/));
+export const words = (text: string): ReadonlySet<string> => new Set(text.trim().split(/\s+/));
 
 const READS = words(lists.READS);
 const WRITES = words(lists.WRITES);
