@@ -54,6 +54,8 @@ export function allPages(): readonly Page[] {
     ...pagesBelow('test/examples'),
     'bench/results/experiments.md',
     'examples/README.md',
+    'src/README.md',
+    'src/GLOSSARY.md',
     'src/raft/README.md',
     'src/backup/README.md',
     'src/service/forwarding/README.md',

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
+import { page } from './documents.ts';
 import { type Import, importsOf, layerOf, ROOT, type SourceFile, sourcesBelow } from './sources.ts';
 
 const sources = sourcesBelow('src');
@@ -212,6 +213,14 @@ describe('the folders of service/', () => {
   it('all have a place in the order', () => {
     const found = new Set(sources.flatMap(({ path }) => folderOf(path) ?? []));
     assert.deepEqual([...found].sort(), folders.toSorted());
+  });
+
+  it('are in that order in src/README.md', () => {
+    const rows = page('src/README.md').text.matchAll(/^\| `service\/([\w-]+)\/` \|/gm);
+    assert.deepEqual(
+      [...rows].map(([, folder]) => folder),
+      folders,
+    );
   });
 
   it('import only from folders below them, types included, apart from the exceptions', () => {
