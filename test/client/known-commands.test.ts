@@ -25,10 +25,14 @@ function kindIn({ isRead, where }: CommandSpec): CommandKind {
   return isRead ? 'anywhere' : 'other';
 }
 
+const advice = (name: string, file: string): string =>
+  `${name}: run \`npm run docs\`. If that isn't enough, add the command to src/client/requests/${file}`;
+
 describe('what the client knows of commands', () => {
   it('is what the nodes know', () => {
     assert.ok(specs.size > 80);
-    for (const [name, spec] of specs) assert.equal(kindOf(name), kindIn(spec), name);
+    for (const [name, spec] of specs)
+      assert.equal(kindOf(name), kindIn(spec), `${name}: run \`npm run docs\``);
     assert.equal(kindOf('nonsense'), 'other');
   });
 
@@ -42,7 +46,8 @@ describe('what the client knows of commands', () => {
           : ['STREAMS', 'a', '1']),
       ];
       const [first] = keyPlaces(keys, args.map(bytesOf));
-      assert.equal(firstKey(name, args), first === undefined ? null : args[first], name);
+      const expected = first === undefined ? null : args[first];
+      assert.equal(firstKey(name, args), expected, advice(name, 'known-commands.ts'));
     }
     assert.equal(firstKey('eval', ['EVAL', 'return 1', '0', 'a']), null);
     const set = ['3', 'SET', 'b', '1'];
@@ -68,7 +73,7 @@ describe('what the client knows of commands', () => {
         args.splice(keys.first + 1, 6, ...before, keys.after.word, ...after);
       }
       const expected = keyPlaces(keys, args.map(bytesOf)).map((at) => args[at]);
-      assert.deepEqual(keysOf(name, args), expected, name);
+      assert.deepEqual(keysOf(name, args), expected, advice(name, 'keys.ts'));
     }
     const transaction = 'TRANSACTION IFREV a 7 3 SET b 1 3 DEL b c ATOMIC'.split(' ');
     assert.deepEqual(keysOf('transaction', transaction), ['a', 'b', 'c']);

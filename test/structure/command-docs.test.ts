@@ -26,7 +26,7 @@ test('every command has a heading of its own, so that a search finds it', () => 
   assert.equal(new Set(headings).size, headings.length);
   for (const { name, syntax } of commands) {
     const start = `\n### ${name.replace('|', ' ').toUpperCase()}\n\n\`${syntax}\`\n`;
-    assert.ok(text.includes(start), name);
+    assert.ok(text.includes(start), `${name} has no heading: run \`npm run docs\``);
   }
 });
 
@@ -34,21 +34,32 @@ test('a command that Redis lacks says what it returns', () => {
   const own = commands.filter(isOwn).filter(({ name }) => !name.endsWith('|help'));
   assert.ok(own.some(({ name }) => name === 'transfer'));
   for (const { name, summary, remark } of own) {
-    assert.notEqual(remark, '', name);
-    assert.match(`${summary} ${remark}`, /\bReturns\b/, name);
+    assert.notEqual(
+      remark,
+      '',
+      `Redis 8.4 lacks ${name}: explain it in the \`remark\` of its definition`,
+    );
+    assert.match(
+      `${summary} ${remark}`,
+      /\bReturns\b/,
+      `the \`summary\` or \`remark\` of ${name} needs a sentence with "Returns"`,
+    );
   }
 });
 
 test('the client has the lists of commands that `npm run docs` generates', () => {
   const written = readFileSync(join(ROOT, 'src', 'client', 'requests', 'command-lists.ts'), 'utf8');
-  assert.equal(written, clientLists(commands));
+  assert.equal(written, clientLists(commands), 'command-lists.ts is outdated: run `npm run docs`');
 });
 
 test('a command that is out of scope is one of Redis, and is missing', () => {
   const listed = new Set(Object.values(redis.groups).flat());
   for (const name of Object.keys(redis.outOfScope)) {
     assert.ok(listed.has(name), name);
-    assert.ok(!commands.some((spec) => spec.name === name), `${name} is there`);
+    assert.ok(
+      !commands.some((spec) => spec.name === name),
+      `${name} is supported: remove it from outOfScope in scripts/docs/redis-commands.json`,
+    );
   }
 });
 

@@ -107,7 +107,12 @@ test('each feature level is dated with its first version, and the manual names t
   const builds = [...RELEASE_TABLE, { version, level: FEATURE_LEVEL }];
   const firstWith = (level: number) => builds.find((build) => build.level >= level)!.version;
   for (let level = 1; level <= FEATURE_LEVEL; level++)
-    assert.equal(`0.${minorWithLevel(level)}`, firstWith(level));
+    assert.equal(
+      `0.${minorWithLevel(level)}`,
+      firstWith(level),
+      `level ${level} needs its version as a heading in CHANGELOG.md, and in minorWithLevel (first-versions.ts)`,
+    );
   const { text } = page('docs/operating/versions.md');
-  assert.ok(text.includes(`level ${FEATURE_LEVEL} with ${firstWith(FEATURE_LEVEL)}`));
+  const newest = `level ${FEATURE_LEVEL} with ${firstWith(FEATURE_LEVEL)}`;
+  assert.ok(text.includes(newest), `add "${newest}" to docs/operating/versions.md`);
 });

@@ -64,8 +64,8 @@ import * as set from './strings/set.ts';
 import * as values from './strings/values.ts';
 import * as transaction from './transaction.ts';
 
-/** All replicated commands, in the order of `dkvs help`. A new command has to be added here, and
- *  nowhere else. */
+/** All replicated commands, in the order of `dkvs help`. ARCHITECTURE.md has the steps for adding
+ *  one. */
 const definitions = [
   set.set,
   values.get,

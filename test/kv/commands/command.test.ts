@@ -34,15 +34,6 @@ test('encoding leaves room for the entry header', () => {
   assert.deepEqual(record.subarray(0, ENTRY_HEADER_BYTES), new Uint8Array(ENTRY_HEADER_BYTES));
 });
 
-test('each operation has its own code', () => {
-  const names = new Map<number, string>();
-  for (const { name, opcode } of operations) {
-    assert.equal(names.get(opcode), undefined, `${name} needs another opcode than ${opcode}`);
-    assert.ok(opcode >= 1 && opcode <= 255, name);
-    names.set(opcode, name);
-  }
-});
-
 test('any bytes are rejected, or are encoded to the same bytes again', () => {
   const version = fc.constantFrom(1, 1, 1, 0, 3, 5, 255);
   const operation = fc.integer({ min: 0, max: 60 });

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { appendFileSync, readFileSync } from 'node:fs';
 import { describe, it } from 'node:test';
 import { hex } from '../../../src/base/bytes/bytes.ts';
 import { sha1Hex } from '../../../src/base/bytes/sha1.ts';
@@ -22,10 +22,9 @@ const RELEASED_LEVEL = LAST_RELEASE.level;
 /** The SHA-1 of the file up to the line that names the released level. */
 const RELEASED_SHA = 'c2d489cfc18a612cb859832e66820ce8b9cda56d';
 
-const file = readFileSync(
-  new URL('../../../../test/kv/earlier/released-commands.txt', import.meta.url),
-  'latin1',
-);
+const PATH = 'test/kv/earlier/released-commands.txt';
+const URL_OF_FILE = new URL(`../../../../${PATH}`, import.meta.url);
+const file = readFileSync(URL_OF_FILE, 'latin1');
 const releaseLine = `# Released up to here: feature level ${RELEASED_LEVEL}.\n`;
 const releasedLength = file.indexOf(releaseLine) + releaseLine.length;
 
@@ -81,9 +80,42 @@ function lineFor(request: string, level = FEATURE_LEVEL): string {
   return [command.kind, opcode, Math.max(featureLevel, requestLevel), fields, request].join(' ');
 }
 
+/** Fails unless each operation has an opcode of its own, and then names a free one. */
+function checkOpcodes(): void {
+  const taken = new Set(operations.map(({ opcode }) => opcode));
+  const valid = Array.from({ length: 255 }, (_, at) => at + 1);
+  const free = valid.find((opcode) => !taken.has(opcode));
+  const advice = `in the new definition, write "opcode: ${free}", which is free`;
+  const names = new Map<number, string>();
+  for (const { name, opcode } of operations) {
+    assert.ok(valid.includes(opcode), `${name} needs an opcode from 1 to 255: ${advice}`);
+    assert.ok(!names.has(opcode), `${name} and ${names.get(opcode)} share an opcode: ${advice}`);
+    names.set(opcode, name);
+  }
+}
+
+/** Fails unless a request that no release knows needs a level that no release has. */
+function checkNewLevel(request: string, level: number): void {
+  const advice =
+    `in its definition, write "featureLevel: ${RELEASED_LEVEL + 1}"` +
+    (FEATURE_LEVEL > RELEASED_LEVEL ? '' : ', and begin that level as ARCHITECTURE.md says');
+  assert.ok(level > RELEASED_LEVEL, `older nodes would stop at "${request}": ${advice}`);
+  assert.ok(level <= FEATURE_LEVEL, `no cluster can reach the level of "${request}": ${advice}`);
+}
+
+describe('an operation', () => {
+  it('has an opcode of its own', checkOpcodes);
+});
+
 describe('released-commands.txt', () => {
   it('has the opcode, the feature level and the bytes that this build writes', () => {
-    for (const { level, line, request } of rows) assert.equal(lineFor(request, level), line);
+    for (const { level, line, request } of rows) {
+      const written = lineFor(request, level);
+      const advice = file.slice(releasedLength).includes(line)
+        ? `It isn't released yet, so put the new line into ${PATH}.`
+        : 'It is released, so undo the change of its definition.';
+      assert.equal(written, line, `"${line}" has become "${written}". ${advice}`);
+    }
   });
 
   it('has bytes that this build reads as the same commands', () => {
@@ -102,7 +134,13 @@ describe('released-commands.txt', () => {
       ...replicatedCommands.filter(({ name }) => !names.has(name)),
       ...operations.filter(({ name }) => !kinds.has(name)),
     ].map(({ name, examples }) => lineFor(examples[0] ?? `(${name})`));
-    assert.ok(missing.length === 0, `append these lines:\n${[...new Set(missing)].join('\n')}`);
+    if (missing.length === 0) return;
+    const lines = `${[...new Set(missing)].join('\n')}\n`;
+    checkOpcodes();
+    for (const { level, request } of rowsOf(lines)) checkNewLevel(request, level);
+    const advice = `UPDATE_GOLDENS=1 npm test -- released-commands appends these lines to ${PATH}`;
+    assert.ok(process.env['UPDATE_GOLDENS'] === '1', `${advice}:\n${lines}`);
+    appendFileSync(URL_OF_FILE, lines, 'latin1');
   });
 
   it('is unchanged up to the last release', () => {
@@ -111,9 +149,7 @@ describe('released-commands.txt', () => {
   });
 
   it("gives a new feature level to commands that released builds don't know", () => {
-    for (const { level, request } of rowsOf(file.slice(releasedLength))) {
-      assert.ok(level > RELEASED_LEVEL, `older nodes would stop at ${request}`);
-      assert.ok(level <= FEATURE_LEVEL, `no cluster can reach the level of ${request}`);
-    }
+    for (const { level, request } of rowsOf(file.slice(releasedLength)))
+      checkNewLevel(request, level);
   });
 });

@@ -9,7 +9,9 @@ import { permissionsTable } from './table.ts';
 
 const GOLDEN = join(ROOT, 'test', 'service', 'permissions', 'golden.md');
 
-test('every user may do what golden.md says', { skip: slow }, () => {
+test('every user may do what golden.md says, which UPDATE_GOLDENS=1 rewrites', {
+  skip: slow,
+}, () => {
   const measured = permissionsTable(measure());
   if (process.env['UPDATE_GOLDENS'] === '1') writeFileSync(GOLDEN, measured);
   assert.equal(measured, readFileSync(GOLDEN, 'utf8'));
