@@ -3,7 +3,9 @@ import { test } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { revision } from '../../../src/base/log/ids.ts';
 import { Prng } from '../../../src/base/prng.ts';
+import { NO_EXPIRY } from '../../../src/kv/memory/cells.ts';
 import { Keyspace } from '../../../src/kv/memory/keyspace.ts';
+import { LONG_VALUE_BYTES } from '../../../src/kv/memory/value-edit.ts';
 import { slow } from '../../amount.ts';
 
 for (const clearChance of [0, 0.03]) {
@@ -90,4 +92,18 @@ test('a savepoint that ends twice, or before a nested one, fails an assertion', 
     inner[end]();
     assert.throws(() => inner[end](), /ends twice/);
   }
+});
+
+test('a rollback restores a value that was edited in place, and then overwritten twice', () => {
+  const keyspace = new Keyspace({ low: 1, high: 2 });
+  const [key, value] = [bytesOf('k'), new Uint8Array(2 * LONG_VALUE_BYTES).fill(9)];
+  keyspace.set(key, 0, 1, value, 0, value.length, revision(1));
+  const start = { keysCreated: 1, entryRevision: 2, hasChanged: false, stableSerials: true };
+  const savepoint = keyspace.savepoint(start);
+  for (const length of [1, value.length, value.length]) {
+    const patches = [{ offset: 0, bytes: new Uint8Array(length) }];
+    keyspace.edit(key, { length: value.length, patches }, revision(2), NO_EXPIRY);
+  }
+  savepoint.rollBack();
+  assert.deepEqual(keyspace.get(key)!.valueBytes, value);
 });
