@@ -110,7 +110,7 @@ test('each feature level is dated with its first version, and the manual names t
     assert.equal(
       `0.${minorWithLevel(level)}`,
       firstWith(level),
-      `level ${level} needs its version as a heading in CHANGELOG.md, and in minorWithLevel (first-versions.ts)`,
+      `level ${level} needs its version as a heading in CHANGELOG.md, and in minorWithLevel`,
     );
   const { text } = page('docs/operating/versions.md');
   const newest = `level ${FEATURE_LEVEL} with ${firstWith(FEATURE_LEVEL)}`;
