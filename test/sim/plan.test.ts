@@ -36,7 +36,8 @@ for (const first of [1, 7_654_321]) {
   test(`the round from seed ${first} mostly runs the newest level, or else the upgrade to it`, () => {
     const levels = round().map(({ builds }) => builds.from);
     const older = levels.filter((level) => level < FEATURE_LEVEL);
-    assert.ok(older.length < levels.length / 4);
+    const lacking = 4 * older.length + 1 - levels.length;
+    assert.ok(lacking <= 0, `add ${lacking} themes without an upgrade to LAST_THEMES in themes.ts`);
     assert.ok(older.filter((level) => level === FEATURE_LEVEL - 1).length > older.length / 2);
     assert.deepEqual(new Set(older.filter((level) => level <= 7)), new Set([1, 6, 7]));
   });
