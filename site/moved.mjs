@@ -25,6 +25,7 @@ export const MOVED = {
   'from-redis/sentinel': 'from-redis/other-modes#sentinel-clients',
   'internals/client#tests': 'internals/client',
   'internals/exhaustive-search#when-the-core-changes': 'internals/exhaustive-search',
+  'internals/memory#resting-hashes': 'internals/memory#off-heap-hashes',
   'internals/simulation#planted-bugs': 'internals/simulation',
   'internals/simulation#speed': 'internals/simulation',
   'operating/archive': 'operating/backup#continuous-backup-and-point-in-time-recovery',
