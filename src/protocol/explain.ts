@@ -61,7 +61,7 @@ export interface ExplainedStep {
 /** The description of each kind of step in an explanation. */
 export const stepTexts = {
   /** On the leader, the wait for space in the log. On a disk, the wait for the previous write. */
-  queued: 'waited for its turn',
+  queued: 'waited for earlier writes',
   appended: 'added it to the log',
   disk: 'wrote and synced it to disk',
   /** The time of a message on the network. `node` is the receiver: a follower, and then the leader. Only

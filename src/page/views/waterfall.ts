@@ -3,7 +3,7 @@ import { formatMs } from '../format.ts';
 import { element } from './dom.ts';
 
 const texts: Record<StepName, string> = {
-  queued: 'waits for its turn',
+  queued: 'waits for earlier writes',
   appended: 'adds it to the log',
   disk: 'writes it to disk',
   network: 'network to',

@@ -273,7 +273,7 @@ export const metrics: readonly Metric[] = [
   ),
   counter(
     'dkvs_fences_total',
-    'Forwarding connections of followers that this node has fenced.',
+    'Connections on which this leader stopped taking forwarded commands, as from a silent follower.',
     field('fences'),
   ),
   counter(

@@ -50,7 +50,7 @@ export class Fences {
     const member = view.members.find(({ name }) => libraryNameOf(name) === profile.libraryName);
     if (member === undefined || (options.peerAuth !== null && !identity.isMember)) return;
     const older = this.watched.get(member.id);
-    if (older !== undefined) this.fence(older, 'has opened a newer one');
+    if (older !== undefined) this.fence(older, 'has opened a new connection');
     this.watched.set(member.id, { name: member.name, connection, heardAtMs: 0, silentMs: 0 });
   }
 
@@ -85,7 +85,9 @@ export class Fences {
     this.context.options.log({
       level: 'info',
       event: 'fenced',
-      message: `Refuses further commands from a connection of ${name}, because ${name} ${reason}`,
+      message:
+        `${name} ${reason}, so the commands that it still forwards on its old connection are refused: ` +
+        'they could undo later writes. It reconnects by itself',
       fields: { peer: name },
       change: { about: `fenced ${name}`, state: 'fenced' },
     });

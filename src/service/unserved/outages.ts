@@ -21,8 +21,8 @@ const fenced = clusterDown('the member that has forwarded this was silent for to
 
 const CAUSE_TEXTS: Record<OutageCause, string> = {
   paused: 'This node was paused',
-  unserved: 'No leader has served this node',
-  fenced: 'The leader has not heard this node',
+  unserved: 'This node had no working leader',
+  fenced: 'The leader heard nothing from this node',
 };
 
 /** What `Outages` needs of the rest of the node. */
@@ -222,7 +222,9 @@ export class Outages {
     this.context.options.log({
       level: 'info',
       event: 'outage',
-      message: `${CAUSE_TEXTS[cause]} for ${durationMs} ms. Abandoned commands are discarded`,
+      message:
+        `${CAUSE_TEXTS[cause]} for ${durationMs} ms. It discards the waiting commands of clients ` +
+        'that have disconnected meanwhile, so that they undo no later write. No action is needed',
       fields: { cause, durationMs },
       change: { about: `outage ${cause}`, state: 'ended' },
     });

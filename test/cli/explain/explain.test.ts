@@ -51,7 +51,7 @@ describe('dkvs explain', () => {
     const lines = io.stdout.text.split('\n');
     assert.deepEqual(lines.slice(0, 8), [
       'SET took 1.000 ms on n1: OK',
-      'n1     waited for its turn          0.100 ms  ███',
+      'n1     waited for earlier writes    0.100 ms  ███',
       'to n2  on the network               0.100 ms     ████',
       'n2     wrote and synced it to disk  0.700 ms         ███████████████████████',
       'n1     wrote the reply              0.100 ms                                ███',
