@@ -54,6 +54,7 @@ export function allPages(): readonly Page[] {
     ...pagesBelow('test/examples'),
     'bench/results/experiments.md',
     'examples/README.md',
+    'examples/follow-changes.md',
     'src/raft/README.md',
     'src/backup/README.md',
     'src/service/forwarding/README.md',

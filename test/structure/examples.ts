@@ -38,7 +38,7 @@ export const OWN_TESTS: Readonly<Record<string, string>> = {
   'docs/operating/recovery.md': 'test/real/backup/recovery-page.test.ts',
   'docs/operating/security.md': 'test/real/manual/securing.test.ts',
   'docs/operating/undo.md': 'test/real/backup/undo.test.ts',
-  'docs/reference/low-level-client.md': 'test/real/server/changes.test.ts',
+  'examples/follow-changes.md': 'test/real/server/changes.test.ts',
   'examples/sentinel/frameworks.md': 'test/real/redis/sentinel/frameworks.test.ts',
   'examples/sentinel/job-queues.md': 'test/real/redis/sentinel/queues.ts',
   'src/raft/README.md': 'test/raft/counter-host.test.ts',

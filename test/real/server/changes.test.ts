@@ -73,8 +73,8 @@ describe('following changes', () => {
     });
   });
 
-  it('keeps a configuration up to date, as in docs/reference/low-level-client.md', async () => {
-    const { blocks } = page('docs/reference/low-level-client.md');
+  it('keeps a configuration up to date, as in examples/follow-changes.md', async () => {
+    const { blocks } = page('examples/follow-changes.md');
     const source = blocks.find(({ language }) => language === 'mjs')!.lines.join('\n');
     const ported = source.replace(/\b700([123])\b/g, (_, node) =>
       String(cluster.members[node - 1]!.port),
