@@ -45,6 +45,7 @@ const modules = [
   'main',
   'cluster-page',
   'server',
+  'shared-feed',
   'state/advice',
   'state/events',
   'state/majority-warning',

@@ -8,13 +8,7 @@ import type {
   SubscriberEvent,
   TrafficReply,
 } from './live-cluster.ts';
-
-const RETRY_MS = 500;
-/**
- * A connection that is silent for this long counts as lost. The server sends something every 10
- * seconds.
- */
-const SILENT_MS = 25_000;
+import { SharedFeed } from './shared-feed.ts';
 
 /** A copy of TOKEN_HEADER that the compiler checks, so that the browser needn't load that module. */
 export const tokenHeader: typeof TOKEN_HEADER = 'dkvs-token';
@@ -43,38 +37,34 @@ export class Server {
    * Follows the cluster until the server refuses the visitor's login.
    * @param onLost called when the connection has ended or failed; the next attempt follows by itself
    */
-  async follow(onCluster: (cluster: LiveCluster) => void, onLost: () => void): Promise<void> {
-    for (;;) {
-      try {
-        if ((await this.readLive(onCluster)) === 'refused') return;
-      } catch (error) {
-        // The error is logged, because a failed fetch throws a TypeError, which could also be a bug.
-        console.info('The live connection ended:', error);
-      }
-      onLost();
-      await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
-    }
+  follow(onCluster: (cluster: LiveCluster) => void, onLost: () => void): Promise<void> {
+    // The states depend on the token, and a proxy may serve several clusters below different paths.
+    const tabs = new BroadcastChannel(`${at('live').pathname} ${this.headers[tokenHeader]}`);
+    return new Promise((onRefused) => {
+      const feed = new SharedFeed({
+        read: (onPiece, signal) => this.readLive(onPiece, signal),
+        tell: (message) => tabs.postMessage(message),
+        onState: (state) => onCluster(JSON.parse(state)),
+        onLost,
+        onRefused,
+      });
+      tabs.onmessage = ({ data }) => feed.hear(data);
+      addEventListener('pagehide', () => feed.giveUp());
+      document.addEventListener('freeze', () => feed.giveUp());
+      document.addEventListener('visibilitychange', () => document.hidden || feed.takeOver());
+      void feed.takeOver();
+    });
   }
 
-  private async readLive(onCluster: (cluster: LiveCluster) => void): Promise<'ended' | 'refused'> {
+  private async readLive(
+    onPiece: (state: string | null) => void,
+    signal: AbortSignal,
+  ): Promise<'ended' | 'refused'> {
     // The events are read with `fetch`, because an EventSource can't send the token in a header.
-    const silence = new AbortController();
-    let timer = setTimeout(() => silence.abort(), SILENT_MS);
-    const { headers } = this;
-    const response = await fetch(at('live'), {
-      headers,
-      cache: 'no-store',
-      signal: silence.signal,
-    });
+    const response = await fetch(at('live'), { headers: this.headers, cache: 'no-store', signal });
     if (response.status === 401) return 'refused';
-    for await (const events of eventsIn(response)) {
-      clearTimeout(timer);
-      timer = setTimeout(() => silence.abort(), SILENT_MS);
-      // If several states arrive at once, as after a pause, only the newest is shown.
-      const newest = events.at(-1);
-      if (newest !== undefined) onCluster(JSON.parse(newest));
-    }
-    clearTimeout(timer);
+    // If several states arrive at once, as after a pause, only the newest is shown.
+    for await (const events of eventsIn(response)) onPiece(events.at(-1) ?? null);
     return 'ended';
   }
 

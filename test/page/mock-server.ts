@@ -22,6 +22,8 @@ export class MockServer {
   slow: readonly Explanation[] = [];
   /** Answers `POST /command`. */
   onCommand: (line: string) => string = () => 'OK';
+  /** If false, commands wait for ever, as a write can without a majority. */
+  answersCommands = true;
   /** Called for an action on a node. */
   onAction: (node: string, action: string) => void = () => {};
   /** Known also while the server is closed, since the page goes on asking. */
@@ -36,7 +38,7 @@ export class MockServer {
       request.on('end', () => {
         const token = String(request.headers[TOKEN_HEADER] ?? '');
         this.posts.push({ line: `POST ${url}`, token, body });
-        response.end(this.answer(url, body));
+        if (url !== '/command' || this.answersCommands) response.end(this.answer(url, body));
       });
     } else if (url === '/live') this.stream(response);
     else if (url === '/slow') response.end(JSON.stringify(this.slow));
@@ -83,6 +85,7 @@ export class MockServer {
     this.slow = slow;
     this.posts.length = 0;
     this.onCommand = () => 'OK';
+    this.answersCommands = true;
     this.onAction = () => {};
   }
 

@@ -54,7 +54,7 @@ export class Messages {
 
   /**
    * Stays subscribed until `finish`. A subscriber holds one of the browser's six connections to the server,
-   * and so does each tab. So only one tab subscribes at a time.
+   * so only one tab subscribes at a time.
    */
   async listen(channel: string): Promise<void> {
     const { signal } = this.end;

@@ -14,6 +14,13 @@ const sleep = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
 const alone: MessagesHost['alone'] = (task, signal) =>
   isSecureContext ? navigator.locks.request('dkvs-subscriber', { signal }, task) : task();
 
+/**
+ * Sends a command once no other tab's traffic has one in flight. Without a majority, a write holds one of
+ * the browser's six connections until the cluster is back, and the nodes' buttons need a connection too.
+ */
+const inOrder = async <T>(send: () => Promise<T>): Promise<T> =>
+  isSecureContext ? await navigator.locks.request('dkvs-traffic', send) : await send();
+
 /** Attaches the button that starts and stops test traffic. */
 export function offerTraffic(
   server: Server,
@@ -24,12 +31,13 @@ export function offerTraffic(
     if (traffic === null || traffic.phase === 'ended') {
       const subscribe = server.subscribe.bind(server);
       const messages = hasGateway() ? new Messages({ subscribe, alone, sleep }) : null;
-      const command = (line: string) => {
+      const send = (line: string) => {
         if (hasGateway()) return server.gatewayCommand(line);
         if (messages !== null)
           messages.problem ||= 'The cluster has restarted without its gateway.';
         return server.command(line);
       };
+      const command = (line: string) => inOrder(() => send(line));
       traffic = new Traffic({ command, isConnected, nowMs: Date.now, sleep }, messages);
       void traffic.run();
     } else traffic.stop();
