@@ -14,11 +14,13 @@ const FOLDER = join(checkout, 'build', 'packages');
 const HELP = `npm run packages [-- NAMES] [OPTIONS]
 
 Installs popular npm packages into build/packages/, runs the quick start of each with a real cluster,
-and measures how long it fails after \`kill -9\` of the leader. Writes bench/results/packages.json and
-the table of docs/from-redis/packages.md. NAMES limits this to packages whose names contain one of them.
+and measures how long it waits or fails after \`kill -9\` of the leader. Plain clients connect to a
+gateway, where no call may fail. Writes bench/results/packages.json and the table of
+docs/from-redis/packages.md. NAMES limits this to packages whose names contain one of them.
 Fails if a package doesn't work.
 
   --kills N    leaders to kill for each client (3)
+  --gateway    only the plain clients, which connect to a gateway
   --install    only install the packages, for the test of job queues`;
 
 /** @returns {Promise<number>} the exit code. */
@@ -28,6 +30,7 @@ export async function runPackages(args) {
     allowPositionals: true,
     options: {
       kills: { type: 'string', default: '3' },
+      gateway: { type: 'boolean', default: false },
       install: { type: 'boolean', default: false },
       help: { type: 'boolean', short: 'h', default: false },
     },
@@ -47,11 +50,13 @@ export async function runPackages(args) {
   const wanted = ({ name }) =>
     positionals.length === 0 || positionals.some((p) => name.includes(p));
   const before = JSON.parse(readFileSync(RESULTS, 'utf8'));
+  const chosen = clients.filter(({ isPlain }) => isPlain || !values.gateway);
+  const isRenewed = (result) => wanted(result) && chosen.some(({ name }) => name === result.client);
   const results = before.filter(
-    ({ name }) => packages.some((p) => p.name === name) && !wanted({ name }),
+    (result) => packages.some(({ name }) => name === result.name) && !isRenewed(result),
   );
   let code = 0;
-  for (const client of clients) {
+  for (const client of chosen) {
     const accepts = (p) =>
       p.libraries.includes(client.library) && (client.isPlain || !p.isOnlyPlain);
     const tried = packages.filter((p) => accepts(p) && wanted(p));

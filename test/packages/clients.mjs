@@ -1,9 +1,9 @@
-// The clients that the packages get, with the settings that docs/from-redis/other-modes.md recommends.
+// The clients that the packages get. Cluster clients have the settings of docs/from-redis/other-modes.md.
 
 import { Cluster, Redis } from 'ioredis';
 import { createClient, createCluster } from 'redis';
 
-/** A plain client gets one node, which forwards its commands to the leader. */
+/** A plain client gets nothing but the URL of a gateway. */
 export const clients = {
   'ioredis Cluster': (urls) => logged(new Cluster(urls)),
   'node-redis createCluster': (urls) =>
@@ -27,19 +27,16 @@ export async function connected(client) {
   return client;
 }
 
-/** Another client of ioredis with the settings of docs/from-redis/other-modes.md. */
+/** A further client of ioredis for a job queue. A plain one has only what bullmq and bull demand. */
 export function forWorkers(client) {
+  const demanded = { maxRetriesPerRequest: null, enableReadyCheck: false };
+  if (!(client instanceof Cluster)) return logged(client.duplicate(demanded));
   const redisOptions = {
-    maxRetriesPerRequest: null,
-    enableReadyCheck: false,
+    ...demanded,
     reconnectOnError: ({ message }) =>
       /^(UNKNOWN|NOTAPPLIED|CLUSTERDOWN|TRYAGAIN)/.test(message) ? 2 : false,
   };
-  return logged(
-    client instanceof Cluster
-      ? client.duplicate([], { redisOptions, clusterRetryStrategy: () => 100 })
-      : client.duplicate(redisOptions),
-  );
+  return logged(client.duplicate([], { redisOptions, clusterRetryStrategy: () => 100 }));
 }
 
 export const isIoredis = (client) => client instanceof Cluster || client instanceof Redis;

@@ -30,7 +30,7 @@ export const packages = [
   { name: 'bottleneck', file: 'queues', libraries: ['ioredis'] },
 ];
 
-/** Plain clients need nodes that forward commands. */
+/** Plain clients connect to a gateway, and cluster clients to the nodes. */
 export const clients = [
   { name: 'ioredis Cluster', library: 'ioredis', package: 'ioredis', isPlain: false },
   { name: 'node-redis createCluster', library: 'node-redis', package: 'redis', isPlain: false },
