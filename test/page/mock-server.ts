@@ -98,7 +98,12 @@ export class MockServer {
     response.writeHead(200, { 'content-type': 'text/event-stream', 'cache-control': 'no-store' });
     response.write(eventOf(this.cluster));
     this.streams.add(response);
-    response.on('close', () => this.streams.delete(response));
+    // Without signs of life, the page gives up a quiet stream.
+    const timer = setInterval(() => response.write(':\n\n'), 10_000).unref();
+    response.on('close', () => {
+      clearInterval(timer);
+      this.streams.delete(response);
+    });
   }
 
   private answer(url: string, body: string): string {
