@@ -154,7 +154,10 @@ export const KEYWORDS = {
     problems: 'warnings in status',
     'follower-lag': 'replication delay, behind, catch up, out of sync',
     'find-the-program':
-      'who, which client or app causes load, busiest, noisy, traffic, hot keys, hotspot, big or biggest keys, bigkeys, what uses my memory, connection leak, too many idle connections, queue length alert, backlog, kill or block a client, MONITOR',
+      'who, which client or app causes load, overloading the cluster, busiest, noisy, traffic, ' +
+      'hot keys, hotspot, big, biggest or largest keys, bigkeys, what uses my memory, connection leak, ' +
+      'too many idle connections, queue length alert, backlog, ' +
+      'stop, kill or block a misbehaving client, MONITOR',
     'find-slow-commands-and-queries': 'slowlog, profile, expensive, high CPU',
   },
   'operating/production': {
