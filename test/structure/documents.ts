@@ -56,6 +56,7 @@ export function allPages(): readonly Page[] {
     'examples/README.md',
     'src/README.md',
     'src/GLOSSARY.md',
+    'examples/follow-changes.md',
     'src/raft/README.md',
     'src/backup/README.md',
     'src/service/forwarding/README.md',
