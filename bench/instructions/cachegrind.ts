@@ -37,15 +37,21 @@ const COMPILER_HELPERS = new RegExp(
   ].join('|'),
 );
 
-/** Counts can only be compared if this is the same. */
-export const METHOD: string = [NODE_FLAGS, GLIBC_TUNABLES, COMPILER, COMPILER_HELPERS].join(' ');
+/** The sweep after the program's full collection. V8 defers it, and does a varying part of it during the
+ *  measurement: up to 1 % of a GET, for the same code in a different order. */
+const SWEEPER = /v8::internal::(Sweeper::RawSweep|HeapObject::SizeFromMap)\(/;
 
-/** The instructions in an output file of cachegrind, without those of the compiler. */
+const UNCOUNTED = [COMPILER, COMPILER_HELPERS, SWEEPER];
+
+/** Counts can only be compared if this is the same. */
+export const METHOD: string = [NODE_FLAGS, GLIBC_TUNABLES, ...UNCOUNTED].join(' ');
+
+/** The instructions in an output file of cachegrind, without those of the compiler and the sweep. */
 export function instructionsIn(output: string): number {
   let isCounted = true;
   let sum = 0;
   for (const line of output.split('\n')) {
-    if (line.startsWith('fn=')) isCounted = !COMPILER.test(line) && !COMPILER_HELPERS.test(line);
+    if (line.startsWith('fn=')) isCounted = !UNCOUNTED.some((pattern) => pattern.test(line));
     else if (isCounted) sum += Number(/^\d+ (\d+)/.exec(line)?.[1] ?? 0);
   }
   return sum;
