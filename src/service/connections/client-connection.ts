@@ -39,6 +39,7 @@ export class ClientConnection implements ListedClient, RequestingClient, Occupan
   private portProfile: ClientProfile;
 
   // What the client's commands have set up.
+  profile: ClientProfile;
   readonly identity: Identity;
   readonly settings: ClientSettings = newSettings();
   readonly capabilities: Capabilities = noCapabilities();
@@ -64,6 +65,7 @@ export class ClientConnection implements ListedClient, RequestingClient, Occupan
     this.remote = remote;
     this.activity = new ClientActivity(node.now());
     this.portProfile = profile;
+    this.profile = profile;
     this.node = node;
     this.identity = new Identity(node.machine, node.firstAdministrator);
     this.output = new ClientOutput(this, stream, node.stats, node.clients.limits.fanout);
@@ -145,9 +147,10 @@ export class ClientConnection implements ListedClient, RequestingClient, Occupan
     return this.isMember || activity.lastCommand?.name.startsWith('backup|') === true;
   }
 
-  get profile(): ClientProfile {
+  /** Called after each handler, because only handlers change what the profile depends on. */
+  chooseProfile(): void {
     const { ofOwnClients } = this.portProfile;
-    return ofOwnClients !== null && this.isOwnClient ? ofOwnClients : this.portProfile;
+    this.profile = ofOwnClients !== null && this.isOwnClient ? ofOwnClients : this.portProfile;
   }
 
   get unserved(): UnservedColumn {

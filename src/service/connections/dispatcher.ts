@@ -389,21 +389,27 @@ export class Dispatcher implements RequestEntrance {
   run(spec: ConnectionCommand, args: Args): Reply | Deferred | null {
     const { connection, node } = this;
     // No statistics count what a gateway asks for itself.
-    if (spec.name === 'gateway') return connectionHandlers.gateway(connection, node, args);
+    if (spec.name === 'gateway') return this.handle(spec, args);
     connection.activity.countCommand();
     if (hasTooMany(spec, args.length)) return wrongArity(spec.name);
     const waits = deferUntilAclApplied(spec, node, args, (kept) => {
       const refusal = connection.identity.refusalTo(spec, kept);
-      return refusal ?? connectionHandlers[spec.name](connection, node, kept);
+      return refusal ?? this.handle(spec, kept);
     });
     if (waits !== null) return waits;
     if (!spec.flags.includes('fast')) node.turns.budget.spend(SLOW_COMMAND_COST);
     const startedMs = node.measurements.isActive ? node.clock.now() : null;
-    const answer = connectionHandlers[spec.name](connection, node, args);
+    const answer = this.handle(spec, args);
     if (answer === null) return null;
     if (startedMs !== null) node.measurements.answered(connection, spec, args, answer, startedMs);
     if (isDeferred(answer)) node.stats.commands.called(spec);
     else node.stats.commands.answered(spec, answer, node.now());
+    return answer;
+  }
+
+  private handle({ name }: ConnectionCommand, args: Args): Reply | Deferred | null {
+    const answer = connectionHandlers[name](this.connection, this.node, args);
+    this.connection.chooseProfile();
     return answer;
   }
 
