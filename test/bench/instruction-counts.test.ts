@@ -49,6 +49,7 @@ describe('the benchmark of instructions', () => {
         'fn=std::_Rb_tree_increment()',
         '0 100',
       ],
+      ...['fn=v8::internal::Sweeper::RawSweep(v8::internal::Page*)', '0 9000'],
       ...['fl=memcpy.S', 'fn=memcpy', '12 30', '13 4', 'summary: 7534'],
     ];
     assert.equal(instructionsIn(output.join('\n')), 534);
