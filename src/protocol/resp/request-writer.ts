@@ -1,5 +1,5 @@
 import type { Arena } from '../../base/bytes/arena.ts';
-import { ByteWriter } from '../../base/bytes/bytes.ts';
+import { ByteWriter, copyBytes } from '../../base/bytes/bytes.ts';
 import { utf8Encode } from '../../base/bytes/utf8.ts';
 import { loopStep } from '../../base/long-loops.ts';
 import { writeDigits } from '../../base/numbers/digits.ts';
@@ -66,8 +66,13 @@ const sizeOf = (request: RequestWords | Uint8Array): number =>
   request instanceof Uint8Array ? request.length : sizeOfWords(request);
 
 function writeBulk(out: ByteWriter, bytes: Uint8Array): void {
-  writeLength(out, BULK, bytes.length);
-  out.raw(bytes).u8(CR).u8(LF);
+  const { length } = bytes;
+  writeLength(out, BULK, length);
+  out.reserve(length + 2);
+  const at = copyBytes(bytes, 0, length, out.bytes, out.length);
+  out.bytes[at] = CR;
+  out.bytes[at + 1] = LF;
+  out.length = at + 2;
 }
 
 /**
