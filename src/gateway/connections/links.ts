@@ -36,10 +36,11 @@ export function* nap(connection: Connection): Task {
 }
 
 export function attachCommand(
-  { connectedMs, context, id, lastArrival, remote, setup }: Connection,
+  { connectedMs, context, id, lastArrival, link, remote, setup }: Connection,
   kind: LinkKind,
 ): Uint8Array {
   const nowMs = context.clock.now();
+  const age = { ageMs: nowMs - connectedMs, idleMs: nowMs - lastArrival.atMs };
   const words = [
     'GATEWAY',
     'ATTACH',
@@ -48,7 +49,7 @@ export function attachCommand(
     kind,
     ...programWords(remote),
     ...(kind === 'commands' ? [TIMES_CLIENT] : []),
-    formatAge({ ageMs: nowMs - connectedMs, idleMs: nowMs - lastArrival.atMs }),
+    ...(link === null ? [] : [formatAge(age)]),
   ];
   return encodeRequest(setup.login.length > 0 ? [...words, REPEATS_LOGIN] : words);
 }

@@ -12,7 +12,7 @@ export interface GatewayLink {
   readonly isTimedByGateway: boolean;
   /** The client's address, as the gateway claims; null from a gateway of 0.14. */
   readonly program: Address | null;
-  /** When the link was attached; null from a gateway up to 0.15. */
+  /** The client's age when it moved here; null for its first link, and from a gateway up to 0.15. */
   readonly age: ClientAge | null;
 }
 
