@@ -30,6 +30,10 @@ import type { Setup } from './setup.ts';
  *  them. */
 const RESUBSCRIBE_BYTES = 16 * 1024;
 
+const STRANDED =
+  "its node has failed, and was older than DKVS 0.15, or hadn't raised a new cluster's feature level " +
+  'when the client subscribed';
+
 const isState = (reply: RawReply): boolean =>
   reply[0] === Type.Simple && textOf(reply).startsWith(STATE_PREFIX);
 
@@ -83,7 +87,7 @@ export class Subscriptions {
   /** Why the client has missed messages, or will; null if it hasn't. */
   get whyLost(): string | null {
     const isStranded = this.position === null && !this.isEmpty && this.link?.isClosed === true;
-    return this.refusal ?? (isStranded ? 'its node has failed, and is older than DKVS 0.15' : null);
+    return this.refusal ?? (isStranded ? STRANDED : null);
   }
 
   // Moving.
