@@ -9,9 +9,9 @@ import { median } from '../measure/statistics.ts';
 import { type BenchContext, type Benchmark, count, text } from '../runner/benchmark.ts';
 import { perSecond, type Report, roundsOf, table } from '../runner/report.ts';
 import { type Checkout, checkOut, here } from '../servers/checkout.ts';
-import { BenchCluster } from '../servers/cluster.ts';
+import { BenchCluster, USER } from '../servers/cluster.ts';
 import { startGateway } from '../servers/gateway.ts';
-import { chosenLoads, KEYS, runLoad, USER, type Way } from './rates.ts';
+import { chosenLoads, KEYS, runLoad, type Way } from './rates.ts';
 
 const CLUSTER_PORTS = 20;
 const GATEWAY_OFFSET = 10;
@@ -107,8 +107,7 @@ async function start(all: BenchContext, checkout: Checkout, number: number) {
     tls: tls.client,
   });
   const { name, term } = await cluster.steady();
-  const rules = ['on', `>${USER[1]}`, '~*', '+@all'];
-  await cluster.client.command(['ACL', 'SETUSER', USER[0], ...rules], { deadlineMs: 60_000 });
+  await cluster.addUser();
   const port = context.port + GATEWAY_OFFSET;
   const flags = [`--tls-ca=${tls.authority}`];
   const gateway = await startGateway(context, port, cluster.supervisor.addresses, flags, checkout);

@@ -8,13 +8,12 @@ import { median } from '../measure/statistics.ts';
 import { type BenchContext, type Benchmark, count, flag, text } from '../runner/benchmark.ts';
 import { ms, perSecond, type Report, roundsOf, table } from '../runner/report.ts';
 import { checkOut, here } from '../servers/checkout.ts';
-import { BenchCluster } from '../servers/cluster.ts';
+import { BenchCluster, USER } from '../servers/cluster.ts';
 import { startGateway } from '../servers/gateway.ts';
 import { SlowRelay } from '../servers/slow-relay.ts';
 import { connectAndSet } from './programs.ts';
 
 export const KEYS = 10_000;
-export const USER = ['app', 'the password of app'] as const;
 /** The gateways listen this far above the first node. Behind a relay, so do the nodes twice. */
 const PORTS_APART = 10;
 const MEGABITS_PER_SECOND = 1000;
@@ -32,6 +31,7 @@ const LOADS: Readonly<Record<string, Partial<LoadOrder> | null>> = {
   'SET, 1,000 clients': { connections: 1000 },
   'SET, a new connection each': null,
   'SET, one client': {},
+  'SET, one client with 50 in flight': { pipeline: 50 },
   'SET, pipelines of 1,000': { pipeline: 1000 },
   'SET of 4 MiB, one client': LONG,
   'SET of 4 MiB, 4 clients': { ...LONG, connections: 4 },
@@ -150,10 +150,7 @@ async function prepare(context: BenchContext) {
     tls: tls?.client ?? false,
   });
   const { name, term } = await cluster.steady();
-  if (tls !== null)
-    await cluster.client.command(['ACL', 'SETUSER', USER[0], 'on', `>${USER[1]}`, '~*', '+@all'], {
-      deadlineMs: 60_000,
-    });
+  if (tls !== null) await cluster.addUser();
   const login = tls === null ? null : USER;
   const ca = tls === null ? null : (tls.client as { readonly ca: string }).ca;
   const leader = cluster.pidOf(name);

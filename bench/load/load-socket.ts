@@ -50,8 +50,9 @@ export class LoadSocket {
   }
 
   static async open(order: LoadOrder, events: LoadSocketEvents): Promise<LoadSocket> {
-    const { port, access, firstCommand } = order;
-    return new LoadSocket(await openSocket(port, access, firstCommand), events, order);
+    const { port, access, firstCommand, protocol } = order;
+    const socket = await openSocket(port, access, firstCommand, protocol === 'etcd' ? ['h2'] : []);
+    return new LoadSocket(socket, events, order);
   }
 
   get firstError(): string {

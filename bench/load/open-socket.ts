@@ -16,16 +16,18 @@ const HOST = '127.0.0.1';
 /**
  * Resolves when commands can be sent.
  * @param firstCommand sent after the login; empty for none.
+ * @param ALPNProtocols the protocols that the TLS handshake offers.
  * @throws if the server refuses the login or the first command.
  */
 export async function openSocket(
   port: number,
   access: LoadAccess | null,
   firstCommand: readonly string[] = [],
+  ALPNProtocols: string[] = [],
 ): Promise<Socket> {
   const place = { host: HOST, port, noDelay: true };
   const ca = access?.ca ?? null;
-  const socket = ca === null ? createConnection(place) : connect({ ...place, ca });
+  const socket = ca === null ? createConnection(place) : connect({ ...place, ca, ALPNProtocols });
   await once(socket, ca === null ? 'connect' : 'secureConnect');
   const login = access?.login ?? null;
   if (login !== null) await send(socket, ['AUTH', ...login], 'the login');

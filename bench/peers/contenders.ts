@@ -2,10 +2,11 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
+import { type LocalTls, NO_TLS } from '../../src/nodejs/tls/local-certificates.ts';
 import type { LoadOrder, Target } from '../load/load.ts';
-import { openSocket } from '../load/open-socket.ts';
+import { type LoadAccess, openSocket } from '../load/open-socket.ts';
 import type { BenchContext } from '../runner/benchmark.ts';
-import { BenchCluster } from '../servers/cluster.ts';
+import { BenchCluster, USER } from '../servers/cluster.ts';
 import { EtcdCluster } from '../servers/etcd.ts';
 import { startGateway } from '../servers/gateway.ts';
 import { missingRedisTools, redisKeyCount, startReplicatedRedis } from '../servers/redis.ts';
@@ -13,6 +14,8 @@ import { missingRedisTools, redisKeyCount, startReplicatedRedis } from '../serve
 const GATEWAY_PORT = 10;
 const ETCD_PORTS = 20;
 const REDIS_PORTS = 40;
+/** The contenders with TLS listen this far above those without. */
+const TLS_PORTS = 70;
 const REPLICAS = 2;
 /** With the primary, a majority of three. */
 const REPLICAS_AWAITED = 1;
@@ -29,6 +32,7 @@ const ONLY_DEFAULT: readonly Variant[] = [{ suffix: '', order: {} }];
 /** Three servers that keep the same data, each with its own copy on the same disk. */
 export interface Contender extends Target {
   readonly title: string;
+  readonly hasTls: boolean;
   /** What it promises, for the report. */
   readonly promise: string;
   /** The servers' processes, in the order of their ports. */
@@ -57,25 +61,39 @@ export interface Failover {
   readonly restart: () => Promise<void>;
 }
 
-export async function startDkvs(context: BenchContext): Promise<Contender> {
-  const cluster = await BenchCluster.start({
-    ...context,
-    directory: join(context.directory, 'dkvs'),
-  });
+/** What differs between a contender with TLS and the same one without. */
+function placeOf(context: BenchContext, name: string, { client }: LocalTls) {
+  const ca = client === false ? null : (client as { readonly ca: string }).ca;
+  const hasTls = ca !== null;
+  const directory = join(context.directory, hasTls ? `${name}-tls` : name);
+  return { ca, hasTls, directory, port: context.port + (hasTls ? TLS_PORTS : 0) };
+}
+
+/** With TLS, the clients also log in. They reach the gateway without TLS, because it runs beside them. */
+export async function startDkvs(all: BenchContext, tls: LocalTls = NO_TLS): Promise<Contender> {
+  const { ca, hasTls, directory, port } = placeOf(all, 'dkvs', tls);
+  const context = { ...all, directory, port };
+  const cluster = await BenchCluster.start(context, { flags: () => tls.flags, tls: tls.client });
   const { name } = await cluster.steady();
-  const gateway = { port: context.port + GATEWAY_PORT };
-  await startGateway(context, gateway.port, cluster.supervisor.addresses);
+  if (hasTls) await cluster.addUser();
+  const access = { ca, login: hasTls ? USER : null };
+  const gateway = { port: port + GATEWAY_PORT, access: { ...access, ca: null } };
+  const gatewayFlags = hasTls ? [`--tls-ca=${tls.authority}`] : [];
+  await startGateway(context, gateway.port, cluster.supervisor.addresses, gatewayFlags);
   let killed = '';
   return {
-    title: 'DKVS',
-    promise: 'a majority has synced the write; reads are linearizable',
+    title: hasTls ? 'DKVS, TLS' : 'DKVS',
+    hasTls,
+    promise: hasTls
+      ? 'the same; each client logs in, and only its connection to a gateway has no TLS'
+      : 'a majority has synced the write; reads are linearizable',
     run: cluster.run,
     pids: () => cluster.pids,
-    firstPort: context.port,
-    order: {},
+    firstPort: port,
+    order: { access },
     entrances: [...ONLY_DEFAULT, { suffix: ', gateway', order: gateway }],
     writes: {},
-    reads: await readLevels(cluster.portOf(name)),
+    reads: await readLevels(cluster.portOf(name), access),
     term: async () => (await cluster.steady()).term,
     async keyCount() {
       const reply = await cluster.client.command(['DBSIZE']);
@@ -96,27 +114,28 @@ export async function startDkvs(context: BenchContext): Promise<Contender> {
 }
 
 /** Reads through the log, and those without a log entry if the node has them. */
-async function readLevels(port: number): Promise<readonly Variant[]> {
+async function readLevels(port: number, access: LoadAccess): Promise<readonly Variant[]> {
   const index = ['READS', 'index'];
   try {
-    (await openSocket(port, null, index)).destroy();
+    (await openSocket(port, access, index)).destroy();
   } catch {
     return ONLY_DEFAULT;
   }
   return [...ONLY_DEFAULT, { suffix: ', READS index', order: { firstCommand: index } }];
 }
 
-export async function startEtcd(context: BenchContext): Promise<Contender> {
-  const directory = join(context.directory, 'etcd');
-  const port = context.port + ETCD_PORTS;
-  const cluster = await EtcdCluster.start({ ...context, directory, port });
+export async function startEtcd(context: BenchContext, tls: LocalTls = NO_TLS): Promise<Contender> {
+  const { ca, hasTls, directory, port: firstPort } = placeOf(context, 'etcd', tls);
+  const port = firstPort + ETCD_PORTS;
+  const cluster = await EtcdCluster.start({ ...context, directory, port }, { tls: tls.files });
   return {
-    title: `etcd ${await versionOf('etcd', /Version: (\S+)/)}`,
-    promise: 'the same, with default settings',
+    title: `etcd ${await versionOf('etcd', /Version: (\S+)/)}${hasTls ? ', TLS' : ''}`,
+    hasTls,
+    promise: hasTls ? 'the same; its clients need no login' : 'the same, with default settings',
     run: cluster.run,
     pids: () => cluster.pids,
     firstPort: port,
-    order: { protocol: 'etcd' },
+    order: { protocol: 'etcd', access: { ca, login: null } },
     entrances: ONLY_DEFAULT,
     writes: {},
     reads: ONLY_DEFAULT,
@@ -139,6 +158,7 @@ export async function startRedisWithWait(context: BenchContext): Promise<Contend
   const redis = await startReplicatedRedis({ ...context, directory }, port, REPLICAS);
   return {
     title: `Redis ${await versionOf('redis-server', /v=(\S+)/)}`,
+    hasTls: false,
     promise:
       'appendfsync always, and WAIT 1 0 after each SET: one of two replicas has received the\n' +
       '  write, perhaps not yet on disk, and a failover can lose it; reads may be stale after one',

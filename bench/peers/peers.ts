@@ -1,4 +1,6 @@
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { localTls } from '../../src/nodejs/tls/local-certificates.ts';
 import { runClean, VALUE_BYTES } from '../load/load.ts';
 import { residentBytes } from '../measure/processes.ts';
 import { type BenchContext, type Benchmark, count, text } from '../runner/benchmark.ts';
@@ -22,7 +24,7 @@ const BYTES_AT_ONCE = 32_768;
 
 export const peers: Benchmark = {
   name: 'peers',
-  summary: 'How do speed, failover and memory compare with etcd and replicated Redis?',
+  summary: 'How do speed, failover and memory compare with etcd and replicated Redis, also with TLS?',
   options: [
     count('rounds', 'N', 'measurements of each load', 5),
     count('seconds', 'S', 'duration of a measurement', 2),
@@ -48,8 +50,9 @@ async function compare(context: BenchContext): Promise<Report> {
   const loadCosts = await measureLoadCosts(context, clients, data);
 
   const missing = await missingPeers();
-  const contenders = [await startDkvs(context)];
-  if (missing.etcd === null) contenders.push(await startEtcd(context));
+  const tls = localTls(join(context.directory, 'certificates'));
+  const contenders = [await startDkvs(context), await startDkvs(context, tls)];
+  if (missing.etcd === null) contenders.push(await startEtcd(context), await startEtcd(context, tls));
   if (missing.redis === null) contenders.push(await startRedisWithWait(context));
   for (const contender of contenders) {
     progress(`filling ${contender.title}`);

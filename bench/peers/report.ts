@@ -2,7 +2,7 @@ import { median, summarize } from '../measure/statistics.ts';
 import { ms, perSecond, type Report, roundsOf, spread, table } from '../runner/report.ts';
 import type { Contender } from './contenders.ts';
 import type { LoadCost } from './load-cost.ts';
-import type { Heat, Run } from './speed.ts';
+import type { Heat, Row, Run } from './speed.ts';
 
 const MIB = 2 ** 20;
 
@@ -43,6 +43,7 @@ export function reportOf(settings: Settings, measured: Measured): Report {
       `three servers each, all on this machine; ${perSecond(keys)} keys, values of ${valueBytes} bytes`,
       `${roundsOf(rounds, seconds)}, by turns: median (min-max), ratio of each round`,
       'A client has one command in flight, and a connection to the leader or to `dkvs gateway`.',
+      'A row with TLS is compared with etcd with TLS.',
       'What a reply promises:',
       ...outcomes.map(({ contender: { title, promise } }) => `- ${title}: ${promise}`),
       ...missed.map((reason) => `- not measured: ${reason}`),
@@ -81,8 +82,9 @@ const of = (runs: readonly Run[], field: keyof Run): readonly number[] =>
   runs.map((run) => run[field]);
 
 function speedTable({ title, rows }: Heat): readonly string[] {
-  const etcd = rows.find((row) => row.title.startsWith('etcd'));
-  const ratio = (runs: readonly Run[]): string[] => {
+  const etcds = rows.filter((row) => row.title.startsWith('etcd'));
+  const ratio = ({ contender, runs }: Row): string[] => {
+    const etcd = etcds.find((row) => row.contender.hasTls === contender.hasTls);
     if (etcd === undefined) return [];
     const ratios = runs.map((run, i) => run.perSecond / etcd.runs[i]!.perSecond);
     return [spread(ratios, (value) => value.toFixed(2))];
@@ -91,7 +93,7 @@ function speedTable({ title, rows }: Heat): readonly string[] {
     [
       title,
       'per second',
-      ...(etcd === undefined ? [] : ['of etcd']),
+      ...(etcds.length === 0 ? [] : ['of etcd']),
       'p50 ms',
       'p99 ms',
       'load µs',
@@ -99,7 +101,7 @@ function speedTable({ title, rows }: Heat): readonly string[] {
     rows.map((row) => [
       row.title,
       spread(of(row.runs, 'perSecond'), perSecond),
-      ...ratio(row.runs),
+      ...ratio(row),
       ms(median(of(row.runs, 'p50Ms'))),
       ms(median(of(row.runs, 'p99Ms'))),
       median(of(row.runs, 'loadUs')).toFixed(0),

@@ -20,6 +20,9 @@ const TRIES_MAX = 3;
 /** How long `until` waits. */
 const PATIENCE_MS = 60_000;
 
+/** The name and password with which loads log in. */
+export const USER = ['app', 'the password of app'] as const;
+
 export interface ClusterOptions
   extends Pick<SupervisorOptions, 'flags' | 'program' | 'onLogLine' | 'startMs'> {
   /** 3 by default. */
@@ -113,6 +116,12 @@ export class BenchCluster implements Target {
       }
     }
   };
+
+  /** Creates `USER`, who may do everything. */
+  async addUser(): Promise<void> {
+    const rules = ['on', `>${USER[1]}`, '~*', '+@all'];
+    await this.client.command(['ACL', 'SETUSER', USER[0], ...rules], { deadlineMs: PATIENCE_MS });
+  }
 
   /** Hands the leadership to this node, unless it leads. */
   async makeLeader(name: string): Promise<void> {

@@ -36,10 +36,13 @@ export interface EtcdStatus {
  */
 export class EtcdClient {
   private readonly port: number;
+  private readonly ca: string | null;
   private session: ClientHttp2Session | null = null;
 
-  constructor(port: number) {
+  /** @param ca the certificate of the server's authority; null without TLS */
+  constructor(port: number, ca: string | null = null) {
     this.port = port;
+    this.ca = ca;
   }
 
   async put(key: string, value: string): Promise<void> {
@@ -114,7 +117,9 @@ export class EtcdClient {
     if (this.session !== null && !this.session.closed && !this.session.destroyed) {
       return this.session;
     }
-    const session = connect(`http://127.0.0.1:${this.port}`, {
+    const { ca, port } = this;
+    const session = connect(`${ca === null ? 'http' : 'https'}://127.0.0.1:${port}`, {
+      ...(ca === null ? {} : { ca }),
       settings: { initialWindowSize: WINDOW_BYTES },
     });
     session.on('connect', () => session.destroyed || session.setLocalWindowSize(WINDOW_BYTES));

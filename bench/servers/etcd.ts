@@ -1,7 +1,9 @@
 import { type ChildProcess, spawn } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CliError, ExitCode } from '../../src/nodejs/exit.ts';
+import type { PemFiles } from '../../src/nodejs/tls/pem-files.ts';
 import type { Target } from '../load/load.ts';
 import type { BenchContext } from '../runner/benchmark.ts';
 import { EtcdClient, type EtcdStatus } from './etcd-client.ts';
@@ -19,6 +21,8 @@ interface EtcdOptions {
   /** Members listen this far above the ports that they announce to each other. */
   readonly listenOffset?: number;
   readonly flags?: readonly string[];
+  /** The files for TLS with clients and between the members; without them, etcd uses no TLS. */
+  readonly tls?: PemFiles | null;
 }
 
 interface Member {
@@ -41,8 +45,9 @@ export class EtcdCluster implements Target {
 
   private constructor(
     { directory, port, onEnd }: EtcdContext,
-    { listenOffset = 0, flags = [] }: EtcdOptions,
+    { listenOffset = 0, flags = [], tls = null }: EtcdOptions,
   ) {
+    const url = (at: number) => `${tls === null ? 'http' : 'https'}://127.0.0.1:${at}`;
     const places = Array.from({ length: MEMBERS }, (_, i) => ({
       name: `e${i + 1}`,
       port: port + i + listenOffset,
@@ -57,13 +62,14 @@ export class EtcdCluster implements Target {
         ...['--listen-client-urls', client, '--advertise-client-urls', client],
         ...['--listen-peer-urls', peer, '--initial-advertise-peer-urls', announced(at)],
         ...['--initial-cluster', peers],
+        ...(tls === null ? [] : tlsFlags(tls)),
         ...flags,
       ];
       return spawn('etcd', args, { stdio: 'ignore' });
     };
     this.members = places.map((one) => ({
       ...one,
-      client: new EtcdClient(one.port),
+      client: new EtcdClient(one.port, tls === null ? null : readFileSync(tls.ca!, 'latin1')),
       process: this.start(one.name, one.port),
     }));
     onEnd(async () => {
@@ -141,4 +147,8 @@ export class EtcdCluster implements Target {
   }
 }
 
-const url = (port: number): string => `http://127.0.0.1:${port}`;
+/** As in DKVS, the members prove themselves to each other, and clients need no certificate. */
+const tlsFlags = ({ ca, cert, key }: PemFiles): readonly string[] => [
+  ...[`--cert-file=${cert}`, `--key-file=${key}`],
+  ...[`--peer-cert-file=${cert}`, `--peer-key-file=${key}`, `--peer-trusted-ca-file=${ca}`],
+];
