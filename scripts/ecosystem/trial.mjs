@@ -38,8 +38,6 @@ async function tryTogether(folder, packages, client, kills) {
   const urls = ports.map((port) => `redis://127.0.0.1:${port}`);
   const users = [];
   try {
-    // A gateway can't move a client that has subscribed at the first feature level.
-    await cluster.levelRaised();
     if (client.isPlain) await cluster.startGateway({ dkvs: DKVS });
     for (const { file, name } of packages)
       users.push(new User(folder, [file, name, client.name, ...urls]));

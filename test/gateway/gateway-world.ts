@@ -19,6 +19,8 @@ export interface Setup {
   readonly socketsMax?: number;
   /** Called before anything starts. */
   readonly prepare?: (world: GatewayWorld) => void;
+  /** Whether only the gateway runs, and the test starts the nodes. */
+  readonly isBeforeNodes?: boolean;
 }
 
 /** The limits in which a gateway may differ from the nodes. */
@@ -49,12 +51,14 @@ export class GatewayWorld extends World {
   private programs = 0;
   private readonly gateways: Gateway[] = [];
 
-  constructor({ seed = 1, limits, prepare, socketsMax }: Setup = {}) {
+  constructor({ seed = 1, limits, prepare, socketsMax, isBeforeNodes }: Setup = {}) {
     super(seed, 3, { ...smallLimits, ...limits });
     prepare?.(this);
-    this.startAll();
-    this.elect();
-    this.upgraded();
+    if (!isBeforeNodes) {
+      this.startAll();
+      this.elect();
+      this.upgraded();
+    }
     this.gateway = this.openGateway(GATEWAY, this.gatewayProcess, { socketsMax });
     after(() => this.assertRest());
   }

@@ -31,8 +31,7 @@ import type { Setup } from './setup.ts';
 const RESUBSCRIBE_BYTES = 16 * 1024;
 
 const STRANDED =
-  "its node has failed, and was older than DKVS 0.15, or hadn't raised a new cluster's feature level " +
-  'when the client subscribed';
+  'its node has failed, and was older than DKVS 0.15, or lacked feature level 6 when the client subscribed';
 
 const isState = (reply: RawReply): boolean =>
   reply[0] === Type.Simple && textOf(reply).startsWith(STATE_PREFIX);

@@ -40,6 +40,7 @@ import {
   resubscribe,
   sendsDeliveries,
   subscribeEarly,
+  withPositions,
 } from './resubscribing.ts';
 
 // The node's side of protocol/gateway.ts.
@@ -84,12 +85,19 @@ const trunk: Handler = (client, { view }, args) => {
 };
 
 const state: Handler = (client, services, args) => {
-  const { machine, router, view } = services;
+  const { router, view } = services;
   const reply = () => stateReply(client);
-  const mayMove = sendsDeliveries(view) && machine.featureLevel >= LEVEL_WITH.readIndex;
-  if (textOf(args[0]) === SUBSCRIBING && mayMove && client.identity.account !== null) {
-    const early = textOf(args[1]) === EARLY ? subscribeEarly(client, services, reply) : null;
-    return early ?? awaitMessages(client, services, reply);
+  if (
+    textOf(args[0]) === SUBSCRIBING &&
+    sendsDeliveries(view) &&
+    client.identity.account !== null
+  ) {
+    const isEarly = textOf(args[1]) === EARLY;
+    const positioned = withPositions(services, reply, () => {
+      const early = isEarly ? subscribeEarly(client, services, reply) : null;
+      return early ?? awaitMessages(client, services, reply);
+    });
+    if (positioned !== null) return positioned;
   }
   const confirming = awaitConfirmation(client, services, reply);
   if (confirming !== null) return confirming;
