@@ -17,13 +17,19 @@ export type StepState =
   | 'answered';
 
 /** A step in doubt stays so while it is sent again. It becomes unsent if its number is cancelled. */
-const legalEdges: Readonly<Record<StepState, readonly StepState[]>> = {
-  unsent: ['sent', 'rejected', 'answered'],
-  sent: ['unsent', 'inDoubt', 'answered'],
-  inDoubt: ['unsent', 'answered'],
-  rejected: ['answered'],
-  answered: [],
-};
+function isLegalEdge(from: StepState, to: StepState): boolean {
+  switch (to) {
+    case 'sent':
+    case 'rejected':
+      return from === 'unsent';
+    case 'inDoubt':
+      return from === 'sent';
+    case 'unsent':
+      return from === 'sent' || from === 'inDoubt';
+    case 'answered':
+      return from !== 'answered';
+  }
+}
 
 const NONE: readonly Command[] = [];
 
@@ -55,7 +61,7 @@ export class Step {
 
   enter(next: StepState): void {
     const { command, state } = this;
-    assert(legalEdges[state].includes(next), () => `${command.name} went from ${state} to ${next}`);
+    assert(isLegalEdge(state, next), () => `${command.name} went from ${state} to ${next}`);
     this.currentState = next;
   }
 

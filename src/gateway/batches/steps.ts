@@ -7,6 +7,8 @@ import type { Step } from './step.ts';
 
 export type Receiver = (command: Command, reply: RawReply) => void;
 
+const isRejected = ({ state }: Step): boolean => state === 'rejected';
+
 /** The steps of a batch. Only the first unanswered step can be answered, so replies stay in order. */
 export class Steps {
   /** How many steps are answered. */
@@ -45,6 +47,13 @@ export class Steps {
 
   get unanswered(): readonly Step[] {
     return this.all.slice(this.answered);
+  }
+
+  /** The first unanswered steps, without the rejected ones. */
+  nextToSend(stepsMax: number): readonly Step[] {
+    const { all } = this;
+    if (this.answered === 0 && all.length <= stepsMax && !all.some(isRejected)) return all;
+    return this.unanswered.filter((step) => !isRejected(step)).slice(0, stepsMax);
   }
 
   /** Numbers the steps up to the last write. That includes reads, because a repeated read must not see a

@@ -42,16 +42,16 @@ export class Transmission {
   private readonly retries: RetryBudget;
   /** Whether a copy from an earlier transmission may still be applied. */
   private readonly hasEarlierCopies: boolean;
-  /** The position in `sent` of the step whose replies are arriving, and these replies. */
+  /** The position in `sent` of the step whose replies are arriving, and those before its last. */
   private at = 0;
-  private replies: RawReply[] = [];
+  private readonly held: RawReply[] = [];
   /** The invalid steps with their replies; null if the node may have misjudged some. */
   private invalid: (readonly [Step, readonly RawReply[]])[] | null = [];
 
   constructor(sender: Sender, stepsMax: number, retries: RetryBudget) {
     const { steps } = sender;
     this.sender = sender;
-    this.sent = steps.unanswered.filter(({ state }) => state !== 'rejected').slice(0, stepsMax);
+    this.sent = steps.nextToSend(stepsMax);
     this.retries = retries;
     this.hasEarlierCopies = steps.areInDoubt;
     for (const step of this.sent) step.send();
@@ -96,15 +96,18 @@ export class Transmission {
   }
 
   receive(reply: RawReply): void {
-    const { replies, sender } = this;
+    const { held, sender } = this;
     const step = present(this.sent[this.at], 'the step of a reply');
-    this.heldBytes += reply.length;
-    if (replies.push(reply) < this.repliesTo(step)) return;
+    if (held.length + 1 < this.repliesTo(step)) {
+      held.push(reply);
+      this.heldBytes += reply.length;
+      return;
+    }
     const changesState = sender.changesState(step);
-    if (changesState) replies.pop();
-    const last = present(replies.at(-1), 'the reply to a step');
+    const replies =
+      held.length === 0 ? [reply] : held.splice(0).concat(changesState ? [] : [reply]);
+    const last = present(replies[replies.length - 1], 'the reply to a step');
     this.at++;
-    this.replies = [];
     this.heldBytes = 0;
     if (this.stop !== null || !this.answer(step, replies, last)) this.keep(step, replies, last);
     else if (changesState) sender.noteState(parseState(textOf(reply)));
@@ -157,7 +160,8 @@ export class Transmission {
    */
   end(): boolean {
     const { invalid, sender, sent } = this;
-    for (const step of sent.slice(this.at)) this.settleCopy(step, LOST_OUTCOME);
+    if (!this.isComplete)
+      for (const step of sent.slice(this.at)) this.settleCopy(step, LOST_OUTCOME);
     // A step in doubt keeps its number, so the numbers around it must stay too.
     if (invalid === null || invalid.length === 0 || sender.steps.areInDoubt) return false;
     for (const [step, replies] of invalid) if (step.state === 'unsent') step.reject(replies);

@@ -56,6 +56,13 @@ export class Outflow {
   }
 }
 
+export interface SenderOwner {
+  /** Called whenever there is something new to send. */
+  flushLater(): void;
+  /** Called instead, if that is a short write of this link. */
+  wrote(link: number): void;
+}
+
 const borrowedBy = ({ uncreditedBytes }: Outflow): number =>
   Math.max(0, uncreditedBytes - WINDOW_BYTES);
 
@@ -65,8 +72,7 @@ export class Sender {
   offeredBytes = 0;
   private readonly stream: Stream;
   private readonly clock: Pick<Clock, 'now'>;
-  /** Called whenever there is something new to send. */
-  private readonly flushLater: () => void;
+  private readonly owner: SenderOwner;
   private readonly frames = new FrameWriter();
   /** The links with a backlog, in the order of their turns. One that lacks credit leaves the queue. */
   private readonly turns = new Queue<Outflow>();
@@ -81,10 +87,10 @@ export class Sender {
   /** The connection's `bufferedBytes` after the last flush. */
   private bufferedBytes = 0;
 
-  constructor(stream: Stream, clock: Pick<Clock, 'now'>, flushLater: () => void) {
+  constructor(stream: Stream, clock: Pick<Clock, 'now'>, owner: SenderOwner) {
     this.stream = stream;
     this.clock = clock;
-    this.flushLater = flushLater;
+    this.owner = owner;
   }
 
   /** The length of the frames that the operating system hasn't taken yet. */
@@ -95,7 +101,7 @@ export class Sender {
   /** Sends a frame without data, before all backlogs. */
   signal(kind: FrameKind, link: number, value = 0): void {
     this.frames.head(kind, link, value);
-    this.flushLater();
+    this.owner.flushLater();
   }
 
   // Called by the writer of a link.
@@ -106,8 +112,9 @@ export class Sender {
     const isShort = length <= PIECE_BYTES && flow.uncreditedBytes + length <= WINDOW_BYTES;
     if (isShort && flow.backlogBytes === 0 && this.unsentBytes < CONGESTED_BYTES) {
       flow.uncreditedBytes += length;
-      this.signal(Frame.Data, flow.link, length);
+      this.frames.head(Frame.Data, flow.link, length);
       this.frames.data(bytes, 0, length);
+      this.owner.wrote(flow.link);
     } else {
       flow.backlog.push(bytes);
       flow.backlogBytes += length;
@@ -147,7 +154,7 @@ export class Sender {
     flight.acknowledged(this.clock.now(), flight.offset + bytes);
     // A busy node answers all pings late. That delay must not be mistaken for low bandwidth.
     if (flight.offset === flight.sentOffset) flight.forgetRoundTrip();
-    if (this.turns.length > 0) this.flushLater();
+    if (this.turns.length > 0) this.owner.flushLater();
     return true;
   }
 
@@ -179,7 +186,7 @@ export class Sender {
     if (flow.awaitsTurn || flow.backlogBytes === 0) return;
     flow.awaitsTurn = true;
     this.turns.push(flow);
-    this.flushLater();
+    this.owner.flushLater();
   }
 
   private takeTurn(): void {
