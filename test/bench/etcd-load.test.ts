@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { createServer, type Http2Server, type ServerHttp2Stream } from 'node:http2';
 import { createServer as createTcpServer } from 'node:net';
 import { tmpdir } from 'node:os';
@@ -20,6 +20,7 @@ import { call, grpcMessage, PUT_PATH, putMessage } from '../../bench/load/etcd/r
 import { runClean, runLoad } from '../../bench/load/load.ts';
 import { EtcdCluster } from '../../bench/servers/etcd.ts';
 import { EtcdClient } from '../../bench/servers/etcd-client.ts';
+import { localTls, NO_TLS } from '../../src/nodejs/tls/local-certificates.ts';
 import { slow } from '../amount.ts';
 import { freePorts } from '../cli/ports.ts';
 import { missingTool } from '../tools.ts';
@@ -170,18 +171,28 @@ it('the server that does nothing answers the HTTP/2 client of Node.js', async ()
 });
 
 describe('a load on etcd', { skip: missingTool('etcd') }, () => {
-  it('writes what another client reads', { skip: slow }, async () => {
-    const directory = mkdtempSync(join(tmpdir(), 'dkvs-etcd-'));
-    undo.push(async () => rmSync(directory, { recursive: true }));
-    const port = await freePorts(3);
-    const cluster = await EtcdCluster.start({ ...context, directory, port });
-    const before = await cluster.steady();
-    const order = { port: before.port, protocol: 'etcd', connections: 4, keys: 2000 } as const;
-    await runClean(context, { ...order, pipeline: 16, ...exactly(2000) });
-    const { requests } = await runClean(context, { ...order, seconds: 0.3 });
-    const after = await cluster.steady();
-    assert.equal(await cluster.keyCount(), 2000);
-    assert.equal(await cluster.get('key:000000001999'), 'x'.repeat(100));
-    assert.equal(after.revision - before.revision, 2000 + requests);
-  });
+  for (const how of ['without TLS', 'with TLS']) {
+    it(`writes what another client reads, ${how}`, { skip: slow }, async () => {
+      const directory = mkdtempSync(join(tmpdir(), 'dkvs-etcd-'));
+      undo.push(async () => rmSync(directory, { recursive: true }));
+      const port = await freePorts(3);
+      const tls = how === 'with TLS' ? localTls(join(directory, 'certificates')) : NO_TLS;
+      const access = { ca: tls.authority && readFileSync(tls.authority, 'latin1'), login: null };
+      const cluster = await EtcdCluster.start({ ...context, directory, port }, { tls: tls.files });
+      const before = await cluster.steady();
+      const order = {
+        port: before.port,
+        access,
+        protocol: 'etcd',
+        connections: 4,
+        keys: 2000,
+      } as const;
+      await runClean(context, { ...order, pipeline: 16, ...exactly(2000) });
+      const { requests } = await runClean(context, { ...order, seconds: 0.3 });
+      const after = await cluster.steady();
+      assert.equal(await cluster.keyCount(), 2000);
+      assert.equal(await cluster.get('key:000000001999'), 'x'.repeat(100));
+      assert.equal(after.revision - before.revision, 2000 + requests);
+    });
+  }
 });

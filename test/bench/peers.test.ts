@@ -6,6 +6,7 @@ import { heatsOf } from '../../bench/peers/speed.ts';
 
 const contender = (title: string, more: Partial<Contender> = {}): Contender => ({
   title,
+  hasTls: false,
   promise: 'nothing',
   run: (task) => task(0),
   pids: () => [],
@@ -66,6 +67,16 @@ describe('the comparison with other systems', () => {
         ['DKVS, gateway, READS index', 9, 100],
       ],
     );
+  });
+
+  it('compares a contender with TLS to etcd with TLS', () => {
+    const secure = (title: string) => contender(`${title}, TLS`, { hasTls: true });
+    const [heat] = heatsOf([dkvs, secure('DKVS'), etcd, secure('etcd 3.4')], [64], {});
+    for (const [i, rate] of [800, 600, 400, 200].entries()) heat!.rows[i]!.runs.push(run(rate));
+    const nothing = { outcomes: [], loadCosts: [], missed: [], failures: [] };
+    const text = reportOf(settings, { heats: [heat!], ...nothing }).lines.join('\n');
+    assert.match(text, /^DKVS +800 +2\.00 /m);
+    assert.match(text, /^DKVS, TLS +600 +3\.00 /m);
   });
 
   it('reports the ratio of each round, and what a contender lacks', () => {

@@ -5,7 +5,7 @@ import type { Entry } from '../../src/base/log/entry.ts';
 import { index, NOBODY, nodeId, term } from '../../src/base/log/ids.ts';
 import type { HardState } from '../../src/base/log/persist.ts';
 import { Prng } from '../../src/base/prng.ts';
-import { slow } from '../amount.ts';
+import { amount, slow } from '../amount.ts';
 import { seeds } from '../seeds.ts';
 import { type Explored, type ExploreOptions, explore } from './crash-images/explore.ts';
 import { Life } from './crash-images/life.ts';
@@ -112,7 +112,7 @@ function exploreLife(
 
 /** A run of each kind with each seed. */
 function fromSeeds(body: (random: Prng) => void): void {
-  for (const seed of seeds(slow ? 1 : 2)) {
+  for (const seed of seeds(amount(1, 2))) {
     try {
       body(new Prng(seed));
     } catch (error) {
