@@ -24,7 +24,8 @@ const BYTES_AT_ONCE = 32_768;
 
 export const peers: Benchmark = {
   name: 'peers',
-  summary: 'How do speed, failover and memory compare with etcd and replicated Redis, also with TLS?',
+  summary:
+    'How do speed, failover and memory compare with etcd and replicated Redis, also with TLS?',
   options: [
     count('rounds', 'N', 'measurements of each load', 5),
     count('seconds', 'S', 'duration of a measurement', 2),
@@ -52,7 +53,8 @@ async function compare(context: BenchContext): Promise<Report> {
   const missing = await missingPeers();
   const tls = localTls(join(context.directory, 'certificates'));
   const contenders = [await startDkvs(context), await startDkvs(context, tls)];
-  if (missing.etcd === null) contenders.push(await startEtcd(context), await startEtcd(context, tls));
+  if (missing.etcd === null)
+    contenders.push(await startEtcd(context), await startEtcd(context, tls));
   if (missing.redis === null) contenders.push(await startRedisWithWait(context));
   for (const contender of contenders) {
     progress(`filling ${contender.title}`);
