@@ -39,15 +39,29 @@ describe('the saved runs of benchmarks', () => {
     }
   });
 
+  const tables = savedRun('peers.txt').split('\n\n');
+  const rate = (command: string, row: string, clients = '64 clients') => {
+    const table = tables.find((one) => one.startsWith(`${command}, ${clients}`))!;
+    const [, figure] = new RegExp(`^${row}  +([\\d,]+)`, 'm').exec(table)!;
+    return Number(figure!.replace(',', '')).toLocaleString('en-US', {
+      maximumSignificantDigits: 2,
+    });
+  };
+
+  it('have the rates of the recommended setup', () => {
+    const page = readFileSync(join(ROOT, 'docs/reference/performance.md'), 'utf8');
+    for (const command of ['SET', 'GET']) {
+      for (const clients of ['64 clients', '1 client']) {
+        const rates = ['DKVS, TLS, gateway', 'etcd \\S+, TLS'].map((row) =>
+          rate(command, row, clients),
+        );
+        const row = `| \`${command}\`, ${clients.replace(/^1/, 'one')} | ${rates.join(' | ')} |`;
+        assert.ok(page.includes(row), row);
+      }
+    }
+  });
+
   it("have the rates of the README's table", () => {
-    const tables = savedRun('peers.txt').split('\n\n');
-    const rate = (command: string, row: string) => {
-      const table = tables.find((one) => one.startsWith(`${command}, 64 clients`))!;
-      const [, figure] = new RegExp(`^${row}  +([\\d,]+)`, 'm').exec(table)!;
-      return Number(figure!.replace(',', '')).toLocaleString('en-US', {
-        maximumSignificantDigits: 2,
-      });
-    };
     const systems = ['DKVS', 'DKVS, gateway', 'etcd \\S+', 'Redis \\S+'];
     const rows = [
       systems.map((row) => rate('SET', row)),
