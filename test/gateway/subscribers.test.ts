@@ -87,21 +87,24 @@ describe('a subscriber gets each message once and in order', { skip: slow }, () 
     }
   }
 
-  test('if it has subscribed while the cluster was being created', () => {
-    for (let seed = 1; seed <= 4; seed++) {
-      const world = new GatewayWorld({ seed, isBeforeNodes: true });
-      const hosts = world.nodes.map(({ place }) => place.host);
-      for (const host of hosts)
-        world.network.shape(host, hosts, { roundTripMs: 40, megabitsPerSecond: 100 });
-      world.startAll();
-      const subscriber = world.program();
-      assert.match(subscriber.call('SUBSCRIBE news'), /\[\$subscribe \$news :1\]/);
-      world.upgraded();
-      world.kill(world.leader!);
-      assert.equal(world.program().call('PUBLISH news a').at(0), ':');
-      assert.equal(heard(subscriber), 'a (waiting)', `seed ${seed}`);
-    }
-  });
+  for (const roundTripMs of [10, 40, 150]) {
+    test(`if it has subscribed in a new cluster's first election, at ${roundTripMs} ms`, () => {
+      for (let seed = 1; seed <= 2; seed++) {
+        const world = new GatewayWorld({ seed, isBeforeNodes: true });
+        const hosts = world.nodes.map(({ place }) => place.host);
+        for (const host of hosts)
+          world.network.shape(host, hosts, { roundTripMs, megabitsPerSecond: 100 });
+        world.startAll();
+        const [subscriber, publisher] = [world.program(), world.program()];
+        assert.match(subscriber.call('SUBSCRIBE news'), /\[\$subscribe \$news :1\]/);
+        assert.equal(publisher.call('PUBLISH news a'), ':1');
+        world.upgraded();
+        world.kill(world.leader!);
+        assert.match(publisher.call('PUBLISH news b'), /^:\d$/);
+        assert.equal(heard(subscriber), 'a b (waiting)', `seed ${seed}`);
+      }
+    });
+  }
 
   test('for channels, patterns, shard channels, key events, scripts and transactions', () => {
     const { world, subscriber } = subscribed();

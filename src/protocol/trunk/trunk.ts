@@ -18,8 +18,8 @@ import { Sender, type SenderOwner } from './sender.ts';
 /*
  * A *trunk* is the one connection between a gateway and a node. It carries any number of *links*, each
  * of which is a `Stream` at both ends, so the node sees ordinary clients. A new link needs no DNS lookup
- * and no handshake, one probe checks all links, and one system call carries the frames of a whole turn
- * of the event loop. Both ends run this class, but only the gateway opens links.
+ * and no handshake, one probe checks all links, and one system call carries the frames of many links.
+ * Both ends run this class, but only the gateway opens links.
  *
  *     greeting.ts                    the command that makes a client's connection a trunk
  *     frames.ts                      the bytes after it

@@ -6,6 +6,7 @@ import {
 import { newestOperation } from '../../kv/commands/command.ts';
 import { isWord } from '../../kv/commands/keywords.ts';
 import type { CommandSpec } from '../../protocol/commands/command-table.ts';
+import { SUBSCRIBING } from '../../protocol/deliveries.ts';
 import type { Services } from '../caller/client.ts';
 import { mayLackDatabases } from '../caller/select.ts';
 import { levelThatAllows, parseWithin } from '../requests/level-limits.ts';
@@ -31,6 +32,8 @@ const REQUESTING: ReadonlySet<string> = new Set([
 
 /** The commands of a connection that need a feature level. */
 const LEVELS: ReadonlyMap<string, FeatureLevel> = new Map([
+  // Only before a subscription. Below this level, the subscriber gets no position, and can never move.
+  ['gateway', LEVEL_WITH.readIndex],
   ['multi', LEVEL_WITH.transactions],
   ['watch', LEVEL_WITH.transactions],
 ]);
@@ -88,11 +91,15 @@ function levelOf(
   spec: CommandSpec,
   args: readonly Uint8Array[],
 ): FeatureLevel {
+  if (spec.name === 'gateway' && !isSubscribing(args)) return FIRST_FEATURE_LEVEL;
   if (spec.where === 'connection') return LEVELS.get(spec.name) ?? FIRST_FEATURE_LEVEL;
   const command = parseWithin(services.limits, spec, args);
   if (command.kind !== 'error') return newestOperation(command).featureLevel;
   return levelThatAllows(services, spec, args) ?? FIRST_FEATURE_LEVEL;
 }
+
+const isSubscribing = ([, subcommand, word]: readonly Uint8Array[]): boolean =>
+  word !== undefined && isWord(subcommand!, 'state') && isWord(word, SUBSCRIBING.toLowerCase());
 
 /** Whether the cluster can be expected to get this level without an operator. Right after an election,
  *  members may still be connecting. */

@@ -40,7 +40,6 @@ import {
   resubscribe,
   sendsDeliveries,
   subscribeEarly,
-  withPositions,
 } from './resubscribing.ts';
 
 // The node's side of protocol/gateway.ts.
@@ -87,17 +86,10 @@ const trunk: Handler = (client, { view }, args) => {
 const state: Handler = (client, services, args) => {
   const { router, view } = services;
   const reply = () => stateReply(client);
-  if (
-    textOf(args[0]) === SUBSCRIBING &&
-    sendsDeliveries(view) &&
-    client.identity.account !== null
-  ) {
-    const isEarly = textOf(args[1]) === EARLY;
-    const positioned = withPositions(services, reply, () => {
-      const early = isEarly ? subscribeEarly(client, services, reply) : null;
-      return early ?? awaitMessages(client, services, reply);
-    });
-    if (positioned !== null) return positioned;
+  const mayMove = sendsDeliveries(view) && view.clusterLevel >= LEVEL_WITH.readIndex;
+  if (textOf(args[0]) === SUBSCRIBING && mayMove && client.identity.account !== null) {
+    const early = textOf(args[1]) === EARLY ? subscribeEarly(client, services, reply) : null;
+    return early ?? awaitMessages(client, services, reply);
   }
   const confirming = awaitConfirmation(client, services, reply);
   if (confirming !== null) return confirming;

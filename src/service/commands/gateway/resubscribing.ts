@@ -1,5 +1,4 @@
 import { byteString } from '../../../base/bytes/bytes.ts';
-import { LEVEL_WITH } from '../../../base/log/feature-level.ts';
 import { loopStep } from '../../../base/long-loops.ts';
 import { parseDigits } from '../../../base/numbers/digits.ts';
 import { error, OK, type Reply } from '../../../base/replies/reply.ts';
@@ -25,28 +24,6 @@ const NEVER = Number.POSITIVE_INFINITY;
 /** Only tests lower the level of a build, to make it act as an older one. */
 export const sendsDeliveries = (view: NodeView): boolean =>
   view.featureLevel >= DELIVERIES_FROM_LEVEL;
-
-/**
- * Calls `begin` once the cluster can confirm a subscriber's position. A new cluster reaches that feature
- * level just after its first election. Without a position, the subscriber could never move.
- * @param giveUp the reply if the level doesn't rise in time
- * @returns null if a member is known to be too old
- */
-export function withPositions(
-  services: Services<'router'>,
-  giveUp: () => Reply,
-  begin: () => Reply | Deferred,
-): Reply | Deferred | null {
-  const { machine, router, view } = services;
-  const hasLevel = () => machine.featureLevel >= LEVEL_WITH.readIndex;
-  if (hasLevel()) return begin();
-  if (view.levelBlockers(LEVEL_WITH.readIndex).some((one) => one.featureLevel !== null))
-    return null;
-  return new AwaitedReply(services.now() + router.timing.electionWaitMs, (_nowMs, isLate) => {
-    if (hasLevel()) return begin();
-    return isLate ? giveUp() : null;
-  });
-}
 
 /**
  * Waits until the client has received the messages of all committed entries. Even a leader asks a
