@@ -128,7 +128,7 @@ export class LinkStream implements Stream, OutflowOwner {
     this.carrier.sender.write(this.outflow, bytes);
   }
 
-  /** Does nothing: the trunk decides when frames leave. */
+  /** Does nothing: the frames of all links leave together. */
   flush(): void {}
 
   end(): void {

@@ -56,13 +56,6 @@ export class Outflow {
   }
 }
 
-export interface SenderOwner {
-  /** Called whenever there is something new to send. */
-  flushLater(): void;
-  /** Called instead, if that is a short write of this link. */
-  wrote(link: number): void;
-}
-
 const borrowedBy = ({ uncreditedBytes }: Outflow): number =>
   Math.max(0, uncreditedBytes - WINDOW_BYTES);
 
@@ -72,7 +65,8 @@ export class Sender {
   offeredBytes = 0;
   private readonly stream: Stream;
   private readonly clock: Pick<Clock, 'now'>;
-  private readonly owner: SenderOwner;
+  /** Called whenever there is something new to send. */
+  private readonly flushLater: () => void;
   private readonly frames = new FrameWriter();
   /** The links with a backlog, in the order of their turns. One that lacks credit leaves the queue. */
   private readonly turns = new Queue<Outflow>();
@@ -87,10 +81,10 @@ export class Sender {
   /** The connection's `bufferedBytes` after the last flush. */
   private bufferedBytes = 0;
 
-  constructor(stream: Stream, clock: Pick<Clock, 'now'>, owner: SenderOwner) {
+  constructor(stream: Stream, clock: Pick<Clock, 'now'>, flushLater: () => void) {
     this.stream = stream;
     this.clock = clock;
-    this.owner = owner;
+    this.flushLater = flushLater;
   }
 
   /** The length of the frames that the operating system hasn't taken yet. */
@@ -101,7 +95,7 @@ export class Sender {
   /** Sends a frame without data, before all backlogs. */
   signal(kind: FrameKind, link: number, value = 0): void {
     this.frames.head(kind, link, value);
-    this.owner.flushLater();
+    this.flushLater();
   }
 
   // Called by the writer of a link.
@@ -112,9 +106,8 @@ export class Sender {
     const isShort = length <= PIECE_BYTES && flow.uncreditedBytes + length <= WINDOW_BYTES;
     if (isShort && flow.backlogBytes === 0 && this.unsentBytes < CONGESTED_BYTES) {
       flow.uncreditedBytes += length;
-      this.frames.head(Frame.Data, flow.link, length);
+      this.signal(Frame.Data, flow.link, length);
       this.frames.data(bytes, 0, length);
-      this.owner.wrote(flow.link);
     } else {
       flow.backlog.push(bytes);
       flow.backlogBytes += length;
@@ -154,7 +147,7 @@ export class Sender {
     flight.acknowledged(this.clock.now(), flight.offset + bytes);
     // A busy node answers all pings late. That delay must not be mistaken for low bandwidth.
     if (flight.offset === flight.sentOffset) flight.forgetRoundTrip();
-    if (this.turns.length > 0) this.owner.flushLater();
+    if (this.turns.length > 0) this.flushLater();
     return true;
   }
 
@@ -186,7 +179,7 @@ export class Sender {
     if (flow.awaitsTurn || flow.backlogBytes === 0) return;
     flow.awaitsTurn = true;
     this.turns.push(flow);
-    this.owner.flushLater();
+    this.flushLater();
   }
 
   private takeTurn(): void {

@@ -13,13 +13,13 @@ import {
   WINDOW_BYTES,
 } from './frames.ts';
 import { type Carrier, type Closing, LinkStream, RESET } from './link-stream.ts';
-import { Sender, type SenderOwner } from './sender.ts';
+import { Sender } from './sender.ts';
 
 /*
  * A *trunk* is the one connection between a gateway and a node. It carries any number of *links*, each
  * of which is a `Stream` at both ends, so the node sees ordinary clients. A new link needs no DNS lookup
- * and no handshake, one probe checks all links, and one system call carries the frames of many links.
- * Both ends run this class, but only the gateway opens links.
+ * and no handshake, one probe checks all links, and one system call carries the frames of a whole turn
+ * of the event loop. Both ends run this class, but only the gateway opens links.
  *
  *     greeting.ts                    the command that makes a client's connection a trunk
  *     frames.ts                      the bytes after it
@@ -37,7 +37,7 @@ import { Sender, type SenderOwner } from './sender.ts';
  *    links therefore hold at most the offer and their windows, and always leave something to borrow.
  *    A gateway also reports when a link *stalls*, because its client doesn't read. The node then computes
  *    no further long reply, and the gateway resets such links if they have borrowed much.
- * 2. **Long transfers take turns.** A short write leaves by the end of the turn. Anything else joins its
+ * 2. **Long transfers take turns.** A short write leaves at the end of the turn. Anything else joins its
  *    link's backlog, and the backlogs send one piece each in rotation. A `Ping` after each piece measures
  *    the network, and only as many pieces are in flight as arrive in two round trips and 100 ms
  *    (base/transfer-window.ts). So the kernel's buffers never hold seconds of data before a short write.
@@ -95,7 +95,7 @@ const NEXT_STATES: Readonly<Record<State, readonly State[]>> = {
   closed: [],
 };
 
-export class Trunk implements StreamHandlers, FrameHandlers, Carrier, SenderOwner {
+export class Trunk implements StreamHandlers, FrameHandlers, Carrier {
   readonly sender: Sender;
   hasOpened = false;
   private readonly stream: Stream;
@@ -106,8 +106,6 @@ export class Trunk implements StreamHandlers, FrameHandlers, Carrier, SenderOwne
   private readonly links = new Map<number, LinkStream>();
   private lastLink = NO_LINK;
   private awaitsFlush = false;
-  /** The link of the last short write. */
-  private lastWriter = NO_LINK;
   /** This side's last `Offer`, and its largest. */
   private offeredBytes = 0;
   private offeredBytesMax = 0;
@@ -129,7 +127,7 @@ export class Trunk implements StreamHandlers, FrameHandlers, Carrier, SenderOwne
     this.stream = stream;
     this.clock = clock;
     this.owner = owner;
-    this.sender = new Sender(stream, clock, this);
+    this.sender = new Sender(stream, clock, () => this.flushLater());
   }
 
   private enter(next: State): void {
@@ -224,21 +222,10 @@ export class Trunk implements StreamHandlers, FrameHandlers, Carrier, SenderOwne
     this.close(this.hasOpened ? RESET : ['unreachable'], null);
   }
 
-  // Called by the sender.
-
-  flushLater(): void {
+  private flushLater(): void {
     if (this.awaitsFlush) return;
     this.awaitsFlush = true;
     this.owner.flushLater();
-  }
-
-  /** If a gateway's link writes twice in a row, its client is probably the only busy one. Waiting for
-   *  the frames of others would then only cost time. A node's replies wait for its turn anyway. */
-  wrote(link: number): void {
-    const isAlone = link === this.lastWriter && !this.awaitsFlush && this.owner.accept === null;
-    this.lastWriter = link;
-    if (isAlone && this.state === 'open') this.sender.writeFrames();
-    else this.flushLater();
   }
 
   /** An offer is a power of two, so that it rarely changes. */

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { WINDOW_BYTES } from '../../../src/protocol/trunk/frames.ts';
-import type { LinkStream } from '../../../src/protocol/trunk/link-stream.ts';
 import { slow } from '../../amount.ts';
 import { Recorder } from '../../conformance/network.ts';
 import { lengthOf, TrunkWorld } from './trunk-world.ts';
@@ -19,25 +18,6 @@ test('late replies to a closed link do not reach a different link', () => {
   const [fresh] = world.pair();
   world.run(10);
   assert.deepEqual([old.text, fresh.text, fresh.closed], ['mine', '', []]);
-});
-
-test("a lone link's writes leave at once, and those of several links together", ({ mock }) => {
-  const world = new TrunkWorld().listen();
-  const [[one, oneEnd], [other]] = [world.pair(), world.pair()];
-  const writes = mock.method((one.stream as LinkStream).carrier.sender, 'writeFrames').mock;
-  const sentAtOnce = (...links: readonly Recorder[]): number => {
-    writes.resetCalls();
-    for (const { stream } of links) stream.write(bytesOf('x'));
-    const count = writes.callCount();
-    world.run(10);
-    return count;
-  };
-  const turns = [[one], [one], [one], [other, one, one], [other], [one]];
-  assert.deepEqual(
-    turns.map((links) => sentAtOnce(...links)),
-    [0, 1, 1, 0, 0, 0],
-  );
-  assert.equal(oneEnd.text, 'xxxxxx');
 });
 
 describe('a paused link', () => {
