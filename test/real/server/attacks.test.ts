@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
-import { connect as connectTls } from 'node:tls';
+import { connect as connectTls, createSecureContext } from 'node:tls';
 import { encodeHandshake, FrameEncoder } from '../../../src/protocol/peer/frame-encoder.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { attackLive, check, watched } from '../../fuzz/live.ts';
@@ -82,16 +82,22 @@ describe('a live cluster under attack', () => {
       assert.match(cluster.log(leader), /Accepts at most 60 clients, not 10000/);
       const node = cluster.atNode(leader);
       const auth = encodeRequest(['AUTH', node.login!.username, node.login!.password]);
+      const secureContext = createSecureContext({ ca: node.authority!.pem });
+      const served = new Set();
       for (let i = 0; i < 600; i++) {
         const socket = connect(node.port, '127.0.0.1');
-        const secured = connectTls({ socket, host: '127.0.0.1', ca: node.authority!.pem });
-        secured
+        connectTls({ socket, host: '127.0.0.1', secureContext })
           .on('error', () => {})
-          .resume()
+          .on('data', () => served.add(i))
+          .on('close', () => served.add(i))
           .write(auth);
         crowded.push(socket);
       }
-      await sleep(300);
+      // Handshakes take CPU time. Afterwards, only a loop on the lack of descriptors would.
+      await until(
+        () => (served.size === crowded.length ? true : null),
+        () => `an answer to all clients; ${served.size} have one`,
+      );
       const before = await cpuTicks(cluster, leader);
       await cluster.kill(follower);
       await cluster.start(follower);
