@@ -27,7 +27,7 @@ export interface Command {
 }
 
 const NAME_BYTES_MAX = 32;
-const NO_ARGS: readonly Uint8Array[] = [];
+export const NO_ARGS: readonly Uint8Array[] = [];
 
 export const isPublish = (name: string): boolean => name === 'publish' || name === 'spublish';
 

@@ -1,16 +1,10 @@
 import { present } from '../../base/assert.ts';
 import { shortLivedCopy } from '../../base/bytes/bytes.ts';
 import { Queue } from '../../base/queue.ts';
-import { RespParser } from '../../protocol/resp/request-parser.ts';
 import type { LeaderTracker } from '../cluster/leader-tracker.ts';
 import { NEVER_WRITING } from '../commands/classes.ts';
-import {
-  type Command,
-  commandOf,
-  malformedCommand,
-  memoryOf,
-  oversizedCommand,
-} from '../commands/command.ts';
+import { type Command, malformedCommand, memoryOf, oversizedCommand } from '../commands/command.ts';
+import { CommandParser } from '../commands/command-parser.ts';
 import { OBJECT_BYTES } from '../constants.ts';
 
 /** What the parser keeps for each argument of an incomplete command. */
@@ -24,7 +18,7 @@ export class Input {
   backlogBytes = 0;
   private readonly tracker: Pick<LeaderTracker, 'limits' | 'requestLimits'>;
   private readonly chunks = new Queue<Uint8Array>();
-  private parser: RespParser;
+  private parser: CommandParser;
   private needsChunk = true;
   /** Whether the client has ever sent MULTI, after which more commands lead to relaying. */
   private mayQueue = false;
@@ -34,7 +28,7 @@ export class Input {
 
   constructor(tracker: Pick<LeaderTracker, 'limits' | 'requestLimits'>) {
     this.tracker = tracker;
-    this.parser = new RespParser(tracker.requestLimits);
+    this.parser = new CommandParser(tracker.requestLimits);
   }
 
   get heldBytes(): number {
@@ -87,8 +81,7 @@ export class Input {
       this.needsChunk = item === 'more';
       if (item === 'more') parser.keep();
       else if (item === 'again') continue;
-      else if ('args' in item)
-        this.add(commandOf(item.args, item.inline ? null : parser.lastArray));
+      else if ('args' in item) this.add(parser.commandOf(item));
       else if ('protocolError' in item) this.add(malformedCommand(item.protocolError));
       else this.add(oversizedCommand(item, limits));
     }
@@ -135,7 +128,7 @@ export class Input {
     const { rest } = this.parser;
     const parts: Uint8Array[] = [];
     while (this.commands.length > 0) parts.push(this.take().bytes);
-    this.parser = new RespParser(this.tracker.requestLimits);
+    this.parser = new CommandParser(this.tracker.requestLimits);
     this.needsChunk = true;
     this.takenBytes = 0;
     return rest && [...parts, rest];

@@ -37,6 +37,14 @@ export function resolveCommand(args: readonly Uint8Array[]): CommandSpec | Error
   return arityFits(spec, args.length) ? spec : wrongArity(spec.name);
 }
 
+/** Like `resolveCommand`, given only the name and the number of words. Null if they don't suffice, or are
+ *  wrong. */
+export function resolveByName(name: Uint8Array, words: number): CommandSpec | null {
+  const entry = lookup(index, name);
+  if (entry === null || entry.subcommands !== null || entry.spec === null) return null;
+  return arityFits(entry.spec, words) ? entry.spec : null;
+}
+
 /**
  * Finds a command by its name.
  * @returns null if there is no such command, or if it needs a subcommand.

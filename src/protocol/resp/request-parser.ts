@@ -269,18 +269,24 @@ export class RespParser {
 
   private finishArray(): Request | ProtocolError {
     const { input } = this;
-    const args: Uint8Array[] = [];
-    for (let i = 0; i < this.argumentsRead; i++) {
-      loopStep();
-      args.push(this.argumentAt(i));
-    }
+    const args = this.listArguments();
     this.forgetArguments();
     if (isOtherProtocol(args[0]!)) return this.fail(protocolErrors.otherProtocol);
     input.at += this.cursor;
     return { args, inline: false };
   }
 
-  private argumentAt(index: number): Uint8Array {
+  /** The arguments of the array that has just been completed. */
+  protected listArguments(): readonly Uint8Array[] {
+    const args: Uint8Array[] = [];
+    for (let i = 0; i < this.argumentsRead; i++) {
+      loopStep();
+      args.push(this.argumentAt(i));
+    }
+    return args;
+  }
+
+  protected argumentAt(index: number): Uint8Array {
     const { input, offsets } = this;
     return input.slice(input.at + offsets[2 * index]!, input.at + offsets[2 * index + 1]!);
   }
