@@ -7,8 +7,16 @@ export const CONNECT_TIMEOUT_MS = 500;
  * has returned.
  */
 export interface Network {
-  /** Listens until closed. `done` gets null, or an error code such as "EADDRINUSE". */
-  listen(address: Address, accept: Accept, done: (error: string | null) => void): Listener;
+  /**
+   * Listens until closed. `done` gets null, or an error code such as "EADDRINUSE".
+   * @param isForClients whether most streams won't carry heartbeats (`Stream.prepareForHeartbeats`)
+   */
+  listen(
+    address: Address,
+    accept: Accept,
+    done: (error: string | null) => void,
+    isForClients?: boolean,
+  ): Listener;
   /**
    * Starts to connect. It calls `handlers.onOpen`, or `handlers.onClose` if it fails.
    * @param timeoutMs for reaching the host, and then again for securing the connection; default:
@@ -90,9 +98,11 @@ export interface Stream {
   readonly isResolving?: boolean;
   /** Sends the bytes, which must not change afterwards. Does nothing if the stream is closed. */
   write(bytes: Uint8Array): void;
-  /** Sends written bytes now, rather than when the current callback has returned. On a node's
-   *  connections, that works any number of times while the thread is blocked. */
+  /** Sends written bytes now, rather than when the current callback has returned. Between members,
+   *  that works any number of times while the thread is blocked. */
   flush(): void;
+  /** Asks for the same on a client's stream. @returns false if only its next connection can have that */
+  prepareForHeartbeats?(): boolean;
   /** Sends the buffered bytes, then closes. */
   end(): void;
   /** Closes at once and drops the buffered bytes. */

@@ -65,6 +65,7 @@ export async function loadTls(
       needsClientCertificate,
       onNotice,
       jsStream,
+      isGateway: uses.owner === 'gateway',
       sharesDialedReads: true,
     });
     const reloader = new CertificateReloader(files, identity, credentials, uses, log);

@@ -50,8 +50,9 @@ export class CutOffNetwork extends NodeNetwork {
     address: Address,
     accept: Accept,
     done: (error: string | null) => void,
+    isForClients?: boolean,
   ): Listener {
-    if (address.port !== this.peerPort) return super.listen(address, accept, done);
+    if (address.port !== this.peerPort) return super.listen(address, accept, done, isForClients);
     const acceptPeer: Accept = (stream, remote) =>
       accept(this.added(stream as CutOffStream), remote);
     return super.listen(address, acceptPeer, done);

@@ -67,8 +67,13 @@ export class NodeNetwork implements Network {
     this.keepsRunning = keepsRunning;
   }
 
-  listen(address: Address, accept: Accept, done: (error: string | null) => void): Listener {
-    return new NodeListener(address, this.names, () => this.makeServer(accept), done);
+  listen(
+    address: Address,
+    accept: Accept,
+    done: (error: string | null) => void,
+    isForClients = false,
+  ): Listener {
+    return new NodeListener(address, this.names, () => this.makeServer(accept, isForClients), done);
   }
 
   /** Accepts connections at an inherited socket. @throws Error with a code */
@@ -78,10 +83,11 @@ export class NodeNetwork implements Network {
     return server;
   }
 
-  protected makeServer(accept: Accept): net.Server {
+  protected makeServer(accept: Accept, isForClients = false): net.Server {
     const options = { ...socketOptions, pauseOnConnect: true };
     const { connectionWork } = this;
     const handshakes = connectionWork.pacer(HANDSHAKES_PER_PASS);
+    const port = { handshakes, isForClients };
     const closes = connectionWork.pacer(CLOSES_PER_PASS);
     const server = net.createServer(options, (accepted) => {
       connectionWork.note();
@@ -91,7 +97,7 @@ export class NodeNetwork implements Network {
         attachShared(stream, plain(accepted));
       } else {
         stream.hold(accepted);
-        this.tls.admit(accepted, handshakes, (sockets) => {
+        this.tls.admit(accepted, port, (sockets) => {
           connectionWork.note();
           attachShared(stream, sockets);
         });
@@ -134,9 +140,10 @@ export class NodeNetwork implements Network {
     stream.hold(socket);
     socket.once('connect', () => {
       dial.beginStep();
-      const sockets = tls.secure(socket, address, (errorCode, isPlain) => {
+      const sockets = tls.secure(socket, address, (errorCode, redial) => {
         if (stream.isOver) return;
-        if (isPlain) this.dialPlain(address, dial, stream);
+        if (redial === 'plain') this.dialPlain(address, dial, stream);
+        else if (redial === 'secure') this.dialSecurely(address, dial, stream, tls);
         else dial.noteTlsError(errorCode);
       });
       if (tls.sharesDialedReads) attachShared(stream, sockets);

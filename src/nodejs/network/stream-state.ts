@@ -15,11 +15,11 @@ export type StreamState =
   | 'broken'
   | 'closed';
 
-/** The states that may follow each state. If TLS is optional, a failed handshake leads to `connecting`. */
+/** The states that may follow each state. A failed handshake can lead to a second dial. */
 export const NEXT_STATES: Readonly<Record<StreamState, readonly StreamState[]>> = {
   new: ['held', 'connecting', 'open'],
   held: ['securing', 'open', 'broken', 'closed'],
-  securing: ['connecting', 'open', 'broken', 'closed'],
+  securing: ['held', 'connecting', 'open', 'broken', 'closed'],
   connecting: ['open', 'broken', 'closed'],
   open: ['half-open', 'broken', 'closed'],
   'half-open': ['broken', 'closed'],

@@ -21,6 +21,8 @@ export interface Sockets {
   readonly tcp: Socket;
   /** Null without TLS, and if TLS runs directly on `tcp`. */
   readonly bridge: Bridge | null;
+  /** Set if a bridge was left out only to save time. It makes all later connections get one. */
+  readonly demandBridges?: (() => void) | undefined;
 }
 
 export const plain = (tcp: Socket): Sockets => ({ socket: tcp, tcp, bridge: null });
@@ -221,6 +223,12 @@ export class NodeStream implements Stream {
     if (owesDrain && !this.awaitsDrain) {
       realTimers().nextTick(() => this.isOver || this.handlers?.onDrain());
     }
+  }
+
+  prepareForHeartbeats(): boolean {
+    const { demandBridges } = this.sockets;
+    demandBridges?.();
+    return demandBridges === undefined;
   }
 
   private get awaitsDrain(): boolean {

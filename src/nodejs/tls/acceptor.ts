@@ -3,7 +3,7 @@ import { createServer, type Server, type TLSSocket } from 'node:tls';
 import { CERTIFICATE_NEEDED, TLS_NEEDED } from '../../protocol/errors.ts';
 import type { Pacer } from '../network/connection-work.ts';
 import { plain, type Sockets } from '../network/stream.ts';
-import { Bridge } from './bridge.ts';
+import { Bridge, GATEWAY_PROTOCOL } from './bridge.ts';
 import type { Credentials } from './credentials.ts';
 import { tlsDetail } from './error-code.ts';
 import type { JsStreamClass } from './js-stream.ts';
@@ -22,11 +22,19 @@ export interface TlsPolicyOptions {
   readonly onNotice?: (notice: TlsNotice) => void;
   /** Maps an address that is dialed to the host name that its certificate must have. */
   readonly names?: ReadonlyMap<string, string>;
-  /** With this class, every connection gets a `Bridge`. */
+  /** With this class, the connections of members and gateways get a `Bridge`. */
   readonly jsStream?: JsStreamClass | null;
+  /** Whether dialed connections ask the other side for a bridge. */
+  readonly isGateway?: boolean;
   /** Whether dialed connections read into the shared buffer. A library leaves the sockets of its host's
    *  runtime as they are. */
   readonly sharesDialedReads?: boolean;
+}
+
+/** The listener at which a connection has arrived. */
+export interface AcceptingPort {
+  readonly handshakes: Pacer;
+  readonly isForClients: boolean;
 }
 
 /**
@@ -38,6 +46,9 @@ export class TlsAcceptor {
   private readonly server: Server;
   /** Sockets that are in the TLS handshake, keyed by their local and remote address. */
   private readonly pending = new Map<string, (socket: TLSSocket) => void>();
+  /** Whether a gateway has come without `GATEWAY_PROTOCOL`, because it is older than 0.16 or behind a
+   *  proxy. From then on, any client may be a gateway. */
+  private hasUnnamedGateway = false;
 
   constructor(options: TlsPolicyOptions) {
     const { credentials, needsClientCertificate = false } = options;
@@ -62,14 +73,14 @@ export class TlsAcceptor {
    * @param socket a new connection, paused.
    * @param ready called once with the sockets to use, unless the connection is refused or ends first
    */
-  admit(socket: Socket, handshakes: Pacer, ready: (sockets: Sockets) => void): void {
-    this.look(socket, Buffer.alloc(0), handshakes, ready);
+  admit(socket: Socket, port: AcceptingPort, ready: (sockets: Sockets) => void): void {
+    this.look(socket, Buffer.alloc(0), port, ready);
   }
 
   private look(
     socket: Socket,
     before: Buffer,
-    handshakes: Pacer,
+    port: AcceptingPort,
     ready: (sockets: Sockets) => void,
   ): void {
     socket.once('readable', () => {
@@ -77,13 +88,13 @@ export class TlsAcceptor {
       const first = more === null ? before : Buffer.concat([before, more]);
       const isTls = startsWithTls(first);
       if (more !== null && (isTls === null || (isTls && isPartOfRecord(first)))) {
-        this.look(socket, first, handshakes, ready);
+        this.look(socket, first, port, ready);
         return;
       }
       if (isTls) {
         // A client that hangs up before the end of the handshake must not leave a half-open connection.
         socket.allowHalfOpen = false;
-        handshakes(() => this.beginHandshake(socket, first, ready));
+        port.handshakes(() => this.beginHandshake(socket, first, port, ready));
         return;
       }
       if (first.length > 0) socket.unshift(first);
@@ -98,17 +109,28 @@ export class TlsAcceptor {
     });
   }
 
-  private beginHandshake(tcp: Socket, first: Buffer, ready: (sockets: Sockets) => void): void {
+  private beginHandshake(
+    tcp: Socket,
+    first: Buffer,
+    { isForClients }: AcceptingPort,
+    ready: (sockets: Sockets) => void,
+  ): void {
     // The client may have given up while it waited.
     if (!tcp.readable) return;
     tcp.unshift(first);
     const { jsStream } = this.options;
-    const bridge = jsStream ? new Bridge(tcp, jsStream) : null;
+    const needsBridge = !isForClients || this.hasUnnamedGateway || first.includes(GATEWAY_PROTOCOL);
+    const bridge = jsStream && needsBridge ? new Bridge(tcp, jsStream) : null;
+    const demandBridges = jsStream && !needsBridge ? this.demandBridges : undefined;
     const key = endsOf(tcp);
-    this.pending.set(key, (socket) => ready({ socket, tcp, bridge }));
+    this.pending.set(key, (socket) => ready({ socket, tcp, bridge, demandBridges }));
     tcp.once('close', () => this.pending.delete(key));
     this.server.emit('connection', bridge?.socket ?? tcp);
   }
+
+  private readonly demandBridges = (): void => {
+    this.hasUnnamedGateway = true;
+  };
 
   private secured(socket: TLSSocket): void {
     const key = endsOf(socket);

@@ -4,6 +4,9 @@ import { CIPHERTEXT, readInto } from '../network/shared-reads.ts';
 import { realTimers } from '../time/real-timers.ts';
 import type { JsStream, JsStreamCallbacks, JsStreamClass, Request } from './js-stream.ts';
 
+/** A gateway offers this application protocol (ALPN) to get a bridge. A node needn't confirm it. */
+export const GATEWAY_PROTOCOL = 'dkvs-gateway';
+
 /** Up to this length, a write is cheaper without the TCP socket's stream. */
 const SHORT_BYTES = 4096;
 
@@ -14,6 +17,9 @@ const SHORT_BYTES = 4096;
  * all later writes until then. A node that runs a long command could send only one heartbeat. A bridge
  * completes each write immediately. Bytes that the kernel can't take yet wait in the TCP socket, which
  * therefore reports the drain, as it does without TLS.
+ *
+ * A bridge adds about a quarter to the time of a client's short command. So only the connections of
+ * members and gateways get one.
  */
 export class Bridge {
   /** The socket on which TLS must run. */

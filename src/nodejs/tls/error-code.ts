@@ -32,6 +32,10 @@ export function tlsErrorCodeOf({
   return ERROR_TEXTS.get(code) ?? 'tls-failed';
 }
 
+/** Whether the other side knows none of the offered application protocols (RFC 7301). */
+export const isProtocolRefused = ({ message }: Error): boolean =>
+  message.includes('no application protocol');
+
 /** The readable part of a TLS error message, without the source file and the numbers that OpenSSL
  *  adds. */
 export function tlsDetail({ message }: Error): string {

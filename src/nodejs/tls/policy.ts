@@ -1,20 +1,24 @@
 import { isIP, type Socket } from 'node:net';
 import { connect } from 'node:tls';
-import type { Address, TlsErrorCode } from '../../platform/network.ts';
-import type { Pacer } from '../network/connection-work.ts';
+import { type Address, formatAddress, type TlsErrorCode } from '../../platform/network.ts';
 import type { Sockets } from '../network/stream.ts';
-import { TlsAcceptor, type TlsPolicyOptions } from './acceptor.ts';
-import { Bridge } from './bridge.ts';
-import { tlsDetail, tlsErrorCodeOf } from './error-code.ts';
+import { type AcceptingPort, TlsAcceptor, type TlsPolicyOptions } from './acceptor.ts';
+import { Bridge, GATEWAY_PROTOCOL } from './bridge.ts';
+import { isProtocolRefused, tlsDetail, tlsErrorCodeOf } from './error-code.ts';
 
 /** The receiver sees no byte of a record before its end. A full one of 16 KiB exceeds TCP's first window,
  *  and would look like silence on a narrow link. */
 const RECORD_BYTES_MAX = 4096;
 
+/** How a dial continues after a failed handshake; null if it has failed. */
+export type Redial = 'plain' | 'secure' | null;
+
 /** How a `NodeNetwork` uses TLS, for the connections that it accepts and those that it dials. */
 export class TlsPolicy {
   private readonly options: TlsPolicyOptions;
   private acceptor: TlsAcceptor | null = null;
+  /** The addresses at which a proxy has refused `GATEWAY_PROTOCOL`. */
+  private readonly strictProxies = new Set<string>();
 
   constructor(options: TlsPolicyOptions) {
     this.options = options;
@@ -25,30 +29,31 @@ export class TlsPolicy {
   }
 
   /** Accepts an incoming connection, with or without TLS (`TlsAcceptor.admit`). */
-  admit(socket: Socket, handshakes: Pacer, ready: (sockets: Sockets) => void): void {
+  admit(socket: Socket, port: AcceptingPort, ready: (sockets: Sockets) => void): void {
     this.acceptor ??= new TlsAcceptor(this.options);
-    this.acceptor.admit(socket, handshakes, ready);
+    this.acceptor.admit(socket, port, ready);
   }
 
   /**
    * Starts the handshake on an open connection.
-   * @param failed called at most once, before the socket emits the error. `isPlain`: the caller must dial
-   *   again, without TLS.
+   * @param failed called at most once, before the socket emits the error
    */
   secure(
     tcp: Socket,
     address: Address,
-    failed: (errorCode: TlsErrorCode, isPlain: boolean) => void,
+    failed: (errorCode: TlsErrorCode, redial: Redial) => void,
   ): Sockets {
-    const { credentials, jsStream, mode, names, onNotice } = this.options;
+    const { credentials, isGateway, jsStream, mode, names, onNotice } = this.options;
     const host = names?.get(address.host) ?? address.host;
     const bridge = jsStream ? new Bridge(tcp, jsStream) : null;
+    const isNamed = isGateway === true && !this.strictProxies.has(formatAddress(address));
     const secured = connect({
       socket: bridge?.socket ?? tcp,
       host,
       secureContext: credentials.secureContext,
       // SNI is sent only for host names: the standard doesn't allow IP addresses in it.
       ...(isIP(host) === 0 ? { servername: host } : {}),
+      ...(isNamed ? { ALPNProtocols: [GATEWAY_PROTOCOL] } : {}),
     });
     let isOpen = false;
     secured.once('secureConnect', () => {
@@ -58,9 +63,14 @@ export class TlsPolicy {
     secured.once('error', (error) => {
       if (isOpen) return;
       const errorCode = tlsErrorCodeOf(error);
+      if (isNamed && isProtocolRefused(error)) {
+        this.strictProxies.add(formatAddress(address));
+        failed(errorCode, 'secure');
+        return;
+      }
       const isPlain = mode === 'optional';
       onNotice?.({ kind: 'dialed', address, errorCode, detail: tlsDetail(error), isPlain });
-      failed(errorCode, isPlain);
+      failed(errorCode, isPlain ? 'plain' : null);
     });
     return { socket: secured, tcp, bridge };
   }

@@ -124,11 +124,11 @@ export class Clients {
   private listenAt([first, ...rest]: readonly Port[], done: Listening): void {
     const [profile, address] = first!;
     const accept = (stream: Stream, remote: Address) => this.accept(stream, remote, profile, null);
-    const listener = this.options.network.listen(address, accept, (error) => {
+    const proceed = (error: string | null) => {
       if (error !== null || rest.length === 0) done(error, address);
       else this.listenAt(rest, done);
-    });
-    this.listeners.push(listener);
+    };
+    this.listeners.push(this.options.network.listen(address, accept, proceed, true));
   }
 
   /** @param trunk carries the stream; null if that is a socket */
@@ -193,6 +193,8 @@ export class Clients {
       this.isListening ? this.accept(link, remote, profile, trunk) : null;
     const charge = (bytes: number) =>
       bytes === 0 ? this.limits.left(former) : this.limits.charge(former, bytes, 0);
+    // Otherwise the gateway would repeat every slow command. It dials again.
+    if (stream.prepareForHeartbeats?.() === false) stream.destroy();
     return new AcceptedTrunk(this.trunks, { stream, host: remote.host, accept, charge }, greeting);
   }
 

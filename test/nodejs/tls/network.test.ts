@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { connect as dialTcp, type Socket } from 'node:net';
-import { describe, it } from 'node:test';
-import { connect as dialTls, type SecureVersion } from 'node:tls';
+import { type AddressInfo, connect as dialTcp, type Socket } from 'node:net';
+import { describe, it, type TestContext } from 'node:test';
+import { createServer as createTlsServer, connect as dialTls, type SecureVersion } from 'node:tls';
 import { SharedLookup } from '../../../src/nodejs/network/lookup.ts';
 import { NodeNetwork } from '../../../src/nodejs/network/network.ts';
 import type { TlsPolicyOptions } from '../../../src/nodejs/tls/acceptor.ts';
@@ -89,6 +89,60 @@ async function outcome(client: NodeNetwork, address: Address): Promise<string> {
   recorder.stream.destroy();
   return errorCode ?? (recorder.text || recorder.closed[0]!);
 }
+
+describe('TLS: bridges', () => {
+  const program = () => network({ jsStream: null });
+  const gateway = () => network({ jsStream: null, isGateway: true });
+
+  /** Answers whether the connection can carry heartbeats. */
+  async function answering(t: TestContext, server: NodeNetwork, isForClients: boolean) {
+    const accept = (stream: Recorder['stream']) => {
+      const recorder = new Recorder();
+      recorder.onBytes = () => stream.write(Buffer.from(`${stream.prepareForHeartbeats!()}`));
+      recorder.onEnd = () => stream.end();
+      return recorder;
+    };
+    const listener = server.listen({ host: HOST, port: 0 }, accept, assert.ifError, isForClients);
+    t.after(() => listener.close());
+    await until(() => listener.address.port > 0, 'listening');
+    return listener.address;
+  }
+
+  it('gives one to a gateway, and to programs only after one of them has asked for it', async (t) => {
+    const address = await answering(t, network(), true);
+    assert.equal(await outcome(gateway(), address), 'true');
+    assert.equal(await outcome(program(), address), 'false');
+    assert.equal(await outcome(program(), address), 'true');
+  });
+
+  it("gives one to every connection at the members' port", async (t) => {
+    assert.equal(await outcome(program(), await answering(t, network(), false)), 'true');
+  });
+
+  it('asks for no new connection if that would get none either', async (t) => {
+    const withoutClass = await answering(t, network({ jsStream: null }), true);
+    assert.equal(await outcome(program(), withoutClass), 'true');
+    const optional = await answering(t, network({ mode: 'optional' }), true);
+    assert.equal(await outcome(plain, optional), 'true');
+  });
+
+  for (const mode of ['required', 'optional'] as const)
+    it(`passes a proxy that refuses the gateway's protocol, with TLS ${mode}`, async (t) => {
+      let dials = 0;
+      const proxy = createTlsServer({ ...(node as object), ALPNProtocols: ['h2'] }, (socket) =>
+        socket.on('error', () => {}).once('data', () => socket.end('hello')),
+      ).on('connection', () => dials++);
+      t.after(() => proxy.close());
+      await once(proxy.listen(0, HOST), 'listening');
+      const address = { host: HOST, port: (proxy.address() as AddressInfo).port };
+      const notices: unknown[] = [];
+      const onNotice = (notice: unknown) => notices.push(notice);
+      const client = network({ jsStream: null, isGateway: true, mode, onNotice });
+      assert.deepEqual([await outcome(client, address), dials], ['hello', 2]);
+      assert.deepEqual([await outcome(client, address), dials], ['hello', 3]);
+      assert.deepEqual(notices, []);
+    });
+});
 
 describe('TLS: connections', () => {
   it('says why one failed', { skip: slow }, async () => {

@@ -3,6 +3,7 @@ import { after, before, describe, it, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { Redis } from 'ioredis';
+import { ACCEPTED, encodeGreeting } from '../../../src/protocol/trunk/greeting.ts';
 import { commitOf } from '../../releases.ts';
 import { Cluster, type ClusterOptions, USUAL_TIMING, withCluster } from '../cluster.ts';
 import { production } from '../profile.ts';
@@ -157,6 +158,21 @@ describe('with TLS, a slow command runs once, and moves neither leader nor gatew
   it('a read of seconds', () => programs.runReads());
 
   it('a script of seconds', () => programs.runScripts());
+
+  it('and programs get no bridge until a gateway has come without its name', async () => {
+    const node = cluster.atNode(await cluster.leader());
+    const greet = () =>
+      new Promise((resolve) => {
+        const socket = node.open();
+        socket.on('error', () => {}).on('close', () => resolve('closed'));
+        socket.on('data', (answer) => {
+          resolve(`${answer}`.slice(0, ACCEPTED.length));
+          socket.destroy();
+        });
+        socket.write(encodeGreeting({ name: 'old', number: 1 }));
+      });
+    assert.deepEqual([await greet(), await greet()], ['closed', ACCEPTED]);
+  });
 });
 
 const RELEASE = commitOf('0.15');
@@ -177,7 +193,7 @@ test('followers and a gateway of 0.15 get the signs of life too', {
       await cluster.stop('n2');
       await cluster.start('n2');
       await cluster.caughtUp();
-      await programs.gateway.prints(/The node at \S+ answers/);
+      await programs.gateway.prints(new RegExp(`:${cluster.atNode('n2').port} answers`));
       await programs.runScripts();
     } finally {
       programs.close();
