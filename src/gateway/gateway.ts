@@ -252,7 +252,7 @@ export class Gateway {
     tracker.tick(elapsedMs);
     if (isHeldUp || isCheckDue) for (const node of tracker.nodes) node.probe();
     if (isCheckDue) this.check(nowMs);
-    // A socket reports no drain after a short write.
+    // Not every stream reports a drain after a short write.
     for (const { client, stream } of buffers.messages.queues)
       if (stream.bufferedBytes === 0) client.wake();
   }

@@ -98,11 +98,13 @@ export interface Stream {
   readonly isResolving?: boolean;
   /** Sends the bytes, which must not change afterwards. Does nothing if the stream is closed. */
   write(bytes: Uint8Array): void;
-  /** Sends written bytes now, rather than when the current callback has returned. Between members,
-   *  that works any number of times while the thread is blocked. */
+  /** Sends written bytes now, rather than when the current callback has returned. At a node, that
+   *  works any number of times while the thread is blocked, except at the port for clients. */
   flush(): void;
   /** Asks for the same on a client's stream. @returns false if only its next connection can have that */
   prepareForHeartbeats?(): boolean;
+  /** Asks for `onDrain` when the flushed bytes have left, even if they are few. */
+  requestDrain?(): void;
   /** Sends the buffered bytes, then closes. */
   end(): void;
   /** Closes at once and drops the buffered bytes. */

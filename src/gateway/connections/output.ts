@@ -96,7 +96,7 @@ export class Output {
   proceed(): void {
     const { queue } = this;
     if (queue === null) return;
-    queue.sendSlices(this.sliceBytes);
+    queue.sendSlices(this.sliceBytes, this.buffers.limits.clientsBytesMax);
     if (queue.bytes > 0) return;
     this.queue = null;
     if (this.isEnding) this.stream.end();

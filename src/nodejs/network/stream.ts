@@ -13,6 +13,8 @@ const JOIN_BYTES_MAX = 64 * 1024;
 /** A connection that this side ends before the other has sent anything is closed after this time. */
 const HELD_END_MS = 2000;
 
+const NOTHING = new Uint8Array(0);
+
 /** The layers of one connection. */
 export interface Sockets {
   /** The socket that carries the stream's bytes. */
@@ -23,6 +25,8 @@ export interface Sockets {
   readonly bridge: Bridge | null;
   /** Set if a bridge was left out only to save time. It makes all later connections get one. */
   readonly demandBridges?: (() => void) | undefined;
+  /** Whether another dial follows if the other side ends the handshake. */
+  readonly mayRedial?: boolean;
 }
 
 export const plain = (tcp: Socket): Sockets => ({ socket: tcp, tcp, bridge: null });
@@ -52,6 +56,7 @@ export class NodeStream implements Stream {
   private isEnding = false;
   private isPaused = false;
   private isFlushing = false;
+  private isDrainRequested = false;
 
   constructor(network: StreamOwner, dial: Dial | null, closes: Pacer | null) {
     this.network = network;
@@ -225,6 +230,17 @@ export class NodeStream implements Stream {
     }
   }
 
+  requestDrain(): void {
+    const { socket } = this.sockets;
+    if (this.isDrainRequested || this.awaitsDrain || this.isEnding || this.isOver) return;
+    if (socket.writableLength === 0) return;
+    this.isDrainRequested = true;
+    socket.write(NOTHING, () => {
+      this.isDrainRequested = false;
+      if (!this.isOver) this.onDrain();
+    });
+  }
+
   prepareForHeartbeats(): boolean {
     const { demandBridges } = this.sockets;
     demandBridges?.();
@@ -275,7 +291,7 @@ export class NodeStream implements Stream {
   }
 
   private onEnd(): void {
-    if (this.isOver) return;
+    if (this.isOver || (this.state === 'securing' && this.sockets.mayRedial)) return;
     // During a handshake, an error follows.
     if (this.state === 'open') this.enter('half-open');
     this.handlers?.onEnd();

@@ -25,6 +25,10 @@ const SLICE_BYTES_MIN = 4 * 1024;
 const SLICE_BYTES_MAX = 64 * 1024;
 /** The slices of all blocked sockets may take this share of the clients' memory. */
 const SLICES_SHARE = 1 / 32;
+/** TLS without a bridge takes one slice in each pass of the event loop, so a reader would fall behind a
+ *  busy process. Its slices grow by this factor while the kernel takes them, up to a share for all. */
+const GROWTH = 4;
+const GROWN_SHARE = 1 / 4;
 const BYTES_PER_LOOP_STEP = 256;
 
 /** How much a socket gets at once. A slice that the kernel doesn't take is its client's own memory. */
@@ -44,6 +48,7 @@ export function writeSlices(stream: Stream, bytes: Uint8Array, sliceBytes: numbe
     stream.write(slice);
     loopSteps(slice.length / BYTES_PER_LOOP_STEP);
   }
+  if (at < bytes.length) stream.requestDrain?.();
   return at;
 }
 
@@ -67,6 +72,7 @@ export class MessageQueue<Client> {
   private offset = 0;
   private unsharedBytes = 0;
   private bytesSinceStop = 0;
+  private grownBytes = 0;
 
   constructor(client: Client, stream: Stream, store: SharedMessages<Client>) {
     this.client = client;
@@ -122,9 +128,12 @@ export class MessageQueue<Client> {
   }
 
   /** Sends to a socket until that is blocked. */
-  sendSlices(sliceBytes: number): void {
-    const { items, stream } = this;
-    for (stream.flush(); this.bytes > 0 && stream.bufferedBytes === 0; stream.flush()) {
+  sendSlices(usualBytes: number, clientsBytesMax: number): void {
+    const { items, store, stream } = this;
+    stream.flush();
+    while (this.bytes > 0 && stream.bufferedBytes === 0) {
+      const shareBytes = Math.floor((GROWN_SHARE * clientsBytesMax) / store.queues.size);
+      const sliceBytes = Math.max(usualBytes, Math.min(this.grownBytes, shareBytes));
       const slice = new ByteWriter(Math.min(sliceBytes, this.bytes));
       const { length } = slice.bytes;
       while (slice.length < length) {
@@ -133,8 +142,11 @@ export class MessageQueue<Client> {
         else slice.raw(this.take(length - slice.length));
       }
       stream.write(slice.bytes);
+      stream.flush();
+      if (stream.bufferedBytes > 0 && stream.writingBytes === 0) this.grownBytes = GROWTH * length;
       loopSteps(length / BYTES_PER_LOOP_STEP);
     }
+    if (this.bytes > 0) stream.requestDrain?.();
   }
 
   /** Sends to a link, up to the next stop. A gateway passes on only whole deliveries, so it would have to

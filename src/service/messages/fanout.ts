@@ -15,7 +15,7 @@ const MOVING_BYTES_MAX = 1024 * 1024;
 const LINK_BYTES_MIN = 64 * 1024;
 /** A link that has had no credit for this long no longer keeps others waiting. */
 const STUCK_MS = 1000;
-/** A stream reports no drain after a short write, so blocked ones are also checked this often. The
+/** A stream may report no drain after a short write, so blocked ones are also checked this often. The
  *  interval doubles while none of them moves. */
 const CHECK_MS = 20;
 const CHECK_MS_MAX = 320;
@@ -123,11 +123,11 @@ export class Fanout {
 
   /** Called when a queue has grown, or its stream may have drained. */
   send(queue: MessageQueue<Receiver>): void {
-    const { blocked } = this;
+    const { blocked, memory } = this;
     const { stream } = queue;
     loopSteps(STEPS_PER_SUBSCRIBER);
     if (!(stream instanceof LinkStream))
-      queue.sendSlices(sliceBytesFor(blocked.size, this.memory.bytesMax));
+      queue.sendSlices(sliceBytesFor(blocked.size, memory.bytesMax), memory.bytesMax);
     else if (stream.bufferedBytes === 0) this.awaitTurn(queue, stream);
     if (queue.bytes > 0 && stream.bufferedBytes > 0) blocked.add(queue);
     else blocked.delete(queue);

@@ -15,6 +15,7 @@ const FILES = [
   'nodejs/tls/network',
   'nodejs/tls/bridge',
   'nodejs/tls/crowds',
+  'nodejs/tls/slices',
 ];
 
 /** The variable that names each program, and its name in `.ci/tools`. */

@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict';
+import { once } from 'node:events';
+import { type TestContext, test } from 'node:test';
+import { setImmediate as nextPass } from 'node:timers/promises';
+import { connect } from 'node:tls';
+import type { Stream } from '../../../src/platform/network.ts';
+import { MessageQueue, writeSlices } from '../../../src/protocol/fanout/message-queue.ts';
+import { SharedMessages } from '../../../src/protocol/fanout/shared-messages.ts';
+import { Recorder } from '../../conformance/network.ts';
+import { until } from '../host.ts';
+import { bridgedNetwork, ca, HOST } from './bridged-network.ts';
+
+const KIB = 1024;
+const SLICE_BYTES = 4 * KIB;
+const MESSAGE = new Uint8Array(32 * KIB);
+
+/** A subscriber with TLS at a port for clients, where it gets no bridge. */
+async function subscriber(t: TestContext) {
+  const server = new Recorder();
+  const accept = (stream: Stream) => Object.assign(server, { stream });
+  const listener = bridgedNetwork().listen({ host: HOST, port: 0 }, accept, assert.ifError, true);
+  await until(() => listener.address.port > 0, 'listening');
+  const client = connect({ ...listener.address, ca }).on('error', () => {});
+  await once(client.resume(), 'session');
+  t.after(() => {
+    listener.close();
+    client.destroy();
+    server.stream.destroy();
+  });
+  return { queue: new MessageQueue(null, server.stream, new SharedMessages()), server };
+}
+
+test('a subscriber without a bridge keeps up with more than a slice in each pass', async (t) => {
+  const { queue } = await subscriber(t);
+  for (let pass = 0; pass < 200; pass++) {
+    queue.add(MESSAGE);
+    queue.sendSlices(SLICE_BYTES, 256 * KIB * KIB);
+    await nextPass();
+  }
+  assert.ok(queue.bytes < 20 * MESSAGE.length, `${queue.bytes} bytes wait`);
+});
+
+test("its slices stay within a quarter of the clients' memory", async (t) => {
+  const { queue } = await subscriber(t);
+  for (let count = 0; count < 20; count++) queue.add(MESSAGE);
+  let longestBytes = 0;
+  while (queue.bytes > 0) {
+    queue.sendSlices(SLICE_BYTES, 160 * KIB);
+    longestBytes = Math.max(longestBytes, queue.stream.bufferedBytes);
+    await nextPass();
+  }
+  assert.equal(longestBytes, 40 * KIB);
+});
+
+test('short slices follow each other without a timer', async (t) => {
+  const { queue, server } = await subscriber(t);
+  server.onDrain = () => queue.sendSlices(SLICE_BYTES, 4 * SLICE_BYTES);
+  const sentBytes = writeSlices(server.stream, MESSAGE, SLICE_BYTES);
+  assert.equal(sentBytes, SLICE_BYTES);
+  queue.add(MESSAGE.subarray(sentBytes));
+  await until(() => queue.bytes === 0, 'the last slice');
+});
