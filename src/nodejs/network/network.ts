@@ -134,16 +134,22 @@ export class NodeNetwork implements Network {
     stream.attach(plain(net.connect({ ...this.optionsFor(address, dial), ...reading })));
   }
 
-  private dialSecurely(address: Address, dial: Dial, stream: NodeStream, tls: TlsPolicy): void {
+  private dialSecurely(
+    address: Address,
+    dial: Dial,
+    stream: NodeStream,
+    tls: TlsPolicy,
+    attempt = 0,
+  ): void {
     dial.beginStep();
     const socket = net.connect(this.optionsFor(address, dial));
     stream.hold(socket);
     socket.once('connect', () => {
       dial.beginStep();
-      const sockets = tls.secure(socket, address, (errorCode, redial) => {
+      const sockets = tls.secure(socket, address, attempt, (errorCode, redial) => {
         if (stream.isOver) return;
         if (redial === 'plain') this.dialPlain(address, dial, stream);
-        else if (redial === 'secure') this.dialSecurely(address, dial, stream, tls);
+        else if (redial === 'secure') this.dialSecurely(address, dial, stream, tls, attempt + 1);
         else dial.noteTlsError(errorCode);
       });
       if (tls.sharesDialedReads) attachShared(stream, sockets);

@@ -22,7 +22,7 @@ export interface TlsPolicyOptions {
   readonly onNotice?: (notice: TlsNotice) => void;
   /** Maps an address that is dialed to the host name that its certificate must have. */
   readonly names?: ReadonlyMap<string, string>;
-  /** With this class, the connections of members and gateways get a `Bridge`. */
+  /** With this class, all connections but those of clients get a `Bridge`. */
   readonly jsStream?: JsStreamClass | null;
   /** Whether dialed connections ask the other side for a bridge. */
   readonly isGateway?: boolean;

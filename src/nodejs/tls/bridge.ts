@@ -18,8 +18,8 @@ const SHORT_BYTES = 4096;
  * completes each write immediately. Bytes that the kernel can't take yet wait in the TCP socket, which
  * therefore reports the drain, as it does without TLS.
  *
- * A bridge adds about a quarter to the time of a client's short command. So only the connections of
- * members and gateways get one.
+ * A bridge adds about a quarter to the time of a client's short command. So at the port for clients,
+ * only gateways get one.
  */
 export class Bridge {
   /** The socket on which TLS must run. */

@@ -32,9 +32,10 @@ export function tlsErrorCodeOf({
   return ERROR_TEXTS.get(code) ?? 'tls-failed';
 }
 
-/** Whether the other side knows none of the offered application protocols (RFC 7301). */
-export const isProtocolRefused = ({ message }: Error): boolean =>
-  message.includes('no application protocol');
+/** Whether the other side may have refused the offered application protocol (RFC 7301). Before OpenSSL
+ *  3.0.14, that looks like a reset. */
+export const mayRefuseProtocol = ({ code, message }: NodeJS.ErrnoException): boolean =>
+  code === 'ECONNRESET' || message.includes('no application protocol');
 
 /** The readable part of a TLS error message, without the source file and the numbers that OpenSSL
  *  adds. */

@@ -1,14 +1,18 @@
 import { isIP, type Socket } from 'node:net';
 import { connect } from 'node:tls';
-import { type Address, formatAddress, type TlsErrorCode } from '../../platform/network.ts';
+import type { Address, TlsErrorCode } from '../../platform/network.ts';
 import type { Sockets } from '../network/stream.ts';
 import { type AcceptingPort, TlsAcceptor, type TlsPolicyOptions } from './acceptor.ts';
 import { Bridge, GATEWAY_PROTOCOL } from './bridge.ts';
-import { isProtocolRefused, tlsDetail, tlsErrorCodeOf } from './error-code.ts';
+import { mayRefuseProtocol, tlsDetail, tlsErrorCodeOf } from './error-code.ts';
 
 /** The receiver sees no byte of a record before its end. A full one of 16 KiB exceeds TCP's first window,
  *  and would look like silence on a narrow link. */
 const RECORD_BYTES_MAX = 4096;
+
+/** A proxy may refuse `GATEWAY_PROTOCOL`, so a gateway leaves it out after this many handshakes. One isn't
+ *  enough, because a crowded node also resets connections. */
+const NAMED_ATTEMPTS = 2;
 
 /** How a dial continues after a failed handshake; null if it has failed. */
 export type Redial = 'plain' | 'secure' | null;
@@ -17,8 +21,6 @@ export type Redial = 'plain' | 'secure' | null;
 export class TlsPolicy {
   private readonly options: TlsPolicyOptions;
   private acceptor: TlsAcceptor | null = null;
-  /** The addresses at which a proxy has refused `GATEWAY_PROTOCOL`. */
-  private readonly strictProxies = new Set<string>();
 
   constructor(options: TlsPolicyOptions) {
     this.options = options;
@@ -36,17 +38,19 @@ export class TlsPolicy {
 
   /**
    * Starts the handshake on an open connection.
+   * @param attempt how many handshakes of this dial have failed
    * @param failed called at most once, before the socket emits the error
    */
   secure(
     tcp: Socket,
     address: Address,
+    attempt: number,
     failed: (errorCode: TlsErrorCode, redial: Redial) => void,
   ): Sockets {
     const { credentials, isGateway, jsStream, mode, names, onNotice } = this.options;
     const host = names?.get(address.host) ?? address.host;
     const bridge = jsStream ? new Bridge(tcp, jsStream) : null;
-    const isNamed = isGateway === true && !this.strictProxies.has(formatAddress(address));
+    const isNamed = isGateway === true && attempt < NAMED_ATTEMPTS;
     const secured = connect({
       socket: bridge?.socket ?? tcp,
       host,
@@ -63,8 +67,7 @@ export class TlsPolicy {
     secured.once('error', (error) => {
       if (isOpen) return;
       const errorCode = tlsErrorCodeOf(error);
-      if (isNamed && isProtocolRefused(error)) {
-        this.strictProxies.add(formatAddress(address));
+      if (isNamed && mayRefuseProtocol(error)) {
         failed(errorCode, 'secure');
         return;
       }
@@ -72,6 +75,6 @@ export class TlsPolicy {
       onNotice?.({ kind: 'dialed', address, errorCode, detail: tlsDetail(error), isPlain });
       failed(errorCode, isPlain ? 'plain' : null);
     });
-    return { socket: secured, tcp, bridge };
+    return { socket: secured, tcp, bridge, mayRedial: isNamed };
   }
 }

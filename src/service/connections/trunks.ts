@@ -63,6 +63,20 @@ export class Trunks {
     for (const { trunk } of this.all) trunk.sendHeartbeatNow();
   }
 
+  /** Closes a new trunk that can't carry heartbeats, because its gateway would repeat every slow command. */
+  demandRedial(stream: Stream, host: string): void {
+    stream.destroy();
+    this.node.log({
+      level: 'warn',
+      event: 'client-disconnected',
+      message:
+        `Made the gateway at ${host} reconnect, because it is older than 0.16 or behind a proxy that ends TLS. ` +
+        'Until this node restarts, its other clients with TLS take more CPU time',
+      fields: { error: 'unnamed gateway' },
+      change: { about: 'client-disconnected', state: 'unnamed gateway' },
+    });
+  }
+
   /** Ends each trunk after the last replies of its links. */
   close(): void {
     this.isClosed = true;

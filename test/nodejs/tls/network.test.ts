@@ -1,11 +1,17 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { type AddressInfo, connect as dialTcp, type Socket } from 'node:net';
+import {
+  type AddressInfo,
+  createServer as createTcpServer,
+  connect as dialTcp,
+  type Socket,
+} from 'node:net';
 import { describe, it, type TestContext } from 'node:test';
 import { createServer as createTlsServer, connect as dialTls, type SecureVersion } from 'node:tls';
 import { SharedLookup } from '../../../src/nodejs/network/lookup.ts';
 import { NodeNetwork } from '../../../src/nodejs/network/network.ts';
 import type { TlsPolicyOptions } from '../../../src/nodejs/tls/acceptor.ts';
+import { GATEWAY_PROTOCOL } from '../../../src/nodejs/tls/bridge.ts';
 import { Credentials } from '../../../src/nodejs/tls/credentials.ts';
 import { findJsStream } from '../../../src/nodejs/tls/js-stream.ts';
 import { TlsPolicy } from '../../../src/nodejs/tls/policy.ts';
@@ -138,9 +144,30 @@ describe('TLS: bridges', () => {
       const notices: unknown[] = [];
       const onNotice = (notice: unknown) => notices.push(notice);
       const client = network({ jsStream: null, isGateway: true, mode, onNotice });
-      assert.deepEqual([await outcome(client, address), dials], ['hello', 2]);
       assert.deepEqual([await outcome(client, address), dials], ['hello', 3]);
       assert.deepEqual(notices, []);
+    });
+
+  for (const how of ['end', 'resetAndDestroy'] as const)
+    it(`leaves out its name after two handshakes that ${how} has ended`, async (t) => {
+      const named: boolean[] = [];
+      const server = createTcpServer((socket) =>
+        socket
+          .on('error', () => {})
+          .once('data', (hello) => {
+            named.push(hello.includes(GATEWAY_PROTOCOL));
+            socket[how]();
+          }),
+      );
+      t.after(() => server.close());
+      await once(server.listen(0, HOST), 'listening');
+      const address = { host: HOST, port: (server.address() as AddressInfo).port };
+      const recorder = new Recorder();
+      // As a trunk does.
+      recorder.onEnd = () => recorder.stream.destroy();
+      recorder.stream = gateway().connect(address, recorder);
+      await until(() => recorder.closed.length > 0, 'the close');
+      assert.deepEqual(named, [true, true, false]);
     });
 });
 

@@ -13,6 +13,7 @@ import { production } from '../profile.ts';
 import { DKVS } from '../program.ts';
 
 const LIMIT = 60;
+const GREETING = 'GATEWAY TRUNK 1 name 1';
 const flags = [`--max-clients=${LIMIT}`];
 /** Besides the 320 reserved files, it may open one for each client. */
 const LIMITED = ['sh', '-c', `ulimit -n ${320 + LIMIT}; exec "$0" "$@"`, ...DKVS] as const;
@@ -63,9 +64,13 @@ test('a leak and connections without a login lock nobody out, and timeout ends t
     const job = ask(worker, 'BLPOP jobs 0');
     assert.equal((await dkvsStatus(cluster, ...cluster.cliFlags)).code, 0);
 
+    // A node closes the first trunk that hasn't asked for a bridge.
+    const unnamed = open(leader).resume();
+    unnamed.write(encodeRequest(GREETING.split(' ')));
+    await new Promise((resolve) => unnamed.on('close', resolve));
     for (const [endpoint, line] of [
       [leader, 'GATEWAY PROBE'],
-      [leader, 'GATEWAY TRUNK 1 name 1'],
+      [leader, GREETING],
       [polite, 'GATEWAY PROBE'],
     ] as const) {
       for (let i = 0; i < 2 * LIMIT; i++) await ask(open(endpoint), line);

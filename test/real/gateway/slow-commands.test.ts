@@ -172,6 +172,7 @@ describe('with TLS, a slow command runs once, and moves neither leader nor gatew
         socket.write(encodeGreeting({ name: 'old', number: 1 }));
       });
     assert.deepEqual([await greet(), await greet()], ['closed', ACCEPTED]);
+    assert.match(cluster.log(await cluster.leader()), /Made the gateway at \S+ reconnect/);
   });
 });
 
