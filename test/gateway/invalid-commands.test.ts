@@ -55,6 +55,15 @@ describe('a pipeline with invalid commands', { skip: slow }, () => {
     }
   }
 
+  test('refuses FLUSHDB after a rejected SELECT that followed an invalid command', () => {
+    const world = new GatewayWorld();
+    const program = world.program('DEL n');
+    Object.assign(world.network.options, { splitChance: 0 });
+    const replies = program.call('SET n 0 NONSENSE', 'INCR n', 'SELECT 99');
+    assert.match(replies, /^-ERR syntax error :1 -ERR /);
+    assert.match(program.call('FLUSHDB'), /^-ERR not run, because the SELECT before it/);
+  });
+
   test('runs a command that becomes valid through an earlier command of the pipeline', () => {
     const world = new GatewayWorld();
     world.direct('ACL SETUSER ann on >secret ~* +@all -incr');

@@ -139,7 +139,8 @@ export class Transmission {
   /** Updates the state of a step that these replies leave unanswered. */
   private keep(step: Step, replies: readonly RawReply[], last: RawReply): void {
     if (isInvalid(replies, last)) {
-      this.invalid?.push([step, replies]);
+      // Even a rejected SELECT changes the link's state, so the next link has to see it too.
+      if (step.command.kind !== 'select') this.invalid?.push([step, replies]);
       if (step.state === 'sent') step.enter('unsent');
     } else this.settleCopy(step, last);
     // The node has checked the later steps without the effect of this one.
