@@ -121,6 +121,8 @@ export class EntryScope {
   private isInScript = false;
   private isInTransaction = false;
   private isGrowthGuarded = false;
+  /** The `bytesBefore` of `undoIfDataGrows`, while it runs a command that `storesOneString`. */
+  private bytesBeforeString: number | null = null;
 
   constructor(state: ReplicatedState, observers: Observers) {
     this.state = state;
@@ -480,15 +482,18 @@ export class EntryScope {
    * undone, unless it may use the margin for job workers (memory-margin.ts).
    * @param command returns `outOfMemory` if it can't be finished
    * @param bytesBefore the size of the data without `leasedBytes`; in a script, when the script started
+   * @param storesOneString see `Operation`
    */
   undoIfDataGrows(
     command: () => Reply,
     bytesBefore: number = this.state.dataBytes - this.leasedBytes,
+    storesOneString = false,
   ): Reply {
     if (!this.state.rules.exactMaxmemory) return outOfMemory;
     let reply: Reply = this.state.outOfMemory;
     const wasGrowthGuarded = this.isGrowthGuarded;
     this.isGrowthGuarded = true;
+    this.bytesBeforeString = storesOneString ? bytesBefore : null;
     this.attempt(() => {
       const result = command();
       if (isOutOfMemory(result) || this.state.dataBytes > this.bytesAllowed(bytesBefore))
@@ -497,7 +502,14 @@ export class EntryScope {
       return true;
     });
     this.isGrowthGuarded = wasGrowthGuarded;
+    this.bytesBeforeString = null;
     return reply;
+  }
+
+  /** Whether the current command is certain to be undone if it creates a key, whatever its value is. */
+  get undoesNewKey(): boolean {
+    const bytesBefore = this.bytesBeforeString;
+    return bytesBefore !== null && this.state.dataBytes >= this.bytesAllowed(bytesBefore);
   }
 
   /** How large this entry may make the data, which is above the limit. */

@@ -25,7 +25,7 @@ import {
   timeOf,
   userOf,
 } from './commands/command.ts';
-import { run } from './commands/definition.ts';
+import { run, runUnlessDataGrows } from './commands/definition.ts';
 import { type AnyOperation, definitionWithCode } from './commands/definitions.ts';
 import { outcome } from './commands/once.ts';
 import { PlainSet } from './commands/strings/set.ts';
@@ -305,10 +305,10 @@ export class StateMachine extends StateView {
   }
 
   private run(definition: AnyOperation, command: object): Reply {
-    const { context, entry, state } = this;
+    const { context, state } = this;
     const reply =
       definition.needsMemory && state.isOutOfMemory
-        ? entry.undoIfDataGrows(() => run(definition, context, command))
+        ? runUnlessDataGrows(definition, context, command)
         : run(definition, context, command);
     // An `outcome` command only reports the fate of an earlier command, so an error from it isn't marked
     // as the result of running a command.

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
+import { getHeapStatistics } from 'node:v8';
 import { defaultLimits } from '../../src/base/limits.ts';
 import { EntryType, sealEntry } from '../../src/base/log/entry.ts';
 import { FEATURE_LEVEL } from '../../src/base/log/feature-level.ts';
@@ -16,7 +17,7 @@ import type { StateMachine } from '../../src/kv/state-machine.ts';
 import { installNodeNative } from '../../src/nodejs/native.ts';
 import { slow } from '../amount.ts';
 import { fc } from '../properties.ts';
-import { bytes, commandOver, olderCommandOver, setCommand } from './commands.ts';
+import { bytes, commandOver, entryAt, olderCommandOver, setCommand } from './commands.ts';
 import {
   applyTo,
   machineOfLevel,
@@ -70,6 +71,52 @@ describe('above the limit', () => {
     assert.equal(kv.plain('STRLEN k0'), text.length);
     assert.deepEqual(kv.runWords(emptied(keys.slice(0, 60))), OK);
     assert.equal(kv.plain('STRLEN k0'), 0);
+  });
+
+  it('a SET of a new key is refused without a copy of its value', () => {
+    const plainSet = setCommand('long', 'v'.repeat(4_000_000));
+    const expiring = (['after', 'at', 'keep'] as const).map(
+      (expiry) => ({ ...plainSet, kind: 'setex', expiry, ms: 1000 }) as const,
+    );
+    const commands = [plainSet, { ...plainSet, condition: 'nx' } as const, ...expiring];
+    // All of these stay reachable, so that no collection of them hides an allocation.
+    const cases = commands.map((command) => {
+      const machine = machineOfLevel(FEATURE_LEVEL);
+      applyTo(machine, setCommand('k', '7'));
+      limitTo(machine, 1);
+      return { machine, entry: entryAt(machine.lastApplied + 1, command, 2) };
+    });
+    for (const { machine, entry } of cases) {
+      const before = getHeapStatistics().external_memory;
+      const reply = machine.apply(entry);
+      assert.ok(getHeapStatistics().external_memory - before < 1_000_000);
+      assert.deepEqual(reply, OUT_OF_MEMORY);
+    }
+  });
+
+  it('a SET of a new key that stores nothing is not refused', () => {
+    const kv = new TestMachine({}, machineOfLevel(FEATURE_LEVEL));
+    kv.clockMs = 5000;
+    kv.run('SET k v');
+    limitTo(kv.machine, 1);
+    assert.equal(kv.plain('SET l v XX'), null);
+    assert.equal(kv.plain('SET l v IFEQ v'), null);
+    assert.deepEqual(kv.run('SET l v PXAT 1'), OK);
+    assert.equal(kv.machine.size, 1);
+  });
+
+  it('a SET of a new key stores its value if its transaction or script makes room', () => {
+    const script = "redis.call('del', KEYS[1]) return redis.call('set', KEYS[2], 'value')";
+    for (const words of [
+      ['EVAL', script, '2', 'old', 'new'],
+      'TRANSACTION 3 SET new value 2 DEL old'.split(' '),
+    ]) {
+      const kv = new TestMachine({}, machineOfLevel(FEATURE_LEVEL));
+      kv.run('MSET old 123456789 other 1');
+      limitTo(kv.machine, 1);
+      kv.runWords(words);
+      assert.equal(kv.plain('GET new'), 'value');
+    }
   });
 
   it('commands that need memory are refused, and the others work', () => {

@@ -289,7 +289,7 @@ export class History {
     const { length } = this.blocks;
     const { end, last } = this.blocks.at(-1) ?? { end: 0, last: 0 };
     const rollBack = () => {
-      this.blocks.length = length;
+      while (this.blocks.length > length) this.blocks.pop()!.release(this.spares);
       if (length > 0) Object.assign(this.blocks[length - 1]!, { end, last });
       this.bytes = bytes;
       this.isTooMuch = isTooMuch;

@@ -1,3 +1,4 @@
+import { EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import type { Revision } from '../../base/log/ids.ts';
 import { typeWord } from '../collections/value-type.ts';
 import type { EntryScope } from '../entry-scope.ts';
@@ -40,8 +41,13 @@ export class KeyWriter {
   }
 
   setString(key: Uint8Array, value: Uint8Array, expiresAtMs: number): void {
-    if (this.entry.keyspace.hasDue) this.removeIfDue(key);
-    this.change(this.next.ofString(key, value, expiresAtMs));
+    const { entry } = this;
+    if (entry.keyspace.hasDue) this.removeIfDue(key);
+    if (entry.undoesNewKey && !entry.keyspace.hasWithoutCost(key)) {
+      // A full node may have no memory for copies of the value. Scripts must count the same work for it.
+      this.change(this.next.ofString(key, EMPTY_BYTES, expiresAtMs));
+      this.state.work.measureStored(value.length, value.length, 0);
+    } else this.change(this.next.ofString(key, value, expiresAtMs));
   }
 
   editString(key: Uint8Array, edit: ValueEdit, expiresAtMs: number): void {

@@ -38,6 +38,8 @@ export interface Operation<K extends string, T> {
   /** The command can leave more data than before. The caller of `apply` has to call
    *  `EntryScope.undoIfDataGrows` while `ReplicatedState.isOutOfMemory`. */
   readonly needsMemory: boolean;
+  /** The command stores at most one string, and neither reads nor changes keys afterwards. */
+  readonly storesOneString: boolean;
   readonly isRead: boolean;
   /** The reply depends on more than the keys, or the command changes something. So it goes through the
    *  log at every read level. */
@@ -81,6 +83,19 @@ export function run<T>(
   index.unpin();
   return reply;
 }
+
+/** Like `run`, above the memory limit. @param bytesBefore see `EntryScope.undoIfDataGrows` */
+export const runUnlessDataGrows = <T>(
+  definition: Operation<string, T>,
+  state: CommandContext,
+  command: T,
+  bytesBefore?: number,
+): Reply =>
+  state.entry.undoIfDataGrows(
+    () => run(definition, state, command),
+    bytesBefore,
+    definition.storesOneString,
+  );
 
 function checkAndApply<T>(
   definition: Operation<string, T>,
@@ -237,6 +252,7 @@ interface NewCommand<K extends string, T> extends Description {
   readonly needsEntry?: true;
   /** Whether the command can add data. The default is true for every command with the flag `write`. */
   readonly needsMemory?: false;
+  readonly storesOneString?: true;
   /** Whether the reply can contain whole values. The default is true for commands from level 7 that read
    *  a key. */
   readonly returnsValues?: true;
@@ -298,6 +314,7 @@ export function defineCommand<const K extends string, T>(
     encoding: all.encoding,
     earlierForm: all.earlierForm,
     needsMemory,
+    storesOneString: all.storesOneString ?? false,
     needsEntry: all.needsEntry ?? !isRead,
     returnsValues: all.returnsValues ?? returnsValues,
     changesSettings,
@@ -339,6 +356,7 @@ const operationDefaults = {
   isRead: false,
   needsEntry: true,
   needsMemory: false,
+  storesOneString: false,
   returnsValues: false,
   changesSettings: false,
   valueType: null,

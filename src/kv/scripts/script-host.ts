@@ -12,7 +12,7 @@ import type { Machine } from '../../lua/runtime/machine.ts';
 import { permissionRefusal } from '../access/refusal.ts';
 import type { CommandContext } from '../command-context.ts';
 import { arityFits, hasTooMany } from '../commands/command-info.ts';
-import { run } from '../commands/definition.ts';
+import { run, runUnlessDataGrows } from '../commands/definition.ts';
 import { outOfMemory, replyTooLong, tooLong, wrongArity } from '../commands/errors.ts';
 import {
   type AnyCommand,
@@ -280,7 +280,7 @@ class ScriptHost implements ScriptEngine {
       return notAllowed;
     }
     return isLimited && state.cluster.isOutOfMemory
-      ? state.entry.undoIfDataGrows(() => run(definition, state, command), this.bytesBefore)
+      ? runUnlessDataGrows(definition, state, command, this.bytesBefore)
       : run(definition, state, command);
   }
 }

@@ -258,3 +258,17 @@ it('reuses the blocks that it drops, unless a snapshot or a memory check has the
   append(10);
   assert.deepEqual(chunks, copies);
 });
+
+it('reuses the blocks of changes that are undone', () => {
+  const history = new History(500_000);
+  const first = revision(1);
+  history.begin(first);
+  const buffers = new Set<ArrayBufferLike>();
+  for (let i = 0; i < 5; i++) {
+    const savepoint = history.savepoint();
+    history.append(SET, first, bytes('k'), 0, 1, new Uint8Array(1e5), 0, 1e5);
+    history.visitKeys(first, first, ({ buffer }) => buffers.add(buffer), 1);
+    savepoint.rollBack();
+  }
+  assert.equal(buffers.size, 1);
+});

@@ -152,6 +152,7 @@ export const set = defineCommand({
   group: 'string',
   featureLevel: 1,
   valueType: null,
+  storesOneString: true,
   opcode: SET_OPCODE,
   encoding,
   parse(args, limits) {
@@ -224,6 +225,7 @@ export const setex = defineCommand({
   group: 'string',
   featureLevel: 2,
   valueType: null,
+  storesOneString: true,
   opcode: 50,
   encoding: fields({
     condition: 'condition',
