@@ -106,13 +106,13 @@ describe('above the limit', () => {
   });
 
   it('a SET of a new key stores its value if its transaction or script makes room', () => {
-    const script = "redis.call('del', KEYS[1]) return redis.call('set', KEYS[2], 'value')";
+    const script = "redis.call('set', KEYS[1], '') return redis.call('set', KEYS[2], 'value')";
     for (const words of [
       ['EVAL', script, '2', 'old', 'new'],
       'TRANSACTION 3 SET new value 2 DEL old'.split(' '),
     ]) {
       const kv = new TestMachine({}, machineOfLevel(FEATURE_LEVEL));
-      kv.run('MSET old 123456789 other 1');
+      kv.runWords(['MSET', 'old', 'v'.repeat(100), 'other', '1']);
       limitTo(kv.machine, 1);
       kv.runWords(words);
       assert.equal(kv.plain('GET new'), 'value');
