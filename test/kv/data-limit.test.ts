@@ -78,7 +78,11 @@ describe('above the limit', () => {
     const expiring = (['after', 'at', 'keep'] as const).map(
       (expiry) => ({ ...plainSet, kind: 'setex', expiry, ms: 1000 }) as const,
     );
-    const commands = [plainSet, { ...plainSet, condition: 'nx' } as const, ...expiring];
+    const conditional = [
+      { ...plainSet, condition: 'nx' },
+      { ...plainSet, kind: 'setnx' },
+    ] as const;
+    const commands = [plainSet, ...conditional, ...expiring];
     // All of these stay reachable, so that no collection of them hides an allocation.
     const cases = commands.map((command) => {
       const machine = machineOfLevel(FEATURE_LEVEL);

@@ -81,6 +81,7 @@ export const setnx = defineCommand({
   group: 'string',
   featureLevel: 1,
   valueType: null,
+  storesOneString: true,
   opcode: 19,
   encoding: fields({ key: 'bytes', value: 'rest' }),
   parse(args, limits) {
