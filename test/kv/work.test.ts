@@ -121,3 +121,14 @@ test('XREADGROUP continues where it was in a stream that is named twice', () => 
   ])
     assert.deepEqual(now.plain(line), earlier.plain(line));
 });
+
+test('scans send heartbeats while they match a costly pattern', () => {
+  const kv = newKv();
+  const [name, pattern] = ['0'.repeat(4000), `*${'0'.repeat(200)}x`];
+  for (const line of [`SADD s ${name}`, `HSET h ${name} v`, `ZADD z 1 ${name}`, `SET ${name} v`])
+    assert.notEqual(kv.run(line).kind, 'error');
+  for (const scan of ['SSCAN s 0', 'HSCAN h 0', 'ZSCAN z 0', 'SCAN 0', 'SCAN 0 SORTED']) {
+    const { heartbeats } = costOf(kv, `${scan} MATCH ${pattern} COUNT 10`);
+    assert.ok(heartbeats > 4, `${scan}: ${heartbeats} heartbeats`);
+  }
+});

@@ -1,12 +1,10 @@
-import { byteString } from '../../base/bytes/bytes.ts';
 import type { CommandLimits } from '../../base/limits.ts';
 import { array, bulk, type ErrorReply, type Reply } from '../../base/replies/reply.ts';
 import type { CommandContext } from '../command-context.ts';
 import { keyError, patternError } from './checks.ts';
 import { fields } from './encoding.ts';
-import { Glob } from './glob.ts';
 import { ReplyList } from './reply-list.ts';
-import { PATTERN_TOO_COSTLY, parseScanOptions, type ScanOptions } from './scan-options.ts';
+import { globOf, PATTERN_TOO_COSTLY, parseScanOptions, type ScanOptions } from './scan-options.ts';
 
 /** Scans of the elements of a collection: HSCAN, SSCAN and ZSCAN. */
 
@@ -49,7 +47,7 @@ export function scanReply<T extends { readonly name: string }>(
   scan: (cursor: number, count: number, visit: (element: T) => void) => number,
   show: (element: T) => readonly Reply[],
 ): Reply {
-  const glob = new Glob(byteString(pattern));
+  const glob = globOf(pattern, state.work);
   const found = new ReplyList(state, 'array');
   let visited = 0;
   let isTooCostly = false;

@@ -14,10 +14,13 @@ export class Glob {
   readonly prefix: string;
   private readonly tokens: Int32Array;
   private readonly sets: Uint8Array;
+  private readonly whileMatching: ((steps: number) => void) | null;
   /** How many comparisons all matches of this pattern have taken so far. */
   steps = 0;
 
-  constructor(pattern: string) {
+  /** @param whileMatching gets the comparisons in slices. It must not throw. */
+  constructor(pattern: string, whileMatching: ((steps: number) => void) | null = null) {
+    this.whileMatching = whileMatching;
     const { sets, tokens } = compile(pattern);
     this.tokens = tokens;
     this.sets = sets;
@@ -55,7 +58,7 @@ export class Glob {
         if (pay === undefined) return 'too costly';
         pay(this.steps);
         this.steps = 0;
-      }
+      } else if (this.steps % SLICE_STEPS === 0) this.whileMatching?.(SLICE_STEPS);
       const current = tokens[token]!;
       if (current === STAR) {
         starToken = ++token;

@@ -1,7 +1,9 @@
 import { byteString, bytesOf } from '../../base/bytes/bytes.ts';
 import { parseInt64 } from '../../base/numbers/int64.ts';
 import { type ErrorReply, limitError } from '../../base/replies/reply.ts';
+import type { Work } from '../work.ts';
 import { invalidCursor, notAnInteger, syntaxError } from './errors.ts';
+import { Glob } from './glob.ts';
 import { isWord } from './keywords.ts';
 
 /** What SCAN, HSCAN, SSCAN and ZSCAN have in common. */
@@ -10,6 +12,13 @@ export const PATTERN_TOO_COSTLY = limitError(
   'on matching',
   'ERR the pattern takes too long to match: use fewer stars',
 );
+
+/** This many steps of a pattern take about one unit of work (kv/work.ts). */
+export const STEPS_PER_UNIT = 200;
+
+/** The pattern of a command that pays for its steps only at the end. It sends heartbeats until then. */
+export const globOf = (pattern: Uint8Array, work: Work): Glob =>
+  new Glob(byteString(pattern), (steps) => work.keepAlive(steps / STEPS_PER_UNIT));
 
 const COUNT_DEFAULT = 10;
 const ANY = bytesOf('*');

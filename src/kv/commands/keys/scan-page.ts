@@ -11,7 +11,6 @@ export const STEPS_MAX = 1_000_000;
 
 // How much of each operation costs one unit of work (kv/work.ts).
 export const VISITS_PER_UNIT = 4;
-export const STEPS_PER_UNIT = 200;
 export const VISITED_BYTES_PER_UNIT = 2048;
 
 /**

@@ -10,10 +10,9 @@ import { defineCommand } from '../definition.ts';
 import { fields } from '../encoding.ts';
 import { invalidCursor } from '../errors.ts';
 import { unlessFound } from '../exit-rules.ts';
-import { Glob } from '../glob.ts';
 import { isWord } from '../keywords.ts';
 import { ReplyList } from '../reply-list.ts';
-import { parseScanOptions } from '../scan-options.ts';
+import { globOf, parseScanOptions } from '../scan-options.ts';
 import { ANY_TYPE, VISITED_BYTES_PER_UNIT, VISITS_PER_UNIT } from './scan-page.ts';
 import { parseSortedCursor } from './sorted-scan.ts';
 import { unsortedPage } from './unsorted-scan.ts';
@@ -42,7 +41,7 @@ export const keys = defineCommand({
   parse: ([, pattern], limits) =>
     patternError(pattern!, limits) ?? { kind: 'keys', pattern: pattern! },
   apply(state, command) {
-    const glob = new Glob(byteString(command.pattern));
+    const glob = globOf(command.pattern, state.work);
     if (!state.rules.oneReplyBudget) return boundedKeys(state, glob, (key) => maySee(state, key));
     const { keyspace, work } = state;
     const found = new ReplyList(state, 'array');

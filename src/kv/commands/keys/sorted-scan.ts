@@ -5,14 +5,12 @@ import { typeName } from '../../collections/value-type.ts';
 import { defineOperation, type SortedCursor } from '../definition.ts';
 import { fields } from '../encoding.ts';
 import { invalidCursor } from '../errors.ts';
-import { Glob } from '../glob.ts';
-import { PATTERN_TOO_COSTLY } from '../scan-options.ts';
+import { globOf, PATTERN_TOO_COSTLY, STEPS_PER_UNIT } from '../scan-options.ts';
 import {
   page,
   SCAN_PAGE_BYTES,
   SCAN_VISITED_MAX,
   STEPS_MAX,
-  STEPS_PER_UNIT,
   VISITED_BYTES_PER_UNIT,
   VISITS_PER_UNIT,
   wantedType,
@@ -44,7 +42,7 @@ export const sortedScan = defineOperation({
   apply(state, command) {
     const { keyspace, work } = state;
     const { serial, count, pattern } = command;
-    const glob = new Glob(byteString(pattern));
+    const glob = globOf(pattern, state.work);
     const from = byteString(command.from);
     const isUnsorted = serial !== 0 && from === '';
     const items = isUnsorted ? null : visibleItems(state, glob.prefix, from);

@@ -1,16 +1,13 @@
-import { byteString } from '../../../base/bytes/bytes.ts';
 import { bulk, type Reply } from '../../../base/replies/reply.ts';
 import { typeName } from '../../collections/value-type.ts';
 import type { CommandContext } from '../../command-context.ts';
 import type { Item } from '../../memory/item.ts';
-import { Glob } from '../glob.ts';
-import { PATTERN_TOO_COSTLY, type ScanOptions } from '../scan-options.ts';
+import { globOf, PATTERN_TOO_COSTLY, type ScanOptions, STEPS_PER_UNIT } from '../scan-options.ts';
 import {
   page,
   SCAN_PAGE_BYTES,
   SCAN_VISITED_MAX,
   STEPS_MAX,
-  STEPS_PER_UNIT,
   VISITED_BYTES_PER_UNIT,
   VISITS_PER_UNIT,
   wantedType,
@@ -42,7 +39,7 @@ export function unsortedPage(
   const { skipsHiddenKeys } = state.rules;
   const type = wantedType(command.type);
   if (type !== null && type !== 'string' && !keyspace.hasCollections) return page(0, found);
-  const glob = new Glob(byteString(command.pattern));
+  const glob = globOf(command.pattern, state.work);
   // A script gets no pages larger than COUNT: they would save no log entry, and would cost it steps.
   const isHint = state.rules.fullScanPages && !state.entry.runsScript;
   const start = command.cursor === 0 ? Number.POSITIVE_INFINITY : command.cursor;
