@@ -309,13 +309,15 @@ export const unsupportedSubcommand = (
       (reason && `: ${reason}`),
   );
 
+/** How each error of `notRun` begins. */
+export const NOT_RUN = 'ERR not run, because';
 /**
  * The error for a command that isn't run because an earlier one was rejected.
  * @param mode the earlier command, as in "MULTI"
  * @param remedy what to do next
  */
 export const notRun = (mode: string, remedy: string): ErrorReply =>
-  error(`ERR not run, because the ${mode} before it was rejected: ${remedy}`);
+  error(`${NOT_RUN} the ${mode} before it was rejected: ${remedy}`);
 export const transactionAborted: ErrorReply = error(
   'EXECABORT Transaction discarded because of previous errors.',
 );

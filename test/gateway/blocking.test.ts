@@ -92,6 +92,12 @@ describe('a blocking pop', { skip: slow }, () => {
   });
 });
 
+test('XREAD with $ is not run after a rejected CLIENT CACHING, but the next command is', () => {
+  const program = new GatewayWorld().program();
+  const replies = program.call('CLIENT CACHING YES', 'XREAD BLOCK 5 STREAMS s t $ $', 'PING');
+  assert.match(replies, /-ERR not run, because the CLIENT CACHING before it .* \+PONG$/);
+});
+
 describe('XREAD with $ gets the entry that was added during a failover', { skip: slow }, () => {
   for (const [name, before] of Object.entries({
     'to a new stream': [],

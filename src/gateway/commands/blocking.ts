@@ -3,6 +3,7 @@ import { bytesOf } from '../../base/bytes/bytes.ts';
 import { BlockingRequest } from '../../client/requests/blocking.ts';
 import { keyPlaces } from '../../kv/commands/command-info.ts';
 import { findCommand } from '../../protocol/commands/command-table.ts';
+import { NOT_RUN } from '../../protocol/errors.ts';
 import { encodeRequest, type RequestWords } from '../../protocol/resp/request-writer.ts';
 import { ask, Batch } from '../batches/batch.ts';
 import { Step } from '../batches/step.ts';
@@ -76,7 +77,8 @@ function* pop(connection: Connection, command: Command): Task<RawReply | null> {
 
 /**
  * Replaces each `$` of XREAD by its stream's last id, so that it means the same at the next node.
- * @returns an error if the cluster couldn't tell the ids. XREAD itself will report any other error.
+ * @returns an error if the cluster couldn't tell the ids, or has rejected the first question in place of
+ *   the client's command. XREAD itself will report any other error.
  */
 function* replaceLastIds(
   connection: Connection,
@@ -96,12 +98,14 @@ function* replaceLastIds(
   );
   let answered = 0;
   let failure: RawReply | null = null;
+  let rejection: RawReply | null = null;
   const replace: Receiver = (_command, reply) => {
     const at = present(asked[answered++], 'a key') + keys.length;
-    if (isError(reply)) failure = reply;
-    else args[at] = bytesOf(stringsIn(decode(reply))[1] ?? '0-0');
+    if (!isError(reply)) args[at] = bytesOf(stringsIn(decode(reply))[1] ?? '0-0');
+    else if (textOf(reply).startsWith(NOT_RUN)) rejection = reply;
+    else failure = reply;
   };
   const batch = new Batch(connection, steps, replace, 'plain');
   yield* batch.run();
-  return batch.wasRefused ? failure : null;
+  return rejection ?? (batch.wasRefused ? failure : null);
 }
