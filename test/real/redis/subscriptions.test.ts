@@ -2,6 +2,8 @@ import assert from 'node:assert/strict';
 import { after, describe, it } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { Prng } from '../../../src/base/prng.ts';
+import type { Connection } from '../../../src/gateway/connections/connection.ts';
+import { Front } from '../../gateway/generated/front.ts';
 import type { SimClient, World } from '../../replica/world.ts';
 import { firstSeed } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';
@@ -88,6 +90,11 @@ class Pair {
     this.theirs.send([words]);
   }
 
+  /** Raises the number that DKVS has just replied. */
+  addToReply(count: number): void {
+    this.ours.heard = this.ours.heard!.replace(/(?<=:)\d+(?=\r\n)/, (n) => `${Number(n) + count}`);
+  }
+
   /** Switches to RESP3. The servers introduce themselves with different words. */
   async greet(world: World): Promise<void> {
     this.send(['HELLO', '3']);
@@ -119,6 +126,16 @@ class Pair {
 
 const sorted = (text: string): string => [...text].sort().join('');
 
+/** The receivers that a PUBLISH omits according to the manual: those that stay at a follower. A gateway
+ *  adds them itself, unless it only relays the publisher's bytes. */
+function omittedReceivers(world: World, client: number, [name, channel]: Words): number {
+  if (!(world instanceof Front) || !name!.endsWith('PUBLISH')) return 0;
+  const { connections } = world.gateway as unknown as { connections: Set<Connection> };
+  const { activity, context, link } = [...connections].slice(-CLIENTS)[client]!;
+  if (activity !== 'relayed') return 0;
+  return context.pinned.receiversOf(channel!, name === 'SPUBLISH', link!.node);
+}
+
 function compareSessions(entrance: Entrance): void {
   const skip = missingTool('redis-server');
 
@@ -140,6 +157,7 @@ function compareSessions(entrance: Entrance): void {
         const pair = pairs[client]!;
         pair.send(words);
         world.run(20);
+        pair.addToReply(omittedReceivers(world, client, words));
         // After CLIENT REPLY OFF, no reply shows that Redis has run the command, and the next one, from
         // another connection, could overtake it. Redis answers this PING only after all earlier input.
         await setup.askText(['PING']);
