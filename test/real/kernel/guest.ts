@@ -18,6 +18,7 @@ const MACHINE = process.env['KERNEL_GUEST'];
 const CHECKOUT = process.env['DKVS_KERNEL_BUILD'] ?? ROOT;
 const QEMU = 'qemu-system-x86_64';
 const MIB = 1024 * 1024;
+const WAKE_MS = 1000;
 const KERNEL_FLAGS =
   'console=ttyS0 loglevel=1 panic=-1 mitigations=off cryptomgr.notests init_on_alloc=0 ' +
   'no_timer_check tsc=reliable nowatchdog';
@@ -88,6 +89,16 @@ export class Guest {
     this.qemu = new Program([QEMU, ...flags], { cwd: this.folder });
     const input = this.qemu.process.stdout!;
     createInterface({ input, crlfDelay: Infinity }).on('line', (line) => this.hear(line));
+    this.server.once('connection', () => this.keepAwake());
+  }
+
+  /**
+   * With `-icount`, QEMU 7.2 sometimes misses a wake-up: its processor and its main loop both sleep, and
+   * the guest's clock stands still. SIGALRM only wakes that loop, which exists before the drives do.
+   */
+  private keepAwake(): void {
+    const timer = setInterval(() => this.qemu.process.kill('SIGALRM'), WAKE_MS);
+    void this.qemu.closed.then(() => clearInterval(timer));
   }
 
   /** The port of the guest's node. It is reserved on the host too, for a node with the same files. */
