@@ -255,6 +255,27 @@ describe('after the pause of a whole machine', { skip: slow }, () => {
     });
   }
 
+  it('the outage of an idle node lasts until it hears from the cluster', () => {
+    for (const role of ['follower', 'leader']) {
+      const { world, leader, followers } = inMode();
+      const node = role === 'leader' ? leader : followers[0];
+      const client = clientAfter(world, node, 'SET warm up');
+      for (const { member } of world.nodes)
+        world.network.clogOneWay(member.host, node.member.host, world.scheduler.nowMs + 1900);
+      freeze(world, node);
+      world.run(1500);
+      node.process!.resume();
+      world.run(100);
+      // A command from the time of the pause, which outlasts its own review.
+      pipeline(client, 'SET order pending');
+      world.run(100);
+      client.end();
+      clientAfter(world, followers[1], 'SET order paid');
+      heal(world);
+      assert.equal(stored(world, 'GET', 'order'), '$paid', role);
+    }
+  });
+
   it('only the first command of an old connection waits', () => {
     const { world, followers } = inMode();
     const old = clientAfter(world, followers[0], 'SET warm up');
