@@ -53,12 +53,17 @@ export class Glob {
     /** Where to continue after a mismatch: after the last star, one byte further each time. */
     let starToken = -1;
     let starAt = 0;
+    let pauseAt = Math.min(stepsMax, this.sliceEnd);
     while (at < text.length) {
-      if (++this.steps > stepsMax) {
-        if (pay === undefined) return 'too costly';
-        pay(this.steps);
-        this.steps = 0;
-      } else if (this.steps % SLICE_STEPS === 0) this.whileMatching?.(SLICE_STEPS);
+      if (++this.steps > pauseAt) {
+        if (this.steps <= stepsMax) this.whileMatching?.(SLICE_STEPS);
+        else if (pay === undefined) return 'too costly';
+        else {
+          pay(this.steps);
+          this.steps = 0;
+        }
+        pauseAt = Math.min(stepsMax, this.sliceEnd);
+      }
       const current = tokens[token]!;
       if (current === STAR) {
         starToken = ++token;
@@ -74,6 +79,10 @@ export class Glob {
     }
     while (tokens[token] === STAR) token++;
     return tokens[token] === END;
+  }
+
+  private get sliceEnd(): number {
+    return Math.max(1, Math.ceil(this.steps / SLICE_STEPS)) * SLICE_STEPS;
   }
 }
 

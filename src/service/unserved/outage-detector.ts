@@ -29,8 +29,6 @@ export class OutageDetector {
   private servedAtMs: number;
   /** When this node last heard its leader, or as the leader a follower. */
   private contactAtMs: number;
-  /** When the last pause of the process ended. */
-  private resumedAtMs = Number.NEGATIVE_INFINITY;
   /** The term of the known leader; 0 while there is none. */
   private leaderTerm = 0;
 
@@ -45,10 +43,7 @@ export class OutageDetector {
   runs(nowMs: number): void {
     const pausedMs = nowMs - this.ranAtMs;
     if (pausedMs > 0) this.ranAtMs = nowMs;
-    if (pausedMs > OUTAGE_MS) {
-      this.resumedAtMs = nowMs;
-      this.onEnd('paused', pausedMs);
-    }
+    if (pausedMs > OUTAGE_MS) this.onEnd('paused', pausedMs);
     this.checkLeader();
   }
 
@@ -76,10 +71,9 @@ export class OutageDetector {
     this.servedAtMs = this.ranAtMs;
   }
 
-  /** The node has a leader, and no request. After a pause, that leader may be long deposed, so it counts
-   *  only once the node has heard from the cluster. */
+  /** The node has a leader, and no request. */
   idles(): void {
-    if (this.contactAtMs >= this.resumedAtMs) this.servedAtMs = this.ranAtMs;
+    this.servedAtMs = this.ranAtMs;
   }
 
   wasServedAfter(timeMs: number): boolean {

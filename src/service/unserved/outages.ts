@@ -11,6 +11,7 @@ import { OUTAGE_MS, type OutageCause, OutageDetector } from './outage-detector.t
 const TICK_MS = 50;
 const FALLBACK_TICK_MS = 500;
 const LONG_AGO = Number.NEGATIVE_INFINITY;
+const NOT_YET = Number.POSITIVE_INFINITY;
 
 /** How long after an outage TCP may retransmit the bytes that were lost in it. Each wait is about as long
  *  as all earlier ones, up to two minutes. The rest allows for the first wait, and for coarse timers. */
@@ -75,6 +76,9 @@ export class Outages {
   /** The connections after this one were opened after the outage. */
   private lastOldId = 0;
   private reviewedAtMs = LONG_AGO;
+  /** The first contact with the cluster after the last pause. Until then, the clients of old connections
+   *  still get no result, and may give up. */
+  private rejoinedAtMs = LONG_AGO;
   /** Until when input from the time of an outage may still arrive. */
   private lateUntilMs = LONG_AGO;
 
@@ -135,7 +139,8 @@ export class Outages {
   private isOld(sender: Sender, timeMs: number): boolean {
     if (!sender.mayMove) return false;
     this.detector?.runs(this.clock.now());
-    return (this.hold !== null || timeMs <= this.reviewedAtMs) && sender.id <= this.lastOldId;
+    const endMs = Math.max(this.reviewedAtMs, this.rejoinedAtMs);
+    return (this.hold !== null || timeMs <= endMs) && sender.id <= this.lastOldId;
   }
 
   // The events.
@@ -173,7 +178,10 @@ export class Outages {
   /** A message of Raft has arrived. */
   heard(from: NodeId, nowMs: number): void {
     const { view } = this.context;
-    if (view.role === 'leader' || view.leaderId === from) this.detector?.hasContact(nowMs);
+    if (view.role === 'leader' || view.leaderId === from) {
+      this.detector?.hasContact(nowMs);
+      this.rejoin();
+    }
     if (view.role !== 'leader') this.tick(nowMs);
   }
 
@@ -181,6 +189,11 @@ export class Outages {
   served(): void {
     this.detector?.served();
     this.hasServed = true;
+    this.rejoin();
+  }
+
+  private rejoin(): void {
+    if (this.rejoinedAtMs === NOT_YET) this.rejoinedAtMs = this.clock.now();
   }
 
   /** A connection has delivered this many bytes, or its end. */
@@ -202,6 +215,7 @@ export class Outages {
     }
     // The clients of a single node have nowhere else to write.
     if (this.context.view.members.length === 1) return;
+    if (cause === 'paused') this.rejoinedAtMs = NOT_YET;
     if (this.hold === null) {
       // Deadlines begin again only once between two results, so repeated outages make no request hang.
       if (detector.wasServedAfter(this.reviewedAtMs)) granted.heldAtMs = nowMs;

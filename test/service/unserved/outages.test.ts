@@ -276,6 +276,23 @@ describe('after the pause of a whole machine', { skip: slow }, () => {
     }
   });
 
+  it('a new connection loses no write before the node has heard from the cluster', () => {
+    const { world, leader } = inMode('standalone', timingFor(500, 2000));
+    clientAfter(world, leader, 'SET warm up');
+    world.run(100);
+    for (const { member } of world.nodes)
+      world.network.clogOneWay(member.host, leader.member.host, world.scheduler.nowMs + 1300);
+    freeze(world, leader);
+    world.run(1000);
+    leader.process!.resume();
+    world.run(200);
+    const client = world.client(leader);
+    pipeline(client, ...times(1000, () => 'INCR n'));
+    client.end();
+    world.run(3000);
+    assert.equal(stored(world, 'GET', 'n'), '$1000');
+  });
+
   it('only the first command of an old connection waits', () => {
     const { world, followers } = inMode();
     const old = clientAfter(world, followers[0], 'SET warm up');
