@@ -327,6 +327,8 @@ export const transactionAborted: ErrorReply = error(
  */
 export const transactionRefused = (why: ErrorReply): ErrorReply =>
   error(`EXECABORT Transaction discarded because of: ${why.text.replace(/^ERR /, '')}`);
+/** The codes for a lack of memory or disk space. EXEC reports them by `transactionRefused`. */
+export const NO_ROOM_CODES: ReadonlySet<string> = new Set(['OOM', 'MISCONF']);
 /** CLIENT TRACKING is accepted only with OPTIN: then a client asks before it caches a key, and DKVS can
  *  refuse. */
 export const trackingNeedsOptIn: ErrorReply = error(

@@ -124,6 +124,14 @@ describe('a transaction', { skip: slow }, () => {
     world.resetLinks(leader);
     assert.equal(program.take(), '[:1]');
   });
+
+  test('that lacks memory gets EXECABORT, even if that reply is lost', () => {
+    const world = new GatewayWorld();
+    const program = world.program('SET a 1', 'CONFIG SET maxmemory 1', 'MULTI', 'INCR n');
+    program.pipeline('EXEC');
+    world.resetLinks(world.doubt('EXEC', 'applied'));
+    assert.match(program.take(), /^-EXECABORT Transaction discarded because of: OOM /);
+  });
 });
 
 describe('after WATCH', { skip: slow }, () => {

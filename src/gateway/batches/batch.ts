@@ -16,7 +16,14 @@ import {
 import type { Outcome, RetryBudget } from '../retry-budget.ts';
 import type { Task } from '../tasks.ts';
 import { mayPass } from './meaning.ts';
-import { ABANDONED, LOST_OUTCOME, LOST_REPLY, refusalFor, repliesEndingIn } from './refusals.ts';
+import {
+  ABANDONED,
+  LOST_OUTCOME,
+  LOST_REPLY,
+  refusalFor,
+  repliesEndingIn,
+  replyFrom,
+} from './refusals.ts';
 import { retry, type Work } from './retry.ts';
 import { Session } from './sessions.ts';
 import type { Step } from './step.ts';
@@ -323,13 +330,14 @@ export class Batch implements Work, Sender {
   private *inquire(): Task<Outcome> {
     const { link, steps } = this;
     const { command, rejection, sequence } = steps.first;
+    const { protocol } = this.connection.setup.state;
     const refusal = rejection ?? repliesEndingIn(steps.first, refusalFor(command, ABANDONED));
     if (sequence === 0) steps.answer(refusal);
     else {
       const reply = yield* exchange(link, present(this.session, 'a session').inquiry(sequence));
       const code = reply === null || mayPass(reply) ? null : codeOf(reply);
       if (code === 'CANCELLED') steps.answer(refusal);
-      else if (code === '' && reply !== null) steps.answerWith(reply);
+      else if (code === '' && reply !== null) steps.answerWith(replyFrom(command, reply, protocol));
       else if (code !== null) steps.answerWith(code === 'REPLYTOOLONG' ? LOST_REPLY : LOST_OUTCOME);
     }
     this.closeIfUnfit(link);

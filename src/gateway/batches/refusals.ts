@@ -1,6 +1,25 @@
 import { error } from '../../base/replies/reply.ts';
-import { asLoading, reasonIn, tryAgain, unknownOutcome } from '../../protocol/errors.ts';
-import { codeOf, errorReply, OK, QUEUED, type RawReply, textOf } from '../cluster/replies.ts';
+import {
+  asLoading,
+  errorCode,
+  NO_ROOM_CODES,
+  reasonIn,
+  transactionRefused,
+  tryAgain,
+  unknownOutcome,
+} from '../../protocol/errors.ts';
+import {
+  codeOf,
+  errorReply,
+  isError,
+  isNull,
+  NULL_ARRAY,
+  OK,
+  QUEUED,
+  type RawReply,
+  textOf,
+  unmarked,
+} from '../cluster/replies.ts';
 import type { Command } from '../commands/command.ts';
 import type { Step } from './step.ts';
 
@@ -24,6 +43,16 @@ const NO_FORWARDING =
 export function repliesEndingIn({ before, command }: Step, last: RawReply): readonly RawReply[] {
   const isTransaction = command.kind === 'exec';
   return [...before.map((_, at) => (!isTransaction ? last : at === 0 ? OK : QUEUED)), last];
+}
+
+/** The reply to a command whose session has stored this outcome. For EXEC, that is the reply of
+ *  TRANSACTION. */
+export function replyFrom({ kind }: Command, outcome: RawReply, protocol: 2 | 3): RawReply {
+  if (kind !== 'exec') return outcome;
+  const reply = unmarked(outcome);
+  if (isNull(reply)) return NULL_ARRAY[protocol];
+  const lacksRoom = isError(reply) && NO_ROOM_CODES.has(errorCode(textOf(reply)));
+  return lacksRoom ? errorReply(transactionRefused(error(textOf(reply)))) : outcome;
 }
 
 /** The error for a command that wasn't applied, as a node with `--follower standalone` would send it. */

@@ -17,6 +17,8 @@ export const errorReply = ({ text }: ErrorReply): RawReply => lineReply(`-${text
 
 export const OK: RawReply = lineReply('+OK');
 export const QUEUED: RawReply = lineReply('+QUEUED');
+/** By the version of RESP. */
+export const NULL_ARRAY = { 2: lineReply('*-1'), 3: lineReply('_') } as const;
 
 /** The text of a simple string, an error or an integer. */
 export const textOf = (reply: RawReply): string => byteString(reply, 1, reply.length - 2);

@@ -13,7 +13,7 @@ import {
   isError,
   isInteger,
   isNull,
-  lineReply,
+  NULL_ARRAY,
   type RawReply,
   stringsIn,
   textOf,
@@ -22,7 +22,6 @@ import type { Connection } from '../connections/connection.ts';
 import type { Task } from '../tasks.ts';
 import { type Command, nameIn, ownCommand } from './command.ts';
 
-const TIMED_OUT = { 2: lineReply('*-1'), 3: lineReply('_') } as const;
 const DOLLAR = 0x24;
 
 /** Serves a command that waits for a key. @returns null if the connection must end without a reply */
@@ -63,7 +62,7 @@ function wait(
  */
 function* pop(connection: Connection, command: Command): Task<RawReply | null> {
   const words = wordsOf(connection, command);
-  const timedOut = TIMED_OUT[connection.setup.state.protocol];
+  const timedOut = NULL_ARRAY[connection.setup.state.protocol];
   for (;;) {
     const reply = yield* ask(connection, new Step(command, 'write'));
     if (reply === null || !isNull(reply)) return reply;

@@ -21,7 +21,7 @@ export const stillUnknown = (waitedMs: number): ErrorReply =>
   unknownOutcome(`no leader has decided the outcome within ${waitedMs} ms`);
 
 /** The error code that Redis uses when it can't write to its disk. */
-export const DISK_CODE = 'MISCONF';
+const DISK_CODE = 'MISCONF';
 
 /**
  * The reply to a command that needs disk space while a majority of the members has none to spare.

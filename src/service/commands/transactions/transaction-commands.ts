@@ -3,7 +3,7 @@ import { loopStep, mapLong } from '../../../base/long-loops.ts';
 import { array, error, NULL_ARRAY, OK, type Reply } from '../../../base/replies/reply.ts';
 import type { CommandSession } from '../../../kv/commands/command.ts';
 import type { Command } from '../../../kv/commands/definitions.ts';
-import { limitReached, outOfMemory, tooManyKeys } from '../../../kv/commands/errors.ts';
+import { limitReached, tooManyKeys } from '../../../kv/commands/errors.ts';
 import { outcome } from '../../../kv/commands/once.ts';
 import {
   transaction as command,
@@ -17,6 +17,7 @@ import { type CommandSpec, commandSlot, hasKey } from '../../../protocol/command
 import {
   type ErrorReply,
   errorCode,
+  NO_ROOM_CODES,
   NOT_APPLIED_CODES,
   transactionAborted,
   transactionRefused,
@@ -36,7 +37,7 @@ import type { Deferred } from '../../requests/deferred-reply.ts';
 import { HEAP } from '../../requests/heap-use.ts';
 import { recordOf } from '../../requests/new-request.ts';
 import { redirectFormOf } from '../../requests/redirects.ts';
-import { DISK_CODE, needsUpgrade } from '../../requests/refusals.ts';
+import { needsUpgrade } from '../../requests/refusals.ts';
 import {
   isCancellation,
   ORDINARY,
@@ -319,7 +320,7 @@ function resultOf(reply: Reply, queue: readonly Queued[] | null, isGuarded: bool
   }
   if (reply.kind !== 'error') return reply;
   const code = errorCode(reply.text);
-  if (code === errorCode(outOfMemory.text) || code === DISK_CODE) return transactionRefused(reply);
+  if (NO_ROOM_CODES.has(code)) return transactionRefused(reply);
   if (!isGuarded || !NOT_APPLIED_CODES.has(code)) return reply;
   return code === 'CLUSTERDOWN' ? EXEC_WITHOUT_LEADER : NULL_ARRAY;
 }
