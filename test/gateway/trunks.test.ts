@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { bytesOf, concatBytes } from '../../src/base/bytes/bytes.ts';
-import { Frame, FrameWriter } from '../../src/protocol/trunk/frames.ts';
+import { Frame, FrameWriter, NO_LINK } from '../../src/protocol/trunk/frames.ts';
 import type { ClientService } from '../../src/service/client-service.ts';
+import type { Trunks } from '../../src/service/connections/trunks.ts';
 import { GATEWAY } from '../../src/sim/programs/gateway-host.ts';
 import { slow } from '../amount.ts';
 import { Recorder } from '../conformance/network.ts';
@@ -256,6 +257,21 @@ describe('the gateway', { skip: slow }, () => {
       }
     });
   }
+
+  test("switches nodes if the leader doesn't hear it, but keeps changing its offer", () => {
+    const world = new GatewayWorld();
+    const program = world.program('SET n 0');
+    const { place, replica } = world.leader!;
+    const { node } = replica!.service as unknown as { node: { clients: { trunks: Trunks } } };
+    world.network.cutOneWay(GATEWAY.host, place.host);
+    program.pipeline('INCR n');
+    for (let step = 0; step < 10; step++) {
+      for (const { trunk } of node.clients.trunks.all)
+        trunk.sender.signal(Frame.Offer, NO_LINK, 2 ** (24 + (step % 2)));
+      world.run(100);
+    }
+    assert.deepEqual(program.unread, [':1']);
+  });
 
   test('stays at its node through a delay of a second, if the network has lost packets before', () => {
     const world = new GatewayWorld();

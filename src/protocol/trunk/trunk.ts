@@ -324,7 +324,8 @@ export class Trunk implements StreamHandlers, FrameHandlers, Carrier {
   /** @returns the rule that the frame breaks; null if it is valid */
   private onTrunkFrame(kind: number, value: number): string | null {
     const { sender } = this;
-    this.owner.heard();
+    // Offers follow the other side's memory, and also come if it receives nothing.
+    if (kind !== Frame.Offer) this.owner.heard();
     switch (kind) {
       case Frame.Offer:
         sender.offeredBytes = value;
