@@ -147,6 +147,7 @@ export class Connector implements TrunkWatcher {
     const { refusal } = dialed;
     const wasFull = refusal === `-${TOO_MANY_CLIENTS}`;
     if (!wasFull) this.lacksTrunks = refusal !== null;
+    if (refusal === null) this.heard(dialed);
     if (spare?.dialed === dialed) {
       // TCP doubles its retransmission timeout, so it retransmits before the silence has doubled.
       const { silence, silentMs } = this.owner;

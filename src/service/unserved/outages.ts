@@ -215,7 +215,8 @@ export class Outages {
     }
     // The clients of a single node have nowhere else to write.
     if (this.context.view.members.length === 1) return;
-    if (cause === 'paused') this.rejoinedAtMs = NOT_YET;
+    // The only voter needs no contact to serve.
+    if (cause === 'paused' && this.context.view.voters.length > 1) this.rejoinedAtMs = NOT_YET;
     if (this.hold === null) {
       // Deadlines begin again only once between two results, so repeated outages make no request hang.
       if (detector.wasServedAfter(this.reviewedAtMs)) granted.heldAtMs = nowMs;
