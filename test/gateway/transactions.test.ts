@@ -125,6 +125,28 @@ describe('a transaction', { skip: slow }, () => {
     assert.equal(program.take(), '[:1]');
   });
 
+  for (const [queued, expected] of [
+    [['PING', 'INCR n'], /^-ERR the command was applied, but a part of its reply was lost/],
+    [['INCRBY n x', 'INCR n'], /^-ERR the command was applied, but a part of its reply was lost/],
+    [['GET n', 'INCR n'], /^\[\(nil\) :1\]$/],
+    [['MULTI', 'INCR n'], /^\[:1\]$/],
+  ] as const)
+    for (const isPipelined of [false, true])
+      test(`never gets too few results: ${queued.join(', ')}${isPipelined ? ', pipelined' : ''}`, () => {
+        const world = new GatewayWorld();
+        world.direct('ACL SETUSER ann on >secret ~* +@all');
+        const program = world.program('AUTH ann secret', 'MULTI', 'PING', 'EXEC');
+        const lines = ['MULTI', ...queued];
+        if (!isPipelined) program.call(...lines);
+        program.pipeline(...(isPipelined ? lines : []), 'EXEC');
+        const leader = world.doubt('EXEC', 'applied');
+        world.direct('ACL SETUSER ann -incr');
+        world.resetLinks(leader);
+        if (isPipelined) program.take(lines.length);
+        assert.match(program.take(), expected);
+        assert.equal(program.call('GET n'), '$1');
+      });
+
   test('that lacks memory gets EXECABORT, even if that reply is lost', () => {
     const world = new GatewayWorld();
     const program = world.program('SET a 1', 'CONFIG SET maxmemory 1', 'MULTI', 'INCR n');

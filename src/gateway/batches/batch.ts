@@ -330,14 +330,15 @@ export class Batch implements Work, Sender {
   private *inquire(): Task<Outcome> {
     const { link, steps } = this;
     const { command, rejection, sequence } = steps.first;
-    const { protocol } = this.connection.setup.state;
+    const { setup } = this.connection;
     const refusal = rejection ?? repliesEndingIn(steps.first, refusalFor(command, ABANDONED));
     if (sequence === 0) steps.answer(refusal);
     else {
       const reply = yield* exchange(link, present(this.session, 'a session').inquiry(sequence));
       const code = reply === null || mayPass(reply) ? null : codeOf(reply);
       if (code === 'CANCELLED') steps.answer(refusal);
-      else if (code === '' && reply !== null) steps.answerWith(replyFrom(command, reply, protocol));
+      else if (code === '' && reply !== null)
+        steps.answerWith(replyFrom(steps.first, reply, setup));
       else if (code !== null) steps.answerWith(code === 'REPLYTOOLONG' ? LOST_REPLY : LOST_OUTCOME);
     }
     this.closeIfUnfit(link);

@@ -13,6 +13,7 @@ import {
   errorReply,
   isError,
   isNull,
+  lengthOf,
   NULL_ARRAY,
   OK,
   QUEUED,
@@ -20,7 +21,8 @@ import {
   textOf,
   unmarked,
 } from '../cluster/replies.ts';
-import type { Command } from '../commands/command.ts';
+import { type Command, resultsOf } from '../commands/command.ts';
+import type { Setup } from '../connections/setup.ts';
 import type { Step } from './step.ts';
 
 // The errors that the gateway itself gives. Closing the connection instead would make many clients repeat
@@ -28,6 +30,9 @@ import type { Step } from './step.ts';
 
 export const LOST_REPLY: RawReply = errorReply(
   error('ERR the command was applied, but its reply was too long to keep through a failover'),
+);
+const LOST_RESULTS: RawReply = errorReply(
+  error('ERR the command was applied, but a part of its reply was lost in a failover'),
 );
 export const LOST_OUTCOME: RawReply = errorReply(
   unknownOutcome('the gateway has lost track of the command'),
@@ -46,11 +51,13 @@ export function repliesEndingIn({ before, command }: Step, last: RawReply): read
 }
 
 /** The reply to a command whose session has stored this outcome. For EXEC, that is the reply of
- *  TRANSACTION. */
-export function replyFrom({ kind }: Command, outcome: RawReply, protocol: 2 | 3): RawReply {
-  if (kind !== 'exec') return outcome;
+ *  TRANSACTION, which lacks the results of PING and of other commands that aren't replicated. */
+export function replyFrom({ before, command }: Step, outcome: RawReply, setup: Setup): RawReply {
+  if (command.kind !== 'exec') return outcome;
   const reply = unmarked(outcome);
-  if (isNull(reply)) return NULL_ARRAY[protocol];
+  if (isNull(reply)) return NULL_ARRAY[setup.state.protocol];
+  const length = lengthOf(reply);
+  if (length !== null && length < setup.queuedResults + resultsOf(before)) return LOST_RESULTS;
   const lacksRoom = isError(reply) && NO_ROOM_CODES.has(errorCode(textOf(reply)));
   return lacksRoom ? errorReply(transactionRefused(error(textOf(reply)))) : outcome;
 }

@@ -42,6 +42,10 @@ export const isNull = (reply: RawReply): boolean =>
   reply[0] === Type.Null ||
   ((reply[0] === Type.Bulk || reply[0] === Type.Array) && reply[1] === MINUS);
 
+/** The number of elements of an array; null for any other reply. */
+export const lengthOf = (reply: RawReply): number | null =>
+  reply[0] === Type.Array ? Number(textOf(reply.subarray(0, reply.indexOf(LF) + 1))) : null;
+
 export function decode(reply: RawReply): RespValue {
   const reader = new RespReader();
   reader.feed(reply);

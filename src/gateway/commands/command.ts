@@ -35,6 +35,10 @@ export const isPublish = (name: string): boolean => name === 'publish' || name =
 export const changesChecks = ({ name }: Command): boolean =>
   name.startsWith('acl|') || name === 'config|set';
 
+/** How many elements these commands of a transaction add to the reply of its EXEC. */
+export const resultsOf = (commands: readonly Command[]): number =>
+  commands.filter(({ name }) => name !== 'multi').length;
+
 /** The command's name. It always exists, because the parser returns no empty command. */
 export const nameIn = (args: readonly Uint8Array[]): Uint8Array => present(args[0], 'a name');
 

@@ -4,7 +4,7 @@ import { DEFAULT_NAME } from '../../kv/access/user.ts';
 import { isWord } from '../../protocol/commands/word-hash.ts';
 import { type ConnectionState, formatState } from '../../protocol/gateway.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
-import type { Command } from '../commands/command.ts';
+import { type Command, resultsOf } from '../commands/command.ts';
 import { OBJECT_BYTES } from '../constants.ts';
 
 const NEW_STATE: ConnectionState = {
@@ -30,6 +30,7 @@ export class Setup {
   /** MULTI and the commands after it, while the transaction is open. */
   queue: Uint8Array[] = [];
   queuedCommands = 0;
+  queuedResults = 0;
   /** Whether EXEC will change the state, as with a queued SELECT. */
   hasQueuedSetup = false;
   heldBytes = 0;
@@ -56,12 +57,14 @@ export class Setup {
     if (state.transaction !== 'open') {
       this.queue = [];
       this.queuedCommands = 0;
+      this.queuedResults = 0;
       this.hasQueuedSetup = false;
       this.heldBytes = 0;
     } else if (commands.length > 0) {
       const bytes = concatBytes(commands.map((command) => command.bytes));
       this.queue.push(bytes);
       this.queuedCommands += commands.length;
+      this.queuedResults += resultsOf(commands);
       this.hasQueuedSetup ||= commands.some(({ kind }) => kind === 'setup' || kind === 'select');
       this.heldBytes += bytes.length + OBJECT_BYTES;
     }
