@@ -57,7 +57,8 @@ abstract class QueueClient {
   /** @param done gets null if the reply was lost */
   protected ask(args: readonly string[], done: (reply: RespValue | null) => void): void {
     const { nodes, scheduler } = this.world;
-    const client = this.client ?? this.world.client(this.at);
+    // A connection that has closed between two commands reports nothing more.
+    const client = this.client?.closed === false ? this.client : this.world.client(this.at);
     this.client = client;
     const before = client.replies.length;
     let isOver = false;
