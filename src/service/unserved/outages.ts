@@ -213,10 +213,11 @@ export class Outages {
       granted.resumedAtMs = nowMs;
       granted.heldAtMs = nowMs;
     }
+    const { members, role, voters } = this.context.view;
     // The clients of a single node have nowhere else to write.
-    if (this.context.view.members.length === 1) return;
-    // The only voter needs no contact to serve.
-    if (cause === 'paused' && this.context.view.voters.length > 1) this.rejoinedAtMs = NOT_YET;
+    if (members.length === 1) return;
+    const servesWithoutContact = role === 'leader' && voters.length === 1;
+    if (cause === 'paused' && !servesWithoutContact) this.rejoinedAtMs = NOT_YET;
     if (this.hold === null) {
       // Deadlines begin again only once between two results, so repeated outages make no request hang.
       if (detector.wasServedAfter(this.reviewedAtMs)) granted.heldAtMs = nowMs;
