@@ -20,7 +20,7 @@ function afterPause(role: string, voters: readonly number[]) {
   outages.start({ hasRequests: () => false, lastId: () => 1, readAhead() {}, tick() {} });
   for (nowMs = 2000; nowMs < 3000; nowMs++) wake();
   return {
-    hear: (from: number) => outages.heard(from, nowMs),
+    hear: (from: number) => outages.heard(from as never, nowMs),
     coversNewInput: () => outages.covers({ id: 1, mayMove: true, sentAtMs: ++nowMs } as never),
   };
 }
