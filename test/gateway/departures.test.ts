@@ -56,6 +56,29 @@ test('a pipeline runs to its end although its client has closed without reading'
   assert.equal(world.direct('GET n'), '$500');
 });
 
+describe('a client that sends wrong passwords and a write', { skip: slow }, () => {
+  for (const login of ['AUTH', 'HELLO 2 AUTH'])
+    for (const [how, afterMs, expected] of [
+      ['closes at once', 0, '$old'],
+      ['gives up', 100, '$new'],
+    ] as const)
+      test(`and ${how} delays no other client: ${login}`, () => {
+        const world = new GatewayWorld();
+        const [careless, steady] = [world.program('SET k none'), world.program('SET n 0')];
+        const logins = Array.from({ length: 8 }, (_, at) => [`${login} ann wrong${at}`, 'PING']);
+        careless.pipeline(...logins.flat(), 'SET k old');
+        world.run(afterMs);
+        careless.end();
+        for (let i = 0; i < 20; i++) {
+          world.run(50);
+          steady.pipeline('SET k new');
+          assert.equal(steady.take(1, 30), '+OK');
+        }
+        world.run(3000);
+        assert.equal(steady.call('GET k'), expected);
+      });
+});
+
 describe('during a failure', { skip: slow }, () => {
   for (const fault of ['stalls', 'is killed'] as const) {
     test(`clients that send and close all run before a later write, if the leader ${fault}`, () => {

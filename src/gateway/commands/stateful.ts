@@ -7,7 +7,7 @@ import { isError, type RawReply, textOf } from '../cluster/replies.ts';
 import type { Connection } from '../connections/connection.ts';
 import { admit } from '../connections/links.ts';
 import type { Task } from '../tasks.ts';
-import { type Command, questionAbout } from './command.ts';
+import { type Command, hasPassword, questionAbout } from './command.ts';
 import { answer } from './replying.ts';
 
 // Commands that change the state of the link. The gateway fetches that state with their replies, and
@@ -27,7 +27,7 @@ export function* changeState(
   };
   const step = new Step(present(commands.at(-1), 'a command'), effect, commands.slice(0, -1));
   const batch = new Batch(connection, [step], receive, 'stateful');
-  yield* batch.run();
+  yield* commands.some(hasPassword) ? logIn(connection, batch) : batch.run();
   if (batch.state !== null) setup.update(batch.state, commands);
   else missed(connection, commands);
   if (batch.state === null && effect === 'write' && hasQueuedSetup) connection.finish();
@@ -37,6 +37,15 @@ export function* changeState(
       connection.abandon();
     admit(connection);
   }
+}
+
+/** No writer waits for a client during its login. So if that client has given up, a later write may have
+ *  run already, and its own must not follow. */
+function* logIn(connection: Connection, batch: Batch): Task {
+  connection.awaitsLogin = true;
+  yield* batch.run();
+  connection.awaitsLogin = false;
+  if (connection.isAdmitted && connection.state === 'givenUp') connection.abandon();
 }
 
 /** Asks the node about the next command, which the gateway doesn't know, and passes a rejection on.

@@ -15,6 +15,8 @@ import type { Waiter } from '../tasks.ts';
  * After a failure, that rule alone would run one script per round trip. So scripts that send at about the
  * same time don't wait for each other.
  *
+ * No write waits for the check of a password, which wrong passwords delay (commands/stateful.ts).
+ *
  * A write waits only for clients that left before it arrived. So no write starves or deadlocks.
  */
 
