@@ -56,27 +56,59 @@ test('a pipeline runs to its end although its client has closed without reading'
   assert.equal(world.direct('GET n'), '$500');
 });
 
-describe('a client that sends wrong passwords and a write', { skip: slow }, () => {
-  for (const login of ['AUTH', 'HELLO 2 AUTH'])
-    for (const [how, afterMs, expected] of [
-      ['closes at once', 0, '$old'],
-      ['gives up', 100, '$new'],
-    ] as const)
-      test(`and ${how} delays no other client: ${login}`, () => {
+describe('a client that has closed before its write has run', { skip: slow }, () => {
+  const wrong = (login: string, count: number) =>
+    Array.from({ length: count }, (_, at) => `${login} ann wrong${at}`);
+
+  for (const [what, lines] of [
+    ['wrong passwords', wrong('AUTH', 20)],
+    ['wrong passwords in HELLO', wrong('HELLO 2 AUTH', 20)],
+    ['TOP', ['TOP 600000']],
+  ] as const)
+    for (const afterMs of [0, 100])
+      test(`neither holds up a later write for long nor undoes it: ${what}, ${afterMs} ms`, () => {
         const world = new GatewayWorld();
         const [careless, steady] = [world.program('SET k none'), world.program('SET n 0')];
-        const logins = Array.from({ length: 8 }, (_, at) => [`${login} ann wrong${at}`, 'PING']);
-        careless.pipeline(...logins.flat(), 'SET k old');
+        careless.pipeline(...lines, 'SET k old');
         world.run(afterMs);
         careless.end();
-        for (let i = 0; i < 20; i++) {
-          world.run(50);
-          steady.pipeline('SET k new');
-          assert.equal(steady.take(1, 30), '+OK');
-        }
-        world.run(3000);
-        assert.equal(steady.call('GET k'), expected);
+        world.run(510);
+        steady.pipeline('SET k new');
+        assert.equal(steady.take(1, 300), '+OK');
+        world.run(6000);
+        assert.equal(steady.call('GET k'), '$new');
       });
+
+  test("is served, and delays nobody, while its login waits behind another's wrong password", () => {
+    const world = new GatewayWorld();
+    const [script, steady] = [world.program('SET k none'), world.program('SET n 0')];
+    world.direct('ACL SETUSER ann on >secret ~* +@all');
+    assert.match(world.program().call('AUTH ann wrong'), /^-WRONGPASS/);
+    script.pipeline('AUTH ann secret', 'SET k mine');
+    script.end();
+    for (let i = 0; i < 4; i++) {
+      world.run(50);
+      steady.pipeline('INCR n');
+      assert.equal(steady.take(1, 20), `:${i + 1}`);
+    }
+    assert.deepEqual(script.unread, []);
+    assert.equal(script.take(2), '+OK +OK');
+  });
+
+  test('still comes first if its login waits for a stalled leader', () => {
+    const world = new GatewayWorld();
+    const [script, steady] = [world.program('DEL list'), world.program('SET n 0')];
+    world.direct('ACL SETUSER ann on >secret ~* +@all');
+    const { process } = world.leader!;
+    process!.pause();
+    script.pipeline('AUTH ann secret', 'RPUSH list first');
+    script.end();
+    world.run(60);
+    steady.pipeline('RPUSH list second');
+    world.run(10);
+    process!.resume();
+    assert.equal(steady.take(), ':2');
+  });
 });
 
 describe('during a failure', { skip: slow }, () => {

@@ -136,6 +136,11 @@ export class Batch implements Work, Sender {
     return connection.isOutputFull && this.isOnlyReading && !connection.mustEnd;
   }
 
+  private get isTop(): boolean {
+    const { steps } = this;
+    return !steps.areAnswered && steps.first.command.name === 'top';
+  }
+
   private get isDropped(): boolean {
     return this.connection.mustEnd && !this.steps.areInDoubt;
   }
@@ -279,6 +284,8 @@ export class Batch implements Work, Sender {
     if (!link.owesReplies) return;
     if (this.kind !== 'blocked') {
       if (connection.isGone) link.close();
+      // As at a node, TOP ends with its client's input. Other writers may be waiting for this client.
+      else if (connection.hasInputEnded && this.isTop) link.end();
     } else if (connection.mustEnd) link.close();
     else if (connection.hasInputEnded) link.end();
     else if (connection.input.backlogBytes > BLOCKED_INPUT_BYTES_MAX) {

@@ -35,9 +35,6 @@ export const isPublish = (name: string): boolean => name === 'publish' || name =
 export const changesChecks = ({ name }: Command): boolean =>
   name.startsWith('acl|') || name === 'config|set';
 
-export const hasPassword = ({ args, name }: Command): boolean =>
-  name === 'auth' || (name === 'hello' && args.some((word) => isWord(word, 'auth')));
-
 /** How many elements these commands of a transaction add to the reply of its EXEC. */
 export const resultsOf = (commands: readonly Command[]): number =>
   commands.filter(({ name }) => name !== 'multi').length;

@@ -14,7 +14,7 @@ import { aboutClients } from './other-clients.ts';
 import { hasWholeTransaction, isHarmlessUnknown, mayPipelineSelect, pipeline } from './pipeline.ts';
 import { relay } from './relay.ts';
 import { answer } from './replying.ts';
-import { changeState, classify } from './stateful.ts';
+import { changeState, classify, logIn } from './stateful.ts';
 import { forgetSubscriptions, subscribe } from './subscribing.ts';
 
 /** After this many batches in a row, a client yields to other clients. Some batches never wait for a
@@ -127,7 +127,7 @@ const HANDLERS: Readonly<Record<CommandClass, Handler>> = {
   exec: (connection) => changeState(connection, [connection.input.take()], 'write'),
   setup: setUpConnection,
   select: (connection) => (mayPipelineSelect(connection) ? pipeline : setUpConnection)(connection),
-  login: setUpConnection,
+  login: logIn,
   blocking: single(block),
   wait: single((connection, command) => ask(connection, new Step(command, 'local'), 'blocked')),
   clients: single(aboutClients),

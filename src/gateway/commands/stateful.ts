@@ -1,4 +1,5 @@
 import { present } from '../../base/assert.ts';
+import { wrongPassword } from '../../protocol/errors.ts';
 import type { NewCommand } from '../../protocol/gateway.ts';
 import { Batch } from '../batches/batch.ts';
 import { type Effect, Step } from '../batches/step.ts';
@@ -7,7 +8,7 @@ import { isError, type RawReply, textOf } from '../cluster/replies.ts';
 import type { Connection } from '../connections/connection.ts';
 import { admit } from '../connections/links.ts';
 import type { Task } from '../tasks.ts';
-import { type Command, hasPassword, questionAbout } from './command.ts';
+import { type Command, questionAbout } from './command.ts';
 import { answer } from './replying.ts';
 
 // Commands that change the state of the link. The gateway fetches that state with their replies, and
@@ -22,12 +23,12 @@ export function* changeState(
   const { setup } = connection;
   const { hasQueuedSetup, login } = setup;
   const receive: Receiver = (command, reply) => {
-    if (command.kind === 'login' && !isError(reply)) setup.loggedIn(command);
+    if (command.kind === 'login') noteLogin(connection, command, reply);
     answer(connection, command, reply);
   };
   const step = new Step(present(commands.at(-1), 'a command'), effect, commands.slice(0, -1));
   const batch = new Batch(connection, [step], receive, 'stateful');
-  yield* commands.some(hasPassword) ? logIn(connection, batch) : batch.run();
+  yield* batch.run();
   if (batch.state !== null) setup.update(batch.state, commands);
   else missed(connection, commands);
   if (batch.state === null && effect === 'write' && hasQueuedSetup) connection.finish();
@@ -39,13 +40,19 @@ export function* changeState(
   }
 }
 
-/** No writer waits for a client during its login. So if that client has given up, a later write may have
- *  run already, and its own must not follow. */
-function* logIn(connection: Connection, batch: Batch): Task {
+/** Runs the next command, which is AUTH or HELLO. It goes alone, because a node may delay each one. */
+export function* logIn(connection: Connection): Task {
   connection.awaitsLogin = true;
-  yield* batch.run();
+  yield* changeState(connection, [connection.input.take()]);
   connection.awaitsLogin = false;
-  if (connection.isAdmitted && connection.state === 'givenUp') connection.abandon();
+}
+
+function noteLogin(connection: Connection, command: Command, reply: RawReply): void {
+  if (!isError(reply)) connection.setup.loggedIn(command);
+  else if (textOf(reply) === wrongPassword.text) {
+    const hasLeftLongAgo = connection.context.departures.noteWrongPassword(connection);
+    if (hasLeftLongAgo && connection.hasInputEnded) connection.abandon();
+  }
 }
 
 /** Asks the node about the next command, which the gateway doesn't know, and passes a rejection on.

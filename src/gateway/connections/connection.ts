@@ -42,7 +42,6 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
   activity: Activity = 'idle';
   /** Whether a node has accepted the client as one of its users. */
   isAdmitted = false;
-  /** Whether a node is checking the client's password. After wrong passwords, that can take seconds. */
   awaitsLogin = false;
   /** The replies that wait for later ones, in bytes. */
   heldReplyBytes = 0;
@@ -242,7 +241,7 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
   private get departure(): Departure | null {
     const { activity, input } = this;
     const { departure, unsent } = traitsOf[this.state];
-    if (departure === null || (this.awaitsLogin && !this.hasJustFailed)) return null;
+    if (departure === null) return null;
     const hasMore = unsent === 'run' && activity !== 'relayed' && input.mayWrite;
     // A client that isn't logged in can't write, so it must not delay the clients that can.
     const mayBeUser = this.isAdmitted || this.link === null;

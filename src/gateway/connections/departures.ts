@@ -15,7 +15,8 @@ import type { Waiter } from '../tasks.ts';
  * After a failure, that rule alone would run one script per round trip. So scripts that send at about the
  * same time don't wait for each other.
  *
- * No write waits for the check of a password, which wrong passwords delay (commands/stateful.ts).
+ * After a wrong password, a node delays logins. That is no stall. And a client that left over `SCRIPT_MS`
+ * ago is abandoned at its next wrong password, or each further one would hold up all writers.
  *
  * A write waits only for clients that left before it arrived. So no write starves or deadlocks.
  */
@@ -24,6 +25,7 @@ export type Departure = 'halfClosed' | 'givenUp';
 
 export interface Writer extends Waiter {
   readonly isHalfClosed: boolean;
+  readonly awaitsLogin: boolean;
 }
 
 /** When a client left, or a write arrived. */
@@ -56,6 +58,7 @@ export class Departures {
   /** The average time from sending a write to its reply; null before the first. */
   private writeMs: number | null = null;
   private repliedAtMs = Number.NEGATIVE_INFINITY;
+  private wrongPasswordAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock) {
     this.clock = clock;
@@ -105,12 +108,25 @@ export class Departures {
     this.repliedAtMs = this.clock.now();
   }
 
+  /** Called when a node refuses a client's password. @returns whether that client must be abandoned */
+  noteWrongPassword(client: Writer): boolean {
+    const { givenUp, halfClosed } = this.unsettled;
+    const left = halfClosed.get(client) ?? givenUp.get(client);
+    this.wrongPasswordAtMs = this.clock.now();
+    return left !== undefined && this.wrongPasswordAtMs - left.atMs > SCRIPT_MS;
+  }
+
   /** A stall: a half-closed client has waited unusually long, and no write was answered meanwhile. */
   private detectStall(): void {
-    const oldest = oldestOf(this.unsettled.halfClosed);
-    if (oldest === undefined) return;
-    const silentMs = this.clock.now() - Math.max(oldest.atMs, this.repliedAtMs);
-    if (silentMs > this.usualWaitMs) this.noteFailure();
+    const { halfClosed } = this.unsettled;
+    if (halfClosed.size === 0) return;
+    const nowMs = this.clock.now();
+    const areLoginsDelayed = nowMs - this.wrongPasswordAtMs < SCRIPT_MS;
+    for (const [client, { atMs }] of halfClosed) {
+      if (areLoginsDelayed && client.awaitsLogin) continue;
+      if (nowMs - Math.max(atMs, this.repliedAtMs) > this.usualWaitMs) this.noteFailure();
+      return;
+    }
   }
 
   private mustWait(writer: Writer, { atMs, count }: Moment): boolean {
