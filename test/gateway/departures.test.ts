@@ -95,6 +95,19 @@ describe('a client that has closed before its write has run', { skip: slow }, ()
     assert.equal(script.take(2), '+OK +OK');
   });
 
+  test('is served after one wrong password, however long that has waited', () => {
+    const world = new GatewayWorld();
+    const script = world.program('SET k none');
+    world.direct('ACL SETUSER ann on >new ~* +@all');
+    for (const line of wrong('AUTH', 4)) world.program().pipeline(line);
+    world.run(20);
+    script.pipeline('AUTH ann old', 'AUTH ann new', 'SET k mine');
+    script.end();
+    world.run(600);
+    assert.deepEqual(script.unread, []);
+    assert.match(script.take(3), /^-WRONGPASS .* \+OK \+OK$/);
+  });
+
   test('still comes first if its login waits for a stalled leader', () => {
     const world = new GatewayWorld();
     const [script, steady] = [world.program('DEL list'), world.program('SET n 0')];

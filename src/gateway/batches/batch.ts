@@ -137,8 +137,8 @@ export class Batch implements Work, Sender {
   }
 
   private get isTop(): boolean {
-    const { steps } = this;
-    return !steps.areAnswered && steps.first.command.name === 'top';
+    const { kind, steps } = this;
+    return kind === 'plain' && !steps.areAnswered && steps.first.command.name === 'top';
   }
 
   private get isDropped(): boolean {

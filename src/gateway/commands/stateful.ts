@@ -51,7 +51,9 @@ function noteLogin(connection: Connection, command: Command, reply: RawReply): v
   if (!isError(reply)) connection.setup.loggedIn(command);
   else if (textOf(reply) === wrongPassword.text) {
     const hasLeftLongAgo = connection.context.departures.noteWrongPassword(connection);
-    if (hasLeftLongAgo && connection.hasInputEnded) connection.abandon();
+    // A script may try an old password first.
+    const isRepeated = ++connection.wrongPasswords > 1;
+    if (isRepeated && hasLeftLongAgo && connection.hasInputEnded) connection.abandon();
   }
 }
 

@@ -43,6 +43,7 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
   /** Whether a node has accepted the client as one of its users. */
   isAdmitted = false;
   awaitsLogin = false;
+  wrongPasswords = 0;
   /** The replies that wait for later ones, in bytes. */
   heldReplyBytes = 0;
   /** Tells whether all commands in flight may simply run again; null between batches. */

@@ -16,7 +16,7 @@ import type { Waiter } from '../tasks.ts';
  * same time don't wait for each other.
  *
  * After a wrong password, a node delays logins. That is no stall. And a client that left over `SCRIPT_MS`
- * ago is abandoned at its next wrong password, or each further one would hold up all writers.
+ * ago is abandoned if it sends more wrong passwords, or each one would hold up all writers.
  *
  * A write waits only for clients that left before it arrived. So no write starves or deadlocks.
  */
@@ -108,7 +108,7 @@ export class Departures {
     this.repliedAtMs = this.clock.now();
   }
 
-  /** Called when a node refuses a client's password. @returns whether that client must be abandoned */
+  /** Called when a node refuses a client's password. @returns whether that client left long ago */
   noteWrongPassword(client: Writer): boolean {
     const { givenUp, halfClosed } = this.unsettled;
     const left = halfClosed.get(client) ?? givenUp.get(client);

@@ -108,6 +108,7 @@ export interface ConnectedClient extends Client, Subscriber {
 /** What handlers may do with the socket of a client. */
 export interface SocketControl {
   readonly isClosed: boolean;
+  readonly hasInputEnded: boolean;
   readonly unparsedBytes: number;
   /** Charges the connection's memory against the limits for all clients. May disconnect the client. */
   account(): void;

@@ -171,6 +171,17 @@ describe('TOP', () => {
     assert.ok(!isMeasuring(leader));
   });
 
+  it('does not wait if its client has already closed its side', { skip: slow }, () => {
+    const { client, leader, world } = start();
+    const operator = client(leader);
+    const { length } = operator.replies;
+    operator.send('TOP', '600000');
+    operator.send('TOP', '600000');
+    operator.end();
+    world.run(500);
+    assert.equal(operator.replies.length, length + 2);
+  });
+
   it('refuses a wrong duration, and does not wait in a transaction', { skip: slow }, () => {
     const { client, leader } = start();
     const operator = client(leader);

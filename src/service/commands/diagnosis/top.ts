@@ -36,7 +36,8 @@ export const top: ConnectionHandler<Parts, ListedClient> = (caller, services, ar
   if (services.measurements.count >= MEASUREMENTS_MAX) return tooMany;
   const measurement = new TopMeasurement(caller, services);
   return new AwaitedReply(
-    measurement.startedMs + durationMs,
+    // The end of the input ends the wait, also if it has come first.
+    measurement.startedMs + (caller.socket.hasInputEnded ? 0 : durationMs),
     (_nowMs, isLate) => (isLate ? bulk(asciiJson(measurement.finish())) : null),
     { isBlocking: true, onAbandon: () => measurement.stop() },
   );
