@@ -1,5 +1,10 @@
 import { assert, present, unreachable } from '../../base/assert.ts';
-import { BLOCKED_INPUT_BYTES_MAX, clusterDown, tooMuchInput } from '../../protocol/errors.ts';
+import {
+  BLOCKED_INPUT_BYTES_MAX,
+  clusterDown,
+  isTooNew,
+  tooMuchInput,
+} from '../../protocol/errors.ts';
 import type { ConnectionState } from '../../protocol/gateway.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import type { Link } from '../cluster/link.ts';
@@ -342,7 +347,7 @@ export class Batch implements Work, Sender {
     if (sequence === 0) steps.answer(refusal);
     else {
       const reply = yield* exchange(link, present(this.session, 'a session').inquiry(sequence));
-      const code = reply === null || mayPass(reply) ? null : codeOf(reply);
+      const code = reply === null || this.asksAgainAfter(reply) ? null : codeOf(reply);
       if (code === 'CANCELLED') steps.answer(refusal);
       else if (code === '' && reply !== null)
         steps.answerWith(replyFrom(steps.first, reply, setup));
@@ -350,6 +355,13 @@ export class Batch implements Work, Sender {
     }
     this.closeIfUnfit(link);
     return 'failed';
+  }
+
+  /** A new cluster has no sessions until all its members have started. A client that has left doesn't
+   *  wait for that, because later writers would wait for it. */
+  private asksAgainAfter(reply: RawReply): boolean {
+    const lacksSessions = isError(reply) && isTooNew(textOf(reply), 'ONCE');
+    return mayPass(reply) || (lacksSessions && !this.connection.hasInputEnded);
   }
 
   /** Makes sure that no copy of any step is applied from now on. @returns false if that has failed */
