@@ -131,6 +131,13 @@ describe('a write in doubt, in a new cluster that has lost a member', { skip: sl
     assert.equal(program.call('INCR n'), ':1');
   });
 
+  test('holds up no stop', () => {
+    const { program, world } = inDoubt();
+    world.run(1000);
+    world.gateway.stop(() => {}, 10_000);
+    assert.match(program.take(2, 1000), /^-UNKNOWN .* \(closed\)$/);
+  });
+
   test('holds up no other writer once its client has left', () => {
     const { program, world } = inDoubt();
     world.run(1000);

@@ -357,11 +357,11 @@ export class Batch implements Work, Sender {
     return 'failed';
   }
 
-  /** A new cluster has no sessions until all its members have started. A client that has left doesn't
-   *  wait for that, because later writers would wait for it. */
+  /** A new cluster has no sessions until all its members have started. A client that is leaving doesn't
+   *  wait for that, because later writers or a stop would wait for it. */
   private asksAgainAfter(reply: RawReply): boolean {
     const lacksSessions = isError(reply) && isTooNew(textOf(reply), 'ONCE');
-    return mayPass(reply) || (lacksSessions && !this.connection.hasInputEnded);
+    return mayPass(reply) || (lacksSessions && this.connection.state === 'open');
   }
 
   /** Makes sure that no copy of any step is applied from now on. @returns false if that has failed */
