@@ -201,7 +201,8 @@ test('repeated power loss of all nodes leaves half-written tails, but no corrupt
       for (let i = 0; i < 20; i++) client.send('SET', `k${i}`, `${i}`.repeat(3000));
       const { random } = world.scheduler;
       world.run(random.float() * 8);
-      world.until(() => world.nodes.some(({ disk }) => disk.hasUnsynced), 50);
+      // A rival of the same election may depose this leader. Then the next one writes.
+      world.until(() => world.nodes.some(({ disk }) => disk.hasUnsynced));
       client.abandon();
       for (const node of world.nodes) world.powerOff(node);
       for (const node of world.nodes) {
