@@ -8,7 +8,7 @@ import {
   type WalSequence,
   walSequence,
 } from '../base/log/ids.ts';
-import type { HardState, Persist } from '../base/log/persist.ts';
+import { type HardState, inTermAtLeast, type Persist } from '../base/log/persist.ts';
 import type { SnapshotInfo } from '../base/log/snapshot.ts';
 import { Queue } from '../base/queue.ts';
 import type { RaftLog } from './log.ts';
@@ -176,6 +176,11 @@ export class Durability {
     );
   }
 
+  /** This term is on disk, perhaps ahead of pending requests. */
+  termSaved(term: Term): void {
+    this.durable = inTermAtLeast(this.durable, term);
+  }
+
   /** All requests up to this sequence number are durable. */
   complete(nowMs: number, sequence: WalSequence): void {
     assert(
@@ -185,7 +190,7 @@ export class Durability {
     this.answeredMs = nowMs;
     while (this.pending.length > 0 && this.pending.peek()!.sequence <= sequence) {
       const done = this.pending.shift()!;
-      this.durable = done.hardState;
+      this.durable = inTermAtLeast(done.hardState, this.durable.currentTerm);
       if (done.lastIndex > this.stableIndex) this.stableIndex = done.lastIndex;
     }
   }

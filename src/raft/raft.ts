@@ -7,6 +7,7 @@ import {
   type Index,
   NO_SEQUENCE,
   type NodeId,
+  type Term,
   type WalSequence,
 } from '../base/log/ids.ts';
 import type { LogPoint, SnapshotInfo } from '../base/log/snapshot.ts';
@@ -171,6 +172,12 @@ export class Raft {
     if (state.asLeader !== null) advanceCommit(state.asLeader);
     state.trimWindow();
     this.search.update(nowMs);
+  }
+
+  /** The host has saved this term ahead of requests that wait for space, and has dropped the messages
+   *  that it held for them. */
+  termSaved(term: Term): void {
+    this.changing.durability.termSaved(term);
   }
 
   /** Called when the disk has completed a sync, which shows that it isn't stalled. One write request may

@@ -1,4 +1,5 @@
 import type { NodeId } from '../base/log/ids.ts';
+import type { Durability } from './durability.ts';
 import type { Leader } from './leader.ts';
 import type { RaftLog } from './log.ts';
 import type { ConfigurationHistory } from './membership.ts';
@@ -64,6 +65,7 @@ export interface RaftStatus extends Readonly<Pick<RaftState, Readable>> {
       Pick<ConfigurationHistory, 'configurationBefore' | 'membership' | 'previous' | 'since'>
     >;
   };
+  readonly durability: Pick<Durability, 'isTermDurable'>;
   readonly asLeader: LeaderStatus | null;
   readonly reads: Readonly<Pick<ReadRounds, 'confirmed' | 'index'>>;
   progressOf(peer: NodeId): ProgressView | null;

@@ -37,6 +37,11 @@ export class PromisedMessages {
     this.release();
   }
 
+  /** Forgets the held messages, as if the network had lost them. */
+  dropAll(): void {
+    while (this.held.length > 0) this.held.shift();
+  }
+
   private release(): void {
     for (let head = this.held.peek(); head !== undefined && head.after <= this.durable; ) {
       for (const message of head.messages) this.send(message, head.sinceMs);

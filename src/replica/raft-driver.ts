@@ -209,6 +209,22 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
     if (this.currentState.awaitsDisk) this.context.turns.soon();
   }
 
+  /**
+   * A log that waits for space may need the leader's snapshot to get any. But this node can't ask for it
+   * until the leader's term is durable, so that term must not wait behind the log.
+   */
+  saveTermIfBlocked(): void {
+    const { storage } = this.context;
+    const { currentTerm, durability } = this.raft.status;
+    if (!storage.isBlocked || durability.isTermDurable(currentTerm)) return;
+    storage.saveTerm(currentTerm, () => {
+      if (this.closed) return;
+      // S3: no message of an earlier term may follow one of this term.
+      this.promises.dropAll();
+      this.raft.termSaved(currentTerm);
+    });
+  }
+
   /** Called when the disk has completed a sync. The core treats that as proof of a working disk, except
    *  while an older sync hangs or the log waits for space (L10). */
   private synced(isInOrder: boolean): void {

@@ -2,8 +2,8 @@ import { assert } from '../base/assert.ts';
 import type { Limits } from '../base/limits.ts';
 import { type Loading, loadAtOnce } from '../base/loading.ts';
 import type { Index, Term, WalSequence } from '../base/log/ids.ts';
-import { INDEX_ZERO, NO_SEQUENCE } from '../base/log/ids.ts';
-import type { HardState, Persist } from '../base/log/persist.ts';
+import { INDEX_ZERO, NO_SEQUENCE, TERM_ZERO } from '../base/log/ids.ts';
+import { type HardState, inTermAtLeast, type Persist } from '../base/log/persist.ts';
 import type { LogPoint } from '../base/log/snapshot.ts';
 import { type Disk, type DiskDone, DiskError } from '../platform/disk.ts';
 import { DiskSteps } from './disk-steps.ts';
@@ -38,21 +38,7 @@ import {
   stateAfter,
 } from './state/hard-state.ts';
 import type { StateFiles } from './state/hard-state-files.ts';
-
-/** Statistics for INFO, counted since the start. */
-export interface StorageStats {
-  readonly batches: number;
-  /** The number of bytes written to the log. */
-  readonly bytes: number;
-  /** How many syncs there were, of log batches and of the hard state. */
-  readonly syncs: number;
-  /** The current number of files of the log. */
-  readonly segments: number;
-  /** How long it took to write and sync the last batch; 0 without a clock. */
-  readonly lastSyncMs: number;
-  /** The total time of all syncs, including the writes before them. */
-  readonly syncMs: number;
-}
+import type { StorageStats } from './storage-stats.ts';
 
 /** One round of writing to disk: first the hard state, then a batch of the log. */
 interface Round {
@@ -103,6 +89,8 @@ export class Storage {
   private readonly steps = new DiskSteps((error) => this.failed(error));
   private readonly counts = { batches: 0, bytes: 0, syncs: 0, lastSyncMs: 0, syncMs: 0 };
   private identityChanges: { change: IdentityChange; done: () => void }[] = [];
+  /** The last term given to `saveTerm`. Waiting requests may have earlier ones. */
+  private termMin = TERM_ZERO;
   /** Whether the last batch has records. Then no empty batch follows it yet to prove that they were
    *  synced. */
   private dirty: boolean;
@@ -302,6 +290,13 @@ export class Storage {
   saveIdentity(change: IdentityChange, done: () => void): void {
     this.identityChanges.push({ change, done });
     this.advance();
+  }
+
+  /** Makes a term durable ahead of the requests that wait for space, then calls back. */
+  saveTerm(term: Term, done: () => void): void {
+    assert(term >= this.termMin, () => `term ${term} goes back`);
+    this.termMin = term;
+    this.saveIdentity({}, done);
   }
 
   /**
@@ -585,7 +580,7 @@ export class Storage {
     changes: readonly IdentityChange[],
   ): DurableState | null {
     if (hardState === null && changes.length === 0) return null;
-    return stateAfter(this.state, hardState, changes);
+    return stateAfter(this.state, inTermAtLeast(hardState ?? this.state, this.termMin), changes);
   }
 
   private failed(error: DiskError): void {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { nodeId } from '../../src/base/log/ids.ts';
+import { nodeId, term } from '../../src/base/log/ids.ts';
 import type { Candidate } from '../../src/raft/roles.ts';
 import type { CoreClusterOptions } from '../../src/sim/core/core-cluster.ts';
 import { entryOf, Harness } from './harness.ts';
@@ -28,6 +28,18 @@ test('D1: entries are acknowledged only once they are durable', () => {
   assert.deepEqual(sent(harness), []);
   harness.persist(2);
   assert.deepEqual(sent(harness), ['2->1 AppendEntriesResponse term=1 match=2']);
+});
+
+test('S3: a term that was saved ahead stays durable when an earlier request completes', () => {
+  const harness = Harness.started();
+  harness.act(2, (raft) => raft.step(0, appendEntries(1, 2, 1, [0, 0], [entryOf(1, 1)])));
+  harness.act(2, (raft) => raft.step(0, appendEntries(3, 2, 2, [0, 0], [])));
+  const [first] = harness.node(2).persists;
+  const raft = harness.node(2).raft!;
+  assert.ok(!raft.status.durability.isTermDurable(term(2)));
+  raft.termSaved(term(2));
+  raft.persisted(0, first!.sequence);
+  assert.ok(raft.status.durability.isTermDurable(term(2)));
 });
 
 test('several acknowledgements of one turn are sent as one', () => {

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { NOBODY, term } from '../../src/base/log/ids.ts';
 import { Prng } from '../../src/base/prng.ts';
 import { segmentName } from '../../src/storage/log/segment.ts';
 import { slow } from '../amount.ts';
@@ -54,6 +55,36 @@ test('on a full disk, votes and identity can still be saved', () => {
   });
   later.run();
   assert.ok(saved);
+});
+
+test('on a full disk, a term can be saved ahead of waiting entries and votes', () => {
+  for (const then of ['kill', 'space'] as const) {
+    const { disk, later, run } = createOnSmallDisk();
+    for (const one of entries(1, 40, 1, 1000)) run.persist({ entries: [one] });
+    run.persist({ hardState: vote(2, 1) });
+    const last = run.persist({ entries: entries(41, 60, 2, 1000) });
+    let isSaved = false;
+    run.storage.saveTerm(term(3), () => (isSaved = true));
+    later.run();
+    assert.ok(isSaved && run.storage.isBlocked);
+    if (then === 'space') {
+      disk.capacityBytes = Number.POSITIVE_INFINITY;
+      run.storage.retryAllocation();
+      later.run();
+      assert.equal(run.persisted, last);
+    }
+    disk.kill();
+    const { currentTerm, votedFor } = open({ disk, later }).storage.state;
+    assert.deepEqual([currentTerm, votedFor], [3, NOBODY], then);
+  }
+});
+
+test('saving a term again keeps the vote in it', () => {
+  const { later, run } = createOnSmallDisk();
+  run.persistNow({ hardState: vote(2, 1) });
+  run.storage.saveTerm(term(2), () => {});
+  later.run();
+  assert.equal(run.storage.state.votedFor, 1);
 });
 
 test('on a full disk, a node can start', () => {

@@ -1,5 +1,5 @@
 import type { Entry } from './entry.ts';
-import type { Index, NodeId, Term, WalSequence } from './ids.ts';
+import { type Index, NOBODY, type NodeId, type Term, type WalSequence } from './ids.ts';
 import type { SnapshotInfo } from './snapshot.ts';
 
 /** The persistent state of Figure 2, without the log. */
@@ -11,6 +11,12 @@ export interface HardState {
    *  until the leader has repaired its log (docs/internals/suspect-mode.md). */
   readonly suspect: boolean;
 }
+
+/** The hard state in this term or a later one. A vote in an earlier term binds nobody any more. */
+export const inTermAtLeast = (state: HardState, term: Term): HardState =>
+  state.currentTerm >= term
+    ? state
+    : { currentTerm: term, votedFor: NOBODY, suspect: state.suspect };
 
 /**
  * What must become durable, in this order: the hard state, then the reset or truncation, then the

@@ -86,6 +86,11 @@ describe('nodes continue after another program has borrowed their free space', {
     assert.ok(recoversFrom({ ...loan, from: 'all nodes' }) > 0, 'no snapshot failed');
   });
 
+  test('a deposed leader whose log waits for space receives a snapshot in the next term', () => {
+    const loan = { seed: 31840229, diskSegments: 4.62, sentSegments: 1.54, durationMs: 1935 };
+    recoversFrom({ ...loan, from: 'all nodes' });
+  });
+
   for (const seed of seeds(amount(0, 6))) {
     test(`seed ${seed}`, () => {
       const random = new Prng(seed);
