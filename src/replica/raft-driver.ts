@@ -91,6 +91,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
   private busyHeartbeatMs = Number.NEGATIVE_INFINITY;
   /** When the last turn began to apply entries. */
   private workingSinceMs = 0;
+  private termSavedAhead = TERM_ZERO;
   private closed = false;
 
   constructor(context: ReplicaContext, peers: Peers, service: Service) {
@@ -213,12 +214,13 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
    * A log that waits for space may need the leader's snapshot to get any. But this node can't ask for it
    * until the leader's term is durable, so that term must not wait behind the log.
    */
-  saveTermIfBlocked(): void {
-    const { storage } = this.context;
-    const { currentTerm, durability } = this.raft.status;
-    if (!storage.isBlocked || durability.isTermDurable(currentTerm)) return;
-    storage.saveTerm(currentTerm, () => {
-      if (this.closed) return;
+  private saveLeaderTerm(): void {
+    const { currentTerm, durability, leaderId } = this.raft.status;
+    if (leaderId === NOBODY || durability.isTermDurable(currentTerm)) return;
+    if (this.termSavedAhead === currentTerm) return;
+    this.termSavedAhead = currentTerm;
+    this.context.storage.saveTerm(currentTerm, () => {
+      if (this.closed || durability.isTermDurable(currentTerm)) return;
       // S3: no message of an earlier term may follow one of this term.
       this.promises.dropAll();
       this.raft.termSaved(currentTerm);
@@ -302,6 +304,7 @@ export class RaftDriver implements CommittedLog, ReplicaLog {
       storage.persist(effects.persist);
     }
     this.promises.hold(effects.promisesAfter, effects.promises, this.entriesHeardMs);
+    if (effects.promises.length > 0 && storage.isBlocked) this.saveLeaderTerm();
     this.applier.committed(effects.commitIndex);
     if (this.raft.status.role === 'leader') {
       this.service.committed(this.raft.status.currentTerm, effects.commitIndex);

@@ -108,7 +108,6 @@ export class SnapshotSchedule implements CompactionHost {
 
   carryOut({ snapshotReads, chunks, install }: Effects): void {
     for (const read of snapshotReads) this.transfers.read(read);
-    if (chunks.length > 0) this.driver.saveTermIfBlocked();
     for (const chunk of chunks) this.transfers.take(chunk);
     if (install === null) return;
     this.taker.startOver();

@@ -64,7 +64,12 @@ function recoversFrom({ seed, from, diskSegments, sentSegments, durationMs }: Lo
 
   // Without a majority, the leader may have stepped down.
   if (from === 'all nodes') world.run(2000);
-  publish(world.client(world.elect()), diskSegments);
+  const leader = world.elect();
+  // Even without further writes, each node must be able to answer the leader.
+  const { currentTerm } = leader.replica!.view.raft!.status;
+  for (const { replica } of world.nodes)
+    world.until(() => replica!.view.raft!.status.durability.isTermDurable(currentTerm));
+  publish(world.client(leader), diskSegments);
   const { lastIndex } = world.leader!.replica!.view;
   for (const { member, replica, disk } of world.nodes) {
     const hasCaughtUp = world.reaches(() => replica!.view.lastApplied >= lastIndex);
