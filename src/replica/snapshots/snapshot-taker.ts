@@ -208,6 +208,8 @@ export class SnapshotTaker {
       id,
       configuration: this.configuration!,
     };
+    // Old files may still be on their way out. Space that comes too late says nothing about a failure.
+    const { freeBytes } = storage;
     const writer = storage.snapshots.begin(meta);
     const state = machine.beginSnapshot();
     const { work } = machine;
@@ -229,7 +231,7 @@ export class SnapshotTaker {
       if (this.taking !== taking) return;
       this.context.operatorLog.snapshotPostponed(error.message);
       this.onlyForSpaceUntilMs = nowMs + RETRY_MS;
-      this.postpone(nowMs + TIGHT_RETRY_MS, spaceBytes);
+      this.postpone(nowMs + TIGHT_RETRY_MS, Math.min(freeBytes, spaceBytes));
     };
     this.taking = taking;
     this.context.headroom.writing = writer;

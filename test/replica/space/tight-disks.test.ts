@@ -18,6 +18,7 @@ const PINNED: readonly (readonly [seed: number, what: string])[] = [
   [99, 'the reserve doesn’t quite fit, and no snapshot would help'],
   [177, 'a snapshot is a little longer than expected'],
   [31_575_931, 'a received snapshot frees the space that an earlier one lacked'],
+  [31_840_145, 'a snapshot fails because an old segment is still being removed'],
 ];
 
 /** Three nodes on small disks of different speeds, and a client that sends several commands at once. */
