@@ -208,8 +208,9 @@ export class SnapshotTaker {
       id,
       configuration: this.configuration!,
     };
-    // Old files may still be on their way out. Space that comes too late says nothing about a failure.
-    const { freeBytes } = storage;
+    // Old files may still be on their way out, and their space come too late. That excuses one failure.
+    const isRetry = this.context.headroom.failedWithBytes !== null;
+    const freeBytes = isRetry ? Number.POSITIVE_INFINITY : storage.freeBytes;
     const writer = storage.snapshots.begin(meta);
     const state = machine.beginSnapshot();
     const { work } = machine;
