@@ -170,6 +170,8 @@ function compareSessions(entrance: Entrance): void {
       };
       for (let client = 0; client < CLIENTS; client++) {
         pairs.push(new Pair(connect(), await redis.connect()));
+        // `omittedReceivers` finds a client by the order in which the gateway has accepted them.
+        world.run(20);
         if (random.below(2) === 0) {
           story.push(`${client}: HELLO 3`);
           await pairs[client]!.greet(world);
