@@ -12,7 +12,7 @@ export interface HardState {
   readonly suspect: boolean;
 }
 
-/** The hard state in this term or a later one. A vote in an earlier term binds nobody any more. */
+/** Raises the hard state to at least this term. A vote from an earlier term is dropped. */
 export const inTermAtLeast = (state: HardState, term: Term): HardState =>
   state.currentTerm >= term
     ? state

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { timingFor } from '../../../src/raft/timing.ts';
 import { Outages } from '../../../src/service/unserved/outages.ts';
 
-/** One of two members, a second after a pause. Its review is over, and it has heard nobody since. */
+/** One of two members, a second after a pause. Its review is over, and no message has arrived. */
 function afterPause(role: string, voters: readonly number[]) {
   let nowMs = 0;
   let wake = () => {};
