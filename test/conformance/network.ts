@@ -321,7 +321,10 @@ export function networkConformance(name: string, world: NetworkWorld): void {
         from.calling(() => from.stream.write(large));
         await world.until(() => to.bytes.length === large.length, 'the bytes');
         await world.until(() => from.drained > 0, 'the drain');
-        await world.pass(5);
+        // A link's credits arrive before this reply. Without them, even a short write waits, and drains.
+        to.stream.write(bytes('taken'));
+        await world.until(() => from.text.endsWith('taken'), 'the reply');
+        from.chunks = [];
         assert.equal(from.drained, 1);
         from.stream.write(bytes('little'));
         await world.until(() => to.text.endsWith('little'), 'the rest');
