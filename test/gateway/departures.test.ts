@@ -65,14 +65,18 @@ describe('a client that has closed before its write has run', { skip: slow }, ()
     ['wrong passwords in HELLO', wrong('HELLO 2 AUTH', 20)],
     ['TOP', ['TOP 600000']],
   ] as const)
-    for (const afterMs of [0, 100])
-      test(`neither holds up a later write for long nor undoes it: ${what}, ${afterMs} ms`, () => {
+    for (const [afterMs, laterMs] of [
+      [0, 510],
+      [100, 510],
+      [0, 2010],
+    ] as const)
+      test(`neither holds up a later write nor undoes it: ${what}, ${afterMs} + ${laterMs} ms`, () => {
         const world = new GatewayWorld();
         const [careless, steady] = [world.program('SET k none'), world.program('SET n 0')];
         careless.pipeline(...lines, 'SET k old');
         world.run(afterMs);
         careless.end();
-        world.run(510);
+        world.run(laterMs);
         steady.pipeline('SET k new');
         assert.equal(steady.take(1, 300), '+OK');
         world.run(6000);
@@ -106,6 +110,15 @@ describe('a client that has closed before its write has run', { skip: slow }, ()
     world.run(600);
     assert.deepEqual(script.unread, []);
     assert.match(script.take(3), /^-WRONGPASS .* \+OK \+OK$/);
+  });
+
+  test('is served after many wrong passwords if no writer waits for it', () => {
+    const world = new GatewayWorld();
+    const script = world.program('SET k none');
+    world.direct('ACL SETUSER ann on >new ~* +@all');
+    script.pipeline(...wrong('AUTH', 5), 'AUTH ann new', 'SET k mine');
+    script.end();
+    assert.match(script.take(7), /^(-WRONGPASS [^+]*){5}\+OK \+OK$/);
   });
 
   test('still comes first if its login waits for a stalled leader', () => {

@@ -50,10 +50,10 @@ export function* logIn(connection: Connection): Task {
 function noteLogin(connection: Connection, command: Command, reply: RawReply): void {
   if (!isError(reply)) connection.setup.loggedIn(command);
   else if (textOf(reply) === wrongPassword.text) {
-    const hasLeftLongAgo = connection.context.departures.noteWrongPassword(connection);
+    const holdsUpWriter = connection.context.departures.noteWrongPassword(connection);
     // A script may try an old password first.
     const isRepeated = ++connection.wrongPasswords > 1;
-    if (isRepeated && hasLeftLongAgo && connection.hasInputEnded) connection.abandon();
+    if (isRepeated && holdsUpWriter && connection.hasInputEnded) connection.abandon();
   }
 }
 

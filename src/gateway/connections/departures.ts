@@ -16,7 +16,7 @@ import type { Waiter } from '../tasks.ts';
  * same time don't wait for each other.
  *
  * After a wrong password, a node delays logins. That is no stall. And a client that left over `SCRIPT_MS`
- * ago is abandoned if it sends more wrong passwords, or each one would hold up all writers.
+ * ago is abandoned at a further wrong password if a writer waits, or each one would hold up all writers.
  *
  * A write waits only for clients that left before it arrived. So no write starves or deadlocks.
  */
@@ -108,12 +108,14 @@ export class Departures {
     this.repliedAtMs = this.clock.now();
   }
 
-  /** Called when a node refuses a client's password. @returns whether that client left long ago */
+  /** Called when a node refuses a client's password.
+   *  @returns whether that client left long ago, and a write that was sent since then waits */
   noteWrongPassword(client: Writer): boolean {
     const { givenUp, halfClosed } = this.unsettled;
     const left = halfClosed.get(client) ?? givenUp.get(client);
     this.wrongPasswordAtMs = this.clock.now();
-    return left !== undefined && this.wrongPasswordAtMs - left.atMs > SCRIPT_MS;
+    if (left === undefined || this.wrongPasswordAtMs - left.atMs <= SCRIPT_MS) return false;
+    return [...this.waiters.values()].some(({ count }) => count > left.count);
   }
 
   /** A stall: a half-closed client has waited unusually long, and no write was answered meanwhile. */

@@ -231,8 +231,10 @@ export class SnapshotTaker {
     writer.onNoSpace = (error, spaceBytes) => {
       if (this.taking !== taking) return;
       this.context.operatorLog.snapshotPostponed(error.message);
-      this.onlyForSpaceUntilMs = nowMs + RETRY_MS;
-      this.postpone(nowMs + TIGHT_RETRY_MS, Math.min(freeBytes, spaceBytes));
+      // The pause begins now, because the log can take a segment only between two attempts.
+      const failedMs = this.context.options.clock.now();
+      this.onlyForSpaceUntilMs = failedMs + RETRY_MS;
+      this.postpone(failedMs + TIGHT_RETRY_MS, Math.min(freeBytes, spaceBytes));
     };
     this.taking = taking;
     this.context.headroom.writing = writer;

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Prng } from '../../../src/base/prng.ts';
-import type { DiskFaults } from '../../../src/sim/platform/disk.ts';
+import type { DiskFaults, SimDisk } from '../../../src/sim/platform/disk.ts';
 import { SNAPSHOT_NEXT_NAME } from '../../../src/storage/snapshot/snapshot-file.ts';
 import { amount, slow } from '../../amount.ts';
 import { seeds } from '../../seeds.ts';
@@ -136,3 +136,60 @@ test('a failed snapshot no longer counts once a follower has received one', { sk
   const { lastIndex } = world.leader!.replica!.view;
   assert.ok(world.until(() => replica!.view.lastApplied >= lastIndex));
 });
+
+/** As on a real disk, the space of an abandoned snapshot comes back a moment after its name is gone. */
+function freeSnapshotsLate(world: World, disk: SimDisk): void {
+  const remove = disk.removeIfThere.bind(disk);
+  disk.removeIfThere = (name) => {
+    const bytes = name === SNAPSHOT_NEXT_NAME ? (disk.files.get(name)?.size ?? 0) : 0;
+    remove(name);
+    disk.capacityBytes -= bytes;
+    world.scheduler.after(50, () => {
+      disk.capacityBytes += bytes;
+    });
+  };
+}
+
+/** A large snapshot is written for this long before it finds the disk full. */
+function failSnapshotsLate(world: World, disk: SimDisk, attemptMs: number): void {
+  const create = disk.create.bind(disk);
+  disk.create = (name) => {
+    const file = create(name);
+    if (name !== SNAPSHOT_NEXT_NAME) return file;
+    const write = file.write.bind(file);
+    file.write = (offset, chunks, done) =>
+      write(offset, chunks, (error) => {
+        world.scheduler.after(error === null ? 0 : attemptMs, () => done(error));
+      });
+    return file;
+  };
+}
+
+for (const attemptMs of [0, 750, 2100])
+  test(`deletes go on between snapshots that fail after ${attemptMs} ms`, {
+    skip: slow,
+  }, () => {
+    const world = new World(1, 1, limits);
+    const { disk } = world.nodes[0]!;
+    disk.capacityBytes = 24 * limits.segmentBytes;
+    world.startAll();
+    const client = world.client(world.elect());
+    world.upgraded();
+    for (let i = 0; client.ask('SET', `k${i}`, VALUE) === '+OK'; ) i++;
+    for (let i = 0; i < 500; i++) client.ask('PUBLISH', 'news', VALUE);
+    world.run(2000);
+
+    const snapshotBytes = Math.max(...[...disk.files.values()].map(({ size }) => size));
+    disk.capacityBytes = disk.usedBytes + Math.floor(0.95 * snapshotBytes);
+    freeSnapshotsLate(world, disk);
+    failSnapshotsLate(world, disk, attemptMs);
+    world.run(2000);
+    const missingKey = 'y'.repeat(1000);
+    // A delete may time out while a slow snapshot has the disk, but not attempt after attempt.
+    const deadlineMs = world.scheduler.nowMs + 20_000;
+    for (let deleted = 0; deleted < 400; ) {
+      if (client.ask('DEL', missingKey) === ':0') deleted++;
+      assert.ok(world.scheduler.nowMs < deadlineMs, `the log is stuck after ${deleted} deletes`);
+    }
+    assert.ok(disk.timesFull > 0, 'no snapshot failed');
+  });
