@@ -78,7 +78,7 @@ describe('a client that has closed before its write has run', { skip: slow }, ()
         careless.end();
         world.run(laterMs);
         steady.pipeline('SET k new');
-        assert.equal(steady.take(1, 300), '+OK');
+        assert.equal(steady.take(1, 20), '+OK');
         world.run(6000);
         assert.equal(steady.call('GET k'), '$new');
       });
@@ -110,6 +110,20 @@ describe('a client that has closed before its write has run', { skip: slow }, ()
     world.run(600);
     assert.deepEqual(script.unread, []);
     assert.match(script.take(3), /^-WRONGPASS .* \+OK \+OK$/);
+  });
+
+  test('delays no steady writer with wrong passwords', () => {
+    const world = new GatewayWorld();
+    world.direct('ACL SETUSER ann on >secret ~* +@all');
+    const steady = world.program('SET n 0');
+    const careless = world.program('AUTH ann secret');
+    careless.pipeline(...wrong('AUTH', 12), 'SET k old');
+    careless.end();
+    for (let i = 1; i <= 300; i++) {
+      steady.pipeline('INCR n');
+      assert.equal(steady.take(1, 20), `:${i}`);
+      world.run(5);
+    }
   });
 
   test('is served after many wrong passwords if no writer waits for it', () => {

@@ -93,6 +93,40 @@ test('a client that has left during its login overwrites no later write', { skip
   assert.equal(admin.call('GET ann:n'), '$10');
 });
 
+describe('a client that has left before its login, with wrong passwords behind it', {
+  skip: slow,
+}, () => {
+  function leave() {
+    const { world, admin } = protectedWorld();
+    admin.call('SET ann:n 0');
+    world.program('AUTH ann secret');
+    for (let i = 0; i < 4; i++) world.program().pipeline(`AUTH ann other${i}`);
+    const ann = world.program();
+    ann.pipeline('AUTH ann secret', 'AUTH ann a', 'AUTH ann b', 'AUTH ann c', 'INCR ann:n');
+    ann.end();
+    return { world, admin };
+  }
+
+  test('delays no writer, and its write runs', () => {
+    const { world, admin } = leave();
+    for (let i = 1; i <= 300; i++) {
+      admin.pipeline('INCR steady');
+      assert.equal(admin.take(1, 20), `:${i}`);
+      world.run(10);
+    }
+    assert.equal(admin.call('GET ann:n'), '$1');
+  });
+
+  test('overwrites no later write after a failover', () => {
+    const { world, admin } = leave();
+    world.run(600);
+    assert.equal(admin.call('SET ann:n 10'), '+OK');
+    world.kill(world.leader!);
+    world.run(5000);
+    assert.equal(admin.call('GET ann:n'), '$10');
+  });
+});
+
 test('a user who was deleted and created again can write through a failover', {
   skip: slow,
 }, () => {

@@ -32,12 +32,17 @@ export function* changeState(
   if (batch.state !== null) setup.update(batch.state, commands);
   else missed(connection, commands);
   if (batch.state === null && effect === 'write' && hasQueuedSetup) connection.finish();
-  if (setup.login !== login) {
-    // The client left before its login, so no other writer has waited for it (connections/departures.ts).
-    if (!connection.isAdmitted && connection.hasInputEnded && connection.hasJustFailed)
-      connection.abandon();
-    admit(connection);
-  }
+  settleLogin(connection, setup.login !== login);
+}
+
+/** No writer waits for a client that left before its login, until the logins that follow it are over too.
+ *  So its writes must not run after a failure (connections/departures.ts). */
+function settleLogin(connection: Connection, hasLoggedIn: boolean): void {
+  const { input, hasInputEnded, isAdmitted } = connection;
+  const isStranger = connection.hasLeftAsStranger || (hasLoggedIn && !isAdmitted && hasInputEnded);
+  if (isStranger && hasInputEnded && connection.hasJustFailed) connection.abandon();
+  connection.hasLeftAsStranger = isStranger && input.beginsWithLogin;
+  if (hasLoggedIn) admit(connection);
 }
 
 /** Runs the next command, which is AUTH or HELLO. It goes alone, because a node may delay each one. */
@@ -50,10 +55,8 @@ export function* logIn(connection: Connection): Task {
 function noteLogin(connection: Connection, command: Command, reply: RawReply): void {
   if (!isError(reply)) connection.setup.loggedIn(command);
   else if (textOf(reply) === wrongPassword.text) {
-    const holdsUpWriter = connection.context.departures.noteWrongPassword(connection);
-    // A script may try an old password first.
-    const isRepeated = ++connection.wrongPasswords > 1;
-    if (isRepeated && holdsUpWriter && connection.hasInputEnded) connection.abandon();
+    connection.wrongPasswords++;
+    connection.context.departures.noteWrongPassword();
   }
 }
 

@@ -43,6 +43,8 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
   /** Whether a node has accepted the client as one of its users. */
   isAdmitted = false;
   awaitsLogin = false;
+  /** Whether the client left before its first login, and only logins have run since. */
+  hasLeftAsStranger = false;
   wrongPasswords = 0;
   /** The replies that wait for later ones, in bytes. */
   heldReplyBytes = 0;
@@ -111,6 +113,13 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
 
   get isHalfClosed(): boolean {
     return this.state === 'halfClosed';
+  }
+
+  /** Whether the client has left, and its commands wait for yet another login. One wrong password doesn't
+   *  count, because a script may try an old one first. */
+  get isGuessing(): boolean {
+    const { hasInputEnded, unsent } = traitsOf[this.state];
+    return hasInputEnded && unsent === 'run' && this.awaitsLogin && this.wrongPasswords > 1;
   }
 
   private get takesReplies(): boolean {
@@ -245,7 +254,8 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
     if (departure === null) return null;
     const hasMore = unsent === 'run' && activity !== 'relayed' && input.mayWrite;
     // A client that isn't logged in can't write, so it must not delay the clients that can.
-    const mayBeUser = this.isAdmitted || this.link === null;
+    const isStranger = !this.isAdmitted || (this.hasLeftAsStranger && this.awaitsLogin);
+    const mayBeUser = !isStranger || this.link === null;
     const mayWrite = this.task !== null && mayBeUser && (activity === 'writing' || hasMore);
     return mayWrite && !this.isBulkLoad ? departure : null;
   }

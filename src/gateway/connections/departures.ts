@@ -15,8 +15,8 @@ import type { Waiter } from '../tasks.ts';
  * After a failure, that rule alone would run one script per round trip. So scripts that send at about the
  * same time don't wait for each other.
  *
- * After a wrong password, a node delays logins. That is no stall. And a client that left over `SCRIPT_MS`
- * ago is abandoned at a further wrong password if a writer waits, or each one would hold up all writers.
+ * After a wrong password, a node delays logins. That is no stall. And no write waits for a client that
+ * has left and is guessing passwords: that client is abandoned instead.
  *
  * A write waits only for clients that left before it arrived. So no write starves or deadlocks.
  */
@@ -26,6 +26,8 @@ export type Departure = 'halfClosed' | 'givenUp';
 export interface Writer extends Waiter {
   readonly isHalfClosed: boolean;
   readonly awaitsLogin: boolean;
+  readonly isGuessing: boolean;
+  abandon(): void;
 }
 
 /** When a client left, or a write arrived. */
@@ -51,6 +53,8 @@ export class Departures {
     halfClosed: new Map(),
     givenUp: new Map(),
   };
+  /** Those of them that were guessing passwords. */
+  private readonly guessers = new Set<Writer>();
   /** The writers that wait, each with the arrival of its write. */
   private readonly waiters = new Map<Writer, Moment>();
   /** The `count` at the last failure or stall. */
@@ -81,8 +85,11 @@ export class Departures {
       const records = this.unsettled[departure];
       if (!records.has(client))
         records.set(client, { count: this.count++, atMs: this.clock.now() });
+      if (client.isGuessing) this.guessers.add(client);
+      this.abandonGuessers();
       return;
     }
+    this.guessers.delete(client);
     const wasUnsettled = [halfClosed.delete(client), givenUp.delete(client)].includes(true);
     if (wasUnsettled) this.wakeAllowed();
   }
@@ -92,6 +99,7 @@ export class Departures {
     this.detectStall();
     const mustWait = this.mustWait(writer, arrival);
     if (mustWait) this.waiters.set(writer, arrival);
+    this.abandonGuessers();
     return !mustWait;
   }
 
@@ -108,14 +116,19 @@ export class Departures {
     this.repliedAtMs = this.clock.now();
   }
 
-  /** Called when a node refuses a client's password.
-   *  @returns whether that client left long ago, and a write that was sent since then waits */
-  noteWrongPassword(client: Writer): boolean {
-    const { givenUp, halfClosed } = this.unsettled;
-    const left = halfClosed.get(client) ?? givenUp.get(client);
+  /** Called when a node refuses any client's password. */
+  noteWrongPassword(): void {
     this.wrongPasswordAtMs = this.clock.now();
-    if (left === undefined || this.wrongPasswordAtMs - left.atMs <= SCRIPT_MS) return false;
-    return [...this.waiters.values()].some(({ count }) => count > left.count);
+  }
+
+  private abandonGuessers(): void {
+    if (this.waiters.size === 0) return;
+    for (const client of this.guessers) {
+      if (!client.isGuessing) continue;
+      client.abandon();
+      client.wake();
+    }
+    this.guessers.clear();
   }
 
   /** A stall: a half-closed client has waited unusually long, and no write was answered meanwhile. */

@@ -49,6 +49,10 @@ export class Input {
     return !this.needsChunk || this.chunks.length > 0;
   }
 
+  get beginsWithLogin(): boolean {
+    return this.commands.peek()?.kind === 'login';
+  }
+
   /** The command that `take` will return. There must be one. */
   get next(): Command {
     return present(this.commands.peek(), 'the next command');

@@ -1,8 +1,9 @@
+import { existsSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { performance } from 'node:perf_hooks';
 
-/** How inexact `uptime` may be, in ms. On some systems it counts whole seconds. */
-const UPTIME_ERROR_MS = process.platform === 'linux' ? 10 : 1000;
+/** How inexact `uptime` may be, in ms. Without this file, it may count whole seconds, even on Linux. */
+const uptimeErrorMs = (): number => (existsSync('/proc/uptime') ? 10 : 1000);
 /** `uptime` reads a file, so its result is reused while the machine runs for this long. */
 const REUSE_MS = 1;
 
@@ -13,7 +14,7 @@ const REUSE_MS = 1;
  */
 export class SleepingClock {
   private readonly startMs = performance.now();
-  private readonly uptimeMs = uptime() * 1000 + UPTIME_ERROR_MS;
+  private readonly uptimeMs = uptime() * 1000 + uptimeErrorMs();
   /** When `uptime` was last read, by the clock of `performance`, and the time that it showed. */
   private readAtMs = Number.NEGATIVE_INFINITY;
   private withSleepMs = 0;
