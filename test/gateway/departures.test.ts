@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { Departures, type Writer } from '../../src/gateway/connections/departures.ts';
+import type { Clock } from '../../src/platform/clock.ts';
 import { GATEWAY } from '../../src/sim/programs/gateway-host.ts';
 import { slow } from '../amount.ts';
 import { GatewayWorld } from './gateway-world.ts';
@@ -133,6 +135,46 @@ describe('a client that has closed before its write has run', { skip: slow }, ()
     script.pipeline(...wrong('AUTH', 5), 'AUTH ann new', 'SET k mine');
     script.end();
     assert.match(script.take(7), /^(-WRONGPASS [^+]*){5}\+OK \+OK$/);
+  });
+
+  test('is not taken for a guesser because of typos before its last login', () => {
+    const world = new GatewayWorld();
+    const [script, steady] = [world.program('DEL list'), world.program('SET n 0')];
+    world.direct('ACL SETUSER ann on >secret ~* +@all');
+    for (const line of wrong('AUTH', 2)) script.call(line);
+    script.call('AUTH ann secret');
+    world.run(600);
+    const { process } = world.leader!;
+    process!.pause();
+    script.pipeline('AUTH ann secret', 'RPUSH list first');
+    script.end();
+    world.run(60);
+    steady.pipeline('RPUSH list second');
+    world.run(10);
+    process!.resume();
+    assert.equal(steady.take(), ':2');
+  });
+
+  test('is abandoned as a guesser only for a writer that waits for it, not for another', () => {
+    let nowMs = 0;
+    const departures = new Departures({ now: () => nowMs } as Clock);
+    const abandoned: string[] = [];
+    const client = (name: string, isGuessing = false): Writer => ({
+      isHalfClosed: false,
+      awaitsLogin: isGuessing,
+      isGuessing,
+      abandon: () => abandoned.push(name),
+      wake: () => {},
+    });
+    const write = () =>
+      departures.allows(client('writer'), { count: departures.count, atMs: nowMs });
+    departures.update(client('guesser', true), 'halfClosed');
+    departures.update(client('other'), 'givenUp');
+    assert.equal(write(), false);
+    assert.deepEqual(abandoned, []);
+    nowMs = 501;
+    write();
+    assert.deepEqual(abandoned, ['guesser']);
   });
 
   test('still comes first if its login waits for a stalled leader', () => {

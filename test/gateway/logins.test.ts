@@ -93,7 +93,7 @@ test('a client that has left during its login overwrites no later write', { skip
   assert.equal(admin.call('GET ann:n'), '$10');
 });
 
-describe('a client that has left before its login, with wrong passwords behind it', {
+describe('a client that leaves during its first logins, of which some are wrong', {
   skip: slow,
 }, () => {
   function leave() {
@@ -103,6 +103,7 @@ describe('a client that has left before its login, with wrong passwords behind i
     for (let i = 0; i < 4; i++) world.program().pipeline(`AUTH ann other${i}`);
     const ann = world.program();
     ann.pipeline('AUTH ann secret', 'AUTH ann a', 'AUTH ann b', 'AUTH ann c', 'INCR ann:n');
+    world.run(10);
     ann.end();
     return { world, admin };
   }

@@ -35,13 +35,13 @@ export function* changeState(
   settleLogin(connection, setup.login !== login);
 }
 
-/** No writer waits for a client that left before its login, until the logins that follow it are over too.
- *  So its writes must not run after a failure (connections/departures.ts). */
+/** No writer waits for a client until its first login is over, and those that come right behind it. So if
+ *  it has left, its writes must not run after a failure (connections/departures.ts). */
 function settleLogin(connection: Connection, hasLoggedIn: boolean): void {
   const { input, hasInputEnded, isAdmitted } = connection;
-  const isStranger = connection.hasLeftAsStranger || (hasLoggedIn && !isAdmitted && hasInputEnded);
+  const isStranger = connection.isInFirstLogins || (hasLoggedIn && !isAdmitted);
   if (isStranger && hasInputEnded && connection.hasJustFailed) connection.abandon();
-  connection.hasLeftAsStranger = isStranger && input.beginsWithLogin;
+  connection.isInFirstLogins = isStranger && input.beginsWithLogin;
   if (hasLoggedIn) admit(connection);
 }
 
@@ -53,8 +53,10 @@ export function* logIn(connection: Connection): Task {
 }
 
 function noteLogin(connection: Connection, command: Command, reply: RawReply): void {
-  if (!isError(reply)) connection.setup.loggedIn(command);
-  else if (textOf(reply) === wrongPassword.text) {
+  if (!isError(reply)) {
+    connection.setup.loggedIn(command);
+    if (!connection.hasInputEnded) connection.wrongPasswords = 0;
+  } else if (textOf(reply) === wrongPassword.text) {
     connection.wrongPasswords++;
     connection.context.departures.noteWrongPassword();
   }

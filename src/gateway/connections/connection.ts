@@ -43,8 +43,8 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
   /** Whether a node has accepted the client as one of its users. */
   isAdmitted = false;
   awaitsLogin = false;
-  /** Whether the client left before its first login, and only logins have run since. */
-  hasLeftAsStranger = false;
+  /** Whether the next command is one of the logins that came right behind the first. */
+  isInFirstLogins = false;
   wrongPasswords = 0;
   /** The replies that wait for later ones, in bytes. */
   heldReplyBytes = 0;
@@ -254,7 +254,7 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
     if (departure === null) return null;
     const hasMore = unsent === 'run' && activity !== 'relayed' && input.mayWrite;
     // A client that isn't logged in can't write, so it must not delay the clients that can.
-    const isStranger = !this.isAdmitted || (this.hasLeftAsStranger && this.awaitsLogin);
+    const isStranger = !this.isAdmitted || (this.isInFirstLogins && this.awaitsLogin);
     const mayBeUser = !isStranger || this.link === null;
     const mayWrite = this.task !== null && mayBeUser && (activity === 'writing' || hasMore);
     return mayWrite && !this.isBulkLoad ? departure : null;

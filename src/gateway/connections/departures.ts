@@ -85,8 +85,9 @@ export class Departures {
       const records = this.unsettled[departure];
       if (!records.has(client))
         records.set(client, { count: this.count++, atMs: this.clock.now() });
-      if (client.isGuessing) this.guessers.add(client);
-      this.abandonGuessers();
+      if (!client.isGuessing) return;
+      this.guessers.add(client);
+      for (const [writer, arrival] of this.waiters) this.abandonIfInTheWay(client, writer, arrival);
       return;
     }
     this.guessers.delete(client);
@@ -97,10 +98,10 @@ export class Departures {
   /** Whether a write may start. If not, its client is woken when it may. */
   allows(writer: Writer, arrival: Moment): boolean {
     this.detectStall();
-    const mustWait = this.mustWait(writer, arrival);
-    if (mustWait) this.waiters.set(writer, arrival);
-    this.abandonGuessers();
-    return !mustWait;
+    if (!this.mustWait(writer, arrival)) return true;
+    this.waiters.set(writer, arrival);
+    for (const guesser of this.guessers) this.abandonIfInTheWay(guesser, writer, arrival);
+    return false;
   }
 
   /** Called when any client meets a failure. */
@@ -121,14 +122,17 @@ export class Departures {
     this.wrongPasswordAtMs = this.clock.now();
   }
 
-  private abandonGuessers(): void {
-    if (this.waiters.size === 0) return;
-    for (const client of this.guessers) {
-      if (!client.isGuessing) continue;
-      client.abandon();
-      client.wake();
-    }
-    this.guessers.clear();
+  private abandonIfInTheWay(guesser: Writer, writer: Writer, arrival: Moment): void {
+    const { givenUp, halfClosed } = this.unsettled;
+    const isInTheWay = this.mustWaitFor(
+      givenUp.get(guesser),
+      halfClosed.get(guesser),
+      writer,
+      arrival,
+    );
+    if (!isInTheWay || !guesser.isGuessing) return;
+    guesser.abandon();
+    guesser.wake();
   }
 
   /** A stall: a half-closed client has waited unusually long, and no write was answered meanwhile. */
@@ -144,10 +148,18 @@ export class Departures {
     }
   }
 
-  private mustWait(writer: Writer, { atMs, count }: Moment): boolean {
-    const givenUp = oldestOf(this.unsettled.givenUp);
+  private mustWait(writer: Writer, arrival: Moment): boolean {
+    const { givenUp, halfClosed } = this.unsettled;
+    return this.mustWaitFor(oldestOf(givenUp), oldestOf(halfClosed), writer, arrival);
+  }
+
+  private mustWaitFor(
+    givenUp: Moment | undefined,
+    script: Moment | undefined,
+    writer: Writer,
+    { atMs, count }: Moment,
+  ): boolean {
     if (givenUp !== undefined && givenUp.count < count) return true;
-    const script = oldestOf(this.unsettled.halfClosed);
     if (script === undefined || script.count >= count) return false;
     if (script.count >= this.troubledCount) return atMs - script.atMs > SCRIPT_MS;
     return !writer.isHalfClosed || atMs - script.atMs > this.usualWaitMs;

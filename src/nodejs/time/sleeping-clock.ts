@@ -1,11 +1,19 @@
-import { existsSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { uptime } from 'node:os';
 import { performance } from 'node:perf_hooks';
 
-/** How inexact `uptime` may be, in ms. Without this file, it may count whole seconds, even on Linux. */
-const uptimeErrorMs = (): number => (existsSync('/proc/uptime') ? 10 : 1000);
 /** `uptime` reads a file, so its result is reused while the machine runs for this long. */
 const REUSE_MS = 1;
+
+/** How inexact `uptime` may be. Without this file, it may count whole seconds, even on Linux. */
+function uptimeErrorMs(): number {
+  try {
+    readFileSync('/proc/uptime');
+    return 10;
+  } catch {
+    return 1000;
+  }
+}
 
 /**
  * The time since the start, including the time for which the machine was suspended. The clock of

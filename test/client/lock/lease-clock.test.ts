@@ -27,7 +27,7 @@ it("the clock of leases doesn't jump without /proc, where the uptime has whole s
   let awakeMs = 990;
   t.mock.method(Object.getPrototypeOf(performance), 'now', () => awakeMs);
   t.mock.method(os, 'uptime', () => Math.floor(awakeMs / 1000));
-  t.mock.method(fs, 'existsSync', () => false);
+  t.mock.method(fs, 'readFileSync', () => assert.fail('no such file'));
   syncBuiltinESMExports();
   try {
     const clock = new SleepingClock();
