@@ -193,3 +193,21 @@ for (const attemptMs of [0, 750, 2100])
     }
     assert.ok(disk.timesFull > 0, 'no snapshot failed');
   });
+
+test('a follower whose log waits for space still saves the term of a new leader', {
+  skip: slow,
+}, () => {
+  const { world, client } = fullCluster(1, 7);
+  const [leader, follower] = [world.leader!, world.followers[0]!];
+  const { disk, replica } = follower;
+  const { currentTerm: oldTerm } = replica!.view.raft!.status;
+  disk.capacityBytes = disk.usedBytes;
+  publish(client, 2.5);
+  assert.ok(replica!.view.raft!.status.stableIndex < replica!.view.lastIndex, 'no entry waits');
+
+  world.kill(leader);
+  world.start(leader);
+  const { currentTerm } = world.elect().replica!.view.raft!.status;
+  assert.ok(currentTerm > oldTerm);
+  world.until(() => replica!.view.raft!.status.durability.isTermDurable(currentTerm));
+});
