@@ -27,6 +27,8 @@ export interface Command {
 }
 
 const NAME_BYTES_MAX = 32;
+/** No error shows more of a word. A whole word of a typed line could be too long for an argument. */
+const ASKED_BYTES_MAX = 256;
 export const NO_ARGS: readonly Uint8Array[] = [];
 
 export const isPublish = (name: string): boolean => name === 'publish' || name === 'spublish';
@@ -57,7 +59,11 @@ export const ownCommand = (kind: CommandClass, words: RequestWords): Command => 
 
 /** The command that lets a node reject an `unknown` one, or say how to run it. */
 export const questionAbout = ({ args }: Command): Command =>
-  ownCommand('setup', ['GATEWAY', 'CLASSIFY', ...args]);
+  ownCommand('setup', [
+    'GATEWAY',
+    'CLASSIFY',
+    ...args.map((word) => word.subarray(0, ASKED_BYTES_MAX)),
+  ]);
 
 /** @param encoded the array that the client has sent; null if it has typed a line */
 export function commandOf(args: readonly Uint8Array[], encoded: Uint8Array | null): Command {

@@ -109,6 +109,17 @@ describe('bad bytes and oversized requests get the same replies as at a node, an
   }
 });
 
+it('a typed unknown command with long words gets the same error as at a node', {
+  skip: slow,
+}, () => {
+  const [front, node] = [new Front('gateway'), new Front('node')];
+  const word = 'k'.repeat(60_000);
+  for (const line of [word, `NOSUCH ${word}`, `CLIENT ${word}`, `GET k ${word}`]) {
+    const chunks = [bytesOf(`PING\r\n${line}\r\nPING\r\n`)];
+    assert.equal(front.pipe(chunks), node.pipe(chunks));
+  }
+});
+
 describe('the memory of the gateway', { skip: slow }, () => {
   const value = 'v'.repeat(16_000);
 
