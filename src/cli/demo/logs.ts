@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { assert } from '../../base/assert.ts';
-import { bytesEqual, bytesOf, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
+import { bytesEqual, bytesOf, concatBytes, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import { type Entry, EntryType, sealEntry } from '../../base/log/entry.ts';
 import { type Index, indexPlus } from '../../base/log/ids.ts';
 import { encodeCommand } from '../../kv/commands/command.ts';
@@ -101,14 +101,14 @@ export function tearTail(directory: string): { readonly bytes: number; readonly 
   const place = { segmentId: lastBatch.segmentId, offset: end.offset };
   const salt = directorySalt(directoryId);
   const batch = builder.seal(place, lastBatch, salt, lastBatch.commitIndex);
-  const written = batch.bytes.subarray(0, WRITTEN_SECTORS * SECTOR_BYTES);
+  const written = concatBytes(batch.chunks).subarray(0, WRITTEN_SECTORS * SECTOR_BYTES);
   assert(written.length > BATCH_HEADER_BYTES, () => 'a header and more');
   const disk = new NodeDisk(directory);
   const file = disk.open(end.file);
-  assert(end.offset + batch.bytes.length <= file.size(), () => 'the segment is full');
+  assert(end.offset + batch.length <= file.size(), () => 'the segment is full');
   file.writeSync(end.offset, written);
   file.syncSync();
   file.close();
   disk.close();
-  return { bytes: written.length, batch: batch.bytes.length };
+  return { bytes: written.length, batch: batch.length };
 }

@@ -3,7 +3,7 @@ import { EMPTY_BYTES, readU32, readU64, writeU32, writeU64 } from '../../base/by
 import { native } from '../../base/bytes/native.ts';
 import { ENTRY_HEADER_BYTES, EntryType, isEntryType } from '../../base/log/entry.ts';
 import { type Index, index, type Term } from '../../base/log/ids.ts';
-import { countZeroSectors, SECTOR_BYTES, sectorsUp } from './sectors.ts';
+import { countZeroSectors, SECTOR_BYTES, sectorsDown, sectorsUp } from './sectors.ts';
 import type { LogPosition } from './segment.ts';
 
 /**
@@ -104,6 +104,15 @@ export function bodyIsWhole(bytes: Uint8Array, at: number, header: BatchHeader):
   return native.crc32(bytes, at + BATCH_HEADER_BYTES, end, 0) === header.bodyCrc;
 }
 
+/** A record of this length isn't copied, so that the builder's buffer doesn't grow with the longest. */
+const LONG_RECORD_BYTES = 64 * 1024;
+
+/** Whole sectors of a long record, which belong at this position of the builder's buffer. */
+interface Insert {
+  readonly at: number;
+  readonly sectors: Uint8Array;
+}
+
 /** Builds one batch at a time, in a buffer that it reuses. */
 export class BatchBuilder {
   /** The number of records in the batch so far. */
@@ -114,7 +123,10 @@ export class BatchBuilder {
    *  sectors, and so need no new views. */
   private sealed: Uint8Array = EMPTY_BYTES;
   private sealedBody: Uint8Array = EMPTY_BYTES;
+  /** How much of the buffer is used. */
   private length = BATCH_HEADER_BYTES;
+  private inserts: Insert[] = [];
+  private insertedBytes = 0;
   private bodyBytesMax = 0;
 
   /** Starts a batch with a body of at most this length. The previous one must have been written. */
@@ -123,19 +135,58 @@ export class BatchBuilder {
     this.version = VERSION;
     this.length = BATCH_HEADER_BYTES;
     this.bodyBytesMax = bodyBytesMax;
+    this.forgetInserts();
   }
 
   /** Whether a record of this length still fits. */
   fits(bytes: number): boolean {
-    return this.length - BATCH_HEADER_BYTES + bytes <= this.bodyBytesMax;
+    return this.bodyBytes + bytes <= this.bodyBytesMax;
   }
 
+  private get bodyBytes(): number {
+    return this.length + this.insertedBytes - BATCH_HEADER_BYTES;
+  }
+
+  /** @param record must not change until the batch is written */
   addEntry(record: Uint8Array): void {
-    this.reserve(record.length);
     if (record[8] === EntryType.FeatureLevel) this.version = VERSION_WITH_LEVEL;
-    this.bytes.set(record, this.length);
-    this.length += record.length;
+    if (record.length < LONG_RECORD_BYTES) this.copy(record);
+    else this.insert(record);
     this.records++;
+  }
+
+  private copy(bytes: Uint8Array): void {
+    this.reserve(bytes.length);
+    this.bytes.set(bytes, this.length);
+    this.length += bytes.length;
+  }
+
+  /** Copies only the ends of the record, so that every chunk of the batch has whole sectors. */
+  private insert(record: Uint8Array): void {
+    const from = sectorsUp(this.length) - this.length;
+    const to = from + sectorsDown(record.length - from);
+    this.copy(record.subarray(0, from));
+    this.inserts.push({ at: this.length, sectors: record.subarray(from, to) });
+    this.insertedBytes += to - from;
+    this.copy(record.subarray(to));
+  }
+
+  private forgetInserts(): void {
+    if (this.insertedBytes > 0) this.inserts = [];
+    this.insertedBytes = 0;
+  }
+
+  /** The parts of the batch in order. The first one begins with the header. */
+  private chunksOf(buffered: Uint8Array): Uint8Array[] {
+    const chunks: Uint8Array[] = [];
+    let from = 0;
+    for (const { at, sectors } of this.inserts) {
+      if (at > from) chunks.push(buffered.subarray(from, at));
+      chunks.push(sectors);
+      from = at;
+    }
+    if (from < buffered.length) chunks.push(buffered.subarray(from));
+    return chunks;
   }
 
   addTruncation(from: Index): void {
@@ -145,11 +196,10 @@ export class BatchBuilder {
     this.records++;
   }
 
-  /** Finishes the batch by adding padding and header. The result is a slice of the buffer, valid until
-   *  the next `begin`. */
+  /** Finishes the batch by adding padding and header. The result is valid until the next `begin`. */
   seal(place: LogPosition, chain: Chain, salt: number, commitIndex: Index): SealedBatch {
-    const bodyBytes = this.length - BATCH_HEADER_BYTES;
-    const extent = batchExtent(bodyBytes);
+    const { bodyBytes, insertedBytes } = this;
+    const extent = sectorsUp(this.length);
     this.reserve(extent - this.length);
     if (this.sealed.length !== extent) {
       this.sealed = this.bytes.subarray(0, extent);
@@ -157,6 +207,17 @@ export class BatchBuilder {
     }
     const { sealed: bytes, sealedBody } = this;
     bytes.fill(0, this.length);
+    const chunks = insertedBytes === 0 ? [bytes] : this.chunksOf(bytes);
+    const first = insertedBytes === 0 ? sealedBody : chunks[0]!.subarray(BATCH_HEADER_BYTES);
+    let zeroSectors = countZeroSectors(chunks[0]!, SECTOR_BYTES, chunks[0]!.length);
+    let bodyCrc = native.crc32(first, 0, first.length, 0);
+    for (let at = 1; at < chunks.length; at++) {
+      const chunk = chunks[at]!;
+      zeroSectors += countZeroSectors(chunk, 0, chunk.length);
+      bodyCrc = native.crc32(chunk, 0, chunk.length, bodyCrc);
+    }
+    // The builder must not keep long records in memory until the next batch.
+    this.forgetInserts();
     writeU32(bytes, 0, MAGIC);
     writeU32(bytes, 4, this.version);
     writeU64(bytes, 8, place.segmentId);
@@ -165,12 +226,12 @@ export class BatchBuilder {
     writeU64(bytes, 32, commitIndex);
     writeU32(bytes, 40, bodyBytes);
     writeU32(bytes, 44, this.records);
-    writeU32(bytes, 48, countZeroSectors(bytes, SECTOR_BYTES, extent));
+    writeU32(bytes, 48, zeroSectors);
     writeU32(bytes, 52, chain.headerCrc);
-    writeU32(bytes, 56, native.crc32(sealedBody, 0, sealedBody.length, 0));
+    writeU32(bytes, 56, bodyCrc);
     const headerCrc = native.crc32(bytes, 0, 60, salt);
     writeU32(bytes, 60, headerCrc);
-    return { bytes, headerCrc };
+    return { chunks, length: extent + insertedBytes, headerCrc };
   }
 
   private reserve(more: number): void {
@@ -191,7 +252,9 @@ export interface Chain {
 }
 
 export interface SealedBatch {
-  readonly bytes: Uint8Array;
+  /** There is only one, unless a record is long. */
+  readonly chunks: readonly Uint8Array[];
+  readonly length: number;
   readonly headerCrc: number;
 }
 

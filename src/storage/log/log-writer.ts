@@ -87,27 +87,27 @@ export class LogWriter {
   /** Writes and syncs the batch, then updates `end` and calls back. @returns the length of the batch */
   write(commitIndex: Index, done: DiskDone): number {
     const { segment, chain, end } = this;
-    const { bytes, headerCrc } = this.batch.seal(end, chain, this.salt, commitIndex);
+    const { chunks, length, headerCrc } = this.batch.seal(end, chain, this.salt, commitIndex);
     const synced: DiskDone = (error) => {
       if (error !== null) return done(error);
       chain.sequence++;
       chain.headerCrc = headerCrc;
-      this.index.grew(bytes.length);
-      this.end = { segmentId: end.segmentId, offset: end.offset + bytes.length };
+      this.index.grew(length);
+      this.end = { segmentId: end.segmentId, offset: end.offset + length };
       done(null);
     };
     step(done, () => {
-      if (bytes.length > WRITE_SYNC_BYTES_MAX) {
-        segment.write(end.offset, [bytes], (error) => {
+      if (length > WRITE_SYNC_BYTES_MAX || chunks.length > 1) {
+        segment.write(end.offset, chunks, (error) => {
           if (error !== null) return done(error);
           step(done, () => segment.sync(synced));
         });
       } else {
-        segment.writeSync(end.offset, bytes);
+        segment.writeSync(end.offset, chunks[0]!);
         segment.sync(synced);
       }
     });
-    return bytes.length;
+    return length;
   }
 
   /** The header of the next segment. `from` is the last entry before it. */

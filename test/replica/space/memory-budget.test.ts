@@ -236,6 +236,16 @@ describe('the budget of the data', () => {
     assert.ok(process.fill(1, 0) > 200, 'leaps are forgotten once the process has shrunk');
   });
 
+  it('forgets a single leap once much data has followed in small writes', () => {
+    const process = new Process();
+    process.change(0, 0, 1020);
+    process.change(15, 15, 15);
+    for (let step = 0; step < 100; step++) process.change(1, 1, 0);
+    process.change(2, 2, 27);
+    assert.equal(process.resident, 1110);
+    assert.ok(process.fill(1, 0) > 300);
+  });
+
   it('gets the flushed data back that a snapshot has held', () => {
     const process = new Process();
     process.fill(1, 1);

@@ -420,16 +420,16 @@ export class CheckerHarness {
       builder.addEntry(entry.record);
       files.entries.push(entry);
     }
-    const { bytes, headerCrc } = builder.seal(
+    const { chunks, length, headerCrc } = builder.seal(
       files.place,
       files.chain,
       directorySalt(files.directoryId),
       index(0),
     );
-    this.writeDurably(id, 3, files.place.offset, bytes, SEGMENT_BYTES);
+    this.writeDurably(id, 3, files.place.offset, concatBytes(chunks), SEGMENT_BYTES);
     files.chain.sequence++;
     files.chain.headerCrc = headerCrc;
-    files.place = { segmentId: 1, offset: files.place.offset + bytes.length };
+    files.place = { segmentId: 1, offset: files.place.offset + length };
   }
 
   /** Corrupts the log's first batch. */
