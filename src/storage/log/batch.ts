@@ -127,6 +127,7 @@ export class BatchBuilder {
   private length = BATCH_HEADER_BYTES;
   private inserts: Insert[] = [];
   private insertedBytes = 0;
+  private isSealed = false;
   private bodyBytesMax = 0;
 
   /** Starts a batch with a body of at most this length. The previous one must have been written. */
@@ -135,6 +136,7 @@ export class BatchBuilder {
     this.version = VERSION;
     this.length = BATCH_HEADER_BYTES;
     this.bodyBytesMax = bodyBytesMax;
+    this.isSealed = false;
     this.forgetInserts();
   }
 
@@ -198,6 +200,8 @@ export class BatchBuilder {
 
   /** Finishes the batch by adding padding and header. The result is valid until the next `begin`. */
   seal(place: LogPosition, chain: Chain, salt: number, commitIndex: Index): SealedBatch {
+    assert(!this.isSealed, () => 'a batch is sealed twice');
+    this.isSealed = true;
     const { bodyBytes, insertedBytes } = this;
     const extent = sectorsUp(this.length);
     this.reserve(extent - this.length);
