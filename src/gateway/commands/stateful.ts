@@ -35,8 +35,8 @@ export function* changeState(
   settleLogin(connection, setup.login !== login);
 }
 
-/** No writer waits for a client until its first login is over, and those that come right behind it. So if
- *  it has left, its writes must not run after a failure (connections/departures.ts). */
+/** Writers don't wait for a client during its first login, or during the logins that directly follow it.
+ *  So if that client has left, its writes must not run after a failure (connections/departures.ts). */
 function settleLogin(connection: Connection, hasLoggedIn: boolean): void {
   const { input, hasInputEnded, isAdmitted } = connection;
   const isStranger = connection.isInFirstLogins || (hasLoggedIn && !isAdmitted);
