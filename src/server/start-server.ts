@@ -40,7 +40,9 @@ export interface StartedServer extends RunningServer {
 /** Starts a node in this process, which must have no other job. */
 export const startServer: StartServer<StartedServer> = async (settings) => {
   setFlagsFromString(`--heap-growing-percent=${HEAP_GROWING_PERCENT}`);
-  inlineMore(new NodeMemory(settings.memoryLimitBytes ?? null).limitBytes());
+  const memory = new NodeMemory(settings.memoryLimitBytes ?? null);
+  memory.fitHeap();
+  inlineMore(memory.limitBytes());
   const {
     administrator,
     join,

@@ -14,6 +14,9 @@ const SEMI_SPACE_BYTES_MAX = 64 * 2 ** 20;
 /** An older Node.js takes the options of a thorough collection as a request for a young one. */
 const HAS_LAST_RESORT = Number.parseInt(process.versions.node, 10) >= 22;
 
+/** The state of a flag of V8, which all instances share. */
+let mayHeapGrow = true;
+
 function semiSpaceBytes(): number {
   const space = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
   return space === undefined ? 0 : space.space_used_size + space.space_available_size;
@@ -26,7 +29,6 @@ export class NodeMemory implements Memory {
   private limit = Number.POSITIVE_INFINITY;
   private available = Number.POSITIVE_INFINITY;
   private readAtMs = Number.NEGATIVE_INFINITY;
-  private mayHeapGrow = true;
   private collect: ((options?: object) => void) | null = null;
 
   /**
@@ -80,9 +82,17 @@ export class NodeMemory implements Memory {
   limitHeap(): void {
     const bytesMax = SEMI_SPACE_SHARE * this.limitBytes();
     const mayGrow = bytesMax >= SEMI_SPACE_BYTES_MAX || 2 * semiSpaceBytes() <= bytesMax;
-    if (mayGrow === this.mayHeapGrow) return;
-    this.mayHeapGrow = mayGrow;
+    if (mayGrow === mayHeapGrow) return;
+    mayHeapGrow = mayGrow;
     setFlagsFromString(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`);
+  }
+
+  /** Call it before a node starts. Loading the program can make the young generation too large for a
+   *  small node. Only a thorough collection shrinks it, which is quick while there is no data. */
+  fitHeap(): void {
+    const isTooLarge = semiSpaceBytes() > SEMI_SPACE_SHARE * this.limitBytes();
+    if (isTooLarge && HAS_LAST_RESORT) this.collectGarbage('thorough');
+    this.limitHeap();
   }
 
   private refresh(): void {

@@ -141,6 +141,11 @@ export class RespParser {
     this.input.keep(isPaused);
   }
 
+  /** Frees the input if it has all been parsed. Arguments that are still in use stay valid. */
+  release(): void {
+    this.input.release();
+  }
+
   /**
    * The next request, 'more' if bytes are missing, or 'again' if there was much to read without a
    * request, so that the caller can end its turn. No call may follow a protocol error.

@@ -23,6 +23,8 @@ export class ClientInput {
   private backlog: InputBacklog | null = null;
   private flow: Flow = 'parsing';
   private isAtEnd = false;
+  /** What the parser held before `release`. */
+  private releasedBytes = 0;
 
   constructor(stream: Stream, limits: Limits, window: RefusalWindow) {
     this.stream = stream;
@@ -57,7 +59,8 @@ export class ClientInput {
   }
 
   get heldBytes(): number {
-    return this.parser.heldBytes + (this.backlog?.heldBytes ?? 0) + (this.stream.heldBytes ?? 0);
+    const parserBytes = this.parser.heldBytes || this.releasedBytes;
+    return parserBytes + (this.backlog?.heldBytes ?? 0) + (this.stream.heldBytes ?? 0);
   }
 
   get heapBytes(): number {
@@ -76,12 +79,20 @@ export class ClientInput {
   }
 
   next(): ReturnType<RespParser['next']> {
+    this.releasedBytes = 0;
     return this.parser.next();
   }
 
   /** Copies the rest of the last chunk. */
   keep(): void {
     this.parser.keep(this.flow === 'stopped');
+  }
+
+  /** Frees the input if it has all been parsed. It still counts as held until more is parsed, in place of
+   *  the requests that were made from it. */
+  release(): void {
+    this.releasedBytes = this.parser.heldBytes || this.releasedBytes;
+    this.parser.release();
   }
 
   /** Gives the parser the next block of the backlog. @returns false if there is none */

@@ -246,6 +246,8 @@ export class ClientSocket implements StreamHandlers, SocketControl {
         dispatcher.rejectRequest([item.name], oversizedError(item, node.limits));
       }
     }
+    // A long request ends the loop. Its record is a copy, so the input needn't wait for the reply.
+    if (this.connection.requester.isFull) input.release();
     const unread = input.unparsedBytes;
     if (this.awaited?.endsWithInput === true && unread > 0) this.endWait();
     else if (hasTooMuchInput(this.awaited, unread)) this.endWait(tooMuchInput);

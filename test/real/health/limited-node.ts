@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { UnknownOutcomeError } from '../../../src/client/errors.ts';
 import { setting } from '../../amount.ts';
+import { until } from '../../until.ts';
 import { Cluster } from '../cluster.ts';
 import { defaultProfile } from '../default-profile.ts';
 import type { Profile } from '../profile.ts';
@@ -137,6 +138,14 @@ export class LimitedNode {
 
   get collections(): number {
     return collectionsIn(this.cluster.log(NAME)).length;
+  }
+
+  async youngBytes(): Promise<number> {
+    const { cluster } = this;
+    process.kill(cluster.pid(NAME)!, 'SIGUSR2');
+    const find = () => /young generation has (\d+) bytes/.exec(cluster.log(NAME));
+    const [, bytes] = await until(find, () => 'the size of the young generation');
+    return Number(bytes);
   }
 
   get peakBytes(): number {

@@ -1,6 +1,8 @@
 import { constants, type NodeGCPerformanceDetail, PerformanceObserver } from 'node:perf_hooks';
+import { getHeapSpaceStatistics } from 'node:v8';
 
-// Loaded into a node with `--import`. It logs each full garbage collection that the node forces.
+// Loaded into a node with `--import`. It logs each full garbage collection that the node forces, and on
+// SIGUSR2 the size of V8's young generation.
 
 const FORCED =
   constants.NODE_PERFORMANCE_GC_FLAGS_FORCED |
@@ -13,3 +15,9 @@ new PerformanceObserver((list) => {
       process.stderr.write(`collected for ${Math.round(entry.duration)} ms\n`);
   }
 }).observe({ entryTypes: ['gc'] });
+
+process.on('SIGUSR2', () => {
+  const space = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space')!;
+  const halfBytes = space.space_used_size + space.space_available_size;
+  process.stderr.write(`the young generation has ${2 * halfBytes} bytes\n`);
+});

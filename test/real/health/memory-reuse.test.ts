@@ -1,7 +1,8 @@
+import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { Prng } from '../../../src/base/prng.ts';
 import { LimitedNode, MIB } from './limited-node.ts';
-import { JEMALLOC, RUNTIMES } from './runtimes.ts';
+import { IMAGE, JEMALLOC, RUNTIMES } from './runtimes.ts';
 
 const SMALL_LIMIT_BYTES = 256 * MIB;
 const BATCH = 50;
@@ -98,3 +99,12 @@ for (const runtime of RUNTIMES) {
     });
   });
 }
+
+// Node.js 20 can't be made to shrink it, so this needs the image's version.
+it('a small node starts with a young generation of at most 1/24 of its limit', {
+  skip: IMAGE.skip,
+}, async (t) => {
+  const node = await LimitedNode.start(t, IMAGE, SMALL_LIMIT_BYTES);
+  const bytes = await node.youngBytes();
+  assert.ok(bytes <= SMALL_LIMIT_BYTES / 24, `it has ${bytes} bytes`);
+});

@@ -30,7 +30,7 @@ const PLAIN: Runtime = {
   skip: process.platform !== 'linux' && 'needs /proc',
 };
 
-const IMAGE: Runtime = {
+export const IMAGE: Runtime = {
   name: 'image',
   node: ['env', ...settingsIn(/^ENV (GLIBC_TUNABLES=.*)/m), IMAGE_NODE ?? 'node'],
   skip:

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { defaultLimits } from '../../../src/base/limits.ts';
+import { RespParser } from '../../../src/protocol/resp/request-parser.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { World } from '../../replica/world.ts';
 import { LoneConnection } from '../lone-connection.ts';
@@ -42,4 +44,23 @@ test('a slow command takes more from the budget of a turn', () => {
   };
   // One more each time, to find that there is no further command.
   assert.deepEqual([cost('PING'), cost('CLUSTER INFO'), cost('TIME')], [2, 17, 2]);
+});
+
+test('a long write that waits for the disk keeps no input, but counts against the limit', (t) => {
+  const world = new World(3, 1, defaultLimits);
+  world.startAll();
+  const node = world.elect();
+  world.upgraded();
+  const client = world.client(node);
+  const feeds = t.mock.method(RespParser.prototype, 'feed').mock;
+  const charged = () => node.replica!.service.leftovers().join();
+  node.diskDelayMs = 200;
+  client.send('SET', 'k', 'v'.repeat(defaultLimits.clientPipelineBytesMax));
+  world.run(100);
+  assert.deepEqual(client.replies, []);
+  assert.equal((feeds.calls[0]!.this as RespParser).heldBytes, 0);
+  assert.match(charged(), /^bytes: \d{7}$/);
+  world.until(() => client.replies.length > 0);
+  assert.equal(charged(), '');
+  assert.equal(client.ask('STRLEN', 'k'), `:${defaultLimits.clientPipelineBytesMax}`);
 });
