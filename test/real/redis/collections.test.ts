@@ -8,7 +8,6 @@ import { firstSeed } from '../../seeds.ts';
 import { missingTool } from '../../tools.ts';
 import { CollectionCommands } from './collection-commands.ts';
 import { InProcess } from './differences.ts';
-import type { Words } from './generated-commands.ts';
 import { missingCurrentRedis } from './redis-replies.ts';
 import { RedisServer } from './redis-server.ts';
 
@@ -30,6 +29,9 @@ const OTHER_FACTS = /"(?:radix-tree-\w+|idmp-\w+|[ip]ids-\w+)",(?:\{[^}]*\}|null
  *  later. */
 const OTHER_FACTS_OF_7 =
   /"(?:consumers|entries-read|lag|radix-tree-keys|radix-tree-nodes)",(?:\{[^}]*\}|null)/g;
+
+/** Redis 8 and DKVS refuse such an XSETID. Redis 7.0 would run it, and have other data afterwards. */
+const UNCHECKED_BY_7 = 'smaller than current max_deleted_entry_id';
 
 /** Redis 7.0 writes 0.1 as 0.10000000000000001. */
 const FRACTION = /^-?\d+(?:\.\d+(?:e[-+]?\d+)?|e[-+]?\d+)$/;
@@ -57,16 +59,15 @@ describe('the replies of DKVS and Redis', () => {
       const commands = new CollectionCommands(type, firstSeed);
       const node = new InProcess(FEATURE_LEVEL);
       for (let compared = 0; compared < COUNT; compared += BATCH) {
-        const batch: Words[] = Array.from({ length: BATCH }, () => commands.next());
-        const hadEmpty: boolean[] = [];
-        const ours = batch.map((words) => {
-          hadEmpty.push(node.ask(['SORT_RO', words[1] ?? '', 'ALPHA']).includes('$0\r\n'));
-          return node.ask(words);
-        });
-        const theirs = await redis.ask(batch);
-        batch.forEach((words, i) => {
+        const batch = Array.from({ length: BATCH }, () => {
+          const words = commands.next();
+          const hadEmpty = node.ask(['SORT_RO', words[1] ?? '', 'ALPHA']).includes('$0\r\n');
+          return { words, hadEmpty, ours: node.ask(words) };
+        }).filter(({ ours }) => !(isOld && ours.includes(UNCHECKED_BY_7)));
+        const theirs = await redis.ask(batch.map(({ words }) => words));
+        batch.forEach(({ words, hadEmpty, ours }, i) => {
           const isUnordered = UNORDERED.test(words[0]!);
-          const [own, other] = [ours[i]!, theirs[i]!].map((reply) =>
+          const [own, other] = [ours, theirs[i]!].map((reply) =>
             shown(valueIn(reply), isUnordered)
               .replace(isOld ? OTHER_FACTS_OF_7 : OTHER_FACTS, '')
               .replace("an ID or '$' must", "an ID, '+', or '$' must"),
@@ -77,7 +78,7 @@ describe('the replies of DKVS and Redis', () => {
           const isNewer = /^XREAD .*\+/i.test(words.join(' ')) && /Invalid stream ID/.test(other!);
           // Redis 7.0 and DKVS sort an empty element as 0. Redis 8 refuses it.
           const isStricter =
-            /^SORT/.test(words[0]!) && other!.includes('converted into double') && hadEmpty[i];
+            /^SORT/.test(words[0]!) && other!.includes('converted into double') && hadEmpty;
           if (!isEarlier && !isNewer && !isStricter)
             assert.equal(own, other, `${compared + i}: ${JSON.stringify(words)}`);
         });

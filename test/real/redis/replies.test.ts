@@ -113,6 +113,7 @@ const EXAMPLES: readonly Words[] = [
   ['DEL', 'f'],
 ];
 
+/** No number here, but one in Redis. */
 const HEXADECIMAL = /^[+-]?0x/i;
 
 /** Requests for Redis, with the replies of DKVS. */
@@ -134,7 +135,9 @@ class Script {
   next(): Comparison[] {
     while (this.batch.length < BATCH) {
       const words = this.generator.next();
-      if (words[0]!.toUpperCase() === 'INCRBYFLOAT') this.addFloat(words);
+      const name = words[0]!.toUpperCase();
+      if (name === 'INCRBYFLOAT') this.addFloat(words);
+      else if (name === 'HINCRBYFLOAT' && HEXADECIMAL.test(words[3] ?? '')) this.skipped++;
       else this.add(words);
     }
     return this.take();
@@ -159,7 +162,7 @@ class Script {
     const [, key = '', increment = ''] = words;
     const before = bulkText(this.node.ask(['GET', key]));
     if (HEXADECIMAL.test(increment) || HEXADECIMAL.test(before)) {
-      this.skipped++; // no number here, but one in Redis
+      this.skipped++;
       return;
     }
     const ours = this.add(words);

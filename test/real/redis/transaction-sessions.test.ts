@@ -81,9 +81,24 @@ function expiresAtOnce([name = '', , , ...options]: Words): boolean {
   );
 }
 
+/** Whether a request is a BITFIELD in which every write has overflowed. */
+function overflowsOnly([name = '', , ...steps]: Words, reply: Buffer): boolean {
+  const writes = steps.filter((word) => /^(?:set|incrby)$/i.test(word)).length;
+  const failures = String(reply).split('$-1\r\n').length - 1;
+  return /^bitfield$/i.test(name) && writes > 0 && failures === writes;
+}
+
+const watchedKeys = (steps: readonly Step[]) => steps[0]!.requests.flatMap(([, ...keys]) => keys);
+
+/** The lengths of the watched keys' values, as one text. */
+async function watchedLengths(link: RawLink, steps: readonly Step[]): Promise<string> {
+  const questions = watchedKeys(steps).map((key) => ['STRLEN', key]);
+  return questions.length === 0 ? '' : (await link.ask(questions)).join('');
+}
+
 /** The keys that a session watches, and that don't exist yet. */
 async function missingWatchedKeys(link: RawLink, steps: readonly Step[]): Promise<string[]> {
-  const watched = steps[0]!.requests.flatMap(([, ...keys]) => keys);
+  const watched = watchedKeys(steps);
   if (watched.length === 0) return [];
   const found = await link.ask(watched.map((key) => ['EXISTS', key]));
   return watched.filter((_, i) => String(found[i]) === ':0\r\n');
@@ -117,10 +132,16 @@ function compareSessions(entrance: Entrance): void {
       let haveOtherData = false;
       const missing = await missingWatchedKeys(theirs[1]!, steps);
       let mayConflictThere = false;
+      let mayConflictHere = false;
       for (const { connection, requests } of steps) {
         if (requests.length === 0) continue;
+        const mayGrow = requests.some(([name = '']) => /^bitfield$/i.test(name));
+        const lengths = mayGrow ? await watchedLengths(theirs[1]!, steps) : '';
         const here = await ours[connection]!.ask(requests);
         const there = await theirs[connection]!.ask(requests);
+        // Such a BITFIELD still lengthens or creates its key. DKVS calls that a change; Redis doesn't.
+        if (requests.some((words, i) => overflowsOnly(words, there[i]!)))
+          mayConflictHere ||= lengths !== (await watchedLengths(theirs[1]!, steps));
         requests.forEach((words, i) => {
           const [one, other] = [here[i]!, there[i]!];
           if (one.toString('latin1') === '+QUEUED\r\n') queued.push(words);
@@ -139,7 +160,10 @@ function compareSessions(entrance: Entrance): void {
               haveOtherData = true;
               return;
             }
-            if (mayConflictThere && ran !== null && String(other) === '*-1\r\n') {
+            if (
+              (mayConflictThere && ran !== null && String(other) === '*-1\r\n') ||
+              (mayConflictHere && ranThere !== null && String(one) === '*-1\r\n')
+            ) {
               haveOtherData = true;
               return;
             }
