@@ -7,6 +7,7 @@ import { replicatedCommands } from '../../../src/kv/commands/definitions.ts';
 import type { EntryScope } from '../../../src/kv/entry-scope.ts';
 import type { ReplicatedState } from '../../../src/kv/replicated-state.ts';
 import { commands, resolveCommand } from '../../../src/protocol/commands/command-table.ts';
+import { BLOCKED_INPUT_BYTES_MAX } from '../../../src/protocol/errors.ts';
 import { amount, slow } from '../../amount.ts';
 import { TYPES } from '../../kv/generated/data.ts';
 import { drawRequest, inScript, requestText } from '../../kv/generated/requests.ts';
@@ -66,6 +67,15 @@ function drawPipeline(random: Prng, others: readonly Words[]): readonly Words[] 
   );
 }
 
+/** Splits a pipeline that is too long to follow a blocking command. Otherwise that command's timeout would
+ *  race with the error for too much input, at a node too (held-input.test.ts). */
+function withinInputLimit(requests: readonly Words[]): readonly (readonly Words[])[] {
+  if (requests.length === 1 || encode(requests).length <= BLOCKED_INPUT_BYTES_MAX)
+    return [requests];
+  const half = requests.length >> 1;
+  return [requests.slice(0, half), requests.slice(half)].flatMap(withinInputLimit);
+}
+
 const partsOf = (machine: unknown) => machine as { entry: EntryScope; state: ReplicatedState };
 
 /** The two clusters' entries differ in their times and indexes, on which some replies depend. */
@@ -118,7 +128,9 @@ function compare(seed: number, protocol: 2 | 3, breaks: boolean): void {
     return { front, client, subscriber, breaks: breaks && way === 'gateway' };
   });
   const others = breaks ? OTHERS : [...OTHERS, ...NEEDING_ONE_LINK];
-  const drawn = Array.from({ length: PIPELINES }, () => drawPipeline(random, others));
+  const drawn = Array.from({ length: PIPELINES }, () => drawPipeline(random, others)).flatMap(
+    withinInputLimit,
+  );
   for (const requests of [SMALL_SETUP, ...(seed % 3 === 0 ? [LIMITED_USER] : []), ...drawn]) {
     const [actual, expected] = sides.map((side) =>
       run(side.front, side.client, requests, random, side.breaks),
