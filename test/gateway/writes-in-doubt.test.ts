@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { defaultLimits } from '../../src/base/limits.ts';
+import { GATEWAY } from '../../src/sim/programs/gateway-host.ts';
 import { slow } from '../amount.ts';
 import { FATES, GatewayWorld, LATE_MS } from './gateway-world.ts';
 
@@ -105,6 +106,42 @@ describe('a write in doubt', () => {
     world.repair();
     assert.match(program.take(), /^-UNKNOWN /);
     assert.equal(program.call('INCR n'), ':2');
+  });
+});
+
+describe('while the gateway reaches only a node that is far behind', { skip: slow }, () => {
+  function outage() {
+    const world = new GatewayWorld(sessionsWith({ freshSeconds: 1, freshEntries: 20 }));
+    const program = world.program();
+    const behind = world.followers[0]!;
+    world.cutFromPeers(behind);
+    for (let i = 0; i < 30; i++) world.direct('SET other 1');
+    for (const node of world.nodes) if (node !== behind) world.cutFromGateway(node);
+    outliveSessions(world);
+    world.run(5000);
+    return { behind, program, world };
+  }
+
+  test('a write gets the reason from that node, and other commands their replies', () => {
+    const { behind, program } = outage();
+    const refusal = `-LOADING ${behind.place.name} knows of no leader`;
+    assert.equal(program.call('SELECT 1'), '+OK');
+    program.pipeline('SELECT 2', 'INCR n', 'ECHO a', 'MULTI', 'INCR n', 'EXEC', 'ECHO b');
+    const replies = Array.from({ length: 7 }, () => program.take().slice(0, refusal.length));
+    assert.deepEqual(replies, ['+OK', refusal, '$a', '+OK', '+QUEUED', refusal, '$b']);
+  });
+
+  test("a write in doubt keeps its outcome, although that node's ids are too old", () => {
+    const { behind, program, world } = outage();
+    program.pipeline('INCR n');
+    world.untilSent('SESSION', ({ place }) => {
+      world.network.healAll();
+      world.network.clogOneWay(place.host, GATEWAY.host, world.scheduler.nowMs + 300);
+      for (const node of world.nodes) if (node !== behind) world.cutFromGateway(node);
+    });
+    world.resetLinks(world.doubt('INCR', 'applied'));
+    world.repair();
+    assert.equal(program.take(), ':1');
   });
 });
 

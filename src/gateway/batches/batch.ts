@@ -185,7 +185,7 @@ export class Batch implements Work, Sender {
       case 'awaitTurn':
         return 'queued';
       case 'openSession':
-        return (yield* this.openSession()) ? 'prepared' : 'failed';
+        return yield* this.openSession();
       case 'cancel':
         return (yield* this.cancel()) ? 'done' : 'failed';
       case 'inquire':
@@ -220,12 +220,30 @@ export class Batch implements Work, Sender {
     return session !== null;
   }
 
-  private *openSession(): Task<boolean> {
-    const { context, setup } = this.connection;
-    const id = yield* exchange(this.link, NEW_SESSION);
-    if (id === null || isError(id)) return false;
-    this.use(new Session(textOf(id), setup.user, context.clock.now()));
-    return true;
+  private *openSession(): Task<Outcome> {
+    const { connection, link } = this;
+    const { clock, tracker } = connection.context;
+    const isNodeReady = tracker.target !== null;
+    const id = yield* exchange(link, NEW_SESSION);
+    if (id === null || isError(id)) return 'failed';
+    const session = new Session(textOf(id), connection.setup.user, clock.now());
+    if (!isNodeReady) return yield* this.useIfAccepted(session, link);
+    this.use(session);
+    return 'prepared';
+  }
+
+  /**
+   * A node that isn't ready may be so far behind that the cluster refuses its id. A write in doubt would
+   * then lose its outcome. So a request without a command goes first, and the writes share its refusal.
+   */
+  private *useIfAccepted(session: Session, link: Link): Task<Outcome> {
+    const { tracker } = this.connection.context;
+    const reply = yield* exchange(link, session.acknowledgeAll());
+    if (reply === null) return 'failed';
+    if (codeOf(reply) === 'NOSESSION') return tracker.target === null ? 'failed' : 'prepared';
+    this.use(session);
+    if (mayPass(reply)) this.refuseNumbered(reply);
+    return 'prepared';
   }
 
   /** Gives the unanswered steps new numbers. Sending them acknowledges the old numbers. */
@@ -293,7 +311,7 @@ export class Batch implements Work, Sender {
       else if (connection.hasInputEnded && this.isTop) link.end();
     } else if (connection.mustEnd) link.close();
     else if (connection.hasInputEnded) link.end();
-    else if (connection.input.backlogBytes > BLOCKED_INPUT_BYTES_MAX) {
+    else if (connection.input.backlogLength > BLOCKED_INPUT_BYTES_MAX) {
       link.close();
       this.steps.answerWith(errorReply(tooMuchInput));
     }
@@ -390,6 +408,16 @@ export class Batch implements Work, Sender {
       steps.answerWith(refusalFor(command, reason));
     }
     return 'done';
+  }
+
+  /** Gives an error to the steps that need the session. The node still answers the others. */
+  private refuseNumbered(reason: RawReply): void {
+    for (const step of this.steps.unanswered) {
+      if (step.state !== 'unsent' || step.sequence === 0) continue;
+      this.noteRefusal();
+      step.reject(repliesEndingIn(step, refusalFor(step.command, reason)));
+    }
+    this.steps.answerRejected();
   }
 
   noteRefusal(): void {

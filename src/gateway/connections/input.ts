@@ -1,5 +1,5 @@
 import { present } from '../../base/assert.ts';
-import { shortLivedCopy } from '../../base/bytes/bytes.ts';
+import { concatBytes, shortLivedCopy } from '../../base/bytes/bytes.ts';
 import { Queue } from '../../base/queue.ts';
 import type { LeaderTracker } from '../cluster/leader-tracker.ts';
 import { NEVER_WRITING } from '../commands/classes.ts';
@@ -9,6 +9,10 @@ import { OBJECT_BYTES } from '../constants.ts';
 
 /** What the parser keeps for each argument of an incomplete command. */
 const OFFSETS_BYTES = 16;
+/** In a backlog of so many chunks, short ones are joined up to this length, so that it takes little more
+ *  memory than its length. */
+const LOOSE_CHUNKS_MAX = 64;
+const JOINED_BYTES_MAX = 2048;
 
 /** The bytes of one client. They are parsed only when their commands are about to be sent. */
 export class Input {
@@ -35,6 +39,11 @@ export class Input {
     const { argumentsRead, unread } = this.parser;
     const parsedBytes = this.commandsBytes + this.takenBytes + argumentsRead * OFFSETS_BYTES;
     return this.backlogBytes + unread + parsedBytes;
+  }
+
+  /** The total length of the chunks that the parser hasn't got yet. */
+  get backlogLength(): number {
+    return this.backlogBytes - this.chunks.length * OBJECT_BYTES;
   }
 
   /** Whether no further command can come without more bytes. */
@@ -64,10 +73,16 @@ export class Input {
   }
 
   push(chunk: Uint8Array): void {
-    this.chunks.push(
-      this.chunks.length === 0 ? shortLivedCopy(chunk, 0, chunk.length) : chunk.slice(),
-    );
-    this.backlogBytes += chunk.length + OBJECT_BYTES;
+    const { chunks } = this;
+    const last = chunks.length < LOOSE_CHUNKS_MAX ? null : chunks.at(chunks.length - 1);
+    this.backlogBytes += chunk.length;
+    if (last !== null && last.length + chunk.length <= JOINED_BYTES_MAX) {
+      chunks.pop();
+      chunks.push(concatBytes([last, chunk]));
+    } else {
+      chunks.push(chunks.length === 0 ? shortLivedCopy(chunk, 0, chunk.length) : chunk.slice());
+      this.backlogBytes += OBJECT_BYTES;
+    }
   }
 
   /** Parses the commands of the next batch. The earlier ones must have their replies. */
