@@ -3,6 +3,7 @@ import { describe, test } from 'node:test';
 import { defaultLimits } from '../../src/base/limits.ts';
 import { GATEWAY } from '../../src/sim/programs/gateway-host.ts';
 import { slow } from '../amount.ts';
+import type { Node } from '../replica/world.ts';
 import { FATES, GatewayWorld, LATE_MS } from './gateway-world.ts';
 
 const sessionsWith = (changes: Partial<typeof defaultLimits.sessions>) => ({
@@ -131,17 +132,57 @@ describe('while the gateway reaches only a node that is far behind', { skip: slo
     assert.deepEqual(replies, ['+OK', refusal, '$a', '+OK', '+QUEUED', refusal, '$b']);
   });
 
-  test("a write in doubt keeps its outcome, although that node's ids are too old", () => {
+  test('that node still finds mistakes, and a refused transaction leaves the connection open', () => {
+    const { program } = outage();
+    assert.equal(program.call('SET a 1 FOO'), '-ERR syntax error');
+    assert.equal(program.call('EXEC'), '-ERR EXEC without MULTI');
+    const inTurn = (...lines: string[]) => lines.map((line) => program.call(line)).at(-1)!;
+    assert.equal(inTurn('MULTI', 'ECHO a', 'EXEC'), '[$a]');
+    assert.match(inTurn('MULTI', 'SET a', 'EXEC'), /^-EXECABORT /);
+    assert.match(inTurn('MULTI', 'SELECT 1', 'SET a 1', 'EXEC'), /^-LOADING /);
+    assert.equal(program.call('ECHO x'), '$x');
+  });
+
+  /** Lets the node reach its peers again, and gives it the next write's session before it has caught up. */
+  function endDuringWrite(world: GatewayWorld, behind: Node): void {
+    const { network, scheduler, tap } = world;
+    world.tap = (text) => {
+      if (!/\n(SESSION|INCR)\r/.test(text)) return text;
+      world.tap = tap;
+      for (const { place } of world.nodes) network.heal(behind.place.host, place.host);
+      const [from, to] = [behind.place.host, GATEWAY.host];
+      if (text.includes('SESSION')) network.clogOneWay(from, to, scheduler.nowMs + 300);
+      else network.clogOneWay(to, from, scheduler.nowMs + 300);
+      return text;
+    };
+    world.until(() => world.tap === tap, 1000);
+  }
+
+  test("a write in doubt keeps its outcome, although that node's ids were too old", () => {
     const { behind, program, world } = outage();
     program.pipeline('INCR n');
-    world.untilSent('SESSION', ({ place }) => {
-      world.network.healAll();
-      world.network.clogOneWay(place.host, GATEWAY.host, world.scheduler.nowMs + 300);
-      for (const node of world.nodes) if (node !== behind) world.cutFromGateway(node);
-    });
+    endDuringWrite(world, behind);
     world.resetLinks(world.doubt('INCR', 'applied'));
     world.repair();
     assert.equal(program.take(), ':1');
+  });
+
+  test('a write runs if its link breaks, and the gateway then finds the leader', () => {
+    const { behind, program, world } = outage();
+    program.pipeline('INCR n');
+    world.doubt('INCR', 'lost');
+    world.resetLinks(behind);
+    world.repair();
+    assert.equal(program.take(), ':1');
+  });
+
+  test('a write runs if that node reaches the leader, but never becomes ready', () => {
+    const { behind, program, world } = outage();
+    Object.defineProperty(behind.replica!.view, 'isCurrent', { value: false });
+    for (const { place } of world.nodes) world.network.heal(behind.place.host, place.host);
+    world.run(3000);
+    assert.notEqual(world.gateway.whyNotReady, null);
+    assert.equal(program.call('INCR n'), ':1');
   });
 });
 

@@ -11,11 +11,12 @@ import type { Link } from '../cluster/link.ts';
 import { codeOf, errorReply, isError, type RawReply, textOf } from '../cluster/replies.ts';
 import type { Connection } from '../connections/connection.ts';
 import type { Moment } from '../connections/departures.ts';
-import { exchange, move, usableLink } from '../connections/links.ts';
+import { exchange, move, nap, usableLink } from '../connections/links.ts';
 import {
   BUSY_SESSION_BYTES,
   CROWDED_MS,
   IDLE_SESSION_BYTES,
+  READY_SOON_MS,
   SHORT_OUTAGE_MS,
 } from '../constants.ts';
 import type { Outcome, RetryBudget } from '../retry-budget.ts';
@@ -83,6 +84,7 @@ export class Batch implements Work, Sender {
   private storedBytes = 0;
   /** The most steps in one transmission. It shrinks if the session has room for only a few replies. */
   private window = UNLIMITED;
+  private hasHadDryRun = false;
 
   constructor(connection: Connection, steps: readonly Step[], receive: Receiver, kind: BatchKind) {
     this.steps = new Steps(steps, receive);
@@ -185,13 +187,13 @@ export class Batch implements Work, Sender {
       case 'awaitTurn':
         return 'queued';
       case 'openSession':
-        return yield* this.openSession();
+        return (yield* this.openSession()) ? 'prepared' : 'failed';
       case 'cancel':
         return (yield* this.cancel()) ? 'done' : 'failed';
       case 'inquire':
         return yield* this.inquire();
       case 'send':
-        return yield* this.send(retries);
+        return yield* this.isDryRun ? this.dryRun(retries) : this.send(retries);
       default:
         return unreachable(action);
     }
@@ -220,36 +222,35 @@ export class Batch implements Work, Sender {
     return session !== null;
   }
 
-  private *openSession(): Task<Outcome> {
-    const { connection, link } = this;
-    const { clock, tracker } = connection.context;
-    const isNodeReady = tracker.target !== null;
-    const id = yield* exchange(link, NEW_SESSION);
-    if (id === null || isError(id)) return 'failed';
-    const session = new Session(textOf(id), connection.setup.user, clock.now());
-    if (!isNodeReady) return yield* this.useIfAccepted(session, link);
-    this.use(session);
-    return 'prepared';
+  /**
+   * A node that isn't ready may be so far behind that the cluster refuses its ids. A write in doubt would
+   * then lose its outcome. So such a node gets a *dry run*: it gives its own errors, but applies nothing.
+   */
+  get isDryRun(): boolean {
+    return this.session?.isVoid === true;
   }
 
-  /**
-   * A node that isn't ready may be so far behind that the cluster refuses its id. A write in doubt would
-   * then lose its outcome. So a request without a command goes first, and the writes share its refusal.
-   */
-  private *useIfAccepted(session: Session, link: Link): Task<Outcome> {
-    const { tracker } = this.connection.context;
-    const reply = yield* exchange(link, session.acknowledgeAll());
-    if (reply === null) return 'failed';
-    if (codeOf(reply) === 'NOSESSION') return tracker.target === null ? 'failed' : 'prepared';
-    this.use(session);
-    if (mayPass(reply)) this.refuseNumbered(reply);
-    return 'prepared';
+  private *openSession(): Task<boolean> {
+    const { context, setup } = this.connection;
+    if (context.tracker.target === null && !this.hasHadDryRun) {
+      this.use(Session.void(setup.user));
+      return true;
+    }
+    const id = yield* exchange(this.link, NEW_SESSION);
+    if (id === null || isError(id)) return false;
+    this.use(new Session(textOf(id), setup.user, context.clock.now()));
+    return true;
   }
 
   /** Gives the unanswered steps new numbers. Sending them acknowledges the old numbers. */
   private use(session: Session): void {
     this.session = session;
     this.steps.number(session);
+  }
+
+  private forgetSession(): void {
+    this.session = null;
+    this.storedBytes = 0;
   }
 
   private returnSession(beganMs: number): void {
@@ -291,6 +292,25 @@ export class Batch implements Work, Sender {
     return this.outcomeOf(link.takesRequests ? sent.stop?.code : undefined);
   }
 
+  /** If the node leaves a step unanswered, the outage is probably ending, so the batch waits for a ready
+   *  node. If none comes, an id that may be too old is better than a refusal. */
+  private *dryRun(retries: RetryBudget): Task<Outcome> {
+    const { connection, steps } = this;
+    const { clock, tracker } = connection.context;
+    yield* this.send(retries);
+    this.forgetSession();
+    this.hasHadDryRun = true;
+    const untilMs = clock.now() + READY_SOON_MS;
+    while (
+      tracker.target === null &&
+      !steps.areAnswered &&
+      !connection.mustEnd &&
+      clock.now() < untilMs
+    )
+      yield* nap(connection);
+    return 'prepared';
+  }
+
   /** @param code of the error that has stopped a transmission, if the link is still open */
   private outcomeOf(code: string | undefined): Outcome {
     const { context, isGone, state } = this.connection;
@@ -327,8 +347,7 @@ export class Batch implements Work, Sender {
     steps.answerRejected();
     if (meaning === 'noSession') {
       steps.answerDoubtful(LOST_OUTCOME);
-      this.session = null;
-      this.storedBytes = 0;
+      this.forgetSession();
     } else if (meaning === 'cancelled') {
       // A leader with a full disk cancels a number before it refuses the command. No later step has run.
       for (const step of steps.unanswered) if (step.state === 'inDoubt') step.enter('unsent');
@@ -408,16 +427,6 @@ export class Batch implements Work, Sender {
       steps.answerWith(refusalFor(command, reason));
     }
     return 'done';
-  }
-
-  /** Gives an error to the steps that need the session. The node still answers the others. */
-  private refuseNumbered(reason: RawReply): void {
-    for (const step of this.steps.unanswered) {
-      if (step.state !== 'unsent' || step.sequence === 0) continue;
-      this.noteRefusal();
-      step.reject(repliesEndingIn(step, refusalFor(step.command, reason)));
-    }
-    this.steps.answerRejected();
   }
 
   noteRefusal(): void {

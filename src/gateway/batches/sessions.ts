@@ -1,5 +1,5 @@
 import { bytesOf } from '../../base/bytes/bytes.ts';
-import { isOrderedId, parseSessionId } from '../../kv/sessions/session-id.ts';
+import { isOrderedId, parseSessionId, VOID_SESSION_ID } from '../../kv/sessions/session-id.ts';
 import { oncePrefix } from '../../protocol/resp/once-writer.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import { SESSIONS_MAX } from '../constants.ts';
@@ -31,6 +31,15 @@ export class Session {
     this.prefix = oncePrefix(id);
     this.isOrdered = bytes !== null && isOrderedId(bytes);
     this.createdMs = nowMs;
+  }
+
+  /** A session that the cluster never accepts. */
+  static void(user: string): Session {
+    return new Session(VOID_SESSION_ID, user, 0);
+  }
+
+  get isVoid(): boolean {
+    return this.id === VOID_SESSION_ID;
   }
 
   nextSequence(): number {

@@ -19,6 +19,8 @@ const GET_STATE = encodeRequest(['GATEWAY', 'STATE']);
 /** The batch, as its transmissions see it. */
 export interface Sender {
   readonly steps: Steps;
+  /** Whether no numbered step can be applied. */
+  readonly isDryRun: boolean;
   /** Whether the state of the link is fetched after this step. */
   changesState(step: Step): boolean;
   /** Called when a step for which `changesState` holds is answered. */
@@ -149,7 +151,7 @@ export class Transmission {
 
   private settleCopy(step: Step, last: RawReply): void {
     if (step.state !== 'sent') return;
-    if (!mayHaveRun(step, last)) step.enter('unsent');
+    if (this.sender.isDryRun || !mayHaveRun(step, last)) step.enter('unsent');
     else if (step.effect === 'unrepeatable') this.sender.steps.answerWith(LOST_OUTCOME);
     else step.enter('inDoubt');
   }

@@ -14,6 +14,8 @@ import type { Index } from '../../base/log/ids.ts';
  * command can create it again and be applied a second time.
  */
 export const SESSION_ID_BYTES = 16;
+/** An id from the future, which opens no session. */
+export const VOID_SESSION_ID: string = 'ff'.repeat(SESSION_ID_BYTES);
 /** The bit of byte 9 that marks the session of a forwarding follower (follower-sessions.ts). */
 const FOLLOWER_BIT = 0x80;
 /** The bits of an *ordered* session, which gateways use. It shares the reserve of followers, and

@@ -7,7 +7,7 @@ import {
   asOrderedId,
   formatSessionId,
   newSessionId,
-  SESSION_ID_BYTES,
+  VOID_SESSION_ID,
 } from '../../../kv/sessions/session-id.ts';
 import { resolveCommand } from '../../../protocol/commands/command-table.ts';
 import { EARLY, SUBSCRIBING } from '../../../protocol/deliveries.ts';
@@ -51,8 +51,8 @@ type Handler = ConnectionHandler<
 
 /** The longest argument that a gateway sends, except in CLASSIFY and RESUBSCRIBE. */
 const WORD_BYTES_MAX = 2048;
-/** An id from the future, which opens no session. A real one would tell how long the log is. */
-const ID_WITHOUT_LOGIN = simple('ff'.repeat(SESSION_ID_BYTES));
+/** A real id would tell how long the log is. */
+const ID_WITHOUT_LOGIN = simple(VOID_SESSION_ID);
 
 const NOT_FIRST = error('ERR GATEWAY TRUNK must be the only command of a new connection');
 
