@@ -22,8 +22,6 @@ export const RETRY_PAUSE_MAX_MS = 200;
 export const HOPELESS_MS = 1500;
 /** In any other trouble, they are refused after this time. */
 export const RETRY_BUDGET_MS = 10_000;
-/** A node that has just found a leader is normally ready within this time. */
-export const READY_SOON_MS = 1000;
 /** If a command has waited at a node for a key for this long, the node counts as having worked. */
 export const LONG_WAIT_MS = 1500;
 /** As at a node, a client that has closed its side is served through an outage of this length. */

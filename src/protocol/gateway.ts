@@ -10,7 +10,7 @@ import type { Limits } from '../base/limits.ts';
  *     ATTACH cluster id kind         makes the connection a link of the gateway's client with this id
  *     STATE [CURRENT]                the `ConnectionState`; CURRENT first catches up with the leader
  *     RESUME state…                  gives a new link the state of an earlier one
- *     SESSION                        the id of a new session, which is ordered if the cluster allows it
+ *     SESSION [RECENT]               the id of a new session, which is ordered if the cluster allows it
  *     OUTCOME session sequence       as ONCE without a command, and acknowledges all earlier numbers
  *     REJECT name error              the error, with the effect of rejecting a command of that name
  *     CLASSIFY command [arg …]       a `NewCommand`, or the command's error if the node lacks it too
@@ -25,6 +25,9 @@ export type LinkKind = 'commands' | 'relayed';
 
 /** The last word of ATTACH if the link will repeat a login that a node has accepted. 0.14 ignores it. */
 export const REPEATS_LOGIN = 'AGAIN';
+/** With this word after SESSION, a node that is far behind first catches up. Without a leader, it returns
+ *  `VOID_SESSION_ID`. Nodes before 0.16 ignore the word. */
+export const RECENT = 'RECENT';
 
 /** A word of ATTACH, after the program's address: the gateway itself closes this client when it is idle
  *  for too long. The node does that for the clients of older gateways, and for relayed ones. */

@@ -1,6 +1,9 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { bytesOf } from '../../src/base/bytes/bytes.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
+import { indexIn, parseSessionId, VOID_SESSION_ID } from '../../src/kv/sessions/session-id.ts';
+import { NEW_ID_MS } from '../../src/protocol/session.ts';
 import { GATEWAY } from '../../src/sim/programs/gateway-host.ts';
 import { slow } from '../amount.ts';
 import type { Node } from '../replica/world.ts';
@@ -112,14 +115,14 @@ describe('a write in doubt', () => {
 
 describe('while the gateway reaches only a node that is far behind', { skip: slow }, () => {
   function outage() {
-    const world = new GatewayWorld(sessionsWith({ freshSeconds: 1, freshEntries: 20 }));
-    const program = world.program();
+    const world = new GatewayWorld(sessionsWith({ freshSeconds: 2, freshEntries: 20 }));
     const behind = world.followers[0]!;
+    const program = world.program();
     world.cutFromPeers(behind);
     for (let i = 0; i < 30; i++) world.direct('SET other 1');
     for (const node of world.nodes) if (node !== behind) world.cutFromGateway(node);
     outliveSessions(world);
-    world.run(5000);
+    world.run(NEW_ID_MS);
     return { behind, program, world };
   }
 
@@ -167,22 +170,51 @@ describe('while the gateway reaches only a node that is far behind', { skip: slo
     assert.equal(program.take(), ':1');
   });
 
-  test('a write runs if its link breaks, and the gateway then finds the leader', () => {
-    const { behind, program, world } = outage();
+  test('a write runs if the gateway finds the leader while that node is silent', () => {
+    const { program, world } = outage();
     program.pipeline('INCR n');
-    world.doubt('INCR', 'lost');
-    world.resetLinks(behind);
-    world.repair();
+    const silent = world.doubt('INCR', 'lost');
+    for (const { place } of world.nodes)
+      if (place !== silent.place) world.network.heal(GATEWAY.host, place.host);
     assert.equal(program.take(), ':1');
   });
 
-  test('a write runs if that node reaches the leader, but never becomes ready', () => {
+  test('a transaction keeps its WATCH if that node has just caught up', () => {
+    const { behind, program, world } = outage();
+    for (const { place } of world.nodes) world.network.heal(behind.place.host, place.host);
+    world.until(() => behind.replica!.view.isCurrent, 5000);
+    assert.equal(program.call('WATCH n', 'MULTI', 'INCR n', 'EXEC'), '+OK +OK +QUEUED [:1]');
+  });
+
+  test('the write of a client that closes runs if that node has a leader, but never becomes ready', () => {
     const { behind, program, world } = outage();
     Object.defineProperty(behind.replica!.view, 'isCurrent', { value: false });
     for (const { place } of world.nodes) world.network.heal(behind.place.host, place.host);
     world.run(3000);
     assert.notEqual(world.gateway.whyNotReady, null);
-    assert.equal(program.call('INCR n'), ':1');
+    program.pipeline('INCR n');
+    program.end();
+    assert.equal(program.take(1, 400), ':1');
+  });
+
+  test('that node first catches up if it has a leader, and only if the gateway asks for that', () => {
+    const { behind, world } = outage();
+    const client = world.client(behind);
+    const indexOfId = (...words: string[]) =>
+      indexIn(parseSessionId(bytesOf(client.ask('GATEWAY', 'SESSION', ...words).slice(1)))!);
+    const { view } = behind.replica!;
+    assert.equal(client.ask('GATEWAY', 'SESSION', 'RECENT'), `+${VOID_SESSION_ID}`);
+    assert.equal(indexOfId(), view.lastApplied);
+    const { lastApplied } = world.leader!.replica!.view;
+    for (const { place } of world.nodes) world.network.heal(behind.place.host, place.host);
+    world.until(() => view.leader !== null, 5000);
+    world.network.clogOneWay(
+      world.leader!.place.host,
+      behind.place.host,
+      world.scheduler.nowMs + 50,
+    );
+    assert.ok(view.lastApplied < lastApplied);
+    assert.ok(indexOfId('RECENT') >= lastApplied);
   });
 });
 

@@ -5,18 +5,17 @@ import {
   isTooNew,
   tooMuchInput,
 } from '../../protocol/errors.ts';
-import type { ConnectionState } from '../../protocol/gateway.ts';
+import { type ConnectionState, RECENT } from '../../protocol/gateway.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import type { Link } from '../cluster/link.ts';
 import { codeOf, errorReply, isError, type RawReply, textOf } from '../cluster/replies.ts';
 import type { Connection } from '../connections/connection.ts';
 import type { Moment } from '../connections/departures.ts';
-import { exchange, move, nap, usableLink } from '../connections/links.ts';
+import { exchange, move, usableLink } from '../connections/links.ts';
 import {
   BUSY_SESSION_BYTES,
   CROWDED_MS,
   IDLE_SESSION_BYTES,
-  READY_SOON_MS,
   SHORT_OUTAGE_MS,
 } from '../constants.ts';
 import type { Outcome, RetryBudget } from '../retry-budget.ts';
@@ -36,7 +35,7 @@ import type { Step } from './step.ts';
 import { type Receiver, Steps } from './steps.ts';
 import { type Sender, Transmission } from './transmission.ts';
 
-const NEW_SESSION = encodeRequest(['GATEWAY', 'SESSION']);
+const NEW_SESSION = encodeRequest(['GATEWAY', 'SESSION', RECENT]);
 const UNLIMITED = Number.POSITIVE_INFINITY;
 
 export type BatchKind =
@@ -84,7 +83,6 @@ export class Batch implements Work, Sender {
   private storedBytes = 0;
   /** The most steps in one transmission. It shrinks if the session has room for only a few replies. */
   private window = UNLIMITED;
-  private hasHadDryRun = false;
 
   constructor(connection: Connection, steps: readonly Step[], receive: Receiver, kind: BatchKind) {
     this.steps = new Steps(steps, receive);
@@ -222,20 +220,14 @@ export class Batch implements Work, Sender {
     return session !== null;
   }
 
-  /**
-   * A node that isn't ready may be so far behind that the cluster refuses its ids. A write in doubt would
-   * then lose its outcome. So such a node gets a *dry run*: it gives its own errors, but applies nothing.
-   */
+  /** A node that has no leader and is far behind gives out the void id. The steps are still sent, so that
+   *  they get that node's own errors. */
   get isDryRun(): boolean {
     return this.session?.isVoid === true;
   }
 
   private *openSession(): Task<boolean> {
     const { context, setup } = this.connection;
-    if (context.tracker.target === null && !this.hasHadDryRun) {
-      this.use(Session.void(setup.user));
-      return true;
-    }
     const id = yield* exchange(this.link, NEW_SESSION);
     if (id === null || isError(id)) return false;
     this.use(new Session(textOf(id), setup.user, context.clock.now()));
@@ -292,23 +284,14 @@ export class Batch implements Work, Sender {
     return this.outcomeOf(link.takesRequests ? sent.stop?.code : undefined);
   }
 
-  /** If the node leaves a step unanswered, the outage is probably ending, so the batch waits for a ready
-   *  node. If none comes, an id that may be too old is better than a refusal. */
+  /** If the outage ends during a dry run, the steps get another attempt, even after the last one. */
   private *dryRun(retries: RetryBudget): Task<Outcome> {
-    const { connection, steps } = this;
-    const { clock, tracker } = connection.context;
-    yield* this.send(retries);
+    const { tracker } = this.connection.context;
+    const wasRefusing = tracker.isRefusing;
+    const outcome = yield* this.send(retries);
+    const hasReachedLog = this.session === null;
     this.forgetSession();
-    this.hasHadDryRun = true;
-    const untilMs = clock.now() + READY_SOON_MS;
-    while (
-      tracker.target === null &&
-      !steps.areAnswered &&
-      !connection.mustEnd &&
-      clock.now() < untilMs
-    )
-      yield* nap(connection);
-    return 'prepared';
+    return hasReachedLog || (wasRefusing && !tracker.isRefusing) ? 'prepared' : outcome;
   }
 
   /** @param code of the error that has stopped a transmission, if the link is still open */

@@ -33,11 +33,7 @@ export class Session {
     this.createdMs = nowMs;
   }
 
-  /** A session that the cluster never accepts. */
-  static void(user: string): Session {
-    return new Session(VOID_SESSION_ID, user, 0);
-  }
-
+  /** Whether the cluster never accepts this session. */
   get isVoid(): boolean {
     return this.id === VOID_SESSION_ID;
   }

@@ -18,10 +18,12 @@ import {
   type NewCommand,
   parseAge,
   parseState,
+  RECENT,
   REPEATS_LOGIN,
   TIMES_CLIENT,
 } from '../../../protocol/gateway.ts';
 import { parseProgram } from '../../../protocol/gateway-introduction.ts';
+import { NEW_ID_MS } from '../../../protocol/session.ts';
 import { parseGreeting, TRUNKS_FROM_LEVEL } from '../../../protocol/trunk/greeting.ts';
 import type {
   ConnectionHandler,
@@ -51,8 +53,10 @@ type Handler = ConnectionHandler<
 
 /** The longest argument that a gateway sends, except in CLASSIFY and RESUBSCRIBE. */
 const WORD_BYTES_MAX = 2048;
-/** A real id would tell how long the log is. */
-const ID_WITHOUT_LOGIN = simple(VOID_SESSION_ID);
+/** How long SESSION waits for the node to catch up. A gateway abandons a client that has closed its side
+ *  only after a longer outage. */
+const CATCH_UP_MS = 500;
+const VOID_ID = simple(VOID_SESSION_ID);
 
 const NOT_FIRST = error('ERR GATEWAY TRUNK must be the only command of a new connection');
 
@@ -102,13 +106,27 @@ const state: Handler = (client, services, args) => {
   );
 };
 
-const session: Handler = ({ identity }, { machine, random }) => {
-  if (identity.account === null) return ID_WITHOUT_LOGIN;
+function newId({ machine, random }: Parameters<Handler>[1]): Reply {
   const { clockMs, featureLevel, lastApplied } = machine;
   let id = newSessionId(clockMs, lastApplied, [random.u32(), random.u32()]);
   if (featureLevel >= LEVEL_WITH.orderedSessions) id = asOrderedId(id);
   else if (featureLevel >= LEVEL_WITH.followerSessionIds) id = asFollowerId(id);
   return simple(formatSessionId(id));
+}
+
+/** The cluster may refuse the id of a node that is far behind. A write in doubt would then lose its
+ *  outcome, because the refusal looks as if the session had been forgotten. */
+const session: Handler = ({ identity }, services, [word]) => {
+  // A real id would tell how long the log is.
+  if (identity.account === null) return VOID_ID;
+  const { view } = services;
+  const isRecent = () =>
+    view.role === 'leader' ? view.isSettled : (view.stateAgeMs ?? NEW_ID_MS) < NEW_ID_MS;
+  if (textOf(word) !== RECENT || isRecent()) return newId(services);
+  if (view.leader === null) return VOID_ID;
+  return new AwaitedReply(services.now() + CATCH_UP_MS, (_nowMs, isLate) =>
+    isLate || isRecent() ? newId(services) : null,
+  );
 };
 
 const outcome: Handler = (client, services, [id, number]) => {
