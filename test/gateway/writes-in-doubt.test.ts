@@ -186,9 +186,9 @@ describe('while the gateway reaches only a node that is far behind', { skip: slo
     assert.equal(program.call('WATCH n', 'MULTI', 'INCR n', 'EXEC'), '+OK +OK +QUEUED [:1]');
   });
 
-  test('the write of a client that closes runs if that node has a leader, but never becomes ready', () => {
+  test('the write of a client that has closed runs at once if that node has a leader, but stays behind', () => {
     const { behind, program, world } = outage();
-    Object.defineProperty(behind.replica!.view, 'isCurrent', { value: false });
+    Object.defineProperty(behind.replica!.view, 'stateAgeMs', { value: 2 * NEW_ID_MS });
     for (const { place } of world.nodes) world.network.heal(behind.place.host, place.host);
     world.run(3000);
     assert.notEqual(world.gateway.whyNotReady, null);

@@ -35,7 +35,8 @@ import type { Step } from './step.ts';
 import { type Receiver, Steps } from './steps.ts';
 import { type Sender, Transmission } from './transmission.ts';
 
-const NEW_SESSION = encodeRequest(['GATEWAY', 'SESSION', RECENT]);
+const ANY_SESSION = encodeRequest(['GATEWAY', 'SESSION']);
+const RECENT_SESSION = encodeRequest(['GATEWAY', 'SESSION', RECENT]);
 const UNLIMITED = Number.POSITIVE_INFINITY;
 
 export type BatchKind =
@@ -227,8 +228,9 @@ export class Batch implements Work, Sender {
   }
 
   private *openSession(): Task<boolean> {
-    const { context, setup } = this.connection;
-    const id = yield* exchange(this.link, NEW_SESSION);
+    const { context, hasInputEnded, setup } = this.connection;
+    // A client that has closed its side could be abandoned while the node catches up.
+    const id = yield* exchange(this.link, hasInputEnded ? ANY_SESSION : RECENT_SESSION);
     if (id === null || isError(id)) return false;
     this.use(new Session(textOf(id), setup.user, context.clock.now()));
     return true;

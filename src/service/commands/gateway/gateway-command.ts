@@ -53,8 +53,7 @@ type Handler = ConnectionHandler<
 
 /** The longest argument that a gateway sends, except in CLASSIFY and RESUBSCRIBE. */
 const WORD_BYTES_MAX = 2048;
-/** How long SESSION waits for the node to catch up. A gateway abandons a client that has closed its side
- *  only after a longer outage. */
+/** How long SESSION waits for the node to catch up. */
 const CATCH_UP_MS = 500;
 const VOID_ID = simple(VOID_SESSION_ID);
 
