@@ -99,6 +99,8 @@ const rules = {
 
   /** A transaction that reaches a limit is undone as a whole (commands/run-transaction.ts). */
   wholeTransactions: true,
+  /** That includes a limit for which the TRANSACTION of one of its scripts is refused. */
+  nestedLimits: true,
   /** An undo covers all parts of the state, and copies no values (savepoint.ts). */
   fullSavepoints: true,
   /** A key that an entry deletes and creates again keeps its place in scans (memory/cell-undo.ts). */

@@ -3,7 +3,15 @@ import { ByteReader, byteString, writeU32, writeU64 } from '../../base/bytes/byt
 import { type CommandLimits, DATABASES } from '../../base/limits.ts';
 import { FEATURE_LEVEL } from '../../base/log/feature-level.ts';
 import { loopStep } from '../../base/long-loops.ts';
-import { array, type ErrorReply, error, integer, NULL, OK } from '../../base/replies/reply.ts';
+import {
+  array,
+  type ErrorReply,
+  error,
+  integer,
+  limitError,
+  NULL,
+  OK,
+} from '../../base/replies/reply.ts';
 import { databaseRefusal } from '../access/refusal.ts';
 import { METADATA, READ } from '../access/user.ts';
 import { ValueType } from '../collections/value-type.ts';
@@ -217,7 +225,8 @@ export const transaction: Definition<'transaction', TransactionFields> = defineC
       );
       if (isError(command)) {
         const place = operations.length - elementGuards + 1;
-        return error(`${command.text} (in command ${place} of the transaction)`);
+        const text = `${command.text} (in command ${place} of the transaction)`;
+        return refusalAt(command.limit, text, limits);
       }
       operations.push(encodeOperation(command));
       if (isSelect(command)) database = command.database;
@@ -276,10 +285,19 @@ export function transactionError(
   if (guards.length > guardsMax) return tooManyKeys(guards.length, guardsMax);
   const commandsMax = commandsMaxOf(limits);
   if (operations.length - Number(isAtomic(fields)) > commandsMax)
-    return tooManyCommands(commandsMax);
+    return refusalAt('commandsMax', tooManyCommands(commandsMax).text, limits);
   const bytes = transactionBytes(fields) + ENTRY_OVERHEAD;
   return bytes > entryBytesMax ? tooLong('transaction', bytes, entryBytesMax) : null;
 }
+
+/** The error for a transaction that can't begin. If a limit is the cause and a script has sent the
+ *  transaction, that also undoes the transaction around the script. */
+const refusalAt = (
+  limit: string | undefined,
+  text: string,
+  { level }: CommandLimits,
+): ErrorReply =>
+  limit !== undefined && rulesAt(level).nestedLimits ? limitError(limit, text) : error(text);
 
 const countRules = ({ countsLevel, level }: CommandLimits) => rulesAt(level ?? countsLevel);
 

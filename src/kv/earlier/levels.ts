@@ -4,6 +4,7 @@ import { ITEM_MEASURE } from './reply-measure.ts';
 
 /** For each feature level, the rules that were different below it. Released rows never change. */
 const BELOW: Readonly<Record<FeatureLevel, Partial<Rules>>> = {
+  15: { nestedLimits: false },
   14: { orderedReplyRoom: false },
   13: {
     orderedSessions: false,

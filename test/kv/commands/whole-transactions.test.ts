@@ -28,6 +28,7 @@ const times = (count: number, line: (i: number) => Line) =>
 const snapshotOf = ({ machine }: TestMachine) =>
   Buffer.from(streamOf(takeAll(machine.beginSnapshot())));
 const TOO_LONG = 'SETRANGE far 5000000 x';
+const LONG_KEY_IN_TRANSACTION = lua("redis.pcall('TRANSACTION', 2, 'GET', ('k'):rep(9000))");
 
 describe('a transaction that reaches a limit leaves no trace', () => {
   const SETUP: Line[] = [
@@ -50,6 +51,7 @@ describe('a transaction that reaches a limit leaves no trace', () => {
     ['valueBytesMax', lua("redis.pcall('SETBIT', 'far', 1e9, 1)")],
     ['valueBytesMax', lua("redis.pcall('TRANSACTION', 4, 'SETRANGE', 'far', 5e6, 'x')")],
     ['keyBytesMax', lua("redis.call('GET', ('k'):rep(9000))")],
+    ['keyBytesMax', LONG_KEY_IN_TRANSACTION],
     ['replyBytesMax', ...times(3, () => 'GET long'), 'LRANGE q 0 -1'],
     ['replyBytesMax', ...times(3, () => 'GET long'), 'GETDEL long'],
     ['replyBytesMax', lua("return ('x'):rep(30000)")],
@@ -102,6 +104,12 @@ describe('a transaction', () => {
       lua("cjson.decode_max_depth(1) cjson.decode('[[]]')"),
       'INCR a',
     );
+    assert.equal(kv.plain('GET a'), '2');
+  });
+
+  it("keeps its other commands at level 14 if a limit refuses a script's TRANSACTION", () => {
+    const kv = newKv({}, 14);
+    exec(kv, 'INCR a', LONG_KEY_IN_TRANSACTION, 'INCR a');
     assert.equal(kv.plain('GET a'), '2');
   });
 
