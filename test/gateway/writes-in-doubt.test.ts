@@ -170,14 +170,16 @@ describe('while the gateway reaches only a node that is far behind', { skip: slo
     assert.equal(program.take(), ':1');
   });
 
-  test('a write runs if the gateway finds the leader while that node is silent', () => {
-    const { program, world } = outage();
-    program.pipeline('INCR n');
-    const silent = world.doubt('INCR', 'lost');
-    for (const { place } of world.nodes)
-      if (place !== silent.place) world.network.heal(GATEWAY.host, place.host);
-    assert.equal(program.take(), ':1');
-  });
+  for (const word of ['SESSION', 'INCR']) {
+    test(`a write runs if the gateway finds the leader while that node is silent after ${word}`, () => {
+      const { program, world } = outage();
+      program.pipeline('INCR n');
+      const silent = world.doubt(word, 'lost');
+      for (const { place } of world.nodes)
+        if (place !== silent.place) world.network.heal(GATEWAY.host, place.host);
+      assert.equal(program.take(), ':1');
+    });
+  }
 
   test('a transaction keeps its WATCH if that node has just caught up', () => {
     const { behind, program, world } = outage();

@@ -123,10 +123,14 @@ export class Batch implements Work, Sender {
   *attempt(retries: RetryBudget): Task<Outcome> {
     const { steps } = this;
     const { answered } = steps;
+    const { tracker } = this.connection.context;
+    const wasRefusing = tracker.isRefusing;
     const outcome = yield* this.perform(this.nextAction(), retries);
     if (outcome === 'done' || steps.areAnswered || this.isDropped) return 'done';
     if (steps.answered > answered || outcome === 'progress') return 'progress';
-    const mayRefuse = retries.hasRunOut && !steps.areInDoubt;
+    // The end of an outage closes the links to other nodes, so the attempt may have failed for that reason.
+    const hasOutageEnded = wasRefusing && !tracker.isRefusing;
+    const mayRefuse = retries.hasRunOut && !steps.areInDoubt && !hasOutageEnded;
     return mayRefuse && outcome !== 'prepared' ? this.refuse(this.clusterDown()) : outcome;
   }
 
@@ -286,14 +290,12 @@ export class Batch implements Work, Sender {
     return this.outcomeOf(link.takesRequests ? sent.stop?.code : undefined);
   }
 
-  /** If the outage ends during a dry run, the steps get another attempt, even after the last one. */
+  /** If a dry run reaches the log, the node has found a leader, and has real ids now. */
   private *dryRun(retries: RetryBudget): Task<Outcome> {
-    const { tracker } = this.connection.context;
-    const wasRefusing = tracker.isRefusing;
     const outcome = yield* this.send(retries);
     const hasReachedLog = this.session === null;
     this.forgetSession();
-    return hasReachedLog || (wasRefusing && !tracker.isRefusing) ? 'prepared' : outcome;
+    return hasReachedLog ? 'prepared' : outcome;
   }
 
   /** @param code of the error that has stopped a transmission, if the link is still open */
