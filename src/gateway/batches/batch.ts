@@ -128,7 +128,7 @@ export class Batch implements Work, Sender {
     const outcome = yield* this.perform(this.nextAction(), retries);
     if (outcome === 'done' || steps.areAnswered || this.isDropped) return 'done';
     if (steps.answered > answered || outcome === 'progress') return 'progress';
-    // The end of an outage closes the links to other nodes, so the attempt may have failed for that reason.
+    // The end of an outage closes the links to other nodes, which may be why the attempt has failed.
     const hasOutageEnded = wasRefusing && !tracker.isRefusing;
     const mayRefuse = retries.hasRunOut && !steps.areInDoubt && !hasOutageEnded;
     return mayRefuse && outcome !== 'prepared' ? this.refuse(this.clusterDown()) : outcome;
