@@ -233,7 +233,8 @@ describe('random transactions and scripts, nested and undone', { skip: slow }, (
       // This one always has a snapshot in progress, and restarts from each.
       let restarted = new TestMachine({}, machineOfLevel(11));
       let recreated = 0;
-      for (let round = 0; round < 30; round++) {
+      // Some seeds need more rounds until enough keys were created again.
+      for (let round = 0; round < (recreated > 10 ? 30 : 300); round++) {
         const { lastApplied } = restarted.machine;
         const snapshot = restarted.machine.beginSnapshot();
         const chunks: Uint8Array[] = [];
