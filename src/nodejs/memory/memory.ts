@@ -2,6 +2,7 @@ import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from 'n
 import { runInNewContext } from 'node:vm';
 import type { Log } from '../../platform/log.ts';
 import type { Collection, Memory } from '../../platform/memory.ts';
+import { BlockedHeap } from './blocked-heap.ts';
 import { memoryPool, nodeLimit } from './memory-limit.ts';
 import { memoryLimitLine } from './memory-limit-line.ts';
 import { anonymousBytes, residentSetBytes } from './resident-set.ts';
@@ -26,6 +27,7 @@ function semiSpaceBytes(): number {
 export class NodeMemory implements Memory {
   private readonly givenBytes: number | null;
   private readonly log: Log;
+  private readonly blockedHeap = BlockedHeap.find();
   private limit = Number.POSITIVE_INFINITY;
   private available = Number.POSITIVE_INFINITY;
   private readAtMs = Number.NEGATIVE_INFINITY;
@@ -85,6 +87,10 @@ export class NodeMemory implements Memory {
     if (mayGrow === mayHeapGrow) return;
     mayHeapGrow = mayGrow;
     setFlagsFromString(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`);
+  }
+
+  extendHeap(residentBytes: number): void {
+    this.blockedHeap?.extend(residentBytes);
   }
 
   /** Call it before a node starts. Loading the program can make the young generation too large for a

@@ -3,10 +3,11 @@ import { describe, it } from 'node:test';
 import { Prng } from '../../../src/base/prng.ts';
 import { pick } from '../../../src/sim/pick.ts';
 import { seeds } from '../../seeds.ts';
+import { missingTool } from '../../tools.ts';
 import { defaultProfile } from '../default-profile.ts';
 import { PLAIN } from '../profile.ts';
 import { budgetOf, LIMIT_BYTES, LimitedNode, MIB, type Words } from './limited-node.ts';
-import { JEMALLOC, RUNTIMES, type Runtime } from './runtimes.ts';
+import { JEMALLOC, RUNTIMES, type Runtime, withBlockedHeap } from './runtimes.ts';
 
 const { skip } = RUNTIMES[0]!;
 const BUDGET_BYTES = budgetOf(LIMIT_BYTES);
@@ -40,12 +41,15 @@ describe('a node stays within its memory limit', { skip }, () => {
   ]) {
     it(`and takes new keys after ${clients} clients have overwritten a large value`, async (t) => {
       const node = await LimitedNode.start(t, RUNTIMES[0], LIMIT_BYTES, profile);
-      await node.sendAll(4, stepsFor(0.85), setString);
-      await node.sendAll(clients, 3 * clients, () => SET_LARGE);
-      await node.sendAll(1, stepsFor(0.05), (i) => setString(-1 - i));
-      node.report('at the end');
+      await fillAroundOverwrites(node, clients);
     });
   }
+
+  it("and takes as many keys if its heap can't grow in place", {
+    skip: missingTool('gcc'),
+  }, async (t) => {
+    await fillAroundOverwrites(await LimitedNode.start(t, withBlockedHeap()), 40);
+  });
 
   it('and keeps its clients connected while they overwrite values of the largest size', async (t) => {
     const node = await LimitedNode.start(t);
@@ -115,6 +119,13 @@ describe('a node stays within its memory limit', { skip }, () => {
     });
   }
 });
+
+async function fillAroundOverwrites(node: LimitedNode, clients: number): Promise<void> {
+  await node.sendAll(4, stepsFor(0.85), setString);
+  await node.sendAll(clients, 3 * clients, () => SET_LARGE);
+  await node.sendAll(1, stepsFor(0.05), (i) => setString(-1 - i));
+  node.report('at the end');
+}
 
 /** The commands that write and remove one step of data, in values of this length. */
 type Shape = (step: string, bytes: number) => { write: Words; remove: Words };

@@ -1,5 +1,8 @@
-import { spawnSync } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdtempSync, readFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import { mayMiss } from '../../tools.ts';
 import type { Command } from '../program.ts';
 
@@ -43,6 +46,14 @@ export const JEMALLOC: Runtime = {
   node: ['env', ...settingsIn(/^# ENV (LD_PRELOAD=.*)/m), ...IMAGE.node],
   skip: IMAGE.skip || missingJemalloc(),
 };
+
+/** The plain runtime with a heap that can't grow in place. It needs gcc. */
+export function withBlockedHeap(): Runtime {
+  const source = new URL('../../../../test/real/health/block-heap.c', import.meta.url);
+  const library = join(mkdtempSync(join(tmpdir(), 'dkvs-heap-')), 'block-heap.so');
+  execFileSync('gcc', ['-shared', '-fPIC', '-o', library, fileURLToPath(source)]);
+  return { ...PLAIN, name: 'blocked', node: ['env', `LD_PRELOAD=${library}`, ...PLAIN.node] };
+}
 
 const WANTED = process.env['DKVS_MEMORY_RUNTIME'];
 
