@@ -3,7 +3,7 @@ import { MessageChannel } from 'node:worker_threads';
 
 /** Slightly less than the longest allocation that glibc ever takes from its heap. */
 const SEGMENT_BYTES = 30 * 2 ** 20;
-/** Whenever the process has grown by this much, it gets another free segment if it has none. */
+/** That length is allocated after this much growth. glibc adds a segment only if it has no such room. */
 const STEP_BYTES = 4 * 2 ** 20;
 
 /** The bytes between the heap and the next mapping in a text like /proc/self/maps; Infinity: unknown. */
@@ -19,7 +19,10 @@ export function roomAfterHeap(maps: string): number {
  * In about one start of a hundred, V8 maps its code directly behind the heap. glibc then adds a separate
  * segment for almost each page of data, with a spare end that is too short for another page. Buffers
  * make those ends resident, so the data takes a third more memory. A long allocation that is freed
- * untouched leaves a long segment instead, which costs nothing until it is used.
+ * untouched leaves a long segment instead, which isn't resident until it is used.
+ *
+ * The price: all shorter buffers come from the heap, and never return to the system. Otherwise that
+ * holds only up to the longest buffer that was freed so far.
  */
 export class BlockedHeap {
   /** The least that was resident since the last segment. */
@@ -40,7 +43,11 @@ export class BlockedHeap {
     this.residentBytesMin = Math.min(this.residentBytesMin, residentBytes);
     if (residentBytes < this.residentBytesMin + STEP_BYTES) return;
     this.residentBytesMin = residentBytes;
-    free(Buffer.allocUnsafeSlow(SEGMENT_BYTES).buffer as ArrayBuffer);
+    try {
+      free(Buffer.allocUnsafeSlow(SEGMENT_BYTES).buffer as ArrayBuffer);
+    } catch {
+      // The address space is scarce. Short segments may still fit.
+    }
   }
 }
 

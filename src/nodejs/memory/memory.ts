@@ -89,7 +89,7 @@ export class NodeMemory implements Memory {
     setFlagsFromString(`--semi-space-growth-factor=${mayGrow ? 2 : 1}`);
   }
 
-  extendHeap(residentBytes: number): void {
+  prepareGrowth(residentBytes: number): void {
     this.blockedHeap?.extend(residentBytes);
   }
 

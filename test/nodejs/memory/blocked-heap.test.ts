@@ -36,4 +36,12 @@ describe('a blocked heap', () => {
     assert.deepEqual(calls, [1, 1, 2, 3, 3, 3, 4]);
     assert.ok(getHeapStatistics().external_memory < before + MIB);
   });
+
+  it('stays as it is if the address space has no room for a segment', (t) => {
+    const { mock } = t.mock.method(Buffer, 'allocUnsafeSlow', () => {
+      throw new RangeError('Array buffer allocation failed');
+    });
+    new BlockedHeap().extend(50 * MIB);
+    assert.equal(mock.callCount(), 1);
+  });
 });
