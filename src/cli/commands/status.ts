@@ -191,5 +191,8 @@ function hintWithoutStatus(errors: readonly string[]): string {
   // A login waits longer for the first user than this command does by default.
   if (errors.includes(DIAL_ERROR_TEXTS.silent))
     return `A node runs, but hasn't answered: try a longer --timeout. ${newCluster}`;
+  // With TLS, a busy node doesn't even finish the handshake.
+  if (errors.includes(DIAL_ERROR_TEXTS.unreachable))
+    return `A slow command can keep all nodes from answering: try a longer --timeout. ${START_NODES}`;
   return START_NODES;
 }

@@ -263,6 +263,16 @@ describe('dkvs status', () => {
     );
   });
 
+  it('suggests a longer timeout if a node is too busy for the handshake of TLS', async (t) => {
+    const busy = createServer((socket) => socket.on('error', () => {}).resume());
+    t.after(() => busy.close());
+    await once(busy.listen(0, '127.0.0.1'), 'listening');
+    const address = `127.0.0.1:${(busy.address() as AddressInfo).port}`;
+    const { code, err } = await status('--connect', address, '--tls', '--timeout=200ms');
+    assert.equal(code, 5);
+    assert.match(err, /try a longer --timeout/);
+  });
+
   it('shows that a member is stopping, although it has a warning', async (t) => {
     const own = { name: 'n1', role: 'leader', phase: 'stopping', diskSpeed: 'slow' };
     const server = await FakeServer.listen(() => bulk(JSON.stringify(own)));
