@@ -1,4 +1,5 @@
 import { assert } from '../../base/assert.ts';
+import { EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import {
   type CellKeys,
   copyCells,
@@ -33,7 +34,7 @@ export class BTree {
   private root: Node = newLeaf();
   private count = 0;
   // The key that the current call adds, moves, removes or searches.
-  private key: Uint8Array = new Uint8Array(0);
+  private key: Uint8Array = EMPTY_BYTES;
   private from = 0;
   private to = 0;
 
@@ -77,6 +78,7 @@ export class BTree {
   add(address: Address, key: Uint8Array, from: number, to: number): void {
     this.search(key, from, to);
     const right = this.insert(this.root, address);
+    this.endSearch();
     if (right !== null) {
       const root = newInner();
       adopt(root, 0, this.root);
@@ -94,15 +96,17 @@ export class BTree {
       const at = this.notAbove(node) - 1;
       // If the key is the first one below this node, the inner nodes contain its address too.
       if (node.leaf || this.compareTo(node.cells[at]!) === 0) node.cells[at] = address;
-      if (node.leaf) return;
+      if (node.leaf) break;
       node = node.children[at]!;
     }
+    this.endSearch();
   }
 
   /** Removes key[from, to), which must exist. Its cell must not have been freed yet. */
   remove(key: Uint8Array, from: number, to: number): void {
     this.search(key, from, to);
     this.takeOut(this.root);
+    this.endSearch();
     this.count--;
     if (!this.root.leaf && this.root.count === 1) this.root = this.root.children[0]!;
   }
@@ -117,6 +121,7 @@ export class BTree {
     while (!node.leaf) node = node.children[Math.max(0, this.notAbove(node) - 1)]!;
     const upper = this.notAbove(node);
     let at = upper > 0 && this.compareTo(node.cells[upper - 1]!) === 0 ? upper - 1 : upper;
+    this.endSearch();
     for (let leaf: Leaf | null = node; leaf !== null; leaf = leaf.next, at = 0) {
       for (; at < leaf.count; at++) yield leaf.cells[at]!;
     }
@@ -159,6 +164,11 @@ export class BTree {
     this.key = key;
     this.from = from;
     this.to = to;
+  }
+
+  /** The key is usually part of a log entry, which it would keep in memory. */
+  private endSearch(): void {
+    this.key = EMPTY_BYTES;
   }
 
   private compareTo(address: Address): number {

@@ -29,7 +29,6 @@ import type { PendingHashes } from './pending-hashes.ts';
 import type { Reread, RereadFindings } from './reread.ts';
 import { rereadKeys } from './reread-keys.ts';
 import { type Address, NOWHERE } from './slab.ts';
-import { SourceView } from './source-view.ts';
 import { LONG_VALUE_BYTES, type ValueEdit } from './value-edit.ts';
 
 /** What it costs to find a key, besides its bytes (kv/work.ts). */
@@ -56,7 +55,6 @@ export class Keyspace {
   /** The innermost open savepoint. */
   undo: CellUndo | null = null;
   private readonly hashKey: HashKey;
-  private readonly source = new SourceView();
   private cells!: Cells;
   private table!: CellTable;
   private order!: KeyOrder;
@@ -303,7 +301,7 @@ export class Keyspace {
     } else if (!wasString) this.removeCollection(serial);
     const keyHash = murmur3(key, keyFrom, keyTo, itemCode(code, this.database));
     const isPending = isHashedLater && valueBytes >= LONG_VALUE_BYTES;
-    const content = isPending ? 0 : this.source.hash(value, valueFrom, valueTo, keyHash);
+    const content = isPending ? 0 : this.commons.source.hash(value, valueFrom, valueTo, keyHash);
     const share = itemShare(content, modRevision, serial, expiresAtMs);
     cells.write(address, value, valueFrom, modRevision, share);
     if (isPending) cells.pending.set(address, valueBytes);
