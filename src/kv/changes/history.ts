@@ -412,24 +412,14 @@ export class History {
     const [head, ...records] = chunks;
     const history = new History();
     if (head === undefined) return history;
-    if (head.length !== 8) return null;
-    const beginning = readU64(head, 0);
-    if (!Number.isSafeInteger(beginning)) return null;
-    history.begin(revision(beginning));
-    let last = beginning;
+    const check = new HistoryCheck();
+    if (!check.add(head)) return null;
+    history.begin(revision(check.last));
     for (const bytes of records) {
-      for (let at = 0; at < bytes.length; ) {
-        const isWhole = bytes.length - at >= HEAD_BYTES;
-        const next = isWhole ? at + recordBytes(bytes, at) : Number.POSITIVE_INFINITY;
-        if (next > bytes.length || KINDS[codeAt(bytes, at)] === undefined) return null;
-        const own = readU64(bytes, at);
-        if (own < last || !Number.isSafeInteger(own)) return null;
-        last = own;
-        at = next;
-      }
+      if (!check.add(bytes)) return null;
       if (bytes.length > 0) {
         const block = new Block(bytes, bytes.length);
-        block.last = last;
+        block.last = check.last;
         block.isShared = true;
         history.blocks.push(block);
       }
@@ -437,6 +427,39 @@ export class History {
     }
     history.settledBytes = history.bytes;
     return history;
+  }
+}
+
+/** Checks the chunks of an encoded history one by one, and keeps none. */
+export class HistoryCheck {
+  isValid = true;
+  /** The revision of the last record. Without records, the one at which the history begins. */
+  last = 0;
+  private hasHead = false;
+
+  /** @returns `isValid` */
+  add(chunk: Uint8Array): boolean {
+    this.isValid &&= this.hasHead ? this.addRecords(chunk) : this.addHead(chunk);
+    return this.isValid;
+  }
+
+  private addHead(head: Uint8Array): boolean {
+    this.hasHead = true;
+    this.last = head.length === 8 ? readU64(head, 0) : Number.NaN;
+    return Number.isSafeInteger(this.last);
+  }
+
+  private addRecords(bytes: Uint8Array): boolean {
+    for (let at = 0; at < bytes.length; ) {
+      const isWhole = bytes.length - at >= HEAD_BYTES;
+      const next = isWhole ? at + recordBytes(bytes, at) : Number.POSITIVE_INFINITY;
+      if (next > bytes.length || KINDS[codeAt(bytes, at)] === undefined) return false;
+      const own = readU64(bytes, at);
+      if (own < this.last || !Number.isSafeInteger(own)) return false;
+      this.last = own;
+      at = next;
+    }
+    return true;
   }
 }
 

@@ -9,9 +9,9 @@ import {
   HeaderReader,
   ITEM_BYTES_MAX,
   MalformedState,
+  type PartFilter,
   STREAM_TRAILER_BYTES,
   type StateHeader,
-  trailerHash,
 } from './state-stream.ts';
 
 /** Maximum length of a varint: numbers have at most 53 bits. */
@@ -53,7 +53,7 @@ export class StateItemReader {
   /** The item's share in the digest of the keyspace. */
   share = 0;
 
-  private readonly headerReader = new HeaderReader();
+  private readonly headerReader: HeaderReader;
   private head: StateHeader | null = null;
   private itemsLeft = 0;
   /** The total length of the chunks of large collections that are still to come. */
@@ -72,9 +72,13 @@ export class StateItemReader {
   private cursor = 0;
   private isShort = false;
 
-  /** @param streamBytes null, except to salvage a stream of this length, whose large collections may have
-   *  other lengths than their summaries say */
-  constructor(streamBytes: number | null = null) {
+  /**
+   * @param streamBytes null, except to salvage a stream of this length, whose large collections may have
+   *   other lengths than their summaries say
+   * @param filter chooses the unhashed parts that `header` keeps; by default all
+   */
+  constructor(streamBytes: number | null = null, filter?: PartFilter) {
+    this.headerReader = new HeaderReader(filter);
     this.unpushedBytes = streamBytes;
   }
 
@@ -250,8 +254,8 @@ export class StateItemReader {
 
   private readTrailer(): boolean {
     if (this.end - this.at < STREAM_TRAILER_BYTES) return false;
-    const header = this.head!;
-    const hash = trailerHash(stateHash(this.sum, header.revision, header.keysCreated), header);
+    const { keysCreated, revision } = this.head!;
+    const hash = this.headerReader.trailerHash(stateHash(this.sum, revision, keysCreated));
     if ((readU32(this.bytes, this.at) | 0) !== hash) {
       throw new MalformedState('its items do not have the hash of the state');
     }

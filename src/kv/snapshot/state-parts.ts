@@ -2,7 +2,7 @@ import { readU64, writeU64 } from '../../base/bytes/bytes.ts';
 import { type Revision, revision } from '../../base/log/ids.ts';
 import { PermissionHistory } from '../access/permission-history.ts';
 import { Users } from '../access/users.ts';
-import { History } from '../changes/history.ts';
+import { History, HistoryCheck } from '../changes/history.ts';
 import { EVENTS_MAX } from '../changes/key-events.ts';
 import { mix, murmur3 } from '../murmur3.ts';
 import { decodeOverdrafts, encodeOverdrafts, type Overdrafts } from '../overdrafts.ts';
@@ -12,7 +12,7 @@ import type { Savepoint } from '../savepoint.ts';
 import { decodeScriptTime, encodeScriptTime, NO_SCRIPT_TIME } from '../script-time.ts';
 import { ScriptCache } from '../scripts/script-cache.ts';
 import { Sessions } from '../sessions/sessions.ts';
-import { MalformedState, type StatePart, UnknownState } from './state-stream.ts';
+import { MalformedState, type PartFilter, type StatePart, UnknownState } from './state-stream.ts';
 
 /** The tags of the parts of a state (state-stream.ts). Released tags never change their meaning. */
 const REMOVALS = 10;
@@ -211,6 +211,23 @@ export function decodeParts(parts: readonly StatePart[]): StateParts {
     permissionHistory,
     history: changes,
   };
+}
+
+/** Refuses what `decodeParts` refuses, but needs no copy of the history, which has many megabytes. */
+export class PartsCheck {
+  private readonly history = new HistoryCheck();
+
+  readonly filter: PartFilter = ({ tag, bytes }) => {
+    if (tag === HISTORY) this.history.add(bytes);
+    return tag !== HISTORY;
+  };
+
+  /** @param parts those that `filter` has let pass @throws MalformedState */
+  finish(parts: readonly StatePart[]): void {
+    // This comes first: a newer build, which has parts of its own, may also have new kinds of changes.
+    decodeParts(parts);
+    if (!this.history.isValid) malformed('changes');
+  }
 }
 
 function encodeU64(value: number): Uint8Array {

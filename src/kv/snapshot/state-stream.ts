@@ -76,6 +76,17 @@ export interface StatePart {
   readonly bytes: Uint8Array;
 }
 
+/** Sees each part whose bytes the stream's hash doesn't cover. The bytes are valid only during
+ *  the call.
+ *  @returns whether the header needs a copy of the part */
+export type PartFilter = (part: StatePart) => boolean;
+
+/** All that the stream's hash needs of an unhashed part. */
+interface SkippedPart {
+  readonly tag: number;
+  readonly length: number;
+}
+
 /** Encodes the header of a state. The result is in chunks, because the header's parts can be large. */
 export function encodeStateHeader(header: StateHeader): Uint8Array[] {
   const { featureLevel, clockMs, parts } = header;
@@ -137,11 +148,16 @@ function decodeHeaderStart(bytes: Uint8Array, at: number, end: number): HeaderSt
 
 /** Reads a header part by part, because a buffer for all of them would take many megabytes. */
 export class HeaderReader {
-  /** Null until it is complete. */
+  /** Null until it is complete. It lacks the parts that the filter has skipped. */
   header: StateHeader | null = null;
   private start: HeaderStart | null = null;
-  private readonly parts: StatePart[] = [];
+  private readonly parts: (StatePart | SkippedPart)[] = [];
+  private readonly filter: PartFilter;
   private missingBytes = 0;
+
+  constructor(filter: PartFilter = () => true) {
+    this.filter = filter;
+  }
 
   /** @returns the position of the first byte that it can't use yet @throws MalformedState */
   read(bytes: Uint8Array, from: number, end: number): number {
@@ -160,12 +176,19 @@ export class HeaderReader {
       if (PART_HEADER_BYTES + length > this.missingBytes)
         throw new MalformedState('its header has a bad length');
       if (reader.remaining < length) return at;
-      this.parts.push({ tag, bytes: reader.slice(length).slice() });
+      const part = { tag, bytes: reader.slice(length) };
+      const isKept = tag < UNHASHED_TAG_MIN || this.filter(part);
+      this.parts.push(isKept ? { tag, bytes: part.bytes.slice() } : { tag, length });
       at += PART_HEADER_BYTES + length;
       this.missingBytes -= PART_HEADER_BYTES + length;
     }
-    this.header = { ...this.start, parts: this.parts };
+    this.header = { ...this.start, parts: this.parts.filter((part) => 'bytes' in part) };
     return at;
+  }
+
+  /** The `trailerHash` for the complete header, with the parts that the filter has skipped. */
+  trailerHash(stateHash: number): number {
+    return trailerHash(stateHash, { ...this.start!, parts: this.parts });
   }
 }
 
@@ -173,14 +196,18 @@ export class HeaderReader {
  * The hash at the end of the stream. It covers everything but the number of keys.
  * @param stateHash the hash of the revision, keys and values (state-hash.ts)
  */
-export function trailerHash(stateHash: number, header: StateHeader): number {
+export function trailerHash(
+  stateHash: number,
+  header: HeaderStart & { readonly parts: readonly (StatePart | SkippedPart)[] },
+): number {
   if (header.featureLevel === FIRST_FEATURE_LEVEL) return stateHash;
   let hash = mix(mix(stateHash, header.featureLevel), header.clockMs);
   if (header.hasOtherDatabases) hash = mix(hash, VERSION_WITH_DATABASES);
-  for (const { tag, bytes } of header.parts) {
-    const seed = mix(hash, tag);
-    const isHashed = tag < UNHASHED_TAG_MIN;
-    hash = isHashed ? murmur3(bytes, 0, bytes.length, seed) : mix(seed, bytes.length);
+  for (const part of header.parts) {
+    const seed = mix(hash, part.tag);
+    const { length } = 'bytes' in part ? part.bytes : part;
+    const isHashed = 'bytes' in part && part.tag < UNHASHED_TAG_MIN;
+    hash = isHashed ? murmur3(part.bytes, 0, length, seed) : mix(seed, length);
   }
   return hash;
 }

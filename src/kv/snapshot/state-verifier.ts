@@ -6,7 +6,7 @@ import type { HashKey } from '../memory/half-sip-hash.ts';
 import { CollectionVerifier } from './collection-verifier.ts';
 import { Fingerprints } from './fingerprints.ts';
 import { StateItemReader } from './state-item-reader.ts';
-import { decodeParts } from './state-parts.ts';
+import { PartsCheck } from './state-parts.ts';
 import { MalformedState, type StateHeader, UnknownState } from './state-stream.ts';
 
 /** An error message shows at most this many bytes of a key. */
@@ -16,10 +16,12 @@ const SHOWN_KEY_BYTES = 100;
  * Tells whether the stream of a state would load, without building the state. File checksums can't tell
  * that: after a bug in a command, or with faulty memory, a node writes wrong data with valid checksums.
  * The verifier refuses what `StateRestorer` refuses, and a test compares the two. It needs memory for the
- * header, one item, and 11 to 22 bytes per key outside the heap.
+ * header without the history, one item or block of that history, and 11 to 22 bytes per key outside the
+ * heap.
  */
 export class StateVerifier {
-  private readonly reader = new StateItemReader();
+  private readonly parts = new PartsCheck();
+  private readonly reader = new StateItemReader(null, this.parts.filter);
   private readonly hashKey: HashKey;
   /** Fingerprints of the keys and serials read so far, to find duplicates. Null until the header has been
    *  read. */
@@ -70,7 +72,7 @@ export class StateVerifier {
   }
 
   private checkHeader({ count, parts }: StateHeader): NonNullable<StateVerifier['seen']> {
-    decodeParts(parts);
+    this.parts.finish(parts);
     const { hashKey } = this;
     return { keys: new Fingerprints(count, hashKey), strays: new Fingerprints(count, hashKey) };
   }

@@ -14,6 +14,7 @@ import {
   UnknownState,
 } from '../../../src/kv/snapshot/state-stream.ts';
 import { StateVerifier } from '../../../src/kv/snapshot/state-verifier.ts';
+import { NodeMemory } from '../../../src/nodejs/memory/memory.ts';
 import { installNodeNative } from '../../../src/nodejs/native.ts';
 import { slow } from '../../amount.ts';
 import { applyLines, words } from '../entry-lines.ts';
@@ -122,4 +123,44 @@ test('it finds what the hash of the state can not show', () => {
     assert.ok(isMalformed(stream));
     assert.match(defectOf(stream) ?? '', defect);
   }
+});
+
+test('it checks the history of changes as loading does', () => {
+  const part = (...bytes: number[]) => ({ tag: 100, bytes: Uint8Array.of(...bytes) });
+  const u64 = (value: number) => [value, 0, 0, 0, 0, 0, 0, 0];
+  const change = (at: number, code = 0) => [...u64(at), code, ...u64(1), 0x6b];
+  const head = part(...u64(5));
+  const newer = { tag: 101, bytes: Uint8Array.of(1) };
+  for (const [parts, isWrong] of [
+    [[head, part(...change(5), ...change(6)), part(), part(...change(6))], false],
+    [[part(5)], true],
+    [[head, part(...change(4))], true],
+    [[head, part(...change(6)), part(...change(5)), part(...change(7))], true],
+    [[head, part(...change(5).slice(0, -1))], true],
+    [[head, part(...change(5, 15))], true],
+    [[head, part(...change(5, 15)), newer], false],
+  ] as const) {
+    const stream = streamWith([], parts);
+    assert.equal(isMalformed(stream), isWrong);
+    const defect = isWrong ? 'not the stream of a state: its changes are malformed' : null;
+    for (const chunkBytes of [1, 20, 700]) assert.equal(defectOf(stream, chunkBytes), defect);
+  }
+});
+
+test('it keeps no copy of that history', { skip: slow }, () => {
+  const machine = machineOfLevel(FEATURE_LEVEL);
+  for (let round = 0; round < 200; round++) applyLines(machine, `SET key ${'v'.repeat(30_000)}`);
+  const stream = streamOf(takeAll(machine.beginSnapshot()));
+  assert.ok(stream.length > 6_000_000);
+  const liveBytes = () => {
+    new NodeMemory(null).collectGarbage();
+    return process.memoryUsage().arrayBuffers;
+  };
+  const bytesBefore = liveBytes();
+  const verifier = new StateVerifier();
+  for (let at = 0; at < stream.length; at += 50_000) verifier.add(stream.subarray(at, at + 50_000));
+  const bytes = liveBytes() - bytesBefore;
+  assert.ok(bytes < 500_000, `it has taken ${bytes} bytes`);
+  // This also keeps all three alive during the measurement.
+  assert.deepEqual([verifier.defect, defectOf(stream), machine.dataBytes > 0], [null, null, true]);
 });
