@@ -236,6 +236,37 @@ describe('the budget of the data', () => {
     assert.ok(process.fill(1, 0) > 200, 'leaps are forgotten once the process has shrunk');
   });
 
+  it('ends for leaps while there is headroom for one more long value', () => {
+    const isOpenAfter = (rise: number) => {
+      const process = new Process();
+      process.change(0, 0, 1020);
+      process.change(15, 15, rise);
+      return process.fill(1, 0) > 0;
+    };
+    assert.deepEqual([isOpenAfter(27), isOpenAfter(29)], [true, false]);
+  });
+
+  it('ends as early for leaps if the process has been larger before', () => {
+    const sizes = [0, 120].map((peak) => {
+      const process = new Process();
+      process.change(0, 0, 1000 + peak);
+      process.change(0, 0, -peak);
+      while (process.dataBytes < process.budget.dataBytesMax) process.change(15, 15, 15);
+      return process.resident;
+    });
+    assert.deepEqual(sizes, [1108, 1108]);
+  });
+
+  it('is not lost when small writes after a leap return the process to its earlier size', () => {
+    const process = new Process();
+    process.change(0, 0, 1070);
+    process.change(0, 0, -40);
+    process.change(15, 15, 0);
+    for (let step = 0; step < 20; step++) process.change(1, 1, 1);
+    assert.equal(process.resident, 1098);
+    assert.ok(process.fill(1, 0) > 700);
+  });
+
   it('forgets a single leap once much data has followed in small writes', () => {
     const process = new Process();
     process.change(0, 0, 1020);
