@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { commitOf, LAST_RELEASE } from '../../../releases.ts';
+import { RELEASE_TABLE } from '../../../releases.ts';
 import { missingFile } from '../../../tools.ts';
 import { until } from '../../../until.ts';
 import { type Cluster, withCluster } from '../../cluster.ts';
@@ -138,11 +138,14 @@ class Upgrade {
   }
 }
 
-for (const version of [WITHOUT_TRUNKS, LAST_RELEASE.version] as const) {
+/** Earlier releases have no gateway. */
+const FIRST_RELEASE = RELEASE_TABLE.findIndex(({ version }) => version === WITHOUT_TRUNKS);
+
+for (const { commit, version } of RELEASE_TABLE.slice(FIRST_RELEASE)) {
   test(`an upgrade from ${version}, with a gateway before the nodes and one after them, serves each command and message once`, {
-    skip: missingRelease(commitOf(version)) || missingFile('/proc/self'),
+    skip: missingRelease(commit) || missingFile('/proc/self'),
   }, async () => {
-    const old = await buildRelease(commitOf(version));
+    const old = await buildRelease(commit);
     const upgraded = new Set<string>();
     await withCluster({ program: (name) => (upgraded.has(name) ? DKVS : old) }, async (cluster) => {
       const upgrade = new Upgrade(cluster, version, upgraded);
