@@ -246,25 +246,50 @@ describe('the budget of the data', () => {
     assert.deepEqual([isOpenAfter(27), isOpenAfter(29)], [true, false]);
   });
 
-  it('ends as early for leaps if the process has been larger before', () => {
-    const sizes = [0, 120].map((peak) => {
+  for (const [when, riseBefore] of [
+    ['with each leap', 0],
+    ['just before each leap', 15],
+  ] as const) {
+    it(`ends for leaps below an earlier peak, if the process rises ${when}`, () => {
       const process = new Process();
-      process.change(0, 0, 1000 + peak);
-      process.change(0, 0, -peak);
-      while (process.dataBytes < process.budget.dataBytesMax) process.change(15, 15, 15);
-      return process.resident;
+      process.change(0, 0, 1120);
+      process.change(0, 0, -120);
+      while (process.dataBytes < process.budget.dataBytesMax) {
+        process.change(0, 0, riseBefore);
+        process.change(15, 15, 15 - riseBefore);
+      }
+      assert.equal(process.resident, 1108);
     });
-    assert.deepEqual(sizes, [1108, 1108]);
+  }
+
+  it('is not lost when the process returns to an earlier peak after the leaps', () => {
+    for (const written of [0, 20]) {
+      const process = new Process();
+      process.change(0, 0, 1070);
+      process.change(0, 0, -50);
+      for (let leap = 0; leap < 2; leap++) process.change(15, 15, 0);
+      for (let step = 0; step < written; step++) process.change(1, 1, 0);
+      process.change(0, 0, 40);
+      assert.equal(process.resident, 1108);
+      assert.ok(process.fill(1, 0) > 650);
+    }
   });
 
-  it('is not lost when small writes after a leap return the process to its earlier size', () => {
+  it('is open to leaps that fit into the holes of a process without headroom', () => {
     const process = new Process();
-    process.change(0, 0, 1070);
-    process.change(0, 0, -40);
-    process.change(15, 15, 0);
-    for (let step = 0; step < 20; step++) process.change(1, 1, 1);
-    assert.equal(process.resident, 1098);
-    assert.ok(process.fill(1, 0) > 700);
+    process.change(0, 0, 1060);
+    for (let leap = 0; leap < 10; leap++) process.change(15, 15, 0);
+    assert.ok(process.fill(1, 0) > 0);
+  });
+
+  it('is open to leaps that replace deleted ones, whatever has raised the process meanwhile', () => {
+    const process = new Process();
+    process.change(0, 0, 1020);
+    for (let leap = 0; leap < 3; leap++) process.change(15, 15, 0);
+    process.change(-45, -45, 0);
+    process.change(0, 0, 40);
+    for (let leap = 0; leap < 3; leap++) process.change(15, 15, 0);
+    assert.ok(process.fill(1, 0) > 0);
   });
 
   it('forgets a single leap once much data has followed in small writes', () => {
