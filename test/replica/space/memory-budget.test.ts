@@ -282,6 +282,15 @@ describe('the budget of the data', () => {
     assert.ok(process.fill(1, 0) > 0);
   });
 
+  it('is open to a leap after a load that has come and gone', () => {
+    const process = new Process();
+    for (const peak of [1090, -30]) process.change(0, 0, peak);
+    process.change(15, 15, 0);
+    for (const load of [30, -30]) process.change(0, 0, load);
+    process.change(15, 15, 0);
+    assert.ok(process.fill(1, 0) > 700);
+  });
+
   it('is open to leaps that replace deleted ones, whatever has raised the process meanwhile', () => {
     const process = new Process();
     process.change(0, 0, 1020);
