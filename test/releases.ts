@@ -15,6 +15,7 @@ export const RELEASE_TABLE = [
   { version: '0.13', commit: '353a16a', level: 12, archive: 2 },
   { version: '0.14', commit: '912bfd7', level: 13, archive: 2 },
   { version: '0.15', commit: 'c202d0a', level: 14, archive: 2 },
+  { version: '0.16', commit: 'c839ed0', level: 15, archive: 2 },
 ] as const;
 
 export type ReleaseRow = (typeof RELEASE_TABLE)[number];

@@ -20,7 +20,7 @@ import { argumentsOf, bytes } from '../commands.ts';
 
 const RELEASED_LEVEL = LAST_RELEASE.level;
 /** The SHA-1 of the file up to the line that names the released level. */
-const RELEASED_SHA = 'c2d489cfc18a612cb859832e66820ce8b9cda56d';
+const RELEASED_SHA = '871e4470120037d701fa9a4f864ebaac5abe2df6';
 
 const PATH = 'test/kv/earlier/released-commands.txt';
 const URL_OF_FILE = new URL(`../../../../${PATH}`, import.meta.url);
