@@ -114,6 +114,18 @@ function noticeLine(notice: TlsNotice): LogLine {
       change: { about: 'tls-refused', state: `${host} ${detail}` },
     };
   }
+  if (kind === 'broken') {
+    const { host } = notice;
+    return {
+      level: 'warn',
+      event: 'tls-broken',
+      message:
+        `Closed a connection with ${host}, because TLS has failed: ${detail}. ` +
+        "That happens if a forked process uses its parent's connection, or if the network damages data",
+      fields: { host },
+      change: { about: 'tls-broken', state: `${host} ${detail}` },
+    };
+  }
   const { errorCode, isPlain } = notice;
   const address = formatAddress(notice.address);
   const why = TLS_ERROR_TEXTS[errorCode] + (errorCode === 'not-tls' ? '' : ` (${detail})`);

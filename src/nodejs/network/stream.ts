@@ -119,7 +119,11 @@ export class NodeStream implements Stream {
     this.sockets = sockets;
     this.paceReset(socket);
     this.unref();
-    socket.on('error', (error) => isCurrent() && this.onError(error));
+    socket.on('error', (error) => {
+      if (isCurrent()) this.onError(error);
+      // After the handshake, Node only reports an error of TLS, and leaves the socket open.
+      socket.destroy();
+    });
     socket.on('close', () => isCurrent() && this.onClose());
     return isCurrent;
   }

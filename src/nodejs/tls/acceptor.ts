@@ -4,6 +4,7 @@ import { CERTIFICATE_NEEDED, TLS_NEEDED } from '../../protocol/errors.ts';
 import type { Pacer } from '../network/connection-work.ts';
 import { plain, type Sockets } from '../network/stream.ts';
 import { Bridge, GATEWAY_PROTOCOL } from './bridge.ts';
+import { noticeIfBroken } from './broken-notice.ts';
 import type { Credentials } from './credentials.ts';
 import { tlsDetail } from './error-code.ts';
 import type { JsStreamClass } from './js-stream.ts';
@@ -146,6 +147,7 @@ export class TlsAcceptor {
       this.notice(socket, `it needs a certificate from a trusted authority: ${reason}`);
       refuse(socket, CERTIFICATE_NEEDED);
     } else {
+      noticeIfBroken(socket, this.options.onNotice);
       ready(socket);
     }
   }

@@ -4,6 +4,7 @@ import type { Address, TlsErrorCode } from '../../platform/network.ts';
 import type { Sockets } from '../network/stream.ts';
 import { type AcceptingPort, TlsAcceptor, type TlsPolicyOptions } from './acceptor.ts';
 import { Bridge, GATEWAY_PROTOCOL } from './bridge.ts';
+import { noticeIfBroken } from './broken-notice.ts';
 import { mayRefuseProtocol, tlsDetail, tlsErrorCodeOf } from './error-code.ts';
 
 /** The receiver sees no byte of a record before its end. A full one of 16 KiB exceeds TCP's first window,
@@ -63,6 +64,7 @@ export class TlsPolicy {
     secured.once('secureConnect', () => {
       isOpen = true;
       secured.setMaxSendFragment(RECORD_BYTES_MAX);
+      noticeIfBroken(secured, onNotice);
     });
     secured.once('error', (error) => {
       if (isOpen) return;

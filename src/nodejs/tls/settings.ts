@@ -36,4 +36,6 @@ export type TlsNotice =
       readonly isPlain: boolean;
     }
   /** A connection from another host was refused. */
-  | { readonly kind: 'accepted'; readonly host: string; readonly detail: string };
+  | { readonly kind: 'accepted'; readonly host: string; readonly detail: string }
+  /** TLS has failed after the handshake, which closes the connection. */
+  | { readonly kind: 'broken'; readonly host: string; readonly detail: string };
