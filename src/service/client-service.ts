@@ -2,8 +2,7 @@ import { type Entry, EntryType } from '../base/log/entry.ts';
 import { type Index, TERM_ZERO, type Term } from '../base/log/ids.ts';
 import type { SnapshotInfo } from '../base/log/snapshot.ts';
 import type { PeriodicPass } from '../base/periodic.ts';
-import { integer, type Reply } from '../base/replies/reply.ts';
-import { isPublish } from '../kv/commands/command.ts';
+import type { Reply } from '../base/replies/reply.ts';
 import type { ChangedSettings } from '../kv/redis-settings.ts';
 import type { Address } from '../platform/network.ts';
 import { clusterDown } from '../protocol/errors.ts';
@@ -16,6 +15,7 @@ import { LostPermissionsNotice } from './access/lost-permissions-notice.ts';
 import { OpenClusterNotice } from './access/open-cluster-notice.ts';
 import { NodeServices } from './connections/node-services.ts';
 import { Measurements } from './load/measurements.ts';
+import { withReceivers } from './messages/receivers.ts';
 import { Subscriptions } from './messages/subscriptions.ts';
 import type { NodeOptions } from './options.ts';
 import { Proposals } from './requests/proposals.ts';
@@ -276,11 +276,14 @@ export class ClientService implements Service {
     }
     this.reviewUsers(false);
     this.reviewSettings();
-    const receivers = subscriptions.applied(entry.index);
-    const isCounted = receivers > 0 && isPublish(entry.record);
+    const { audiences } = subscriptions;
+    const hasAudience = !audiences.isEmpty;
+    const delivered = subscriptions.applied(entry.index);
     if (traces.isActive) traces.applied(entry);
     const request = this.proposals.requestOf(entry);
-    this.proposals.applied(entry, isCounted ? integer(receivers) : reply);
+    const isCounted = request !== null && hasAudience;
+    const told = isCounted ? withReceivers(reply, entry.record, audiences, delivered) : reply;
+    this.proposals.applied(entry, told);
     if (entry.type === EntryType.Command) slowLog.ran(entry.record, request, reply);
   }
 

@@ -641,6 +641,21 @@ describe('a subscriber', { skip: slow }, () => {
     assert.equal(publisher.call('PUBLISH news a'), ':0');
   });
 
+  for (const [where, ...setup] of [['at the leader'], ['relayed', 'CLIENT REPLY ON']]) {
+    test(`is counted by PUBLISH in a transaction while it is ${where}`, () => {
+      const { world } = subscribed({}, ...setup);
+      const publisher = world.program();
+      const commands = ['MULTI', 'DEL k', 'MGET k k', 'PUBLISH news a', 'PUBLISH old a', 'EXEC'];
+      const expected = /\[:0 \[.*\] :1 :0\]$/;
+      assert.match(publisher.call(...commands), expected);
+      assert.match(commands.map((command) => publisher.call(command)).join(' '), expected);
+      assert.match(
+        publisher.call('MULTI', 'DEL k', 'DEL k', 'DEL k', 'DEL k', 'EXEC'),
+        /\[:0 :0 :0 :0\]$/,
+      );
+    });
+  }
+
   test('misses no message when the gateway begins to relay it', () => {
     const { world, subscriber } = subscribed({}, 'HELLO 3');
     whileAway(world, () => {

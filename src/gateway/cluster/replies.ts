@@ -1,4 +1,4 @@
-import { byteString, bytesOf } from '../../base/bytes/bytes.ts';
+import { byteString, bytesOf, concatBytes } from '../../base/bytes/bytes.ts';
 import { type ErrorReply, error } from '../../base/replies/reply.ts';
 import { clusterErrorCode, RESULT_MARK } from '../../protocol/cluster-error.ts';
 import { NOT_APPLIED_CODES } from '../../protocol/errors.ts';
@@ -45,6 +45,20 @@ export const isNull = (reply: RawReply): boolean =>
 /** The number of elements of an array; null for any other reply. */
 export const lengthOf = (reply: RawReply): number | null =>
   reply[0] === Type.Array ? Number(textOf(reply.subarray(0, reply.indexOf(LF) + 1))) : null;
+
+/** Replaces the elements of an array. */
+export function mapElements(
+  reply: RawReply,
+  change: (element: RawReply, place: number) => RawReply,
+): RawReply {
+  const head = reply.subarray(0, reply.indexOf(LF) + 1);
+  const splitter = new ReplySplitter();
+  splitter.input.feed(reply.subarray(head.length));
+  const parts = [head];
+  for (let next = splitter.next(); typeof next !== 'string'; next = splitter.next())
+    parts.push(change(next, parts.length - 1));
+  return concatBytes(parts);
+}
 
 export function decode(reply: RawReply): RespValue {
   const reader = new RespReader();

@@ -1,15 +1,16 @@
 import { present } from '../../base/assert.ts';
-import { byteString } from '../../base/bytes/bytes.ts';
 import {
   codeOf,
   isError,
   isInteger,
   isTemporary,
   lineReply,
+  mapElements,
   type RawReply,
   textOf,
 } from '../cluster/replies.ts';
 import type { Connection } from '../connections/connection.ts';
+import { type Channel, channelOf } from '../connections/queued-messages.ts';
 import { type Command, isPublish } from './command.ts';
 
 /** Some clients ignore an error from these commands, and would then write to the wrong database. */
@@ -18,20 +19,26 @@ const MUST_SUCCEED: ReadonlySet<string> = new Set(['auth', 'hello', 'reset', 'se
 /** Gives the client the reply to one of its commands. */
 export function answer(connection: Connection, command: Command, reply: RawReply): void {
   connection.context.counts.commands++;
-  const lacksReceivers =
-    !connection.context.pinned.isEmpty && isPublish(command.name) && isInteger(reply);
-  connection.send(lacksReceivers ? withPinnedReceivers(connection, command, reply) : reply);
+  const channels = connection.setup.messages.follow(command, reply);
+  if (connection.context.pinned.isEmpty) connection.send(reply);
+  else if (isPublish(command.name) && isInteger(reply))
+    connection.send(withPinnedReceivers(connection, channelOf(command), reply));
+  else if (channels === null) connection.send(reply);
+  else
+    connection.send(
+      mapElements(reply, (one, place) => withPinnedReceivers(connection, channels.get(place), one)),
+    );
   if (isError(reply) && MUST_SUCCEED.has(command.name) && isTemporary(codeOf(reply)))
     connection.finish();
 }
 
 function withPinnedReceivers(
   { context, link }: Connection,
-  { args, name }: Command,
+  channel: Channel | undefined,
   reply: RawReply,
 ): RawReply {
-  const channel = byteString(present(args[1], 'a channel'));
+  if (channel === undefined || !isInteger(reply)) return reply;
   const { node } = present(link, 'the link of a reply');
-  const pinned = context.pinned.receiversOf(channel, name === 'spublish', node);
+  const pinned = context.pinned.receiversOf(channel.name, channel.isSharded, node);
   return lineReply(`:${Number(textOf(reply)) + pinned}`);
 }

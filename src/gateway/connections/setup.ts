@@ -6,6 +6,7 @@ import { type ConnectionState, formatState } from '../../protocol/gateway.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import { type Command, resultsOf } from '../commands/command.ts';
 import { OBJECT_BYTES } from '../constants.ts';
+import { QueuedMessages } from './queued-messages.ts';
 
 const NEW_STATE: ConnectionState = {
   isLoggedIn: false,
@@ -36,6 +37,7 @@ export class Setup {
   heldBytes = 0;
   /** How many transactions the client has begun. */
   transactions = 0;
+  readonly messages: QueuedMessages = new QueuedMessages();
 
   /** Whether the client is between WATCH or MULTI and EXEC. */
   get isInTransaction(): boolean {

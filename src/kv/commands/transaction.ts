@@ -1,5 +1,5 @@
 import { assert } from '../../base/assert.ts';
-import { ByteReader, byteString, writeU32, writeU64 } from '../../base/bytes/bytes.ts';
+import { ByteReader, byteString, readU32, writeU32, writeU64 } from '../../base/bytes/bytes.ts';
 import { type CommandLimits, DATABASES } from '../../base/limits.ts';
 import { FEATURE_LEVEL } from '../../base/log/feature-level.ts';
 import { loopStep } from '../../base/long-loops.ts';
@@ -114,6 +114,16 @@ function transactionBytes({ guards, operations }: TransactionFields): number {
   for (const { key } of guards) bytes += ITEM_OVERHEAD + key.length;
   for (const operation of operations) bytes += 4 + operation.length;
   return bytes;
+}
+
+/** Whether the encoded transaction at `from` has an operation with this code. It decodes nothing. */
+export function hasOperation(bytes: Uint8Array, from: number, opcode: number): boolean {
+  let at = from + 4;
+  for (let left = readU32(bytes, from); left > 0 && at < bytes.length; left--)
+    at += ITEM_OVERHEAD + (readU32(bytes, at) % KEY_LENGTHS);
+  for (; at + 4 < bytes.length; at += 4 + readU32(bytes, at))
+    if (bytes[at + 4] === opcode) return true;
+  return false;
 }
 
 function takeSlice(reader: ByteReader, length = reader.u32()): Uint8Array {

@@ -262,7 +262,7 @@ export type Services<Part extends keyof NodeParts = never> = Pick<
 >;
 
 /** The parts of a node that are needed to create and route a request. */
-export type RequestParts = 'peerAuth' | 'records' | 'router';
+export type RequestParts = 'peerAuth' | 'records' | 'router' | 'subscriptions';
 
 /**
  * Answers a command that is not replicated. Its arity has been checked. It returns null if it has

@@ -1,6 +1,5 @@
 import { copyAll } from '../../base/long-loops.ts';
 import type { Reply } from '../../base/replies/reply.ts';
-import { isPublish } from '../../kv/commands/command.ts';
 import { hasTooMany } from '../../kv/commands/command-info.ts';
 import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
 import { isWord } from '../../kv/commands/keywords.ts';
@@ -21,7 +20,7 @@ import { connectionHandlers } from '../commands/handlers.ts';
 import { typedHelp } from '../commands/help.ts';
 import { redirectWhileQueueing } from '../commands/transactions/transaction-commands.ts';
 import { isGatewayCommandLink } from '../gateway/gateway-link.ts';
-import { addOwnReceivers, countIfRepeated } from '../messages/own-receivers.ts';
+import { addOwnReceivers } from '../messages/receivers.ts';
 import { refusalInSubscribedMode } from '../messages/subscribed-mode.ts';
 import { type Deferred, isDeferred } from '../requests/deferred-reply.ts';
 import { HEAP } from '../requests/heap-use.ts';
@@ -443,18 +442,11 @@ export class Dispatcher implements RequestEntrance {
     if (request.route === 'keyless') this.keyless = request;
     this.requestsHeapBytes += request.traits.heapBytes;
     connection.requester.expect(request);
-    if (request.route !== 'redirect') this.countReceivers(request, spec, args);
+    if (addOwnReceivers(request, this.node)) {
+      const patterns = this.node.subscriptions.audiences.count('pattern');
+      this.node.turns.budget.spend(Math.min(patterns, SLOW_COMMAND_COST));
+    }
     this.node.router.submit(request, spec, args);
-  }
-
-  private countReceivers(request: Request, { name }: ReplicatedCommand, args: Args): void {
-    const { subscriptions, turns, view } = this.node;
-    if (subscriptions.audiences.isEmpty || !isPublish(request.record)) return;
-    if (view.role !== 'leader') addOwnReceivers(request, subscriptions, name, args);
-    else if (isGatewayCommandLink(this.connection))
-      countIfRepeated(request, subscriptions, name, args);
-    else return;
-    turns.budget.spend(Math.min(subscriptions.audiences.count('pattern'), SLOW_COMMAND_COST));
   }
 
   /** Called when a request has its reply. */

@@ -3,7 +3,7 @@ import { ENTRY_HEADER_BYTES } from '../../base/log/entry.ts';
 import { LEVEL_WITH } from '../../base/log/feature-level.ts';
 import { Queue } from '../../base/queue.ts';
 import type { Reply } from '../../base/replies/reply.ts';
-import { isPublish, sessionOf } from '../../kv/commands/command.ts';
+import { sessionOf } from '../../kv/commands/command.ts';
 import type { StateView } from '../../kv/state-view.ts';
 import { clusterErrorCode } from '../../protocol/cluster-error.ts';
 import {
@@ -239,8 +239,6 @@ export class Forwarder {
   private needsSlot(request: Request): boolean {
     if (request.isRead || !request.mayUseSession || request.sessionSlot !== null) return false;
     const { clusterLevel } = this.view;
-    // An older leader counts the receivers of a PUBLISH only outside a session.
-    if (clusterLevel < LEVEL_WITH.publishInSessions && isPublish(request.record)) return false;
     return !hasSession(request) && clusterLevel >= LEVEL_WITH.followerSessions;
   }
 

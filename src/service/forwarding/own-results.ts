@@ -1,7 +1,8 @@
 import { ENTRY_HEADER_BYTES } from '../../base/log/entry.ts';
 import { INDEX_ZERO } from '../../base/log/ids.ts';
 import type { Reply } from '../../base/replies/reply.ts';
-import { isPublish, timeOf } from '../../kv/commands/command.ts';
+import { timeOf } from '../../kv/commands/command.ts';
+import { publishIn } from '../../kv/commands/published.ts';
 import { roughReplyBytes } from '../../kv/commands/reply-size.ts';
 import { clusterErrorCode } from '../../protocol/cluster-error.ts';
 import { ELSEWHERE, overtaken, type Request } from '../requests/request.ts';
@@ -82,14 +83,15 @@ export class OwnResults {
     }
     const awaited = this.awaited.get(write);
     // Only the leader knows how many of its subscribers have got a message.
-    const needsCount = !write.isDoubtful && isPublish(write.record);
+    const needsCount = !write.isDoubtful && publishIn(write.record) !== null;
     // If this node has become the leader and appended a copy, `Proposals` answers the request.
     if (awaited === undefined && (needsCount || write.index !== INDEX_ZERO)) {
       write.sessionSlot!.result ??= reply;
       return;
     }
     write.connection.lastIndex = ELSEWHERE;
-    this.end(write, needsCount ? awaited!.leaderReply : reply);
+    const isCounted = needsCount && awaited!.leaderReply.kind !== 'error';
+    this.end(write, isCounted ? awaited!.leaderReply : reply);
   }
 
   /** Called when a snapshot has replaced the state, and may have skipped pending writes. */

@@ -126,19 +126,19 @@ export class Subscriptions implements Distribution {
 
   /**
    * Delivers the messages that an entry has published. Must be called after each applied entry.
-   * @returns how many clients get its first message
+   * @returns how many clients get its first message; null if it has none
    */
-  applied(index: Index): number {
+  applied(index: Index): number | null {
     const { audiences, machine } = this;
-    let receivers = 0;
+    let receivers: number | null = null;
     if (machine.publications.count > 0) {
       const messages = machine.publications.take();
       this.index = index;
       this.recent.add(index, machine.clockMs, messages);
-      if (!audiences.isEmpty) receivers = messages.map((one) => audiences.publish(one, this))[0]!;
+      receivers = audiences.isEmpty ? 0 : messages.map((one) => audiences.publish(one, this))[0]!;
     }
     this.cursors.applied(index, machine.clockMs);
-    return receivers > 0 && this.start.isBefore(index) ? receivers : 0;
+    return receivers === null || this.start.isBefore(index) ? receivers : 0;
   }
 
   // The methods of the interface `Distribution`. They deliver the messages of the entry just applied.

@@ -13,10 +13,7 @@ const RULES: readonly (readonly string[])[] = [['&*'], ['&news.*', '&shard.0'], 
 
 export const loginOf = (user: string): Login => ({ user, password: `password of ${user}` });
 
-/**
- * Publishes a few messages. Each is sent in a transaction, because there the reply of PUBLISH doesn't
- * depend on how many subscribers one node has.
- */
+/** Publishes a few messages, each in a transaction. */
 export function* publish(operator: Operator): ClientScenario {
   const { random } = operator;
   for (let i = 0; i < 3; i++) {

@@ -48,7 +48,7 @@ export function gatewayBehaviours(plan: GatewayPlan): readonly (readonly Behavio
   ];
 }
 
-/** Publishes several messages in one entry. In a transaction, PUBLISH counts no receivers. */
+/** Publishes several messages in one entry. */
 function* publish(program: Program): Steps {
   const { random } = program.world;
   for (;;) {

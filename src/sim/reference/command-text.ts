@@ -347,3 +347,14 @@ export function respText(value: RespValue): ReplyText {
       throw new Error(`no command of the reference machine returns the reply ${value.kind}`);
   }
 }
+
+/** Formats a client's reply as the log has it. There, PUBLISH counts no receivers. */
+export function loggedText(words: readonly string[], value: RespValue): ReplyText {
+  if (words[0] === 'ONCE') return loggedText(normalized(words).slice(5), value);
+  if (words[0] === 'TRANSACTION' && value.kind === 'array') {
+    const { commands } = splitTransaction(words);
+    return `[${value.items.map((item, at) => loggedText(commands[at] ?? [], item)).join(' ')}]`;
+  }
+  const isCount = value.kind === 'integer' && (words[0] === 'PUBLISH' || words[0] === 'SPUBLISH');
+  return isCount ? ':0' : respText(value);
+}

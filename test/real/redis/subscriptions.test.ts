@@ -22,7 +22,7 @@ const PATTERNS = ['a*', '*b', '[ab]', 'a'];
 
 type Words = readonly string[];
 
-/** @param isQueueing after MULTI. PUBLISH returns 0 there, and CLIENT REPLY is an error. */
+/** @param isQueueing after MULTI. There, PUBLISH runs before SUBSCRIBE, and CLIENT REPLY is an error. */
 function anyCommand(random: Prng, isQueueing: boolean): Words {
   const pick = <T>(from: readonly T[]): T => from[random.below(from.length)]!;
   const some = (from: readonly string[]) =>

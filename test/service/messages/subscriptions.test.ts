@@ -64,28 +64,6 @@ describe('a subscriber', () => {
     ]);
   });
 
-  it('is counted by PUBLISH at a follower that forwards, and not in transactions, scripts and ONCE', () => {
-    const world = new World(2, 3);
-    world.follower = 'proxy';
-    world.startAll();
-    const leader = world.elect();
-    world.upgraded();
-    const client = subscribed(world, leader, 'news');
-    const publisher = world.client(world.followers[0]!);
-    assert.equal(publisher.ask('PUBLISH', 'news', 'a'), ':1');
-    assert.equal(publisher.ask('PUBLISH', 'other', 'a'), ':0');
-    assert.equal(publisher.ask('SPUBLISH', 'news', 'a'), ':0');
-    assert.equal(publisher.ask('MULTI'), '+OK');
-    publisher.ask('PUBLISH', 'news', 'b');
-    assert.equal(publisher.ask('EXEC'), '[:0]');
-    assert.equal(publisher.ask('EVAL', "return redis.call('PUBLISH', 'news', 'c')", '0'), ':0');
-    const session = publisher.ask('ONCE', 'OPEN').slice(1);
-    for (let i = 0; i < 2; i++) {
-      assert.equal(publisher.ask('ONCE', session, '1', 'PUBLISH', 'news', 'd'), ':0');
-    }
-    assert.deepEqual(textsOf(client), ['a', 'b', 'c', 'd']);
-  });
-
   it('gets nothing that is older than the start of its node', () => {
     const world = cluster(3, slowReplay);
     const publisher = world.client(world.leader!);

@@ -29,7 +29,7 @@ export const publish = defineCommand({
   access: { channels: [1, 2] },
   complexity: 'O(N+M) where N is the number of subscribers and M the number of patterns.',
   remark:
-    'Returns the number of receivers at the leader; 0 in a transaction, a script or with ONCE. ' +
+    'Returns the number of receivers at the leader; 0 in a script. ' +
     'Messages arrive in the order of the log.',
   featureLevel: 3,
   opcode: 120,

@@ -33,6 +33,7 @@ import type {
 } from '../../caller/client.ts';
 import type { Queued } from '../../caller/transaction.ts';
 import { isGatewayCommandLink } from '../../gateway/gateway-link.ts';
+import { addOwnReceivers } from '../../messages/receivers.ts';
 import type { Deferred } from '../../requests/deferred-reply.ts';
 import { HEAP } from '../../requests/heap-use.ts';
 import { recordOf } from '../../requests/new-request.ts';
@@ -228,6 +229,7 @@ export function execute(
       connection.dispatcher.submit(request, command, args);
       return null;
     }
+    addOwnReceivers(request, services);
     services.router.submit(request, command, args);
     return new LocalCommands(connection, services, queue, heapBytes, request);
   };

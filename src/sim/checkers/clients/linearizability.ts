@@ -12,7 +12,7 @@ import {
 import { timeLine } from '../../linearizability/time-line.ts';
 import { inOrderOfLog, isLinearization, type LogEntry } from '../../linearizability/witness.ts';
 import { Observer, type SimOperation, Violation } from '../../observer.ts';
-import { respText } from '../../reference/command-text.ts';
+import { loggedText } from '../../reference/command-text.ts';
 import { isRead, keysWithNewExpiry } from '../../reference/commands.ts';
 import { isFlush, isFlushedBy } from '../../reference/store.ts';
 import type { InternedCommand } from '../run-history/command-interner.ts';
@@ -71,7 +71,7 @@ export class LinearizabilityChecker extends Observer {
     this.invokedAt.delete(operation);
     switch (outcome.kind) {
       case 'reply':
-        this.add(operation, invokedAt, respText(outcome.value));
+        this.add(operation, invokedAt, loggedText(operation.args, outcome.value));
         return;
       case 'refused':
         this.add(operation, invokedAt, `-${outcome.text}`);

@@ -2,7 +2,7 @@ import type { Entry } from '../../../base/log/entry.ts';
 import type { Outcome } from '../../../client/outcome.ts';
 import { findsNothing } from '../../linearizability/attempts.ts';
 import { type SimNode, type SimOperation, Violation } from '../../observer.ts';
-import { respText } from '../../reference/command-text.ts';
+import { loggedText, respText } from '../../reference/command-text.ts';
 import { NIL } from '../../reference/store.ts';
 import type { InternedCommand } from '../run-history/command-interner.ts';
 import { CommandChecker } from './command-checker.ts';
@@ -89,7 +89,7 @@ export class ReplyChecker extends CommandChecker {
       case 'reply':
         if (findsNothing(args, respText(outcome.value))) checkTimeout(account, operation);
         else if (isAbandoned(account, respText(outcome.value))) account.denied++;
-        else this.checkReply(account, respText(outcome.value), id);
+        else this.checkReply(account, loggedText(args, outcome.value), id);
         if (!isCovered(account)) reportExcess(account, `operation ${id} got the reply (nil)`);
         return;
       case 'refused':
