@@ -1,6 +1,6 @@
 import { EntryType, unsealedRecord } from '../base/log/entry.ts';
 import { encodeFeatureLevel, type FeatureLevel } from '../base/log/feature-level.ts';
-import { type Index, NOBODY, type NodeId } from '../base/log/ids.ts';
+import type { NodeId } from '../base/log/ids.ts';
 import type { Leader } from './leader.ts';
 import type { RaftState } from './state.ts';
 
@@ -8,29 +8,27 @@ import type { RaftState } from './state.ts';
 // node from the moment its entry is appended, and taken back if that is truncated.
 
 /**
- * Called with each heartbeat. Proposes the highest level that every member supports, if the log has a
- * lower one. Suspects and nodes that lag count as well, because they will have to apply the later
- * entries. So does a node without a connection: it may come back with an older build.
- * @param leaving a member that is about to be removed, and so doesn't count. If it comes back before
- * that, the others refuse its connections until it has been upgraded.
- * @returns the index of the entry with the new level; null if the level stays
+ * Called after a leader's no-op, and with each heartbeat. Proposes the highest level that every member
+ * supports, if the log has a lower one. A member supports `oldestLevel` even while it is absent, because
+ * it can't return with less. So no command of this term precedes that level.
  */
-export function raiseFeatureLevel(leader: Leader, leaving: NodeId = NOBODY): Index | null {
+export function raiseFeatureLevel(leader: Leader): void {
   const { state } = leader;
-  const { log, peers, appliedIndex, snapshot } = state;
-  let level = state.featureLevel;
-  if (level <= log.clusterLevel || leader.transfer !== null) return null;
-  // Don't raise the feature level while a snapshot is being restored, because the snapshot's own level
-  // isn't known yet.
-  if (snapshot !== null && appliedIndex < snapshot.index) return null;
-  for (const { featureLevel, id } of peers) {
-    if (id !== leaving) level = Math.min(level, featureLevel);
-  }
-  if (level <= log.clusterLevel) return null;
+  const { log } = state;
+  if (state.featureLevel <= log.clusterLevel || leader.transfer !== null) return;
+  const level = Math.max(state.oldestLevel, announcedByAll(state));
+  if (level <= log.clusterLevel) return;
   for (const step of state.levelSteps(level, log, leader.termStart)) {
     leader.appendEntry(EntryType.FeatureLevel, unsealedRecord(encodeFeatureLevel(step)));
   }
-  return log.lastIndex;
+}
+
+/** Suspects and nodes that lag count as well, because they will have to apply the later entries. So does
+ *  a node without a connection: it may come back with an older build. */
+function announcedByAll({ appliedIndex, featureLevel, peers, snapshot }: RaftState): FeatureLevel {
+  // While a snapshot is being restored, its own level isn't known yet, and may be this one already.
+  if (snapshot !== null && appliedIndex < snapshot.index) return 0;
+  return peers.reduce((level, peer) => Math.min(level, peer.featureLevel), featureLevel);
 }
 
 /** A member that the cluster has to wait for before it can have a higher feature level. */

@@ -43,6 +43,8 @@ function brokenRule(state: RaftState): string | null {
     return 'entries that are not durable are in memory';
   if (log.clusterLevel > state.featureLevel)
     return 'this build supports the feature level in its log';
+  if (role === 'leader' && log.clusterLevel < state.oldestLevel)
+    return "S23: a leader's log has the oldest level that is supported";
   if (state.isSuspect && role !== 'follower') return 'D3: a suspect follows';
   if (state.hardState.suspect && !state.isSuspect)
     return 'D3: a suspect is one in its durable state, too';

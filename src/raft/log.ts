@@ -133,10 +133,11 @@ export class RaftLog {
    * §7: "discard the entire log". It is empty now, and starts after `base`.
    * @param configuration the encoded configuration from the snapshot
    */
-  reset(base: LogPoint, configuration: Uint8Array): void {
+  reset(base: LogPoint, configuration: Uint8Array, commitIndex: Index): void {
     this.runs.reset(base);
-    // The snapshot's feature level is only known later, when the state machine has restored it.
-    this.levels.truncate(indexPlus(base.index, 1));
+    // The snapshot's feature level is only known later, when the state machine has restored it. It is
+    // at least that of the committed entries.
+    this.levels.truncate(indexPlus(commitIndex, 1));
     this.window.clear();
     this.windowBytes = 0;
     this.windowFrom = indexPlus(base.index, 1);

@@ -18,7 +18,7 @@ import type { Effects, FreeMessage, ReadEntries, ReadSnapshot, ReceivedChunk } f
 import { countOwnVote } from './election/election.ts';
 import { LeaderSearch } from './election/leader-search.ts';
 import { startTransfer, yieldLeadership } from './election/leadership-transfer.ts';
-import { type LevelBlocker, levelBlockers, raiseFeatureLevel } from './feature-level.ts';
+import { type LevelBlocker, levelBlockers } from './feature-level.ts';
 import { checkState } from './invariants.ts';
 import { type ChangeRefusal, changeMembers, changeRefusal } from './membership-change.ts';
 import type { Message, PartialMessage } from './messages.ts';
@@ -141,8 +141,7 @@ export class Raft {
   /**
    * Begins a linearizable read that needs no log entry (reads.ts).
    * @returns its round: once `status.reads.confirmed` has reached it, the read can be answered
-   *   when `status.reads.index` is applied. Null: this node can't answer it without an entry. The
-   *   host must not call this while the cluster is below LEVEL_WITH.readIndex.
+   *   when `status.reads.index` is applied. Null: this node can't answer it without an entry.
    */
   beginRead(): number | null {
     if (this.state.isSuspect) return null;
@@ -270,16 +269,6 @@ export class Raft {
   get changeRefusal(): ChangeRefusal | null {
     const leader = this.state.asLeader;
     return leader === null ? 'not-leader' : changeRefusal(leader);
-  }
-
-  /**
-   * Raises the cluster's feature level as far as all members except `leaving` support it. A leader
-   * calls this when it is about to remove that member.
-   * @returns the index of the entry that raises it; null if the level can't rise
-   */
-  raiseFeatureLevelWithout(leaving: NodeId): Index | null {
-    const leader = this.changing.asLeader;
-    return leader === null ? null : raiseFeatureLevel(leader, leaving);
   }
 
   /** The members that keep the cluster from having this feature level. */

@@ -50,6 +50,8 @@ export interface RaftOptions {
   };
   /** The highest level that this node's build supports: at least the level in its log. */
   readonly featureLevel: FeatureLevel;
+  /** The lowest level that the host accepts from a peer. */
+  readonly oldestLevel: FeatureLevel;
   /** The levels that a leader appends to raise the cluster's level to `level`, which is the last. */
   readonly levelSteps: (level: FeatureLevel, log: RaftLog, termStart: Index) => FeatureLevel[];
   /** The newest good snapshot, which the host has restored; null if there is none. */
@@ -82,6 +84,7 @@ export class RaftState {
   readonly firstConfiguration: Uint8Array | null;
   /** The highest feature level that this node's build supports. The cluster's level is in the log. */
   readonly featureLevel: FeatureLevel;
+  readonly oldestLevel: FeatureLevel;
   readonly levelSteps: RaftOptions['levelSteps'];
 
   // Persistent state on all servers (Figure 2), and how much of it has become durable.
@@ -143,6 +146,7 @@ export class RaftState {
     this.firstConfiguration = options.firstConfiguration;
     this.hardState = options.hardState;
     this.featureLevel = options.featureLevel;
+    this.oldestLevel = options.oldestLevel;
     this.levelSteps = options.levelSteps;
     const first = { voters, outgoing: [], learners: [] };
     const configurations = new ConfigurationHistory(first, log.configurations);

@@ -64,8 +64,11 @@ export interface NodeView {
   readonly place: NodeAddress;
   /** The highest feature level that this node's build supports. */
   readonly featureLevel: FeatureLevel;
-  /** The cluster's feature level, which every member supports. Only features up to it can be used. */
+  /** The feature level at which commands are judged and encoded: that of the log, but at least
+   *  OLDEST_LIVE_LEVEL, to which a leader raises the log before its first command. */
   readonly clusterLevel: FeatureLevel;
+  /** The feature level that this node's log has reached. It is only reported. */
+  readonly levelInLog: FeatureLevel;
   readonly elections: ElectionCounts;
   /** The host's wall clock, in ms since 1970. It is only displayed, and no decision depends on it. */
   readonly wallMs: number;

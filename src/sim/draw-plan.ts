@@ -1,5 +1,4 @@
 import { checkLimits } from '../base/limits.ts';
-import { LEVEL_WITH } from '../base/log/feature-level.ts';
 import { majorityOf } from '../base/log/majority.ts';
 import type { Prng } from '../base/prng.ts';
 import { defaultRequestTiming } from '../service/options.ts';
@@ -114,7 +113,7 @@ export function drawPlan(settings: RunSettings, theme: Theme = themeOf(settings.
     reads: drawReads(stream('reads')),
     follower: drawFollower(stream('follower'), hasGateway),
     gateway: hasGateway ? { ...PLAIN_GATEWAYS, forgetsSessions, hasLongReplies } : null,
-    changesMembers: changesMembers && builds.from >= LEVEL_WITH.memberChanges,
+    changesMembers,
     faults: faults.filter(({ number }) => onlyFaults?.includes(number) ?? true),
     anythingGoes,
     healAtMs,

@@ -1,6 +1,5 @@
 import { loadAtOnce } from '../base/loading.ts';
 import { CLUSTER_ID_BYTES } from '../base/log/cluster-id.ts';
-import { FEATURE_LEVEL } from '../base/log/feature-level.ts';
 import { START_ID_BYTES } from '../base/log/start-history.ts';
 import type { Prng } from '../base/prng.ts';
 import type { NodeAddress } from '../raft/configuration.ts';
@@ -8,7 +7,6 @@ import type { Failure } from '../replica/failure.ts';
 import type { Replica } from '../replica/replica.ts';
 import { openNode } from '../service/open-node.ts';
 import { defaultRequestTiming } from '../service/options.ts';
-import { oldBuildNetwork } from './old-build-network.ts';
 import type { SimClock } from './platform/clock.ts';
 import { SimPasswords } from './platform/passwords.ts';
 
@@ -37,7 +35,6 @@ export function openSimulatedNode(
   random: Prng,
   options: Pick<NodeOptions, WithoutDefault> & Partial<NodeOptions>,
 ): Replica | Failure {
-  const { featureLevel = FEATURE_LEVEL, network } = options;
   const loading = openNode({
     listenClients: { host, port },
     listenPeers: { host, port: peerPort },
@@ -53,8 +50,6 @@ export function openSimulatedNode(
     trace: null,
     probe: null,
     ...options,
-    network:
-      featureLevel < FEATURE_LEVEL ? oldBuildNetwork(network, featureLevel, peerPort) : network,
   });
   return loadAtOnce(loading);
 }

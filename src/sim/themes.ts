@@ -1,10 +1,5 @@
 import { assert } from '../base/assert.ts';
-import {
-  type Builds,
-  FROM_OLDER_RELEASES,
-  FROM_PREVIOUS_RELEASE,
-  TO_NEXT_RELEASE,
-} from './builds.ts';
+import { type Builds, FROM_PREVIOUS_RELEASE, TO_NEXT_RELEASE } from './builds.ts';
 import { FAULT_KINDS, type FaultKind } from './faults/kinds.ts';
 import {
   GATEWAY_CALM_SERIES,
@@ -18,7 +13,7 @@ import {
 } from './faults/series.ts';
 
 // Seeds take turns through a list of themes. So any `ROUND_SEEDS` consecutive seeds have every fault and
-// scenario at the newest level, every size of cluster, and the upgrade from every release.
+// scenario at the newest level, every size of cluster, and the upgrade from the last release.
 
 /** What is fixed about a run. The rest is drawn from its seed (draw-plan.ts). */
 export interface Theme {
@@ -40,8 +35,6 @@ export interface Theme {
 const MIXED_SEEDS = 59;
 /** Neighbouring seeds get themes that are this far apart. It has no factor in common with `MIXED_SEEDS`. */
 const STRIDE = 13;
-/** How many of the older releases have their run among the mixed seeds. */
-const MIXED_OLDER_RELEASES = 6;
 
 /** Scenarios and damage need a cluster that can do without a node. */
 const TOLERANT_SIZES = [3, 3, 3, 3, 5];
@@ -74,7 +67,6 @@ const THEMES: readonly Theme[] = [
   { sizes: [7], series: null },
   { sizes: TOLERANT_SIZES, series: null, changesMembers: false, anythingGoes: true },
   ...times(7, (at) => ({ builds: FROM_PREVIOUS_RELEASE, changesMembers: at % 2 === 0 })),
-  ...FROM_OLDER_RELEASES.slice(0, MIXED_OLDER_RELEASES).map((builds) => ({ builds })),
   { builds: TO_NEXT_RELEASE, sizes: TOLERANT_SIZES, changesMembers: false },
   ...Object.values(SERIES).flatMap(themesOf),
 ];
@@ -92,19 +84,13 @@ const GATEWAY_THEMES: readonly Theme[] = [
   { sizes: TOLERANT_SIZES, series: null, hasGateway: true },
 ];
 
-/** Each further release adds two runs, so most upgrades still start from the previous release. */
-const upgrades = (builds: Builds): Theme[] => [{ builds }, { builds: FROM_PREVIOUS_RELEASE }];
-
 /** These end a round. A theme that is added here changes no other run of the first round. */
 const LAST_THEMES: readonly Theme[] = [
   ...PROGRAM_SERIES.flatMap(themesOf),
-  ...FROM_OLDER_RELEASES.slice(MIXED_OLDER_RELEASES, MIXED_OLDER_RELEASES + 2).flatMap(upgrades),
   ...GATEWAY_THEMES,
   ...themesOf(PAUSED_MACHINES),
   ...[GATEWAY_EXPIRY_SERIES, GATEWAY_CALM_SERIES].flatMap(themesOf).map(withGateways),
-  // Upgrades stay below a quarter of the round.
   ...times(2, () => ({ sizes: TOLERANT_SIZES, series: null, hasGateway: true })),
-  ...FROM_OLDER_RELEASES.slice(MIXED_OLDER_RELEASES + 2).flatMap(upgrades),
 ];
 
 export const ROUND_SEEDS: number = MIXED_SEEDS + LAST_THEMES.length;

@@ -312,18 +312,6 @@ describe('in a new cluster', () => {
       assert.equal(client.ask('INCR', 'n'), ':2', `seed ${seed}`);
     }
   });
-
-  test('with a node that has no sessions, the client writes without one, and says so once', () => {
-    const world = new World(1, 3);
-    world.nodes[2]!.featureLevel = 1;
-    world.startAll();
-    const client = new WorldClient(world, LIBRARY);
-    const warnings: string[] = [];
-    client.client.warn = (message) => warnings.push(message);
-    assert.deepEqual([client.ask('INCR', 'n'), client.ask('INCR', 'n')], [':1', ':2']);
-    assert.equal(warnings.length, 1);
-    assert.match(warnings[0]!, /without a session.*upgrade n3/);
-  });
 });
 
 test('a waiting command is checked once when another one ends, however many keys they share', () => {

@@ -68,13 +68,6 @@ describe('a pipeline gets the same replies as without a fault, no matter when th
 }, () => {
   for (const [seed, fault] of Object.keys(FAULTS).entries()) {
     test(fault, () => sweep(fault, { seed }));
-
-    test(`${fault}, below feature level 13`, () => {
-      const prepare = ({ nodes }: GatewayWorld) => {
-        nodes[0]!.featureLevel = 12;
-      };
-      sweep(fault, { seed, prepare }, 3 * STEP_MS);
-    });
   }
 
   for (const follower of ['proxy', 'standalone', 'sentinel'] as const) {

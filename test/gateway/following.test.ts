@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { FEATURE_LEVEL } from '../../src/base/log/feature-level.ts';
 import { slow } from '../amount.ts';
 import { add } from '../replica/world.ts';
 import { GatewayWorld } from './gateway-world.ts';
@@ -140,24 +139,6 @@ describe('with nodes of a different version, the gateway', { skip: slow }, () =>
     world.tap = (text) => text;
     world.repair();
     assert.equal(program.call('INCR n'), ':1');
-  });
-
-  test('runs a write once if the cluster reaches feature level 13 while it is in doubt', () => {
-    const world = new GatewayWorld({
-      prepare: ({ nodes }) => Object.assign(nodes[0]!, { featureLevel: 12 }),
-    });
-    const program = world.program('SET n 0');
-    program.pipeline('INCR n', 'GET n', 'INCR n', 'INCR n');
-    world.doubt('INCR', 'applied');
-    assert.equal(world.direct('GET n'), '$1', 'below that level, commands go one at a time');
-    for (const node of world.nodes) world.cutFromGateway(node);
-    const old = world.nodes[0]!;
-    world.kill(old);
-    old.featureLevel = FEATURE_LEVEL;
-    world.start(old);
-    world.upgraded();
-    for (const node of world.nodes) world.resetLinks(node);
-    assert.equal(program.take(4), ':1 $1 :2 :3');
   });
 
   /** Nodes that have the command `known` under a name that the gateway lacks. */

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { slow } from '../amount.ts';
+import { liftCeiling } from '../replica/space/lift-ceiling.ts';
 import { GatewayWorld } from './gateway-world.ts';
 
 const KIB = 1024;
@@ -12,12 +13,10 @@ test('when the disks have room only for deletes, the write of a closed client de
   const world = new GatewayWorld({
     limits: { historyBytesMax: 64 * KIB, snapshotLogBytesMin: 512 * KIB },
     prepare({ nodes }) {
-      for (const node of nodes) {
-        node.disk.capacityBytes = 800 * KIB;
-        node.featureLevel = 7; // later levels would refuse the COPY
-      }
+      for (const node of nodes) node.disk.capacityBytes = 800 * KIB;
     },
   });
+  liftCeiling(world);
   for (let i = 0; i < 24; i++) world.direct(`RPUSH list ${ELEMENT}`);
   world.direct('COPY list copy');
   let reply = ':0';

@@ -109,14 +109,13 @@ describe('CONFIG SET timeout', () => {
     assert.equal(world.dials, dials);
   });
 
-  test("has Redis's errors, and needs all members at feature level 15", { skip: slow }, () => {
-    const world = new GatewayWorld({ prepare: ({ nodes }) => (nodes[0]!.featureLevel = 14) });
+  test("has Redis's errors", { skip: slow }, () => {
+    const world = new GatewayWorld();
     const set = (value: string) => world.direct(`CONFIG SET timeout ${value}`);
     for (const value of ['x', '1.5', '01', '5s', '9223372036854775808'])
       assert.match(set(value), /- argument couldn't be parsed into an integer$/);
     for (const value of ['-1', '2147483648'])
       assert.match(set(value), /- argument must be between 0 and 2147483647 inclusive$/);
-    assert.match(set('300'), /^-.*n1/);
     assert.equal(set('0'), '+OK');
     assert.equal(world.direct('CONFIG GET timeout'), '[$timeout $0]');
   });

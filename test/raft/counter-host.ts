@@ -33,6 +33,7 @@ export function counterHost(id: NodeId, voters: NodeId[], send: (message: Messag
     // The members and their version never change.
     firstConfiguration: null,
     featureLevel: FIRST_FEATURE_LEVEL,
+    oldestLevel: FIRST_FEATURE_LEVEL,
     levelSteps: (level) => [level],
     timing: defaultTiming,
     onlyVoterDelayMs: 0,

@@ -7,8 +7,10 @@ import {
   FEATURE_LEVEL,
   LEVEL_WITH,
   LevelHistory,
+  OLDEST_LIVE_LEVEL,
 } from '../../src/base/log/feature-level.ts';
-import { index, nodeId, term } from '../../src/base/log/ids.ts';
+import { index, NOBODY, nodeId, term } from '../../src/base/log/ids.ts';
+import { LOG_START } from '../../src/base/log/snapshot.ts';
 import { Harness, imageOf } from './harness.ts';
 import { Solo, snapshotOf } from './solo.ts';
 
@@ -141,42 +143,56 @@ describe('the history of levels', () => {
   });
 });
 
-describe('a leader that raises the first feature level', () => {
-  /** The levels that it appends when node 2 supports `level`, and node 3 is about to leave. */
-  function raisedBy(node: Solo, level = FEATURE_LEVEL): (number | null)[] {
-    node.raft.peerSupports(nodeId(2), level);
-    node.turn((raft) => raft.raiseFeatureLevelWithout(nodeId(3)));
-    return node.effects?.persist?.entries.map(({ payload }) => decodeFeatureLevel(payload)) ?? [];
+describe('a leader whose log is below the oldest level', () => {
+  const options = { oldestLevel: OLDEST_LIVE_LEVEL };
+  const IN_TWO_STEPS = [LEVEL_WITH.databases - 1, OLDEST_LIVE_LEVEL];
+  const follower = (terms?: number[]) => Solo.follower(terms, options);
+
+  /** The levels of the entries after the no-op of the node's new term. */
+  function raisedBy(node: Solo): (number | null)[] {
+    const { asLeader, log } = node.elect().raft.status;
+    const after = index(asLeader!.termStart + 1);
+    const entries = log.entriesInMemory(after, Number.POSITIVE_INFINITY, log.lastIndex)!;
+    return entries.map(({ payload }) => decodeFeatureLevel(payload));
   }
-  const IN_TWO_STEPS = [LEVEL_WITH.databases - 1, FEATURE_LEVEL];
+
+  it('raises it right after its no-op, to the level of all members if it knows that', () => {
+    const [some, all] = [new Solo(options), new Solo(options)];
+    some.raft.peerSupports(nodeId(2), FEATURE_LEVEL);
+    assert.deepEqual(raisedBy(some), [OLDEST_LIVE_LEVEL]);
+    for (const id of [2, 3]) all.raft.peerSupports(nodeId(id), FEATURE_LEVEL);
+    assert.deepEqual(raisedBy(all), [FEATURE_LEVEL]);
+  });
 
   it('takes one step in a new cluster, and two if earlier leaders have appended commands', () => {
-    assert.deepEqual(raisedBy(Solo.follower([1, 1, 2, 3]).elect()), [FEATURE_LEVEL]);
-    assert.deepEqual(raisedBy(Solo.follower([1, 1, 1]).elect()), IN_TWO_STEPS);
-    assert.deepEqual(raisedBy(Solo.follower([1, 1, 2, 2]).elect()), IN_TWO_STEPS);
-    assert.deepEqual(raisedBy(Solo.follower([1, 1, 1]).elect(), 5), [5]);
+    assert.deepEqual(raisedBy(follower([1, 1, 2, 3])), [OLDEST_LIVE_LEVEL]);
+    assert.deepEqual(raisedBy(follower([1, 1, 1])), IN_TWO_STEPS);
+    assert.deepEqual(raisedBy(follower([1, 1, 2, 2])), IN_TWO_STEPS);
   });
 
-  it('assumes such commands in a snapshot, unless it is the first leader', () => {
-    for (const [node, levels] of [
-      [new Solo(), [FEATURE_LEVEL]],
-      [Solo.follower(), IN_TWO_STEPS],
-    ] as const) {
-      node.elect().acknowledge(2, 3);
-      node.apply();
-      node.compact(1);
-      assert.deepEqual(raisedBy(node), levels);
-    }
-  });
-
-  it('must lead, and must know the level of the snapshot that it has received', () => {
-    const node = Solo.follower();
-    assert.deepEqual(raisedBy(node), []);
+  it('assumes such commands in a snapshot, and goes no higher until it is restored', () => {
+    const node = follower();
+    for (const id of [2, 3]) node.raft.peerSupports(nodeId(id), FEATURE_LEVEL);
     node.turn((raft) => raft.snapshotReceived(0, snapshotOf(5), new Uint8Array(0)));
     // It lets the others campaign first.
     node.timeout();
-    assert.deepEqual(raisedBy(node.elect()), []);
+    assert.deepEqual(raisedBy(node), IN_TWO_STEPS);
     node.raft.snapshotRestored(index(5), 3);
-    assert.deepEqual(raisedBy(node), [FEATURE_LEVEL]);
+    assert.equal(node.raft.status.log.clusterLevel, OLDEST_LIVE_LEVEL);
+    node.timeout();
+    assert.equal(node.raft.status.log.clusterLevel, FEATURE_LEVEL);
+  });
+
+  it('does not rely on an uncommitted level that a snapshot has replaced', () => {
+    const levelRises = [{ from: index(2), level: OLDEST_LIVE_LEVEL }];
+    const termRuns = [{ from: index(1), term: term(1) }];
+    const node = new Solo({
+      ...options,
+      hardState: { currentTerm: term(2), votedFor: NOBODY, suspect: false },
+      log: { base: LOG_START, lastIndex: index(2), termRuns, levelRises, configurations: [] },
+    });
+    node.turn((raft) => raft.snapshotReceived(0, snapshotOf(5, 2), new Uint8Array(0)));
+    node.timeout();
+    assert.deepEqual(raisedBy(node), IN_TWO_STEPS);
   });
 });

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { defaultLimits, type Limits } from '../../src/base/limits.ts';
 import { EntryType } from '../../src/base/log/entry.ts';
-import { FEATURE_LEVEL } from '../../src/base/log/feature-level.ts';
+import { FEATURE_LEVEL, FIRST_FEATURE_LEVEL } from '../../src/base/log/feature-level.ts';
 import { incarnation, index, NOBODY, nodeId, term } from '../../src/base/log/ids.ts';
 import { LOG_START, type SnapshotInfo } from '../../src/base/log/snapshot.ts';
 import type { Prng } from '../../src/base/prng.ts';
@@ -66,6 +66,7 @@ export class Solo {
         configurations: [],
       },
       featureLevel: FEATURE_LEVEL,
+      oldestLevel: FIRST_FEATURE_LEVEL,
       levelSteps,
       snapshot: null,
       commitIndex: index(0),

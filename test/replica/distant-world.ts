@@ -21,14 +21,13 @@ const limitsFor = (valueBytesMax: number): Partial<Limits> => ({
 /** A cluster with a leader and forwarding followers, whose links have distance and bandwidth. Clients are
  *  beside their nodes. */
 export class DistantWorld extends World {
-  constructor(shape: LinkShape, size = 3, limits: Partial<Limits> = {}, level?: number) {
+  constructor(shape: LinkShape, size = 3, limits: Partial<Limits> = {}) {
     super(1, size, {
       ...defaultLimits,
       ...limitsFor(limits.valueBytesMax ?? 512 * KIB),
       ...limits,
     });
     this.follower = 'proxy';
-    for (const node of this.nodes) node.featureLevel = level ?? node.featureLevel;
     this.startAll();
     this.elect();
     this.upgraded();

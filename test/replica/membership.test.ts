@@ -168,7 +168,10 @@ describe('a running cluster', () => {
   it('has the next leader at once when its leader is removed', () => {
     const { world, client, leader } = started();
     const others = world.followers;
+    const { view } = leader.replica!;
+    const { lastIndex } = view;
     client.send('MEMBER', 'REMOVE', leader.member.name);
+    assert.ok(world.until(() => view.lastIndex > lastIndex));
     const beganMs = world.scheduler.nowMs;
     assert.ok(world.until(() => others.some(({ replica }) => replica!.view.role === 'leader')));
     // Two heartbeats, and much less than an election timeout.

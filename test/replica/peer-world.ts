@@ -1,5 +1,6 @@
 import { writeU32 } from '../../src/base/bytes/bytes.ts';
 import { defaultLimits, type Limits } from '../../src/base/limits.ts';
+import { OLDEST_LIVE_LEVEL } from '../../src/base/log/feature-level.ts';
 import { incarnation, type NodeId, nodeId, term } from '../../src/base/log/ids.ts';
 import { withStart } from '../../src/base/log/start-history.ts';
 import { Prng } from '../../src/base/prng.ts';
@@ -33,9 +34,9 @@ export class Directory {
   established = true;
   membersCrc = 1;
   /** Of the build that runs on it. */
-  featureLevel = 1;
+  featureLevel = OLDEST_LIVE_LEVEL;
   /** Of the log. */
-  clusterLevel = 1;
+  clusterLevel = OLDEST_LIVE_LEVEL;
   /** Whether the cluster has a leader. */
   isCurrent = false;
   /** Whether the cluster never had another member. */

@@ -278,11 +278,10 @@ export class World {
     return this.leader!;
   }
 
-  /** Runs until the cluster has the feature level of its builds. The entry that raises it comes some
-   *  time after the election. */
+  /** Runs until every node has applied the feature level of the cluster's builds. */
   upgraded(): void {
     const level = Math.min(...this.nodes.map(({ featureLevel }) => featureLevel));
-    const isUpgraded = () => this.nodes.every((node) => node.replica!.view.clusterLevel === level);
+    const isUpgraded = () => this.nodes.every((node) => node.machine.featureLevel === level);
     if (!this.reaches(isUpgraded)) throw new Error(`no feature level ${level} within 5 s`);
   }
 

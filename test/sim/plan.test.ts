@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_LEVEL } from '../../src/base/log/feature-level.ts';
+import { FEATURE_LEVEL, OLDEST_LIVE_LEVEL } from '../../src/base/log/feature-level.ts';
 import { drawPlan } from '../../src/sim/draw-plan.ts';
 import { FAULTS } from '../../src/sim/faults/kinds.ts';
 import { defaultSettings } from '../../src/sim/plan.ts';
@@ -38,8 +38,7 @@ for (const first of [1, 7_654_321]) {
     const older = levels.filter((level) => level < FEATURE_LEVEL);
     const lacking = 4 * older.length + 1 - levels.length;
     assert.ok(lacking <= 0, `add ${lacking} themes without an upgrade to LAST_THEMES in themes.ts`);
-    assert.ok(older.filter((level) => level === FEATURE_LEVEL - 1).length > older.length / 2);
-    assert.deepEqual(new Set(older.filter((level) => level <= 7)), new Set([1, 6, 7]));
+    assert.deepEqual(new Set(older), new Set([OLDEST_LIVE_LEVEL]));
   });
 }
 

@@ -39,11 +39,11 @@ function failing(culprits: readonly number[], nodesMin: number, invariant = 'S1'
 test('a failing run gets less time, fewer faults, operations and nodes, and breaks the same invariant', async () => {
   // Faults are spread over the whole run, so they keep their numbers when it gets shorter.
   const run = failing([0, 3], 3);
-  const failed = run({ ...defaultSettings, seed: 2, nodes: 7 });
+  const failed = run({ ...defaultSettings, seed: 1, nodes: 7 });
   assert.equal(failed.failure?.invariant, 'S1');
   const { result, runs } = await shrink(failed, run);
   const { settings } = result;
-  assert.equal(settings.seed, 2);
+  assert.equal(settings.seed, 1);
   assert.equal(settings.seconds, 8);
   assert.deepEqual(settings.onlyFaults, [0, 3]);
   assert.equal(settings.nodes, 3);

@@ -12,7 +12,17 @@ export type FeatureLevel = number;
 export const FIRST_FEATURE_LEVEL: FeatureLevel = 1;
 
 /** The level that this build supports. */
-export const FEATURE_LEVEL: FeatureLevel = 15;
+export const FEATURE_LEVEL: FeatureLevel = 16;
+
+/**
+ * The level of the oldest release that may run beside this build. The handshake refuses older builds, and
+ * a leader raises a lower log before it appends any command. So only the state machine and the readers of
+ * stored formats meet a lower level.
+ */
+export const OLDEST_LIVE_LEVEL: FeatureLevel = 15;
+
+/** The release that has OLDEST_LIVE_LEVEL. */
+export const OLDEST_LIVE_VERSION = '0.16';
 
 /**
  * The level that brings each behaviour. Below it, nodes behave as the older builds do. A command names

@@ -1,4 +1,5 @@
 import { NOBODY, type NodeId, type Term } from '../../base/log/ids.ts';
+import { raiseFeatureLevel } from '../feature-level.ts';
 import type { PreVote, PreVoteResponse, RequestVote, RequestVoteResponse } from '../messages.ts';
 import { becomeCandidate, becomeFollower, becomeLeader, becomePreCandidate } from '../roles.ts';
 import type { RaftState } from '../state.ts';
@@ -99,7 +100,10 @@ export function countOwnVote(state: RaftState, nowMs: number): void {
 /** §5.2: the votes of a majority make a candidate the leader. */
 function countVote(state: RaftState, nowMs: number, votes: Set<NodeId>, voter: NodeId): void {
   votes.add(voter);
-  if (state.quorum.isMajority(votes)) becomeLeader(state, nowMs).startTerm();
+  if (!state.quorum.isMajority(votes)) return;
+  const leader = becomeLeader(state, nowMs);
+  leader.startTerm();
+  raiseFeatureLevel(leader);
 }
 
 // The pre-vote, which comes before `startElection`.

@@ -101,7 +101,7 @@ function commitHeld(state: RaftState, { index }: SnapshotInfo): void {
 function resetTo(state: RaftState, snapshot: SnapshotInfo, configuration: Uint8Array): void {
   const { index, term } = snapshot;
   state.durability.wasReset(snapshot, state.commitIndex);
-  state.log.reset({ index, term }, configuration);
+  state.log.reset({ index, term }, configuration, state.commitIndex);
   state.followConfiguration();
   state.setSnapshot(snapshot);
   state.outbox.restore(snapshot);

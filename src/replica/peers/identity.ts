@@ -1,7 +1,11 @@
 import { assert } from '../../base/assert.ts';
 import { bytesEqual } from '../../base/bytes/bytes.ts';
 import { isKnown } from '../../base/log/cluster-id.ts';
-import type { FeatureLevel } from '../../base/log/feature-level.ts';
+import {
+  type FeatureLevel,
+  OLDEST_LIVE_LEVEL,
+  OLDEST_LIVE_VERSION,
+} from '../../base/log/feature-level.ts';
 import type { Incarnation, NodeId } from '../../base/log/ids.ts';
 import { startAgo } from '../../base/log/start-history.ts';
 import type { Announced } from '../../protocol/announced.ts';
@@ -104,8 +108,16 @@ export function checkIntroduction(
   );
 }
 
-/** Refuses a peer whose build is below the cluster's feature level, because it couldn't apply the log. */
+/** Refuses a peer whose build is too old to run beside this one, or to apply the cluster's log. */
 export function checkFeatureLevel(self: SelfIdentity, said: Introduction): Refusal | null {
+  if (said.featureLevel < OLDEST_LIVE_LEVEL) {
+    return refusal(
+      'BUILD_TOO_OLD',
+      `${said.fromName} runs a version before ${OLDEST_LIVE_VERSION}, the oldest that ${self.name} can ` +
+        `work with: upgrade all members to ${OLDEST_LIVE_VERSION} first, or stop them all and start ` +
+        `them with the version of ${self.name}`,
+    );
+  }
   if (said.featureLevel >= self.clusterLevel) return null;
   return refusal(
     'BUILD_TOO_OLD',

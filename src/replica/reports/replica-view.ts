@@ -1,6 +1,10 @@
 import { assert } from '../../base/assert.ts';
 import { hex } from '../../base/bytes/bytes.ts';
-import { type FeatureLevel, LEVEL_WITH, type LevelHistory } from '../../base/log/feature-level.ts';
+import {
+  type FeatureLevel,
+  type LevelHistory,
+  OLDEST_LIVE_LEVEL,
+} from '../../base/log/feature-level.ts';
 import {
   INDEX_ZERO,
   type Index,
@@ -152,8 +156,6 @@ export class ReplicaView implements NodeView {
   }
 
   announcedBy(member: NodeId): Announced | null {
-    // An older build names the member addresses, and clients must get the same from all nodes.
-    if (this.clusterLevel < LEVEL_WITH.announcedAddresses) return NOTHING_ANNOUNCED;
     if (member === this.firstSelf.id) return this.announced ?? NOTHING_ANNOUNCED;
     return this.parts.peers.announcedBy(member);
   }
@@ -269,6 +271,10 @@ export class ReplicaView implements NodeView {
   }
 
   get clusterLevel(): FeatureLevel {
+    return Math.max(this.levelInLog, OLDEST_LIVE_LEVEL);
+  }
+
+  get levelInLog(): FeatureLevel {
     return this.raft?.status.log.clusterLevel ?? this.recoveredLevel.current;
   }
 

@@ -51,7 +51,7 @@ export function statusJson(
     diskCheckedAtMs: stats.log.diskCheck.finishedAtMs,
     version: VERSION,
     featureLevel: view.featureLevel,
-    clusterLevel: view.clusterLevel,
+    clusterLevel: view.levelInLog,
     members: view.members.map((member) => ({
       name: member.name,
       address: formatAddress(member),

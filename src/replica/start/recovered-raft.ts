@@ -1,5 +1,5 @@
 import { isKnown } from '../../base/log/cluster-id.ts';
-import type { LevelRise } from '../../base/log/feature-level.ts';
+import { type LevelRise, OLDEST_LIVE_LEVEL } from '../../base/log/feature-level.ts';
 import { decodeConfiguration, encodeConfiguration, type Member } from '../../raft/configuration.ts';
 import { membershipOf } from '../../raft/membership.ts';
 import { Raft } from '../../raft/raft.ts';
@@ -37,6 +37,7 @@ export function recoveredRaft(
       configurations: configurationsOf(storage),
     },
     featureLevel: featureLevelOf(options),
+    oldestLevel: OLDEST_LIVE_LEVEL,
     levelSteps,
     snapshot: recovered.snapshot,
     commitIndex: recovered.commitIndex,

@@ -317,7 +317,7 @@ function raftFields({ view }: Services): Fields {
     ['raft_last_index', view.lastIndex],
     ['raft_revision', view.stats.revision],
     ['raft_feature_level', view.featureLevel],
-    ['raft_cluster_level', view.clusterLevel],
+    ['raft_cluster_level', view.levelInLog],
     ['raft_campaigns', elections.campaigns],
     ['raft_elections_won', elections.won],
     ['raft_leaders_seen', elections.leaders],

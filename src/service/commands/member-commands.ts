@@ -1,6 +1,4 @@
 import { byteString } from '../../base/bytes/bytes.ts';
-import { LEVEL_WITH } from '../../base/log/feature-level.ts';
-import type { Index } from '../../base/log/ids.ts';
 import {
   array,
   blob,
@@ -21,7 +19,7 @@ import type { Client, ConnectionHandler, Services } from '../caller/client.ts';
 import type { Members, Plan } from '../members/member-changes.ts';
 import { AwaitedReply } from '../requests/awaited-reply.ts';
 import { redirectFormOf } from '../requests/redirects.ts';
-import { needsUpgrade, noLeader } from '../requests/refusals.ts';
+import { noLeader } from '../requests/refusals.ts';
 
 const COMMIT_MS = 5000;
 const TRANSFER_MS = 1500;
@@ -73,38 +71,18 @@ const listed = ({ members }: Services<'members'>): Reply =>
 export const change: ConnectionHandler<'members' | 'router'> = (connection, services, args) => {
   const wanted = changeOf(services.members, args.slice(1));
   if ('kind' in wanted) return wanted;
-  const { leaves, plan } = wanted;
-  const { members, view } = services;
   const refusal = notLeaderRefusal(connection, services);
   if (refusal !== null) return refusal;
   const untilMs = services.now() + COMMIT_MS;
-  if (view.clusterLevel >= LEVEL_WITH.memberChanges) {
-    const isRemoval = wanted.action === 'remove';
-    return isRemoval ? removing(services, wanted, untilMs) : committing(services, wanted, untilMs);
-  }
-  const invalid = members.planRefusal(plan);
-  if (invalid !== null) return invalid;
-  const raise =
-    leaves === null ? null : members.raiseLevelWithout(leaves, LEVEL_WITH.memberChanges);
-  if (raise === null)
-    return needsUpgrade(`member ${wanted.action}`, LEVEL_WITH.memberChanges, view);
-  return raisingLevel(services, raise, wanted, untilMs);
+  const isRemoval = wanted.action === 'remove';
+  return isRemoval ? removing(services, wanted, untilMs) : committing(services, wanted, untilMs);
 };
 
 /** MEMBER CHECK: a dry run. It returns the error that the change would get, or OK. */
 export const check: ConnectionHandler<'members' | 'router'> = (connection, services, args) => {
   const wanted = changeOf(services.members, args.slice(2));
   if ('kind' in wanted) return wanted;
-  const refusal =
-    notLeaderRefusal(connection, services) ?? services.members.planRefusal(wanted.plan);
-  if (refusal !== null) return refusal;
-  const { view } = services;
-  const blockers = view.levelBlockers(LEVEL_WITH.memberChanges);
-  const others = blockers.filter(
-    ({ featureLevel, member }) => featureLevel !== null || member.name !== wanted.leaves,
-  );
-  const isReady = view.clusterLevel >= LEVEL_WITH.memberChanges || others.length === 0;
-  return isReady ? OK : needsUpgrade(`member ${wanted.action}`, LEVEL_WITH.memberChanges, view);
+  return notLeaderRefusal(connection, services) ?? services.members.planRefusal(wanted.plan) ?? OK;
 };
 
 /** A membership change that a client has requested. */
@@ -112,8 +90,6 @@ interface Change {
   readonly action: string;
   /** The name of the member that joins, moves or leaves. */
   readonly name: string;
-  /** The name of the member that leaves; null: none. */
-  readonly leaves: string | null;
   readonly plan: Plan;
 }
 
@@ -128,20 +104,19 @@ function changeOf(members: Members, args: readonly Uint8Array[]): Change | Error
   if (action === 'remove') {
     if (address !== undefined) return syntaxError;
     const leaves = byteString(name);
-    return { action, name: leaves, leaves, plan: members.remove(leaves) };
+    return { action, name: leaves, plan: members.remove(leaves) };
   }
   if (address === undefined || (action !== 'add' && action !== 'move')) return syntaxError;
   const member = memberOf(name, address);
   if ('kind' in member) return member;
   if (rest.length === 0) {
     const plan = action === 'add' ? members.add(member, null) : members.move(member);
-    return { action, name: member.name, leaves: null, plan };
+    return { action, name: member.name, plan };
   }
   const [word, replaced] = rest;
   const isReplacement = action === 'add' && rest.length === 2 && isWord(word!, 'replace');
   if (!isReplacement) return syntaxError;
-  const leaves = byteString(replaced!);
-  return { action, name: member.name, leaves, plan: members.add(member, leaves) };
+  return { action, name: member.name, plan: members.add(member, byteString(replaced!)) };
 }
 
 function memberOf(nameBytes: Uint8Array, address: Uint8Array): NewMember | ErrorReply {
@@ -198,23 +173,6 @@ function removing(services: Services<'members'>, change: Change, untilMs: number
     if (services.view.role !== 'leader') return tryAgain('the leader has changed');
     const isHeard = services.members.respondWithout(change.name, nowMs - askedMs);
     return isHeard || isLate ? committing(services, change, untilMs) : null;
-  });
-}
-
-/** Waits until the cluster has the feature level that a change needs, and then makes the change. The
- *  level was too low because of the member that is being removed. */
-function raisingLevel(
-  services: Services<'members'>,
-  raise: Index,
-  change: Change,
-  untilMs: number,
-): AwaitedReply {
-  const { view } = services;
-  const { term } = view;
-  return new AwaitedReply(paused(view, untilMs), (_nowMs, isLate) => {
-    if (view.term !== term) return tryAgain('the leader has changed');
-    if (view.lastApplied >= raise) return committing(services, change, untilMs);
-    return isLate ? tryAgain('the feature level was not raised in time') : null;
   });
 }
 

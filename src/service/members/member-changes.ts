@@ -1,4 +1,3 @@
-import type { FeatureLevel } from '../../base/log/feature-level.ts';
 import {
   INDEX_ZERO,
   type Index,
@@ -211,19 +210,6 @@ export class Members {
     const index = raft.changeMembers(wanted);
     if (typeof index !== 'number') return tryAgain(REASONS[index]);
     return { index, term: raft.status.currentTerm, configuration: wanted };
-  }
-
-  /**
-   * Raises the cluster's feature level, ignoring the named member, which is about to be removed.
-   * @returns the entry that raises it; null if other members have to be upgraded or started first, or if
-   *   the named member is connected
-   */
-  raiseLevelWithout(name: string, level: FeatureLevel): Index | null {
-    const { view } = this;
-    const blockers = view.levelBlockers(level);
-    const isOnlyOne = blockers.length === 1 && blockers[0]!.member.name === name;
-    if (!isOnlyOne || blockers[0]!.featureLevel !== null) return null;
-    return view.raft!.raiseFeatureLevelWithout(blockers[0]!.member.id);
   }
 
   /** Whether no process has ever run as this member, as far as this leader knows. */

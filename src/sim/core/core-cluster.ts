@@ -94,6 +94,7 @@ export class CoreCluster {
         configurations: this.snapshots.configurationsOf(image),
       },
       featureLevel: node.featureLevel,
+      oldestLevel: node.oldestLevel,
       levelSteps,
       snapshot: image.snapshots.at(-1) ?? null,
       commitIndex: image.commitIndex,

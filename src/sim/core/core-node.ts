@@ -47,6 +47,8 @@ export class CoreNode {
   incarnation: Incarnation = incarnation(0);
   /** The highest feature level that the node's build supports. */
   featureLevel: FeatureLevel = FIRST_FEATURE_LEVEL;
+  /** The lowest feature level that the node assumes of its peers. */
+  oldestLevel: FeatureLevel = FIRST_FEATURE_LEVEL;
   /** While this is true, the node's state machine applies nothing, as if it were loading a snapshot. */
   isLoading = false;
   image: DurableImage = {

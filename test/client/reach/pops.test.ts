@@ -101,19 +101,6 @@ describe('a blocking pop', { skip: slow }, () => {
     await scene.pass(100);
     assert.deepEqual([popped.value, view.lastIndex], [null, lastIndex]);
   });
-
-  it('waits at its node below feature level 9, and ends if that hangs', async () => {
-    const scene = new Scene({ featureLevel: 8 });
-    const db = scene.connect();
-    const popped = db.call('BLPOP', 'k', 0);
-    await scene.pass(500);
-    await scene.finish(db.call('RPUSH', 'k', 'a'));
-    assert.deepEqual(await scene.finish(popped), ['k', 'a']);
-    const lost = db.call('BLPOP', 'k', 0);
-    await scene.pass(500);
-    scene.world.leader!.process!.pause();
-    await assert.rejects(scene.finish(lost), UnknownOutcomeError);
-  });
 });
 
 describe('ONCE WAIT', { skip: slow }, () => {

@@ -26,7 +26,6 @@ interface SceneOptions {
   readonly follower?: FollowerMode;
   readonly limits?: Limits;
   readonly timing?: RaftTiming;
-  readonly featureLevel?: number;
   /** Changes each node before its start. */
   readonly prepare?: (node: Node) => void;
 }
@@ -48,7 +47,6 @@ export class Scene {
   private hasProgramRun = false;
 
   constructor({
-    featureLevel,
     follower = 'redirect',
     limits = smallLimits,
     prepare,
@@ -59,7 +57,6 @@ export class Scene {
     world.follower = follower;
     world.timing = timing;
     world.secret = new Uint8Array(32).fill(7);
-    for (const node of world.nodes) node.featureLevel = featureLevel ?? node.featureLevel;
     for (const node of world.nodes) prepare?.(node);
     world.startAll();
     world.elect();

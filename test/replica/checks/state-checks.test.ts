@@ -19,9 +19,8 @@ const machineOf = (node: Node): StateMachine =>
 const differingOf = (node: Node) => node.replica?.view.stats.log.checks.differing ?? [];
 const agreedOf = (node: Node) => node.replica!.view.stats.log.checks.agreedIndex;
 
-function worldOf(seed: number, size: number, more: Partial<Limits> = {}, level?: number): World {
+function worldOf(seed: number, size: number, more: Partial<Limits> = {}): World {
   const world = new World(seed, size, { ...limits, ...more });
-  for (const node of world.nodes) node.featureLevel = level ?? node.featureLevel;
   world.startAll();
   const client = world.client(world.elect());
   world.upgraded();
@@ -152,12 +151,5 @@ describe('state checks', () => {
     assert.equal(node.failure, null);
     assert.equal(world.client(node).ask('SET', 'key7', 'new'), '+OK');
     assert.ok(world.until(() => differingOf(node).length === 0, 10_000));
-  });
-
-  test('a cluster with an older build has none', { skip: slow }, () => {
-    const world = worldOf(94, 3, {}, 6);
-    const { lastIndex } = world.leader!.replica!.view;
-    world.run(10_000);
-    assert.equal(world.leader!.replica!.view.lastIndex, lastIndex);
   });
 });

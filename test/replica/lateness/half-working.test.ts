@@ -1,10 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
-import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { timingFor } from '../../../src/raft/timing.ts';
 import { YIELD_PAUSE_MS } from '../../../src/replica/lateness/yielding.ts';
 import { Peers } from '../../../src/replica/peers/peers.ts';
-import { FROM_OLDER_RELEASES, FROM_PREVIOUS_RELEASE } from '../../../src/sim/builds.ts';
 import { slow } from '../../amount.ts';
 import { DistantWorld, KIB, link, MIB } from '../distant-world.ts';
 import { type Node, type SimClient, show, World } from '../world.ts';
@@ -165,15 +163,6 @@ describe('L18: a leader whose links are too slow yields', () => {
     assert.ok(tookMs > YIELD_PAUSE_MS && tookMs < YIELD_PAUSE_MS + 10_000, `${tookMs}`);
   });
 
-  it('only to TRANSFER while a member is older than 0.11', { skip: slow }, () => {
-    const world = new DistantWorld(FAST, 3, {}, 10);
-    const old = slowUplink(world);
-    load(world, 50_000, 200, 15_000);
-    assert.equal(yields(world), 0);
-    assert.equal(world.client(old).ask('TRANSFER'), `$${world.leader!.member.name}`);
-    assert.equal(yields(world), 1);
-  });
-
   it('and with --prefer-leader, waits a minute before it returns', { skip: slow }, () => {
     const world = new DistantWorld(FAST);
     const node = world.followers[0]!;
@@ -308,37 +297,4 @@ it('nothing is measured while commits are on time', { skip: slow }, (t) => {
   const padding = watchPadding(t);
   load(world, 10_000, 100, 4000);
   assert.equal(padding(), 0);
-});
-
-// The network of a node with an older level checks each frame that arrives (sim/old-build-network.ts).
-describe('S23: on slow links, an older member gets only frames that it knows', {
-  skip: slow,
-}, () => {
-  for (const { from: level } of [...FROM_OLDER_RELEASES, FROM_PREVIOUS_RELEASE]) {
-    it(`at level ${level}, as a follower and as the leader`, () => {
-      const world = new DistantWorld(FAST, 3, {}, level);
-      const [old, ...others] = world.nodes as [Node, Node, Node];
-      for (const node of others) {
-        node.featureLevel = FEATURE_LEVEL;
-        world.kill(node);
-        world.start(node);
-      }
-      for (const leader of [others[0]!, old]) {
-        world.network.unshape();
-        world.run(4000);
-        if (world.leader !== leader)
-          world.client(world.leader!).ask('TRANSFER', leader.member.name);
-        assert.ok(slowUplink(world) === leader);
-        for (const node of world.nodes) {
-          const reader = world.client(node);
-          reader.send('READS', 'index');
-          reader.send('GET', 'k');
-        }
-        load(world, 50_000, 200, 9000);
-        world.client(leader).ask('TRANSFER', old.member.name);
-        world.client(leader).ask('TRANSFER');
-      }
-      assert.ok(yields(world) > 0);
-    });
-  }
 });

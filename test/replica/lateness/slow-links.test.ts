@@ -31,12 +31,6 @@ describe('L16: a large write causes no election', { skip: slow }, () => {
       assert.ok(tookMs > defaultTiming.electionTimeoutMinMs && tookMs < withinMs, `${tookMs} ms`);
     });
   }
-
-  test('under a leader that knows no reports of progress', () => {
-    const world = new DistantWorld(link(30, 4), 3, {}, 8);
-    assert.deepEqual(world.repliesOf(write(world, world.leader!)), ['+OK']);
-    assert.deepEqual(world.roleChanges, []);
-  });
 });
 
 describe('deadlines pause while a majority is receiving', { skip: slow }, () => {

@@ -63,8 +63,8 @@ const self: SelfIdentity = {
   admitted: true,
   established: true,
   membersCrc: 77,
-  featureLevel: 2,
-  clusterLevel: 1,
+  featureLevel: 16,
+  clusterLevel: 15,
   place: { host: 'n1.example', port: 7001, peerPort: 17_001 },
   isCurrent: false,
   isAlone: false,
@@ -113,10 +113,13 @@ describe('identity: an introduction', () => {
   });
 
   it('is refused if the build is below the feature level in the log', () => {
-    assert.equal(verdict({ featureLevel: 1 }, { clusterLevel: 2 }), 'BUILD_TOO_OLD');
-    assert.equal(verdict({ featureLevel: 2 }, { clusterLevel: 2 }), null);
-    const refusal = checkIntroduction({ ...self, clusterLevel: 3 }, n2!, said, bound);
-    assert.match(refusal!.text, /build of n2 supports feature level 2, .* at level 3: upgrade n2 /);
+    assert.equal(verdict({ featureLevel: 15 }, { clusterLevel: 16 }), 'BUILD_TOO_OLD');
+    assert.equal(verdict({ featureLevel: 16 }, { clusterLevel: 16 }), null);
+    const refusal = checkIntroduction({ ...self, clusterLevel: 17 }, n2!, said, bound);
+    assert.match(
+      refusal!.text,
+      /build of n2 supports feature level 16, .* at level 17: upgrade n2 /,
+    );
   });
 
   it('is refused if it comes from another cluster', () => {
@@ -483,7 +486,7 @@ describe('peers: an unknown host that dials this node', () => {
 
   it('can send messages after it has introduced itself and was bound', () => {
     const raw = new RawPeer(world()).say(hello()).say(message, PING);
-    assert.deepEqual(raw.kinds, ['Welcome', 'Pong']);
+    assert.deepEqual(raw.kinds, ['Welcome', 'Receipt']);
     const node = raw.world.node(1);
     assert.equal(node.events.messages.length, 1);
     assert.equal(node.directory.bindings.get(N2)?.incarnation, 5);

@@ -3,6 +3,7 @@ import { describe, it } from 'node:test';
 import { bytesOf, concatBytes, readU32, writeU32 } from '../../../src/base/bytes/bytes.ts';
 import { native } from '../../../src/base/bytes/native.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
+import { OLDEST_LIVE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { incarnation, index, nodeId, term } from '../../../src/base/log/ids.ts';
 import { withStart } from '../../../src/base/log/start-history.ts';
 import { Prng } from '../../../src/base/prng.ts';
@@ -54,7 +55,7 @@ const asN2: Introduction = {
   startHistory: withStart(new Uint8Array(0), new Uint8Array(8).fill(7)),
   fromName: 'n2',
   toName: 'n1',
-  featureLevel: 1,
+  featureLevel: OLDEST_LIVE_LEVEL,
   place: { host: 'n1.example', port: 7001, peerPort: 17_001 },
   claimsReceiver: false,
 };
@@ -315,7 +316,7 @@ describe('peers that share a secret: an unknown host', () => {
   it('gains nothing by replaying what a member has sent', () => {
     const world = alone();
     const member = new Dialer(world).prove().say(PING);
-    assert.deepEqual(member.kinds, ['Challenge', 'Welcome', 'Pong']);
+    assert.deepEqual(member.kinds, ['Challenge', 'Welcome', 'Receipt']);
     world.node(1).directory.bindings.clear();
     world.node(1).events.take();
     const replayed = new Dialer(world).say(...member.sent);

@@ -4,6 +4,7 @@ import { amount, slow } from '../../amount.ts';
 import { inTransaction } from '../../kv/generated/requests.ts';
 import { seeds } from '../../seeds.ts';
 import { type SimClient, show, smallLimits, World } from '../world.ts';
+import { liftCeiling } from './lift-ceiling.ts';
 
 // Everything is 128 times smaller than on a real node: disks of 100 MB, and a list of 25 MB.
 
@@ -14,12 +15,9 @@ const limits = { ...smallLimits, historyBytesMax: 64 * KIB, snapshotLogBytesMin:
 /** An entry may fill three quarters of a segment, as on a real node. */
 const withLongEntries = { ...limits, entryBytesMax: 96 * KIB, batchBytesMax: 104 * KIB };
 
-function withList(seed: number, featureLevel?: number, own = limits) {
+function withList(seed: number, own = limits) {
   const world = new World(seed, 3, own);
-  for (const node of world.nodes) {
-    node.disk.capacityBytes = CAPACITY;
-    node.featureLevel = featureLevel ?? node.featureLevel;
-  }
+  for (const node of world.nodes) node.disk.capacityBytes = CAPACITY;
   world.startAll();
   const client = world.client(world.elect());
   world.upgraded();
@@ -58,12 +56,11 @@ describe('a short command that adds more than the disks can store', () => {
 });
 
 describe('a cluster that has too much data for its disks lets DEL through, and recovers', () => {
-  // Before level 8 there is no ceiling.
-  const LEVEL = 7;
   for (const seed of seeds(amount(4, 24))) {
     const copies = 1 + (seed % 4);
     test(`seed ${seed}: ${copies} copies`, { skip: slow }, () => {
-      const { world, client } = withList(seed, LEVEL);
+      const { world, client } = withList(seed);
+      liftCeiling(world);
       push(client, 24);
       const keys = Array.from({ length: copies }, (_, at) => `copy${at}`);
       const before = client.replies.length;
@@ -108,7 +105,8 @@ describe('messages leave the room for deletes free', { skip: slow }, () => {
   };
   for (const [how, bursts] of Object.entries(BURSTS)) {
     test(how, () => {
-      const { world, client } = withList(2, 7, withLongEntries);
+      const { world, client } = withList(2, withLongEntries);
+      liftCeiling(world);
       const sendAll = (requests: readonly string[][]) => {
         const count = client.replies.length + requests.length;
         for (const request of requests) client.send(...request);

@@ -133,16 +133,4 @@ describe('the time of a cluster', { skip: slow }, () => {
     assert.match(logged(world.leader!, 'cluster-time').join(), /n1 is 1 day behind.*--reset-clock/);
     assert.deepEqual(logged(world.leader!, 'clock'), []);
   });
-
-  it('gets no entries that an older build would not know', () => {
-    const world = new World(1, 3);
-    world.node('n3').featureLevel = 8;
-    world.startAll();
-    world.upgraded();
-    ask(world, 'SET old 1');
-    cutPower(world, -HOUR_MS);
-    assert.equal(ask(world, 'SET lock A EX 600'), '+OK');
-    assert.equal(conditionOf(world), 'unsettled');
-    assert.ok(world.leader!.machine.isTimeSettled);
-  });
 });

@@ -191,16 +191,6 @@ describe('ACL SETUSER', () => {
     told(client, 'CLIENT CAPA redirect');
     assert.match(told(client, 'ACL SETUSER ann >pw'), /^-REDIRECT /);
   });
-
-  test('needs an upgraded cluster', () => {
-    const world = new World(6, 3);
-    world.nodes[2]!.featureLevel = 4;
-    world.startAll();
-    const admin = world.client(world.elect());
-    world.upgraded();
-    assert.match(told(admin, 'ACL SETUSER ann >pw'), /needs feature level 5: upgrade n3$/);
-    assert.equal(told(admin, 'SET k v'), '+OK');
-  });
 });
 
 test('ACL GENPASS returns a password, and ACL DRYRUN what a user may do', () => {

@@ -124,44 +124,21 @@ describe('a new cluster with a password for its administrator', () => {
       for (const node of world.nodes) assert.equal(usersOf(node).changes, 2, `seed ${seed}`);
     }
   });
-
-  test('waits for the feature level that users need', { skip: slow }, () => {
-    const world = worldWithPassword(3);
-    for (const node of world.nodes) node.featureLevel = 4;
-    world.startAll();
-    const leader = world.elect();
-    world.run(6000);
-    assert.equal(world.client(leader).ask('SET', 'k', 'v'), NOAUTH);
-    const said = leader.logs.map(({ message }) => message).join('\n');
-    assert.match(said, /before the user admin exists\. Start or upgrade (n\d(, )?){3}$/m);
-    for (const node of world.nodes) {
-      world.kill(node);
-      node.featureLevel = 5;
-      world.start(node);
-      world.run(1000);
-    }
-    world.upgraded();
-    world.run(500);
-    logIn(world, world.elect());
-  });
 });
 
 describe('an existing cluster whose nodes get a password for an administrator', () => {
-  for (const [what, command, level] of [
-    ['data', ['SET', 'k', 'v'], 5],
-    ['clients that only read', ['GET', 'k'], 5],
-    ['clients that only read, and an old build', ['GET', 'k'], 1],
+  for (const [what, command] of [
+    ['data', ['SET', 'k', 'v']],
+    ['clients that only read', ['GET', 'k']],
   ] as const) {
     test(`keeps its clients if it has ${what}`, { skip: slow }, () => {
       const world = new World(4, 3);
-      for (const node of world.nodes) node.featureLevel = level;
       world.startAll();
       const first = world.elect();
       world.upgraded();
       assert.doesNotMatch(world.client(first).ask(...command), /^-/);
       for (const node of world.nodes) {
         world.kill(node);
-        node.featureLevel = 5;
         node.adminPassword = bytesOf(PASSWORD);
         world.start(node);
         const client = world.client(node);

@@ -6,10 +6,9 @@ import { clientAfter, started } from '../sentinel/cluster.ts';
 
 const ask = (client: SimClient, line: string) => client.ask(...line.split(' '));
 
-function withUser(rules: string, featureLevel = 10) {
+function withUser(rules: string) {
   const { world, leader } = started(1, (world) => {
     world.follower = 'redirect';
-    for (const node of world.nodes) node.featureLevel = featureLevel;
   });
   const admin = world.client(leader);
   assert.equal(ask(admin, `ACL SETUSER u on nopass +@all ${rules}`), '+OK');
@@ -55,12 +54,6 @@ describe("Redis's rules of permissions", { skip: slow }, () => {
     const { admin } = withUser('~*');
     for (const rules of [['(+get ~a)'], ['(+get', '+set)']])
       assert.match(admin.ask('ACL', 'SETUSER', 'u', ...rules), /DKVS has no selectors/);
-  });
-
-  it('change no entry before all members are upgraded', () => {
-    const { admin, user } = withUser('%R~*', 9);
-    assert.match(ask(admin, 'ACL SETUSER u +select|1'), /^-.*feature level 10/);
-    assert.match(ask(user, GET_BITS), /^-.*No permissions/);
   });
 
   it('COMMAND marks the commands whose keys have no fixed places', () => {

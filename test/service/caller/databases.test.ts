@@ -1,15 +1,14 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Limits } from '../../../src/base/limits.ts';
-import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { slow } from '../../amount.ts';
+import { writeOldDirectories } from '../../replica/old-directories.ts';
 import { type Node, type SimClient, show, smallLimits, World } from '../../replica/world.ts';
 
-function cluster(limits: Partial<Limits> = {}, level = FEATURE_LEVEL) {
+function cluster(limits: Partial<Limits> = {}) {
   const world = new World(1, 3, { ...smallLimits, ...limits });
   world.follower = 'proxy';
   world.secret = new Uint8Array(32).fill(7);
-  for (const node of world.nodes) node.featureLevel = level;
   /** Pipelines the commands between semicolons. @returns their replies */
   const talk = (lines: string, client: SimClient = world.client(world.followers[0]!)): string => {
     const commands = lines.split('; ');
@@ -20,8 +19,8 @@ function cluster(limits: Partial<Limits> = {}, level = FEATURE_LEVEL) {
   return { world, talk };
 }
 
-function started(limits: Partial<Limits> = {}, level = FEATURE_LEVEL) {
-  const { world, talk } = cluster(limits, level);
+function started(limits: Partial<Limits> = {}) {
+  const { world, talk } = cluster(limits);
   world.startAll();
   world.elect();
   world.upgraded();
@@ -183,32 +182,27 @@ describe('the number of databases', { skip: slow }, () => {
     world.start(world.nodes[0]!);
     world.run(1);
     assert.match(talk('SELECT 1; PING'), /^-TRYAGAIN [^+]*$/);
-    assert.match(talk('MULTI; SELECT 1; EXEC'), /^-/);
+    assert.match(talk('MULTI; SELECT 1; EXEC'), /^\+OK -TRYAGAIN .* -EXECABORT /);
   });
 
-  it('is 16 in a new cluster that took writes before it had its feature level', () => {
+  it('is 16 in a new cluster that got writes before it had a leader', () => {
     const { talk, world } = cluster();
     world.startAll();
     world.run(1);
     assert.equal(talk('SET k v'), '+OK');
-    assert.equal(world.leader!.machine.featureLevel, 1);
     world.upgraded();
     assert.equal(talk('SELECT 1'), '+OK');
   });
 
   for (const level of [1, 8]) {
     it(`stays 1 after an upgrade from level ${level}, until it is set`, () => {
-      const { talk, world } = started({ allowFlushall: true }, level);
-      assert.equal(talk('SET old v; FLUSHDB; SET k v; DBSIZE'), '+OK +OK +OK :1');
-      if (level > 1) assert.match(talk('MULTI; FLUSHDB; SET k v; EXEC'), /\[\+OK \+OK\]/);
-      assert.match(talk('CONFIG SET databases 16'), /feature level 9/);
-      for (const node of world.nodes) {
-        world.kill(node);
-        node.featureLevel = FEATURE_LEVEL;
-        world.start(node);
-        world.run(2000);
-      }
+      const { talk, world } = cluster({ allowFlushall: true });
+      writeOldDirectories(world, level);
+      world.startAll();
+      world.elect();
       world.upgraded();
+      assert.equal(talk('FLUSHDB; SET k v; DBSIZE'), '+OK +OK :1');
+      world.run(100);
       const follower = world.followers[0]!;
       const [refused, other] = [world.client(follower), world.client(follower)];
       assert.match(

@@ -118,18 +118,6 @@ describe('CHANGES', () => {
     assert.equal(client.ask('CHANGES', 'rare', 'FROM', '2'), '[:23 [[:22 $set $rare $2]]]');
     assert.equal(client.ask('CHANGES', 'none', 'FROM', '1'), '[:23 []]');
   });
-
-  it('needs a cluster of feature level 3', () => {
-    const world = new World(6, 3);
-    world.node('n2').featureLevel = 2;
-    world.startAll();
-    const leader = world.elect();
-    world.upgraded();
-    assert.match(
-      world.client(leader).ask('CHANGES', 'a', 'FROM', 'NOW'),
-      /^-ERR CHANGES needs feature level 3: upgrade n2$/,
-    );
-  });
 });
 
 describe('CHANGES with BLOCK', () => {

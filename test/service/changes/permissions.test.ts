@@ -10,16 +10,15 @@ const tooOld = (at: number): string =>
   `read the keys again and continue FROM ${at + 1}`;
 
 /** A cluster in which `ann` has these key rules. */
-function started(rules: string, { size = 1, seed = 1, level = 11 } = {}) {
+function started(rules: string, { size = 1, seed = 1 } = {}) {
   const world = new World(seed, size, { ...smallLimits, snapshotLogBytesMin: 64 * 1024 });
-  for (const node of world.nodes) node.featureLevel = level;
   world.startAll();
   const leader = world.elect();
   const admin = world.client(leader);
   const run = (...lines: readonly string[]) => {
     for (const line of lines) assert.doesNotMatch(admin.ask(...line.split(' ')), /^-/, line);
   };
-  world.until(() => leader.machine.featureLevel === level);
+  world.until(() => leader.machine.featureLevel === leader.featureLevel);
   run(`ACL SETUSER ann on nopass +@all ${rules}`, 'ACL SETUSER bob on nopass +@all ~a:*');
   world.run(200);
   const ann = (node: Node = leader): SimClient => {
@@ -103,16 +102,6 @@ describe('CHANGES across a change of permissions', () => {
       );
       assert.equal(ann(node).ask('CHANGES', 'a:', 'FROM', '2'), tooOld(2));
     }
-  });
-
-  it('takes no revision below feature level 11, and filters by the new rules', () => {
-    const { world, run, ann } = started('~a:*', { level: 10 });
-    const client = ann();
-    client.send('CHANGES', 'b:', 'FROM', '1', 'BLOCK', '0');
-    world.run(100);
-    run('ACL SETUSER ann resetkeys ~b:*', 'SET b:1 x');
-    world.run(100);
-    assert.deepEqual(client.replies.map(show), ['[:2 [[:1 $set $b:1 $x]]]']);
   });
 
   for (const seed of [1, 2, 3]) {

@@ -81,20 +81,6 @@ describe('--announce', { skip: slow }, () => {
       assertOutside(ask(world.client(followers[0]), line));
   });
 
-  it('takes effect when the last member is upgraded', () => {
-    const { world } = announcing('redirect', (node) => {
-      if (node.member.name === 'n3') node.featureLevel = 9;
-    });
-    const slots = () => ask(world.client(world.node('n1')), 'CLUSTER SLOTS');
-    assert.doesNotMatch(slots(), /outside/);
-    const last = world.node('n3');
-    world.kill(last);
-    last.featureLevel = 10;
-    world.start(last);
-    world.upgraded();
-    assertOutside(slots());
-  });
-
   it("is in Sentinel's replies and messages, with the announced Sentinel ports", () => {
     const { world, leader, followers } = announcing('sentinel', (node) => {
       node.sentinelPort = 26379;

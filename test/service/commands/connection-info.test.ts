@@ -263,7 +263,7 @@ test('CONFIG GET matches patterns, in any case', () => {
   );
   assert.equal(
     client.ask('CONFIG', 'GET', 'nosuch', 'data[ab]ases', 'databases'),
-    '[$databases $1]',
+    '[$databases $16]',
   );
   assert.equal(client.ask('CONFIG', 'GET', 'k?y-bytes-max'), '[$key-bytes-max $1024]');
   assert.equal(client.ask('CONFIG', 'GET', 'reads'), '[$reads $log]');

@@ -1,15 +1,13 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { bytesOf, concatBytes } from '../../../src/base/bytes/bytes.ts';
-import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { slow } from '../../amount.ts';
+import { writeOldDirectories } from '../../replica/old-directories.ts';
 import { type Node, type SimClient, show, World } from '../../replica/world.ts';
 
-/** @param featureLevel of all nodes. MULTI needs 2. */
-function started(seed: number, featureLevel = FEATURE_LEVEL): { world: World; leader: Node } {
+function started(seed: number): { world: World; leader: Node } {
   const world = new World(seed, 1);
-  for (const node of world.nodes) node.featureLevel = featureLevel;
   world.startAll();
   return { world, leader: world.elect() };
 }
@@ -26,7 +24,7 @@ function pipeline(world: World, client: SimClient, lines: readonly string[]): st
   return client.replies.slice(before).map(show);
 }
 
-const NO_MULTI = '-ERR MULTI needs feature level 2: upgrade n1';
+const NO_MULTI = "-ERR wrong number of arguments for 'multi' command";
 const NOT_QUEUED =
   '-ERR not run, because the MULTI before it was rejected: ' +
   'send EXEC or DISCARD to end the transaction';
@@ -37,9 +35,9 @@ const NOT_SELECTED =
 
 describe('a rejected MULTI', () => {
   test('rejects everything up to EXEC, in one write or command by command', () => {
-    const { world, leader } = started(1, 1);
+    const { world, leader } = started(1);
     const client = world.client(leader);
-    const lines = ['MULTI', 'INCR x', 'PING', 'CLIENT SETNAME app', 'NOSUCH', 'EXEC', 'INCR x'];
+    const lines = ['MULTI x', 'INCR x', 'PING', 'CLIENT SETNAME app', 'NOSUCH', 'EXEC', 'INCR x'];
     const expected = [NO_MULTI, ...Array(4).fill(NOT_QUEUED), ABORTED, ':1'];
     assert.deepEqual(pipeline(world, client, lines), expected);
     assert.equal(client.ask('DEL', 'x'), ':1');
@@ -49,26 +47,29 @@ describe('a rejected MULTI', () => {
   });
 
   test('ends with EXEC, DISCARD, RESET or QUIT, also after another MULTI', () => {
-    const { world, leader } = started(2, 1);
+    const { world, leader } = started(2);
     const client = world.client(leader);
     const ask = (...lines: string[]) => pipeline(world, client, lines);
-    assert.deepEqual(ask('MULTI', 'MULTI', 'INCR x', 'DISCARD', 'INCR a'), [
+    assert.deepEqual(ask('MULTI x', 'MULTI', 'INCR x', 'DISCARD', 'INCR a'), [
       NO_MULTI,
       NOT_QUEUED,
       NOT_QUEUED,
       '+OK',
       ':1',
     ]);
-    assert.deepEqual(ask('multi', 'INCR x', 'RESET', 'INCR a').slice(2), ['+RESET', ':2']);
-    assert.deepEqual(ask('WATCH a', 'MULTI', 'SET a 9', 'EXEC', 'GET a').slice(3), [ABORTED, '$2']);
+    assert.deepEqual(ask('multi x', 'INCR x', 'RESET', 'INCR a').slice(2), ['+RESET', ':2']);
+    assert.deepEqual(ask('WATCH a', 'MULTI x', 'SET a 9', 'EXEC', 'GET a').slice(3), [
+      ABORTED,
+      '$2',
+    ]);
     assert.match(ask('EXEC')[0]!, /^-ERR /);
-    assert.deepEqual(ask('MULTI', 'INCR x', 'QUIT').slice(2), ['+OK']);
+    assert.deepEqual(ask('MULTI x', 'INCR x', 'QUIT').slice(2), ['+OK']);
     assert.ok(world.until(() => client.closed));
     assert.equal(world.client(leader).ask('EXISTS', 'x'), ':0');
   });
 
   test('rejects what follows, whatever the reason and whatever else is wrong', () => {
-    const { world, leader } = started(3, 1);
+    const { world, leader } = started(3);
     const client = world.client(leader);
     client.raw(
       concatBytes([
@@ -91,24 +92,22 @@ describe('a rejected MULTI', () => {
     for (const follower of ['redirect', 'proxy'] as const) {
       const world = new World(4, 3);
       world.follower = follower;
-      for (const node of world.nodes) node.featureLevel = 1;
       world.startAll();
       const leader = world.elect();
       world.run(100);
       const client = world.client(world.followers[0]!);
-      const lines = ['MULTI', 'INCR x', 'EXEC'];
-      const allOld = `${NO_MULTI}, n2, n3`;
-      assert.deepEqual(pipeline(world, client, lines), [allOld, NOT_QUEUED, ABORTED]);
+      const lines = ['MULTI x', 'INCR x', 'EXEC'];
+      assert.deepEqual(pipeline(world, client, lines), [NO_MULTI, NOT_QUEUED, ABORTED]);
       client.ask('CLIENT', 'CAPA', 'redirect');
-      assert.deepEqual(pipeline(world, client, lines), [allOld, NOT_QUEUED, ABORTED]);
+      assert.deepEqual(pipeline(world, client, lines), [NO_MULTI, NOT_QUEUED, ABORTED]);
       assert.equal(world.client(leader).ask('EXISTS', 'x'), ':0');
     }
   });
 
   test('affects only its own connection, also with inline commands', () => {
-    const { world, leader } = started(5, 1);
+    const { world, leader } = started(5);
     const [typing, other] = [world.client(leader), world.client(leader)];
-    typing.type('MULTI');
+    typing.type('MULTI x');
     typing.type('INCR x');
     assert.ok(world.until(() => typing.replies.length === 2));
     assert.equal(other.ask('INCR', 'y'), ':1');
@@ -121,7 +120,11 @@ describe('a rejected MULTI', () => {
 
 describe('a rejected SELECT', () => {
   test('leaves the client in database 0, the only one', () => {
-    const { world, leader } = started(6, 8);
+    const world = new World(6, 3);
+    writeOldDirectories(world, 8);
+    world.startAll();
+    const leader = world.elect();
+    world.run(100);
     const client = world.client(leader);
     const lines = ['SELECT 1', 'SET k v', 'SELECT 0', 'GET k'];
     assert.deepEqual(pipeline(world, client, lines), [

@@ -160,7 +160,7 @@ describe('a new cluster that accepts SET accepts every command', () => {
       world.run(20);
       const clients = conversations.map((_, i) => world.client(world.nodes[i % 3]!));
       if (moment === 'at') world.until(() => world.leader !== null);
-      assert.ok(world.nodes.every(({ replica }) => replica!.view.clusterLevel === 1));
+      assert.ok(world.nodes.every(({ replica }) => replica!.view.lastApplied === 0));
       pipeline(world, clients, (i) => conversations[i]![0].map((line) => line.split(' ')));
       assert.deepEqual(
         clients.map(namesIn),

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import type { Member } from '../../../src/raft/configuration.ts';
 import { slow } from '../../amount.ts';
 import { type Node, type SimClient, World } from '../../replica/world.ts';
@@ -181,52 +180,5 @@ describe('TRANSFER', () => {
     const { name } = lost.member;
     assert.equal(client.ask('TRANSFER', name), `-ERR ${name} doesn't respond`);
     assert.match(client.ask('TRANSFER', 'n9'), /^-ERR no member is named n9/);
-  });
-});
-
-describe('a member with an older build', () => {
-  /** n3 keeps the cluster below the level at which its members can change. */
-  function withOldMember(): { world: World; client: SimClient; levels: () => string } {
-    const world = new World(85, 3);
-    world.node('n3').featureLevel = 3;
-    world.startAll();
-    if (world.elect() === world.node('n3')) {
-      world.client(world.node('n3')).ask('TRANSFER', 'n1');
-    }
-    assert.ok(world.until(() => world.leader !== null && world.leader !== world.node('n3')));
-    const leader = world.elect();
-    world.upgraded();
-    const levels = () =>
-      world.nodes.flatMap(({ replica }) => replica?.view.clusterLevel ?? []).join();
-    return { world, client: world.client(leader), levels };
-  }
-
-  it('has to be upgraded while it runs', { skip: slow }, () => {
-    const { client, levels } = withOldMember();
-    for (const change of ['REMOVE n3', 'REMOVE n2', 'ADD n4 n4:7001']) {
-      const expected = /^-ERR MEMBER \w+ needs feature level 4: upgrade n3$/;
-      assert.match(client.ask('MEMBER', 'CHECK', ...change.split(' ')), expected);
-      assert.match(client.ask('MEMBER', ...change.split(' ')), expected);
-    }
-    assert.equal(levels(), '3,3,3');
-  });
-
-  it('can be removed or replaced once it is lost, which raises the feature level', {
-    skip: slow,
-  }, () => {
-    for (const change of ['REMOVE n3', 'ADD n4 n4:7001 REPLACE n3']) {
-      const { world, client, levels } = withOldMember();
-      world.kill(world.node('n3'));
-      world.run(1500);
-      assert.match(
-        client.ask('MEMBER', 'ADD', 'n5', 'n5:7001'),
-        /needs feature level 4: start n3$/,
-      );
-      assert.equal(client.ask('MEMBER', 'CHECK', ...change.split(' ')), '+OK');
-      assert.equal(levels(), '3,3');
-      assert.match(client.ask('MEMBER', ...change.split(' ')), /^\[/, change);
-      assert.ok(world.until(() => levels() === `${FEATURE_LEVEL},${FEATURE_LEVEL}`));
-      assert.equal(client.ask('SET', 'a', '1'), '+OK');
-    }
   });
 });

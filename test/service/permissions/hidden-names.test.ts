@@ -131,27 +131,25 @@ describe('the names of hidden keys change the reply and the work of no command',
 });
 
 describe('CHANGES for a user with hidden keys', () => {
-  const withUser = (rules: string, level?: number): Twin => {
-    const twin = new Twin(1, level);
+  const withUser = (rules: string): Twin => {
+    const twin = new Twin(1);
     twin.administer(['ACL', 'SETUSER', 'ann', ...OTHER_RULES, ...rules.split(' ')]);
     return twin;
   };
   const ask = (twin: Twin, line: string, meanwhile?: () => void) =>
     twin.observe('ann', line.split(' '), meanwhile).reply;
 
-  for (const level of [10, 11]) {
-    it(`ends no page at a hidden key, at feature level ${level}`, { skip: slow }, () => {
-      for (const [rules, reply] of [
-        ['~a:*', '[:5 []]'],
-        ['~*:public', '[:5 [[:2 $flushall $ (nil)]]]'],
-      ]) {
-        const twin = withUser(rules!, level);
-        twin.administer(['SET', 'x', '1'], ['FLUSHALL'], ['SET', 'b:7', '1'], ['SET', 'x', '1']);
-        for (const guess of ['b:7', 'b:8'])
-          assert.equal(ask(twin, `CHANGES ${guess} FROM 1 COUNT 1`), reply);
-      }
-    });
-  }
+  it('ends no page at a hidden key', { skip: slow }, () => {
+    for (const [rules, reply] of [
+      ['~a:*', '[:5 []]'],
+      ['~*:public', '[:5 [[:2 $flushall $ (nil)]]]'],
+    ]) {
+      const twin = withUser(rules!);
+      twin.administer(['SET', 'x', '1'], ['FLUSHALL'], ['SET', 'b:7', '1'], ['SET', 'x', '1']);
+      for (const guess of ['b:7', 'b:8'])
+        assert.equal(ask(twin, `CHANGES ${guess} FROM 1 COUNT 1`), reply);
+    }
+  });
 
   it('ends no page where hidden names have filled a slice of the search', { skip: slow }, () => {
     const replies = [1, 2000].map((length) => {

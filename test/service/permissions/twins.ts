@@ -16,10 +16,9 @@ export class Twin {
   readonly world: World;
   readonly node: Node;
 
-  constructor(seed: number, level?: number) {
+  constructor(seed: number) {
     this.world = new World(seed, 1, { ...defaultLimits, allowFlushall: true });
     this.node = this.world.nodes[0]!;
-    if (level !== undefined) this.node.featureLevel = level;
     this.world.startAll();
     this.world.elect();
     this.world.until(() => this.node.machine.featureLevel === this.node.featureLevel);

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import type { FollowerMode } from '../../../src/service/options.ts';
 import { slow } from '../../amount.ts';
 import { WorldClient } from '../../client/world-client.ts';
@@ -26,10 +25,9 @@ const CLUSTER_ERRORS = [
   'ERR ONCE needs feature level 2: upgrade n1',
 ];
 
-function start(follower: FollowerMode, featureLevel = FEATURE_LEVEL, limits = smallLimits): World {
+function start(follower: FollowerMode, limits = smallLimits): World {
   const world = new World(1, 3, limits);
   world.follower = follower;
-  for (const node of world.nodes) node.featureLevel = featureLevel;
   world.startAll();
   world.elect();
   world.upgraded();
@@ -113,35 +111,33 @@ describe("a script's error that reads like a cluster error", () => {
     }
   });
 
-  for (const level of [7, 8]) {
-    test(`${level === 8 ? 'keeps' : 'loses'} its mark in a session at level ${level}, also in a snapshot`, {
-      skip: slow,
-    }, () => {
-      const world = start('redirect', level, { ...smallLimits, snapshotLogBytesMin: 4096 });
-      const once = (...words: string[]) => {
-        const client = world.client(world.elect());
-        client.ask('CLIENT', 'CAPA', 'results');
-        client.ask('ONCE', ...words);
-        return client.replies[1]!;
-      };
-      const id = show(once('OPEN')).slice(1);
-      const script = [id, '1', 'EVAL', SCRIPT, '1', 'n', 'TRYAGAIN x'];
-      const plain = { kind: 'error', text: 'TRYAGAIN x' };
-      assert.deepEqual(once(...script), { ...plain, isResult: true });
-      const stored = level === 8 ? { ...plain, isResult: true } : plain;
-      assert.deepEqual(once(...script), stored);
-      const writer = world.client(world.leader!);
-      const hasSnapshots = () =>
-        world.nodes.every(({ logs }) => /snapshot/i.test(JSON.stringify(logs)));
-      for (let i = 0; i < 100 && !hasSnapshots(); i++) {
-        writer.ask('SET', 'k', 'x'.repeat(4096));
-        world.run(100);
-      }
-      assert.ok(hasSnapshots());
-      world.run(1000);
-      for (const node of world.nodes) world.kill(node);
-      world.startAll();
-      assert.deepEqual(once(...script), stored);
-    });
-  }
+  test('keeps its mark in a session, also in a snapshot', {
+    skip: slow,
+  }, () => {
+    const world = start('redirect', { ...smallLimits, snapshotLogBytesMin: 4096 });
+    const once = (...words: string[]) => {
+      const client = world.client(world.elect());
+      client.ask('CLIENT', 'CAPA', 'results');
+      client.ask('ONCE', ...words);
+      return client.replies[1]!;
+    };
+    const id = show(once('OPEN')).slice(1);
+    const script = [id, '1', 'EVAL', SCRIPT, '1', 'n', 'TRYAGAIN x'];
+    const plain = { kind: 'error', text: 'TRYAGAIN x' };
+    assert.deepEqual(once(...script), { ...plain, isResult: true });
+    const stored = { ...plain, isResult: true };
+    assert.deepEqual(once(...script), stored);
+    const writer = world.client(world.leader!);
+    const hasSnapshots = () =>
+      world.nodes.every(({ logs }) => /snapshot/i.test(JSON.stringify(logs)));
+    for (let i = 0; i < 100 && !hasSnapshots(); i++) {
+      writer.ask('SET', 'k', 'x'.repeat(4096));
+      world.run(100);
+    }
+    assert.ok(hasSnapshots());
+    world.run(1000);
+    for (const node of world.nodes) world.kill(node);
+    world.startAll();
+    assert.deepEqual(once(...script), stored);
+  });
 });

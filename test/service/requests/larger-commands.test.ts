@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { defaultLimits, type Limits, limitsAt } from '../../../src/base/limits.ts';
-import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { limitsFor } from '../../../src/server/settings/serve-settings.ts';
 import { slow } from '../../amount.ts';
@@ -11,15 +10,10 @@ import { type Node, type SimClient, show, smallLimits, World } from '../../repli
 const KIB = 1024;
 const MIB = 1024 * KIB;
 
-const earlier = { valueBytesMax: KIB, entryBytesMax: 4 * KIB, commandKeysMax: 8, argumentsMax: 64 };
-const risingLimits: Limits = { ...smallLimits, earlier };
-
-/** @param oldest the feature level of the last node's build */
-function start(limits: Limits, oldest = FEATURE_LEVEL, size = 3): World {
+function start(limits: Limits, size = 3): World {
   const world = new World(1, size, limits);
   world.follower = 'proxy';
   world.secret = bytesOf('a secret that all members have');
-  world.nodes.at(-1)!.featureLevel = oldest;
   world.startAll();
   world.elect();
   world.run(500);
@@ -49,46 +43,6 @@ describe('below feature level 8', () => {
     assert.deepEqual(sizes(4 * MIB, 7), [4 * MIB, 8 * MIB + 9 * KIB]);
     assert.deepEqual(sizes(64 * MIB, 7), sizes(64 * MIB, 8));
   });
-
-  test('larger commands are refused, and work on the same connection after the upgrade', () => {
-    const world = start(risingLimits, 7);
-    const [first, , old] = world.nodes as [Node, Node, Node];
-    const client = world.client(first);
-    const value = 'v'.repeat(5 * KIB);
-    const script = ['EVAL', "return redis.call('DEL', unpack(ARGV))", '0', ...names(100)];
-    const shown = () => client.ask('CONFIG', 'GET', 'proto-max-bulk-len');
-    assert.match(
-      client.ask('SET', 'k', value),
-      /^-ERR value is 5120 bytes; the limit is 1024 .* level 8 raises it: upgrade n3$/,
-    );
-    assert.match(client.ask('DEL', ...names(100)), /^-ERR too many keys: 100; the limit is 8;/);
-    assert.match(client.ask(...script), /^-ERR too many keys: 100; the limit is 8 script/);
-    assert.match(shown(), /\b1024\b/);
-    assert.match(notices(first)[0]!.message, /level 8 raises the limit: upgrade n3/);
-
-    world.kill(old);
-    old.featureLevel = FEATURE_LEVEL;
-    world.start(old);
-    world.elect();
-    world.upgraded();
-    world.run(500);
-    assert.equal(client.ask('SET', 'k', value), '+OK');
-    assert.equal(client.ask('DEL', ...names(100)), ':0');
-    assert.equal(client.ask(...script), ':0');
-    assert.match(shown(), /\b16384\b/);
-  });
-
-  test('no longer entry gets into the log, even if no parser has checked it', () => {
-    const world = start(risingLimits, 7);
-    const leader = world.leader!;
-    const union = ['ZUNIONSTORE', 'to', '1', 'a', 'WEIGHTS', '1'.padStart(5 * KIB, '0')];
-    assert.match(
-      world.client(leader).ask(...union),
-      /^-ERR command is \d+ bytes; the limit is 4096$/,
-    );
-    const record = new Uint8Array(earlier.entryBytesMax + 1);
-    assert.equal(leader.replica!.view.log!.propose(record), 'too-long');
-  });
 });
 
 describe('with the default limits', () => {
@@ -106,45 +60,40 @@ describe('with the default limits', () => {
     world.until(() => world.nodes.every(({ machine }) => machine.size === 3), 20_000);
   });
 
-  for (const [level, keysMax, guardsMax, commandsMax, argumentsMax] of [
-    [11, 65_536, 1024, 16_384, 262_144],
-    [12, 131_072, 16_384, 32_768, 327_680],
-  ] as const) {
-    const counts = `${keysMax} keys, ${guardsMax} watched keys and ${commandsMax} commands`;
-    test(`feature level ${level} allows ${counts}`, { skip: slow }, () => {
-      const world = start(defaultLimits, level, 1);
-      const client = world.client(world.leader!);
-      const ask = (words: readonly string[]) => askLong(world, client, words);
-      const advice = level === 11 ? '; feature level 12 raises it: upgrade n1' : '';
-      const tooMany = (what: string, max: number) =>
-        `-ERR too many ${what}: ${max + 1}; the limit is ${max}`;
+  const [keysMax, guardsMax, commandsMax, argumentsMax] = [131_072, 16_384, 32_768, 327_680];
+  const counts = `${keysMax} keys, ${guardsMax} watched keys and ${commandsMax} commands`;
+  test(`a command may have ${counts}`, { skip: slow }, () => {
+    const world = start(defaultLimits, 1);
+    const client = world.client(world.leader!);
+    const ask = (words: readonly string[]) => askLong(world, client, words);
+    const tooMany = (what: string, max: number) =>
+      `-ERR too many ${what}: ${max + 1}; the limit is ${max}`;
 
-      const keys = names(keysMax);
-      assert.equal(client.ask('MSET', 'k1', 'v', keys.at(-1)!, 'v'), '+OK');
-      assert.equal(ask(['DEL', ...keys]), ':2');
-      assert.equal(ask(['DEL', 'k', ...keys]), tooMany('keys', keysMax) + advice);
-      assert.match(notices(world.leader!)[0]!.message, level === 11 ? /level 12 raises/ : /Split/);
-      const script = ['EVAL', 'return 1', '0', ...Array<string>(argumentsMax - 2).fill('')];
-      assert.equal(ask(script), tooMany('arguments', argumentsMax) + advice);
+    const keys = names(keysMax);
+    assert.equal(client.ask('MSET', 'k1', 'v', keys.at(-1)!, 'v'), '+OK');
+    assert.equal(ask(['DEL', ...keys]), ':2');
+    assert.equal(ask(['DEL', 'k', ...keys]), tooMany('keys', keysMax));
+    assert.match(notices(world.leader!)[0]!.message, /Split/);
+    const script = ['EVAL', 'return 1', '0', ...Array<string>(argumentsMax - 2).fill('')];
+    assert.equal(ask(script), tooMany('arguments', argumentsMax));
 
-      assert.equal(ask(['WATCH', ...names(guardsMax)]), '+OK');
-      assert.equal(ask(['WATCH', 'k0', 'other']), tooMany('keys', guardsMax));
-      const transaction = (guards: number, commands: number) => [
-        'TRANSACTION',
-        ...Array(guards).fill(['IFREV', 'missing', '0']).flat(),
-        ...Array(commands).fill(['2', 'INCR', 'count']).flat(),
-      ];
-      assert.equal(ask(transaction(guardsMax + 1, 1)), tooMany('keys', guardsMax) + advice);
-      assert.equal(
-        ask(transaction(0, commandsMax + 1)),
-        `-ERR too many commands in the transaction; the limit is ${commandsMax}${advice}`,
-      );
-      assert.ok(ask(transaction(guardsMax, commandsMax)).endsWith(`:${commandsMax}]`));
-    });
-  }
+    assert.equal(ask(['WATCH', ...names(guardsMax)]), '+OK');
+    assert.equal(ask(['WATCH', 'k0', 'other']), tooMany('keys', guardsMax));
+    const transaction = (guards: number, commands: number) => [
+      'TRANSACTION',
+      ...Array(guards).fill(['IFREV', 'missing', '0']).flat(),
+      ...Array(commands).fill(['2', 'INCR', 'count']).flat(),
+    ];
+    assert.equal(ask(transaction(guardsMax + 1, 1)), tooMany('keys', guardsMax));
+    assert.equal(
+      ask(transaction(0, commandsMax + 1)),
+      `-ERR too many commands in the transaction; the limit is ${commandsMax}`,
+    );
+    assert.ok(ask(transaction(guardsMax, commandsMax)).endsWith(`:${commandsMax}]`));
+  });
 
   test('a key that is watched again counts once, and keeps its first revision', () => {
-    const world = start({ ...smallLimits, commandKeysMax: 3 }, FEATURE_LEVEL, 1);
+    const world = start({ ...smallLimits, commandKeysMax: 3 }, 1);
     const client = world.client(world.leader!);
     assert.equal(client.ask('WATCH', 'a', 'b'), '+OK');
     client.ask('SET', 'a', 'changed');
@@ -162,7 +111,7 @@ describe('with the default limits', () => {
   test('a follower forwards a transaction whose command has more arguments than a call can', {
     skip: slow,
   }, () => {
-    const world = start(defaultLimits, FEATURE_LEVEL, 2);
+    const world = start(defaultLimits, 2);
     const client = world.client(world.followers[0]!);
     const count = 200_000;
     assert.equal(client.ask('MULTI'), '+OK');
@@ -175,7 +124,7 @@ describe('with the default limits', () => {
 describe('the first refusal for each limit', () => {
   test('is logged once, with what to do, and without the data', () => {
     const limits = { ...smallLimits, commandKeysMax: 2, argumentsMax: 200 };
-    const world = start(limits, FEATURE_LEVEL, 1);
+    const world = start(limits, 1);
     const node = world.leader!;
     const client = world.client(node);
     const long = 'secret'.repeat(3000);

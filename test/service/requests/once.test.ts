@@ -6,10 +6,9 @@ const ID = /^\$[0-9a-f]{32}$/;
 
 function startWorld(seed: number): World {
   const world = new World(seed, 3);
-  for (const node of world.nodes) node.featureLevel = 2;
   world.startAll();
   world.elect();
-  world.until(() => world.nodes.every(({ replica }) => replica!.view.clusterLevel === 2));
+  world.upgraded();
   return world;
 }
 
@@ -124,25 +123,5 @@ describe('ONCE', () => {
     ];
     for (const [args, expected] of cases) assert.match(client.ask('ONCE', ...args), expected);
     assert.equal(client.ask('GET', 'n'), '(nil)');
-  });
-
-  it('names the member to upgrade while the cluster has no sessions', () => {
-    const world = new World(6, 3);
-    world.node('n2').featureLevel = 1;
-    world.startAll();
-    const client = world.client(world.elect());
-    world.run(1000);
-    assert.equal(client.ask('ONCE', 'OPEN'), '-ERR ONCE needs feature level 2: upgrade n2');
-  });
-
-  it('is to be tried again in a cluster that has just started', () => {
-    const world = new World(7, 3);
-    for (const node of world.nodes) node.featureLevel = 2;
-    world.startAll();
-    const { view } = world.elect().replica!;
-    world.until(() => view.levelBlockers(2).length === 0);
-    assert.equal(view.clusterLevel, 1);
-    const expected = /^-TRYAGAIN ONCE needs feature level 2, which the cluster will have soon; /;
-    assert.match(world.client(world.leader!).ask('ONCE', 'OPEN'), expected);
   });
 });

@@ -148,21 +148,6 @@ describe('read levels', () => {
     assert.equal(client.ask('GET', 'short'), '(nil)');
   });
 
-  test('below their feature level, reads go through the log', () => {
-    const world = new World(8, 3);
-    world.nodes[2]!.featureLevel = 5;
-    world.startAll();
-    const leader = world.elect();
-    world.upgraded();
-    const client = world.client(leader);
-    const before = lastIndex(leader);
-    assert.equal(client.ask('READS', 'index', 'GET', 'key'), '(nil)');
-    assert.equal(lastIndex(leader), before + 1);
-    const other = world.client(world.followers[0]!);
-    assert.equal(other.ask('READONLY'), '+OK');
-    assert.match(other.ask('GET', 'key'), /^-MOVED /);
-  });
-
   test('READS refuses what it cannot run', () => {
     const { world, leader } = startWorld(9);
     const client = world.client(leader);

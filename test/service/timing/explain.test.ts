@@ -116,18 +116,6 @@ describe('EXPLAIN', () => {
     assert.ok(lengthOf(queued!) > 4000 && lengthOf(queued!) < 6500, `${lengthOf(queued!)} µs`);
   });
 
-  it('has one step for a follower whose build does not report its times', () => {
-    const world = new World(4, 3);
-    for (const node of world.nodes) node.featureLevel = 4;
-    world.startAll();
-    const leader = world.elect();
-    world.upgraded();
-    const explanation = explained(world.client(leader), 'SET', 'k', 'v');
-    const { name } = leader.member;
-    const names = namesOf(counted(explanation));
-    assert.match(names, new RegExp(`appended ${name}, follower n\\d, quorum ${name}`));
-  });
-
   it('tells the error of a command that failed when it was applied', () => {
     const { client } = startWorld(5);
     client.ask('SET', 'k', 'no number');

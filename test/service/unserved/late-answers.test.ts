@@ -188,15 +188,6 @@ describe('a forwarded PUBLISH', () => {
       }
     });
   }
-
-  it("still counts the subscribers of an older cluster's leader", () => {
-    const { world, leader, followers } = started(1, (world) => {
-      for (const node of world.nodes) node.featureLevel = 11;
-      world.upgraded = () => world.run(500);
-    });
-    for (const node of [leader, followers[0]]) clientAfter(world, node, 'SUBSCRIBE news');
-    assert.equal(world.client(followers[0]).ask('PUBLISH', 'news', 'a'), ':2');
-  });
 });
 
 describe('in random stalls and partitions, exactly the acknowledged writes are applied', {

@@ -200,6 +200,7 @@ export class CheckerHarness {
       commitIndex: index(0),
       firstConfiguration: null,
       featureLevel: FEATURE_LEVEL,
+      oldestLevel: 1,
       levelSteps: (level) => [level],
       timing: defaultTiming,
       onlyVoterDelayMs: 0,

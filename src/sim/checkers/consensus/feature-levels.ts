@@ -40,7 +40,7 @@ export class FeatureLevelChecker extends Checker {
   override applied(node: SimNode, entry: Entry): void {
     const last = this.rises.at(-1);
     const level = levelIn(entry);
-    if (level !== null && entry.index > (last?.from ?? 0)) {
+    if (level !== null && entry.index > (last?.from ?? 0) && level > (last?.level ?? 0)) {
       this.rises.push({ from: entry.index, level });
     }
     if (this.rises.length === 0 || node.raftState === null) return;
