@@ -33,11 +33,7 @@ export class LocalCluster {
     this.ports = Array.from({ length: NODES }, (_, i) => port + i);
     this.gatewayPort = port + NODES;
     this.client = connect(this.ports.map(addressAt), { tls: false });
-    const flags = [
-      `--port=${port}`,
-      `--standalone-port=${this.gatewayPort}`,
-      `--data=${directory}`,
-    ];
+    const flags = [`--port=${port}`, `--gateway-port=${this.gatewayPort}`, `--data=${directory}`];
     const child = spawn(process.execPath, [dkvs, 'cluster', ...flags], {
       stdio: ['ignore', 'pipe', 'pipe'],
     });

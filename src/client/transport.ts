@@ -8,6 +8,8 @@ export interface Login {
   readonly password: string | Uint8Array;
   /** Another login to try if the cluster refuses this password. */
   readonly otherwise?: Login | null;
+  /** A sentence about what may be wrong with the password, which is added to a refusal. */
+  readonly likelySlip?: string;
 }
 
 /** What the client needs from its host. A `Network` with TLS makes a client with TLS. */

@@ -2,13 +2,13 @@ import { byteString, EMPTY_BYTES } from '../base/bytes/bytes.ts';
 import { utf8Encode } from '../base/bytes/utf8.ts';
 import { DATABASES } from '../base/limits.ts';
 import { textOf } from '../nodejs/quoting.ts';
-import { textLines } from '../nodejs/settings/text-input.ts';
-import { ImportError } from './error.ts';
+
+export const LINE_FORMAT = 'one JSON object per line, such as {"key":"greeting","value":"hello"}';
 
 /** A key with its value, or with elements of its collection: one line of an export
  *  (docs/operating/backup.md). */
 export interface ExportedKey {
-  /** Absent means 0. Older builds refuse a line with this field, so it is only written for others. */
+  /** Absent means 0. It is only written for other databases. */
   readonly database?: number;
   readonly key: Uint8Array;
   readonly content: Content;
@@ -54,7 +54,7 @@ const CREATES_STREAM = /^(?:XADD|XSETID|XGROUP|XCLAIM)$/;
 const arePairs = (type: CollectionType): boolean => type === 'hash' || type === 'zset';
 
 /** A line has to fit into a string of V8. */
-const LINE_BYTES_MAX = 500 * 1024 * 1024;
+export const LINE_BYTES_MAX = 500 * 1024 * 1024;
 /** More bytes in one line are written as base64, because JSON takes six characters for a control
  *  character, and a field that expires is named twice. */
 const TEXT_BYTES_MAX = 32 * 1024 * 1024;
@@ -228,27 +228,4 @@ function decodeText(name: string, text: unknown, isBase64: boolean): Uint8Array 
 function decodeBase64(text: string): Uint8Array | null {
   const bytes = Buffer.from(text, 'base64');
   return bytes.toString('base64') === text ? new Uint8Array(bytes) : null;
-}
-
-/**
- * Reads the lines of an export. Decoding is strict, because a replaced byte would change a key.
- * @throws ImportError, with the number of the line.
- */
-export async function* linesOf(
-  chunks: AsyncIterable<Uint8Array>,
-): AsyncGenerator<{ readonly number: number; readonly text: string }> {
-  const decoder = new TextDecoder('utf-8', { fatal: true });
-  for await (const { number, bytes } of textLines(chunks, LINE_BYTES_MAX)) {
-    let text: string;
-    try {
-      text = decoder.decode(bytes);
-    } catch {
-      throw new ImportError(
-        `line ${number} isn't valid UTF-8`,
-        'save the file as UTF-8; for binary keys and values, use key64 and value64 with base64',
-        'wrong-input',
-      );
-    }
-    yield { number, text };
-  }
 }

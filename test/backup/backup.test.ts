@@ -228,12 +228,6 @@ describe('dkvs backup', () => {
     assert.equal(readFileSync(path, 'utf8'), 'precious');
     assert.equal((await backup(path, '--force', connect)).code, 0);
     assert.equal(readFileSync(path).length, files[0]!.length);
-    const halfDone = newPath();
-    writeFileSync(`${halfDone}.part`, 'of another run');
-    const busy = await backup(halfDone, connect);
-    assert.match(busy.err, /\.part exists: another run is writing it, or was killed/);
-    assert.equal(readFileSync(`${halfDone}.part`, 'utf8'), 'of another run');
-    rmSync(`${halfDone}.part`);
   });
 
   it('writes to standard output with -, and fails if the node fails', async () => {

@@ -81,10 +81,10 @@ describe('a backup', () => {
     assert.equal((await runDkvs(['restore', 'unloadable', '--data', 'never', ...ALONE])).code, 1);
   });
 
-  it('is not called corrupt if another program has compressed it', async () => {
+  it('gets a hint for the case that another program has compressed it', async () => {
     writeFileSync('small.zst', Buffer.from('28b52ffd0458', 'hex'));
     const { err } = await runDkvs(['restore', 'small.zst', '--data', 'never', ...ALONE]);
-    assert.match(err, /small.zst is compressed with zstd\n.*zstd -dc small.zst \| dkvs restore -/);
+    assert.match(err, /small.zst is not an intact backup: .*\n.*other than gzip .* decompress it/);
   });
 });
 

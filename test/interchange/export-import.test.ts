@@ -5,12 +5,7 @@ import { dirname, join } from 'node:path';
 import { after, describe, it } from 'node:test';
 import { integer, type Reply } from '../../src/base/replies/reply.ts';
 import { main } from '../../src/cli/main.ts';
-import {
-  decodeLine,
-  type ExportedKey,
-  encodeLine,
-  linesOf,
-} from '../../src/interchange/json-lines.ts';
+import { decodeLine, type ExportedKey, encodeLine } from '../../src/interchange/json-lines.ts';
 import { slow } from '../amount.ts';
 import { backupOf, backupOfMachine } from '../backup/backup-file.ts';
 import { FakeIo } from '../cli/fake-io.ts';
@@ -153,19 +148,6 @@ describe('a line of an export', () => {
       ['{"key":"a","value64":"-_=="}', /value64 is not valid base64/],
     ] as const) {
       assert.match(decodeLine(text) as string, why, text);
-    }
-  });
-
-  it('may arrive in chunks, end with CR LF, and lack the last line end', async () => {
-    const text = 'añb\r\n\nlast';
-    for (let size = 1; size <= text.length; size++) {
-      async function* chunks() {
-        const bytes = Buffer.from(text);
-        for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
-      }
-      const read: string[] = [];
-      for await (const { number, text } of linesOf(chunks())) read.push(`${number} ${text}`);
-      assert.deepEqual(read, ['1 añb', '2 ', '3 last']);
     }
   });
 });
@@ -313,7 +295,7 @@ describe('dkvs import', () => {
     const io = new FakeIo();
     io.stdin = bytes;
     assert.equal(await main(['import', '--connect', '127.0.0.1:1', '--timeout=100ms'], io), 2);
-    assert.match(io.stderr.text, /line 2 isn't valid UTF-8/);
+    assert.match(io.stderr.text, /line 2 of the input is not UTF-8/);
   });
 
   it('names the line that the cluster rejects', async () => {

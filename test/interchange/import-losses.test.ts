@@ -346,14 +346,14 @@ describe('--dry-run', () => {
   });
 });
 
-it('an import names a file of another kind, even with --skip', async () => {
+it('an import refuses a file of another kind, even with --skip', async () => {
   const tar = `${'dump.rdb'.padEnd(257, '\0')}ustar\0`;
   for (const [file, what] of [
-    [latin1('PK\x03\x04\x14\x00\x00\x00\x08\x00\xff'), /is a zip file\n.*unpack it/],
-    [gzipSync(latin1(tar)), /is a tar file/],
+    [latin1('PK\x03\x04\x14\x00\x00\x00\x08\x00\xff'), /not UTF-8 text\n.*reads an RDB file/],
+    [gzipSync(latin1(tar)), /not UTF-8 text/],
     [backupOf([['a', 'b']]), /is a backup of DKVS\n.*dkvs export --from - \| dkvs import/],
-    [latin1('#TS:1700000000\r\n*2\r\n$6\r\nSELECT\r\n'), /is an append-only file/],
-    [latin1('file appendonly.aof.1.base.rdb seq 1 type b\n'), /is the manifest of/],
+    [latin1('#TS:1700000000\r\n*2\r\n$6\r\nSELECT\r\n'), /no line of the input has a key/],
+    [latin1('file appendonly.aof.1.base.rdb seq 1 type b\n'), /no line of the input has a key/],
   ] as const) {
     const { code, err } = await importInto(newKv(), file, '--skip');
     assert.equal(code, 2);

@@ -76,7 +76,7 @@ describe('dkvs import of an RDB file', () => {
     assert.match((await dryRun(gzipSync(file).subarray(0, 200))).err, /can't decompress the input/);
     const log = latin1('*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n');
     const refused = await dryRun(log);
-    assert.deepEqual([refused.code, refused.err.includes('run SAVE in Redis')], [2, true]);
+    assert.deepEqual([refused.code, refused.err.includes('reads an RDB file')], [2, true]);
     const both = await dryRun(Buffer.concat([file, log]));
     assert.match(both.err, /left out: later changes: they follow the snapshot/);
   });

@@ -77,6 +77,13 @@ describe('joining a cluster', () => {
       joined((args) => (args[0] === 'AUTH' ? '-WRONGPASS invalid\r\n' : needsLogin), null, ops),
       /it has no user ops with the given password\n.*--admin-user/,
     );
+    await assert.rejects(
+      joined((args) => (args[0] === 'AUTH' ? '-WRONGPASS invalid\r\n' : needsLogin), null, {
+        ...ops,
+        likelySlip: 'The password in f ends with a space.',
+      }),
+      /with the given password\nThe password in f ends with a space\. Name an/,
+    );
     let user = '';
     const knows = (args: readonly string[]) => {
       if (args[0] === 'AUTH') user = args[1]!;

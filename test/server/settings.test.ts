@@ -112,8 +112,8 @@ const CHECKS: Readonly<Record<string, Check>> = {
     await answers('200,503,503');
   },
 
-  async 'supervised, relayed'(rig) {
-    const flags = (http: number) => ['--supervised', '--relayed', `--http=${rig.port(http)}`];
+  async supervised(rig) {
+    const flags = (http: number) => ['--supervised', `--http=${rig.port(http)}`];
     const nodes = await rig.cluster(flags(5), flags(6));
     const node = nodes[0]!;
     const statusAt = async (http: number) =>

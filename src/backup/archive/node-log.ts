@@ -35,9 +35,6 @@ export const oldestStart = ({ base, snapshots }: LogExtent): Index | undefined =
 
 export async function askExtent(session: Line, timeoutMs: number): Promise<LogExtent> {
   const reply = await session.ask(['BACKUP', 'LOG'], timeoutMs);
-  if (reply.kind === 'error' && /^ERR unknown/i.test(reply.text)) {
-    throw new NodeFailed("it can't send its log; upgrade it to version 0.9");
-  }
   return JSON.parse(utf8Decode(bytesIn(reply)));
 }
 

@@ -21,7 +21,7 @@ import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
 import { systemText } from '../../nodejs/system-error.ts';
 import { CheckedStream, writeWhole } from '../output/checked-stream.ts';
 import type { Io } from '../output/io.ts';
-import { oldFragmentOf, PartFile } from './part-file.ts';
+import { PartFile } from './part-file.ts';
 import { checkIsNoInput } from './protect-inputs.ts';
 import { StreamTarget, type Target } from './target.ts';
 
@@ -66,7 +66,6 @@ export async function openTarget(
   if (inherited !== null) return targetOn(path, inherited, isBinary);
   const found = statSync(file, { throwIfNoEntry: false });
   if (found === undefined || found.isFile()) {
-    checkIsNoInput(oldFragmentOf(file), inputs);
     const target = new PartFile(file, force, path);
     io.stderr.write(linesText(target.notes));
     return target;

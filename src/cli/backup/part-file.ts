@@ -1,12 +1,9 @@
-import { existsSync, rmSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
 import { PendingFile } from '../../nodejs/files/pending-file.ts';
 import { systemText } from '../../nodejs/system-error.ts';
 import { guaranteed } from '../output/clean-up.ts';
 import type { Target } from './target.ts';
-
-/** The name under which earlier versions write a file until it is complete. */
-export const oldFragmentOf = (path: string): string => `${path}.part`;
 
 const busyText = (fragment: string): string =>
   `${fragment} exists: another run is writing it, or was killed`;
@@ -37,8 +34,7 @@ export class PartFile implements Target {
     this.discard = guaranteed(() => this.file?.discard());
     try {
       this.file = this.attempt(() => new PendingFile(path));
-      if (force) this.attempt(() => rmSync(oldFragmentOf(path), { force: true }));
-      else this.checkIsOnlyRun();
+      if (!force) this.checkIsOnlyRun();
     } catch (error) {
       this.discard();
       throw error;
@@ -67,9 +63,8 @@ export class PartFile implements Target {
 
   private checkIsOnlyRun(): void {
     const rival = this.file.others.find((other) => other.isOfSameFile && !other.wasRemoved);
-    const fragment = rival?.path ?? oldFragmentOf(this.path);
-    if (!existsSync(fragment)) return;
-    throw usageError(busyText(fragment), 'if no other run is active, remove it or add --force');
+    if (rival === undefined || !existsSync(rival.path)) return;
+    throw usageError(busyText(rival.path), 'if no other run is active, remove it or add --force');
   }
 
   private existsError(): CliError {

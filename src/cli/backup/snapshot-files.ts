@@ -7,10 +7,9 @@ import {
   SnapshotStream,
   type WholeSnapshot,
 } from '../../backup/snapshot/snapshot-stream.ts';
-import { FIRST_FEATURE_LEVEL } from '../../base/log/feature-level.ts';
 import type { StateItemReader } from '../../kv/snapshot/state-item-reader.ts';
 import { CliError, ExitCode, usageError } from '../../nodejs/exit.ts';
-import { compressorOf } from '../../nodejs/files/compressed-input.ts';
+import { isGzip } from '../../nodejs/files/compressed-input.ts';
 import { NodeDisk } from '../../nodejs/files/disk.ts';
 import {
   BLOCK_HEADER_BYTES,
@@ -75,7 +74,7 @@ export interface SnapshotOutline {
 export async function outlineOf(path: string): Promise<SnapshotOutline> {
   const descriptor = await openFile(path);
   try {
-    if (compressorOf(await readRange(descriptor, 0, READ_BYTES)) !== null) {
+    if (isGzip(await readRange(descriptor, 0, READ_BYTES))) {
       const { blocks, snapshot, state } = await readSnapshotFile(path);
       const { revision, count: keys, featureLevel } = state;
       return { snapshot, blocks, keys, revision, featureLevel, ...configurationOf(snapshot) };
@@ -105,12 +104,10 @@ export async function outlineOf(path: string): Promise<SnapshotOutline> {
 }
 
 /**
- * Counts the keys with a TTL. It reads the whole file, unless the file is in the format of the first
- * release, which has no TTLs.
+ * Counts the keys with a TTL. It reads the whole file.
  * @returns null if the file is corrupt.
  */
-export async function countExpiring(path: string, featureLevel: number): Promise<number | null> {
-  if (featureLevel === FIRST_FEATURE_LEVEL) return 0;
+export async function countExpiring(path: string): Promise<number | null> {
   let count = 0;
   const onItem = ({ expiresAtMs }: StateItemReader) => {
     if (expiresAtMs !== 0) count++;

@@ -73,8 +73,6 @@ export const clusterOptions: readonly OptionSpec[] = [
     ...flag('background', 'return when the cluster serves, and leave it running'),
     flagOnly: true,
   },
-  { ...option('replace NAME', 'the same as dkvs cluster replace NAME'), flagOnly: true },
-  option('standalone-port PORT|off', 'the same as --gateway-port'),
 ];
 
 const clusterCommand: CliCommand = {

@@ -1,6 +1,6 @@
 import { type BackupInput, readBackup } from '../../backup/snapshot/backup-input.ts';
 import { counted } from '../../base/texts.ts';
-import { LINE_FORMAT } from '../../interchange/import/other-text.ts';
+import { LINE_FORMAT } from '../../interchange/json-lines.ts';
 import { LineSink } from '../../interchange/line-sink.ts';
 import type { StateItemReader } from '../../kv/snapshot/state-item-reader.ts';
 import { ExitCode, usageError } from '../../nodejs/exit.ts';

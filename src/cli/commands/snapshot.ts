@@ -108,7 +108,7 @@ async function inspect(file: string, io: Io, isJson: boolean): Promise<boolean> 
   try {
     const { snapshot, ...more } = await outlineOf(file);
     const { index, term, id, bytes } = snapshot;
-    const expiring = await countExpiring(file, more.featureLevel);
+    const expiring = await countExpiring(file);
     if (isJson) {
       const facts = { file, index, term, id, bytes, ...more, expiring };
       io.stdout.write(`${JSON.stringify(facts)}\n`);
@@ -172,6 +172,8 @@ export function corruptError(file: string, error: unknown): unknown {
   return new CliError(
     ExitCode.Other,
     `${file} is not an intact backup: ${message} (byte ${offset})`,
-    `to see what is corrupt: dkvs snapshot verify ${file === STANDARD_INPUT ? '-' : file}`,
+    offset === 0
+      ? 'if a program other than gzip has compressed it, decompress it first'
+      : `to see what is corrupt: dkvs snapshot verify ${file === STANDARD_INPUT ? '-' : file}`,
   );
 }

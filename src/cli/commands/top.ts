@@ -10,7 +10,7 @@ import { Interruption } from '../output/interruption.ts';
 import type { Io } from '../output/io.ts';
 import { jsonOption } from '../output/reply-format.ts';
 import { Screen } from '../output/screen.ts';
-import { type ClusterLoad, LoadMeter, TOO_OLD } from '../top/cluster-load.ts';
+import { type ClusterLoad, LoadMeter } from '../top/cluster-load.ts';
 import { missingNodes, rowsThatFit, topJson, topLines } from '../top/render.ts';
 
 const DURATION_MS = 2000;
@@ -40,7 +40,7 @@ export const command: CliCommand = {
     '--json prints one object with nodes (name, isLeader, error), total (connections), programs (user,',
     'name, address, gateway, connections), commands (name) and keys (database, key). All but nodes also',
     'have commandsPerSecond, msPerSecond, timeShare, inBytesPerSecond and outBytesPerSecond.',
-    'The exit code is 5 if no member could measure, or 1 if they are older than 0.16.',
+    'The exit code is 5 if no member could measure.',
   ],
   examples: ['dkvs top', 'dkvs top --seconds 2 --json', 'dkvs top --seconds 10 --rows 30'],
   options: [
@@ -76,13 +76,7 @@ export const command: CliCommand = {
 function checked(load: ClusterLoad): ClusterLoad {
   if (load.nodes.some(({ error }) => error === null)) return load;
   const text = `No member could measure its load. ${missingNodes(load).join('. ')}.`;
-  throw load.nodes.some(({ error }) => error === TOO_OLD)
-    ? new CliError(
-        ExitCode.Other,
-        text,
-        'Until the upgrade, use "dkvs client list" and "dkvs slowlog get".',
-      )
-    : new CliError(ExitCode.Unavailable, text, '"dkvs status" has advice.');
+  throw new CliError(ExitCode.Unavailable, text, '"dkvs status" has advice.');
 }
 
 /** Redraws the screen until Ctrl-C, and leaves the last tables. Only the first round must succeed. */

@@ -1,10 +1,8 @@
 import type { Argument, Client, RespValue } from '../../api/client.ts';
-import { ReplyError, UnavailableError } from '../../api/client.ts';
+import { UnavailableError } from '../../api/client.ts';
 import { byteString } from '../../base/bytes/bytes.ts';
 import { formatAddress } from '../../client/address.ts';
 import { listedMembers } from '../../client/nodes/node-state.ts';
-import { CliError, ExitCode } from '../../nodejs/exit.ts';
-import { isUnknownCommand } from '../../protocol/errors.ts';
 import type { ExplainedReply, Explanation } from '../../protocol/explain.ts';
 
 /** The result of EXPLAIN, together with the latencies that this client has measured. */
@@ -28,20 +26,16 @@ export async function measure(
 ): Promise<MeasuredExplanation> {
   const request = ['EXPLAIN', ...command];
   const leader = await findLeader(client);
-  try {
-    const pingUs = leader === null ? null : await pingTime(client, leader);
-    if (leader !== null) {
-      try {
-        return await timed(() => client.commandTo(leader, request), pingUs);
-      } catch (error) {
-        // After an UnavailableError the node no longer leads and has applied nothing, so a retry is safe.
-        if (!(error instanceof UnavailableError)) throw error;
-      }
+  const pingUs = leader === null ? null : await pingTime(client, leader);
+  if (leader !== null) {
+    try {
+      return await timed(() => client.commandTo(leader, request), pingUs);
+    } catch (error) {
+      // After an UnavailableError the node no longer leads and has applied nothing, so a retry is safe.
+      if (!(error instanceof UnavailableError)) throw error;
     }
-    return await timed(() => client.command(request), null);
-  } catch (error) {
-    throw explained(error);
   }
+  return await timed(() => client.command(request), null);
 }
 
 /** The slowest recent commands of the leader, slowest first. Throws as `Client.command` does. */
@@ -51,12 +45,8 @@ export async function recentCommands(
 ): Promise<readonly Explanation[]> {
   const request = ['EXPLAIN', 'RECENT', ...options];
   const leader = await findLeader(client);
-  try {
-    const sent = leader === null ? client.command(request) : client.commandTo(leader, request);
-    return JSON.parse(textOf(await sent));
-  } catch (error) {
-    throw explained(error);
-  }
+  const sent = leader === null ? client.command(request) : client.commandTo(leader, request);
+  return JSON.parse(textOf(await sent));
 }
 
 /** The address of the leader, as `host:port`; null if no leader is known. */
@@ -100,10 +90,3 @@ async function timed(
 }
 
 const textOf = (reply: RespValue): string => (reply.kind === 'bulk' ? byteString(reply.bytes) : '');
-
-function explained(error: unknown): unknown {
-  const isOld = error instanceof ReplyError && isUnknownCommand(error.message, 'EXPLAIN');
-  if (!isOld) return error;
-  const message = "The leader has an older build, which can't explain commands.";
-  return new CliError(ExitCode.Other, `${message} Nothing was applied.`, 'Upgrade the nodes.');
-}

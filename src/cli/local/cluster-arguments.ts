@@ -21,7 +21,7 @@ const MEANINGS: ReadonlyMap<string, string> = new Map([
 ]);
 
 /** The flags that mean something to a command that only controls a running cluster. */
-const CONTROL_FLAGS = ['data', 'user', 'password-file', 'replace'];
+const CONTROL_FLAGS = ['data', 'user', 'password-file'];
 
 /**
  * Reads the arguments of `dkvs cluster`.
@@ -33,10 +33,8 @@ export function requestOf(
   settings: Settings,
 ): Omit<ControlRequest, 'login'> | null {
   const [first, name = null, extra] = positionals;
-  if (first === undefined)
-    return settings.has('replace') ? { action: 'replace', name: settings.text('replace') } : null;
+  if (first === undefined) return null;
   if (!CLUSTER_ACTIONS.includes(first)) throw unknownAction(positionals);
-  if (settings.has('replace')) throw usageError(`--replace can't be combined with ${first}`);
   const action = ACTIONS.find((known) => known === first);
   if (action === undefined) {
     if (name === null) return null;

@@ -34,8 +34,8 @@ const REDIS_PORT = 6379;
 
 /** The port that --gateway-port selects; 0 if it is off. @throws CliError */
 export function gatewayPortOf(settings: Settings): number {
-  const name = settings.nameInEffect(['standalone-port', 'gateway-port']);
-  if (name !== null) return settings.isOff(name) ? 0 : settings.count(name, 1, 65_535);
+  const name = 'gateway-port';
+  if (settings.has(name)) return settings.isOff(name) ? 0 : settings.count(name, 1, 65_535);
   const port = settings.count('port', 1, 65_535) + GATEWAY_OFFSET;
   return port === REDIS_PORT ? port - 1 : port;
 }

@@ -48,7 +48,7 @@ export interface RunningCluster {
   readonly places: readonly string[];
   readonly port: number;
   readonly token: string;
-  /** The requests that it understands. Version 0.13 has no such list, and takes each for `replace`. */
+  /** The requests that it understands. */
   readonly actions?: readonly Action[];
 }
 
@@ -78,8 +78,7 @@ export interface PlainLogin {
 export const plainLogin = (login: Login | null): PlainLogin | null =>
   login && { user: login.user, password: Buffer.from(login.password).toString() };
 
-type SentRequest = Omit<ControlRequest, 'action' | 'login'> & {
-  readonly action?: Action;
+type SentRequest = Omit<ControlRequest, 'login'> & {
   readonly login: PlainLogin | null;
 };
 type Failure = Pick<CliError, 'exitCode' | 'message' | 'hint'>;
@@ -109,7 +108,7 @@ export async function checkNotRunning(directory: string, stopCommand: string): P
     `the cluster in ${directory} is already running, as process ${found.owner.pid}`,
     [
       ...found.places,
-      `To stop it, run: ${found.actions === undefined ? `kill ${found.owner.pid}` : stopCommand}`,
+      `To stop it, run: ${stopCommand}`,
       'A second cluster needs its own --data and --port.',
     ].join('\n  '),
   );
@@ -166,7 +165,7 @@ export async function announceRunning(
 
 async function carryOut(asked: IncomingMessage, response: ServerResponse, control: Control) {
   try {
-    const { action = 'replace', name, login } = (await json(asked)) as SentRequest;
+    const { action, name, login } = (await json(asked)) as SentRequest;
     if (!ACTIONS.includes(action)) throw usageError(`the cluster doesn't know ${action}`);
     const secret = login && new SecretLogin(login.user, login.password);
     response.setHeader(NODE_HEADER, await control({ action, name, login: secret })).end('null');
@@ -187,7 +186,7 @@ export async function askRunning(
 ): Promise<string | null> {
   const running = findRunning(directory);
   if (running === null) throw notRunning(directory);
-  if (!(running.actions ?? ['replace']).includes(action)) {
+  if (!running.actions?.includes(action)) {
     throw new CliError(
       ExitCode.Other,
       `the cluster in ${directory} runs an older version, which doesn't know ${action}`,

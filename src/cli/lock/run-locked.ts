@@ -6,7 +6,6 @@ import { LockKey } from '../../client/lock/lock-key.ts';
 import { type Failure, type Taken, takeLock } from '../../client/lock/take.ts';
 import { uniqueName } from '../../nodejs/files/unique-name.ts';
 import { quoteStart } from '../../nodejs/quoting.ts';
-import { isNotSupportedYet, isUnknownCommand } from '../../protocol/errors.ts';
 import { accessHint } from '../output/client-errors.ts';
 import { Child, StartError } from './child.ts';
 import type { LockLog } from './lock-log.ts';
@@ -107,11 +106,7 @@ function reasonOf(failure: Failure): string {
   return failure.kind === 'late' ? 'the cluster is too slow' : failure.error.message;
 }
 
-/** Adds a hint to the error of a node below feature level 2, which has neither TTLs nor GETREV. Newer
- *  nodes explain a missing feature themselves. */
 const withHint = (reason: string): string => {
-  const isOld = isUnknownCommand(reason) || isNotSupportedYet(reason);
-  if (isOld) return `${reason}; locks need feature level 2: upgrade all nodes`;
   const hint = accessHint(reason);
   return hint === '' ? reason : `${reason.replace(/\.$/, '')}. ${hint}`;
 };

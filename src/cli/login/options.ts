@@ -1,9 +1,9 @@
 import { type ClusterTarget, securityOfUrl } from '../../client/cluster-url.ts';
-import { DEFAULT_USER, givenLogin, SecretLogin } from '../../client/nodes/login.ts';
+import { DEFAULT_USER, SecretLogin } from '../../client/nodes/login.ts';
 import type { Login } from '../../client/transport.ts';
 import { usageError } from '../../nodejs/exit.ts';
 import { type OptionSpec, option } from '../../nodejs/settings/options.ts';
-import { passwordOf } from '../../nodejs/settings/password.ts';
+import { loginWithPassword } from '../../nodejs/settings/password.ts';
 import type { Settings } from '../../nodejs/settings/settings.ts';
 import type { Io } from '../output/io.ts';
 
@@ -37,8 +37,14 @@ export async function loginOf(
   if (inUrl.password !== undefined && !isOtherUser && !settings.isTyped('password-file')) {
     return new SecretLogin(user === '' ? DEFAULT_USER : user, inUrl.password);
   }
-  const password = passwordOf(settings, 'password-file', io.env, VARIABLE);
-  if (password !== null) return givenLogin(user === '' ? DEFAULT_USER : user, password);
+  const given = loginWithPassword(
+    user || DEFAULT_USER,
+    settings,
+    'password-file',
+    io.env,
+    VARIABLE,
+  );
+  if (given !== null) return given;
   if (user === '') return null;
   const { loneWord } = target;
   const asPassword =

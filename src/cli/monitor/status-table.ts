@@ -113,8 +113,7 @@ export function lagBehind(
   return ({ lastApplied }) => (lastApplied === null ? null : Math.max(0, ahead - lastApplied));
 }
 
-/** The member's worst condition. It is `ok` only if the node says that its `/health/voter` passes; for
- *  a build before 0.12, the other fields decide. */
+/** The member's worst condition. It is `ok` only if the node says that its `/health/voter` passes. */
 function healthOf(report: MemberReport): string {
   const { status, error } = report;
   const { problems, role, phase, vote } = status;

@@ -85,7 +85,7 @@ export function asCliError(error: unknown): unknown {
 
 const replyHint = (text: string): string =>
   [onlyDatabase, otherDatabase].some((refusal) => text.includes(refusal.text))
-    ? 'Once all members run version 0.9, "dkvs config set databases 16" adds the other databases.'
+    ? '"dkvs config set databases 16" adds the other databases.'
     : accessHint(text);
 
 function hintFor({ nodes = [] }: UnavailableError): string {

@@ -1,6 +1,6 @@
 import { byteString } from '../../base/bytes/bytes.ts';
 import { ExitCode, usageError } from '../../nodejs/exit.ts';
-import { textLines } from '../../nodejs/settings/text-input.ts';
+import { decodeText, textLines } from '../../nodejs/settings/text-input.ts';
 import { quotingHint, splitInline } from '../../protocol/resp/typed-line.ts';
 import { asCliError } from '../output/client-errors.ts';
 import { Interruption } from '../output/interruption.ts';
@@ -29,6 +29,7 @@ export async function runBatch(session: Session, io: Io): Promise<ExitCode> {
       if (next === null) return code === ExitCode.Ok ? ExitCode.Other : code;
       if (next.done === true) return code;
       const { number, bytes } = next.value;
+      checkIsCommandLine(bytes, number);
       const outcome = await runLine(session, io, bytes, number, interruption.signal);
       await interruption.before(io.stdout.flushed());
       if (outcome === 'leave') return code;
@@ -36,6 +37,21 @@ export async function runBatch(session: Session, io: Io): Promise<ExitCode> {
     }
   } finally {
     interruption.release();
+  }
+}
+
+/**
+ * Arguments may have any bytes, but the name of a command is text, and a line holds one command.
+ * @throws CliError if the input has another encoding or other line ends, so that no line can be trusted
+ */
+function checkIsCommandLine(line: Uint8Array, number: number): void {
+  const text = byteString(line).replace(/\r+$/, '');
+  const place = `line ${number} of the input`;
+  decodeText(Buffer.from(/[^ \t]+/.exec(text)?.[0] ?? '', 'latin1'), place);
+  if (!text.includes('\r')) return;
+  const outsideQuotes = text.replaceAll(/"(?:\\.|[^"\\])*"|'(?:\\'|[^'])*'/gs, '');
+  if (outsideQuotes.includes('\r')) {
+    throw usageError(`${place} has a carriage return outside quotes`, 'end lines with LF or CR LF');
   }
 }
 

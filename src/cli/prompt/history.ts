@@ -9,9 +9,8 @@ import {
   writeSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { missingOf, typedWord, wordsOf } from './quoting.ts';
+import { missingOf, NOT_UTF8, typedWord, wordsOf } from './quoting.ts';
 import { mayHoldSecret } from './secrets.ts';
-import { hasTypedBytes } from './typed-bytes.ts';
 
 const ENTRIES_MAX = 1000;
 const FILE_BYTES_MAX = 256 * 1024;
@@ -103,13 +102,16 @@ export class History {
 function isKept(text: string): boolean {
   const isBlank = text.trim() === '';
   return (
-    !isBlank && !text.startsWith(' ') && text.length <= ENTRY_CHARS_MAX && !mayHoldSecret(text)
+    !isBlank &&
+    !text.includes(NOT_UTF8) &&
+    !text.startsWith(' ') &&
+    text.length <= ENTRY_CHARS_MAX &&
+    !mayHoldSecret(text)
   );
 }
 
-/** Formats a command as one line of UTF-8, with all other bytes escaped; null if that isn't possible. */
+/** Formats a command as one line; null if that isn't possible. */
 function oneLine(text: string): string | null {
-  if (!text.includes('\n') && !hasTypedBytes(text))
-    return missingOf(text) === 'backslash' ? null : text;
+  if (!text.includes('\n')) return missingOf(text) === 'backslash' ? null : text;
   return wordsOf(text)?.map(typedWord).join(' ') ?? null;
 }

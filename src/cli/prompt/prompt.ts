@@ -17,7 +17,7 @@ import {
 import type { History } from './history.ts';
 import { findKeys } from './key-finder.ts';
 import { LeaderWatch } from './leader-watch.ts';
-import { continued, missingOf, wordsOf } from './quoting.ts';
+import { continued, missingOf, NOT_UTF8, wordsOf } from './quoting.ts';
 import type { Session } from './session.ts';
 import { TypeAhead } from './type-ahead.ts';
 
@@ -177,6 +177,10 @@ export class Prompt {
 
   /** Runs a complete command. @returns whether the prompt should end. */
   private async runText(text: string, signal: AbortSignal): Promise<boolean> {
+    if (text.includes(NOT_UTF8)) {
+      const hint = 'set the terminal to UTF-8, and write other bytes as in "caf\\xe9"';
+      throw usageError('the line is not UTF-8 text', hint);
+    }
     const words = wordsOf(text);
     if (words === null) {
       throw usageError(

@@ -1,6 +1,9 @@
+import { utf8Encode } from '../../base/bytes/utf8.ts';
 import { quote, textOf } from '../../nodejs/quoting.ts';
 import { splitInline } from '../../protocol/resp/typed-line.ts';
-import { typedBytes } from './typed-bytes.ts';
+
+/** The prompt gets this character for typed bytes that aren't UTF-8. */
+export const NOT_UTF8 = '\ufffd';
 
 /**
  * What a text still lacks to be a command: `quote`, because one is open; `backslash`, because its
@@ -35,7 +38,7 @@ export function continued(text: string, line: string): string {
 
 /** The words of a text; null if its quotes are unbalanced. */
 export function wordsOf(text: string): readonly Uint8Array[] | null {
-  return splitInline(typedBytes(text));
+  return splitInline(utf8Encode(text));
 }
 
 /** Finds the last word of a text. Returns null if the quotes before that word are unbalanced. */
@@ -50,7 +53,7 @@ export function lastWordOf(text: string): LastWord | null {
 /** A word as it must be typed: on one line, and quoted if necessary. */
 export function typedWord(bytes: Uint8Array): string {
   const text = textOf(bytes);
-  const quoted = quote(bytes);
+  const quoted = quote(bytes).replaceAll(NOT_UTF8, '\\xef\\xbf\\xbd');
   const isPlain = text !== null && text !== '' && quoted === `"${text}"` && !/[\s"'\\]/.test(text);
   return isPlain ? text : quoted;
 }

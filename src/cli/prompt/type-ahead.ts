@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import { TypedDecoder } from './typed-bytes.ts';
+import { StringDecoder } from 'node:string_decoder';
 
 const CTRL_C = 0x03;
 const TAB = 0x09;
@@ -12,7 +12,7 @@ const LF = 0x0a;
  * interrupts a running command at once and discards the input before it, as a terminal does.
  */
 export class TypeAhead extends Readable {
-  private readonly decoder = new TypedDecoder();
+  private readonly decoder = new StringDecoder();
   private readonly waiting: Uint8Array[] = [];
   private readonly onInterrupt: () => void;
   private readonly setRaw: (isRaw: boolean) => void;
@@ -98,7 +98,7 @@ export class TypeAhead extends Readable {
     const isRest = this.endsInReturn && bytes[0] === LF;
     const text = isRest ? bytes.subarray(1) : bytes;
     this.endsInReturn = bytes.at(-1) === CR;
-    const typed = this.decoder.decode(text);
+    const typed = this.decoder.write(text);
     if (typed !== '') this.emit('data', typed);
   }
 }

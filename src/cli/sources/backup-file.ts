@@ -50,11 +50,7 @@ export const backupIn = (descriptor: number, name: string): BackupInput => ({
   async *chunks() {
     let offset = 0;
     try {
-      for await (const chunk of decompressed(
-        chunksOf(descriptor, name),
-        name,
-        'dkvs restore - …',
-      )) {
+      for await (const chunk of decompressed(chunksOf(descriptor, name), name)) {
         offset += chunk.length;
         yield chunk;
       }

@@ -21,8 +21,6 @@ import { FollowedNodes } from '../monitor/followed-nodes.ts';
 /** The members are looked up again after this time, and after a member has failed to answer. */
 const MEMBERS_VALID_MS = 10_000;
 
-export const TOO_OLD = 'its version is too old; dkvs top needs 0.16 or later';
-
 export interface MeasuredNode {
   /** The name of the member, or its address if that is unknown. */
   readonly name: string;
@@ -83,7 +81,7 @@ export class LoadMeter {
       if (!(error instanceof DkvsError)) throw error;
       if (error instanceof ReplyError) {
         if (isAccessError(error.message)) throw error;
-        return error.message.startsWith('ERR unknown command') ? TOO_OLD : error.message;
+        return error.message;
       }
       this.membersValidUntilMs = Number.NEGATIVE_INFINITY;
       return 'no answer';

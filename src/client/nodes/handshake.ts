@@ -4,7 +4,7 @@ import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import { OPEN_SESSION, type Sessions } from '../requests/write.ts';
 import type { Login, Transport } from '../transport.ts';
-import { isPassingRefusal, loginRequest } from './login.ts';
+import { explainedRefusal, isPassingRefusal, loginRequest } from './login.ts';
 import { ASK_ID, clusterIdIn, nodeIdIn } from './node-state.ts';
 
 /**
@@ -84,7 +84,8 @@ export class Handshake {
     if (step === 'session') this.sessions!.opened(reply);
     if (reply.kind !== 'error' || (step !== 'login' && step !== 'database')) return CONTINUE;
     const otherwise = step === 'login' && !isPassingRefusal(reply.text) && this.login!.otherwise;
-    if (!otherwise) return { kind: 'refused', text: withoutArguments(reply.text) };
+    if (!otherwise)
+      return { kind: 'refused', text: explainedRefusal(withoutArguments(reply.text), this.login) };
     // Everything is sent again, because the node may have refused it after the failed login.
     this.login = otherwise;
     this.steps.fill('nothing');

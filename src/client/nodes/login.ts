@@ -9,17 +9,23 @@ export const DEFAULT_USER = 'default';
 /** A login that doesn't show its password when a program prints it, or an object that holds it. */
 export class SecretLogin<Password extends Login['password']> implements Login {
   readonly user: string;
+  readonly #likelySlip: string;
   readonly #password: Password;
   readonly #otherwise: Login | null;
 
-  constructor(user: string, password: Password, otherwise: Login | null = null) {
+  constructor(user: string, password: Password, otherwise: Login | null = null, likelySlip = '') {
     this.user = user;
+    this.#likelySlip = likelySlip;
     this.#password = password;
     this.#otherwise = otherwise;
   }
 
   get otherwise(): Login | null {
     return this.#otherwise;
+  }
+
+  get likelySlip(): string {
+    return this.#likelySlip;
   }
 
   get password(): Password {
@@ -46,11 +52,21 @@ export function passwordIn(given: Uint8Array): Uint8Array {
 
 /** A login with a password from outside. The cluster may have stored it with its line end, so that is
  *  tried, too. */
-export function givenLogin(user: string, given: Uint8Array): SecretLogin<Uint8Array> {
+export function givenLogin(
+  user: string,
+  given: Uint8Array,
+  likelySlip = '',
+): SecretLogin<Uint8Array> {
   const password = passwordIn(given);
-  const isSame = bytesEqual(password, given);
-  return new SecretLogin(user, password, isSame ? null : new SecretLogin(user, given));
+  const asGiven = new SecretLogin(user, given, null, likelySlip);
+  return bytesEqual(password, given)
+    ? asGiven
+    : new SecretLogin(user, password, asGiven, likelySlip);
 }
+
+/** A node's refusal of a login, followed by the likely cause if the password is wrong. */
+export const explainedRefusal = (text: string, login: Login | null): string =>
+  errorCode(text) === 'WRONGPASS' && login?.likelySlip ? `${text} ${login.likelySlip}` : text;
 
 /** The first command of a connection. */
 export const loginRequest = ({ user, password }: Login): Uint8Array =>

@@ -1,18 +1,7 @@
-import { Readable } from 'node:stream';
+import { pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
-import { byteString, type Chunks, concatBytes } from '../../base/bytes/bytes.ts';
+import { type Chunks, concatBytes } from '../../base/bytes/bytes.ts';
 import { CliError, ExitCode } from '../exit.ts';
-import { shellWord } from '../quoting.ts';
-
-/** The programs that compress files, by the first bytes of their output. */
-const COMPRESSORS = [
-  ['\x1f\x8b', 'gzip'],
-  ['\x28\xb5\x2f\xfd', 'zstd'],
-  ['\xfd7zXZ\x00', 'xz'],
-  ['BZh', 'bzip2'],
-  ['\x04\x22\x4d\x18', 'lz4'],
-] as const;
-const MAGIC_BYTES = 6;
 
 /** The input begins like a file of gzip, but is corrupt or truncated. */
 export class CorruptGzip extends CliError {
@@ -24,48 +13,28 @@ export class CorruptGzip extends CliError {
   }
 }
 
-/** The program that has compressed a file with this start; null if it isn't compressed. */
-export function compressorOf(start: Uint8Array): string | null {
-  const text = byteString(start.subarray(0, MAGIC_BYTES));
-  return COMPRESSORS.find(([magic]) => text.startsWith(magic))?.[1] ?? null;
-}
+export const isGzip = (start: Uint8Array): boolean => start[0] === 0x1f && start[1] === 0x8b;
 
 /**
  * Yields the bytes of an input, decompressed if it is in gzip format.
  * @param name the name of the input, for errors
- * @param command the command that reads standard input, such as `dkvs import -`, for the hint
- * @throws CorruptGzip; CliError if another program has compressed the input
+ * @throws CorruptGzip
  */
 export async function* decompressed(
   chunks: Chunks,
   name: string,
-  command: string,
 ): AsyncGenerator<Uint8Array, void> {
-  const { start, all } = await peek(chunks, MAGIC_BYTES);
-  const program = compressorOf(start);
-  if (program === null) yield* all;
-  else if (program === 'gzip') yield* decompressed(unzipped(all, name), name, command);
-  else {
-    throw new CliError(
-      ExitCode.Other,
-      `${name} is compressed with ${program}`,
-      `decompress it first, or in a pipe: ${program} -dc ${shellWord(name)} | ${command}`,
-    );
-  }
-}
-
-async function* unzipped(chunks: Chunks, name: string): AsyncGenerator<Uint8Array, void> {
-  const source = Readable.from(chunks);
-  const output = createGunzip();
-  source.on('error', (error) => output.destroy(error)).pipe(output);
+  const { start, all } = await peek(chunks, 2);
+  if (!isGzip(start)) return yield* all;
   try {
-    for await (const chunk of output) yield chunk as Uint8Array;
+    // The last stream reports the errors of the whole pipeline to its reader.
+    yield* decompressed(
+      pipeline(all, createGunzip(), () => {}),
+      name,
+    );
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
-    if (code?.startsWith('Z_') !== true) throw error;
-    throw new CorruptGzip(name, message);
-  } finally {
-    source.destroy();
+    throw code?.startsWith('Z_') === true ? new CorruptGzip(name, message) : error;
   }
 }
 

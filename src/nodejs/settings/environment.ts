@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { usageError } from '../exit.ts';
 import { quote } from '../quoting.ts';
 import { invalidBytesOf } from './process-text.ts';
-import { editDistance } from './suggest.ts';
+import { editDistance, FORMER_NAMES } from './suggest.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -76,6 +76,9 @@ export function checkEnvironment(env: Environment, options: readonly string[]): 
     const suffix = name.slice(PREFIX.length);
     // Programs have their own variables for their gateway, such as DKVS_GATEWAY_HOST.
     if (suffix.startsWith('GATEWAY_')) continue;
+    const advice = FORMER_NAMES.get(suffix.toLowerCase().replaceAll('_', '-'));
+    if (advice !== undefined)
+      throw usageError(`unknown setting ${name} in the environment`, advice);
     const slipsMax = suffix.length < 6 ? 1 : 2;
     const meant = known.find((candidate) => editDistance(suffix, candidate) <= slipsMax);
     if (meant === undefined) continue;

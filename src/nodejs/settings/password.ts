@@ -1,10 +1,13 @@
+import { isUtf8 } from 'node:buffer';
 import { readFileSync } from 'node:fs';
-import { passwordIn } from '../../client/nodes/login.ts';
+import { givenLogin, passwordIn, type SecretLogin } from '../../client/nodes/login.ts';
 import { usageError } from '../exit.ts';
 import { systemText } from '../system-error.ts';
 import type { Environment } from './environment.ts';
 import { invalidBytesOf } from './process-text.ts';
 import type { Settings } from './settings.ts';
+
+const UTF16_MARKS = ['fffe', 'feff'];
 
 /**
  * Reads a password from the file or the environment variable that the settings name
@@ -21,6 +24,32 @@ export function passwordOf(
   const file = passwordFileOf(settings, option, env, variable);
   if (file !== null) return inFile(file);
   return settings.isTyped(option) ? null : inVariable(variable, env);
+}
+
+/** The login of a user with the password that `passwordOf` reads; null if there is no password. */
+export function loginWithPassword(
+  user: string,
+  settings: Settings,
+  option: string,
+  env: Environment,
+  variable: string,
+): SecretLogin<Uint8Array> | null {
+  const given = passwordOf(settings, option, env, variable);
+  if (given === null) return null;
+  const source = passwordFileOf(settings, option, env, variable) ?? variable;
+  const slip = slipIn(Buffer.from(passwordIn(given)));
+  return givenLogin(user, given, slip === null ? '' : `The password in ${source} ${slip}.`);
+}
+
+/** Describes bytes of a password that an editor doesn't show; null if there are none. */
+function slipIn(password: Buffer): string | null {
+  if (!isUtf8(password) || password.includes(0)) return 'is not UTF-8 text';
+  const text = password.toString();
+  if (text === text.trim()) return null;
+  const isAtEnd = text !== text.trimEnd();
+  const space = isAtEnd ? text.slice(text.trimEnd().length) : text[0]!;
+  const what = /[\r\n]/.test(space) ? 'a blank line' : 'a space';
+  return `${isAtEnd ? 'ends' : 'begins'} with ${what}, which counts as part of it`;
 }
 
 /** The file that `passwordOf` reads; null if it reads none. */
@@ -54,8 +83,9 @@ function inFile(file: string): Uint8Array {
 
 /** @throws CliError if these contents of a file are not a password */
 export function checkPasswordFile(given: Buffer, file: string): void {
-  if (/^(\xff\xfe|\xfe\xff)/.test(given.toString('latin1', 0, 2))) {
-    throw usageError(`the password file ${file} is UTF-16`, 'save it as UTF-8');
+  // A password may have any bytes, so only this mark shows that the file holds another encoding of it.
+  if (UTF16_MARKS.includes(given.toString('hex', 0, 2))) {
+    throw usageError(`the password file ${file} is not UTF-8 text`, 'save it as UTF-8');
   }
   if (passwordIn(given).length === 0) throw usageError(`the password file ${file} is empty`);
 }

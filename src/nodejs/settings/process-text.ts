@@ -53,18 +53,10 @@ export function invalidBytesOf(variable: string, text: string): Uint8Array | nul
 
 /** Reads a list of NUL-terminated items from /proc. Empty on systems other than Linux. */
 function processItems(name: 'cmdline' | 'environ'): readonly Buffer[] {
-  let content: Buffer;
   try {
-    content = readFileSync(`/proc/self/${name}`);
+    const items = readFileSync(`/proc/self/${name}`, 'latin1').replace(/\0$/, '').split('\0');
+    return items.map((item) => Buffer.from(item, 'latin1'));
   } catch {
     return [];
   }
-  const items: Buffer[] = [];
-  for (let from = 0; from < content.length; ) {
-    const end = content.indexOf(0, from);
-    const to = end < 0 ? content.length : end;
-    items.push(content.subarray(from, to));
-    from = to + 1;
-  }
-  return items;
 }

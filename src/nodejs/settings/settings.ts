@@ -68,17 +68,6 @@ export class Settings {
     return this.values.get(name)?.source === `--${name}`;
   }
 
-  /** Of several names for one setting, the name whose value counts: a flag overrides a variable, and a
-   *  variable overrides the file. Within one source, the first name counts. Null if none has a value. */
-  nameInEffect(names: readonly string[]): string | null {
-    return (
-      names.find((name) => this.isTyped(name)) ??
-      names.find((name) => this.values.get(name)?.source === environmentName(name)) ??
-      names.find((name) => this.has(name)) ??
-      null
-    );
-  }
-
   /**
    * The value of a setting.
    * @throws CliError if it has none.

@@ -43,11 +43,18 @@ const CLUSTER_SETTINGS = [
   'slowlog-max-len',
 ];
 
+/** What to use in place of the names that the previous release took. */
+export const FORMER_NAMES: ReadonlyMap<string, string> = new Map([
+  ['standalone-port', 'its name is --gateway-port, or DKVS_GATEWAY_PORT'],
+  ['relayed', 'leave it out: it had no effect'],
+  ['replace', 'it belongs to dkvs serve. In a local cluster, run: dkvs cluster replace NAME'],
+]);
+
 /** The hint for an unknown flag or setting; empty if there is none. */
 export const unknownSettingHint = (name: string, known: Iterable<string>, prefix = ''): string =>
   CLUSTER_SETTINGS.includes(name)
     ? `it is a setting of the whole cluster. Set it once, while the cluster runs: dkvs config set ${name} VALUE`
-    : (LOGIN_ADVICE.get(name) ?? didYouMean(name, known, prefix));
+    : (LOGIN_ADVICE.get(name) ?? FORMER_NAMES.get(name) ?? didYouMean(name, known, prefix));
 
 /** Suggests the most similar known word, as in "did you mean `x`?". Returns an empty text if none is
  *  similar. */

@@ -1,7 +1,7 @@
 import { formatAddress } from '../../client/address.ts';
 import type { Argument } from '../../client/client.ts';
 import { ReplyError, UnavailableError, UnknownOutcomeError } from '../../client/errors.ts';
-import type { Transport } from '../../client/transport.ts';
+import type { Login, Transport } from '../../client/transport.ts';
 import { nodeTransport } from '../../nodejs/network/client-transport.ts';
 import type { Log } from '../../platform/log.ts';
 import { reasonIn } from '../../protocol/errors.ts';
@@ -43,7 +43,7 @@ export async function joinCluster(
   const { nodes, self, replaces } = settings;
   const client = new AdministratorClient(transport, { nodes, deadlineMs: ATTEMPT_MS });
   const ask = (...command: string[]) => answered(client, command, settings, log);
-  const refusal = (error: unknown) => joinRefusal(error, self.name, transport.login?.user ?? null);
+  const refusal = (error: unknown) => joinRefusal(error, self.name, transport.login ?? null);
   const waiting = setTimeout(() => {
     const message = `Waiting for the cluster at ${nodes.join(', ')} to add ${self.name}`;
     log({ level: 'info', event: 'joining', message, fields: {} });
@@ -147,17 +147,18 @@ export function isPassing(error: unknown): boolean {
 
 /**
  * Turns the cluster's refusal to add this node into an error for the operator.
- * @param user the user as whom the node has logged in; null: without a login
+ * @param login null if the node has not logged in
  */
-function joinRefusal(error: unknown, name: string, user: string | null): unknown {
+function joinRefusal(error: unknown, name: string, login: Login | null): unknown {
   if (!(error instanceof ReplyError)) return error;
   if (['NOAUTH', 'WRONGPASS'].includes(error.replyCode)) {
     return new Error(
-      user === null
+      login === null
         ? `the cluster refuses ${name}, because only its administrator can add members\n` +
             'Name the file with the password with --admin-password-file, and the user with --admin-user ' +
             'unless it is admin.'
-        : `the cluster refuses ${name}, because it has no user ${user} with the given password\n` +
+        : `the cluster refuses ${name}, because it has no user ${login.user} with the given password\n` +
+            (login.likelySlip ? `${login.likelySlip} ` : '') +
             'Name an administrator of the cluster with --admin-user, or correct the password.',
     );
   }

@@ -16,8 +16,8 @@ export interface NewNode {
 }
 
 /** The flags that `joinCommand` doesn't copy from the old settings: those that it writes itself, and
- *  `supervised` and `relayed`, which only applied to the process that is ending. */
-const SAID = ['name', 'address', 'join', 'replace', 'data', 'cluster', 'supervised', 'relayed'];
+ *  `supervised`, which only applied to the process that is ending. */
+const SAID = ['name', 'address', 'join', 'replace', 'data', 'cluster', 'supervised'];
 
 /** The command that starts the node, or with `join` only makes it a member, for a POSIX shell. */
 export function joinCommand(

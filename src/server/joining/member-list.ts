@@ -1,7 +1,5 @@
 import { byteString } from '../../base/bytes/bytes.ts';
 import type { Client } from '../../client/client.ts';
-import { ReplyError } from '../../client/errors.ts';
-import { isWrongArity } from '../../protocol/errors.ts';
 import type { RespValue } from '../../protocol/resp/reply-reader.ts';
 
 /** A line of MEMBER LIST. */
@@ -15,17 +13,11 @@ export interface ListedMember {
   readonly role: 'voter' | 'learner' | 'leaving';
 }
 
-/** The members, as the leader knows them now. Older builds don't know MEMBER LIST's option CURRENT.
- *  Throws as `Client.command` does. */
+/** The members, as the leader knows them now. Throws as `Client.command` does. */
 export async function listMembers(
   client: Pick<Client, 'command'>,
 ): Promise<readonly ListedMember[]> {
-  const list = ['MEMBER', 'LIST'];
-  const reply = await client.command([...list, 'CURRENT']).catch((error) => {
-    if (error instanceof ReplyError && isWrongArity(error.message)) return client.command(list);
-    throw error;
-  });
-  return membersIn(reply);
+  return membersIn(await client.command(['MEMBER', 'LIST', 'CURRENT']));
 }
 
 /** The members, as any one node knows them. The list may be outdated if that node was down while they

@@ -1,8 +1,8 @@
-import { givenLogin, type SecretLogin } from '../../client/nodes/login.ts';
+import type { SecretLogin } from '../../client/nodes/login.ts';
 import { ADMINISTRATOR } from '../../kv/access/user.ts';
 import type { Environment } from '../../nodejs/settings/environment.ts';
 import { type OptionSpec, option } from '../../nodejs/settings/options.ts';
-import { passwordFileOf, passwordOf } from '../../nodejs/settings/password.ts';
+import { loginWithPassword, passwordFileOf } from '../../nodejs/settings/password.ts';
 import type { Settings } from '../../nodejs/settings/settings.ts';
 
 export const adminPasswordOption: OptionSpec = option(
@@ -25,8 +25,8 @@ export type Administrator = SecretLogin<Uint8Array>;
 
 /** The login of the administrator; null: there is no password. @throws CliError */
 export function administratorOf(settings: Settings, env: Environment): Administrator | null {
-  const password = passwordOf(settings, adminPasswordOption.name, env, VARIABLE);
-  return password === null ? null : givenLogin(settings.text(adminUserOption.name), password);
+  const user = settings.text(adminUserOption.name);
+  return loginWithPassword(user, settings, adminPasswordOption.name, env, VARIABLE);
 }
 
 export const adminPasswordFileOf = (settings: Settings, env: Environment): string | null =>

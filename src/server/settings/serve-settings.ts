@@ -129,7 +129,6 @@ export const serveOptions: readonly OptionSpec[] = [
     'supervised',
     'stop at the end of standard input, that is, when the parent process has ended',
   ),
-  flag('relayed', 'has no effect; dkvs cluster 0.12 and 0.13 pass it'),
   option('heartbeat TIME', 'interval of heartbeats from the leader', '50ms'),
   option(
     'election-timeout TIME',

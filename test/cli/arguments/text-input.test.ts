@@ -12,6 +12,7 @@ import { readPeerSecret } from '../../../src/server/settings/peer-secret.ts';
 import { slow } from '../../amount.ts';
 import { FakeIo } from '../fake-io.ts';
 import { FakeServer, keyspace } from '../fake-server.ts';
+import { runDkvs } from '../run-dkvs.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'dkvs-text-'));
 after(() => rmSync(directory, { recursive: true }));
@@ -22,21 +23,56 @@ const utf16be = (text: string): Buffer => Buffer.from(text, 'utf16le').swap16();
 const savings: readonly [string, (text: string) => Buffer][] = [
   ['clean', (text) => Buffer.from(text)],
   ['with a byte-order mark', (text) => Buffer.from(`\ufeff${text}`)],
-  ['as UTF-16', (text) => Buffer.from(`\ufeff${text}`, 'utf16le')],
-  ['as big-endian UTF-16', (text) => utf16be(`\ufeff${text}`)],
-  ['as UTF-16 without a mark', (text) => Buffer.from(text, 'utf16le')],
   ['with CR LF', (text) => Buffer.from(text.replaceAll('\n', '\r\n'))],
-  ['with CR', (text) => Buffer.from(text.replaceAll('\n', '\r'))],
   [
     'with blank lines and spaces',
     (text) => Buffer.from(`\n${text.replaceAll('\n', '  \n\t\n')}\n`),
   ],
   ['without the last line end', (text) => Buffer.from(text.trimEnd())],
-  [
-    'as Notepad saves UTF-16',
-    (text) => Buffer.from(`\ufeff${text.replaceAll('\n', '\r\n')}`, 'utf16le'),
-  ],
 ];
+
+const otherEncodings: readonly [string, (text: string) => Buffer][] = [
+  ['as UTF-16', (text) => Buffer.from(`\ufeff${text}`, 'utf16le')],
+  ['as big-endian UTF-16', (text) => utf16be(`\ufeff${text}`)],
+  ['as UTF-16 without a mark', (text) => Buffer.from(text, 'utf16le')],
+  ['as big-endian UTF-16 without a mark', utf16be],
+];
+
+/** Runs `dkvs` with this input. @returns the exit code, the errors, and the writes that it has sent */
+async function withInput(stdin: Buffer, ...argv: string[]) {
+  const server = await FakeServer.listen(keyspace());
+  const { code, err } = await runDkvs(argv, { stdin, env: { DKVS_CONNECT: server.address } });
+  await server.close();
+  return { code, err, writes: server.received.filter(([name]) => /SET|DEL/.test(name!)) };
+}
+
+for (const [how, save] of otherEncodings) {
+  it(`a text saved ${how} is refused by its name, and nothing of it runs`, async () => {
+    const file = join(directory, 'other.json');
+    for (const [text, argv, name] of [
+      ['{"timeout": "1s"}', ['get', 'a', '--config', file], file],
+      ['{"key":"a","value":"1"}\n', ['import', file, '--skip'], `line 1 of ${file}`],
+      ['SET a 1\nSET b 2\n', [], 'line 1 of the input'],
+      ['\nSET a 1\n', [], 'of the input'],
+    ] as const) {
+      writeFileSync(file, save(text));
+      const { code, err, writes } = await withInput(save(text), ...argv);
+      assert.deepEqual([code, writes], [2, []]);
+      assert.ok(err.includes(`${name} is not UTF-8 text`), err);
+    }
+  });
+}
+
+it('piped lines that end with CR alone are refused, and not taken for one command', async () => {
+  const { code, err, writes } = await withInput(Buffer.from('DEL a\rGET b\r'));
+  assert.deepEqual([code, writes], [2, []]);
+  assert.match(err, /line 1 of the input has a carriage return outside quotes/);
+});
+
+it('a piped command keeps a CR between quotes, and bytes that are not text', async () => {
+  const { writes } = await withInput(Buffer.from('SET caf\xe9 "x\ry"\r\r\n', 'latin1'));
+  assert.deepEqual(writes, [['SET', 'caf\xe9', 'x\ry']]);
+});
 
 for (const [how, save] of savings) {
   describe(`a text saved ${how}`, () => {
@@ -86,7 +122,7 @@ describe('lines', () => {
   };
 
   it('are the same however the text is split into chunks', async () => {
-    for (const [, save] of savings.slice(0, 6)) {
+    for (const [, save] of savings.slice(0, 3)) {
       const text = save('añ\n\nlast\n');
       const expected = await read(Buffer.from('añ\n\nlast'));
       for (let size = 1; size <= text.length; size++) {
@@ -113,16 +149,6 @@ describe('lines', () => {
     more();
     assert.equal((await end).done, true);
   });
-
-  it('keep a CR that is part of a value, and bytes that are not text', async () => {
-    assert.deepEqual(await read(Buffer.from('SET a "x\ry"\nGET a')), ['1 SET a "x\ry"', '2 GET a']);
-    assert.deepEqual(await read(Buffer.from('SET a "x\ry"\rGET a')), ['1 SET a "x\ry"', '2 GET a']);
-    assert.deepEqual(await read(Buffer.from('a \xff\0\xfe\n', 'latin1')), ['1 a \xff\0\xfe']);
-  });
-
-  it('are rejected if they are invalid UTF-16', async () => {
-    await assert.rejects(read(Buffer.from([0xff, 0xfe, 0x41])), /isn't valid UTF-16/);
-  });
 });
 
 describe('a configuration in another encoding', () => {
@@ -133,8 +159,8 @@ describe('a configuration in another encoding', () => {
       () => resolveSettings([], commonOptions, new Map([['config', [file]]]), {}),
       (error) =>
         error instanceof CliError &&
-        error.message === `${file} isn't valid UTF-8` &&
-        error.hint === 'save the file as UTF-8',
+        error.message === `${file} is not UTF-8 text` &&
+        error.hint === 'save it as UTF-8',
     );
   });
 });
@@ -146,7 +172,7 @@ describe('a peer secret', () => {
   const released = (bytes: Buffer) => Buffer.from(bytes.toString('latin1').trim(), 'latin1');
 
   it('is the same in every version, and for each harmless way to save it', () => {
-    for (const [how, save] of savings) {
+    for (const [how, save] of [...savings, ...otherEncodings]) {
       const bytes = save(`${text}\n`);
       writeFileSync(file, bytes);
       const warnings: LogLine[] = [];

@@ -109,13 +109,6 @@ describe('dkvs explain', () => {
     assert.deepEqual(server.received.at(-1), ['EXPLAIN', 'RECENT', 'COUNT', '3']);
   });
 
-  it('names the problem if the leader is too old', async () => {
-    reply = "-ERR unknown command 'EXPLAIN', with args beginning with: 'set' \r\n";
-    const { io, exitCode } = await explain('set', 'k', 'v');
-    assert.equal(exitCode, 1);
-    assert.match(io.stderr.text, /older build, which can't explain commands\. Nothing was applied/);
-  });
-
   it('has the same bars at the prompt, and JSON for programs', async () => {
     const io = new FakeIo();
     io.stdin = Buffer.from('explain set k v\n.human\nexplain set k v\n');

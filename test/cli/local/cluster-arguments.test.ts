@@ -25,7 +25,9 @@ describe('a mistaken command for a local cluster', () => {
     ['cluster --http 7200', /--http=7200/],
     ['cluster kill', /needs the name of a node/],
     ['cluster kill n1 n2', /takes one node/],
-    ['cluster stop --replace n1', /can't be combined/],
+    ['cluster --replace n1', /run: dkvs cluster replace NAME/],
+    ['cluster --standalone-port off', /its name is --gateway-port/],
+    ['serve --relayed', /leave it out/],
     ['cluster stop --port 8001', /only --data selects the cluster/],
   ] as const) {
     it(`gets a hint: dkvs ${line}`, async () => {

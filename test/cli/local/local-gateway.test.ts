@@ -1,14 +1,10 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { describe, it, type TestContext } from 'node:test';
 import { clusterOptions } from '../../../src/cli/commands/cluster.ts';
 import { openLocalGateway } from '../../../src/cli/local/local-gateway.ts';
 import { gatewayPortOf } from '../../../src/cli/local/local-ports.ts';
-import { environmentName } from '../../../src/nodejs/settings/environment.ts';
 import { commonOptions, resolveSettings } from '../../../src/nodejs/settings/settings.ts';
 import { slow } from '../../amount.ts';
 import { ask, GatewayRig, LISTEN, typeAt } from '../../server/gateway/gateway-rig.ts';
@@ -67,25 +63,12 @@ describe('the gateway of a local cluster', () => {
     assert.equal(portWith({ DKVS_GATEWAY_PORT: '6379' }), 6379);
   });
 
-  it('takes its port under both names, from flags before variables before the file', (t) => {
-    const folder = mkdtempSync(join(tmpdir(), 'dkvs-port-'));
-    t.after(() => rmSync(folder, { recursive: true }));
-    const config = [join(folder, 'dkvs.json')];
-    for (const [name, other] of [
-      ['gateway-port', 'standalone-port'],
-      ['standalone-port', 'gateway-port'],
-    ] as const) {
-      writeFileSync(config[0]!, JSON.stringify({ [name]: 8001 }));
-      const env = { [environmentName(other)]: '8002' };
-      assert.equal(portWith({}, { config }), 8001);
-      assert.equal(portWith(env, { config }), 8002);
-      assert.equal(portWith(env, { [name]: ['off'] }), 0);
-    }
+  it('refuses the former name of its variable, and names the present one', () => {
+    assert.throws(() => portWith({ DKVS_STANDALONE_PORT: '8001' }), { hint: /DKVS_GATEWAY_PORT/ });
   });
 
   it("ignores the variables of a Kubernetes service, and a program's own variables", () => {
     const env = { DKVS_GATEWAY_PORT: 'tcp://10.0.0.1:6379', DKVS_GATEWAY_HOST: 'localhost' };
     assert.equal(portWith({ ...env, DKVS_GATEWAY_CERT: 'a.pem', DKVS_GATEWAY_POOL: '5' }), 7099);
-    assert.equal(portWith({ DKVS_GATEWAY_PORT: '6379', DKVS_STANDALONE_PORT: '8001' }), 8001);
   });
 });

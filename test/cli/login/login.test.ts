@@ -201,6 +201,29 @@ describe('dkvs with --user', () => {
     }
   });
 
+  it('names the invisible bytes of a refused password, and accepts them if they are stored', async () => {
+    for (const [content, slip] of [
+      ['pw\n\n', 'ends with a blank line'],
+      ['pw\r\n\r\n', 'ends with a blank line'],
+      ['pw \n', 'ends with a space'],
+      ['pw\t', 'ends with a space'],
+      ['\npw\n', 'begins with a blank line'],
+      ['p\0w\0', 'is not UTF-8'],
+      ['p\xe9', 'is not UTF-8'],
+    ] as const) {
+      const file = fileWith(content);
+      password = 'pw';
+      const [code, error] = await codeAndError({}, 'set', 'a', '1', '--password-file', file);
+      assert.equal(code, 7);
+      assert.ok(error.includes(`The password in ${file} ${slip}`), error);
+      password = content.replace(/\r?\n$/, '');
+      assert.deepEqual(await codeAndError({}, 'set', 'a', '1', '--password-file', file), [0, '']);
+    }
+    const [, error] = await codeAndError({ DKVS_PASSWORD: 'pw ' }, 'get', 'a');
+    assert.match(error, /The password in DKVS_PASSWORD ends with a space/);
+    assert.doesNotMatch((await codeAndError({ DKVS_PASSWORD: 'p w\n' }, 'get', 'a'))[1], /counts/);
+  });
+
   it('takes it from DKVS_PASSWORD, unless a flag names a file', async () => {
     const right = fileWith(' pw ');
     const wrong = fileWith('wrong');
@@ -221,7 +244,7 @@ describe('dkvs with --user', () => {
       await codeAndError({}, 'get', 'a', '--password-file', file);
     for (const [file, reason] of [
       [fileWith('\n'), 'is empty'],
-      [fileWith('\xff\xfep\0w\0'), 'is UTF-16'],
+      [fileWith('\xff\xfep\0w\0'), 'is not UTF-8'],
       [join(directory, 'none'), 'no such file'],
     ] as const) {
       const [code, error] = await login(file);

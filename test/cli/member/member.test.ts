@@ -70,13 +70,6 @@ describe('dkvs member', () => {
     assert.match(err, /^This list may be old, because no leader confirms it\. No leader: /);
   });
 
-  it('asks an older build, which knows only one list', async () => {
-    await server.close();
-    const wrong = "-ERR wrong number of arguments for 'member|list' command\r\n";
-    server = await FakeServer.listen((args) => (args[2] === 'CURRENT' ? wrong : listOf(rows)));
-    assert.match((await output('list')).out, /^ 3 {2}n3 /m);
-  });
-
   const dryRuns: readonly (readonly [string, string, string, string])[] = [
     [
       'remove n3',

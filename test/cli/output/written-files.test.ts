@@ -118,12 +118,6 @@ describe('the fragment of a file', () => {
     assert.deepEqual(fragments(), ['download.part']);
   });
 
-  it('of an older version is removed with --force', async () => {
-    fs.writeFileSync('f.part', '');
-    assert.equal((await runDkvs(['export', 'f', '--from=b', '--force'])).code, 0);
-    assert.deepEqual(names(), ['b', 'f']);
-  });
-
   it('has a name that fits, however long that of the file is', async () => {
     const { code, err } = await runDkvs(['export', 'ä'.repeat(125), '--from=b']);
     assert.equal(code, 0, err);
@@ -211,12 +205,10 @@ describe('an output that is also an input', () => {
     }
   });
 
-  it('is refused if it holds settings, or has the name of an old fragment', async () => {
+  it('is refused if it holds settings', async () => {
     fs.writeFileSync('c', '{}');
-    fs.copyFileSync('b', 'f.part');
     assert.equal((await runDkvs(['export', 'c', '--from=b', '--config=c', '--force'])).code, 2);
-    assert.equal((await runDkvs(['export', 'f', '--from=f.part', '--force'])).code, 2);
-    assert.deepEqual(names(), ['b', 'c', 'f.part']);
+    assert.deepEqual(names(), ['b', 'c']);
   });
 
   it('is refused if it is a file of a node that is read', async () => {

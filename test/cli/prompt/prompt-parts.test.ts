@@ -17,7 +17,6 @@ import {
 } from '../../../src/cli/prompt/quoting.ts';
 import { mayHoldSecret } from '../../../src/cli/prompt/secrets.ts';
 import { TypeAhead } from '../../../src/cli/prompt/type-ahead.ts';
-import { TypedDecoder, typedBytes } from '../../../src/cli/prompt/typed-bytes.ts';
 import { slow } from '../../amount.ts';
 import { fc } from '../../properties.ts';
 import { until } from '../../until.ts';
@@ -238,21 +237,6 @@ describe('the history', () => {
     assert.equal(defaultHistoryFile({ XDG_STATE_HOME: '/s', HOME: '/h' }), '/s/dkvs/history');
     assert.equal(defaultHistoryFile({ XDG_STATE_HOME: '', HOME: '/h' }), '/h/.dkvs_history');
     assert.equal(defaultHistoryFile({}), null);
-  });
-});
-
-describe('typed bytes', () => {
-  it('are preserved, whatever they are and however they are split', () => {
-    const odd = fc.constantFrom(0x61, 0x80, 0xbf, 0xc3, 0xe0, 0xa0, 0xed, 0xf0, 0x9f, 0xff);
-    const pieces = fc.array(fc.array(odd, { maxLength: 6 }).map((piece) => Uint8Array.from(piece)));
-    fc.assert(
-      fc.property(pieces, (typed) => {
-        const decoder = new TypedDecoder();
-        const all = [...typed, bytes('.')];
-        const text = all.map((piece) => decoder.decode(piece)).join('');
-        assert.deepEqual([...typedBytes(text)], [...Buffer.concat(all)]);
-      }),
-    );
   });
 });
 

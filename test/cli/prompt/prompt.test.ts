@@ -109,20 +109,17 @@ describe('the prompt', () => {
     }
   });
 
-  it('sends the bytes of a terminal that does not use UTF-8, and keeps them in the history', async () => {
-    person.io.keyboard.write(Buffer.from(`SET caf\xe9 1${ENTER}`, 'latin1'));
-    person.io.keyboard.write(Buffer.from('SET caf\xe8 \xc3', 'latin1'));
-    person.io.keyboard.write(Buffer.from(`\xbc\ufffd${ENTER}`, 'latin1'));
+  it('refuses a line that is not UTF-8, and joins a character that arrives in pieces', async () => {
+    person.io.keyboard.write(Buffer.from(`SET a caf\xe9${ENTER}SET b \xc3`, 'latin1'));
+    person.io.keyboard.write(Buffer.from(`\xbc${ENTER}`, 'latin1'));
     const sent = () => server.received.filter(([name]) => name === 'SET');
     await until(
-      () => sent().length === 2,
+      () => sent().length > 0,
       () => person.seen.join('\n'),
     );
-    assert.deepEqual(sent(), [
-      ['SET', 'caf\xe9', '1'],
-      ['SET', 'caf\xe8', '\xc3\xbc\xfd'],
-    ]);
-    assert.match(readFileSync(historyFile, 'utf8'), /^SET "caf\\xe9" 1\nSET "caf\\xe8" /);
+    assert.deepEqual(sent(), [['SET', 'b', '\xc3\xbc']]);
+    assert.match(person.seen.join('\n'), /the line is not UTF-8 text/);
+    assert.equal(readFileSync(historyFile, 'utf8'), 'SET b ü\n');
   });
 
   it('runs commands, shows their replies and errors, and exits at Ctrl-D', async () => {

@@ -56,7 +56,7 @@ describe('a fresh clone in an interactive zsh', { skip: missingTool('zsh') }, ()
   it("serves after the README's first command, which installs only the bundler", async (t) => {
     const ports = await reservePorts();
     const DKVS_PORT = `${ports.first}`;
-    const cluster = type(start!, { DKVS_PORT, DKVS_NODES: '1', DKVS_STANDALONE_PORT: 'off' });
+    const cluster = type(start!, { DKVS_PORT, DKVS_NODES: '1', DKVS_GATEWAY_PORT: 'off' });
     t.after(() => cluster.end('SIGTERM').finally(ports.release));
     await cluster.prints(/Ctrl-C stops/);
     const installed = readdirSync(join(clone, 'node_modules')).filter((name) => name[0] !== '.');

@@ -15,7 +15,7 @@ for (const [way, reason] of [
       operator.run(`dkvs ${line} --connect ${operator.address(node)}`);
     const cluster = operator.type(
       `export DKVS_ELECTION_TIMEOUT=${STEADY_MS}ms
-    dkvs cluster --port ${operator.address(0).split(':')[1]} --standalone-port off`,
+    dkvs cluster --port ${operator.address(0).split(':')[1]} --gateway-port off`,
     );
     async function runPrinted(command: RegExp): Promise<void> {
       await cluster.prints(command);

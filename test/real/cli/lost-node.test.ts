@@ -9,11 +9,11 @@ test('a local cluster serves without a deleted node, and replaces it only when a
   const user = await LocalUser.create(t);
   await user.start();
   await user.run('dkvs set greeting hello');
-  assert.match(await user.run('dkvs cluster --replace n3', 1), /hasn't lost/);
-  assert.match(await user.run('dkvs cluster --replace n9', 2), /no node is named/);
+  assert.match(await user.run('dkvs cluster replace n3', 1), /hasn't lost/);
+  assert.match(await user.run('dkvs cluster replace n9', 2), /no node is named/);
   await user.stop();
   user.delete('n1');
-  assert.match(await user.run('dkvs cluster --replace n1', 5), /no cluster is running/);
+  assert.match(await user.run('dkvs cluster replace n1', 5), /no cluster is running/);
   await user.start();
   await user.printed(/n1 IS DOWN/);
   assert.doesNotMatch(user.cluster.output, /kill the leader|To restart/);
@@ -23,7 +23,7 @@ test('a local cluster serves without a deleted node, and replaces it only when a
   // In the end, no directory of the first start is left.
   for (const name of ['n2', 'n3', 'n1']) {
     user.delete(name);
-    await user.run(`dkvs cluster --replace ${name}`);
+    await user.run(`dkvs cluster replace ${name}`);
   }
   await user.stop();
   await user.start();
@@ -71,8 +71,8 @@ test('with TLS and users, a replacement needs an administrator', async (t) => {
   writeFileSync(user.path('password'), 'secret\n');
   await user.run(`${tls}dkvs acl setuser default off ${login}`);
   user.delete('n3');
-  assert.match(await user.run('dkvs cluster --replace n3', 7), /--user/);
-  await user.run(`dkvs cluster --replace n3 ${login}`);
+  assert.match(await user.run('dkvs cluster replace n3', 7), /--user/);
+  await user.run(`dkvs cluster replace n3 ${login}`);
   assert.doesNotMatch(user.cluster.output, /TLS is off/);
   await user.stop();
   await user.start();

@@ -52,7 +52,7 @@ describe('the address of dkvs cluster', { skip: missingTool('redis-cli') }, () =
     const first = await start(`--nodes 1 --gateway-port ${port + 5}`);
     assert.equal(await operator.run(`redis-cli -p ${port + 5} incr n`), '1\n');
     await first.end('SIGINT');
-    const second = await start('--standalone-port off');
+    const second = await start('--gateway-port off');
     assert.doesNotMatch(second.output, /redis:|standalone/);
     assert.match(await operator.run(`redis-cli -p ${port + 98} ping`), /refused/);
   });
