@@ -193,8 +193,7 @@ export const KEYWORDS = {
   },
   'operating/versions': {
     'feature-levels': 'check, show or print the version',
-    compatibility: 'breaking changes, downgrade, older release, stable API',
-    'while-older-members-remain': 'mixed or different versions',
+    compatibility: 'breaking changes, downgrade, older release, stable API, mixed or different versions',
   },
   'reference/errors': {
     'closed-connections': 'broken pipe, socket hang up, idle timeout',

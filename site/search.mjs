@@ -181,7 +181,7 @@ function weightOf(address, word) {
   if (address.includes('/reference/library')) return 0.15;
   if (word.startsWith('=') && address.includes('/reference/command')) return 1;
   if (
-    /\/reference\/(commands|command-line|metrics|permissions|status)\.|#upgrade-to-|older-versions/.test(
+    /\/reference\/(commands|command-line|metrics|permissions|status)\.|#upgrade-(to|from)-/.test(
       address,
     )
   )

@@ -29,7 +29,7 @@ export const builds: Benchmark = {
     count('seconds', 'S', 'duration of a measurement', 1),
   ],
   quick: { rounds: '1' },
-  examples: ["--against c202d0a --only '^SET, (one|64|pipe)'"],
+  examples: ["--against c839ed0 --only '^SET, (one|64|pipe)'"],
   run,
 };
 

@@ -24,7 +24,7 @@ export const manyConnections: Benchmark = {
     text('against', 'COMMIT', 'also measure this commit, which takes as long again'),
   ],
   quick: { busy: '20', idle: '50', kills: '1', rest: '0' },
-  examples: ['--rest 0', '--against 912bfd7'],
+  examples: ['--rest 0', '--against c839ed0'],
   run,
 };
 

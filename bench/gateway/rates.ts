@@ -51,9 +51,9 @@ export const gatewayRates: Benchmark = {
   ],
   quick: { rounds: '1', seconds: '1' },
   examples: [
-    '--against 912bfd7',
-    '--secure --against 912bfd7',
-    '--distance 80 --loss 10 --seconds 10 --against 912bfd7',
+    '--against c839ed0',
+    '--secure --against c839ed0',
+    '--distance 80 --loss 10 --seconds 10 --against c839ed0',
   ],
   run,
 };

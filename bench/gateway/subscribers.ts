@@ -31,7 +31,7 @@ export const subscribers: Benchmark = {
     text('against', 'COMMIT', "also measure this commit's nodes and gateway, by turns"),
   ],
   quick: { subscribers: '20', messages: '10', rounds: '1' },
-  examples: ['--against 912bfd7', '--subscribers 1'],
+  examples: ['--against c839ed0', '--subscribers 1'],
   run,
 };
 

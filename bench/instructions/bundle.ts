@@ -1,17 +1,11 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build } from 'esbuild';
 import { CliError, ExitCode } from '../../src/nodejs/exit.ts';
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url));
-
-/** The source that takes the place of a file of `src/nodejs` in commits that don't have it yet. */
-const STAND_INS: Readonly<Record<string, string>> = {
-  'process-stats.ts': "export * from './process-figures.ts';",
-  'inlining.ts': 'export function inlineMore() {}',
-};
 
 /**
  * Bundles program.ts with the store's source, in the form of the server's bundle (scripts/build/bundle.mjs).
@@ -22,18 +16,10 @@ const STAND_INS: Readonly<Record<string, string>> = {
 export async function bundleProgram(directory: string, commit: string | null): Promise<string> {
   mkdirSync(directory, { recursive: true });
   const tree = commit === null ? ROOT : directory;
-  /** Up to 0.15, `src/nodejs` had a different name. */
-  const inTree = (path: string): string =>
-    join(tree, existsSync(join(tree, 'src/host')) ? path.replace('src/nodejs', 'src/host') : path);
   if (commit !== null) {
     const archive = join(directory, 'source.tar');
     execFileSync('git', ['archive', '--output', archive, commit, 'src'], { cwd: ROOT });
     execFileSync('tar', ['-xf', archive, '-C', directory]);
-    for (const [name, source] of Object.entries(STAND_INS)) {
-      const file = inTree(`src/nodejs/${name}`);
-      mkdirSync(dirname(file), { recursive: true });
-      if (!existsSync(file)) writeFileSync(file, source);
-    }
   }
   const outfile = join(directory, 'program.cjs');
   await build({
@@ -53,7 +39,9 @@ export async function bundleProgram(directory: string, commit: string | null): P
         name: 'measured-tree',
         setup({ onResolve }) {
           onResolve({ filter: /^\.\.\/\.\.\/src\// }, ({ path, importer }) =>
-            importer.endsWith('product.ts') ? { path: inTree(path.slice('../../'.length)) } : null,
+            importer.endsWith('product.ts')
+              ? { path: join(tree, path.slice('../../'.length)) }
+              : null,
           );
         },
       },

@@ -87,10 +87,9 @@ class ForgetfulFile implements DiskFile {
     this.bytes = Math.max(this.bytes, offset + bytes.length);
   }
 
-  /** @param chunks releases up to 0.12 pass a single one */
-  write(offset: number, chunks: readonly Uint8Array[] | Uint8Array, done: DiskDone): void {
+  write(offset: number, chunks: readonly Uint8Array[], done: DiskDone): void {
     let at = offset;
-    for (const chunk of [chunks].flat()) {
+    for (const chunk of chunks) {
       this.writeSync(at, chunk);
       at += chunk.length;
     }

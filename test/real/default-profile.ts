@@ -29,6 +29,8 @@ export const IN_PRODUCTION: readonly string[] = [
   'real/gateway/',
   // What operators see of the load.
   'real/load/',
+  // The upgrade in the gate.
+  'real/upgrades/last-release',
 ];
 
 /** The tests that can't have the profile, even with DKVS_TEST_PROFILE. */
@@ -59,10 +61,7 @@ export const NEVER_IN_PRODUCTION: readonly string[] = [
   // They read the nodes' messages in the output of strace.
   'real/storage/disk',
   'real/strace/strace',
-  // With their frequent state checks, a new cluster of 0.15 or older creates no administrator.
-  'real/upgrades/last-release',
-  'real/upgrades/mixed-layouts',
-  // The oldest releases lack the profile's flags.
+  // They run `dkvs` and the library without a login.
   'real/upgrades/upgrade',
 ];
 

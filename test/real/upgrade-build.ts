@@ -10,8 +10,9 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, relative } from 'node:path';
-import { pathToFileURL } from 'node:url';
+import { fileURLToPath, pathToFileURL } from 'node:url';
 import { build, type Plugin } from 'esbuild';
+import type { Limits } from '../../src/base/limits.ts';
 import { RELEASE_TABLE, type ReleaseRow } from '../releases.ts';
 import { ROOT } from '../structure/sources.ts';
 import { mayMiss, missingTool } from '../tools.ts';
@@ -67,6 +68,14 @@ export async function buildRelease(release: Release): Promise<Command> {
   return [process.execPath, join(checkout, 'bin', 'dkvs.mjs')];
 }
 
+/** A `dkvs` of any build, whose nodes have other limits. */
+export const withLimits = ([node, dkvs]: Command, limits: Partial<Limits>): Command => [
+  node,
+  fileURLToPath(new URL('upgrade-node.js', import.meta.url)),
+  JSON.stringify(limits),
+  dkvs!,
+];
+
 /** Bundles some modules of a released build. @param paths below src/ @returns all that they export */
 export async function importFromRelease<T>(release: Release, paths: readonly string[]): Promise<T> {
   await buildRelease(release);
@@ -90,9 +99,10 @@ export async function importFromRelease<T>(release: Release, paths: readonly str
  * for its hundreds of files.
  */
 async function bundle(checkout: string): Promise<void> {
+  const contents = `export * from './${MAIN}.ts'; export { defaultLimits } from './src/base/limits.ts';`;
   await build({
     absWorkingDir: checkout,
-    entryPoints: [`${MAIN}.ts`],
+    stdin: { contents, resolveDir: checkout },
     outfile: join(checkout, 'build', `${MAIN}.js`),
     bundle: true,
     platform: 'node',

@@ -1,19 +1,12 @@
+import { existsSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
-import type { Limits } from '../../src/base/limits.ts';
 
-/**
- * Runs the `dkvs` that the first argument names, which may be a released one. Its nodes take snapshots
- * and compare their data so often that both happen while builds are mixed.
- */
+// Runs a `dkvs`, which may be a released one, with other limits (`withLimits` in upgrade-build.ts).
 
-const [dkvs, ...args] = process.argv.slice(2);
-const { loadProgram } = await import(new URL('program.mjs', pathToFileURL(dkvs!)).href);
-const { runProcess, defaultLimits } = loadProgram(args);
-const KIB = 1024;
-const often: Partial<Limits> = {
-  segmentBytes: 5 * KIB * KIB,
-  snapshotLogBytesMin: 64 * KIB,
-  stateCheckMs: 500,
-};
-Object.assign(defaultLimits, often);
+const [limits, dkvs, ...args] = process.argv.slice(2);
+const beside = (path: string) => new URL(path, pathToFileURL(dkvs!));
+const { runProcess, defaultLimits } = existsSync(beside('program.mjs'))
+  ? (await import(beside('program.mjs').href)).loadProgram(args)
+  : await import(beside('../build/src/cli/main.js').href);
+Object.assign(defaultLimits, JSON.parse(limits!));
 await runProcess(args);

@@ -14,12 +14,11 @@ test('the index of examples/ links to every example', () => {
   );
 });
 
-test('all configurations of HAProxy route alike, keep quiet subscribers, and end after a reload', () => {
+test('both configurations of HAProxy route alike, keep quiet subscribers, and end after a reload', () => {
   const rule =
     /(?<=^ {2})(hard-stop|timeout (client|server)|balance|hash|option|use[_-]).*|on-marked.*/gm;
   const rules = page('examples/haproxy.cfg').text.match(rule)!;
-  for (const path of ['examples/compose-haproxy.cfg', 'examples/haproxy-plain.cfg'])
-    assert.deepEqual(page(path).text.match(rule), rules, path);
+  assert.deepEqual(page('examples/haproxy-plain.cfg').text.match(rule), rules);
   for (const line of ['hard-stop-after 10s', 'timeout client 24d', 'timeout server 24d'])
     assert.ok(rules.includes(line), line);
 });

@@ -19,7 +19,7 @@ interface Moves {
 const { MOVED, newPlaceOf }: Moves = await import(join(ROOT, 'site/moved.mjs'));
 
 /** The releases whose links must keep working. */
-const RELEASES = RELEASE_TABLE.slice(RELEASE_TABLE.findIndex(({ version }) => version === '0.13'));
+const RELEASES = RELEASE_TABLE.slice(RELEASE_TABLE.findIndex(({ version }) => version === '0.16'));
 
 const anchorsByPath = new Map<string, readonly string[]>();
 

@@ -134,17 +134,18 @@ describe('the site in a browser', { skip: missingTool('chromium') }, () => {
   });
 
   it('leads from the old address of a page or heading to its new one', async () => {
+    const target = 'operating/versions.html#upgrade-from-before-016';
     const moves = {
-      'from-redis/sentinel.html': 'from-redis/other-modes.html#sentinel-clients',
-      'operating/archive.html#archiver-errors': 'operating/backup.html#archiver-errors',
-      'operating/versions.html#upgrade-to-09': 'operating/older-versions.html#upgrade-to-09',
+      'operating/older-versions.html': target,
+      'operating/versions.html#upgrade-to-015': target,
+      'operating/older-versions.html#upgrade-to-09': target,
     };
     for (const [old, now] of Object.entries(moves)) {
       await page.goto(`${home}docs/${old}`, { waitUntil: 'commit' });
       await page.locator(`h2#${now.split('#')[1]}`).waitFor();
       assert.equal(page.url(), `${home}docs/${now}`);
     }
-    // Two of these pages are gone, so their redirects come from the site's 404 page.
+    // One of these pages is gone, so its redirects come from the site's 404 page.
     const statuses = offences.splice(0).map((text) => /status of (\d+)/.exec(text)?.[1] ?? text);
     assert.deepEqual(statuses, ['404', '404']);
   });

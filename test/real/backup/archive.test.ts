@@ -5,12 +5,10 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { connect, TooOldError } from '../../../src/api/index.ts';
 import { packageRoot } from '../../../src/nodejs/package-root.ts';
-import { commitOf } from '../../releases.ts';
 import { PATIENCE_MS, until } from '../../until.ts';
 import { GuidePage } from '../guide-page.ts';
 import { Operator } from '../operator.ts';
 import { shellWord } from '../program.ts';
-import { ARCHIVING_RELEASES, buildRelease, missingRelease } from '../upgrade-build.ts';
 
 test('an archive goes on after kill -9, and after the only node that it was given has left', async (t) => {
   const operator = await Operator.create();
@@ -47,30 +45,6 @@ test('an archive goes on after kill -9, and after the only node that it was give
   assert.match(await operator.run('dkvs export --from archive'), /"a".*\n.*"b"/);
 });
 
-test('an archive waits for an upgrade, and then has what the old version wrote', {
-  skip: missingRelease(commitOf('0.8')),
-}, async (t) => {
-  const operator = await Operator.create();
-  t.after(() => operator.close());
-  const serve = `serve --name n1 --cluster n1=${operator.address(0)} --data n1`;
-  const dkvs = (args: string) => `dkvs ${args} --connect ${operator.address(0)}`;
-  const old = await operator.serve(
-    `exec ${(await buildRelease(commitOf('0.8'))).map(shellWord).join(' ')} ${serve}`,
-  );
-  await operator.run(dkvs('set a 1'));
-  const follower = operator.type(dkvs('backup --follow archive --metrics-file archive.prom'));
-  await follower.prints(/upgrade it to version 0\.9/);
-  assert.match(
-    readFileSync(join(operator.directory, 'archive.prom'), 'utf8'),
-    /_seconds\{.*\} 0$/m,
-  );
-  assert.match(await operator.run('dkvs snapshot verify archive'), /it is empty/);
-  await old.end('SIGTERM');
-  await operator.serve(`dkvs ${serve}`);
-  await follower.prints(/is up to date/);
-  assert.match(await operator.run('dkvs export --from archive'), /"key":"a"/);
-});
-
 test("a running cluster's past begins at a snapshot, if its log does", async (t) => {
   const operator = await Operator.create();
   t.after(() => operator.close());
@@ -82,26 +56,6 @@ test("a running cluster's past begins at a snapshot, if its log does", async (t)
   const exported = await operator.run(`dkvs export --until 9 --connect ${operator.address(0)}`);
   assert.match(exported, /"key":"count","value":"2"/);
 });
-
-for (const { release, version } of ARCHIVING_RELEASES) {
-  test(`an archive of ${version} is continued in place`, {
-    skip: missingRelease(release),
-  }, async (t) => {
-    const operator = await Operator.create();
-    t.after(() => operator.close());
-    const old = `exec ${(await buildRelease(release)).map(shellWord).join(' ')}`;
-    const address = operator.address(0);
-    await operator.serve(`${old} serve --name n1 --cluster n1=${address} --data n1`);
-    for (const program of [old, 'dkvs']) {
-      await operator.run(`dkvs incr count --connect ${address}`);
-      const follower = operator.type(`${program} backup --follow archive --connect ${address}`);
-      await follower.prints(/is up to date/);
-      assert.equal(await follower.end('SIGTERM'), 0);
-    }
-    assert.match(await operator.run('dkvs snapshot verify archive'), /^ok: .*\n.* entries 1 to/);
-    assert.match(await operator.run('dkvs export --from archive'), /"count","value":"2"/);
-  });
-}
 
 test("the manual's copy outlives the archive's folder and its cluster", async (t) => {
   const operator = await Operator.create();

@@ -1,10 +1,8 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import * as current from '../../../src/api/index.ts';
-import { commitOf } from '../../releases.ts';
+import { connect } from '../../../src/api/index.ts';
 import { PATIENCE_MS } from '../../until.ts';
 import { withCluster } from '../cluster.ts';
-import { importFromRelease, missingRelease } from '../upgrade-build.ts';
 
 /** Together they are too long for one reply. */
 const VALUES = Array<string>(64).fill('x'.repeat(1_000_000));
@@ -15,25 +13,19 @@ async function countOf(items: AsyncIterable<unknown>): Promise<number> {
   return count;
 }
 
-it('the library shortens pages that are too long for a reply', (t) =>
+it('the library shortens pages that are too long for a reply', () =>
   withCluster({ size: 1 }, async (cluster) => {
     await cluster.levelRaised();
     const options = { ...cluster.libraryOptions(), timeout: PATIENCE_MS };
-    await using writer = current.connect(cluster.addresses, options);
+    await using writer = connect(cluster.addresses, options);
     for (const [i, value] of VALUES.entries()) {
       await writer.map('map:').set(`${i}`, value);
       await writer.list('list').push(value);
     }
-    const read = async ({ connect }: typeof current) => {
-      await using db = connect(cluster.addresses, options);
-      assert.equal(await countOf(db.map('map:').entries()), VALUES.length);
-      assert.equal(
-        await db.transaction((tx) => countOf(tx.in(db.list('list')).values())),
-        VALUES.length,
-      );
-    };
-    await read(current);
-    await t.test('also that of version 0.8', { skip: missingRelease(commitOf('0.8')) }, async () =>
-      read(await importFromRelease<typeof current>(commitOf('0.8'), ['api/index.js'])),
+    await using db = connect(cluster.addresses, options);
+    assert.equal(await countOf(db.map('map:').entries()), VALUES.length);
+    assert.equal(
+      await db.transaction((tx) => countOf(tx.in(db.list('list')).values())),
+      VALUES.length,
     );
   }));

@@ -9,12 +9,6 @@ describe('examples/compose.yml', () => {
     execFileSync('docker-compose', ['--file', COMPOSE_FILE, 'config', '--quiet']);
   });
 
-  it('is extended by a file whose HAProxy starts before DNS and survives a killed node, and whose archive has the writes', {
-    skip: missingTool('docker-compose', 'haproxy') || missingHosts(),
-  }, async () => {
-    await runInNamespaces(new URL('./haproxy.js', import.meta.url));
-  });
-
   it('serves clients at its published ports, and members inside', {
     skip: missingTool('redis-cli') || missingHosts(),
   }, async () => {

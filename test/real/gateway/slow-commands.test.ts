@@ -4,12 +4,10 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { Redis } from 'ioredis';
 import { ACCEPTED, encodeGreeting } from '../../../src/protocol/trunk/greeting.ts';
-import { commitOf } from '../../releases.ts';
 import { Cluster, type ClusterOptions, USUAL_TIMING, withCluster } from '../cluster.ts';
 import { production } from '../profile.ts';
 import { type Command, DKVS, type Program } from '../program.ts';
 import { USUAL_MS } from '../timing.ts';
-import { buildRelease, missingRelease } from '../upgrade-build.ts';
 
 const KEYS = 400_000;
 const MGET_KEYS = 130_000;
@@ -35,8 +33,8 @@ class Programs {
   readonly gateway: Program;
   private count = 0;
 
-  static async start(cluster: Cluster, dkvs: Command = DKVS): Promise<Programs> {
-    const gateway = await cluster.startGateway({ dkvs });
+  static async start(cluster: Cluster): Promise<Programs> {
+    const gateway = await cluster.startGateway();
     await gateway.prints(/Sends commands to the leader/);
     return new Programs(cluster, gateway);
   }
@@ -173,32 +171,6 @@ describe('with TLS, a slow command runs once, and moves neither leader nor gatew
       });
     assert.deepEqual([await greet(), await greet()], ['closed', ACCEPTED]);
     assert.match(cluster.log(await cluster.leader()), /Made the gateway at \S+ reconnect/);
-  });
-});
-
-const RELEASE = commitOf('0.15');
-
-test('followers and a gateway of 0.15 get the signs of life too', {
-  skip: missingRelease(RELEASE),
-}, async () => {
-  const old = await buildRelease(RELEASE);
-  const upgraded = new Set(['n1']);
-  const program = (name: string) => (upgraded.has(name) ? DKVS : old);
-  await withCluster({ ...options, program }, async (cluster) => {
-    await cluster.makeLeader('n1');
-    const programs = await Programs.start(cluster, old);
-    try {
-      await programs.runReads();
-      // A script also blocks the followers, and the leader must hear one of them.
-      upgraded.add('n2');
-      await cluster.stop('n2');
-      await cluster.start('n2');
-      await cluster.caughtUp();
-      await programs.gateway.prints(new RegExp(`:${cluster.atNode('n2').port} answers`));
-      await programs.runScripts();
-    } finally {
-      programs.close();
-    }
   });
 });
 

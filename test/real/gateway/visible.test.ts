@@ -9,7 +9,6 @@ import { it, type TestContext } from 'node:test';
 import { connect } from '../../../src/api/client.ts';
 import { VERSION } from '../../../src/base/version.ts';
 import type { GatewayStatus } from '../../../src/protocol/status.ts';
-import { commitOf } from '../../releases.ts';
 import { ask } from '../../server/gateway/gateway-rig.ts';
 import { missingTool } from '../../tools.ts';
 import { until } from '../../until.ts';
@@ -18,14 +17,11 @@ import { Endpoint } from '../endpoint.ts';
 import { httpGet } from '../http-get.ts';
 import { reservePorts } from '../ports.ts';
 import { libraryOptions } from '../profile.ts';
-import { type Command, DKVS, PATIENT, Program } from '../program.ts';
-import { buildRelease, missingRelease } from '../upgrade-build.ts';
+import { DKVS, PATIENT, Program } from '../program.ts';
 import { startGateway } from './gateway-program.ts';
 
-const RELEASE = commitOf('0.14');
-
 /** One node, a gateway, and one program at the gateway. */
-async function start(t: TestContext, nodeBuild: Command, gatewayBuild: Command) {
+async function start(t: TestContext) {
   const profile = defaultProfile();
   const ports = await reservePorts();
   const programs: Program[] = [];
@@ -45,14 +41,14 @@ async function start(t: TestContext, nodeBuild: Command, gatewayBuild: Command) 
     `--http=${http}`,
     ...profile.nodeFlags,
   ];
-  const serve = async (build: Command) => {
-    const node = new Program([...build, 'serve', ...flags]);
+  const serve = async () => {
+    const node = new Program([...DKVS, 'serve', ...flags]);
     programs.push(node);
     await node.prints(/^ready /m);
     return node;
   };
-  const node = await serve(nodeBuild);
-  const gateway = await startGateway([address], listen, profile.gatewayFlags, gatewayBuild);
+  const node = await serve();
+  const gateway = await startGateway([address], listen, profile.gatewayFlags);
   programs.push(gateway);
   const dial = async (endpoint: Endpoint) => {
     sockets.push((await endpoint.dial()).on('error', () => {}));
@@ -79,15 +75,11 @@ async function start(t: TestContext, nodeBuild: Command, gatewayBuild: Command) 
   return { admin, gateway, gateways, listen, metrics, node, program, serve, status };
 }
 
-it('a gateway works with a node of 0.14, and is visible after its upgrade', {
-  skip: missingRelease(RELEASE),
-}, async (t) => {
-  const rig = await start(t, await buildRelease(RELEASE), DKVS);
+it('a gateway is visible at its node, also after a restart of the node', async (t) => {
+  const rig = await start(t);
   const { gateways, listen, program } = rig;
-  assert.equal(await gateways(), null);
-  assert.doesNotMatch(await rig.status(), /GATEWAY/);
   await rig.node.end('SIGTERM');
-  await rig.serve(DKVS);
+  await rig.serve();
   assert.equal(await ask(program, 'INCR n'), ':2');
 
   const { id, ...shown } = (await gateways())![0]!;
@@ -113,11 +105,4 @@ it('a gateway works with a node of 0.14, and is visible after its upgrade', {
   const isForgotten = async () => /^dkvs_connected_gateways\S+ 0$/m.test(await rig.metrics());
   await until(isForgotten, () => 'the node to forget the gateway');
   assert.deepEqual(await gateways(), []);
-});
-
-it('a node shows a gateway of 0.14 by its address', {
-  skip: missingRelease(RELEASE),
-}, async (t) => {
-  const { status } = await start(t, DKVS, await buildRelease(RELEASE));
-  assert.match(await status(), /\n\nGATEWAY .*\n127.0.0.1 +127.0.0.1 +- +0.14.0 +- +1\n$/);
 });

@@ -141,16 +141,6 @@ async function noticeLostNodes(): Promise<void> {
 
 async function changeFiles(): Promise<void> {
   assert.match(await paste(block('Docker Compose', 4)), /^OK$/m);
-  await paste('docker compose --file examples/compose-haproxy.yml up --wait');
-  await untilSlowly(
-    async () => (await box.start(`${REDIS} set through HAProxy`).ended()) === 0,
-    () => 'HAProxy',
-  );
-  const image = () => box.run("docker compose ps --format '{{.Image}}' dkvs");
-  assert.match(await image(), /haproxy/);
-  await paste('docker compose up --wait');
-  assert.match(await image(), /dkvs-compose/);
-  assert.equal(await box.run(`${REDIS} get through`), 'HAProxy\n');
 }
 
 try {

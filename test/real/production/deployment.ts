@@ -13,6 +13,8 @@ export const ADMIN = '--user admin --password-file /etc/dkvs/admin-password --ti
 export const NPM_FOLDER = '/usr/local/lib/node_modules/dkvs';
 const UPGRADE = 'Upgrade without downtime';
 
+export type InstallWay = 'apt' | 'npm';
+
 const guideTo = (path: string) => new Guide(page(path).text);
 /** Upgrades happen long after the terminal of the set-up was closed. */
 const inNewTerminal = (script: string) => `unset DKVS_CONNECT DKVS_TLS_CA\n${script}`;
@@ -24,13 +26,16 @@ export class Deployment {
   readonly recovery = guideTo('docs/operating/recovery.md');
   readonly network: Network;
   private readonly packages: string;
+  private readonly way: InstallWay;
 
   /** @param packages the folder with the result of `npm run package` */
   constructor(
     packages: string,
     guide = guideTo('docs/operating/production.md'),
     network = new Network(),
+    way: InstallWay = 'apt',
   ) {
+    this.way = way;
     this.packages = packages;
     this.guide = guide;
     this.network = network;
@@ -55,7 +60,7 @@ export class Deployment {
     return name;
   }
 
-  async install(machine: Machine, way: 'apt' | 'npm' = 'apt'): Promise<Machine> {
+  async install(machine: Machine, way = this.way): Promise<Machine> {
     this.upload(machine, way === 'apt' ? '.deb' : '.tgz');
     await this.guide.follow(machine, 'Install', way === 'apt' ? 0 : 1);
     return machine;
@@ -77,6 +82,12 @@ export class Deployment {
   }
 
   async setUpCluster(): Promise<void> {
+    await this.setUpNodes();
+    await this.network.add('app1');
+    await this.startGateway();
+  }
+
+  async setUpNodes(): Promise<void> {
     const { guide } = this;
     const ops = await this.install(await this.network.add('ops'));
     await guide.follow(ops, 'Create the secrets');
@@ -85,8 +96,6 @@ export class Deployment {
       await guide.follow(node, 'Start the nodes');
     await guide.follow(ops, 'Create users');
     assert.match(await ops.run('cat app-password'), /^[\da-f]{48}\n$/, 'a password for URLs');
-    await this.network.add('app1');
-    await this.startGateway();
   }
 
   async startGateway(app = this.app): Promise<void> {

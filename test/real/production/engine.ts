@@ -5,7 +5,6 @@ import { STEADY } from '../timing.ts';
 import type { Machine } from './machines.ts';
 
 const NODE_IMAGE = 'docker.io/library/node:22-bookworm-slim';
-const HAPROXY_IMAGE = 'docker.io/library/haproxy:lts';
 
 /** A machine may be unable to raise its limits, and its cgroups have no controllers. */
 const settings = (files: string, processes: string) => `[containers]
@@ -43,9 +42,6 @@ export async function startEngine(machine: Machine): Promise<void> {
 export DOCKER_HOST=unix:///run/podman/podman.sock DOCKER_BUILDKIT=0
     path='ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin'
     podman import -c "$path" -c 'ENV npm_config_offline=true' /tmp/node.tar ${NODE_IMAGE}
-    tar -hcf /tmp/haproxy.tar /usr/sbin/haproxy $(ldd /usr/sbin/haproxy | grep -o '/[^ ]*')
-    podman import -c "$path" -c 'USER 99' -c 'STOPSIGNAL SIGUSR1' \\
-      -c 'CMD ["haproxy", "-W", "-db", "-f", "/usr/local/etc/haproxy/haproxy.cfg"]' /tmp/haproxy.tar ${HAPROXY_IMAGE}
     rm /tmp/*.tar
     systemctl start podman.socket`);
 }

@@ -4,14 +4,13 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { test } from 'node:test';
-import { commitOf } from '../../releases.ts';
+import { LAST_RELEASE } from '../../releases.ts';
 import { reportProgress } from '../../runner/messages.ts';
 import { ROOT } from '../../structure/sources.ts';
 import { missingTool } from '../../tools.ts';
 import { missingQueues } from '../redis/sentinel/queues.ts';
 import { missingRelease } from '../upgrade-build.ts';
-import { packageGatewayRelease } from './gateway-release.ts';
-import { HAPROXY_RELEASE } from './haproxy-release.ts';
+import { packageLastRelease } from './last-release.ts';
 import { missingMachines, startWithMachines } from './with-machines.ts';
 
 // Each test has machines of its own, so --name can run one alone.
@@ -42,13 +41,15 @@ test(
   () => runPart('gateway'),
 );
 
-test(
-  'an installation of 0.13 is upgraded, and keeps working behind HAProxy',
-  {
-    skip: missingMachines() || missingQueues() || missingRelease(HAPROXY_RELEASE),
-  },
-  () => runPart('upgrade'),
-);
+const missingUpgrade = () =>
+  missingMachines() || missingQueues() || missingRelease(LAST_RELEASE.commit);
+
+test('the last release is upgraded with npm, and keeps working behind HAProxy', {
+  skip: missingUpgrade(),
+}, () => {
+  packageLastRelease();
+  return runPart('upgrade');
+});
 
 test('the systemd units handle mistakes and faults', { skip: missingMachines() }, () =>
   runPart('units'),
@@ -60,9 +61,9 @@ test(
   () => runPart('app'),
 );
 
-test('an installation of 0.14 is upgraded by its packages, in either order', {
-  skip: missingMachines() || missingQueues() || missingRelease(commitOf('0.14')),
+test('the last release is upgraded by its packages, in either order', {
+  skip: missingUpgrade(),
 }, () => {
-  packageGatewayRelease();
+  packageLastRelease();
   return runPart('packages');
 });

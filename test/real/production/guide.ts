@@ -3,18 +3,18 @@ import { type Step, stepsByHeading } from '../guide-page.ts';
 import { PATIENT } from '../program.ts';
 import type { Machine } from './machines.ts';
 
+/** Of root. With such a strict one, a service can't read the files that a command creates. */
+const UMASK = '027';
+
 /** Runs the commands of a page as they are written, and remembers which have not run. */
 export class Guide {
   readonly text: string;
   /** Each as its heading and its number below that. */
   readonly unused: Set<string>;
   private readonly sections: ReadonlyMap<string, readonly Step[]>;
-  private readonly umask: string;
 
-  /** @param umask of root. With a strict one, a service can't read the files that a command creates. */
-  constructor(text: string, umask = '027') {
+  constructor(text: string) {
     this.text = text;
-    this.umask = umask;
     this.sections = new Map(stepsByHeading(text));
     this.unused = new Set(
       [...this.sections].flatMap(([heading, steps]) => steps.map((_, i) => `${heading} ${i}`)),
@@ -41,7 +41,7 @@ export class Guide {
   ): Promise<string> {
     const { script, shown } = this.step(heading, index);
     const named = script.replace(/(?<=^name=|--replace )n\d/m, machine.name);
-    const setting = `umask ${this.umask}; export DKVS_TIMEOUT=${PATIENT.DKVS_TIMEOUT}`;
+    const setting = `umask ${UMASK}; export DKVS_TIMEOUT=${PATIENT.DKVS_TIMEOUT}`;
     const output = await machine.run(`${setting}\n${edit(named)}`);
     if (shown !== null) assert.equal(output, shown);
     return output;

@@ -1,17 +1,11 @@
-import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { page } from '../../structure/documents.ts';
-import { Deployment, runPart } from './deployment.ts';
-import { GATEWAY_RELEASE } from './gateway-release.ts';
-import { Guide } from './guide.ts';
-import { property } from './inspect-units.ts';
+import { type Deployment, runPart } from './deployment.ts';
+import { setUpLastRelease } from './last-release.ts';
 import { PLAIN_SETTINGS } from './load.ts';
 import type { Machine } from './machines.ts';
 import { restartWithVisitors } from './restart-check.ts';
 import { Traffic } from './traffic.ts';
 
-// An installation of 0.14 is upgraded by its packages: one gateway before the nodes, and one after them.
+// The last release is upgraded by its packages: one gateway before the nodes, and one after them.
 
 const traffics = [new Traffic(), new Traffic()] as const;
 
@@ -24,18 +18,16 @@ async function step(title: string, upgraded: 0 | 1 | null, act: () => Promise<un
   }
 }
 
-/** Follows the guide of 0.14. The second gateway gets a different port, because a Redis may have 6379. */
-async function setUpRelease({ network }: Deployment): Promise<void> {
-  const guide = new Guide(
-    readFileSync(join(GATEWAY_RELEASE, 'docs/operating/production.md'), 'utf8'),
-  );
-  const old = new Deployment(join(GATEWAY_RELEASE, 'build/package'), guide, network);
-  await old.setUpCluster();
-  for (const index of [0, 1]) await guide.follow(old.ops, 'Schedule backups', index);
-  await guide.follow(old.ops, 'Archive every write');
-  const second = await network.add('app2');
+/** The second gateway gets a different port, because a Redis may have 6379. */
+async function setUpRelease(site: Deployment): Promise<void> {
+  const old = await setUpLastRelease(site, 'apt');
+  await old.startGateway(await site.network.add('app1'));
+  const second = await site.network.add('app2');
   await old.startGateway(second);
-  await second.run(`sed -i s/6379/6380/ /etc/dkvs/gateway.json; systemctl restart dkvs-gateway
+  await second.run(`systemctl stop dkvs-gateway.socket dkvs-gateway
+printf '[Socket]\\nListenStream=\\nListenStream=127.0.0.1:6380\\n' |
+  install -D -m 644 /dev/stdin /etc/systemd/system/dkvs-gateway.socket.d/port.conf
+systemctl daemon-reload; systemctl start dkvs-gateway.socket dkvs-gateway
 export REDIS_URL=redis://app:$(cat app-password)@127.0.0.1:6380/1
 `);
   for (const [at, machine] of [old.app, second].entries())
@@ -46,15 +38,11 @@ const keepUnit = (machine: Machine, unit: string) =>
   machine.run(`cp /usr/lib/systemd/system/${unit}.service /etc/systemd/system/`);
 
 await runPart(async (site) => {
-  await step('the set-up of 0.14', null, () => setUpRelease(site));
+  await step('the set-up of the last release', null, () => setUpRelease(site));
   const [first, second] = [site.app, site.network.get('app2')];
 
   await step('a gateway before the nodes', 0, async () => {
-    await site.reinstall(first);
-    await first.run(
-      /`(systemctl enable dkvs-gateway.socket)`/.exec(page('docs/operating/versions.md').text)![1]!,
-    );
-    await site.restartUpgraded(first);
+    await site.restartUpgraded(await site.reinstall(first));
     await restartWithVisitors(first);
   });
   await step('the nodes, one with its old unit', null, async () => {
@@ -81,5 +69,4 @@ await runPart(async (site) => {
   await second.run('rm /etc/systemd/system/dkvs-gateway.service');
   await second.reboot();
   await second.run('systemctl start multi-user.target; redis-cli -e -u "$REDIS_URL" incr rebooted');
-  assert.equal(await property(second, 'dkvs-gateway.socket', 'ActiveState'), 'inactive');
 });

@@ -3,14 +3,14 @@ import { page } from '../../structure/documents.ts';
 import { ADMIN, type Deployment, NODES, NPM_FOLDER, runPart } from './deployment.ts';
 import { Guide } from './guide.ts';
 import { busiestNode, serversOf, untilBalanced } from './haproxy.ts';
-import { setUpHaproxyRelease } from './haproxy-release.ts';
+import { setUpLastRelease } from './last-release.ts';
 import { PLAIN_SETTINGS } from './load.ts';
 import type { Machine } from './machines.ts';
 import { Traffic } from './traffic.ts';
 import { secretsOfArchiver } from './unit-checks.ts';
 import { untilSlowly } from './until-slowly.ts';
 
-// Version 0.13 is upgraded, keeps working behind HAProxy, and changes to the gateway.
+// The last release is upgraded with npm, keeps working behind HAProxy, and changes to the gateway.
 
 const balancer = new Guide(page('docs/from-redis/load-balancer.md').text);
 const traffic = new Traffic();
@@ -34,12 +34,9 @@ async function upgradeWithOldUnits(site: Deployment): Promise<void> {
 
 async function upgrade(site: Deployment): Promise<void> {
   await site.shortenReplays();
-  for (const machine of [site.ops, ...site.nodes]) {
+  for (const machine of [site.ops, ...site.nodes])
     await site.restartUpgraded(await site.install(machine, 'npm'));
-    assert.equal(await machine.run('systemctl show --value -p Type dkvs'), 'notify\n');
-  }
   await site.checkVersions();
-  await site.ops.run(/`(cd \/etc\/dkvs .*?)`/.exec(page('docs/operating/versions.md').text)![1]!);
   await secretsOfArchiver(site);
   await checkServices(site);
 }
@@ -56,8 +53,8 @@ async function checkServices(site: Deployment): Promise<void> {
   await site.untilArchived();
 }
 
-async function takeNewConfiguration({ app, ops }: Deployment): Promise<void> {
-  ops.copy([`${NPM_FOLDER}/examples/haproxy.cfg`], app, '.');
+async function startHaproxy({ app, ops }: Deployment): Promise<void> {
+  ops.copy(['app-password', '/etc/dkvs/ca.pem', `${NPM_FOLDER}/examples/haproxy.cfg`], app, '.');
   await balancer.follow(app, 'Start HAProxy');
   await untilBalanced(app);
 }
@@ -133,16 +130,16 @@ async function changeToGateway(site: Deployment): Promise<void> {
 }
 
 await runPart(async (site) => {
-  await traffic.step('the set-up of 0.13', 'planned', async () => {
-    await setUpHaproxyRelease(site);
+  await traffic.step('the set-up of the last release', 'planned', async () => {
+    await setUpLastRelease(site, 'npm');
+    await site.network.add('app1');
+    await startHaproxy(site);
+    await site.app.run('export REDIS_URL=rediss://app:$(cat app-password)@127.0.0.1:6379\n');
     // The clients have the files of the test's host, except for their working directory.
     await traffic.start(site.app, (name) => balancer.codeFor(name).replace('/etc/dkvs/', ''));
   });
   await traffic.step('an upgrade that keeps the units', 'planned', () => upgradeWithOldUnits(site));
   await traffic.step('a rolling upgrade', 'planned', () => upgrade(site));
-  await traffic.step("HAProxy's new configuration", 'cuts connections', () =>
-    takeNewConfiguration(site),
-  );
   await traffic.step('a killed node', 'cuts connections', () => killNode(site));
   await traffic.step('a busy node', 'planned', () => slowHandshakes(site));
   await traffic.step('a reload of HAProxy, then a frozen node', 'cuts connections', () =>

@@ -2,12 +2,10 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { runDkvs } from '../../cli/run-dkvs.ts';
 import { fileOf, runImport, text } from '../../interchange/importing.ts';
-import { commitOf } from '../../releases.ts';
 import { missingTool } from '../../tools.ts';
 import { withCluster } from '../cluster.ts';
 import { reservePorts } from '../ports.ts';
 import { RedisServer } from '../redis/redis-server.ts';
-import { importFromRelease, missingRelease } from '../upgrade-build.ts';
 
 /** Imports into an empty cluster. @returns the exit code, the sorted export, and the messages */
 type Copy = (input: Uint8Array | string, ...flags: string[]) => Promise<[number, string[], string]>;
@@ -98,14 +96,4 @@ it('import copies the databases of a Redis', { skip: missingTool('redis-server')
     assert.deepEqual((await copy('', from, '--all-databases'))[1], [value(3, '3'), value(0, '0')]);
     assert.deepEqual((await copy('', `${from}/3`, '--database=1'))[1], [value(1, '3')]);
   });
-});
-
-it('version 0.8 refuses a line of another database', {
-  skip: missingRelease(commitOf('0.8')),
-}, async () => {
-  type Lines = typeof import('../../../src/interchange/json-lines.ts');
-  const { decodeLine } = await importFromRelease<Lines>(commitOf('0.8'), [
-    'cli/backup/json-lines.js',
-  ]);
-  assert.equal(decodeLine(value(1, 'v')), 'unknown field "database"');
 });

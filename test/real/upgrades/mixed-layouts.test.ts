@@ -2,15 +2,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ReplyError } from '../../../src/client/errors.ts';
 import { drawLayouts } from '../../kv/generated/layouts.ts';
-import { commitOf } from '../../releases.ts';
+import { LAST_RELEASE } from '../../releases.ts';
 import { until } from '../../until.ts';
 import { type Cluster, withCluster } from '../cluster.ts';
 import { DKVS } from '../program.ts';
 import { buildRelease, missingRelease } from '../upgrade-build.ts';
-import { agree, checked } from './collections-under-load.ts';
+import { agree, checked } from './state-checks.ts';
 
-/** The last release without long blocks and off-heap hashes. */
-const RELEASE = commitOf('0.14');
+const RELEASE = LAST_RELEASE.commit;
 const NEW_NODE = 'n1';
 const JOBS = 60;
 const FILLER = 'x'.repeat(1_000_000);
@@ -48,7 +47,7 @@ async function truncateLog(cluster: Cluster, leader: string): Promise<void> {
   await until(isTruncated, () => `${leader} to truncate its log after entry ${lastIndex}`);
 }
 
-test('nodes of 0.14 and of this build agree under generated commands, and load the snapshots of each other', {
+test('nodes of the last release and of this build agree under generated commands, and load the snapshots of each other', {
   skip: missingRelease(RELEASE),
 }, async () => {
   const released = checked(await buildRelease(RELEASE));

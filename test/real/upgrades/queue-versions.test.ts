@@ -8,13 +8,15 @@ import {
 } from '../../../src/api/index.ts';
 import { OneNode } from '../../client/database/one-node.ts';
 import { allKeys, forever } from '../../client/jobs/helpers.ts';
-import { commitOf } from '../../releases.ts';
+import { LAST_RELEASE } from '../../releases.ts';
 import { until } from '../../until.ts';
 import { importFromRelease, missingRelease } from '../upgrade-build.ts';
 
 const quiet = { onProblem: () => {} };
 
-describe('the library of 0.8 beside this one', { skip: missingRelease(commitOf('0.8')) }, () => {
+describe('the library of the last release beside this one', {
+  skip: missingRelease(LAST_RELEASE.commit),
+}, () => {
   const node = new OneNode();
   const opened: Database[] = [];
   let released: { connect: typeof connect };
@@ -25,7 +27,7 @@ describe('the library of 0.8 beside this one', { skip: missingRelease(commitOf('
   const waitFor = (what: string, condition: () => Promise<boolean>) => until(condition, () => what);
 
   before(async () => {
-    released = await importFromRelease(commitOf('0.8'), ['api/index.ts']);
+    released = await importFromRelease(LAST_RELEASE.commit, ['api/index.ts']);
   });
   after(() => {
     for (const db of opened) db.close();

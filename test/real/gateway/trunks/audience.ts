@@ -52,8 +52,8 @@ export class Audience {
     assert.equal(await this.publisher.publish(channel, 'hello'), 2, `the count at ${origin}`);
   }
 
-  /** Fails unless each subscriber has got every number once, up to a new one or to a permitted close. */
-  async verify(mayBeClosed: (origin: string) => boolean = () => false): Promise<void> {
+  /** Fails unless each subscriber has got every number once, up to a new one. */
+  async verify(): Promise<void> {
     const last = this.published + 1;
     for (const member of this.members) {
       const { first, origin, protocol, subscriber } = member;
@@ -68,10 +68,8 @@ export class Audience {
       const wrong = heard.findIndex((number, at) => number !== heard[0]! + at);
       assert.equal(wrong, -1, `${title} got ${heard[wrong]} after ${heard[wrong - 1]}`);
       assert.deepEqual(unexpected, [], title);
-      if (socket.closed) {
-        assert.ok(mayBeClosed(origin), `${title} was closed`);
-        this.members.delete(member);
-      } else if (protocol === 3) {
+      assert.ok(!socket.closed, `${title} was closed`);
+      if (protocol === 3) {
         const reply = await subscriber.ask('INCR', `${this.name}:writes:${first}:${origin}`);
         assert.deepEqual(reply, { kind: 'integer', value: ++member.writes }, title);
       }

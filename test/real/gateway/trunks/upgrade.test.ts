@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RELEASE_TABLE } from '../../../releases.ts';
+import { LAST_RELEASE } from '../../../releases.ts';
 import { missingFile } from '../../../tools.ts';
 import { until } from '../../../until.ts';
 import { type Cluster, withCluster } from '../../cluster.ts';
@@ -11,8 +11,7 @@ import { nodeLibrariesAmong } from '../faults/users.ts';
 import { Audience } from './audience.ts';
 import { connectionsTo } from './connections.ts';
 
-/** The only release whose gateway has a connection for each link. */
-const WITHOUT_TRUNKS = '0.14';
+const { commit, version } = LAST_RELEASE;
 const THIS_BUILD = 'this build';
 
 /** A gateway with programs that write, pop and subscribe all the time. */
@@ -37,16 +36,14 @@ class AppMachine {
 /** Upgrades one gateway, then each node, and then the other gateway. */
 class Upgrade {
   private readonly cluster: Cluster;
-  private readonly version: string;
   private readonly upgraded: Set<string>;
   /** By the port of the gateway. */
   private readonly machines = new Map<number, AppMachine>();
   /** The programs count from 1, so each start of them gets a database of its own. */
   private databases = 0;
 
-  constructor(cluster: Cluster, version: string, upgraded: Set<string>) {
+  constructor(cluster: Cluster, upgraded: Set<string>) {
     this.cluster = cluster;
-    this.version = version;
     this.upgraded = upgraded;
   }
 
@@ -55,7 +52,7 @@ class Upgrade {
     const { names } = cluster;
     // The block's ports after those of the nodes are free.
     const [early, late] = [1, 2].map((at) => cluster.member('n3').port + at) as [number, number];
-    await Promise.all([early, late].map((port) => this.startMachine(port, this.version, old)));
+    await Promise.all([early, late].map((port) => this.startMachine(port, version, old)));
     await this.upgradeGateway(early);
     // These subscribers stay at an old follower while the other nodes are upgraded.
     await this.serveAt(names.at(-1)!);
@@ -91,7 +88,7 @@ class Upgrade {
   }
 
   private buildOf(name: string): string {
-    return this.upgraded.has(name) ? THIS_BUILD : this.version;
+    return this.upgraded.has(name) ? THIS_BUILD : version;
   }
 
   private originOf(name: string): string {
@@ -103,10 +100,9 @@ class Upgrade {
     await this.cluster.makeLeader(name);
     await this.atEachMachine(async ({ audience, build, gateway, load }) => {
       const connections = () => connectionsTo(gateway.process.pid!, this.cluster.member(name).port);
-      const hasTrunk = ![build, this.buildOf(name)].includes(WITHOUT_TRUNKS);
       await load.continues();
       await until(
-        () => (hasTrunk ? connections() === 1 : connections() > 10),
+        () => connections() === 1,
         () => `${name} has ${connections()} connections of the gateway of ${build}`,
       );
       await load.verdict();
@@ -116,17 +112,13 @@ class Upgrade {
     });
   }
 
-  /** Subscribers can't leave a node of 0.14. A gateway of 0.14 keeps them at any follower. */
   private async restart(name: string, how: 'kill' | 'stop'): Promise<void> {
     const { cluster } = this;
-    const stranded = this.buildOf(name) === WITHOUT_TRUNKS ? this.originOf(name) : null;
     await cluster[how](name);
     this.upgraded.add(name);
     await cluster.start(name);
     await cluster.caughtUp();
-    await this.atEachMachine(({ audience, build }) =>
-      audience.verify((origin) => build === WITHOUT_TRUNKS || origin === stranded),
-    );
+    await this.atEachMachine(({ audience }) => audience.verify());
   }
 
   private async atEachMachine(action: (machine: AppMachine) => Promise<void>): Promise<void> {
@@ -138,18 +130,14 @@ class Upgrade {
   }
 }
 
-/** Earlier releases have no gateway. */
-const FIRST_RELEASE = RELEASE_TABLE.findIndex(({ version }) => version === WITHOUT_TRUNKS);
-
-for (const { commit, version } of RELEASE_TABLE.slice(FIRST_RELEASE)) {
-  test(`an upgrade from ${version}, with a gateway before the nodes and one after them, serves each command and message once`, {
-    skip: missingRelease(commit) || missingFile('/proc/self'),
-  }, async () => {
-    const old = await buildRelease(commit);
-    const upgraded = new Set<string>();
-    await withCluster({ program: (name) => (upgraded.has(name) ? DKVS : old) }, async (cluster) => {
-      const upgrade = new Upgrade(cluster, version, upgraded);
-      await upgrade.run(old).finally(() => upgrade.close());
-    });
+test(`an upgrade from ${version}, with a gateway before the nodes and one after them, serves each command and message once`, {
+  skip: missingRelease(commit) || missingFile('/proc/self'),
+}, async () => {
+  const old = await buildRelease(commit);
+  const upgraded = new Set<string>();
+  await withCluster({ program: (name) => (upgraded.has(name) ? DKVS : old) }, async (cluster) => {
+    assert.ok(cluster.profile.authority && cluster.profile.logins, 'TLS and users');
+    const upgrade = new Upgrade(cluster, upgraded);
+    await upgrade.run(old).finally(() => upgrade.close());
   });
-}
+});
