@@ -10,7 +10,7 @@ import type { RespValue } from './resp/reply-reader.ts';
  *
  * So the state machine marks each error of a command that ran (`isResult`), and only an error
  * without that mark can be a cluster error. A client that has sent `CLIENT CAPA results` gets the mark as
- * an attribute before the error. Older nodes mark nothing: then the first word decides alone.
+ * an attribute before the error.
  */
 
 /** The RESP attribute `result: true`. */

@@ -67,8 +67,7 @@ export const stepTexts = {
   /** The time of a message on the network. `node` is the receiver: a follower, and then the leader. Only
    *  the round trip is known, so each direction gets half of it. */
   network: 'on the network',
-  /** Network and disk time as one step, for a follower with an older build that doesn't report its
-   *  times. */
+  /** Network and disk time as one step, if the follower's reported times don't tell them apart. */
   follower: 'received it, and synced it to disk',
   /** A majority had the entry on disk, and the leader was finishing earlier work. */
   quorum: 'committed it',

@@ -23,7 +23,7 @@ export interface NoLeader {
 export const noLeaderError = (why: NoLeader, end: string): ErrorReply =>
   error(`CLUSTERDOWN ${noLeaderText(why)}${end}`, why);
 
-/** The details of a CLUSTERDOWN error; null if it has none, as in the errors of older nodes. */
+/** The details of a CLUSTERDOWN error; null if it has none. */
 export function noLeaderIn(reply: RespValue): NoLeader | null {
   const details = reply.kind === 'error' ? reply.details : undefined;
   return details !== undefined && 'voters' in details ? (details as NoLeader) : null;

@@ -18,7 +18,7 @@ const FAILED_SNAPSHOTS_MIN = 3;
 /** With a heap of this size, a node survives every command. The data itself is outside the heap. */
 export const HEAP_MIB = 256;
 
-/** The facts of a node. One of an older version lacks some. */
+/** The facts of a node. An absent one causes no problem. */
 type Facts = Partial<HealthStatus> & Pick<HealthStatus, 'name'>;
 
 interface Row {

@@ -125,7 +125,7 @@ export interface InstallSnapshot extends Addressed<'InstallSnapshot'> {
   readonly snapshot: SnapshotInfo;
   /** Where the bytes start in the file. */
   readonly offset: number;
-  /** Whether commits wait for the receiver. Always false from builds that don't report it. */
+  /** Whether commits wait for the receiver. */
   readonly isAwaited: boolean;
   /** The chunk itself, which consists of whole blocks of the snapshot file. */
   readonly bytes: Uint8Array;

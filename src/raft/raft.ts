@@ -1,4 +1,3 @@
-import { entryBytesMaxAt } from '../base/limits.ts';
 import { type Entry, EntryType } from '../base/log/entry.ts';
 import type { FeatureLevel } from '../base/log/feature-level.ts';
 import {
@@ -127,7 +126,7 @@ export class Raft {
     if (leader === null) return 'not-leader';
     // Storage and peers would reject an entry above the size limit. This is the one place that checks it
     // for all proposals.
-    if (record.length > entryBytesMaxAt(limits, log.clusterLevel)) return 'too-long';
+    if (record.length > limits.entryBytesMax) return 'too-long';
     if (leader.transfer !== null) return 'transferring';
     // An entry stays in memory until it is committed, synced and applied, so commands are refused when
     // too many are pending. If no entry is pending, one of any size is accepted. A configuration is never

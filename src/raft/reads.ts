@@ -1,4 +1,3 @@
-import { LEVEL_WITH } from '../base/log/feature-level.ts';
 import { INDEX_ZERO, type Incarnation, type Index, NOBODY, type NodeId } from '../base/log/ids.ts';
 import type { Leader } from './leader.ts';
 import type { ReadIndex, ReadIndexResponse, ReadRound, ReadRoundResponse } from './messages.ts';
@@ -143,13 +142,8 @@ export function mayRunReadRounds(state: RaftState): boolean {
   return role === 'leader' ? reads.hasAnswer : reads.isDue && mayAskLeader(state);
 }
 
-function mayOpen(state: RaftState): boolean {
-  const { leaderId, reads, role } = state;
-  if (!reads.isWanted || reads.slowAtMs < Number.POSITIVE_INFINITY) return false;
-  if (!reads.isOpen || role === 'leader') return true;
-  // An older leader keeps only a follower's latest request, so a stream of them would get no answer.
-  return (state.peer(leaderId)?.featureLevel ?? 0) >= LEVEL_WITH.overlappingReads;
-}
+const mayOpen = ({ reads }: RaftState): boolean =>
+  reads.isWanted && reads.slowAtMs === Number.POSITIVE_INFINITY;
 
 const mayAskLeader = ({ currentTerm, durability, leaderId }: RaftState): boolean =>
   leaderId !== NOBODY && durability.isTermDurable(currentTerm);

@@ -4,7 +4,9 @@ import { concatBytes, hex, writeU32, writeU64 } from '../../src/base/bytes/bytes
 import { native } from '../../src/base/bytes/native.ts';
 import { defaultLimits } from '../../src/base/limits.ts';
 import { type Entry, EntryType, sealEntry, unsealedRecord } from '../../src/base/log/entry.ts';
+import { OLDEST_LIVE_LEVEL } from '../../src/base/log/feature-level.ts';
 import { type Index, incarnation, index, nodeId, type Term, term } from '../../src/base/log/ids.ts';
+import { FieldStream } from '../../src/protocol/peer/field-stream.ts';
 import {
   encodeChallenge,
   encodeDeny,
@@ -202,16 +204,17 @@ function reseal(bytes: Uint8Array, fieldsEnd: number): void {
   writeU32(bytes, 0, native.crc32(bytes, 4, fieldsEnd, 0));
 }
 
+/** The end of the fields, before any entries or chunk. */
+function fieldsEnd({ kind }: Message, bytes: Uint8Array): number {
+  if (kind === 'AppendEntries') return 52 + bytes[10]!;
+  return kind === 'InstallSnapshot' ? 72 + bytes[10]! : bytes.length;
+}
+
 /** The same frame with changed fields and a valid checksum. */
 function forged(message: Message, change: (bytes: Uint8Array) => void): Uint8Array {
   const bytes = new FrameEncoder().encode(message);
-  const fieldsEnds: Partial<Record<Message['kind'], number>> = {
-    AppendEntries: 52,
-    InstallSnapshot: 72,
-  };
-  const fieldsEnd = fieldsEnds[message.kind] ?? bytes.length;
   change(bytes);
-  reseal(bytes, fieldsEnd);
+  reseal(bytes, fieldsEnd(message, bytes));
   return bytes;
 }
 
@@ -284,12 +287,12 @@ describe('frames: every kind', () => {
 describe('frames: messages to released builds', () => {
   const encoded = (kind: Message['kind']) => {
     const message = messages.find((message) => message.kind === kind)!;
-    return hex(encoder.encode(message, 6, sent));
+    return hex(encoder.encode(message, OLDEST_LIVE_LEVEL, sent));
   };
   const sent = { ...NO_REPORT, clockMs: 1_790_000_000_123, heldUs: 300, syncUs: 200 };
   const head = '0100000002000000' + '0900000000000000';
 
-  /** Written by the release of feature level 6. */
+  /** Written by 0.16. */
   it('have the same bytes as theirs', () => {
     assert.equal(
       encoded('PreVote'),
@@ -301,9 +304,10 @@ describe('frames: messages to released builds', () => {
     );
     assert.equal(
       encoded('AppendEntriesResponse'),
-      `ac541aca5500000015011800${head}` +
+      `223d2aef6d00000015013000${head}` +
         '0500000000000000030000000000000002000000000000000100000000000000' +
-        '007b6c50c4a001000000000000000000002c010000c8000000',
+        '007b6c50c4a001000000000000000000002c010000c8000000' +
+        '000000000000000000000000000000000000000000000000',
     );
     assert.equal(
       encoded('InstallSnapshotResponse'),
@@ -318,23 +322,16 @@ describe('frames: messages to released builds', () => {
   });
 });
 
-/** The end of the fields that the first release knows. */
-function knownEnd({ kind }: Message, bytes: Uint8Array): number {
-  if (kind === 'AppendEntries') return 52;
-  return kind === 'InstallSnapshot' ? 72 : bytes.length;
-}
-
 describe('frames: fields that later versions add', () => {
   it('are skipped in the messages of Raft, whatever their number', () => {
     for (const message of messages) {
       const bytes = encoder.encode(message);
-      const at = knownEnd(message, bytes);
-      for (const count of [1, 8, 255]) {
-        const known = message.kind === 'AppendEntriesResponse' ? 24 : 0;
-        const added = new Uint8Array(count).fill(0xa5, known);
+      const at = fieldsEnd(message, bytes);
+      for (const count of [1, 8, 255 - bytes[10]!]) {
+        const added = new Uint8Array(count).fill(0xa5);
         const longer = concatBytes([bytes.subarray(0, at), added, bytes.subarray(at)]);
         writeU32(longer, 4, longer.length);
-        longer[10] = count;
+        longer[10]! += count;
         reseal(longer, at + count);
         for (const size of [longer.length, 7]) {
           assert.deepEqual(only(readAll(split(longer, size))), message);
@@ -343,55 +340,46 @@ describe('frames: fields that later versions add', () => {
     }
   });
 
-  const reported: readonly [string, number, Partial<MemberReport>][] = [
-    ['the clock', 2, { clockMs: 1_790_000_000_123 }],
-    ['a full disk', 2, { diskBytes: 0 }],
-    ['one usable byte', 2, { diskBytes: 1 }],
-    ['a large disk', 2, { diskBytes: 2 ** 40 }],
-    ['how long the sender had the entries', 5, { heldUs: 2 ** 32 - 1, syncUs: 4_000_000_000 }],
-    ['the hash of the state after a check', 7, { checkIndex: index(2 ** 40 + 1), checkHash: -2 }],
-    ['a full memory', 11, { dataBytesMax: 0 }],
-    ['a large memory', 11, { dataBytesMax: 2 ** 40 }],
-    ['the wish to lead', 9, { asksToLead: true }],
-    ['the reach and the yields', 10, { unreachedVoters: 5, hasYielded: true }],
+  const reported: readonly [string, Partial<MemberReport>][] = [
+    ['the clock', { clockMs: 1_790_000_000_123 }],
+    ['a full disk', { diskBytes: 0 }],
+    ['one usable byte', { diskBytes: 1 }],
+    ['a large disk', { diskBytes: 2 ** 40 }],
+    ['how long the sender had the entries', { heldUs: 2 ** 32 - 1, syncUs: 4_000_000_000 }],
+    ['the hash of the state after a check', { checkIndex: index(2 ** 40 + 1), checkHash: -2 }],
+    ['a full memory', { dataBytesMax: 0 }],
+    ['a large memory', { dataBytesMax: 2 ** 40 }],
+    ['the wish to lead', { asksToLead: true }],
+    ['the reach and the yields', { unreachedVoters: 5, hasYielded: true }],
   ];
-  for (const [name, level, fields] of reported) {
-    it(`report ${name}, from level ${level} on`, () => {
+  for (const [name, fields] of reported) {
+    it(`report ${name}`, () => {
       const report = { ...NO_REPORT, ...fields };
       for (const message of messages.filter(carriesReport)) {
         const isSent = message.kind === 'AppendEntriesResponse' || 'clockMs' in fields;
-        const readAt = (level: number) => only(readAll([encoder.encode(message, level, report)]));
-        assert.deepEqual(readAt(level), isSent ? { ...message, report } : message);
-        assert.deepEqual(readAt(level - 1), message);
+        const read = only(readAll([encoder.encode(message, OLDEST_LIVE_LEVEL, report)]));
+        assert.deepEqual(read, isSent ? { ...message, report } : message);
       }
     });
   }
 
-  it('tell whether the sender loads its data, to members that know this field', () => {
+  it('tell whether the sender loads its data', () => {
     for (const message of messages) {
       if (message.kind !== 'AppendEntriesResponse') continue;
       const loading = { ...message, isLoading: true };
-      assert.deepEqual(only(readAll([encoder.encode(loading, 7)])), loading);
-      assert.deepEqual(only(readAll([encoder.encode(loading, 6)])), {
-        ...loading,
-        isLoading: false,
-      });
+      assert.deepEqual(only(readAll([encoder.encode(loading)])), loading);
     }
   });
 
-  it('are sent only to members that have announced them: the first release refuses them', () => {
-    const isLonger = messages.map((message) => {
-      const known = encoder.encode(message, 1);
-      const longer = encoder.encode(message, 2);
-      assert.equal(known[10], 0);
-      assert.equal(longer.length, known.length + longer[10]!);
-      assert.deepEqual(only(readAll([longer])), message);
-      return longer[10] === 0 ? '' : message.kind;
-    });
-    assert.deepEqual(
-      isLonger.filter((kind) => kind !== ''),
-      ['RequestVoteResponse', 'AppendEntries', 'AppendEntries', 'AppendEntriesResponse'],
-    );
+  it('are sent only to members that have announced their level', () => {
+    const lengthFor = (level: number) => {
+      const fields = new FieldStream();
+      fields.startWriting(level);
+      fields.u8(1);
+      fields.since(20).u32(2);
+      return [fields.written.length, fields.addedBytes];
+    };
+    assert.deepEqual([...lengthFor(19), ...lengthFor(20)], [1, 0, 5, 4]);
   });
 
   it('are ignored at the end of a handshake, where the feature level and others are some themselves', () => {
@@ -519,7 +507,7 @@ describe('frames: invalid ones', () => {
     assert.match(defectOf(harmed), /wrong checksum of its bytes/);
     const limits = { ...defaultLimits, snapshotChunkBytesMax: 299 };
     const [frame] = readAll([encoder.encode(piece)], openReader(limits));
-    assert.match((frame as { reason: string }).reason, /InstallSnapshot frame of 372 bytes/);
+    assert.match((frame as { reason: string }).reason, /InstallSnapshot frame of 373 bytes/);
   });
 
   it('are rejected if their length is impossible', () => {
@@ -644,11 +632,13 @@ describe('frames: invalid ones', () => {
   });
 
   it("don't include handshakes to which a later version has added fields", () => {
-    const hello = encodeHandshake({ kind: 'Hello', introduction });
+    const announced = { client: { host: 'outside', port: 1 }, sentinel: null };
+    const frame = { kind: 'Hello', introduction: { ...introduction, announced } } as const;
+    const hello = encodeHandshake(frame);
     const longer = concatBytes([hello, new Uint8Array([1, 2, 3])]);
     writeU32(longer, 4, longer.length);
     reseal(longer, longer.length);
-    assert.deepEqual(only(readAll([longer])), { kind: 'Hello', introduction });
+    assert.deepEqual(only(readAll([longer])), frame);
   });
 });
 

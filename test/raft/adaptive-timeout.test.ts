@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { nodeId } from '../../src/base/log/ids.ts';
 import { Harness } from './harness.ts';
 import {
   appendEntries,
@@ -73,22 +72,6 @@ for (const [role, begin] of [
     assert.equal(grantsPreVote(harness), true);
   });
 }
-
-test('L15: after a slow vote, a node campaigns before an older build does, but only for a while', () => {
-  const harness = Harness.started();
-  harness.node(1).featureLevel = 8;
-  harness.crash(1);
-  harness.start(1);
-  harness.deliver(requestVote(2, 1, 1, [0, 0]));
-  harness.raft(1).peerSupports(nodeId(3), 7);
-  pass(harness, SAVING_MS);
-  harness.persist(1);
-  pass(harness, SAVING_MS + harness.timing.electionTimeoutMaxMs);
-  assert.equal(harness.raft(1).status.role, 'precandidate');
-  assert.equal(grantsPreVote(harness), false);
-  pass(harness, SAVING_MS);
-  assert.equal(grantsPreVote(harness), true);
-});
 
 test('L15: the adaptive timeout ends with the election, so a silent leader is replaced as soon as ever', () => {
   const harness = withVoter();

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { LEVEL_WITH } from '../../src/base/log/feature-level.ts';
 import { incarnation, NOBODY, nodeId, term } from '../../src/base/log/ids.ts';
 import type { Message } from '../../src/raft/messages.ts';
 import {
@@ -9,7 +8,6 @@ import {
   preVote,
   preVoteResponse,
   refusal,
-  requestVote,
   requestVoteResponse,
   suspectResponse,
   timeoutNow,
@@ -143,21 +141,6 @@ test('a pre-candidate goes before an equal rival with a lower id, for a limited 
   ]) {
     assert.equal(grants(0, false, better), true);
   }
-});
-
-test('L15: after a slow vote, a node goes before older builds for twice that time and a timeout', () => {
-  const node = new Solo();
-  node.raft.peerSupports(nodeId(2), LEVEL_WITH.slowElections - 1);
-  node.raft.peerSupports(nodeId(3), LEVEL_WITH.slowElections);
-  node.hear(requestVote(3, 1, 1, [0, 0]));
-  node.nowMs = 200;
-  node.sync();
-  const grants = (nowMs: number, from: number) => {
-    node.nowMs = nowMs;
-    return node.hear(preVote(from, 1, 2, [0, 0]))[0]!.endsWith('granted');
-  };
-  assert.deepEqual([grants(399, 3), grants(400, 3), grants(400, 9)], [false, true, true]);
-  assert.deepEqual([grants(1199, 2), grants(1200, 2)], [false, true]);
 });
 
 describe('TimeoutNow starts no election', () => {

@@ -1,9 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { defaultLimits } from '../../src/base/limits.ts';
 import { EntryType } from '../../src/base/log/entry.ts';
-import { LEVEL_WITH } from '../../src/base/log/feature-level.ts';
-import { index } from '../../src/base/log/ids.ts';
 import { entryOf } from './harness.ts';
 import { acknowledgement, appendEntries, refusal } from './say.ts';
 import { configurationOf, Solo, snapshotOf } from './solo.ts';
@@ -12,13 +9,9 @@ const offer = ({ raft }: Solo, bytes: number, type: EntryType = EntryType.Comman
   raft.propose(type, new Uint8Array(bytes));
 
 describe('a leader accepts', () => {
-  test('no entry that is longer than its feature level allows', () => {
-    const node = Solo.leader({
-      limits: { entryBytesMax: 200, earlier: { ...defaultLimits.earlier, entryBytesMax: 100 } },
-    });
-    assert.deepEqual([offer(node, 100), offer(node, 101)], [2, 'too-long']);
-    node.raft.snapshotRestored(index(1), LEVEL_WITH.largerCommands);
-    assert.deepEqual([offer(node, 200), offer(node, 201)], [3, 'too-long']);
+  test('no entry that is longer than the limit', () => {
+    const node = Solo.leader({ limits: { entryBytesMax: 200 } });
+    assert.deepEqual([offer(node, 200), offer(node, 201)], [2, 'too-long']);
   });
 
   test('commands that fill its limits exactly, and other entries beyond them', () => {

@@ -2,8 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { bytesOf } from '../../src/base/bytes/bytes.ts';
 import { EntryType, unsealedRecord } from '../../src/base/log/entry.ts';
-import { LEVEL_WITH } from '../../src/base/log/feature-level.ts';
-import { nodeId } from '../../src/base/log/ids.ts';
 import { QUICKEST_WAIT_MS, ROUNDS_PER_RACE } from '../../src/raft/reads.ts';
 import { Harness } from './harness.ts';
 import { describe as say } from './say.ts';
@@ -231,7 +229,6 @@ for (const [role, id] of [
 ] as const) {
   test(`the slow rounds of a ${role} overlap, and an answer confirms no later one`, () => {
     const harness = withLeader();
-    harness.raft(2).peerSupports(nodeId(1), LEVEL_WITH.overlappingReads);
     const reads = [begin(harness, id), begin(harness, id)];
     harness.timeout(id);
     for (const number of [1, 2]) {
@@ -244,15 +241,6 @@ for (const [role, id] of [
     }
   });
 }
-
-test('a follower has one question at a time for an older leader, which keeps only the last', () => {
-  const harness = withLeader(5);
-  harness.raft(2).peerSupports(nodeId(1), LEVEL_WITH.overlappingReads - 1);
-  begin(harness, 2);
-  begin(harness, 2);
-  harness.timeout(2);
-  assert.deepEqual(sent(harness), ['2->1 ReadIndex term=1 life=1 round=1']);
-});
 
 test('the answer to a round from before a restart confirms no read of a later term', () => {
   const harness = withLeader();

@@ -17,11 +17,10 @@ const partial = {
 };
 
 /** Node 2 has heard nothing from its leader, node 1, for almost its election timeout. */
-function waiting(leaderLevel = FEATURE_LEVEL) {
+function waiting() {
   const harness = Harness.started({ nodes: 3 });
   harness.elect(1);
   const raft = harness.raft(2);
-  raft.peerSupports(nodeId(1), leaderLevel);
   harness.nowMs = raft.nextTickMs - 1;
   const receive = (ofTerm = 1) => {
     harness.act(2, () => raft.receiving(harness.nowMs, { ...partial, term: term(ofTerm) }));
@@ -35,10 +34,6 @@ test("the leader's bytes postpone an election, and are reported at a limited rat
   const { receive } = waiting();
   assert.deepEqual(receive(), { isPostponed: true, sent: ['2->1 ReceiveProgress term=1 prev=1'] });
   assert.deepEqual(receive().sent, []);
-});
-
-test('an older leader gets a message that it knows', () => {
-  assert.deepEqual(waiting(8).receive().sent, ['2->1 AppendEntriesResponse term=1 match=0']);
 });
 
 test('bytes of an earlier term postpone nothing', () => {

@@ -59,8 +59,7 @@ export class EventDetector {
       .filter(({ term }) => term === null || !this.reportedTerms.has(term))
       .flatMap(eventOf);
     const leader = leaderOf(first);
-    // Nodes of older versions remember no events, so the current leader's election is added if it is
-    // missing.
+    // Nodes remember only their latest events, so the current leader's election is added if it is missing.
     if (leader === null || past.some(({ term }) => term === leader.term)) return events;
     const text = `${leader.name} was elected in term ${leader.term}`;
     return [...events, { at: null, kind: 'election', text }];

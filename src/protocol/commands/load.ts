@@ -35,7 +35,7 @@ export const loadCommands = defineConnectionCommands([
     remark:
       'As in Redis 8.6, but without `DURATION`, it stops after an hour. Keys that a script uses count, ' +
       'even if it has not declared them. The measurement stays at its node when the leader changes. ' +
-      'A gateway sends `HOTKEYS` to the leader, but one of 0.15 to a follower.',
+      'A gateway sends `HOTKEYS` to the leader.',
   },
   {
     ...measuring,

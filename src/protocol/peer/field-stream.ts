@@ -1,5 +1,5 @@
 import { byteString, bytesOf, EMPTY_BYTES, viewOf } from '../../base/bytes/bytes.ts';
-import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../../base/log/feature-level.ts';
+import { type FeatureLevel, OLDEST_LIVE_LEVEL } from '../../base/log/feature-level.ts';
 
 const BAD_FIELDS = 'bad fields';
 /** Enough for the fields of every message. */
@@ -32,7 +32,7 @@ export class FieldStream {
   private end = FIRST_BUFFER_BYTES;
   /** While reading: the end of the added fields. */
   private addedEnd = 0;
-  private receiverLevel: FeatureLevel = FIRST_FEATURE_LEVEL;
+  private receiverLevel: FeatureLevel = OLDEST_LIVE_LEVEL;
   /** The end of the fields that the first release knows, and the end of those that the receiver knows.
    *  Each is null until a field follows it. */
   private firstEnd: number | null = null;
@@ -63,8 +63,8 @@ export class FieldStream {
     this.defect = null;
   }
 
-  /** Marks the next fields as added at this feature level. They follow those of the first release, and
-   *  are sent only to members of at least this level. */
+  /** Marks the next fields as added ones, whose length the frame's header has. They are sent only to
+   *  members of at least this level. */
   since(level: FeatureLevel): this {
     if (this.isReading && this.firstEnd === null) this.end = this.addedEnd;
     this.firstEnd ??= this.at;

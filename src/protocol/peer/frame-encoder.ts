@@ -3,7 +3,7 @@ import { Arena } from '../../base/bytes/arena.ts';
 import { EMPTY_BYTES, writeU32 } from '../../base/bytes/bytes.ts';
 import { native } from '../../base/bytes/native.ts';
 import type { Entry } from '../../base/log/entry.ts';
-import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../../base/log/feature-level.ts';
+import { type FeatureLevel, OLDEST_LIVE_LEVEL } from '../../base/log/feature-level.ts';
 import { historyBytes } from '../../base/log/start-history.ts';
 import type { Message } from '../../raft/messages.ts';
 import { FieldStream } from './field-stream.ts';
@@ -73,7 +73,7 @@ export class FrameEncoder {
    */
   encode(
     message: Message,
-    receiverLevel: FeatureLevel = FIRST_FEATURE_LEVEL,
+    receiverLevel: FeatureLevel = OLDEST_LIVE_LEVEL,
     report = NO_REPORT,
   ): Uint8Array {
     const { fields } = this;

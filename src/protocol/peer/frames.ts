@@ -25,8 +25,7 @@ import type { ReceivedMessage } from './member-report.ts';
  *
  * - At the end of Hello, Welcome and Refuse. All versions ignore fields there that they don't know.
  * - In the messages of Raft, after the fields of the first release. They are sent only to members
- *   that have announced the feature level with these fields, because the first release would close the
- *   connection. All later versions skip what they don't know.
+ *   that have announced the feature level with these fields.
  */
 export const FRAME_HEADER_BYTES = 12;
 export const FRAME_VERSION = 1;
@@ -107,8 +106,8 @@ export interface Introduction {
   /** The sender's current address, which may differ from the one in the log; null if it is unknown. */
   readonly place: NodeAddress | null;
   /**
-   * The sender's cluster has a leader, and counts the receiver among its members. False before feature
-   * level 7. If the receiver is in another cluster, it may have bootstrapped that cluster by mistake
+   * The sender's cluster has a leader, and counts the receiver among its members. If
+   * the receiver is in another cluster, it may have bootstrapped that cluster by mistake
    * (docs/internals/admission.md).
    */
   readonly claimsReceiver: boolean;

@@ -1,4 +1,4 @@
-import { FIRST_FEATURE_LEVEL, LEVEL_WITH } from '../../base/log/feature-level.ts';
+import { FIRST_FEATURE_LEVEL } from '../../base/log/feature-level.ts';
 import { historyBytes } from '../../base/log/start-history.ts';
 import type { Address } from '../../platform/network.ts';
 import type { NodeAddress } from '../../raft/configuration.ts';
@@ -54,15 +54,15 @@ function memberName(fields: FieldStream, name: string): string {
   return read;
 }
 
-/** The fields that were added after the first release. An older sender omits some or all of them. */
+/** The fields that were added after the first release. An older sender omits some or all of them,
+ *  and must still be understood, so that it can be told why it is refused. */
 function addedFields(fields: FieldStream, its: Introduction): Added {
   const featureLevel = fields.isAtEnd ? FIRST_FEATURE_LEVEL : fields.u32(its.featureLevel);
   if (featureLevel < FIRST_FEATURE_LEVEL) fields.reject();
   const place = fields.isAtEnd ? null : placeFields(fields, its.place);
   const claimsReceiver = !fields.isAtEnd && fields.flag(its.claimsReceiver);
   const added = { featureLevel, place, claimsReceiver };
-  if (featureLevel < LEVEL_WITH.announcedAddresses || !fields.hasOptional(its.announced))
-    return added;
+  if (!fields.hasOptional(its.announced)) return added;
   const client = addressFields(fields, its.announced?.client);
   const sentinel = addressFields(fields, its.announced?.sentinel);
   return (client ?? sentinel) === null ? added : { ...added, announced: { client, sentinel } };

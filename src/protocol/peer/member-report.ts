@@ -31,7 +31,7 @@ export interface MemberReport {
   readonly hasYielded: boolean;
 }
 
-/** The report of a build that knows none of the fields. */
+/** The report in which every field is unknown. */
 export const NO_REPORT: MemberReport = {
   clockMs: 0,
   diskBytes: Number.POSITIVE_INFINITY,

@@ -1,5 +1,6 @@
 import { type ByteReader, EMPTY_BYTES } from '../../base/bytes/bytes.ts';
 import { native } from '../../base/bytes/native.ts';
+import { OLDEST_LIVE_LEVEL } from '../../base/log/feature-level.ts';
 import type { SnapshotInfo } from '../../base/log/snapshot.ts';
 import type {
   AppendEntriesResponse,
@@ -88,7 +89,7 @@ const fieldsOf: {
   RequestVoteResponse: (fields, message, report) =>
     Object.assign(addressed(fields, message), {
       voteGranted: fields.flag(message.voteGranted),
-      report: { ...NO_REPORT, clockMs: fields.since(2).u64(report.clockMs) },
+      report: { ...NO_REPORT, clockMs: fields.since(OLDEST_LIVE_LEVEL).u64(report.clockMs) },
     }),
   AppendEntries(fields, message) {
     const read = {
@@ -102,7 +103,7 @@ const fieldsOf: {
       entries: message.entries,
     };
     // This field is unused, but it is part of the released format.
-    fields.since(2).u64(0);
+    fields.since(OLDEST_LIVE_LEVEL).u64(0);
     return read;
   },
   AppendEntriesResponse(fields, message, report) {
@@ -119,18 +120,17 @@ const fieldsOf: {
       isLoading: false,
       report,
     };
-    const clockMs = fields.since(2).u64(report.clockMs);
+    const clockMs = fields.since(OLDEST_LIVE_LEVEL).u64(report.clockMs);
     const diskBytes = sizeOrInfinity(fields, report.diskBytes);
-    const heldUs = fields.since(5).u32(report.heldUs);
+    const heldUs = fields.u32(report.heldUs);
     const syncUs = fields.u32(report.syncUs);
-    read.isLoading = fields.since(7).flag(message.isLoading);
+    read.isLoading = fields.flag(message.isLoading);
     const checkIndex = fields.u64(report.checkIndex);
     const checkHash = fields.u32(report.checkHash) | 0;
-    const asksToLead = fields.since(9).flag(report.asksToLead);
-    const unreachedVoters = fields.since(10).u8(report.unreachedVoters);
-    // Level 10 counts the yields of a series here.
-    const hasYielded = fields.u8(Number(report.hasYielded)) > 0;
-    const dataBytesMax = sizeOrInfinity(fields.since(11), report.dataBytesMax);
+    const asksToLead = fields.flag(report.asksToLead);
+    const unreachedVoters = fields.u8(report.unreachedVoters);
+    const hasYielded = fields.flag(report.hasYielded);
+    const dataBytesMax = sizeOrInfinity(fields, report.dataBytesMax);
     read.report = {
       clockMs,
       diskBytes,
@@ -157,7 +157,7 @@ const fieldsOf: {
       snapshot: snapshot(fields, message.snapshot),
       offset: fields.u64(message.offset),
       bytes: checkedChunk(fields, message.bytes),
-      isAwaited: fields.since(11).flag(message.isAwaited),
+      isAwaited: fields.since(OLDEST_LIVE_LEVEL).flag(message.isAwaited),
     }),
   InstallSnapshotResponse: (fields, message) =>
     Object.assign(addressed(fields, message), {

@@ -1,4 +1,3 @@
-import { LEVEL_WITH } from '../../base/log/feature-level.ts';
 import { NOBODY, type NodeId } from '../../base/log/ids.ts';
 import { VOTERS_MAX } from '../configuration.ts';
 import { Deadline } from '../deadline.ts';
@@ -22,7 +21,6 @@ export class ElectionTimer {
   private savingSinceMs = Number.POSITIVE_INFINITY;
   /** Until this time, the other voters of a slow election may still be saving their votes. */
   private othersSaveUntilMs = Number.NEGATIVE_INFINITY;
-  private priorityUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(state: RaftState, nowMs: number, onlyVoterDelayMs: number) {
     this.state = state;
@@ -149,16 +147,6 @@ export class ElectionTimer {
     this.voteSavedMs = nowMs;
     if (!wasSlow) return;
     this.othersSaveUntilMs = nowMs + waitMs;
-    this.priorityUntilMs = this.othersSaveUntilMs + waitMs + timing.electionTimeoutMaxMs;
     this.reset(this.othersSaveUntilMs);
-  }
-
-  /** Whether this node should campaign instead of a rival with an older build, which gives up every slow
-   *  election. The priority is limited in time, because this node may be unable to win. */
-  hasPriorityOver(nowMs: number, rival: NodeId): boolean {
-    const { featureLevel, leaderOfTerm } = this.state;
-    if (nowMs >= this.priorityUntilMs || leaderOfTerm !== NOBODY) return false;
-    const rivalLevel = this.state.peer(rival)?.featureLevel ?? featureLevel;
-    return rivalLevel < LEVEL_WITH.slowElections && featureLevel >= LEVEL_WITH.slowElections;
   }
 }

@@ -201,7 +201,6 @@ function goesFirst(state: RaftState, nowMs: number, rival: PreVote): boolean {
   const sameLog =
     rival.lastLogTerm === state.log.lastTerm && rival.lastLogIndex === state.log.lastIndex;
   if (!sameLog || state.loading.isActive) return false;
-  if (state.electionTimer.hasPriorityOver(nowMs, rival.from)) return true;
   const role = state.roleState;
   if (role.kind !== 'precandidate' || rival.term !== state.currentTerm + 1) return false;
   const { electionTimeoutMaxMs, processGoneDelayMaxMs } = state.timing;

@@ -85,8 +85,7 @@ export function handleTimeoutNow(state: RaftState, nowMs: number, request: Timeo
   if (!state.mayCampaign) return;
   // The node already campaigns, or its disk is broken and it can't lead (L10).
   if (state.role !== 'follower' || state.isStorageStalled(nowMs)) return;
-  // A leader with an older build doesn't know that this node is still loading its data. This node ignores
-  // the request, so that leader stays in office.
+  // The leader hasn't heard yet that this node is loading its data, and stays in office.
   if (state.followLoading(nowMs)) return;
   // Ignore the message if a node other than its sender leads this term.
   if (state.leaderOfTerm !== NOBODY && state.leaderOfTerm !== request.from) return;

@@ -1,4 +1,3 @@
-import { LEVEL_WITH } from '../../base/log/feature-level.ts';
 import type { Leader } from '../leader.ts';
 import type { PartialMessage, ReceiveProgress } from '../messages.ts';
 import { becomeFollower } from '../roles.ts';
@@ -28,8 +27,7 @@ export function handlePartialMessage(
   const isProgress = snapshotOffset === null || receiving.advanceSnapshotMark(snapshotOffset);
   if (!state.durability.isTermDurable(term)) return;
   if (!receiving.takeReport(nowMs, state.timing.heartbeatMs)) return;
-  // A node that joins doesn't know its leader's level before it has a configuration with that leader.
-  if (isProgress && (state.peer(leader)?.featureLevel ?? 0) >= LEVEL_WITH.progressReports) {
+  if (isProgress) {
     outbox.send({ kind: 'ReceiveProgress', from, to: leader, term, incarnation, prevLogIndex });
   } else {
     for (const message of stillFollowing(state)) outbox.send(message);

@@ -1,5 +1,4 @@
 import type { Entry } from '../../base/log/entry.ts';
-import { LEVEL_WITH } from '../../base/log/feature-level.ts';
 import { INDEX_ZERO, type Index, type NodeId } from '../../base/log/ids.ts';
 import { type CheckResults, checkOf, encodeCheck } from '../../kv/commands/cluster/state-check.ts';
 import { stateCheck } from '../../kv/commands/cluster/tick.ts';
@@ -60,8 +59,7 @@ export class StateChecks implements CheckStats {
 
   private get appendsAtMs(): number {
     const { raft, service } = this.driver;
-    const appends =
-      raft.status.role === 'leader' && raft.status.log.clusterLevel >= LEVEL_WITH.stateChecks;
+    const appends = raft.status.role === 'leader';
     // After any command, the cluster wouldn't be new, and would never get its administrator.
     return appends && !service.awaitsFirstUser ? this.dueMs : Number.POSITIVE_INFINITY;
   }

@@ -1,4 +1,3 @@
-import { LEVEL_WITH } from '../../base/log/feature-level.ts';
 import { indexPlus, NOBODY, type NodeId } from '../../base/log/ids.ts';
 import { encodeSmall } from '../../protocol/peer/frame-encoder.ts';
 import type { YieldFrame } from '../../protocol/peer/frames.ts';
@@ -121,8 +120,7 @@ export class Yielding {
     if (slowLinks === null || slowLinks.electable.length === 0) return;
     if (nowMs > this.replaceableMs + CALM_MS) this.evidence = null;
     this.replaceableMs = nowMs;
-    const hasTrials = this.raft.status.log.clusterLevel >= LEVEL_WITH.rateTrials;
-    if (!hasTrials || slowLinks.isPaused || this.hasYielded(nowMs)) return;
+    if (slowLinks.isPaused || this.hasYielded(nowMs)) return;
     if (!this.hasSeveralEntries) return;
 
     const { evidence, peers } = this;

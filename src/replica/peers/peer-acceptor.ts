@@ -1,5 +1,4 @@
 import { utf8Encode } from '../../base/bytes/utf8.ts';
-import { LEVEL_WITH } from '../../base/log/feature-level.ts';
 import { NOBODY } from '../../base/log/ids.ts';
 import type { Stream, StreamHandlers } from '../../platform/network.ts';
 import { NOTHING_ANNOUNCED } from '../../protocol/announced.ts';
@@ -160,24 +159,20 @@ export class PeerAcceptor implements StreamHandlers {
     this.stream.flush();
   }
 
-  /** Sends a frame of a yield to the dialer, if its build knows them. */
+  /** Sends a frame of a yield to the dialer. */
   sendBack(frame: Uint8Array): void {
-    if (this.knowsRateTrials) this.write(frame);
-  }
-
-  private get knowsRateTrials(): boolean {
-    return this.state === 'open' && this.said!.featureLevel >= LEVEL_WITH.rateTrials;
+    if (this.state === 'open') this.write(frame);
   }
 
   private pong(): void {
     this.unanswered = false;
     this.hasPadding = false;
     const { arrivedBytes: bytes } = this;
-    this.write(this.knowsRateTrials ? encodeSmall({ kind: 'Receipt', bytes }) : PONG);
+    this.write(this.state === 'open' ? encodeSmall({ kind: 'Receipt', bytes }) : PONG);
   }
 
   sendBusy(): void {
-    if (this.state !== 'open' || this.said!.featureLevel < LEVEL_WITH.progressReports) return;
+    if (this.state !== 'open') return;
     const nowMs = this.context.clock.now();
     if (nowMs < this.busyMs + BUSY_EVERY_MS) return;
     this.busyMs = nowMs;

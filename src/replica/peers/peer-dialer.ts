@@ -1,5 +1,5 @@
 import { byteString } from '../../base/bytes/bytes.ts';
-import { type FeatureLevel, FIRST_FEATURE_LEVEL } from '../../base/log/feature-level.ts';
+import { type FeatureLevel, OLDEST_LIVE_LEVEL } from '../../base/log/feature-level.ts';
 import { type Incarnation, NO_INCARNATION } from '../../base/log/ids.ts';
 import type { Timer } from '../../platform/clock.ts';
 import type {
@@ -130,7 +130,7 @@ export class PeerLink {
 
   /** The feature level that the peer has announced on this connection. */
   get featureLevel(): FeatureLevel {
-    return this.said?.featureLevel ?? FIRST_FEATURE_LEVEL;
+    return this.said?.featureLevel ?? OLDEST_LIVE_LEVEL;
   }
 
   get bufferedBytes(): number {

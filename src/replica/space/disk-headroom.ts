@@ -30,10 +30,7 @@ const WAIT_MS_MAX = 10_000;
 /** When no snapshot can shorten the log, this fraction of its last segment is reserved for commands that
  *  delete data. */
 const DELETES_SHARE = 0.5;
-/**
- * The usable bytes that a node reports when its log has space only for deletes. Older builds read it as
- * a disk without space for more data.
- */
+/** The usable bytes that a node reports when its log has space only for deletes. */
 export const SPACE_FOR_DELETES = 1;
 
 /**

@@ -1,6 +1,5 @@
 import { writeCeiling, writeMemoryLimit } from '../../base/log/command-time.ts';
 import { ENTRY_HEADER_BYTES } from '../../base/log/entry.ts';
-import { LEVEL_WITH } from '../../base/log/feature-level.ts';
 import { INDEX_ZERO, type Index, indexPlus, type NodeId } from '../../base/log/ids.ts';
 import { decodeCommand } from '../../kv/commands/command.ts';
 import { mayGrow } from '../../kv/commands/growth.ts';
@@ -122,7 +121,6 @@ export class GrowthLimit {
    *   number, so it gets this one unless the disks are full before the margin above it ends.
    */
   stampCeiling(record: Uint8Array, nowMs: number, memoryBytes: number): void {
-    if (this.raft.status.log.clusterLevel < LEVEL_WITH.dataCeiling) return;
     if (nowMs >= this.ceilingUntilMs) {
       this.ceilingBytes =
         this.machine.dataBytes + this.headroom.marginOn(this.likelyDiskBytes(nowMs));

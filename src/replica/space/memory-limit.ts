@@ -1,4 +1,3 @@
-import { LEVEL_WITH } from '../../base/log/feature-level.ts';
 import type { NodeId } from '../../base/log/ids.ts';
 import type { Raft } from '../../raft/raft.ts';
 import { MemberReadings } from '../member-readings.ts';
@@ -49,7 +48,6 @@ export class MemoryLimit {
 
   /** The limit for an entry that this leader appends now; Infinity: none. */
   at(nowMs: number): number {
-    if (this.raft.status.log.clusterLevel < LEVEL_WITH.memoryLimit) return Number.POSITIVE_INFINITY;
     if (nowMs >= this.validUntilMs) {
       this.bytes = this.lowest(nowMs);
       this.validUntilMs = nowMs + VALID_MS;

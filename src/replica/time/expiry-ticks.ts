@@ -1,4 +1,4 @@
-import { LEVEL_WITH } from '../../base/log/feature-level.ts';
+import { OLDEST_LIVE_LEVEL } from '../../base/log/feature-level.ts';
 import { encodeCommand } from '../../kv/commands/command.ts';
 import type { StateView } from '../../kv/state-view.ts';
 import type { RaftDriver } from '../raft-driver.ts';
@@ -37,7 +37,7 @@ export class ExpiryTicks {
 
   run(nowMs: number): void {
     const { machine, driver } = this;
-    const outcome = driver.propose(encodeCommand({ kind: 'tick' }, undefined, LEVEL_WITH.logTime));
+    const outcome = driver.propose(encodeCommand({ kind: 'tick' }, undefined, OLDEST_LIVE_LEVEL));
     // An entry removes a limited number of expired keys. If the last entry has left some, the next tick
     // is due at once.
     const hasMore = machine.earliestExpiryMs <= machine.clockMs;

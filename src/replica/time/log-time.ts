@@ -1,6 +1,5 @@
 import { timeOf } from '../../base/log/command-time.ts';
 import { ENTRY_HEADER_BYTES, EntryType } from '../../base/log/entry.ts';
-import { LEVEL_WITH } from '../../base/log/feature-level.ts';
 import type { Index, NodeId, Term } from '../../base/log/ids.ts';
 import type { TimeReport } from '../../protocol/cluster-time.ts';
 import type { Raft } from '../../raft/raft.ts';
@@ -58,7 +57,7 @@ export class LogTime {
     this.wallOffsetMs = context.options.clock.wallMs() - context.options.clock.now();
   }
 
-  /** Records the clock that a member has reported; 0 if its build reports none. */
+  /** Records the clock that a member has reported; 0 if unknown. */
   heard(member: NodeId, clockMs: number, nowMs: number): void {
     if (clockMs === 0) return;
     this.noticeJump(nowMs);
@@ -110,8 +109,7 @@ export class LogTime {
 
   /** How the time compares with the members' clocks; null unless this node writes it into entries. */
   report(nowMs: number): TimeReport | null {
-    const { log, role } = this.raft.status;
-    if (role !== 'leader' || log.clusterLevel < LEVEL_WITH.logTime) return null;
+    if (this.raft.status.role !== 'leader') return null;
     const { clock } = this.leading(nowMs);
     const timeMs = clock.read(nowMs);
     const clocks = this.context.view.members.map(({ id, name }) => {

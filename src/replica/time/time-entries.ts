@@ -1,4 +1,4 @@
-import { LEVEL_WITH } from '../../base/log/feature-level.ts';
+import { OLDEST_LIVE_LEVEL } from '../../base/log/feature-level.ts';
 import type { Index } from '../../base/log/ids.ts';
 import { encodeCommand } from '../../kv/commands/command.ts';
 import type { Command } from '../../kv/commands/definitions.ts';
@@ -41,11 +41,7 @@ export class TimeEntries {
 
   /** Appends what has to precede an entry with the current time. @returns null if that is done */
   appendDue(nowMs: number): Refusal | null {
-    const { appliedIndex, asLeader, log } = this.status;
-    if (log.clusterLevel < LEVEL_WITH.unsettledTime) {
-      this.stepMs = 0;
-      return null;
-    }
+    const { appliedIndex, asLeader } = this.status;
     if (appliedIndex >= asLeader!.termStart) this.isSettledInLog ??= this.machine.isTimeSettled;
     const stepMs = this.isSettledInLog === true ? 0 : this.stepMs;
     if (stepMs > 0) {
@@ -63,7 +59,7 @@ export class TimeEntries {
   }
 
   private appendOne(command: Command, earlierMs: number, nowMs: number): Refusal | null {
-    const record = encodeCommand(command, undefined, LEVEL_WITH.unsettledTime);
+    const record = encodeCommand(command, undefined, OLDEST_LIVE_LEVEL);
     const outcome = this.append(record, this.clock.read(nowMs) - earlierMs, nowMs);
     return typeof outcome === 'number' ? null : outcome;
   }

@@ -73,7 +73,7 @@ export function liveStatus(
     log: {
       first: count('firstIndex'),
       appended: count('lastIndex'),
-      onDisk: status.count('durableIndex') ?? count('lastIndex'),
+      onDisk: count('durableIndex'),
       committed: count('commitIndex'),
       applied: count('lastApplied'),
     },

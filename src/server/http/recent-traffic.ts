@@ -21,11 +21,10 @@ export class RecentTraffic {
 
   /**
    * Adds a sample, and returns the node's traffic in the last second.
-   * @returns null if it isn't known yet, and for older builds, which don't count commands
+   * @returns null if it isn't known yet
    */
   add(status: NodeStatus, nowMs: number): LiveTraffic | null {
     const count = (name: FieldOf<Status, number>) => status.count(name) ?? 0;
-    if (status.count('commands') === null) return null;
     const now: Sample = {
       atMs: nowMs,
       commands: count('commands'),

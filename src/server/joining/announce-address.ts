@@ -12,7 +12,7 @@ const PAUSE_MS = 1000;
 
 /**
  * Tells the cluster that this member has a new address. Retries until a leader has committed it:
- * the cluster may have no leader, or may have to be upgraded first.
+ * the cluster may have no leader.
  * @param nodes members of the cluster, as `host:port`
  */
 export async function announceAddress(

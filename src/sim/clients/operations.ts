@@ -80,7 +80,6 @@ export const OPERATIONS = {
   persist: { weight: 1, args: (keys) => ['PERSIST', keys.anyOrCounter()] },
   timeToLive: {
     weight: 1,
-    // TTL is sent instead of PTTL, because at feature level 1 the log can store only TTL.
     args: (keys) => ['TTL', keys.anyOrCounter()],
   },
   getAndExpire: {

@@ -35,8 +35,6 @@ export function* countOnce(operator: Operator): ClientScenario {
       const reply = outcomeText(outcome);
       // The scenario ends if the session has expired, or if the cluster has too many sessions.
       if (reply.startsWith('-NOSESSION') || reply.startsWith('-ONCEFULL')) return;
-      // The scenario ends if the cluster's feature level is still too low for collections.
-      if (isCollection && reply.startsWith('-ERR ')) return;
       // The scenario ends if an earlier attempt was refused because the disks were full.
       if (reply.startsWith('-CANCELLED') && replies.length === 0) return;
       if (reply !== '') replies.push(reply);

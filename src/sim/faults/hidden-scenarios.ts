@@ -1,4 +1,3 @@
-import { LEVEL_WITH } from '../../base/log/feature-level.ts';
 import type { Prng } from '../../base/prng.ts';
 import { Violation } from '../observer.ts';
 import { pick } from '../pick.ts';
@@ -37,8 +36,7 @@ function flipMemory(world: FaultWorld, random: Prng): void {
   const { coverage, leader, observer, servers } = world;
   const isSound = ({ machine, raftState }: SimServer) => machine !== null && !raftState?.isSuspect;
   const followers = servers.filter((server) => server !== leader && isSound(server));
-  const level = leader?.replica?.view.clusterLevel ?? 0;
-  if (level < LEVEL_WITH.stateChecks || followers.length === 0) return;
+  if (leader === null || followers.length === 0) return;
   // If a client overwrote the last flipped value in time, its node still uses up the damage limit.
   const victim = followers.find(({ damage }) => damage.memory) ?? pick(random, followers);
   if (!victim.damage.memory && !world.damageLimit.claim(victim)) return;

@@ -3,7 +3,7 @@ import {
   decodeFeatureLevel,
   type FeatureLevel,
   FIRST_FEATURE_LEVEL,
-  LEVEL_WITH,
+  OLDEST_LIVE_LEVEL,
 } from '../../base/log/feature-level.ts';
 import { index as indexOf, type NodeId, nodeId } from '../../base/log/ids.ts';
 import type { Address } from '../../platform/network.ts';
@@ -61,12 +61,9 @@ export class Fleet extends Observer {
     return this.servers.filter(({ id }) => this.roster.has(id));
   }
 
-  /**
-   * Whether the cluster's feature level allows membership changes. Until it does, operators upgrade
-   * nodes.
-   */
+  /** Whether the cluster has had a leader. Until then, operators leave its members alone. */
   get canChange(): boolean {
-    return this.clusterLevel >= LEVEL_WITH.memberChanges;
+    return this.clusterLevel >= OLDEST_LIVE_LEVEL;
   }
 
   /** Reserves a machine for one operator. Returns false if another operator is working on it. */

@@ -1,5 +1,4 @@
 import type { Outcome } from '../../client/outcome.ts';
-import { isTooNew, NOT_RUN } from '../../protocol/errors.ts';
 import type { SimClaim } from '../observer.ts';
 import type { Loss } from './gateway-host.ts';
 import type { GatewayPlan } from './gateway-plan.ts';
@@ -45,18 +44,13 @@ export function* gatewayClaims(plan: GatewayPlan, seen: GatewayExchange): Genera
     return { invariant, sinceMs, holds, text, covers: covers ? `gateway: ${covers}` : null };
   };
   yield claim('R22', loss !== 'unexplained', 'has lost its connection');
-  // A new cluster rejects MULTI until all its members have started, and then the commands after it.
-  let lacksMulti = false;
-  const isExpected = (text: string) =>
-    text === OWN_MISTAKE || (lacksMulti && text.startsWith(`${NOT_RUN} the MULTI `));
   for (const outcome of outcomes) {
     if (outcome.kind === 'unavailable') {
-      lacksMulti ||= isTooNew(outcome.reason, 'MULTI');
       yield claim('R22', !LOST_LOGIN.test(outcome.reason), `got ${outcome.reason}`);
       yield claim('L21', delayMaxMs === null, `got ${outcome.reason}`);
     } else if (outcome.kind !== 'refused') continue;
     else if (!isLostOutcome(outcome))
-      yield claim('R22', isExpected(outcome.text), `got ${outcome.text}`);
+      yield claim('R22', outcome.text === OWN_MISTAKE, `got ${outcome.text}`);
     else if (isRepeatable)
       yield claim('R22', forgetsSessions, `got ${outcome.text}`, 'outcome lost with its session');
     else yield claim('L22', !isCalm, `got ${outcome.text}`, 'outcome lost without a session');

@@ -333,11 +333,11 @@ describe('the budget of the data', () => {
 
 describe("the limit in a leader's entries", () => {
   const [second, third] = [nodeId(2), nodeId(3)];
-  function leader(clusterLevel: number): MemoryLimit {
+  function leader(): MemoryLimit {
     const reached = (own: number, read: (peer: number) => number) =>
       [own, read(second), read(third)].sort((a, b) => a - b)[1];
     const membership = { voters: [1, second, third], outgoing: [] };
-    const status = { id: 1, membership, log: { clusterLevel }, quorum: { reached } };
+    const status = { id: 1, membership, quorum: { reached } };
     return new MemoryLimit({ status } as unknown as Raft, {
       dataBytesMax: 500,
       density: 1,
@@ -346,7 +346,7 @@ describe("the limit in a leader's entries", () => {
   }
 
   it('is what the fullest voter that answers can hold', () => {
-    const limit = leader(11);
+    const limit = leader();
     limit.heard(second, 520, 0);
     limit.heard(third, 510, 0);
     limit.heard(nodeId(4), 400, 0);
@@ -358,7 +358,7 @@ describe("the limit in a leader's entries", () => {
   });
 
   it('ignores a voter with far less than the majority of those that answer', () => {
-    const limit = leader(11);
+    const limit = leader();
     assert.equal(limit.at(0), 500);
     limit.heard(second, 100, 0);
     limit.heard(third, 300, 0);
@@ -366,9 +366,5 @@ describe("the limit in a leader's entries", () => {
     limit.heard(second, 100, 2000);
     assert.equal(limit.at(2000), 100);
     assert.equal(limit.at(4000), 300);
-  });
-
-  it('needs feature level 11', () => {
-    assert.equal(leader(10).at(0), Number.POSITIVE_INFINITY);
   });
 });

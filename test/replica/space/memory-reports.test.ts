@@ -31,7 +31,7 @@ test("a leader doesn't count on the memory of a member that has never answered i
   const reached = (own: number, read: (peer: number) => number) =>
     [own, read(small), read(absent)].sort((a, b) => a - b)[1];
   const membership = { voters: [1, small, absent], outgoing: [] };
-  const status = { id: 1, membership, log: { clusterLevel: 11 }, quorum: { reached } };
+  const status = { id: 1, membership, quorum: { reached } };
   const limit = new MemoryLimit({ status } as unknown as Raft, {
     dataBytesMax: 500,
     density: 1,

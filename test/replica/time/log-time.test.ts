@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { writeTime } from '../../../src/base/log/command-time.ts';
 import { ENTRY_HEADER_BYTES, EntryType, sealEntry } from '../../../src/base/log/entry.ts';
-import { LEVEL_WITH } from '../../../src/base/log/feature-level.ts';
 import { index, nodeId, term } from '../../../src/base/log/ids.ts';
 import { decodeCommand, encodeCommand } from '../../../src/kv/commands/command.ts';
 import type { LogLine } from '../../../src/platform/log.ts';
@@ -33,7 +32,6 @@ class LogTimeHarness {
   /** @param recoveredMs the latest time in the log at the start */
   constructor(recoveredMs = -HOUR, timing = defaultTiming) {
     const { id, log, quorum } = new Solo().raft.state;
-    log.restoreClusterLevel(index(0), LEVEL_WITH.unsettledTime);
     const leader = { role: 'leader', currentTerm: 1, appliedIndex: 1, asLeader: { termStart: 1 } };
     this.status = { id, log, quorum, timing, ...leader };
     const context = {
@@ -232,16 +230,6 @@ describe('a step of the time', () => {
       assert.deepEqual(harness.append(), [...before, 'tick at 0']);
     }
   });
-
-  test('gets no entry in an older cluster, also not after the upgrade', () => {
-    const harness = new LogTimeHarness(-5000);
-    harness.status.appliedIndex = 0;
-    harness.hear(2);
-    for (const level of [LEVEL_WITH.unsettledTime - 1, LEVEL_WITH.unsettledTime]) {
-      harness.status.log.restoreClusterLevel(index(0), level);
-      assert.deepEqual(harness.append(), ['tick at 0']);
-    }
-  });
 });
 
 test('a time that is ahead of all clocks is unsettled, but an idle cluster gets no entry for that', () => {
@@ -260,13 +248,10 @@ test('a leader ends the unsettled span that its predecessor has left', () => {
 });
 
 describe('the report of the clocks', () => {
-  test('comes only from a leader that writes the time into its entries', () => {
+  test('comes only from a leader', () => {
     const { status, time } = new LogTimeHarness(0);
-    status.log.restoreClusterLevel(index(0), LEVEL_WITH.logTime - 1);
-    assert.equal(time.report(0), null);
     time.tick(0);
     time.tick(1000);
-    status.log.restoreClusterLevel(index(0), LEVEL_WITH.logTime);
     assert.equal(time.report(1000)?.nowMs, BEGAN_MS + 1000);
     status.role = 'follower';
     assert.equal(time.report(1000), null);

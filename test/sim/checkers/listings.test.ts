@@ -1,7 +1,7 @@
 import { describe, test } from 'node:test';
 import { defaultLimits } from '../../../src/base/limits.ts';
 import { EntryType, sealEntry, unsealedRecord } from '../../../src/base/log/entry.ts';
-import { encodeFeatureLevel } from '../../../src/base/log/feature-level.ts';
+import { encodeFeatureLevel, FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { index, term } from '../../../src/base/log/ids.ts';
 import type { Command } from '../../../src/kv/commands/command.ts';
 import { replicatedCommand } from '../../../src/kv/commands/definitions.ts';
@@ -16,13 +16,13 @@ function commandOf(line: string): Command {
 
 /** Sets the keys a and b, and runs these commands during a scan.
  *  @returns a function that reports the keys of that scan */
-function scanDuring(level: number, ...lines: readonly string[]) {
+function scanDuring(...lines: readonly string[]) {
   let checker: ListingChecker | null = null;
   const harness = new CheckerHarness(1, (runHistory) => {
     checker = new ListingChecker(runHistory);
     return checker;
   });
-  const raise = unsealedRecord(encodeFeatureLevel(level));
+  const raise = unsealedRecord(encodeFeatureLevel(FEATURE_LEVEL));
   const entries = [
     sealEntry(raise, EntryType.FeatureLevel, term(1), index(1)),
     ...['MSET a 1 b 1', ...lines].map((line, at) => commandEntry(at + 2, 1, commandOf(line))),
@@ -40,21 +40,20 @@ describe('R18: listings', () => {
   const replacement = 'TRANSACTION 2 DEL a 3 SET a 2';
 
   test('a scan returns every key with its prefix that existed throughout, and none twice', () => {
-    const report = scanDuring(11, 'SET a 2', 'SET c 1');
+    const report = scanDuring('SET a 2', 'SET c 1');
     report(['b', 'a']);
     report(['b'], 'b');
     catches('R18', () => report(['b', 'a', 'b']), /returned b twice/);
     catches('R18', () => report(['b']), /didn't return a/);
   });
 
-  test('from level 11, a key exists throughout although an entry deletes and creates it', () => {
-    scanDuring(10, replacement)(['b']);
-    catches('R18', () => scanDuring(11, replacement)(['b']), /didn't return a/);
+  test('a key exists throughout although an entry deletes and creates it', () => {
+    catches('R18', () => scanDuring(replacement)(['b']), /didn't return a/);
   });
 
   test('a key may be left out if it was missing between two entries, or has a TTL', () => {
-    scanDuring(11, 'DEL a', 'SET a 2')(['b']);
-    scanDuring(11, 'FLUSHALL', 'MSET a 2 b 2')([]);
-    scanDuring(11, 'PEXPIRE a 5')(['b']);
+    scanDuring('DEL a', 'SET a 2')(['b']);
+    scanDuring('FLUSHALL', 'MSET a 2 b 2')([]);
+    scanDuring('PEXPIRE a 5')(['b']);
   });
 });

@@ -1,6 +1,6 @@
 import type { Bytes, KeyFacts, KeysPage, KeysQuery, KeyType } from '../../../page/data/messages.ts';
 import { dataLimits } from './limits.ts';
-import { hasCode, type NodeReader, numberOrNull } from './node-reader.ts';
+import { type NodeReader, numberOrNull } from './node-reader.ts';
 
 /** One step of a scan: in byte order if the pattern has a prefix and the user's rules allow it, and
  *  otherwise from the newest key. The node leaves out the keys that the user may not read. */
@@ -13,11 +13,8 @@ export async function scanKeys(
   const scan = (...order: string[]) =>
     reader.read<[string, Bytes[]]>('SCAN', from, ...options, ...order);
   const isSorted = from === '0' ? /^[^*?[]/.test(pattern) : from.includes('-');
-  // A cluster below feature level 10 refuses SORTED.
-  const orUnsorted = (error: unknown) =>
-    from === '0' && hasCode(error, 'ERR') ? scan() : Promise.reject(error);
   const [[cursor, keys], total] = await Promise.all([
-    isSorted ? scan('SORTED').catch(orUnsorted) : scan(),
+    isSorted ? scan('SORTED') : scan(),
     reader.optional('DBSIZE'),
   ]);
   return { keys, cursor, total: numberOrNull(total) };

@@ -1,12 +1,8 @@
 import { type Entry, EntryType } from '../../../base/log/entry.ts';
-import { decodeFeatureLevel } from '../../../base/log/feature-level.ts';
 import { type SimNode, type SimScan, Violation } from '../../observer.ts';
 import { databaseOf } from '../../reference/store.ts';
 import { Checker } from '../checker.ts';
 import { UNKNOWN } from '../run-history/partial-reference.ts';
-
-/** Below this feature level, a key that an entry deletes and creates again counts as new. */
-const FIRST_LEVEL_WITH_HIDDEN_STEPS = 11;
 
 /**
  * R18, listings: a scan returns no key twice, and every key that existed from its start to its end. What
@@ -19,21 +15,18 @@ export class ListingChecker extends Checker {
   /** For each key of database 0, since when it has existed without a TTL. */
   private readonly existsSinceMs = new Map<string, number>();
   private lastIndex = 0;
-  private hidesSteps = false;
 
-  override applied(_node: SimNode, { index, payload, type }: Entry): void {
+  override applied(_node: SimNode, { index, type }: Entry): void {
     if (index <= this.lastIndex) return;
     this.lastIndex = index;
-    if (type === EntryType.FeatureLevel)
-      this.hidesSteps ||= (decodeFeatureLevel(payload) ?? 0) >= FIRST_LEVEL_WITH_HIDDEN_STEPS;
     if (type !== EntryType.Command) return;
-    const { existsSinceMs, hidesSteps } = this;
+    const { existsSinceMs } = this;
     const { changes, reference, world } = this.runHistory;
     if (changes === null) existsSinceMs.clear();
     const steps = changes ?? [];
     const values = steps.map(({ key, value }) => [key, value] as const);
     // The map has only the last value of each key.
-    for (const [key, value] of hidesSteps ? new Map(values) : values) {
+    for (const [key, value] of new Map(values)) {
       const isExempt = value === UNKNOWN || databaseOf(key) !== 0 || reference.expiry(key) !== null;
       if (value === undefined || isExempt) existsSinceMs.delete(key);
       else if (!existsSinceMs.has(key)) existsSinceMs.set(key, world.nowMs);

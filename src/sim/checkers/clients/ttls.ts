@@ -1,5 +1,4 @@
 import { type Entry, EntryType } from '../../../base/log/entry.ts';
-import { decodeFeatureLevel, LEVEL_WITH } from '../../../base/log/feature-level.ts';
 import type { TraceEvent } from '../../../raft/trace.ts';
 import { type SimNode, Violation } from '../../observer.ts';
 import { Checker } from '../checker.ts';
@@ -22,7 +21,6 @@ export class TtlChecker extends Checker {
   private readonly appendedAtMs = new Map<string, number>();
   private readonly grants = new Map<string, Grant>();
   private lastIndex = 0;
-  private isPromised = false;
 
   override traced({ raftState }: SimNode, event: TraceEvent): void {
     if (event.kind !== 'append' || raftState?.role !== 'leader') return;
@@ -32,15 +30,12 @@ export class TtlChecker extends Checker {
     }
   }
 
-  override applied(_node: SimNode, { index, payload, term, type }: Entry): void {
+  override applied(_node: SimNode, { index, term, type }: Entry): void {
     if (index <= this.lastIndex) return;
     this.lastIndex = index;
-    if (type === EntryType.FeatureLevel) {
-      this.isPromised = (decodeFeatureLevel(payload) ?? 0) >= LEVEL_WITH.unsettledTime;
-    }
     const appendedAtMs = this.appendedAtMs.get(`${term}:${index}`);
     this.appendedAtMs.delete(`${term}:${index}`);
-    if (type !== EntryType.Command || !this.isPromised || appendedAtMs === undefined) return;
+    if (type !== EntryType.Command || appendedAtMs === undefined) return;
     const { commands, reference } = this.runHistory;
     for (const key of reference.expired) this.checkExpiry(key, index);
     for (const { key } of reference.changes) {
