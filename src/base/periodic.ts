@@ -1,5 +1,5 @@
 /**
- * One pass over a node's periodic work (replica/periodic-work.ts). The pass of a turn runs the work. Any
+ * One pass over a node's periodic work (replica/running/periodic-work.ts). The pass of a turn runs the work. Any
  * other pass only finds the next deadline. Both use the same list, so no deadline can be forgotten.
  *
  * The list is code: an array of callbacks costs a single client's write 6 % more instructions.

@@ -6,7 +6,7 @@ type Sentence = string;
 
 /**
  * The reply to STATUS, as JSON. Released fields never change, and their comments become
- * docs/reference/status.md. A node writes it in replica/reports/status-json.ts. Programs read it
+ * docs/reference/status.md. A node writes it in replica/view/status-json.ts. Programs read it
  * through client/nodes/node-status.ts, because an older node lacks the newer fields.
  */
 export interface Status extends HealthStatus {

@@ -1,5 +1,9 @@
 import type { NodeId } from '../base/log/ids.ts';
 
+/** A follower counts as silent after this time. It exceeds the longest election timeout, within which a
+ *  running follower replies to a heartbeat. */
+export const SILENT_AFTER_MS = 1000;
+
 export interface Reading {
   value: number;
   heardMs: number;

@@ -6,6 +6,7 @@ import type { Member, NodeAddress } from '../raft/configuration.ts';
 import type { RaftTiming } from '../raft/timing.ts';
 import type { Role } from '../raft/trace.ts';
 import type { NodeStats } from './reports/node-stats.ts';
+import type { ElectionCounts } from './reports/operator-log.ts';
 
 /**
  * What a node knows about its cluster and about its own progress in the log. The code that serves clients
@@ -29,7 +30,7 @@ export interface NodeView {
    *  is known. */
   readonly hopefulUntilMs: number;
   /** The last proof that requests are late because of work, not a fault. Their deadlines count from this
-   *  time at the earliest (deadline-pause.ts). */
+   *  time at the earliest (lateness/deadline-pause.ts). */
   readonly progressAtMs: number;
   /** When this node last stopped leading; Infinity while it leads, or if it never has. */
   readonly deposedAtMs: number;
@@ -98,15 +99,6 @@ export interface NodeView {
   othersHolding(index: Index): number;
 }
 
-/** Elections since the start of this node. */
-export interface ElectionCounts {
-  /** How often this node was a candidate. */
-  campaigns: number;
-  won: number;
-  /** How many leaders this node has known, including itself. */
-  leaders: number;
-}
-
 export interface FollowerView {
   readonly id: NodeId;
   readonly matchIndex: Index;
@@ -132,10 +124,6 @@ export interface LevelBlocker {
   readonly featureLevel: FeatureLevel | null;
 }
 
-/** A follower counts as silent after this time. It exceeds the longest election timeout, within which a
- *  running follower replies to a heartbeat. */
-export const SILENT_AFTER_MS = 1000;
-
 /** The same for a node whose heartbeats may be rarer. */
 export const silenceMaxMs = ({ electionTimeoutMinMs }: RaftTiming): number =>
   Math.max(SILENT_AFTER_MS, electionTimeoutMinMs);
@@ -144,5 +132,5 @@ export const silenceMaxMs = ({ electionTimeoutMinMs }: RaftTiming): number =>
 export const isSilent = ({ lastHeardMs }: FollowerView): boolean =>
   lastHeardMs === null || lastHeardMs >= SILENT_AFTER_MS;
 
-/** The state of a node (lifecycle.ts), as STATUS names it. A halted node keeps its last phase. */
+/** The state of a node (running/lifecycle.ts), as STATUS names it. A halted node keeps its last phase. */
 export type Phase = 'joining' | 'running' | 'stopping' | 'closed';

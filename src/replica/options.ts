@@ -13,9 +13,9 @@ import type { SetupStatus } from '../protocol/status.ts';
 import type { Member, NodeAddress } from '../raft/configuration.ts';
 import type { RaftTiming } from '../raft/timing.ts';
 import type { Trace } from '../raft/trace.ts';
+import type { DirectoryClaim } from './directory-claim.ts';
 import type { Failure } from './failure.ts';
 import type { Probe } from './probe.ts';
-import type { DirectoryClaim } from './start/directory-claim.ts';
 
 /** The settings of a replica, and its interfaces to the host. */
 export interface ReplicaOptions {
@@ -58,7 +58,7 @@ export interface ReplicaOptions {
   readonly peerAuth: PeerAuth | null;
   readonly limits: Limits;
   readonly raftTiming: RaftTiming;
-  /** Whether this node gets the leadership from nodes without this option (preferred-leader.ts). */
+  /** Whether this node gets the leadership from the others (driver/preferred-leader.ts). */
   readonly prefersLeader?: boolean;
   /**
    * The feature level that this node supports; absent: that of this build. For tests of mixed clusters.

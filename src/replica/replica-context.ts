@@ -2,15 +2,15 @@ import type { Index } from '../base/log/ids.ts';
 import type { HashKey } from '../kv/memory/half-sip-hash.ts';
 import type { StateMachine } from '../kv/state-machine.ts';
 import type { Storage } from '../storage/storage.ts';
+import type { FatalEntries } from './applying/fatal-entries.ts';
 import type { Failure } from './failure.ts';
-import type { FatalEntries } from './fatal-entries.ts';
 import type { ReplicaOptions } from './options.ts';
 import type { OperatorLog } from './reports/operator-log.ts';
-import type { ReplicaView } from './reports/replica-view.ts';
 import type { SyncWatch } from './reports/sync-watch.ts';
 import type { DiskHeadroom } from './space/disk-headroom.ts';
 import type { MemoryBudget } from './space/memory-budget.ts';
 import type { Turns } from './turns.ts';
+import type { ReplicaView } from './view/replica-view.ts';
 
 /** What all parts of one replica share. */
 export interface ReplicaContext {

@@ -14,10 +14,9 @@ import { contradicted } from '../storage/recovery/refusal.ts';
 import { ApplyNoteFile } from '../storage/state/apply-note.ts';
 import type { IdentityChange } from '../storage/state/hard-state.ts';
 import { Storage } from '../storage/storage.ts';
+import { FatalEntries } from './applying/fatal-entries.ts';
 import { saveWrongState } from './checks/save-wrong-state.ts';
-import { LONG_WORK_MS } from './deadline-pause.ts';
-import { DiskMaintenance } from './disk-maintenance.ts';
-import { Drain } from './drain.ts';
+import { RaftDriver } from './driver/raft-driver.ts';
 import {
   diskFailed,
   disowned,
@@ -27,9 +26,7 @@ import {
   removed,
   secondCluster,
 } from './failure.ts';
-import { FatalEntries } from './fatal-entries.ts';
-import { FileWatch } from './file-watch.ts';
-import { isActive, isOpen, legalEdges, type NodeState, phaseOf } from './lifecycle.ts';
+import { LONG_WORK_MS } from './lateness/deadline-pause.ts';
 import { featureLevelOf, type ReplicaOptions } from './options.ts';
 import { Admission } from './peers/admission.ts';
 import { connectMsOf } from './peers/connect-time.ts';
@@ -38,12 +35,14 @@ import { DurableIdentityStore } from './peers/identity-store.ts';
 import { DIALED_WITHIN_MS } from './peers/peer-dialer.ts';
 import { Peers } from './peers/peers.ts';
 import { tlsRefusal } from './peers/tls-refusal.ts';
-import { periodicWork } from './periodic-work.ts';
-import { RaftDriver } from './raft-driver.ts';
 import type { ReplicaContext } from './replica-context.ts';
 import { OperatorLog } from './reports/operator-log.ts';
-import { ReplicaView } from './reports/replica-view.ts';
 import { SyncWatch } from './reports/sync-watch.ts';
+import { DiskMaintenance } from './running/disk-maintenance.ts';
+import { Drain } from './running/drain.ts';
+import { FileWatch } from './running/file-watch.ts';
+import { isActive, isOpen, legalEdges, type NodeState, phaseOf } from './running/lifecycle.ts';
+import { periodicWork } from './running/periodic-work.ts';
 import type { Service } from './service.ts';
 import { LoadingState } from './snapshots/loading-state.ts';
 import { DiskHeadroom } from './space/disk-headroom.ts';
@@ -53,6 +52,7 @@ import { checkHeap } from './start/heap-size.ts';
 import { openStorage } from './start/open-storage.ts';
 import { buildTooOld, recoveredLevel } from './start/recovered-level.ts';
 import { Turns } from './turns.ts';
+import { ReplicaView } from './view/replica-view.ts';
 
 /** The kind of connections that an address of a node accepts. */
 export type Audience = 'clients' | 'members';

@@ -1,7 +1,7 @@
 import type { Log } from '../platform/log.ts';
 import { PROBLEMS, problemsOf, problemText } from '../protocol/problems.ts';
 import type { NodeView } from '../replica/node-view.ts';
-import { healthStatus } from '../replica/reports/status-json.ts';
+import { healthStatus } from '../replica/view/status-json.ts';
 
 const LOOK_MS = 1000;
 /** A problem whose start has an event of its own is logged once it has lasted this long. */

@@ -6,7 +6,7 @@ import { index, term } from '../../src/base/log/ids.ts';
 import { encodeCommand } from '../../src/kv/commands/command.ts';
 import { StateMachine } from '../../src/kv/state-machine.ts';
 import { resolveCommand } from '../../src/protocol/commands/command-table.ts';
-import { Applier, type CommittedLog } from '../../src/replica/applier.ts';
+import { Applier, type CommittedLog } from '../../src/replica/applying/applier.ts';
 import type { Turns } from '../../src/replica/turns.ts';
 import { slow } from '../amount.ts';
 import { bytes, entryOf } from '../kv/commands.ts';

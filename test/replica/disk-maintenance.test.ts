@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RaftStatus } from '../../src/raft/status.ts';
-import { DiskMaintenance } from '../../src/replica/disk-maintenance.ts';
 import type { OperatorLog } from '../../src/replica/reports/operator-log.ts';
+import { DiskMaintenance } from '../../src/replica/running/disk-maintenance.ts';
 import type { DiskHeadroom } from '../../src/replica/space/disk-headroom.ts';
 import { create, entries, open, vote, worldOf } from '../storage/world.ts';
 

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { nodeId } from '../../src/base/log/ids.ts';
 import type { MemberReport } from '../../src/protocol/peer/member-report.ts';
-import { PreferredLeader } from '../../src/replica/preferred-leader.ts';
+import { PreferredLeader } from '../../src/replica/driver/preferred-leader.ts';
 import type { ReplicaContext } from '../../src/replica/replica-context.ts';
 import { slow } from '../amount.ts';
 import { acknowledgement, appendEntries } from '../raft/say.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { STARTS_MAX } from '../../src/base/log/start-history.ts';
+import type { DirectoryClaim } from '../../src/replica/directory-claim.ts';
 import type { Failure } from '../../src/replica/failure.ts';
-import type { DirectoryClaim } from '../../src/replica/start/directory-claim.ts';
 import { slow } from '../amount.ts';
 import { type Node, World } from './world.ts';
 

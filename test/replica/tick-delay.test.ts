@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
-import type { RaftDriver } from '../../src/replica/raft-driver.ts';
+import type { RaftDriver } from '../../src/replica/driver/raft-driver.ts';
 import { World } from './world.ts';
 
 function started() {

@@ -170,6 +170,42 @@ describe('the folders of the client library', () => {
   });
 });
 
+/**
+ * Tests the order inside a layer.
+ * @param parts its folders from the bottom up. The files directly in it need a place only if one has.
+ * @param exceptions the imports that point upwards
+ */
+function haveOrder(layer: string, parts: readonly string[], exceptions: readonly string[]): void {
+  const part = parts.some((name) => name.endsWith('.ts')) ? '[\\w-]+(?:/|\\.ts)' : '[\\w-]+/';
+  const partOf = (path: string) => new RegExp(`^src/${layer}/(${part})`).exec(path)?.[1];
+  const heightOf = (path: string) => parts.indexOf(partOf(path)!);
+
+  it('all have a place in the order', () => {
+    const found = new Set(sources.flatMap(({ path }) => partOf(path) ?? []));
+    assert.deepEqual([...found].sort(), parts.toSorted());
+  });
+
+  it('are in that order in src/README.md', () => {
+    const cells = page('src/README.md')
+      .text.match(/^\| `[^|]+/gm)!
+      .join();
+    const names = cells.matchAll(new RegExp(`\`${layer}/(${part})\``, 'g'));
+    assert.deepEqual(
+      [...names].map(([, name]) => name),
+      parts,
+    );
+  });
+
+  it('import only from those below them, types included, apart from the exceptions', () => {
+    const upwards = sources
+      .flatMap(importsOf)
+      .filter(({ from, target }) => partOf(from) !== undefined && partOf(target) !== undefined)
+      .filter(({ from, target }) => heightOf(target) > heightOf(from))
+      .map(({ from, target }) => `${from} imports ${target}`.replaceAll(`src/${layer}/`, ''));
+    assert.deepEqual([...new Set(upwards)].sort(), exceptions);
+  });
+}
+
 describe('the folders of service/', () => {
   /** From the bottom up. The files directly in service/ put them together, or hold their settings. */
   const folders = [
@@ -206,30 +242,41 @@ describe('the folders of service/', () => {
     'timing/slow-log.ts imports load/measurements.ts',
     'timing/slow-log.ts imports requests/request.ts',
   ];
-  const folderOf = (path: string) => /^src\/service\/([^/]+)\//.exec(path)?.[1];
-  const heightOf = (path: string) => folders.indexOf(folderOf(path)!);
+  haveOrder(
+    'service',
+    folders.map((folder) => `${folder}/`),
+    exceptions,
+  );
+});
 
-  it('all have a place in the order', () => {
-    const found = new Set(sources.flatMap(({ path }) => folderOf(path) ?? []));
-    assert.deepEqual([...found].sort(), folders.toSorted());
-  });
-
-  it('are in that order in src/README.md', () => {
-    const rows = page('src/README.md').text.matchAll(/^\| `service\/([\w-]+)\/` \|/gm);
-    assert.deepEqual(
-      [...rows].map(([, folder]) => folder),
-      folders,
-    );
-  });
-
-  it('import only from folders below them, types included, apart from the exceptions', () => {
-    const upwards = sources
-      .flatMap(importsOf)
-      .filter(({ from, target }) => folderOf(from) !== undefined && folderOf(target) !== undefined)
-      .filter(({ from, target }) => heightOf(target) > heightOf(from))
-      .map(({ from, target }) => `${from} imports ${target}`.replaceAll('src/service/', ''));
-    assert.deepEqual([...new Set(upwards)].sort(), exceptions);
-  });
+describe('the parts of replica/', () => {
+  /** From the bottom up. */
+  const parts = [
+    'failure.ts',
+    'probe.ts',
+    'directory-claim.ts',
+    'options.ts',
+    'turns.ts',
+    'member-readings.ts',
+    'level-steps.ts',
+    'space/',
+    'service.ts',
+    'reports/',
+    'node-view.ts',
+    'peers/',
+    'start/',
+    'view/',
+    'applying/',
+    'replica-context.ts',
+    'time/',
+    'snapshots/',
+    'checks/',
+    'lateness/',
+    'driver/',
+    'running/',
+    'replica.ts',
+  ];
+  haveOrder('replica', parts, []);
 });
 
 describe('a portable layer', () => {

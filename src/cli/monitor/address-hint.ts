@@ -3,7 +3,7 @@ import {
   leaderAmong,
   type MemberReport,
 } from '../../client/members/member-reports.ts';
-import { SILENT_AFTER_MS } from '../../replica/node-view.ts';
+import { SILENT_AFTER_MS } from '../../replica/member-readings.ts';
 
 /** Tells the operator about each member that runs, but doesn't answer at its address. */
 export function addressHints(reports: readonly MemberReport[]): readonly string[] {

@@ -149,7 +149,7 @@ export interface Pong {
   readonly kind: 'Pong';
 }
 
-/** A leader's sign that requests are late because of work, not a fault (replica/deadline-pause.ts). Like
+/** A leader's sign that requests are late because of work, not a fault (replica/lateness/deadline-pause.ts). Like
  *  a Pong, it travels from the acceptor to the dialer, where no entries queue. */
 export interface Busy {
   readonly kind: 'Busy';

@@ -22,7 +22,7 @@ export interface MemberReport {
   readonly checkIndex: Index;
   /** The hash of the sender's state after that check. */
   readonly checkHash: number;
-  /** Whether the sender has `--prefer-leader` and is healthy (replica/preferred-leader.ts). */
+  /** Whether the sender has `--prefer-leader` and is healthy (replica/driver/preferred-leader.ts). */
   readonly asksToLead: boolean;
   /** A bit for each voter that the sender can't exchange messages with, in the order
    *  of the configuration. */

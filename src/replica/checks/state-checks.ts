@@ -4,11 +4,13 @@ import { type CheckResults, checkOf, encodeCheck } from '../../kv/commands/clust
 import { stateCheck } from '../../kv/commands/cluster/tick.ts';
 import type { MemberReport } from '../../protocol/peer/member-report.ts';
 import { diverged } from '../failure.ts';
-import type { RaftDriver } from '../raft-driver.ts';
 import type { ReplicaContext } from '../replica-context.ts';
-import type { CheckStats } from './check-stats.ts';
+import type { CheckStats } from '../reports/check-stats.ts';
+import type { ReplicaLog, Service } from '../service.ts';
 import { compareHashes } from './compare-hashes.ts';
 import { MemoryWalk } from './memory-walk.ts';
+
+type Driver = ReplicaLog & { readonly service: Service };
 
 /** After the first difference, the other nodes get this time to report their hashes. */
 const SETTLED_MS = 1000;
@@ -23,7 +25,7 @@ export class StateChecks implements CheckStats {
   agreedIndex: Index = INDEX_ZERO;
   differing: readonly string[] = [];
   private readonly context: ReplicaContext;
-  private readonly driver: RaftDriver;
+  private readonly driver: Driver;
   private readonly walk: MemoryWalk;
   /** The last check that was applied, and the hash of the state after it. */
   private index: Index = INDEX_ZERO;
@@ -39,7 +41,7 @@ export class StateChecks implements CheckStats {
   private isConfirmed = false;
   private receivedAt: Index = INDEX_ZERO;
 
-  constructor(context: ReplicaContext, driver: RaftDriver) {
+  constructor(context: ReplicaContext, driver: Driver) {
     this.context = context;
     this.driver = driver;
     const { clock, limits } = context.options;

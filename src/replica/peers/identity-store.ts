@@ -8,8 +8,8 @@ import type { Binding } from '../../storage/state/hard-state.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { Failure } from '../failure.ts';
 import type { NodeView } from '../node-view.ts';
-import { startConfiguration } from '../start/start-configuration.ts';
 import type { IdentityStore, SelfIdentity } from './identity.ts';
+import { startConfiguration } from './start-configuration.ts';
 
 /** Encodes the cluster's initial member list. A new data directory stores the result, and nodes compare
  *  it while the cluster has no id. */

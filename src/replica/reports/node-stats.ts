@@ -9,11 +9,11 @@ import type { Member } from '../../raft/configuration.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Storage } from '../../storage/storage.ts';
 import type { StorageStats } from '../../storage/storage-stats.ts';
-import type { CheckStats } from '../checks/check-stats.ts';
 import type { ReplicaOptions } from '../options.ts';
 import type { Service } from '../service.ts';
 import type { DiskHeadroom } from '../space/disk-headroom.ts';
 import type { MemoryBudget } from '../space/memory-budget.ts';
+import type { CheckStats } from './check-stats.ts';
 import type { Latencies } from './latencies.ts';
 import { RecentEvents } from './recent-events.ts';
 

@@ -12,10 +12,21 @@ import { describeCorruption } from '../../storage/recovery/corruption.ts';
 import type { FoundCorruption } from '../../storage/recovery/log-check.ts';
 import type { RemovedCorruption } from '../../storage/recovery/recovered-log.ts';
 import type { Storage } from '../../storage/storage.ts';
-import type { DiskSpace } from '../disk-maintenance.ts';
-import type { ElectionCounts } from '../node-view.ts';
 import type { DiskHeadroom } from '../space/disk-headroom.ts';
 import type { DiskSpeed } from './node-stats.ts';
+
+/** Elections since the start of this node. */
+export interface ElectionCounts {
+  /** How often this node was a candidate. */
+  campaigns: number;
+  won: number;
+  /** How many leaders this node has known, including itself. */
+  leaders: number;
+}
+
+/** How much disk space is left. `low`: the data can't grow much more. `full`: the log has no space at
+ *  all. */
+export type DiskSpace = 'ok' | 'low' | 'full';
 
 /** The time after which the log warns that there is no leader, or no connection to a peer. */
 const MISSING_MS = 5000;

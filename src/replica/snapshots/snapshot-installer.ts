@@ -1,6 +1,6 @@
 import type { SnapshotInfo } from '../../base/log/snapshot.ts';
+import type { Raft } from '../../raft/raft.ts';
 import { diskFailed } from '../failure.ts';
-import type { RaftDriver } from '../raft-driver.ts';
 import type { ReplicaContext } from '../replica-context.ts';
 import { LoadingState } from './loading-state.ts';
 
@@ -12,16 +12,24 @@ interface Installation {
   isRead: boolean;
 }
 
+/** The driver of the core, which must hear of each step of an installation. */
+export interface SnapshotDriver {
+  readonly raft: Raft;
+  installing(info: SnapshotInfo): void;
+  dropKeys(): void;
+  installed(info: SnapshotInfo): void;
+}
+
 /**
  * Replaces the state with that of a received snapshot, a little in each turn. The snapshot is verified
  * and acknowledged by then, so the node keeps storing entries, and commits don't wait for the load.
  */
 export class SnapshotInstaller {
   private readonly context: ReplicaContext;
-  private readonly driver: RaftDriver;
+  private readonly driver: SnapshotDriver;
   private current: Installation | null = null;
 
-  constructor(context: ReplicaContext, driver: RaftDriver) {
+  constructor(context: ReplicaContext, driver: SnapshotDriver) {
     this.context = context;
     this.driver = driver;
   }

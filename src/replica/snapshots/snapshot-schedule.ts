@@ -3,10 +3,9 @@ import type { Entry } from '../../base/log/entry.ts';
 import { INDEX_ZERO, type Index, indexPlus } from '../../base/log/ids.ts';
 import type { SnapshotInfo } from '../../base/log/snapshot.ts';
 import type { Effects } from '../../raft/effects.ts';
-import type { RaftDriver } from '../raft-driver.ts';
 import type { ReplicaContext } from '../replica-context.ts';
 import { type CompactionHost, EarlyCompaction } from './early-compaction.ts';
-import { SnapshotInstaller } from './snapshot-installer.ts';
+import { type SnapshotDriver, SnapshotInstaller } from './snapshot-installer.ts';
 import { SnapshotTaker } from './snapshot-taker.ts';
 import { SnapshotTransfers } from './snapshot-transfers.ts';
 
@@ -16,7 +15,7 @@ import { SnapshotTransfers } from './snapshot-transfers.ts';
  */
 export class SnapshotSchedule implements CompactionHost {
   private readonly context: ReplicaContext;
-  private readonly driver: RaftDriver;
+  private readonly driver: SnapshotDriver;
   private readonly taker: SnapshotTaker;
   readonly transfers: SnapshotTransfers;
   private readonly installer: SnapshotInstaller;
@@ -24,7 +23,7 @@ export class SnapshotSchedule implements CompactionHost {
   /** Snapshots that are being sent. They are kept, together with the log that follows them. */
   private pinned: readonly SnapshotInfo[] = [];
 
-  constructor(context: ReplicaContext, driver: RaftDriver) {
+  constructor(context: ReplicaContext, driver: SnapshotDriver) {
     this.context = context;
     this.driver = driver;
     this.taker = new SnapshotTaker(context, driver.raft, this);

@@ -6,8 +6,7 @@ import { mayGrow } from '../../kv/commands/growth.ts';
 import { marginEnd } from '../../kv/memory-margin.ts';
 import type { StateView } from '../../kv/state-view.ts';
 import type { Raft } from '../../raft/raft.ts';
-import { MemberReadings, type Reading } from '../member-readings.ts';
-import { SILENT_AFTER_MS } from '../node-view.ts';
+import { MemberReadings, type Reading, SILENT_AFTER_MS } from '../member-readings.ts';
 import { type DiskHeadroom, SPACE_FOR_DELETES } from './disk-headroom.ts';
 import { ballastBytes, mayShrink } from './may-shrink.ts';
 

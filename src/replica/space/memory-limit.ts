@@ -1,7 +1,6 @@
 import type { NodeId } from '../../base/log/ids.ts';
 import type { Raft } from '../../raft/raft.ts';
-import { MemberReadings } from '../member-readings.ts';
-import { SILENT_AFTER_MS } from '../node-view.ts';
+import { MemberReadings, SILENT_AFTER_MS } from '../member-readings.ts';
 import type { MemoryBudget } from './memory-budget.ts';
 
 /** The limit is computed again after this time. */

@@ -8,7 +8,7 @@ import type { Storage } from '../../storage/storage.ts';
 import { levelSteps } from '../level-steps.ts';
 import { featureLevelOf, type ReplicaOptions } from '../options.ts';
 import { DIALED_WITHIN_MS } from '../peers/peer-dialer.ts';
-import { configurationsOf } from './start-configuration.ts';
+import { configurationsOf } from '../peers/start-configuration.ts';
 
 /** Creates the core of a node that may vote, from what is durable and nothing else (§5.2). */
 export function recoveredRaft(

@@ -1,7 +1,7 @@
 import { OLDEST_LIVE_LEVEL } from '../../base/log/feature-level.ts';
 import { encodeCommand } from '../../kv/commands/command.ts';
 import type { StateView } from '../../kv/state-view.ts';
-import type { RaftDriver } from '../raft-driver.ts';
+import type { ReplicaLog } from '../service.ts';
 import type { LogTime } from './log-time.ts';
 
 /** The shortest time between two ticks, the empty entries that make keys expire. Keys that expire in
@@ -15,11 +15,11 @@ const PAUSE_MS = 40;
  */
 export class ExpiryTicks {
   private readonly machine: StateView;
-  private readonly driver: RaftDriver;
+  private readonly driver: ReplicaLog;
   private readonly time: LogTime;
   private pausedUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(machine: StateView, driver: RaftDriver, time: LogTime) {
+  constructor(machine: StateView, driver: ReplicaLog, time: LogTime) {
     this.machine = machine;
     this.driver = driver;
     this.time = time;

@@ -6,8 +6,8 @@ import { acquireDirectoryLock } from '../../nodejs/lock/lock.ts';
 import { listLocks } from '../../nodejs/lock/lock-files.ts';
 import { systemText } from '../../nodejs/system-error.ts';
 import type { Log } from '../../platform/log.ts';
+import type { DirectoryClaim } from '../../replica/directory-claim.ts';
 import type { Failure } from '../../replica/failure.ts';
-import type { DirectoryClaim } from '../../replica/start/directory-claim.ts';
 import { errorRemedy } from '../../storage/recovery/refusal.ts';
 
 /** A data directory that this process has locked. */

@@ -5,7 +5,7 @@ import { type FieldOf, gatewaysIn, type NodeStatus } from '../../client/nodes/no
 import type { TimeCondition } from '../../protocol/cluster-time.ts';
 import { LATE_CAUSES } from '../../protocol/late-commits.ts';
 import type { FollowerStatus, LatencyStats, Status } from '../../protocol/status.ts';
-import { SILENT_AFTER_MS } from '../../replica/node-view.ts';
+import { SILENT_AFTER_MS } from '../../replica/member-readings.ts';
 import { httpLimits } from './limits.ts';
 import { askStatus } from './node-status.ts';
 import { familyText, type MetricFamily, type Samples, samplesOf } from './prometheus.ts';

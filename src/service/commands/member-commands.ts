@@ -14,7 +14,8 @@ import { isWord } from '../../protocol/commands/word-hash.ts';
 import { syntaxError, tryAgain, unknownOutcome } from '../../protocol/errors.ts';
 import { encodeConfiguration } from '../../raft/configuration.ts';
 import type { NewMember } from '../../raft/configuration-change.ts';
-import { type NodeView, SILENT_AFTER_MS } from '../../replica/node-view.ts';
+import { SILENT_AFTER_MS } from '../../replica/member-readings.ts';
+import type { NodeView } from '../../replica/node-view.ts';
 import type { Client, ConnectionHandler, Services } from '../caller/client.ts';
 import type { Members, Plan } from '../members/member-changes.ts';
 import { AwaitedReply } from '../requests/awaited-reply.ts';
@@ -37,7 +38,7 @@ const badAddress = error('ERR an address is host:port or host:port@peerport');
 /** The longest time that a leader waits for a majority to confirm that it still leads. */
 const CONFIRM_MS = 1000;
 
-/** A deadline that doesn't pass while the log is late because of work (replica/deadline-pause.ts). */
+/** A deadline that doesn't pass while the log is late because of work (replica/lateness/deadline-pause.ts). */
 const paused = (view: NodeView, untilMs: number) => (): number =>
   Math.max(untilMs, view.progressAtMs + CONFIRM_MS);
 

@@ -5,7 +5,7 @@ import { VERSION } from '../../base/version.ts';
 import { isWord } from '../../protocol/commands/word-hash.ts';
 import { notAnInteger } from '../../protocol/errors.ts';
 import { isSilent, type NodeView } from '../../replica/node-view.ts';
-import { statusJson } from '../../replica/reports/status-json.ts';
+import { statusJson } from '../../replica/view/status-json.ts';
 import type { ConnectionHandler } from '../caller/client.ts';
 import { asToldTo } from '../members/client-addresses.ts';
 

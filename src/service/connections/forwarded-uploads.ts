@@ -1,5 +1,5 @@
-import { LONG_WORK_MS } from '../../replica/deadline-pause.ts';
-import type { ReplicaView } from '../../replica/reports/replica-view.ts';
+import { LONG_WORK_MS } from '../../replica/lateness/deadline-pause.ts';
+import type { ReplicaView } from '../../replica/view/replica-view.ts';
 import type { ListedClient } from '../caller/client.ts';
 import { libraryNameOf } from '../forwarding/member-connection.ts';
 

@@ -20,7 +20,7 @@ import type { Membership } from '../../raft/membership.ts';
 import type { Raft } from '../../raft/raft.ts';
 import { standAsideMsOf } from '../../raft/timing.ts';
 import { type FollowerView, isSilent } from '../../replica/node-view.ts';
-import type { ReplicaView } from '../../replica/reports/replica-view.ts';
+import type { ReplicaView } from '../../replica/view/replica-view.ts';
 
 /** A change that the leader has appended. */
 export interface AppendedChange {

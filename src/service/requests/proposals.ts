@@ -6,7 +6,7 @@ import type { LogPoint } from '../../base/log/snapshot.ts';
 import type { Reply } from '../../base/replies/reply.ts';
 import { decodeCommand, encodeCommand, sessionOf, userOf } from '../../kv/commands/command.ts';
 import { type ErrorReply, notApplied, tooLong, unknownOutcome } from '../../protocol/errors.ts';
-import type { ReplicaView } from '../../replica/reports/replica-view.ts';
+import type { ReplicaView } from '../../replica/view/replica-view.ts';
 import type { RequestTiming } from '../options.ts';
 import { ProposalQueue } from './proposal-queue.ts';
 import { deletesOnly, diskLow, levelFell, logFull, noLeader, stillUnknown } from './refusals.ts';

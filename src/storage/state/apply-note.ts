@@ -3,7 +3,7 @@ import { native } from '../../base/bytes/native.ts';
 import { type Disk, DiskError, type DiskFile, openIfThere } from '../../platform/disk.ts';
 
 /*
- * The file `applying` says which entry a process is applying (replica/fatal-entries.ts). It has to
+ * The file `applying` says which entry a process is applying (replica/applying/fatal-entries.ts). It has to
  * outlive the process, but not the machine, so it is never synced. Nothing depends on it: errors are
  * ignored, and a damaged file counts as missing.
  *

@@ -4,7 +4,7 @@ import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { statusTable } from '../../../src/cli/monitor/status-table.ts';
 import type { Client } from '../../../src/client/client.ts';
 import { askStatus } from '../../../src/client/members/member-reports.ts';
-import { statusJson } from '../../../src/replica/reports/status-json.ts';
+import { statusJson } from '../../../src/replica/view/status-json.ts';
 import { slow } from '../../amount.ts';
 import { cutOff, started } from '../../service/sentinel/cluster.ts';
 import { FakeIo } from '../fake-io.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { describe, it } from 'node:test';
-import { SAVE_END_AFTER_MS } from '../../../src/replica/disk-maintenance.ts';
+import { SAVE_END_AFTER_MS } from '../../../src/replica/running/disk-maintenance.ts';
 import { until } from '../../until.ts';
 import { withCluster } from '../cluster.ts';
 import { missingStrace, readTrace, type Syscall, traced } from './strace.ts';

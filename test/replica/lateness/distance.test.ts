@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { statusJson } from '../../../src/replica/reports/status-json.ts';
+import { statusJson } from '../../../src/replica/view/status-json.ts';
 import type { LinkShape } from '../../../src/sim/platform/link.ts';
 import { slow } from '../../amount.ts';
 import { DistantWorld, KIB, link, MIB } from '../distant-world.ts';

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { defaultTiming } from '../../../src/raft/timing.ts';
-import { SAVE_END_AFTER_MS } from '../../../src/replica/disk-maintenance.ts';
-import { statusJson } from '../../../src/replica/reports/status-json.ts';
+import { SAVE_END_AFTER_MS } from '../../../src/replica/running/disk-maintenance.ts';
+import { statusJson } from '../../../src/replica/view/status-json.ts';
 import { amount, slow } from '../../amount.ts';
 import { seeds } from '../../seeds.ts';
 import { type Node, World } from '../world.ts';

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import { index, nodeId, term } from '../../../src/base/log/ids.ts';
 import { encodeConfiguration } from '../../../src/raft/configuration.ts';
 import { withoutMember } from '../../../src/raft/configuration-change.ts';
-import { CurrentState } from '../../../src/replica/time/current-state.ts';
+import { CurrentState } from '../../../src/replica/view/current-state.ts';
 import { entryOf } from '../../raft/harness.ts';
 import { appendEntries, requestVote } from '../../raft/say.ts';
 import { configurationOf, Solo } from '../../raft/solo.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { StateMachine } from '../../../src/kv/state-machine.ts';
-import type { RaftDriver } from '../../../src/replica/raft-driver.ts';
+import type { RaftDriver } from '../../../src/replica/driver/raft-driver.ts';
 import { ExpiryTicks } from '../../../src/replica/time/expiry-ticks.ts';
 import type { LogTime } from '../../../src/replica/time/log-time.ts';
 import type { Refusal } from '../../../src/replica/time/time-entries.ts';

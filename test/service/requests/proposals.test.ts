@@ -6,7 +6,7 @@ import type { LogPoint } from '../../../src/base/log/snapshot.ts';
 import { OK } from '../../../src/base/replies/reply.ts';
 import { errorCode } from '../../../src/protocol/errors.ts';
 import type { Member } from '../../../src/raft/configuration.ts';
-import type { ReplicaView } from '../../../src/replica/reports/replica-view.ts';
+import type { ReplicaView } from '../../../src/replica/view/replica-view.ts';
 import type { ClientRequester } from '../../../src/service/connections/client-requester.ts';
 import { defaultRequestTiming } from '../../../src/service/options.ts';
 import { Proposals } from '../../../src/service/requests/proposals.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { commands } from '../../../src/protocol/commands/command-table.ts';
-import type { NodeState } from '../../../src/replica/lifecycle.ts';
+import type { NodeState } from '../../../src/replica/running/lifecycle.ts';
 import { slow } from '../../amount.ts';
 import { type Node, smallLimits, World } from '../../replica/world.ts';
 import { cutOff } from '../sentinel/cluster.ts';

@@ -1,8 +1,8 @@
-import type { SnapshotInfo } from '../base/log/snapshot.ts';
-import { segmentName } from '../storage/log/segment.ts';
-import { snapshotName } from '../storage/snapshot/snapshot-file.ts';
-import { SLOT_NAMES } from '../storage/state/hard-state.ts';
-import type { Storage } from '../storage/storage.ts';
+import type { SnapshotInfo } from '../../base/log/snapshot.ts';
+import { segmentName } from '../../storage/log/segment.ts';
+import { snapshotName } from '../../storage/snapshot/snapshot-file.ts';
+import { SLOT_NAMES } from '../../storage/state/hard-state.ts';
+import type { Storage } from '../../storage/storage.ts';
 
 const LOOK_MS = 1000;
 /** One look covers this many of the log's older segments, which take turns. */

@@ -1,4 +1,4 @@
-import type { Raft } from '../raft/raft.ts';
+import type { Raft } from '../../raft/raft.ts';
 
 /** The limit lets a node that is always blocked still step down or campaign. */
 const SKIPPED_IN_A_ROW_MAX = 3;

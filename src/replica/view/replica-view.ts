@@ -23,23 +23,18 @@ import { isVoter } from '../../raft/membership.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Role } from '../../raft/trace.ts';
 import type { Storage } from '../../storage/storage.ts';
-import {
-  type ElectionCounts,
-  type FollowerView,
-  type LevelBlocker,
-  type NodeView,
-  type Phase,
-  SILENT_AFTER_MS,
-} from '../node-view.ts';
+import { SILENT_AFTER_MS } from '../member-readings.ts';
+import type { FollowerView, LevelBlocker, NodeView, Phase } from '../node-view.ts';
 import { featureLevelOf } from '../options.ts';
 import { firstMembersOf } from '../peers/identity-store.ts';
 import type { Peers } from '../peers/peers.ts';
+import { startConfiguration } from '../peers/start-configuration.ts';
+import { Latencies } from '../reports/latencies.ts';
+import { type LogStats, NodeStats, type StatsSources } from '../reports/node-stats.ts';
+import type { ElectionCounts } from '../reports/operator-log.ts';
 import type { ReplicaLog, Service } from '../service.ts';
 import { recoveredLevel } from '../start/recovered-level.ts';
-import { startConfiguration } from '../start/start-configuration.ts';
-import type { CurrentState } from '../time/current-state.ts';
-import { Latencies } from './latencies.ts';
-import { type LogStats, NodeStats, type StatsSources } from './node-stats.ts';
+import type { CurrentState } from './current-state.ts';
 
 /** A follower is behind if committed entries take this long to reach it. */
 const BEHIND_MS = 1000;

@@ -1,13 +1,13 @@
-import { assert } from '../base/assert.ts';
-import { defaultLimits } from '../base/limits.ts';
-import type { Entry } from '../base/log/entry.ts';
-import { INDEX_ZERO, type Index, indexPlus } from '../base/log/ids.ts';
-import type { Reply } from '../base/replies/reply.ts';
-import { APPLY_MS_PER_TURN, REPLY_BYTES_PER_TURN, WORK_PER_TURN } from '../base/shares.ts';
-import { roughReplyBytes } from '../kv/commands/reply-size.ts';
-import type { StateMachine } from '../kv/state-machine.ts';
+import { assert } from '../../base/assert.ts';
+import { defaultLimits } from '../../base/limits.ts';
+import type { Entry } from '../../base/log/entry.ts';
+import { INDEX_ZERO, type Index, indexPlus } from '../../base/log/ids.ts';
+import type { Reply } from '../../base/replies/reply.ts';
+import { APPLY_MS_PER_TURN, REPLY_BYTES_PER_TURN, WORK_PER_TURN } from '../../base/shares.ts';
+import { roughReplyBytes } from '../../kv/commands/reply-size.ts';
+import type { StateMachine } from '../../kv/state-machine.ts';
+import type { Turns } from '../turns.ts';
 import type { FatalEntries } from './fatal-entries.ts';
-import type { Turns } from './turns.ts';
 
 /** The log, as the applier reads it. */
 export interface CommittedLog {

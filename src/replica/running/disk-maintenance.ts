@@ -1,8 +1,8 @@
-import type { Index } from '../base/log/ids.ts';
-import type { RaftStatus } from '../raft/status.ts';
-import type { Storage } from '../storage/storage.ts';
-import type { OperatorLog } from './reports/operator-log.ts';
-import type { DiskHeadroom } from './space/disk-headroom.ts';
+import type { Index } from '../../base/log/ids.ts';
+import type { RaftStatus } from '../../raft/status.ts';
+import type { Storage } from '../../storage/storage.ts';
+import type { DiskSpace, OperatorLog } from '../reports/operator-log.ts';
+import type { DiskHeadroom } from '../space/disk-headroom.ts';
 
 /** After this time without a write, the log gets a mark: an empty batch that proves that the last batch
  *  was synced. */
@@ -12,10 +12,6 @@ const MARK_AFTER_IDLE_MS = 100;
 export const SAVE_END_AFTER_MS = 2000;
 /** How often a node with a full disk tries again to allocate the next log segment. */
 const RETRY_ALLOCATION_MS = 500;
-
-/** How much disk space is left. `low`: the data can't grow much more. `full`: the log has no space at
- *  all. */
-export type DiskSpace = 'ok' | 'low' | 'full';
 
 /** Regular maintenance of the log on disk. */
 export class DiskMaintenance {

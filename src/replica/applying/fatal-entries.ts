@@ -1,11 +1,11 @@
-import type { Entry } from '../base/log/entry.ts';
-import type { Index } from '../base/log/ids.ts';
-import { definitionWithCode } from '../kv/commands/definitions.ts';
-import { operationOf, printedName } from '../kv/entry-operation.ts';
-import { isSkippable } from '../kv/skipped-reads.ts';
-import type { Clock } from '../platform/clock.ts';
-import type { ApplyNote, ApplyNoteFile } from '../storage/state/apply-note.ts';
-import type { OperatorLog } from './reports/operator-log.ts';
+import type { Entry } from '../../base/log/entry.ts';
+import type { Index } from '../../base/log/ids.ts';
+import { definitionWithCode } from '../../kv/commands/definitions.ts';
+import { operationOf, printedName } from '../../kv/entry-operation.ts';
+import { isSkippable } from '../../kv/skipped-reads.ts';
+import type { Clock } from '../../platform/clock.ts';
+import type { ApplyNote, ApplyNoteFile } from '../../storage/state/apply-note.ts';
+import type { OperatorLog } from '../reports/operator-log.ts';
 
 /** If applying an entry takes this long, the node notes the entry on disk in case the process dies. No
  *  entry can fill the heap sooner. */

@@ -1,7 +1,7 @@
+import type { RaftDriver } from '../driver/raft-driver.ts';
+import type { Failure } from '../failure.ts';
+import type { Phase } from '../node-view.ts';
 import type { Drain } from './drain.ts';
-import type { Failure } from './failure.ts';
-import type { Phase } from './node-view.ts';
-import type { RaftDriver } from './raft-driver.ts';
 
 /** The life of a node. Only `Replica.enter` changes the state. A node with a driver takes part in Raft. */
 export type NodeState = Readonly<

@@ -1,6 +1,6 @@
-import type { NodeId } from '../base/log/ids.ts';
-import type { RaftStatus } from '../raft/status.ts';
-import type { Peers } from './peers/peers.ts';
+import type { NodeId } from '../../base/log/ids.ts';
+import type { RaftStatus } from '../../raft/status.ts';
+import type { Peers } from '../peers/peers.ts';
 
 /** Work that takes less than this endangers no deadline, so it pauses none. */
 export const LONG_WORK_MS = 200;

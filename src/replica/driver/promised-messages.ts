@@ -1,7 +1,7 @@
-import { assert } from '../base/assert.ts';
-import { NO_SEQUENCE, type WalSequence } from '../base/log/ids.ts';
-import { Queue } from '../base/queue.ts';
-import type { PromiseMessage } from '../raft/effects.ts';
+import { assert } from '../../base/assert.ts';
+import { NO_SEQUENCE, type WalSequence } from '../../base/log/ids.ts';
+import { Queue } from '../../base/queue.ts';
+import type { PromiseMessage } from '../../raft/effects.ts';
 
 /**
  * Holds back messages that promise something, such as a vote or an acknowledgement, until it is

@@ -1,4 +1,4 @@
-import type { Failure } from '../failure.ts';
+import type { Failure } from './failure.ts';
 
 /**
  * This process's right to use its data directory. It can lose that right on a network volume: if it is

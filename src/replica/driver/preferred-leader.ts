@@ -1,9 +1,9 @@
-import { type Incarnation, NOBODY, type NodeId } from '../base/log/ids.ts';
-import type { MemberReport } from '../protocol/peer/member-report.ts';
-import type { AppendEntriesResponse } from '../raft/messages.ts';
-import type { Raft } from '../raft/raft.ts';
-import { silenceMaxMs } from './node-view.ts';
-import type { ReplicaContext } from './replica-context.ts';
+import { type Incarnation, NOBODY, type NodeId } from '../../base/log/ids.ts';
+import type { MemberReport } from '../../protocol/peer/member-report.ts';
+import type { AppendEntriesResponse } from '../../raft/messages.ts';
+import type { Raft } from '../../raft/raft.ts';
+import { silenceMaxMs } from '../node-view.ts';
+import type { ReplicaContext } from '../replica-context.ts';
 
 /** How long a member must be healthy and caught up before it gets the leadership. */
 const WAIT_MS = 5000;

@@ -1,50 +1,56 @@
-import { assert } from '../base/assert.ts';
-import { hex } from '../base/bytes/bytes.ts';
-import { type Entry, EntryType } from '../base/log/entry.ts';
-import { FEATURE_LEVEL, type FeatureLevel } from '../base/log/feature-level.ts';
-import { type Index, NOBODY, type NodeId, TERM_ZERO, type WalSequence } from '../base/log/ids.ts';
-import type { SnapshotInfo } from '../base/log/snapshot.ts';
-import type { Reply } from '../base/replies/reply.ts';
-import { ARRANGE_WORK_PER_TURN, BUSY_HEARTBEAT_MS } from '../base/shares.ts';
-import { levelOf, stampTime } from '../kv/commands/command.ts';
-import type { Clock } from '../platform/clock.ts';
-import { DiskError } from '../platform/disk.ts';
+import { assert } from '../../base/assert.ts';
+import { hex } from '../../base/bytes/bytes.ts';
+import { type Entry, EntryType } from '../../base/log/entry.ts';
+import { FEATURE_LEVEL, type FeatureLevel } from '../../base/log/feature-level.ts';
+import {
+  type Index,
+  NOBODY,
+  type NodeId,
+  TERM_ZERO,
+  type WalSequence,
+} from '../../base/log/ids.ts';
+import type { SnapshotInfo } from '../../base/log/snapshot.ts';
+import type { Reply } from '../../base/replies/reply.ts';
+import { ARRANGE_WORK_PER_TURN, BUSY_HEARTBEAT_MS } from '../../base/shares.ts';
+import { levelOf, stampTime } from '../../kv/commands/command.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { DiskError } from '../../platform/disk.ts';
 import {
   carriesReport,
   type MemberReport,
   NO_REPORT,
   type ReceivedMessage,
-} from '../protocol/peer/member-report.ts';
-import { type Configuration, decodeConfiguration } from '../raft/configuration.ts';
-import type { Effects, ReadEntries } from '../raft/effects.ts';
-import type { Message } from '../raft/messages.ts';
-import type { Raft } from '../raft/raft.ts';
-import { slowMsOf } from '../raft/timing.ts';
-import { Applier, type CommittedLog } from './applier.ts';
-import { DiskCheck } from './checks/disk-check.ts';
-import { StateChecks } from './checks/state-checks.ts';
-import { DeadlinePause, LONG_WORK_MS } from './deadline-pause.ts';
-import { unreadable } from './failure.ts';
-import { CommitWatch } from './lateness/commit-watch.ts';
-import { Yielding } from './lateness/yielding.ts';
-import { ConnectedMembers } from './peers/connected-members.ts';
-import type { Peers } from './peers/peers.ts';
+} from '../../protocol/peer/member-report.ts';
+import { type Configuration, decodeConfiguration } from '../../raft/configuration.ts';
+import type { Effects, ReadEntries } from '../../raft/effects.ts';
+import type { Message } from '../../raft/messages.ts';
+import type { Raft } from '../../raft/raft.ts';
+import { slowMsOf } from '../../raft/timing.ts';
+import { Applier, type CommittedLog } from '../applying/applier.ts';
+import { DiskCheck } from '../checks/disk-check.ts';
+import { StateChecks } from '../checks/state-checks.ts';
+import { unreadable } from '../failure.ts';
+import { CommitWatch } from '../lateness/commit-watch.ts';
+import { DeadlinePause, LONG_WORK_MS } from '../lateness/deadline-pause.ts';
+import { Yielding } from '../lateness/yielding.ts';
+import { ConnectedMembers } from '../peers/connected-members.ts';
+import type { Peers } from '../peers/peers.ts';
+import type { Probe } from '../probe.ts';
+import type { ReplicaContext } from '../replica-context.ts';
+import { diskSpeedOf } from '../reports/disk-speed.ts';
+import type { DiskSpeed } from '../reports/node-stats.ts';
+import type { ReplicaLog, Service } from '../service.ts';
+import { SnapshotSchedule } from '../snapshots/snapshot-schedule.ts';
+import { GrowthLimit } from '../space/growth-limit.ts';
+import { MemoryLimit } from '../space/memory-limit.ts';
+import { recoveredLevel } from '../start/recovered-level.ts';
+import { recoveredRaft } from '../start/recovered-raft.ts';
+import { ExpiryTicks } from '../time/expiry-ticks.ts';
+import { LogTime } from '../time/log-time.ts';
+import { CurrentState } from '../view/current-state.ts';
 import { PreferredLeader } from './preferred-leader.ts';
-import type { Probe } from './probe.ts';
 import { PromisedMessages } from './promised-messages.ts';
-import type { ReplicaContext } from './replica-context.ts';
-import { diskSpeedOf } from './reports/disk-speed.ts';
-import type { DiskSpeed } from './reports/node-stats.ts';
-import type { ReplicaLog, Service } from './service.ts';
-import { SnapshotSchedule } from './snapshots/snapshot-schedule.ts';
-import { GrowthLimit } from './space/growth-limit.ts';
-import { MemoryLimit } from './space/memory-limit.ts';
-import { recoveredLevel } from './start/recovered-level.ts';
-import { recoveredRaft } from './start/recovered-raft.ts';
 import { TickDelay } from './tick-delay.ts';
-import { CurrentState } from './time/current-state.ts';
-import { ExpiryTicks } from './time/expiry-ticks.ts';
-import { LogTime } from './time/log-time.ts';
 
 /** How often a member checks which voters it reaches. Each acknowledgement would be too often. */
 const REACH_EVERY_MS = 100;

@@ -1,5 +1,5 @@
-import type { NodeView } from './node-view.ts';
-import type { Service } from './service.ts';
+import type { NodeView } from '../node-view.ts';
+import type { Service } from '../service.ts';
 
 /** The time that a stopping node has to hand over its leadership and to send its last replies. */
 const DRAIN_MS = 2000;

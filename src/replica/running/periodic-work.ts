@@ -1,8 +1,8 @@
-import type { PeriodicPass } from '../base/periodic.ts';
+import type { PeriodicPass } from '../../base/periodic.ts';
+import type { Service } from '../service.ts';
+import type { MemoryBudget } from '../space/memory-budget.ts';
 import type { DiskMaintenance } from './disk-maintenance.ts';
 import type { NodeState } from './lifecycle.ts';
-import type { Service } from './service.ts';
-import type { MemoryBudget } from './space/memory-budget.ts';
 
 /** All that a node does because time has passed, in order. Rows with `isTurn` run in every turn. */
 export function periodicWork(
