@@ -11,7 +11,6 @@ import { LeaderTracker, type TrackerOptions } from './cluster/leader-tracker.ts'
 import { lineReply } from './cluster/replies.ts';
 import { serve } from './commands/serve.ts';
 import { BufferBudget } from './connections/buffer-budget.ts';
-import { Capacity } from './connections/capacity.ts';
 import { Connection } from './connections/connection.ts';
 import { Departures } from './connections/departures.ts';
 import { PinnedSubscribers } from './connections/pinned-subscribers.ts';
@@ -36,9 +35,7 @@ export interface GatewayOptions extends TrackerOptions {
   /** Gets each exception in a client's task. That client is closed, and the others are still served. */
   readonly onBug: (error: Error) => void;
   /** What the nodes show about this gateway. */
-  readonly identity?: GatewayIdentity;
-  /** How many sockets the process may open for its clients; no limit by default. */
-  readonly socketsMax?: number;
+  readonly identity: GatewayIdentity;
 }
 
 export interface GatewayStats extends Readonly<Omit<Counts, 'batches'>> {
@@ -67,7 +64,6 @@ export class Gateway {
   private readonly connections = new Set<Connection>();
   private readonly refused = new Set<Connection>();
   private readonly refusedClients: RefusedClients;
-  private readonly capacity: Capacity;
   /** Random, so that the clients of two gateways have different ids. */
   private readonly firstId: number;
   private timer: Timer | null = null;
@@ -79,7 +75,7 @@ export class Gateway {
 
   constructor(options: GatewayOptions) {
     const { identity } = options;
-    const introduction = () => (identity ? introductionWords(identity, this.connections.size) : []);
+    const introduction = () => introductionWords(identity, this.connections.size);
     const probeRequest = () => encodeRequest(['GATEWAY', 'PROBE', ...introduction()]);
     const tracker = new LeaderTracker(options, {
       hurry: () => this.hurry(),
@@ -87,7 +83,6 @@ export class Gateway {
       probeRequest,
     });
     this.refusedClients = new RefusedClients(options.clock, options.log);
-    this.capacity = new Capacity(tracker, options.socketsMax);
     this.firstId = GATEWAY_CLIENT_ID_MIN + options.random.u32() * 2 ** 16;
     this.context = {
       clock: options.clock,
@@ -131,8 +126,8 @@ export class Gateway {
   /** Whether a new client would be refused. A client that hasn't logged in would be closed to make
    *  room. */
   private get isFull(): boolean {
-    const { capacity, connections } = this;
-    if (connections.size < capacity.clientsMax) return false;
+    const { connections, context } = this;
+    if (connections.size < context.tracker.limits.clientsMax) return false;
     return [...connections].every(({ isAdmitted }) => isAdmitted);
   }
 
@@ -153,7 +148,7 @@ export class Gateway {
     return {
       ...counts,
       connections: open.length,
-      clientsMax: this.capacity.clientsMax,
+      clientsMax: tracker.limits.clientsMax,
       relayedConnections: open.filter(({ activity }) => activity === 'relayed').length,
       subscribers: open.filter(({ subscriptions }) => subscriptions?.isEmpty === false).length,
       sessions: sessions.size,
@@ -208,7 +203,7 @@ export class Gateway {
       clock,
       tracker: { limits },
     } = this.context;
-    const { clientsMax } = this.capacity;
+    const { clientsMax } = limits;
     if (this.connections.size < clientsMax) return true;
     const beforeMs = clock.now() - limits.clientStrangerGraceMs;
     for (const connection of this.connections) {
@@ -268,7 +263,6 @@ export class Gateway {
     const elapsedMs = this.uncheckedMs;
     this.uncheckedMs = 0;
     tracker.check(elapsedMs);
-    this.capacity.check();
     buffers.check();
     sessions.forgetExpired(nowMs);
     for (const connection of this.refused) connection.check(elapsedMs);

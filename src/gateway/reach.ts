@@ -2,9 +2,9 @@ import type { Log, LogLine } from '../platform/log.ts';
 import { type Address, formatAddress } from '../platform/network.ts';
 import { SILENT_MS } from './constants.ts';
 
-/** An address in the reply to GATEWAY MEMBERS. A node of 0.14 doesn't say whose it is. */
+/** An address in the reply to GATEWAY MEMBERS. */
 export interface MemberAddress extends Address {
-  readonly name?: string;
+  readonly name: string;
 }
 
 /** An address, and what its probes have found. */

@@ -9,7 +9,7 @@ export const CONNECT_TIMEOUT_MS = 500;
 export interface Network {
   /**
    * Listens until closed. `done` gets null, or an error code such as "EADDRINUSE".
-   * @param isForClients whether most streams won't carry heartbeats (`Stream.prepareForHeartbeats`)
+   * @param isForClients whether most streams won't carry heartbeats (`Stream.lacksHeartbeats`)
    */
   listen(
     address: Address,
@@ -101,8 +101,8 @@ export interface Stream {
   /** Sends written bytes now, rather than when the current callback has returned. At a node, that
    *  works any number of times while the thread is blocked, except at the port for clients. */
   flush(): void;
-  /** Asks for the same on a client's stream. @returns false if only its next connection can have that */
-  prepareForHeartbeats?(): boolean;
+  /** Whether this is such a client's stream. A gateway asks for the other kind in its TLS handshake. */
+  readonly lacksHeartbeats?: boolean;
   /** Asks for `onDrain` when the flushed bytes have left, even if they are few. */
   requestDrain?(): void;
   /** Sends the buffered bytes, then closes. */

@@ -18,13 +18,7 @@ import { byteString, bytesOf } from '../base/bytes/bytes.ts';
  *                                    The next STATE waits for that, and the gateway holds all until then
  *     RESUBSCRIBE command name …     gives a new link the subscriptions of an earlier one
  *     REPLAY index                   then sends the messages after that entry, or answers FORGOTTEN
- *
- * A node of 0.14 treats STATE SUBSCRIBING as STATE CURRENT, rejects the last two, and sends plain
- * messages. A node of 0.15 ignores EARLY.
  */
-
-/** The feature level of the first build that sends deliveries. The cluster's level doesn't matter. */
-export const DELIVERIES_FROM_LEVEL = 14;
 
 export const SUBSCRIBING = 'SUBSCRIBING';
 export const EARLY = 'EARLY';

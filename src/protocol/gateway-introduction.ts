@@ -1,4 +1,5 @@
 import { byteString } from '../base/bytes/bytes.ts';
+import { OLDEST_LIVE_VERSION } from '../base/log/feature-level.ts';
 import type { Address } from '../platform/network.ts';
 
 /*
@@ -7,9 +8,8 @@ import type { Address } from '../platform/network.ts';
  *     PROBE id host listen version clients
  *     ATTACH cluster id kind host port          the address of the program
  *
- * A node of 0.14 ignores them, and a gateway of 0.14 sends none. Neither request needs a login, so a node
- * accepts only short words that need no quoting in INFO, CLIENT LIST, metrics or a terminal. It ignores
- * all others, and answers as usual.
+ * Neither request needs a login, so a node accepts only short words that need no quoting in INFO,
+ * CLIENT LIST, metrics or a terminal. It ignores all others, and answers as usual.
  */
 
 export interface GatewayIdentity {
@@ -55,6 +55,14 @@ export function parseIntroduction(args: readonly Uint8Array[]): Introduction | n
     ? { id, host, listen, version, clients }
     : null;
 }
+
+function rankOf(version: string): number {
+  const [major = 0, minor = 0] = version.split('.', 2).map(Number);
+  return 1000 * major + minor;
+}
+
+export const isTooOld = ({ version }: GatewayIdentity): boolean =>
+  rankOf(version) < rankOf(OLDEST_LIVE_VERSION);
 
 /** The host of a program at a Unix socket, which has no address. */
 export const UNIX_HOST = 'unix';

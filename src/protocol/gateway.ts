@@ -10,7 +10,7 @@ import type { Limits } from '../base/limits.ts';
  *     ATTACH cluster id kind         makes the connection a link of the gateway's client with this id
  *     STATE [CURRENT]                the `ConnectionState`; CURRENT first catches up with the leader
  *     RESUME state…                  gives a new link the state of an earlier one
- *     SESSION [RECENT]               the id of a new session, which is ordered if the cluster allows it
+ *     SESSION [RECENT]               the id of a new ordered session
  *     OUTCOME session sequence       as ONCE without a command, and acknowledges all earlier numbers
  *     REJECT name error              the error, with the effect of rejecting a command of that name
  *     CLASSIFY command [arg …]       a `NewCommand`, or the command's error if the node lacks it too
@@ -23,14 +23,14 @@ import type { Limits } from '../base/limits.ts';
  *  client of `--follower standalone`. */
 export type LinkKind = 'commands' | 'relayed';
 
-/** The last word of ATTACH if the link will repeat a login that a node has accepted. 0.14 ignores it. */
+/** The last word of ATTACH if the link will repeat a login that a node has accepted. */
 export const REPEATS_LOGIN = 'AGAIN';
 /** With this word after SESSION, a node that is far behind first catches up. Without a leader, it returns
- *  `VOID_SESSION_ID`. Nodes before 0.16 ignore the word. */
+ *  `VOID_SESSION_ID`. */
 export const RECENT = 'RECENT';
 
 /** A word of ATTACH, after the program's address: the gateway itself closes this client when it is idle
- *  for too long. The node does that for the clients of older gateways, and for relayed ones. */
+ *  for too long. Nodes of 0.16 need it on each link of the kind `commands`. */
 export const TIMES_CLIENT = 'TIMED';
 
 /** For how long a client has been connected to its gateway, and has sent nothing. */
@@ -39,7 +39,7 @@ export interface ClientAge {
   readonly idleMs: number;
 }
 
-/** A word of ATTACH, so that a move to another node doesn't hide a leak. Nodes up to 0.15 ignore it. */
+/** A word of ATTACH, so that a move to another node doesn't hide a leak. */
 export const formatAge = ({ ageMs, idleMs }: ClientAge): string =>
   `AGE=${Math.floor(ageMs)},${Math.floor(idleMs)}`;
 
@@ -76,15 +76,14 @@ export interface NodeReport {
   readonly isReady: boolean;
   /** Whether the node reaches too few members for an election. */
   readonly lacksMajority: boolean;
-  /** Whether the node would refuse one more client of this gateway. Nodes of 0.14 don't say. */
-  readonly isFull?: boolean;
-  /** The node has heard from its leader within this time; null if unknown. Nodes of 0.14 omit it. */
-  readonly leaderSilentMs?: number | null;
-  /** The node can replay the messages since this time of the log. Nodes of 0.14 can't replay, and omit
-   *  it. */
-  readonly messagesSinceMs?: number | undefined;
-  /** The setting `timeout`; 0: idle clients stay. Nodes before 0.16 omit it. */
-  readonly idleTimeoutMs?: number;
+  /** Whether the node would refuse one more client of this gateway. */
+  readonly isFull: boolean;
+  /** The node has heard from its leader within this time; null if unknown. */
+  readonly leaderSilentMs: number | null;
+  /** The node can replay the messages since this time of the log. */
+  readonly messagesSinceMs: number;
+  /** The setting `timeout`; 0: idle clients stay. */
+  readonly idleTimeoutMs: number;
   /** A hash that changes with the reply to MEMBERS. */
   readonly members: string;
   readonly limits: Pick<Limits, (typeof SHARED_LIMITS)[number]>;

@@ -11,7 +11,6 @@ import type { Effects } from '../raft/effects.ts';
 import type { ReplicaContext } from '../replica/replica-context.ts';
 import type { Cause, Listening, ReplicaLog, Service } from '../replica/service.ts';
 import { FirstAdministrator } from './access/first-administrator.ts';
-import { LostPermissionsNotice } from './access/lost-permissions-notice.ts';
 import { OpenClusterNotice } from './access/open-cluster-notice.ts';
 import { NodeServices } from './connections/node-services.ts';
 import { Measurements } from './load/measurements.ts';
@@ -40,7 +39,6 @@ export class ClientService implements Service {
   private readonly router: Router;
   private readonly node: NodeServices;
   private readonly openClusterNotice: OpenClusterNotice;
-  private readonly lostPermissionsNotice: LostPermissionsNotice;
   /** The value of `Users.changes` when the permissions of all connections were last checked. */
   private usersChanges = 0;
   private databaseCount = 1;
@@ -63,7 +61,6 @@ export class ClientService implements Service {
     this.router = new Router(this.context, this.proposals);
     this.node = new NodeServices(this.context, this.router);
     this.openClusterNotice = new OpenClusterNotice(this.context);
-    this.lostPermissionsNotice = new LostPermissionsNotice(this.context);
   }
 
   get address(): Address {
@@ -114,12 +111,10 @@ export class ClientService implements Service {
   started(): void {
     this.reviewSettings();
     this.openClusterNotice.start();
-    this.lostPermissionsNotice.start();
   }
 
   close(): void {
     this.openClusterNotice.close();
-    this.lostPermissionsNotice.close();
     const { clients, isolation, otherNodes, outages, sentinel } = this.node;
     clients.stopListening();
     this.node.subscriptions.cursors.sendPositions(Number.POSITIVE_INFINITY);

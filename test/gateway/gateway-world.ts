@@ -8,15 +8,13 @@ import type { Address, Network, Stream, StreamHandlers } from '../../src/platfor
 import { encodeRequest } from '../../src/protocol/resp/request-writer.ts';
 import { SimClock } from '../../src/sim/platform/clock.ts';
 import { SimProcess } from '../../src/sim/platform/process.ts';
-import { GATEWAY } from '../../src/sim/programs/gateway-host.ts';
+import { GATEWAY, identityAt } from '../../src/sim/programs/gateway-host.ts';
 import { LendingNetwork } from '../replica/lending-network.ts';
 import { type Node, SimClient, show, smallLimits, World } from '../replica/world.ts';
 
 export interface Setup {
   readonly seed?: number;
   readonly limits?: Partial<Limits>;
-  /** See `GatewayOptions`. */
-  readonly socketsMax?: number;
   /** Called before anything starts. */
   readonly prepare?: (world: GatewayWorld) => void;
   /** Whether only the gateway runs, and the test starts the nodes. */
@@ -26,7 +24,6 @@ export interface Setup {
 /** The limits in which a gateway may differ from the nodes. */
 interface OwnLimits {
   readonly clientsMax?: number;
-  readonly socketsMax?: number | undefined;
 }
 
 /** What becomes of a request without a reply: it has run, it never arrives, or it arrives late. */
@@ -42,8 +39,6 @@ export class GatewayWorld extends World {
   readonly logs: LogLine[] = [];
   /** The addresses that the gateway starts with. */
   seeds: readonly Address[] = this.members;
-  /** The nodes that don't know the greeting of a trunk, like those of 0.14. */
-  readonly withoutTrunks = new Set<Node>();
   /** The number of connections that the gateway has dialed. */
   dials = 0;
   /** Sees everything that the gateway writes to a link, and may change it. */
@@ -51,7 +46,7 @@ export class GatewayWorld extends World {
   private programs = 0;
   private readonly gateways: Gateway[] = [];
 
-  constructor({ seed = 1, limits, prepare, socketsMax, isBeforeNodes }: Setup = {}) {
+  constructor({ seed = 1, limits, prepare, isBeforeNodes }: Setup = {}) {
     super(seed, 3, { ...smallLimits, ...limits });
     prepare?.(this);
     if (!isBeforeNodes) {
@@ -59,7 +54,7 @@ export class GatewayWorld extends World {
       this.elect();
       this.upgraded();
     }
-    this.gateway = this.openGateway(GATEWAY, this.gatewayProcess, { socketsMax });
+    this.gateway = this.openGateway(GATEWAY, this.gatewayProcess, {});
     after(() => this.assertRest());
   }
 
@@ -91,9 +86,10 @@ export class GatewayWorld extends World {
   }
 
   private openGateway(address: Address, process: SimProcess, own: OwnLimits): Gateway {
-    const { clientsMax = this.limits.clientsMax, socketsMax = Number.POSITIVE_INFINITY } = own;
+    const { clientsMax = this.limits.clientsMax } = own;
     const network = new LendingNetwork(this.network.attach(address.host, process));
     const gateway = new Gateway({
+      identity: identityAt(address),
       nodes: this.seeds.map(({ host, port }) => ({ host, port })),
       network: { connect: (to, handlers) => this.dial(network, to, handlers) },
       onLink: (stream, to) => this.tapLink(stream, to),
@@ -104,7 +100,6 @@ export class GatewayWorld extends World {
         throw error;
       },
       limits: { ...this.limits, clientsMax },
-      socketsMax,
     });
     this.gateways.push(gateway);
     network.listen(address, gateway.accept, () => gateway.start());
@@ -117,12 +112,8 @@ export class GatewayWorld extends World {
   }
 
   private dial(network: Network, address: Address, handlers: StreamHandlers): Stream {
-    const stream = network.connect(address, handlers);
     this.dials++;
-    if (!this.withoutTrunks.has(this.nodeAt(address))) return stream;
-    const write = stream.write.bind(stream);
-    stream.write = (bytes) => write(bytesOf(byteString(bytes).replace('\nTRUNK\r', '\nOTHER\r')));
-    return stream;
+    return network.connect(address, handlers);
   }
 
   private tapLink(stream: Stream, address: Address): void {

@@ -1,16 +1,14 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { bytesOf } from '../../src/base/bytes/bytes.ts';
-import { TIMES_CLIENT } from '../../src/protocol/gateway.ts';
 import { slow } from '../amount.ts';
 import { GatewayWorld, type Program, type Setup } from './gateway-world.ts';
 
-const WAYS = ['a node', 'a gateway', 'an older gateway', 'a relay'] as const;
+const WAYS = ['a node', 'a gateway', 'a relay'] as const;
 
 /** A cluster, and a function that connects a program in this way. */
 function reached(way: (typeof WAYS)[number], setup: Setup = {}) {
   const world = new GatewayWorld({ ...setup, prepare: (early) => (early.follower = 'proxy') });
-  if (way === 'an older gateway') world.tap = (text) => text.replace(TIMES_CLIENT, 'OTHER');
   const connect = (...lines: readonly string[]): Program => {
     if (way === 'a node') return world.programAt(world.followers[0]!.place, ...lines);
     return world.program(...(way === 'a relay' ? ['CLIENT REPLY ON'] : []), ...lines);

@@ -5,14 +5,11 @@ import { TOO_MANY_CLIENTS } from '../../src/protocol/errors.ts';
 import { GATEWAY, SECOND_GATEWAY } from '../../src/sim/programs/gateway-host.ts';
 import { slow } from '../amount.ts';
 import { GatewayWorld, Program, type Setup } from './gateway-world.ts';
+import { PROBE } from './probe.ts';
 
 const LIMIT = 8;
 const limits = { clientsMax: LIMIT };
 const LOGIN = 'AUTH default secret';
-
-const withoutTrunks: NonNullable<Setup['prepare']> = ({ nodes, withoutTrunks }) => {
-  for (const node of nodes) withoutTrunks.add(node);
-};
 
 /** Opens connections from one host until one is refused. @returns those that are served */
 function leak(world: GatewayWorld, to: Address, host = 'leaker', first = 'PING'): Program[] {
@@ -42,25 +39,20 @@ describe('a program that leaks connections', () => {
     assert.match(world.direct('STATUS'), /^\$/);
   });
 
-  for (const [name, prepare] of [
-    ['a trunk', () => {}],
-    ['a connection for each client', withoutTrunks],
-  ] as const) {
-    test(`leaves room for others, also after a failover, if its gateway has a higher limit and ${name}`, {
-      skip: slow,
-    }, () => {
-      const world = new GatewayWorld({ limits, prepare });
-      const careless = world.addGateway(SECOND_GATEWAY, { clientsMax: 100 });
-      const polite = Array.from({ length: LIMIT - 1 }, () => world.program('PING'));
-      const leaked = leak(world, SECOND_GATEWAY);
-      assert.equal(leaked.length, LIMIT);
-      world.run(500);
-      assert.match(`${careless.whyNotReady}`, /the node n. has too many clients/);
-      assert.equal(world.gateway.whyNotReady, null);
-      world.kill(world.leader!);
-      assertServed([...leaked, ...polite, world.program()]);
-    });
-  }
+  test(`leaves room for others, also after a failover, if its gateway has a higher limit`, {
+    skip: slow,
+  }, () => {
+    const world = new GatewayWorld({ limits });
+    const careless = world.addGateway(SECOND_GATEWAY, { clientsMax: 100 });
+    const polite = Array.from({ length: LIMIT - 1 }, () => world.program('PING'));
+    const leaked = leak(world, SECOND_GATEWAY);
+    assert.equal(leaked.length, LIMIT);
+    world.run(500);
+    assert.match(`${careless.whyNotReady}`, /the node n. has too many clients/);
+    assert.equal(world.gateway.whyNotReady, null);
+    world.kill(world.leader!);
+    assertServed([...leaked, ...polite, world.program()]);
+  });
 
   test("at a node leaves room for other hosts, and for its host's gateway and library", {
     skip: slow,
@@ -87,7 +79,7 @@ describe('a program that leaks connections', () => {
 });
 
 describe('connections without a login', () => {
-  const probe = 'GATEWAY PROBE';
+  const probe = PROBE.join(' ');
   const inTrunk = (program: Program) => program.type('GATEWAY TRUNK 1 name 1');
   const sending = (line: string) => (program: Program) => program.pipeline(line);
   const STRANGERS: Readonly<Record<string, (program: Program) => void>> = {
@@ -195,27 +187,4 @@ test('a trunk that closes without a link returns its place', () => {
   spare.abandon();
   world.run(20);
   assert.deepEqual(leader.replica!.service.leftovers(), []);
-});
-
-describe('a gateway with few descriptors', () => {
-  test('needs one for each client', () => {
-    const world = new GatewayWorld({ limits, socketsMax: LIMIT });
-    assert.equal(leak(world, GATEWAY).length, LIMIT);
-    assert.equal(world.gateway.stats.clientsMax, LIMIT);
-  });
-
-  test('needs two while any node lacks trunks, even if that node is down', { skip: slow }, () => {
-    const prepare: Setup['prepare'] = (early) => early.withoutTrunks.add(early.nodes[0]!);
-    const world = new GatewayWorld({ limits, socketsMax: LIMIT, prepare });
-    const old = world.nodes[0]!;
-    assert.equal(leak(world, GATEWAY).length, LIMIT / 2);
-    world.run(1000);
-    assert.equal(world.logs.filter(({ event }) => event === 'max-clients').length, 1);
-    world.kill(old);
-    world.run(2000);
-    assert.equal(world.gateway.stats.clientsMax, LIMIT / 2);
-    world.withoutTrunks.clear();
-    world.repair();
-    assert.equal(leak(world, GATEWAY).length, LIMIT / 2);
-  });
 });

@@ -63,29 +63,6 @@ describe('a gateway', { skip: slow }, () => {
     assert.equal(clientsAt(world.leader!), 21);
   });
 
-  test('gives an older node a connection for each link, and a trunk after its upgrade', () => {
-    const world = new GatewayWorld({
-      prepare: ({ nodes, withoutTrunks }) => {
-        for (const node of nodes) withoutTrunks.add(node);
-      },
-    });
-    const programs = [0, 1, 2].map((at) => world.program(`SET n${at} 0`));
-    assert.equal(connectionsTo(world, world.leader!).length, 4);
-    const { dials } = world;
-    world.run(3000);
-    assert.equal(world.dials, dials);
-    assert.doesNotMatch(logOf(world), /can't be used/);
-    for (const [count, node] of world.nodes.entries()) {
-      for (const [at, program] of programs.entries()) program.pipeline(`INCR n${at}`);
-      world.run(1);
-      world.kill(node);
-      world.withoutTrunks.delete(node);
-      for (const program of programs) assert.equal(program.take(), `:${count + 1}`);
-      world.repair();
-    }
-    for (const node of world.nodes) assert.equal(connectionsTo(world, node).length, 1);
-  });
-
   test('gets its trunk when a full node has room again', () => {
     const world = new GatewayWorld({ limits: { clientsMax: 4 } });
     const leader = world.leader!;

@@ -9,6 +9,7 @@ import { SimClock } from '../../src/sim/platform/clock.ts';
 import { SimProcess } from '../../src/sim/platform/process.ts';
 import { slow } from '../amount.ts';
 import { type Node, SimClient, smallLimits, World } from '../replica/world.ts';
+import { PROBE } from './probe.ts';
 
 const LOGIN = ['AUTH', 'admin', 'the-secret-of-the-admin'];
 
@@ -185,7 +186,7 @@ describe('CLIENT', { skip: slow }, () => {
     const world = protectedWorld();
     const admin = loggedIn(world.client(world.leader!));
     const client = world.client(world.leader!);
-    const { cluster } = JSON.parse(client.ask('GATEWAY', 'PROBE').slice(1));
+    const { cluster } = JSON.parse(client.ask(...PROBE).slice(1));
     const id = `${2 ** 48}`;
     const shown = (...address: readonly string[]) => {
       assert.match(client.ask('GATEWAY', 'ATTACH', cluster, id, 'commands', ...address), /^\+/);

@@ -220,44 +220,6 @@ describe('while the gateway reaches only a node that is far behind', { skip: slo
   });
 });
 
-describe('a write in doubt, in a new cluster that has lost a member', { skip: slow }, () => {
-  function inDoubt() {
-    const world = new GatewayWorld({ isBeforeNodes: true });
-    world.startAll();
-    assert.ok(world.reaches(() => world.leader !== null, 5000));
-    const absent = world.nodes.find((node) => node !== world.leader)!;
-    world.kill(absent);
-    world.run(1000);
-    const program = world.program();
-    assert.match(program.call('INCR n'), /^-ERR ONCE needs feature level 2: start n\d$/);
-    program.pipeline('INCR n');
-    world.resetLinks(world.doubt('INCR', 'lost'));
-    return { absent, program, world };
-  }
-
-  test('waits until the cluster can say that it has not run', () => {
-    const { absent, program, world } = inDoubt();
-    assert.equal(program.take(1, 3000), '(waiting)');
-    world.start(absent);
-    assert.match(program.take(), /^-ERR ONCE needs feature level 2/);
-    assert.equal(program.call('INCR n'), ':1');
-  });
-
-  test('holds up no stop', () => {
-    const { program, world } = inDoubt();
-    world.run(1000);
-    world.gateway.stop(() => {}, 10_000);
-    assert.match(program.take(2, 1000), /^-UNKNOWN .* \(closed\)$/);
-  });
-
-  test('holds up no other writer once its client has left', () => {
-    const { program, world } = inDoubt();
-    world.run(1000);
-    program.end();
-    assert.match(world.program().call('INCR n'), /^-ERR ONCE needs feature level 2/);
-  });
-});
-
 describe('sessions', { skip: slow }, () => {
   test('are replaced unnoticed if the cluster has forgotten them while they were idle', () => {
     const world = new GatewayWorld(FORGETFUL);

@@ -1,14 +1,9 @@
 import { assert, present, unreachable } from '../../base/assert.ts';
-import {
-  BLOCKED_INPUT_BYTES_MAX,
-  clusterDown,
-  isTooNew,
-  tooMuchInput,
-} from '../../protocol/errors.ts';
+import { BLOCKED_INPUT_BYTES_MAX, clusterDown, tooMuchInput } from '../../protocol/errors.ts';
 import { type ConnectionState, RECENT } from '../../protocol/gateway.ts';
 import { encodeRequest } from '../../protocol/resp/request-writer.ts';
 import type { Link } from '../cluster/link.ts';
-import { codeOf, errorReply, isError, type RawReply, textOf } from '../cluster/replies.ts';
+import { codeOf, errorReply, type RawReply, textOf } from '../cluster/replies.ts';
 import type { Connection } from '../connections/connection.ts';
 import type { Moment } from '../connections/departures.ts';
 import { exchange, move, usableLink } from '../connections/links.ts';
@@ -30,7 +25,7 @@ import {
   replyFrom,
 } from './refusals.ts';
 import { retry, type Work } from './retry.ts';
-import { Session } from './sessions.ts';
+import { isUsableId, Session } from './sessions.ts';
 import type { Step } from './step.ts';
 import { type Receiver, Steps } from './steps.ts';
 import { type Sender, Transmission } from './transmission.ts';
@@ -232,11 +227,11 @@ export class Batch implements Work, Sender {
   }
 
   private *openSession(): Task<boolean> {
-    const { context, hasInputEnded, setup } = this.connection;
+    const { hasInputEnded, setup } = this.connection;
     // A client that has closed its side could be abandoned while the node catches up.
     const id = yield* exchange(this.link, hasInputEnded ? ANY_SESSION : RECENT_SESSION);
-    if (id === null || isError(id)) return false;
-    this.use(new Session(textOf(id), setup.user, context.clock.now()));
+    if (id === null || !isUsableId(textOf(id))) return false;
+    this.use(new Session(textOf(id), setup.user));
     return true;
   }
 
@@ -269,7 +264,7 @@ export class Batch implements Work, Sender {
     const { connection, kind, link, session, steps } = this;
     const { clock, departures } = connection.context;
     const { answered, needSession } = steps;
-    const sent = new Transmission(this, session?.isOrdered === false ? 1 : this.window, retries);
+    const sent = new Transmission(this, this.window, retries);
     const isEndless = kind === 'blocked' || steps.first.effect === 'unrepeatable';
     const timeoutMs = isEndless ? UNLIMITED : retries.replyTimeoutMs;
     const sentAtMs = clock.now();
@@ -371,7 +366,7 @@ export class Batch implements Work, Sender {
     if (sequence === 0) steps.answer(refusal);
     else {
       const reply = yield* exchange(link, present(this.session, 'a session').inquiry(sequence));
-      const code = reply === null || this.asksAgainAfter(reply) ? null : codeOf(reply);
+      const code = reply === null || mayPass(reply) ? null : codeOf(reply);
       if (code === 'CANCELLED') steps.answer(refusal);
       else if (code === '' && reply !== null)
         steps.answerWith(replyFrom(steps.first, reply, setup));
@@ -379,13 +374,6 @@ export class Batch implements Work, Sender {
     }
     this.closeIfUnfit(link);
     return 'failed';
-  }
-
-  /** A new cluster has no sessions until all its members have started. A client that is leaving doesn't
-   *  wait for that, because later writers or a stop would wait for it. */
-  private asksAgainAfter(reply: RawReply): boolean {
-    const lacksSessions = isError(reply) && isTooNew(textOf(reply), 'ONCE');
-    return mayPass(reply) || (lacksSessions && this.connection.state === 'open');
   }
 
   /** Makes sure that no copy of any step is applied from now on. @returns false if that has failed */

@@ -8,29 +8,28 @@ import { Semaphore } from '../tasks.ts';
 /** How long an idle session is reused. The cluster keeps it for ten minutes, so the rest of that time is
  *  left for the retries of its next write. */
 const REUSE_MS = 60_000;
-/** An unordered session is replaced after this time, because the cluster may have been upgraded. */
-const UNORDERED_MS = 30_000;
+
+/** Whether a batch can use this reply to GATEWAY SESSION. While its cluster is forming, a node of 0.16
+ *  gives out ids whose sessions keep no order. */
+export function isUsableId(id: string): boolean {
+  const bytes = parseSessionId(bytesOf(id));
+  return id === VOID_SESSION_ID || (bytes !== null && isOrderedId(bytes));
+}
 
 /** A session of one user. It carries one batch at a time. */
 export class Session {
   readonly user: string;
   readonly prefix: Uint8Array;
-  /** False below feature level 13. Then only one command may be in flight. */
-  readonly isOrdered: boolean;
   /** The session can be reused until this time; never, unless the cluster has accepted it. */
   untilMs = Number.NEGATIVE_INFINITY;
   /** Only `nextSequence` changes it. */
   lastSequence = 0;
   private readonly id: string;
-  private readonly createdMs: number;
 
-  constructor(id: string, user: string, nowMs: number) {
-    const bytes = parseSessionId(bytesOf(id));
+  constructor(id: string, user: string) {
     this.id = id;
     this.user = user;
     this.prefix = oncePrefix(id);
-    this.isOrdered = bytes !== null && isOrderedId(bytes);
-    this.createdMs = nowMs;
   }
 
   /** Whether the cluster never accepts this session. */
@@ -44,7 +43,7 @@ export class Session {
 
   /** Extends the time of reuse, because a command that was sent after `sinceMs` has succeeded. */
   worked(sinceMs: number): void {
-    this.untilMs = this.isOrdered ? sinceMs + REUSE_MS : this.createdMs + UNORDERED_MS;
+    this.untilMs = sinceMs + REUSE_MS;
   }
 
   /** The request that returns the reply to a command, or cancels it. */

@@ -1,19 +1,23 @@
 import { leftoversOf } from '../../base/leftovers.ts';
+import { OLDEST_LIVE_VERSION } from '../../base/log/feature-level.ts';
 import type { Prng } from '../../base/prng.ts';
 import type { Log } from '../../platform/log.ts';
 import { type Address, formatAddress, type Stream } from '../../platform/network.ts';
 import { DIAL_ERROR_TEXTS, TLS_ERROR_TEXTS } from '../../protocol/dial-error.ts';
-import { reasonIn, TOO_MANY_CLIENTS } from '../../protocol/errors.ts';
+import { errorCode, reasonIn, TOO_MANY_CLIENTS } from '../../protocol/errors.ts';
 import type { NodeReport } from '../../protocol/gateway.ts';
 import { DEAD_MS, SILENT_MS } from '../constants.ts';
 import type { Reach } from '../reach.ts';
 import { Connector, type ConnectorOwner } from './connector.ts';
 import type { Dialer } from './dialed-trunk.ts';
 import { Link, type LinkedNode } from './link.ts';
-import { codeOf, isError, isTemporary, type RawReply, textOf } from './replies.ts';
+import { isError, isTemporary, type RawReply, textOf } from './replies.ts';
 import { Silence } from './silence.ts';
 
-const TOO_OLD = 'it is older than DKVS 0.14: upgrade the nodes to use a gateway';
+const TOO_OLD = `it is older than DKVS ${OLDEST_LIVE_VERSION}: upgrade the nodes before this gateway`;
+const NOT_A_NODE = 'it is not a DKVS node';
+/** How a node without trunks answers their greeting. */
+const UNKNOWN_REQUEST = /^(ERR unknown command|ERR syntax error|NOAUTH)/;
 const OTHER_CLUSTER =
   'it belongs to a different cluster, as after a restore: restart the gateway to use that cluster';
 const OWN_ADDRESS = 'that is this gateway: give it the client addresses of the nodes';
@@ -65,7 +69,8 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
   private hasJustAnswered = false;
   /** Whether a subscriber has got a long write since the last `age`. */
   isDelivering = false;
-  private isProbeInTrunk = false;
+  /** The line with which the node has refused the last trunk, until the probe's link has closed. */
+  private refusal: string | null = null;
   /** Whether its present silence has been logged. */
   private hasHung = false;
   /** Whether the last trunk has arrived at the gateway's own port. */
@@ -81,11 +86,6 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
 
   get answers(): boolean {
     return this.report !== null && this.silentMs < SILENT_MS;
-  }
-
-  /** Whether this is a node of 0.14, at which each link is a connection. */
-  get lacksTrunks(): boolean {
-    return this.name !== null && this.connector.lacksTrunks;
   }
 
   get hasClients(): boolean {
@@ -134,6 +134,10 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
     this.connector.tick();
   }
 
+  refused(line: string): void {
+    if (this.probeLink !== null) this.refusal = line;
+  }
+
   /** Called when the node accepts no connection. Closes the links that have received nothing yet. */
   unreachable(): void {
     for (const link of [...this.links])
@@ -179,10 +183,7 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
   }
 
   probe(): void {
-    if (this.probeLink === null) {
-      this.isProbeInTrunk = !this.connector.isSeparate;
-      this.probeLink = new Link(this, { wake: () => this.checkProbe() });
-    }
+    this.probeLink ??= new Link(this, { wake: () => this.checkProbe() });
     if (this.probeLink.owesReplies) return;
     this.probeLink.ask(this.watcher.probeRequest(), 1, (reply) => this.answered(reply), DEAD_MS);
     this.silence.begin();
@@ -198,19 +199,20 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
 
   /** Handles a closed probe link. If a probe was answered on it, the close isn't a failure. */
   private checkProbe(): void {
-    const { connector, hasProbeAnswered, isOwnAddress, probeLink, report } = this;
+    const { connector, hasProbeAnswered, isOwnAddress, probeLink, refusal, report } = this;
     const reason = probeLink?.closedBy ?? null;
     if (reason === null) return;
     this.probeLink = null;
     this.hasProbeAnswered = false;
     this.isOwnAddress = false;
+    this.refusal = null;
     this.silence.end();
-    if (this.isProbeInTrunk && connector.isSeparate) {
-      this.probe();
+    if (refusal !== null) {
+      if (refusal.startsWith('-')) this.failedWith(refusal.slice(1));
+      else this.failed(NOT_A_NODE, true);
       return;
     }
-    // The node may have restarted with a newer version, so the next probe asks for a trunk again.
-    if (reason === 'silent' || connector.isSeparate) connector.reset();
+    if (reason === 'silent') connector.reset();
     // A node that accepts connections but doesn't answer may be running a long script.
     if (hasProbeAnswered || (reason === 'silent' && report !== null)) return;
     if (isOwnAddress) this.failed(OWN_ADDRESS, true);
@@ -220,19 +222,14 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
 
   private answered(reply: RawReply): void {
     const text = textOf(reply);
-    const isFull = text === TOO_MANY_CLIENTS;
     const report = parseReport(text);
     this.hasProbeAnswered = true;
     this.silence.end();
     // A full node still serves its links. Without any, an old report could hide that it leads.
-    if (isFull && this.report !== null && this.hasClients) return;
-    if (/^(ERR unknown command|NOAUTH)/.test(text)) this.failed(TOO_OLD, true);
-    else if (isError(reply))
-      this.failed(
-        reasonIn(text).slice(0, QUOTE_LENGTH_MAX),
-        !isFull && !isTemporary(codeOf(reply)),
-      );
-    else if (report === null) this.failed('it is not a DKVS node', true);
+    if (text === TOO_MANY_CLIENTS && this.report !== null && this.hasClients) return;
+    if (isError(reply)) this.failedWith(text);
+    else if (report === null) this.failed(NOT_A_NODE, true);
+    else if (isTooOld(report)) this.failed(TOO_OLD, true);
     else if (report.cluster === null) this.failed('it waits for the other members', false);
     else if (report.cluster !== (this.watcher.id ?? report.cluster))
       this.failed(OTHER_CLUSTER, true);
@@ -247,12 +244,17 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
     this.name = report.name;
     this.silentMs = 0;
     this.hasJustAnswered = true;
-    // The node has room again, perhaps for a trunk.
-    if (this.connector.wasFull && !report.isFull) this.probeLink?.close();
     // A machine that reboots resets no connections, so idle links to its earlier process are still open.
     if (report.run !== (this.run ?? report.run)) this.closeLinks(true);
     this.run = report.run;
     this.watcher.probed(this);
+  }
+
+  /** @param error the node's answer to a greeting or a probe */
+  private failedWith(error: string): void {
+    const mayPass = error === TOO_MANY_CLIENTS || isTemporary(errorCode(error));
+    if (UNKNOWN_REQUEST.test(error)) this.failed(TOO_OLD, true);
+    else this.failed(reasonIn(error).slice(0, QUOTE_LENGTH_MAX), !mayPass);
   }
 
   private failed(text: string, isLasting: boolean): void {
@@ -274,6 +276,9 @@ export class KnownNode implements LinkedNode, ConnectorOwner {
     });
   }
 }
+
+/** A report names no version, but this field came with the oldest supported one. */
+const isTooOld = (report: Partial<NodeReport>): boolean => report.idleTimeoutMs === undefined;
 
 function parseReport(text: string): NodeReport | null {
   try {

@@ -45,8 +45,7 @@ export class Link implements StreamHandlers {
   readonly node: LinkedNode;
   /** Why the link has closed; null while it is open. */
   closedBy: DialErrorCode | null = null;
-  /** Whether the client is relayed, or subscribes at a node of 0.14. The link then stays until its node
-   *  is dead. */
+  /** Whether the client is relayed. The link then stays until its node is dead. */
   isPinned = false;
   /** Whether the node has sent anything on this link. */
   hasReceived = false;

@@ -16,9 +16,8 @@ const isPlain = (kind: CommandClass): kind is 'write' | 'read' | 'local' =>
   kind === 'write' || kind === 'read' || kind === 'local';
 
 /** Whether SELECT may join a batch. An invalid command before it would force a new link. That would lose
- *  the watched keys, or the subscriptions at a node of 0.14. */
-export const mayPipelineSelect = ({ link, setup }: Connection): boolean =>
-  !setup.state.isWatching && !link?.isPinned;
+ *  the watched keys. */
+export const mayPipelineSelect = ({ setup }: Connection): boolean => !setup.state.isWatching;
 
 /** Whether all commands from MULTI to EXEC have arrived, and can be one step. */
 export function hasWholeTransaction({ input: { commands }, setup }: Connection): boolean {

@@ -71,7 +71,7 @@ function* copy(connection: Connection, link: Link): Task<boolean> {
   if (parsed === null) return true;
   setup.update({ ...setup.state, isWatching: false, transaction: 'none' });
   const subscriptions = subscriptionsOf(connection);
-  subscriptions.pin(true);
+  subscriptions.pin();
   link.listener = (reply) => {
     connection.isAdmitted ||= provesLogin(reply);
     if (!subscriptions.take(reply)) connection.send(reply);

@@ -89,7 +89,7 @@ function* followLeader(connection: Connection): Task {
 type Handler = (connection: Connection) => Task;
 
 function handlerOf({ input, link, setup, subscriptions }: Connection): Handler {
-  const { kind, name } = input.next;
+  const { kind } = input.next;
   const newest = present(input.newest, 'a command');
   // As at a node, an HTTP request gets no reply at all.
   if (newest.kind === 'malformed' && newest.bytes.length === 0)
@@ -97,8 +97,6 @@ function handlerOf({ input, link, setup, subscriptions }: Connection): Handler {
   if (kind === 'quit' || kind === 'malformed' || kind === 'reset') return HANDLERS[kind];
   if (subscriptions !== null && setup.state.protocol === 2)
     return kind === 'relay' ? relay : HANDLERS.subscription;
-  // A node of 0.14 sends plain messages, which the gateway recognizes only if it knows their protocol.
-  if (name === 'hello' && link?.isPinned) return relay;
   if (setup.state.transaction !== 'none') return AFTER_MULTI[kind] ?? queue;
   // DKVS's own clients need its error codes even for the login before their CLIENT CAPA.
   if (link === null && newest.kind === 'relay' && newest.name === 'client|capa') return relay;

@@ -62,9 +62,9 @@ function* enclosed(
 }
 
 export function subscriptionsOf(connection: Connection): Subscriptions {
-  const { context, deliver, link, setup } = connection;
+  const { context, deliver, link } = connection;
   if (connection.subscriptions !== null) return connection.subscriptions;
-  connection.subscriptions = new Subscriptions(setup, context.pinned, deliver);
+  connection.subscriptions = new Subscriptions(context.pinned, deliver);
   if (link !== null) connection.subscriptions.listenTo(link);
   return connection.subscriptions;
 }

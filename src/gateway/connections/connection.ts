@@ -212,7 +212,7 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
     const { context, link, setup } = this;
     if (context.tracker.target === null || this.activity !== 'idle') return false;
     if (link === null || this.wantsLink) return !this.wantsLink;
-    const mayStay = link.isPinned || setup.isInTransaction || link.node === this.destination;
+    const mayStay = setup.isInTransaction || link.node === this.destination;
     return this.isAdmitted && (link.isClosed || !mayStay);
   }
 
@@ -348,8 +348,7 @@ export class Connection implements StreamHandlers, LinkOwner, BufferUser, Writer
    *  reads. */
   returnLoan(): void {
     const { batch, link, setup, subscriptions } = this;
-    if (batch?.isOnlyReading && subscriptions === null && !setup.isInTransaction && !link?.isPinned)
-      link?.close();
+    if (batch?.isOnlyReading && subscriptions === null && !setup.isInTransaction) link?.close();
   }
 
   private get isInBatch(): boolean {

@@ -125,7 +125,7 @@ export function* openLink(
  *  move makes EXEC fail after WATCH. */
 export function usableLink({ context, destination, link, setup }: Connection): Link | null {
   if (link === null || !link.takesRequests) return null;
-  const mayStay = link.isPinned || (setup.isInTransaction && context.tracker.isCurrent(link.node));
+  const mayStay = setup.isInTransaction && context.tracker.isCurrent(link.node);
   return link.node === destination || mayStay ? link : null;
 }
 

@@ -7,8 +7,8 @@ export type Names = Readonly<Record<SubscriptionKind, ReadonlySet<string>>>;
 /** The subscribers at one node, each with its compiled patterns once they were needed. */
 type Group = Map<Names, readonly ChannelPattern[] | null>;
 
-/** The subscribers that stay at their node, because they are relayed or that node runs 0.14. The leader
- *  counts only its own subscribers, so the gateway adds the others to the reply to PUBLISH. */
+/** The subscribers that stay at their node, because they are relayed. The leader counts only its own
+ *  subscribers, so the gateway adds the others to the reply to PUBLISH. */
 export class PinnedSubscribers {
   private readonly groups = new Map<LinkedNode, Group>();
 

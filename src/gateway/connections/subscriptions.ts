@@ -24,14 +24,10 @@ import {
 } from '../cluster/replies.ts';
 import { OBJECT_BYTES, RETRY_BUDGET_MS } from '../constants.ts';
 import type { PinnedSubscribers } from './pinned-subscribers.ts';
-import type { Setup } from './setup.ts';
 
 /** The names to resubscribe to are split into commands of about this size, so that every node accepts
  *  them. */
 const RESUBSCRIBE_BYTES = 16 * 1024;
-
-const STRANDED =
-  'its node has failed, and was older than DKVS 0.15, or lacked feature level 6 when the client subscribed';
 
 const isState = (reply: RawReply): boolean =>
   reply[0] === Type.Simple && textOf(reply).startsWith(STATE_PREFIX);
@@ -44,7 +40,7 @@ const bytesOfName = (name: string): number => OBJECT_BYTES + name.length;
  * from them (protocol/deliveries.ts).
  */
 export class Subscriptions {
-  /** Null while there is no subscription, and at a node of 0.14. The client then can't move. */
+  /** Null while there is no subscription, and if the client is relayed. */
   private position: Position | null = null;
   private readonly names: Readonly<Record<SubscriptionKind, Set<string>>> = {
     channel: new Set(),
@@ -52,7 +48,6 @@ export class Subscriptions {
     shard: new Set(),
   };
   private namesBytes = 0;
-  private readonly setup: Setup;
   private readonly pinned: PinnedSubscribers;
   private readonly send: (reply: RawReply) => void;
   private link: Link | null = null;
@@ -69,9 +64,8 @@ export class Subscriptions {
   private held: RawReply[] | null = null;
   private heldRepliesBytes = 0;
 
-  constructor(setup: Setup, pinned: PinnedSubscribers, send: (reply: RawReply) => void) {
+  constructor(pinned: PinnedSubscribers, send: (reply: RawReply) => void) {
     this.pinned = pinned;
-    this.setup = setup;
     this.send = send;
   }
 
@@ -85,8 +79,7 @@ export class Subscriptions {
 
   /** Why the client has missed messages, or will; null if it hasn't. */
   get whyLost(): string | null {
-    const isStranded = this.position === null && !this.isEmpty && this.link?.isClosed === true;
-    return this.refusal ?? (isStranded ? STRANDED : null);
+    return this.refusal;
   }
 
   // Moving.
@@ -116,8 +109,7 @@ export class Subscriptions {
   /** A node that may still have the missed messages, whatever it last reported. */
   private unasked({ nodes }: LeaderTracker): LinkedNode | undefined {
     // A node that is cut off accepts any position, and then sends nothing.
-    const mayHave = ({ answers, report }: LinkedNode) =>
-      answers && report?.messagesSinceMs !== undefined && !report.lacksMajority;
+    const mayHave = ({ answers, report }: LinkedNode) => answers && report?.lacksMajority === false;
     return nodes.find((node) => mayHave(node) && !this.forgetful.includes(node));
   }
 
@@ -138,8 +130,7 @@ export class Subscriptions {
       this.forgetful = [...this.forgetful, node];
       if (this.unasked(tracker) === undefined)
         this.refusal = 'no node has the messages that it has missed';
-    } else if (codeOf(reply) === 'ERR') this.refusal = 'its next node is older than DKVS 0.15';
-    else this.refusal = 'it may no longer subscribe to one of its channels';
+    } else this.refusal = 'it may no longer subscribe to one of its channels';
   }
 
   /** Called for the time during which the cluster works, but the client has no link. */
@@ -167,12 +158,12 @@ export class Subscriptions {
     this.heldRepliesBytes = 0;
   }
 
-  /** Sets whether the client has to stay on its current link. */
-  pin(isPinned: boolean): void {
+  /** Makes a relayed client stay on its current link. */
+  pin(): void {
     const { link, names, pinned } = this;
     if (link === null) return;
-    link.isPinned = isPinned;
-    pinned.update(link.node, names, isPinned && !this.isEmpty);
+    link.isPinned = true;
+    pinned.update(link.node, names, !this.isEmpty);
   }
 
   // Receiving.
@@ -186,7 +177,7 @@ export class Subscriptions {
       return false;
     }
     if (held === null) {
-      const isMessage = this.isMessage(reply);
+      const isMessage = reply[0] === Type.BulkError || reply[0] === Type.Push;
       if (isMessage) this.pass(reply);
       return isMessage;
     }
@@ -198,13 +189,6 @@ export class Subscriptions {
     return true;
   }
 
-  /** With RESP2, a node of 0.14 sends messages as arrays. A subscriber gets other arrays only as
-   *  replies. */
-  private isMessage([type]: RawReply): boolean {
-    if (type === Type.BulkError || type === Type.Push) return true;
-    return type === Type.Array && this.setup.state.protocol === 2 && !this.isEmpty;
-  }
-
   private conclude(held: readonly RawReply[]): void {
     this.isAsking = false;
     this.held = null;
@@ -213,7 +197,8 @@ export class Subscriptions {
       this.pass(reply);
       if (reply[0] === Type.Array || reply[0] === Type.Push) this.noteConfirmation(reply);
     }
-    this.pin(this.position === null && !this.isEmpty);
+    // No other node could continue these subscriptions.
+    if (this.position === null && !this.isEmpty) this.refusal = 'its cluster is still forming';
   }
 
   private pass(reply: RawReply): void {
@@ -221,7 +206,7 @@ export class Subscriptions {
     const delivery = parseDelivery(reply);
     if (delivery === null) {
       this.change(parseNotice(reply));
-      this.pin(true);
+      this.pin();
       return;
     }
     if (delivery.clockMs > 0 || delivery.index !== this.position?.index) this.failingMs = 0;

@@ -23,8 +23,8 @@ export interface Sockets {
   readonly tcp: Socket;
   /** Null without TLS, and if TLS runs directly on `tcp`. */
   readonly bridge: Bridge | null;
-  /** Set if a bridge was left out only to save time. It makes all later connections get one. */
-  readonly demandBridges?: (() => void) | undefined;
+  /** Whether a bridge was left out only to save time. */
+  readonly isBridgeLeftOut?: boolean;
   /** Whether another dial follows if the other side ends the handshake. */
   readonly mayRedial?: boolean;
 }
@@ -245,10 +245,8 @@ export class NodeStream implements Stream {
     });
   }
 
-  prepareForHeartbeats(): boolean {
-    const { demandBridges } = this.sockets;
-    demandBridges?.();
-    return demandBridges === undefined;
+  get lacksHeartbeats(): boolean {
+    return this.sockets.isBridgeLeftOut === true;
   }
 
   private get awaitsDrain(): boolean {

@@ -47,9 +47,6 @@ export class TlsAcceptor {
   private readonly server: Server;
   /** Sockets that are in the TLS handshake, keyed by their local and remote address. */
   private readonly pending = new Map<string, (socket: TLSSocket) => void>();
-  /** Whether a gateway has come without `GATEWAY_PROTOCOL`, because it is older than 0.16 or behind a
-   *  proxy. From then on, any client may be a gateway. */
-  private hasUnnamedGateway = false;
 
   constructor(options: TlsPolicyOptions) {
     const { credentials, needsClientCertificate = false } = options;
@@ -120,18 +117,14 @@ export class TlsAcceptor {
     if (!tcp.readable) return;
     tcp.unshift(first);
     const { jsStream } = this.options;
-    const needsBridge = !isForClients || this.hasUnnamedGateway || first.includes(GATEWAY_PROTOCOL);
+    const needsBridge = !isForClients || first.includes(GATEWAY_PROTOCOL);
     const bridge = jsStream && needsBridge ? new Bridge(tcp, jsStream) : null;
-    const demandBridges = jsStream && !needsBridge ? this.demandBridges : undefined;
+    const isBridgeLeftOut = Boolean(jsStream) && !needsBridge;
     const key = endsOf(tcp);
-    this.pending.set(key, (socket) => ready({ socket, tcp, bridge, demandBridges }));
+    this.pending.set(key, (socket) => ready({ socket, tcp, bridge, isBridgeLeftOut }));
     tcp.once('close', () => this.pending.delete(key));
     this.server.emit('connection', bridge?.socket ?? tcp);
   }
-
-  private readonly demandBridges = (): void => {
-    this.hasUnnamedGateway = true;
-  };
 
   private secured(socket: TLSSocket): void {
     const key = endsOf(socket);

@@ -6,9 +6,6 @@ import { encodeRequest } from '../resp/request-writer.ts';
 /** The version of the frames. A node refuses a version that it doesn't know. */
 const VERSION = '1';
 
-/** The feature level of the first build that accepts trunks. The cluster's level doesn't matter. */
-export const TRUNKS_FROM_LEVEL = 14;
-
 export const ACCEPTED = '+TRUNK\r\n';
 
 export interface Greeting {

@@ -150,7 +150,7 @@ export class LinkStream implements Stream, OutflowOwner {
     this.wakeIfHolding();
   }
 
-  /** Tells the other side whether it should compute further long replies. A node of 0.15 ignores that. */
+  /** Tells the other side whether it should compute further long replies. */
   setStalled(isStalled: boolean): void {
     if (isStalled === this.isStalled || !this.isAttached) return;
     this.isStalled = isStalled;

@@ -25,7 +25,7 @@ import { Sender } from './sender.ts';
  *     frames.ts                      the bytes after it
  *     link-stream.ts                 one link: its states, and the input that its reader hasn't taken
  *     sender.ts                      which link may send
- *     gateway/cluster/connector.ts   dials trunks, replaces silent ones, and serves older nodes
+ *     gateway/cluster/connector.ts   dials trunks, and replaces silent ones
  *     service/connections/trunks.ts      accepts them, and makes each link a client
  *
  * Separate TCP connections wouldn't block each other. Four rules give links the same independence.

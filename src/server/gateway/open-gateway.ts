@@ -11,7 +11,7 @@ import type { TlsFiles } from '../../nodejs/settings/tls-options.ts';
 import { NodeClock } from '../../nodejs/time/clock.ts';
 import type { Address } from '../../platform/network.ts';
 import { LogThrottle } from '../../replica/reports/log-throttle.ts';
-import { socketsMaxOf, withDescriptors } from '../open-files.ts';
+import { withDescriptors } from '../open-files.ts';
 import { loadTls, type ServerTlsFiles } from '../server-tls.ts';
 import { CleanStop, type StopTerms } from './clean-stop.ts';
 import { reportBug } from './gateway-bugs.ts';
@@ -90,7 +90,6 @@ export async function openGateway(settings: GatewaySettings): Promise<OpenGatewa
       log,
       onBug: (error) => reportBug(log, error),
       limits,
-      socketsMax: socketsMaxOf(limits),
     });
     cleanUps.push(() => gateway.close());
     const listeners: GatewayListeners = new GatewayListeners(settings, toClients);

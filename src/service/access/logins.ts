@@ -176,7 +176,7 @@ export class Logins {
    */
   private refuse(login: Login, nowMs: number): Reply | null {
     login.hasCaughtUp ??= this.reads.beginCatchUp();
-    // A node that can't ask its leader, as in an old cluster, goes by the heartbeats.
+    // A node that can't ask its leader goes by the heartbeats.
     if (login.hasCaughtUp?.() !== true && !this.view.hasAppliedUntil(login.arrivedMs)) {
       return nowMs < login.refusedMs + USERS_MS ? null : usersUnknown;
     }

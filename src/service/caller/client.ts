@@ -211,10 +211,7 @@ export interface ClientStats {
 export interface NodeParts {
   /** The address that clients connect to. */
   readonly address: Address;
-  /** The limits that apply at the cluster's feature level. */
   readonly limits: Limits;
-  /** The limits once the cluster has the feature level of this build. */
-  readonly fullLimits: Limits;
   readonly view: NodeView;
   readonly machine: StateView;
   readonly members: Members;
@@ -258,7 +255,7 @@ export interface NodeParts {
  *  time, plus the parts that it names. */
 export type Services<Part extends keyof NodeParts = never> = Pick<
   NodeParts,
-  'limits' | 'fullLimits' | 'view' | 'machine' | 'now' | Part
+  'limits' | 'view' | 'machine' | 'now' | Part
 >;
 
 /** The parts of a node that are needed to create and route a request. */

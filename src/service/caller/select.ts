@@ -1,5 +1,4 @@
 import { byteString } from '../../base/bytes/bytes.ts';
-import { LEVEL_WITH } from '../../base/log/feature-level.ts';
 import { parseInt64 } from '../../base/numbers/int64.ts';
 import { error, OK } from '../../base/replies/reply.ts';
 import { parseDatabase } from '../../kv/commands/keys/databases.ts';
@@ -11,7 +10,7 @@ import {
   onlyDatabase,
   otherDatabase,
 } from '../../protocol/errors.ts';
-import { catchingUp, needsUpgrade } from '../requests/refusals.ts';
+import { catchingUp } from '../requests/refusals.ts';
 import { SELECT_REFUSED_MARK } from '../requests/route.ts';
 import type { ConnectedClient, ConnectionHandler, RequestHandler, Services } from './client.ts';
 import type { ClientProfile } from './client-profile.ts';
@@ -55,14 +54,12 @@ const WRAPPERS: ReadonlySet<string> = new Set(['as', 'explain', 'once', 'reads']
 const onlyData = error('ERR INDB can only run a command about data');
 
 /** INDB index[?] command …: the state machine checks that the user may use the database. */
-export const indb: RequestHandler = (client, { limits, view }, args) => {
+export const indb: RequestHandler = (client, { limits }, args) => {
   const { capabilities, dispatcher, identity, settings, rejectedModes } = client;
   const index = args[1]!;
   const isMarked = index.at(-1) === SELECT_REFUSED_MARK.charCodeAt(0);
   const database = parseDatabase(isMarked ? index.subarray(0, -1) : index, limits);
   if (typeof database !== 'number') return database;
-  if (view.clusterLevel < LEVEL_WITH.databases)
-    return needsUpgrade('indb', LEVEL_WITH.databases, view);
   const command = args.slice(2);
   const spec = resolveCommand(command);
   if ('kind' in spec) return spec;

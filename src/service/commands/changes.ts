@@ -1,7 +1,6 @@
 import { byteString } from '../../base/bytes/bytes.ts';
-import { LEVEL_WITH } from '../../base/log/feature-level.ts';
+import { OLDEST_LIVE_LEVEL } from '../../base/log/feature-level.ts';
 import { parseInt64 } from '../../base/numbers/int64.ts';
-import type { ErrorReply } from '../../base/replies/reply.ts';
 import { isWord } from '../../protocol/commands/word-hash.ts';
 import {
   negativeTimeout,
@@ -12,9 +11,9 @@ import {
   syntaxError,
   tooLong,
 } from '../../protocol/errors.ts';
-import type { ConnectionHandler, RequestingClient, Services } from '../caller/client.ts';
+import type { ConnectionHandler, RequestingClient } from '../caller/client.ts';
 import { ChangeWait } from '../changes/change-wait.ts';
-import { catchingUp, needsUpgrade } from '../requests/refusals.ts';
+import { catchingUp } from '../requests/refusals.ts';
 
 /** The most changes in one reply. Each takes about a microsecond. */
 const COUNT_MAX = 4096;
@@ -52,8 +51,8 @@ export const changes: ConnectionHandler<'changeReaders', RequestingClient> = (
   if (typeof revision !== 'number' || !Number.isSafeInteger(revision) || revision < 0) {
     return notARevision;
   }
-  if (machine.featureLevel < LEVEL_WITH.changeFeed || (isNow && view.isLoading)) {
-    return notReady(services);
+  if (machine.featureLevel < OLDEST_LIVE_LEVEL || (isNow && view.isLoading)) {
+    return catchingUp(view);
   }
   // A member's connection gets here without a login.
   if (connection.identity.account === null) return notLoggedIn;
@@ -69,10 +68,3 @@ export const changes: ConnectionHandler<'changeReaders', RequestingClient> = (
   wait.wakeAtMs = untilMs;
   return wait.proceed(services.now()) ?? wait;
 };
-
-/** The error of a node that keeps no history yet, or is still catching up. */
-function notReady({ view }: Services): ErrorReply {
-  return view.clusterLevel < LEVEL_WITH.changeFeed
-    ? needsUpgrade('changes', LEVEL_WITH.changeFeed, view)
-    : catchingUp(view);
-}

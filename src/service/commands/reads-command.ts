@@ -1,10 +1,9 @@
 import { bytesOf } from '../../base/bytes/bytes.ts';
-import { LEVEL_WITH } from '../../base/log/feature-level.ts';
 import { array, bulk, error, integer, NULL, OK, type Reply } from '../../base/replies/reply.ts';
 import { resolveCommand } from '../../protocol/commands/command-table.ts';
 import { parseReadLevel } from '../../protocol/read-level.ts';
 import type { NodeView } from '../../replica/node-view.ts';
-import type { Client, RequestHandler, Services } from '../caller/client.ts';
+import type { Client, RequestHandler } from '../caller/client.ts';
 import { newRequest } from '../requests/new-request.ts';
 import { readLevelOf } from '../requests/read-level.ts';
 
@@ -33,7 +32,7 @@ export const reads: RequestHandler = (connection, services, args) => {
   const request = newRequest(connection, services, spec, command, false, {
     session: null,
     level,
-    args: forwardedRead(connection, services, command),
+    args: forwardedRead(connection, command),
   });
   if ('kind' in request) return request;
   if (level === 'stale') request.addConversion((reply) => withAge(reply, services.view));
@@ -45,16 +44,12 @@ const throughLog = ['READS', 'LOG'].map(bytesOf);
 
 /**
  * The command that a follower forwards for a read. It forwards only reads that need the log, so it adds
- * READS LOG, except for older nodes, which don't know READS, and with AS, which always uses the log.
+ * READS LOG, except with AS, which always uses the log.
  */
 const forwardedRead = (
   { identity }: Client,
-  { view }: Services,
   command: readonly Uint8Array[],
-): readonly Uint8Array[] => {
-  const isKnown = view.clusterLevel >= LEVEL_WITH.readIndex;
-  return isKnown && identity.forEntry === null ? [...throughLog, ...command] : command;
-};
+): readonly Uint8Array[] => (identity.forEntry === null ? [...throughLog, ...command] : command);
 
 const withAge = (reply: Reply, view: NodeView): Reply =>
   reply.kind === 'error' ? reply : array([reply, ageOf(view)]);

@@ -1,4 +1,3 @@
-import { LEVEL_WITH } from '../../base/log/feature-level.ts';
 import { copyAll } from '../../base/long-loops.ts';
 import type { Reply } from '../../base/replies/reply.ts';
 import type { CommandSpec } from '../../protocol/commands/command-table.ts';
@@ -24,7 +23,6 @@ export function deferUntilAclApplied(
 ): Reply | Deferred | null {
   const { view } = services;
   if (!flags.includes('admin') || !ADMINISTRATION.test(name)) return null;
-  if (view.clusterLevel < LEVEL_WITH.users) return null;
   if (view.isLoading) return catchingUp(view);
   if (view.isSettled) return null;
   const kept = copyAll(args); // the input buffer will be reused

@@ -15,7 +15,7 @@ import { type ClientProfile, ONE_MASTER } from '../caller/client-profile.ts';
 import { RejectedModes } from '../caller/rejected-modes.ts';
 import { Transaction } from '../caller/transaction.ts';
 import { MEMBER_LIBRARY } from '../forwarding/member-connection.ts';
-import type { GatewayLink } from '../gateway/gateway-link.ts';
+import { type GatewayLink, isGatewayCommandLink } from '../gateway/gateway-link.ts';
 import { Subscribed } from '../messages/subscribed.ts';
 import type { Cursor } from '../messages/subscriber.ts';
 import { type Capabilities, noCapabilities } from '../requests/capabilities.ts';
@@ -140,10 +140,11 @@ export class ClientConnection implements ListedClient, RequestingClient, Occupan
     return activity.lastCommand !== null && identity.account !== null;
   }
 
-  /** Whether the setting `timeout` spares the connection. A backup pauses while its output is slow. */
+  /** Whether the setting `timeout` spares the connection. A gateway times its own clients, and a
+   *  backup pauses while its output is slow. */
   get mayBeIdle(): boolean {
-    const { activity, gateway, subscribed } = this;
-    if (gateway?.isTimedByGateway === true || !subscribed.isEmpty) return true;
+    const { activity, subscribed } = this;
+    if (isGatewayCommandLink(this) || !subscribed.isEmpty) return true;
     return this.isMember || activity.lastCommand?.name.startsWith('backup|') === true;
   }
 

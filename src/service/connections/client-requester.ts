@@ -228,7 +228,7 @@ export class ClientRequester implements Requester, Sender {
     if (socket.isClosed) return;
     node.limitNotices.note(reply);
     this.window.wrote(reply, this.owesReplies, node.now());
-    const { clientPauseOutputBytes } = node.fullLimits;
+    const { clientPauseOutputBytes } = node.limits;
     // A follower's shared connection must stay far below that limit. There, a long reply is replaced by
     // an error, and the follower computes it or asks again (forwarding/own-results.ts).
     const lacksSpace =

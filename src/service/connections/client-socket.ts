@@ -86,9 +86,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     this.connection = connection;
     this.node = node;
     this.stream = stream;
-    // The connection may outlast an upgrade, so its parser accepts the largest requests that any feature
-    // level allows.
-    this.input = new ClientInput(stream, node.fullLimits, connection.requester.window);
+    this.input = new ClientInput(stream, node.limits, connection.requester.window);
     this.late = new LateInput(node.outages, connection.requester);
   }
 
@@ -336,7 +334,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
 
   /** Whether the client has to read replies before its next command runs. */
   get isOutputFull(): boolean {
-    return this.connection.output.exceeds(this.node.fullLimits.clientPauseOutputBytes);
+    return this.connection.output.exceeds(this.node.limits.clientPauseOutputBytes);
   }
 
   private get isFull(): boolean {

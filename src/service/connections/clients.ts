@@ -193,7 +193,7 @@ export class Clients {
       this.isListening ? this.accept(link, remote, profile, trunk) : null;
     const charge = (bytes: number) =>
       bytes === 0 ? this.limits.left(former) : this.limits.charge(former, bytes, 0);
-    if (stream.prepareForHeartbeats?.() === false) this.trunks.demandRedial(stream, remote.host);
+    if (stream.lacksHeartbeats) this.trunks.warnOfProxy(remote.host);
     return new AcceptedTrunk(this.trunks, { stream, host: remote.host, accept, charge }, greeting);
   }
 

@@ -10,12 +10,7 @@ import { type ErrorReply, wrongArity } from '../../protocol/errors.ts';
 import type { ReadLevel } from '../../protocol/read-level.ts';
 import type { OuterCommand, RequestEntrance } from '../caller/client.ts';
 import { catchUpWith, changesChecks, readsState } from '../caller/own-writes.ts';
-import {
-  hashPasswords,
-  hasPasswords,
-  maySetUsers,
-  refusalOfNewRules,
-} from '../commands/access/hash-passwords.ts';
+import { hashPasswords, hasPasswords, maySetUsers } from '../commands/access/hash-passwords.ts';
 import { connectionHandlers } from '../commands/handlers.ts';
 import { typedHelp } from '../commands/help.ts';
 import { redirectWhileQueueing } from '../commands/transactions/transaction-commands.ts';
@@ -307,17 +302,11 @@ export class Dispatcher implements RequestEntrance {
    * @returns false if the command is queued, rejected, or waits for its hashes
    */
   private prepare(spec: CommandSpec, args: Args): boolean {
-    if (maySetUsers(spec, args) && !this.prepareRules(spec, args)) return false;
+    if (maySetUsers(spec, args) && hasPasswords(args)) {
+      this.hashPasswords(spec, args);
+      return false;
+    }
     return !(this.connection.transaction.isQueueing && this.queue(spec, args));
-  }
-
-  /** Prepares the rules of an ACL SETUSER. @returns false if it is rejected, or waits for its hashes */
-  private prepareRules(spec: CommandSpec, args: Args): boolean {
-    const refusal = refusalOfNewRules(this.node, args);
-    if (refusal !== null) this.rejectRequest(args, refusal);
-    else if (hasPasswords(args)) this.hashPasswords(spec, args);
-    else return true;
-    return false;
   }
 
   /** Hashes the passwords in a command, which is then dispatched again. A node that would redirect the

@@ -1,10 +1,6 @@
-import { type FeatureLevel, LEVEL_WITH } from '../../base/log/feature-level.ts';
 import { loopStep } from '../../base/long-loops.ts';
 import type { Reply } from '../../base/replies/reply.ts';
 import type { Log } from '../../platform/log.ts';
-import type { NodeView } from '../../replica/node-view.ts';
-import { RAISING_LEVELS } from '../requests/level-limits.ts';
-import { stepsToLevel } from '../requests/refusals.ts';
 import type { ErrorStats } from '../timing/error-stats.ts';
 
 /*
@@ -19,8 +15,6 @@ interface Kind {
   /** Matches the part of the error that is logged, which must not contain a client's data. */
   readonly text: RegExp;
   readonly advice: string;
-  /** The feature levels that raise the limit. */
-  readonly risesAt: readonly FeatureLevel[];
 }
 
 const SPLIT = 'Split the command';
@@ -31,85 +25,69 @@ const KINDS: Readonly<Record<string, Kind>> = {
   keyBytesMax: {
     text: /key is \d+ bytes; the limit is \d+/,
     advice: 'Raise --key-bytes-max on all nodes',
-    risesAt: [],
   },
   valueBytesMax: {
     text: /value[a-z ]* is \d+ bytes; the limit is \d+(?= \(--value)|string exceeds maximum allowed size/,
     advice: 'Raise --value-bytes-max on all nodes',
-    risesAt: [LEVEL_WITH.largerCommands],
   },
   entryBytesMax: {
     text: new RegExp(`(?:argument \\d+|command|message|script|transaction) (?:${TOO_LONG.source})`),
     advice: `${SPLIT}, or raise --value-bytes-max on all nodes to half of its size`,
-    risesAt: [LEVEL_WITH.largerCommands],
   },
   commandKeysMax: {
     text: /too many keys: \d+; the limit is \d+/,
     advice: SPLIT,
-    risesAt: RAISING_LEVELS,
   },
   argumentsMax: {
     text: /too many arguments: \d+; the limit is \d+(?: for a command on the elements of one key)?/,
     advice: SPLIT,
-    risesAt: RAISING_LEVELS,
   },
   transactionCommandsMax: {
     text: /too many commands in the transaction; the limit is \d+/,
     advice: 'Split the transaction',
-    risesAt: [LEVEL_WITH.higherCounts],
   },
   stepsMax: {
     text: /the script takes more than \d+ steps/,
     advice: 'Raise the limit with CONFIG SET script-steps-max',
-    risesAt: [LEVEL_WITH.largerCommands],
   },
   memoryBytesMax: {
     text: /the script (?:uses|allocates) more than \d+ bytes/,
     advice: 'Handle less data in one script',
-    risesAt: [],
   },
   entryWorkMax: {
     text: /this would keep all nodes busy for too long/,
     advice: SPLIT,
-    risesAt: [],
   },
   replyBytesMax: {
     text: /the (?:reply would be|values together are) longer than \d+ bytes/,
     advice: 'Request fewer elements at once',
-    risesAt: [],
   },
   databases: {
     text: /SELECT is not allowed in cluster mode|DKVS has only database 0/,
     advice:
-      'A client that ignores this uses database 0. Once all members run version 0.9, CONFIG SET databases 16 ' +
+      'A client that ignores this uses database 0. CONFIG SET databases 16 ' +
       'adds the others; see docs/building/databases.md for moving keys',
-    risesAt: [],
   },
   databaseIndex: {
     text: /DB index is out of range(?!:)/,
     advice: 'Use a number below that of CONFIG GET databases',
-    risesAt: [],
   },
   selectPermission: {
     text: /no permissions to run the 'select' command/,
     advice: 'Give the user +select with ACL SETUSER, or use database 0',
-    risesAt: [],
   },
   allowFlushall: {
     text: /FLUSHALL and FLUSHDB are not allowed/,
     advice: 'Start all nodes with --allow-flushall, or with --allow-flushdb for single databases',
-    risesAt: [],
   },
   allowFlushdb: {
     text: /FLUSHDB is not allowed in database \d+/,
     advice: 'Add that number to --allow-flushdb on all nodes',
-    risesAt: [],
   },
   maxmemory: {
     text: /command not allowed when used memory > (?:'maxmemory'|the memory limit of a node)/,
     advice:
       'Delete keys, or raise the limit: CONFIG SET maxmemory if that is set, otherwise the memory of the nodes',
-    risesAt: [],
   },
 };
 
@@ -118,16 +96,14 @@ const KINDS: Readonly<Record<string, Kind>> = {
 const SEARCHED_CHARS = 256;
 
 export class LimitNotices {
-  private readonly view: NodeView;
   private readonly log: Log;
   /** Gets every error too, so that replies are searched only once. */
   private readonly errors: ErrorStats;
   /** The limits that weren't logged since the start of the node. */
   private readonly unseen = new Map(Object.entries(KINDS));
 
-  constructor(view: NodeView, log: Log, errors: ErrorStats) {
+  constructor(log: Log, errors: ErrorStats) {
     this.errors = errors;
-    this.view = view;
     this.log = log;
   }
 
@@ -149,19 +125,9 @@ export class LimitNotices {
       if (found === undefined) continue;
       this.unseen.delete(limit);
       const message =
-        `Refused a command: ${found}. ${this.adviceFor(kind, found)}. ` +
+        `Refused a command: ${found}. ${kind.advice}. ` +
         'Further refusals for this limit are not logged';
       this.log({ level: 'warn', event: 'limit-reached', message, fields: { limit } });
     }
-  }
-
-  private adviceFor({ advice, risesAt }: Kind, refusal: string): string {
-    const level = risesAt.find((level) => level > this.view.clusterLevel);
-    // No level raises the limit on elements.
-    if (level === undefined || refusal.endsWith('elements of one key')) return advice;
-    const steps = stepsToLevel(level, this.view);
-    return steps.length === 0
-      ? advice
-      : `Feature level ${level} raises the limit: ${steps.join(', ')}`;
   }
 }

@@ -1,7 +1,6 @@
 import { Arena } from '../../base/bytes/arena.ts';
 import { sha1Hex } from '../../base/bytes/sha1.ts';
-import { type Limits, limitsAt } from '../../base/limits.ts';
-import { FEATURE_LEVEL } from '../../base/log/feature-level.ts';
+import type { Limits } from '../../base/limits.ts';
 import type { Prng } from '../../base/prng.ts';
 import type { StateView } from '../../kv/state-view.ts';
 import type { Clock } from '../../platform/clock.ts';
@@ -40,7 +39,7 @@ import { LimitNotices } from './limit-notices.ts';
 /** Creates and names the parts of a node that serve clients. It has no state of its own. */
 export class NodeServices implements NodeParts {
   // For the handlers of commands, as described in `NodeParts`.
-  readonly fullLimits: Limits;
+  readonly limits: Limits;
   readonly view: NodeView;
   readonly machine: StateView;
   readonly members: Members;
@@ -84,13 +83,12 @@ export class NodeServices implements NodeParts {
   readonly firstAdministrator: FirstAdministrator;
   readonly limitNotices: LimitNotices;
   readonly uploads: ForwardedUploads;
-  private readonly limitsByLevel: readonly Limits[];
 
   constructor(context: ServiceContext, router: Router) {
     const { machine, options, storage, turns, view } = context;
     const { follower, limits } = options;
     const clients = new Clients(options, this, context.memory);
-    this.fullLimits = limits;
+    this.limits = limits;
     this.view = view;
     this.machine = machine;
     this.members = new Members(view);
@@ -118,15 +116,8 @@ export class NodeServices implements NodeParts {
     this.turns = new ClientTurns(context);
     this.clock = options.clock;
     this.firstAdministrator = context.firstAdministrator;
-    this.limitNotices = new LimitNotices(view, options.log, this.stats.errors);
+    this.limitNotices = new LimitNotices(options.log, this.stats.errors);
     this.uploads = new ForwardedUploads(view);
-    this.limitsByLevel = Array.from({ length: FEATURE_LEVEL + 1 }, (_, level) =>
-      limitsAt(limits, level),
-    );
-  }
-
-  get limits(): Limits {
-    return this.limitsByLevel[this.view.clusterLevel] ?? this.fullLimits;
   }
 
   get address(): Address {

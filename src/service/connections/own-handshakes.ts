@@ -3,11 +3,10 @@ import type { Extra } from './places.ts';
 const PING = '*1\r\n$4\r\nPING\r\n';
 const GATEWAY = '$7\r\nGATEWAY\r\n$5\r\n';
 
-/** How DKVS's own connections begin, also those of older builds. */
+/** How DKVS's own connections begin. */
 const BEGINNINGS: readonly (readonly [string, Extra])[] = [
   [`*5\r\n${GATEWAY}TRUNK`, 'gateway'],
   [`*7\r\n${GATEWAY}PROBE`, 'gateway'],
-  [`*2\r\n${GATEWAY}PROBE`, 'gateway'],
   [`${PING}*3\r\n$4\r\nAUTH`, 'library'],
   ['*6\r\n$6\r\nCLIENT\r\n$4\r\nCAPA\r\n$8\r\nredirect\r\n$7\r\ndetails', 'library'],
 ];

@@ -77,7 +77,7 @@ export class ReplyRoom {
   /** Whether the client's next reply, if it is long, couldn't be sent now, or would delay later
    *  entries. */
   isShortFor({ output, socket }: Connection): boolean {
-    const behindBytes = BEHIND_FACTOR * this.node.fullLimits.clientPauseOutputBytes;
+    const behindBytes = BEHIND_FACTOR * this.node.limits.clientPauseOutputBytes;
     const isClientBehind = output.exceeds(behindBytes) || socket.isStalled;
     return isClientBehind || !this.hasFreeRoom || this.longReplies.areMany;
   }
@@ -214,8 +214,7 @@ export class ReplyRoom {
 }
 
 /** A longer reply waits while memory is scarce. */
-export const longReplyBytes = ({ fullLimits }: Services): number =>
-  fullLimits.clientPauseOutputBytes / 16;
+export const longReplyBytes = ({ limits }: Services): number => limits.clientPauseOutputBytes / 16;
 
 /** Whether the client has to read before its next reply is computed. A gateway stalls a link briefly in
  *  every long pipeline, so that delays only long replies. */

@@ -63,17 +63,16 @@ export class Trunks {
     for (const { trunk } of this.all) trunk.sendHeartbeatNow();
   }
 
-  /** Closes a new trunk that can't carry heartbeats, because its gateway would repeat every slow command. */
-  demandRedial(stream: Stream, host: string): void {
-    stream.destroy();
+  /** Called for a trunk that can't carry heartbeats during a slow command. */
+  warnOfProxy(host: string): void {
     this.node.log({
       level: 'warn',
-      event: 'client-disconnected',
+      event: 'tls-heartbeats',
       message:
-        `Made the gateway at ${host} reconnect, because it is older than 0.16 or behind a proxy that ends TLS. ` +
-        'Until this node restarts, its other clients with TLS take more CPU time',
-      fields: { error: 'unnamed gateway' },
-      change: { about: 'client-disconnected', state: 'unnamed gateway' },
+        `The gateway at ${host} seems to be behind a proxy that ends TLS, so it takes a slow command ` +
+        'for a failure, and retries it. Let the proxy pass TLS through',
+      fields: { host },
+      change: { about: 'tls-heartbeats', state: 'gateway' },
     });
   }
 

@@ -76,10 +76,6 @@ export class Deadlines {
     return true;
   }
 
-  connectLater(nowMs: number): void {
-    this.connectAtMs = nowMs + IDLE_RETRY_MS;
-  }
-
   // Giving up.
 
   stalled(nowMs: number): void {

@@ -1,6 +1,5 @@
 import { assert } from '../../base/assert.ts';
 import { ENTRY_HEADER_BYTES } from '../../base/log/entry.ts';
-import { LEVEL_WITH } from '../../base/log/feature-level.ts';
 import { Queue } from '../../base/queue.ts';
 import type { Reply } from '../../base/replies/reply.ts';
 import { sessionOf } from '../../kv/commands/command.ts';
@@ -50,7 +49,7 @@ const LEADS_ELSEWHERE: ReadonlySet<string> = new Set(['REDIRECT', 'MOVED', 'CLUS
  * clients, in the order in which they arrived.
  *
  * Each write is sent in a session of this node, so it can be retried when the leader fails, and
- * takes effect once. Some writes have no session: the cluster is too old or has no room.
+ * takes effect once. Some writes have no session: the cluster has no room for one.
  * Such a write is retried only if it certainly had no effect.
  *
  * The commands of a client must take effect in their order. So after the first refusal, nothing
@@ -138,7 +137,7 @@ export class Forwarder {
     const nowMs = this.options.clock.now();
     this.deadlines.update(nowMs, this.link);
     this.checkConnection(nowMs);
-    if (this.deadlines.takeConnect(nowMs)) this.keepConnected(nowMs);
+    if (this.deadlines.takeConnect(nowMs)) this.keepConnected();
     this.expireWaiting(nowMs);
     const { late, ownResults } = this;
     while (this.deadlines.forOutcome(ownResults.waitsSinceMs) <= nowMs) ownResults.expireOldest();
@@ -153,19 +152,18 @@ export class Forwarder {
   /** A follower that forwards all commands connects to the leader before it has to. So it knows whether
    *  it can, also while a load balancer sends it no requests. */
   private get keepsConnected(): boolean {
-    const { machine, options, view } = this;
-    // A connection that is opened below this level can never act for users. Without a peer secret, only
-    // the commands of the unchanged default user are forwarded (requests/route.ts).
-    if (!forwardsAll(options) || view.clusterLevel < LEVEL_WITH.users) return false;
+    const { machine, options } = this;
+    // Without a peer secret, only the commands of the unchanged default user are forwarded
+    // (requests/route.ts).
+    if (!forwardsAll(options)) return false;
     return options.peerAuth !== null || machine.users.default.version === 0;
   }
 
-  private keepConnected(nowMs: number): void {
+  private keepConnected(): void {
     const { options, view } = this;
     const { leader, self } = view;
     if (!forwardsAll(options) || this.closed || leader === null || leader.id === self.id) return;
     if (this.keepsConnected) this.link ??= new LeaderConnection({ options, view }, leader, this);
-    else if (view.clusterLevel < LEVEL_WITH.users) this.deadlines.connectLater(nowMs);
   }
 
   /** Why clients should avoid this node; null if they needn't. Only a node that connects by itself may
@@ -228,7 +226,7 @@ export class Forwarder {
     }
     if (!this.held.isEmpty || this.deadlines.isPaused) return false;
     this.link ??= new LeaderConnection({ options: this.options, view: this.view }, leader, this);
-    if (!this.link.isOpen || this.link.isOutdated || !this.fits(this.link, request)) return false;
+    if (!this.link.isOpen || this.link.isFenced || !this.fits(this.link, request)) return false;
     if (this.needsSlot(request) && !this.sessions.place(request, this.link)) return false;
     request.copyWas('forwarded');
     this.link.send(request);
@@ -238,8 +236,7 @@ export class Forwarder {
   /** Whether the request needs a session slot, without which a retry could take effect twice. */
   private needsSlot(request: Request): boolean {
     if (request.isRead || !request.mayUseSession || request.sessionSlot !== null) return false;
-    const { clusterLevel } = this.view;
-    return !hasSession(request) && clusterLevel >= LEVEL_WITH.followerSessions;
+    return !hasSession(request);
   }
 
   /** Whether the connection leads to a member that another leader has replaced. */
@@ -319,7 +316,7 @@ export class Forwarder {
   /** Called by the connection when it has ended. @param requests unanswered, oldest first */
   lost(requests: readonly Request[], reason: string): void {
     if (this.closed) return;
-    const isExpected = this.isDeposed || this.link?.isOutdated === true;
+    const isExpected = this.isDeposed || this.link?.isFenced === true;
     this.deadlines.connectionEnded(this.options.clock.now(), isExpected);
     this.link = null;
     for (const request of requests) {
@@ -344,7 +341,7 @@ export class Forwarder {
     const { outcomeWaitMs } = this.options.requestTiming;
     if (this.isDeposed && link.unanswered === 0) {
       link.destroy(`${name} no longer leads`);
-    } else if (link.isOutdated && link.unanswered === 0) {
+    } else if (link.isFenced && link.unanswered === 0) {
       link.destroy(`the connection to ${name} is outdated`);
     } else if (this.deadlines.forDoubt(link) <= nowMs) {
       link.destroy(`${name} did not answer and is no longer known to lead`);

@@ -28,8 +28,9 @@ export class LeaderConnection extends MemberConnection<Command> {
   private repliedAtMs = Number.NEGATIVE_INFINITY;
   /** When bytes last arrived that completed no reply. */
   partAtMs = Number.NEGATIVE_INFINITY;
-  /** Whether the leader refuses all further commands of this connection. */
-  private isFenced = false;
+  /** Whether the leader refuses all further commands of this connection. A new one then replaces it, once
+   *  its replies have arrived. */
+  isFenced = false;
   private hasOpened = false;
   private awaitsSession = false;
   /** Holds the encoded commands until the socket has taken them. */
@@ -39,11 +40,6 @@ export class LeaderConnection extends MemberConnection<Command> {
   constructor(context: MemberContext, member: Member, forwarder: Forwarder) {
     super(context, member, ['redirect', 'pairs', 'nowait', 'results', 'fence']);
     this.forwarder = forwarder;
-  }
-
-  /** Whether a new connection has to replace this one, once its replies have arrived. */
-  get isOutdated(): boolean {
-    return this.isFenced || (this.lacksProof && this.isOpen);
   }
 
   /** When the oldest unanswered command arrived at this node; Infinity if there is none. */

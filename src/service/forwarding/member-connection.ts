@@ -1,6 +1,5 @@
 import { byteString, bytesOf, concatBytes } from '../../base/bytes/bytes.ts';
 import { clusterIdOf } from '../../base/log/cluster-id.ts';
-import { LEVEL_WITH } from '../../base/log/feature-level.ts';
 import type { Reply } from '../../base/replies/reply.ts';
 import { forwardProofs } from '../../protocol/forwarding.ts';
 import {
@@ -21,7 +20,7 @@ export interface MemberContext {
 }
 
 /**
- * A connection of this node to the client port of another member. If the cluster can have users, this
+ * A connection of this node to the client port of another member. With a peer secret, this
  * node first proves that it is a member (protocol/forwarding.ts). Then it sets the connection up, and
  * checks that the member's address doesn't lead to another cluster.
  */
@@ -38,16 +37,13 @@ export abstract class MemberConnection<Command extends PipelinedCommand> extends
    * proof is needed.
    */
   private nonce: Uint8Array | null;
-  private readonly skipsProof: boolean;
-  private readonly view: NodeView;
   private readonly options: NodeOptions;
   private readonly clusterId: string | null;
   private readonly settings: readonly Uint8Array[];
 
   /** @param capabilities the arguments of CLIENT CAPA */
   constructor({ options, view }: MemberContext, member: Member, capabilities: readonly string[]) {
-    const hasUsers = view.clusterLevel >= LEVEL_WITH.users;
-    const nonce = (hasUsers && options.peerAuth?.nonce()) || null;
+    const nonce = options.peerAuth?.nonce() ?? null;
     const { clock, name, network } = options;
     const settings = settingsOf(name, capabilities);
     const handshake = nonce === null ? settings : [encodeRequest(['FORWARD', nonce])];
@@ -55,19 +51,12 @@ export abstract class MemberConnection<Command extends PipelinedCommand> extends
     const replies = new ForwardedReplyReader();
     super(network, clock, address, () => handshake, connectMsOf(options.raftTiming), replies);
     this.nonce = nonce;
-    this.skipsProof = !hasUsers && options.peerAuth !== null;
-    this.view = view;
     this.options = options;
     this.clusterId = clusterIdOf(nodeName(view, member));
     this.settings = settings;
     this.member = member;
     this.dialedAtMs = clock.now();
     this.steppedAtMs = this.dialedAtMs;
-  }
-
-  /** Whether the cluster has got its users since this connection was opened without a proof. */
-  protected get lacksProof(): boolean {
-    return this.skipsProof && this.view.clusterLevel >= LEVEL_WITH.users;
   }
 
   /** When to give up a handshake that makes no progress; Infinity once it is complete. */
@@ -122,7 +111,7 @@ export const mayBecomeMemberHandshake = (firstBytes: string, members: readonly M
       byteString(concatBytes(settingsOf(name, []))).startsWith(firstBytes),
     ));
 
-/** Whether a connection begins as a `MemberConnection` does, also one of an older build. */
+/** Whether a connection begins as a `MemberConnection` does. */
 export const isMemberHandshake = (firstBytes: string): boolean =>
   firstBytes.startsWith(PROOF) || firstBytes.includes(`\n${MEMBER_LIBRARY}`);
 

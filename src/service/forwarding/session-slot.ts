@@ -1,6 +1,6 @@
 import { type ByteWriter, bytesOf } from '../../base/bytes/bytes.ts';
 import { ENTRY_HEADER_BYTES } from '../../base/log/entry.ts';
-import { type FeatureLevel, LEVEL_WITH } from '../../base/log/feature-level.ts';
+import type { FeatureLevel } from '../../base/log/feature-level.ts';
 import type { Reply } from '../../base/replies/reply.ts';
 import {
   type CommandSession,
@@ -108,7 +108,6 @@ export class ForwardingSessions {
   private readonly sessions = new Map<string, OwnSession>();
   private readonly pending = new PendingWrites();
   /** Whether the current sessions have followers' ids (kv/sessions/follower-sessions.ts). */
-  private hasFollowerIds = false;
   private crowdedUntilMs = 0;
   /** A user to whom the leader has just refused a session, such as a deleted one. The user's next write
    *  goes without, and so gets its own error. */
@@ -147,9 +146,6 @@ export class ForwardingSessions {
   /** @returns null if the user has no session, and this node is too far behind to make a valid id */
   private sessionOfUser(user: string, nowMs: number): OwnSession | null {
     const { machine, options, view } = this.context;
-    const hasFollowerIds = view.clusterLevel >= LEVEL_WITH.followerSessionIds;
-    if (hasFollowerIds !== this.hasFollowerIds) this.sessions.clear();
-    this.hasFollowerIds = hasFollowerIds;
     const session = this.sessions.get(user);
     if (session?.isUsable(nowMs) === true) return session;
     const { stateAgeMs } = view;
@@ -167,7 +163,7 @@ export class ForwardingSessions {
   }
 
   private open(user: string, id: Uint8Array, nowMs: number): OwnSession {
-    const session = new OwnSession(this.hasFollowerIds ? asFollowerId(id) : id, nowMs);
+    const session = new OwnSession(asFollowerId(id), nowMs);
     this.sessions.set(user, session);
     return session;
   }

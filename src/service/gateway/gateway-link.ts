@@ -8,11 +8,9 @@ export interface GatewayLink {
   readonly kind: LinkKind;
   /** Whether the client was logged in at an earlier node, as the gateway claims. */
   readonly repeatsLogin: boolean;
-  /** Whether the gateway applies the setting `timeout` itself. */
-  readonly isTimedByGateway: boolean;
-  /** The client's address, as the gateway claims; null from a gateway of 0.14. */
+  /** The client's address, as the gateway claims; null if that is malformed. */
   readonly program: Address | null;
-  /** The client's age when it moved here; null for its first link, and from a gateway up to 0.15. */
+  /** The client's age when it moved here; null for its first link. */
   readonly age: ClientAge | null;
 }
 

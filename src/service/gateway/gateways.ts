@@ -1,5 +1,5 @@
 import type { Address } from '../../platform/network.ts';
-import { parseIntroduction } from '../../protocol/gateway-introduction.ts';
+import type { Introduction } from '../../protocol/gateway-introduction.ts';
 import type { GatewayStatus } from '../../protocol/status.ts';
 
 /** A gateway probes four times a second. It stays listed while it replaces its connection. */
@@ -8,9 +8,6 @@ export const GATEWAY_FORGOTTEN_MS = 5000;
  *  monitoring system with labels. */
 export const GATEWAYS_MAX = 512;
 export const GATEWAYS_PER_IP_MAX = 64;
-
-/** The status of a gateway of 0.14, the only release whose gateways don't introduce themselves. */
-const UNINTRODUCED = { listen: null, version: '0.14.0', clients: null } as const;
 
 interface Entry {
   readonly status: GatewayStatus;
@@ -23,12 +20,8 @@ export class Gateways {
   /** By the address of a trunk. All its links share that object, and one of them carries the probes. */
   private readonly byTrunk = new WeakMap<Address, GatewayStatus>();
 
-  /** @param args those after GATEWAY PROBE */
-  probed(remote: Address, args: readonly Uint8Array[], nowMs: number): void {
+  probed(remote: Address, said: Introduction, nowMs: number): void {
     const ip = remote.host;
-    const said =
-      args.length === 0 ? { id: ip, host: ip, ...UNINTRODUCED } : parseIntroduction(args);
-    if (said === null) return;
     // A gateway probes each address of a node, so its probes may come from several IP addresses.
     const firstIp = this.byId.get(said.id)?.status.ip;
     if (firstIp === undefined && !this.hasRoomFor(ip, nowMs)) return;
@@ -37,7 +30,7 @@ export class Gateways {
     this.byTrunk.set(remote, status);
   }
 
-  /** The machine of a link's gateway, with its port or socket. Without a trunk, only the IP is known. */
+  /** The machine of a link's gateway, with its port or socket. Before a probe, only the IP is known. */
   nameAt(remote: Address): string {
     const { host = remote.host, listen = null } = this.byTrunk.get(remote) ?? {};
     return listen === null ? host : `${host}:${listen.replace(/^.*:(?=\d+$)/, '')}`;

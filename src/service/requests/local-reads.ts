@@ -1,4 +1,3 @@
-import { LEVEL_WITH } from '../../base/log/feature-level.ts';
 import type { Index } from '../../base/log/ids.ts';
 import { Queue } from '../../base/queue.ts';
 import type { Reply } from '../../base/replies/reply.ts';
@@ -100,9 +99,7 @@ export class LocalReads {
   }
 
   private beginRound(): number | null {
-    const raft = this.context.view.log?.raft;
-    if (raft === undefined || raft.status.log.clusterLevel < LEVEL_WITH.readIndex) return null;
-    return raft.beginRead();
+    return this.context.view.log?.raft.beginRead() ?? null;
   }
 
   /** Whether a turn could answer a read. */

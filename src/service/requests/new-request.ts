@@ -1,4 +1,3 @@
-import { LEVEL_WITH } from '../../base/log/feature-level.ts';
 import {
   type Command,
   type CommandSession,
@@ -18,18 +17,11 @@ import type {
   RequestParts,
   Services,
 } from '../caller/client.ts';
-import { levelThatAllows, parseWithin } from './level-limits.ts';
 import { readLevelOf, usualLevelOf } from './read-level.ts';
 import { redirectFormOf } from './redirects.ts';
-import { needsLargerLimits, needsUpgrade } from './refusals.ts';
+import { needsUpgrade } from './refusals.ts';
 import { ORDINARY, Request, type Requester, type RequestTraits } from './request.ts';
 import { routeOf, routingOf } from './route.ts';
-
-/** The operations that a client knows as an option of an older command. */
-const OPTION_OF: ReadonlyMap<string, string> = new Map([
-  ['scansorted', 'sorted'],
-  ['setlease', 'lease'],
-]);
 
 /**
  * Parses a replicated command, and makes its request: the log record, the route and the read level.
@@ -49,11 +41,8 @@ export function newRequest(
 ): Request | ErrorReply {
   const { settings } = connection;
   const { isSelectRefused } = connection.rejectedModes;
-  let command = parseWithin(services.limits, spec, args, settings.database, isSelectRefused);
-  if (command.kind === 'error') {
-    const later = levelThatAllows(services, spec, args, settings.database, isSelectRefused);
-    return later === null ? command : needsLargerLimits(command, later, services.view);
-  }
+  let command = spec.parse(args, services.limits, settings.database, isSelectRefused);
+  if (command.kind === 'error') return command;
   const level = services.view.clusterLevel;
   const { needsEntry, opcode } = definitionOf(command);
   command = formAt(level, command);
@@ -62,7 +51,7 @@ export function newRequest(
   const { featureLevel, name } = newestOperation(command);
   if (featureLevel > level) {
     const what = command.kind === 'transaction' ? name : spec.name;
-    return needsUpgrade(OPTION_OF.get(name) ?? what, featureLevel, services.view);
+    return needsUpgrade(what, featureLevel, services.view);
   }
   const session = outer === null ? null : outer.session;
   const route = routeOf(connection, services, () => outer === null && !hasKey(spec, args));
@@ -104,9 +93,7 @@ export function recordOf(
   followsRefusedSelect: boolean,
 ): Uint8Array {
   const isCarried =
-    (limits.flushableDatabases !== 0 || followsRefusedSelect) &&
-    clusterLevel >= LEVEL_WITH.databases &&
-    MAY_RUN_SCRIPTS.has(command.kind);
+    (limits.flushableDatabases !== 0 || followsRefusedSelect) && MAY_RUN_SCRIPTS.has(command.kind);
   const flushable = isCarried ? limits.flushableDatabases : 0;
   const isSelectRefused = isCarried && followsRefusedSelect;
   const scope =

@@ -93,26 +93,8 @@ export function needsUpgrade(what: string, level: FeatureLevel, view: NodeView):
   return needsFeatureLevel(what.toUpperCase(), level, steps);
 }
 
-/** The reply to a command that exceeds a limit which this feature level raises far enough.
- *  @param refusal names the limit that applies now */
-export function needsLargerLimits(
-  refusal: ErrorReply,
-  level: FeatureLevel,
-  view: NodeView,
-): ErrorReply {
-  const steps = stepsToLevel(level, view);
-  return steps.length === 0
-    ? tryAgain(
-        `a command of this size needs feature level ${level}, which the cluster will have soon`,
-      )
-    : {
-        ...refusal,
-        text: `${refusal.text}; feature level ${level} raises it: ${steps.join(', ')}`,
-      };
-}
-
 /** What an operator has to do before the cluster can have this level; empty: nothing. */
-export function stepsToLevel(level: FeatureLevel, view: NodeView): readonly string[] {
+function stepsToLevel(level: FeatureLevel, view: NodeView): readonly string[] {
   const blockers = view.levelBlockers(level);
   const namesOf = (absent: boolean) =>
     blockers

@@ -1,7 +1,10 @@
+import { bytesOf, hex } from '../../base/bytes/bytes.ts';
 import { defaultLimits } from '../../base/limits.ts';
 import type { Prng } from '../../base/prng.ts';
+import { VERSION } from '../../base/version.ts';
 import { Gateway, type GatewayStats } from '../../gateway/gateway.ts';
 import type { Address, Listener } from '../../platform/network.ts';
+import type { GatewayIdentity } from '../../protocol/gateway-introduction.ts';
 import type { ClientWorld } from '../clients/sim-client.ts';
 import { SimClock } from '../platform/clock.ts';
 import { SimNetwork } from '../platform/network.ts';
@@ -12,6 +15,13 @@ import type { GatewayPlan } from './gateway-plan.ts';
 /** Faults strike only the links of the first gateway, and the process of the second. */
 export const GATEWAY: Address = { host: 'gateway', port: 6379 };
 export const SECOND_GATEWAY: Address = { ...GATEWAY, host: 'gateway2' };
+
+export const identityAt = ({ host, port }: Address): GatewayIdentity => ({
+  id: hex(bytesOf(host)),
+  host,
+  listen: `${port}`,
+  version: VERSION,
+});
 
 /** A name for the whole cluster. It has no address until `publishName`. */
 const CLUSTER_NAME = 'cluster';
@@ -86,6 +96,7 @@ export class GatewayHost implements ProcessHost {
       return { host: leader ?? host, port };
     };
     const gateway = new Gateway({
+      identity: identityAt(address),
       nodes: [...nodes, { ...nodes[0]!, host: CLUSTER_NAME }],
       network: { connect: (to, handlers) => outside.connect(resolve(to), handlers) },
       clock: new SimClock(scheduler, process),

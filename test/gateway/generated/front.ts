@@ -6,6 +6,7 @@ import type { LogLine } from '../../../src/platform/log.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
 import { SimClock } from '../../../src/sim/platform/clock.ts';
 import { SimProcess } from '../../../src/sim/platform/process.ts';
+import { identityAt } from '../../../src/sim/programs/gateway-host.ts';
 import { LendingNetwork } from '../../replica/lending-network.ts';
 import { type Node, type SimClient, smallLimits, World } from '../../replica/world.ts';
 
@@ -31,6 +32,7 @@ export class Front extends World {
       const process = new SimProcess(this.scheduler);
       const network = new LendingNetwork(this.network.attach(PLACE.host, process));
       const gateway = new Gateway({
+        identity: identityAt(PLACE),
         nodes: this.members,
         network,
         clock: new SimClock(this.scheduler, process),

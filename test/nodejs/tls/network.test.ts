@@ -104,7 +104,7 @@ describe('TLS: bridges', () => {
   async function answering(t: TestContext, server: NodeNetwork, isForClients: boolean) {
     const accept = (stream: Recorder['stream']) => {
       const recorder = new Recorder();
-      recorder.onBytes = () => stream.write(Buffer.from(`${stream.prepareForHeartbeats!()}`));
+      recorder.onBytes = () => stream.write(Buffer.from(`${!stream.lacksHeartbeats}`));
       recorder.onEnd = () => stream.end();
       return recorder;
     };
@@ -114,18 +114,18 @@ describe('TLS: bridges', () => {
     return listener.address;
   }
 
-  it('gives one to a gateway, and to programs only after one of them has asked for it', async (t) => {
+  it('gives one to a gateway, but never to a program', async (t) => {
     const address = await answering(t, network(), true);
     assert.equal(await outcome(gateway(), address), 'true');
     assert.equal(await outcome(program(), address), 'false');
-    assert.equal(await outcome(program(), address), 'true');
+    assert.equal(await outcome(program(), address), 'false');
   });
 
   it("gives one to every connection at the members' port", async (t) => {
     assert.equal(await outcome(program(), await answering(t, network(), false)), 'true');
   });
 
-  it('asks for no new connection if that would get none either', async (t) => {
+  it('reports no lack if a gateway would get none either', async (t) => {
     const withoutClass = await answering(t, network({ jsStream: null }), true);
     assert.equal(await outcome(program(), withoutClass), 'true');
     const optional = await answering(t, network({ mode: 'optional' }), true);

@@ -5,6 +5,7 @@ import { after, afterEach, before, describe, it, type TestContext } from 'node:t
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { encodeRequest, encodeRequests } from '../../../src/protocol/resp/request-writer.ts';
+import { PROBE } from '../../gateway/probe.ts';
 import { until } from '../../until.ts';
 import { Cluster, USUAL_TIMING } from '../cluster.ts';
 import type { Endpoint } from '../endpoint.ts';
@@ -126,7 +127,7 @@ describe('beside a careless program at a different gateway, a polite one is serv
     const leader = cluster.atNode(await cluster.leader());
     for (let probes = 0; probes < CLIENTS_MAX; probes++) {
       const socket = keep(leader.open());
-      socket.write(encodeRequest(['GATEWAY', 'PROBE']));
+      socket.write(encodeRequest(PROBE));
       await once(socket, 'data');
     }
     await servesFor(t, 2000, async () => {

@@ -4,6 +4,7 @@ import type { Socket } from 'node:net';
 import { test } from 'node:test';
 import { TOO_MANY_CLIENTS } from '../../../src/protocol/errors.ts';
 import { encodeRequest } from '../../../src/protocol/resp/request-writer.ts';
+import { PROBE } from '../../gateway/probe.ts';
 import { until } from '../../until.ts';
 import { withCluster } from '../cluster.ts';
 import type { Endpoint } from '../endpoint.ts';
@@ -64,14 +65,10 @@ test('a leak and connections without a login lock nobody out, and timeout ends t
     const job = ask(worker, 'BLPOP jobs 0');
     assert.equal((await dkvsStatus(cluster, ...cluster.cliFlags)).code, 0);
 
-    // A node closes the first trunk that hasn't asked for a bridge.
-    const unnamed = open(leader).resume();
-    unnamed.write(encodeRequest(GREETING.split(' ')));
-    await new Promise((resolve) => unnamed.on('close', resolve));
     for (const [endpoint, line] of [
-      [leader, 'GATEWAY PROBE'],
+      [leader, PROBE.join(' ')],
       [leader, GREETING],
-      [polite, 'GATEWAY PROBE'],
+      [polite, PROBE.join(' ')],
     ] as const) {
       for (let i = 0; i < 2 * LIMIT; i++) await ask(open(endpoint), line);
       leaked.push(await place(endpoint));

@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { GATEWAY_CLIENT_ID_MIN } from '../../../src/protocol/gateway.ts';
 import type { FollowerMode } from '../../../src/service/options.ts';
 import { slow } from '../../amount.ts';
+import { PROBE } from '../../gateway/probe.ts';
 import { type Node, type SimClient, show, type World } from '../../replica/world.ts';
 import { ROOT } from '../../structure/sources.ts';
 import { cutOff, started } from '../sentinel/cluster.ts';
@@ -66,7 +67,12 @@ function answersAt({ follower, sentinelPort = 0, isSentinel }: Port): string {
     early.follower = follower;
     for (const node of early.nodes) node.sentinelPort = sentinelPort;
   });
-  const { cluster } = JSON.parse(world.client(leader).ask('GATEWAY', 'PROBE').slice(1));
+  const { cluster } = JSON.parse(
+    world
+      .client(leader)
+      .ask(...PROBE)
+      .slice(1),
+  );
   world.client(followers[1]).ask('SUBSCRIBE', 'news');
   world.client(leader).ask('SET', 'a', '1');
   world.run(1000);

@@ -2,13 +2,14 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { GATEWAY_CLIENT_ID_MIN } from '../../../src/protocol/gateway.ts';
 import type { FollowerMode } from '../../../src/service/options.ts';
+import { PROBE } from '../../gateway/probe.ts';
 import { clientAfter, cutOff, started } from '../sentinel/cluster.ts';
 
 const inMode = (mode: FollowerMode) => started(1, (world) => (world.follower = mode));
 
 function linkTo(...[world, node]: Parameters<typeof cutOff>) {
   const link = world.client(node);
-  const { cluster } = JSON.parse(link.ask('GATEWAY', 'PROBE').slice(1));
+  const { cluster } = JSON.parse(link.ask(...PROBE).slice(1));
   assert.match(
     link.ask('GATEWAY', 'ATTACH', cluster, `${GATEWAY_CLIENT_ID_MIN}`, 'relayed'),
     /^\+STATE /,

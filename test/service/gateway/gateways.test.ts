@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes/bytes.ts';
+import { parseIntroduction } from '../../../src/protocol/gateway-introduction.ts';
 import {
   GATEWAY_FORGOTTEN_MS,
   GATEWAYS_MAX,
@@ -9,30 +10,19 @@ import {
 } from '../../../src/service/gateway/gateways.ts';
 
 const from = (host: string) => ({ host, port: 50_000 });
-const WORDS = ['1f', 'app', '/run/dkvs.sock', '0.15.0', '3'];
-const withId = (id: number) => [`${id}`, ...WORDS.slice(1)].map(bytesOf);
-
-test('a gateway of 0.14 is listed once, by its address', () => {
-  const gateways = new Gateways();
-  for (const nowMs of [0, 1]) gateways.probed(from('10.0.0.1'), [], nowMs);
-  const ip = '10.0.0.1';
-  const expected = { id: ip, host: ip, ip, listen: null, version: '0.14.0', clients: null };
-  assert.deepEqual(gateways.list(1), [expected]);
-});
+const WORDS = ['1f', 'app', '/run/dkvs.sock', '0.16.0', '3'];
+const parse = (words: readonly string[]) => parseIntroduction(words.map(bytesOf));
+const withId = (id: number) => parse([`${id}`, ...WORDS.slice(1)])!;
 
 test('an introduction is ignored if a word could break a line, a label or a terminal', () => {
-  const gateways = new Gateways();
   const wrong = ['', ' ', ',', '=', '"', '\\', '\r\n', '\x1b[2J', '\x9b', '<b>', '1'.repeat(109)];
   for (const at of WORDS.keys()) {
-    const probe = (words: readonly string[]) => gateways.probed(from('::1'), words.map(bytesOf), 0);
+    const probe = (words: readonly string[]) => assert.equal(parse(words), null);
     for (const word of wrong) probe(WORDS.map((right, i) => (i === at ? word : right)));
     if (at > 0) probe(WORDS.slice(0, at));
   }
-  // This id would be that of a gateway of 0.14.
-  gateways.probed(from('::1'), ['10.0.0.1', ...WORDS.slice(1)].map(bytesOf), 0);
-  assert.deepEqual(gateways.list(0), []);
-  gateways.probed(from('::1'), [...WORDS, 'of a later build'].map(bytesOf), 0);
-  assert.equal(gateways.list(0)[0]!.listen, '/run/dkvs.sock');
+  assert.equal(parse(['10.0.0.1', ...WORDS.slice(1)]), null);
+  assert.equal(parse([...WORDS, 'of a later build'])!.listen, '/run/dkvs.sock');
 });
 
 test('probes with new ids neither displace a known gateway nor fill the list from one address', () => {

@@ -1,9 +1,9 @@
 import { byteString, bytesOf } from '../../../base/bytes/bytes.ts';
 import { sha256 } from '../../../base/bytes/sha256.ts';
-import { FEATURE_LEVEL, LEVEL_WITH } from '../../../base/log/feature-level.ts';
+import { FEATURE_LEVEL } from '../../../base/log/feature-level.ts';
 import { loopStep } from '../../../base/long-loops.ts';
 import { type ErrorReply, error } from '../../../base/replies/reply.ts';
-import { holdsPassword, isDatabaseRule } from '../../../kv/access/rules.ts';
+import { holdsPassword } from '../../../kv/access/rules.ts';
 import { ruleError } from '../../../kv/access/users.ts';
 import { guardsIn } from '../../../kv/commands/guards.ts';
 import { isWord } from '../../../kv/commands/keywords.ts';
@@ -11,7 +11,6 @@ import type { Passwords } from '../../../platform/passwords.ts';
 import type { CommandSpec } from '../../../protocol/commands/command-table.ts';
 import { saltsOf } from '../../access/logins.ts';
 import type { Services } from '../../caller/client.ts';
-import { needsUpgrade } from '../../requests/refusals.ts';
 
 const PASSWORDS_MAX = 16;
 const tooMany = error(`ERR too many passwords in one command; the limit is ${PASSWORDS_MAX}`);
@@ -49,17 +48,6 @@ export const maySetUsers = ({ name }: CommandSpec, args: readonly Uint8Array[]):
   MAY_SET_USERS.has(name) && args.some((arg) => isWord(arg, 'setuser'));
 
 export const hasPasswords = (args: readonly Uint8Array[]): boolean => secretsIn(args).length > 0;
-
-/** Refuses a rule that the cluster would store, but ignore until it is upgraded. */
-export function refusalOfNewRules(
-  { view }: Services,
-  args: readonly Uint8Array[],
-): ErrorReply | null {
-  const level = LEVEL_WITH.databaseRules;
-  if (view.clusterLevel >= level) return null;
-  const rule = rulesIn(args).find(isDatabaseRule);
-  return rule === undefined ? null : needsUpgrade(rule, level, view);
-}
 
 /**
  * Replaces the passwords in a request by their hashes, because they must not get into the log.

@@ -1,9 +1,8 @@
 import { byteString, bytesOf } from '../../../base/bytes/bytes.ts';
-import { LEVEL_WITH } from '../../../base/log/feature-level.ts';
+import { OLDEST_LIVE_VERSION } from '../../../base/log/feature-level.ts';
 import { parseDigits } from '../../../base/numbers/digits.ts';
 import { error, type Reply, simple } from '../../../base/replies/reply.ts';
 import {
-  asFollowerId,
   asOrderedId,
   formatSessionId,
   newSessionId,
@@ -20,11 +19,14 @@ import {
   parseState,
   RECENT,
   REPEATS_LOGIN,
-  TIMES_CLIENT,
 } from '../../../protocol/gateway.ts';
-import { parseProgram } from '../../../protocol/gateway-introduction.ts';
+import {
+  isTooOld,
+  parseIntroduction,
+  parseProgram,
+} from '../../../protocol/gateway-introduction.ts';
 import { NEW_ID_MS } from '../../../protocol/session.ts';
-import { parseGreeting, TRUNKS_FROM_LEVEL } from '../../../protocol/trunk/greeting.ts';
+import { parseGreeting } from '../../../protocol/trunk/greeting.ts';
 import type {
   ConnectionHandler,
   ListedClient,
@@ -40,7 +42,6 @@ import {
   awaitMessages,
   replay,
   resubscribe,
-  sendsDeliveries,
   subscribeEarly,
 } from './resubscribing.ts';
 
@@ -59,10 +60,21 @@ const VOID_ID = simple(VOID_SESSION_ID);
 
 const NOT_FIRST = error('ERR GATEWAY TRUNK must be the only command of a new connection');
 
+const TOO_OLD = error(
+  `ERR this gateway is older than DKVS ${OLDEST_LIVE_VERSION}: upgrade it to use this node`,
+);
+
 const textOf = (word: Uint8Array | undefined): string =>
   word === undefined || word.length > WORD_BYTES_MAX ? '' : byteString(word);
 
 const stateReply = (client: ListedClient): Reply => simple(formatState(stateOf(client)));
+
+const probe: Handler = (client, services, args) => {
+  const said = parseIntroduction(args);
+  if (args.length === 0 || (said !== null && isTooOld(said))) return TOO_OLD;
+  if (said !== null) services.gateways.probed(client.remote, said, services.now());
+  return simple(JSON.stringify(reportOf(services, client.probed())));
+};
 
 const attach: Handler = (client, { view }, [cluster, id, kindWord, ...rest]) => {
   const clientId = id === undefined ? null : parseDigits(id);
@@ -72,25 +84,22 @@ const attach: Handler = (client, { view }, [cluster, id, kindWord, ...rest]) => 
   if (textOf(cluster) !== clusterHashOf(view))
     return tryAgain('this node belongs to a different cluster');
   const repeatsLogin = textOf(rest.at(-1)) === REPEATS_LOGIN;
-  const isTimedByGateway = textOf(rest[2]) === TIMES_CLIENT;
   const age = parseAge(textOf(rest.at(repeatsLogin ? -2 : -1)));
   const program = parseProgram(rest);
-  client.attach({ clientId, kind, program, age, repeatsLogin, isTimedByGateway });
+  client.attach({ clientId, kind, program, age, repeatsLogin });
   return stateReply(client);
 };
 
-const trunk: Handler = (client, { view }, args) => {
+const trunk: Handler = (client, _services, args) => {
   const greeting = parseGreeting(args.slice(0, 3).map(textOf));
-  // Only tests lower the level of a build, to make it act as an older one.
-  if (greeting === null || view.featureLevel < TRUNKS_FROM_LEVEL) return syntaxError;
+  if (greeting === null) return syntaxError;
   return client.becomeTrunk(greeting) ? null : NOT_FIRST;
 };
 
 const state: Handler = (client, services, args) => {
   const { router, view } = services;
   const reply = () => stateReply(client);
-  const mayMove = sendsDeliveries(view) && view.clusterLevel >= LEVEL_WITH.readIndex;
-  if (textOf(args[0]) === SUBSCRIBING && mayMove && client.identity.account !== null) {
+  if (textOf(args[0]) === SUBSCRIBING && client.identity.account !== null) {
     const early = textOf(args[1]) === EARLY ? subscribeEarly(client, services, reply) : null;
     return early ?? awaitMessages(client, services, reply);
   }
@@ -106,11 +115,8 @@ const state: Handler = (client, services, args) => {
 };
 
 function newId({ machine, random }: Parameters<Handler>[1]): Reply {
-  const { clockMs, featureLevel, lastApplied } = machine;
-  let id = newSessionId(clockMs, lastApplied, [random.u32(), random.u32()]);
-  if (featureLevel >= LEVEL_WITH.orderedSessions) id = asOrderedId(id);
-  else if (featureLevel >= LEVEL_WITH.followerSessionIds) id = asFollowerId(id);
-  return simple(formatSessionId(id));
+  const id = newSessionId(machine.clockMs, machine.lastApplied, [random.u32(), random.u32()]);
+  return simple(formatSessionId(asOrderedId(id)));
 }
 
 /** The cluster may refuse the id of a node that is far behind. A write in doubt would then lose its
@@ -157,10 +163,7 @@ const classify: Handler = ({ dispatcher, transaction }, _services, args) => {
 
 const HANDLERS: ReadonlyMap<string, Handler> = new Map(
   Object.entries<Handler>({
-    PROBE(client, services, args) {
-      services.gateways.probed(client.remote, args, services.now());
-      return simple(JSON.stringify(reportOf(services, client.probed())));
-    },
+    PROBE: probe,
     MEMBERS: ({ identity }, { view }) =>
       identity.account === null ? notLoggedIn : simple(addressesOf(view)),
     TRUNK: trunk,

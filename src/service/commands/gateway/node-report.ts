@@ -5,7 +5,6 @@ import { type NodeReport, SHARED_LIMITS } from '../../../protocol/gateway.ts';
 import type { NodeView } from '../../../replica/node-view.ts';
 import type { Services } from '../../caller/client.ts';
 import { whyCantServe } from '../../unserved/causes.ts';
-import { sendsDeliveries } from './resubscribing.ts';
 
 /** Returns a function that hashes a text, and remembers the last result. A probe needs no login, so it
  *  gets only hashes of the cluster's id and addresses. */
@@ -38,12 +37,12 @@ export function reportOf(
   services: Services<'isolation' | 'router' | 'runId' | 'subscriptions'>,
   isFull: boolean,
 ): NodeReport {
-  const { fullLimits, subscriptions, view } = services;
+  const { subscriptions, view } = services;
   const isReady =
     view.role === 'leader'
       ? view.isSettled
       : view.isCurrent && whyCantServe(services, 'writes') === null;
-  const limits = SHARED_LIMITS.map((name) => [name, fullLimits[name]]);
+  const limits = SHARED_LIMITS.map((name) => [name, services.limits[name]]);
   return {
     cluster: clusterHashOf(view),
     name: view.self.name,
@@ -54,7 +53,7 @@ export function reportOf(
     lacksMajority: view.leader === null && view.reachableMembers !== null,
     isFull,
     leaderSilentMs: view.stateAgeMs,
-    messagesSinceMs: sendsDeliveries(view) ? subscriptions.recent.since.clockMs : undefined,
+    messagesSinceMs: subscriptions.recent.since.clockMs,
     idleTimeoutMs: services.machine.idleTimeoutMs,
     members: hashMembers(view.clusterId + addressesOf(view)),
     limits: Object.fromEntries(limits),

@@ -4,13 +4,8 @@ import { parseDigits } from '../../../base/numbers/digits.ts';
 import { error, OK, type Reply } from '../../../base/replies/reply.ts';
 import { findCommand } from '../../../protocol/commands/command-table.ts';
 import { isWord } from '../../../protocol/commands/word-hash.ts';
-import {
-  DELIVERIES_FROM_LEVEL,
-  FORGOTTEN,
-  SUBSCRIPTION_COMMANDS,
-} from '../../../protocol/deliveries.ts';
+import { FORGOTTEN, SUBSCRIPTION_COMMANDS } from '../../../protocol/deliveries.ts';
 import { syntaxError } from '../../../protocol/errors.ts';
-import type { NodeView } from '../../../replica/node-view.ts';
 import type { ConnectedClient, ConnectionHandler, Services } from '../../caller/client.ts';
 import { AwaitedReply } from '../../requests/awaited-reply.ts';
 import type { Deferred } from '../../requests/deferred-reply.ts';
@@ -20,10 +15,6 @@ import type { Deferred } from '../../requests/deferred-reply.ts';
 type Handler = ConnectionHandler<'subscriptions', ConnectedClient>;
 
 const NEVER = Number.POSITIVE_INFINITY;
-
-/** Only tests lower the level of a build, to make it act as an older one. */
-export const sendsDeliveries = (view: NodeView): boolean =>
-  view.featureLevel >= DELIVERIES_FROM_LEVEL;
 
 /**
  * Waits until the client has received the messages of all committed entries. Even a leader asks a
@@ -103,11 +94,11 @@ export function awaitConfirmation(
   );
 }
 
-export const resubscribe: Handler = (client, { subscriptions, view }, args) => {
+export const resubscribe: Handler = (client, { subscriptions }, args) => {
   const [word, ...names] = args;
   const command = word && SUBSCRIPTION_COMMANDS.find(({ begin }) => isWord(word, begin));
   const isNew = client.cursor?.state === 'returning' || client.subscribed.isEmpty;
-  if (!command || !isNew || client.gateway === null || !sendsDeliveries(view)) return syntaxError;
+  if (!command || !isNew || client.gateway === null) return syntaxError;
   const refusal = client.identity.refusalTo(findCommand(word)!, args);
   if (refusal !== null) return refusal;
   subscriptions.cursors.open(client, 'returning');

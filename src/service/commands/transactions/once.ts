@@ -1,4 +1,3 @@
-import { LEVEL_WITH } from '../../../base/log/feature-level.ts';
 import { parseDigits } from '../../../base/numbers/digits.ts';
 import { bulk, error, type Reply } from '../../../base/replies/reply.ts';
 import type { CommandSession } from '../../../kv/commands/command.ts';
@@ -16,7 +15,6 @@ import type {
 } from '../../caller/client.ts';
 import { isGatewayCommandLink } from '../../gateway/gateway-link.ts';
 import type { Deferred } from '../../requests/deferred-reply.ts';
-import { needsUpgrade, noLeader } from '../../requests/refusals.ts';
 import { attemptInSession } from '../../waiting/session-attempt.ts';
 import { MAY_FIND } from '../../waiting/waiting-command.ts';
 import { execute } from './transaction-commands.ts';
@@ -37,12 +35,6 @@ export function once(
   services: Services<RequestParts | 'random' | 'waiting'>,
   args: readonly Uint8Array[],
 ): Reply | Deferred | null {
-  const { view } = services;
-  if (view.clusterLevel < LEVEL_WITH.sessions) {
-    // Without a leader, the error is CLUSTERDOWN and not a request to upgrade: the feature level may be
-    // low only because some members haven't started yet.
-    return view.leader === null ? noLeader(view) : needsUpgrade('once', LEVEL_WITH.sessions, view);
-  }
   if (args.length === 2 && isWord(args[1]!, 'open')) {
     const { clockMs, lastApplied } = services.machine;
     const id = newSessionId(clockMs, lastApplied, [services.random.u32(), services.random.u32()]);
@@ -89,11 +81,6 @@ function waitWithoutTaking(
   services: Services<RequestParts | 'waiting'>,
   args: readonly Uint8Array[],
 ): Reply | Deferred | null {
-  const { view, waiting } = services;
-  const level = LEVEL_WITH.waitsWithoutTaking;
-  if (view.clusterLevel < level) {
-    return view.leader === null ? noLeader(view) : needsUpgrade('once wait', level, view);
-  }
   const command = args.slice(2);
   const spec = resolveCommand(command);
   if ('kind' in spec) return spec;
@@ -103,7 +90,7 @@ function waitWithoutTaking(
   if (connection.capabilities.nowait) return MAY_FIND;
   if (connection.dispatcher.hold(args)) return null;
   if (isGatewayCommandLink(connection)) connection.activity.accepted(spec);
-  return waiting.begin(connection, services, spec, command, false, false);
+  return services.waiting.begin(connection, services, spec, command, false, false);
 }
 
 function parseSession(

@@ -1,4 +1,3 @@
-import { LEVEL_WITH } from '../../../base/log/feature-level.ts';
 import { loopStep, mapLong } from '../../../base/long-loops.ts';
 import { array, error, NULL_ARRAY, OK, type Reply } from '../../../base/replies/reply.ts';
 import type { CommandSession } from '../../../kv/commands/command.ts';
@@ -38,7 +37,6 @@ import type { Deferred } from '../../requests/deferred-reply.ts';
 import { HEAP } from '../../requests/heap-use.ts';
 import { recordOf } from '../../requests/new-request.ts';
 import { redirectFormOf } from '../../requests/redirects.ts';
-import { needsUpgrade } from '../../requests/refusals.ts';
 import {
   isCancellation,
   ORDINARY,
@@ -93,10 +91,6 @@ function convertedRequest(
 export const multi: ConnectionHandler<'router'> = (connection, services) => {
   const { transaction } = connection;
   if (transaction.isQueueing) return nested;
-  const { view } = services;
-  if (view.clusterLevel < LEVEL_WITH.transactions) {
-    return needsUpgrade('multi', LEVEL_WITH.transactions, view);
-  }
   if (connection.capabilities.redirect && !transaction.isGuarded) {
     const elsewhere = services.router.redirectTo(redirectFormOf(connection));
     if (elsewhere !== null) return elsewhere;
@@ -143,10 +137,7 @@ export const unwatch: ConnectionHandler = ({ transaction }) => {
 export const watch: RequestHandler = (connection, services, args) => {
   const { transaction } = connection;
   if (transaction.isQueueing) return watchInside;
-  const { limits, view } = services;
-  if (view.clusterLevel < LEVEL_WITH.transactions) {
-    return needsUpgrade('watch', LEVEL_WITH.transactions, view);
-  }
+  const { limits } = services;
   const { database } = connection.settings;
   const { distinct, watched } = transaction.planWatch(args.slice(1), database);
   const looking =
