@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { defaultLimits, type Limits } from '../../src/base/limits.ts';
 import type { Address } from '../../src/platform/network.ts';
-import type { ClientLimits } from '../../src/service/connections/client-limits.ts';
+import type { ClientLimits } from '../../src/service/connections/memory/client-limits.ts';
 import { GATEWAY } from '../../src/sim/programs/gateway-host.ts';
 import { slow } from '../amount.ts';
 import { GatewayWorld, type Program } from './gateway-world.ts';

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { prepareForRuns } from '../../src/cli/sim/fast-runs.ts';
 import { SnapshotPace } from '../../src/replica/snapshots/snapshot-pace.ts';
-import { LargeRequests } from '../../src/service/connections/large-requests.ts';
+import { LargeRequests } from '../../src/service/connections/memory/large-requests.ts';
 import { allCheckers } from '../../src/sim/checkers/checkers.ts';
 import { restart } from '../../src/sim/faults/scenario-steps.ts';
 import type { Plan } from '../../src/sim/plan.ts';

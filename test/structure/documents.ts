@@ -59,6 +59,7 @@ export function allPages(): readonly Page[] {
     'examples/follow-changes.md',
     'src/raft/README.md',
     'src/backup/README.md',
+    'src/service/connections/README.md',
     'src/service/forwarding/README.md',
     'test/README.md',
     'test/mutants/results.md',

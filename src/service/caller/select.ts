@@ -18,7 +18,7 @@ import type { ClientProfile } from './client-profile.ts';
 /**
  * Whether the cluster may have databases that this node hasn't heard of, because it has just started or
  * is applying the feature level. Some clients ignore an error of SELECT, and would then write to the
- * wrong database. So SELECT waits for a while (connections/command-delay.ts), and then ends the
+ * wrong database. So SELECT waits for a while (connections/waits/delays.ts), and then ends the
  * connection.
  */
 export const mayLackDatabases = ({ machine, view }: Services): boolean =>

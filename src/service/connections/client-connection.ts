@@ -25,7 +25,7 @@ import { ClientRequester } from './client-requester.ts';
 import { ClientSocket } from './client-socket.ts';
 import { Dispatcher } from './dispatcher.ts';
 import type { NodeServices } from './node-services.ts';
-import type { Occupant } from './places.ts';
+import type { Occupant } from './places/places.ts';
 
 /** One client, as command handlers get it (client.ts). Its parts own the state. */
 export class ClientConnection implements ListedClient, RequestingClient, Occupant {

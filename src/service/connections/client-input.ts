@@ -3,7 +3,7 @@ import type { Stream } from '../../platform/network.ts';
 import { RespParser, requestLimits } from '../../protocol/resp/request-parser.ts';
 import { HEAP } from '../requests/heap-use.ts';
 import type { RefusalWindow } from '../requests/refusal-window.ts';
-import { InputBacklog } from './input-backlog.ts';
+import { InputBacklog } from './memory/input-backlog.ts';
 
 /** Where the next bytes of a client go. Each state may follow any other. */
 type Flow =
@@ -69,10 +69,10 @@ export class ClientInput {
 
   /**
    * Takes a chunk, which must stay valid until `keep`.
-   * @param isHolding whether an earlier command is parsed, but hasn't been dispatched yet
+   * @param hasNext whether an earlier command is parsed, but hasn't been dispatched yet
    */
-  push(chunk: Uint8Array, nowMs: number, isHolding: boolean): void {
-    this.window.received(nowMs, isHolding || this.unparsedBytes > 0);
+  push(chunk: Uint8Array, nowMs: number, hasNext: boolean): void {
+    this.window.received(nowMs, hasNext || this.unparsedBytes > 0);
     if (this.isPaused) this.backlog ??= new InputBacklog();
     if (this.backlog === null) this.parser.feed(chunk);
     else this.backlog.push(chunk);

@@ -20,10 +20,10 @@ import {
   UNSERVED,
 } from '../unserved/table.ts';
 import type { ClientConnection } from './client-connection.ts';
-import { makesRequest } from './command-delay.ts';
+import { longReplyBytes } from './memory/reply-room.ts';
 import type { NodeServices } from './node-services.ts';
 import { type PendingReply, ReplyQueue } from './reply-queue.ts';
-import { longReplyBytes } from './reply-room.ts';
+import { makesRequest } from './waits/delays.ts';
 
 /** On a connection that a follower's clients share (`nowait`), a reply of up to this size is never
  *  dropped for lack of buffer space. */

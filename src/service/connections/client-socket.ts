@@ -17,12 +17,12 @@ import { isLibraryLogin } from '../requests/capabilities.ts';
 import { type Deferred, isDeferred } from '../requests/deferred-reply.ts';
 import { withdrawn } from '../requests/request.ts';
 import { LateInput } from '../unserved/late-input.ts';
-import { hasTooMuchInput, mustPauseBlocked } from './blocked-input.ts';
 import type { ClientConnection } from './client-connection.ts';
 import { ClientInput } from './client-input.ts';
-import { isDismissed } from './dismissal.ts';
-import { MemoryCharge } from './memory-charge.ts';
+import { hasTooMuchInput, mustPauseBlocked } from './memory/blocked-input.ts';
+import { MemoryCharge } from './memory/memory-charge.ts';
 import type { NodeServices } from './node-services.ts';
+import { isDismissed } from './places/dismissal.ts';
 
 /** In the budget of a turn, this many arguments cost as much as one more command. */
 const ARGUMENTS_PER_COMMAND = 16;
@@ -108,7 +108,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
     node.stats.inputBytes += chunk.length;
     activity.received(chunk.length, nowMs);
     if (activity.lastCommand === null) capabilities.codes ||= isLibraryLogin(chunk);
-    input.push(chunk, nowMs, dispatcher.postponed !== null);
+    input.push(chunk, nowMs, dispatcher.next.exists);
     this.process();
     if (capabilities.nowait) node.uploads.received(connection, activity.commands > commands);
     input.keep();
@@ -236,7 +236,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
           budget.spend(Math.floor(args.length / ARGUMENTS_PER_COMMAND));
         }
         if (!item.inline && this.late.arrived(args, uploadSinceMs, activity.activeMs))
-          dispatcher.delay(args, this.late.beginReview(node.now()));
+          dispatcher.next.delay(args, this.late.beginReview(node.now()));
         else dispatcher.dispatch(args, item.inline);
       } else if ('protocolError' in item) this.leave(item.protocolError);
       else {
@@ -343,9 +343,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
 
   /** Whether the next command has to wait for a reply. */
   private get isBlocked(): boolean {
-    const { postponed } = this.connection.dispatcher;
-    if (this.awaited !== null || postponed?.kind === 'waiting') return true;
-    return postponed !== null && this.connection.requester.owesReplies;
+    return this.awaited !== null || this.connection.dispatcher.next.waits;
   }
 
   private waitForTurn(): void {
@@ -423,7 +421,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
       this.node.clients.replyRoom.drained(connection);
       if (this.state === 'ending') this.node.clients.limits.ended(connection);
     } else if (input.isPaused && !this.isOutputFull) requester.widen();
-    if (input.isPaused || dispatcher.postponed?.kind === 'held') this.process();
+    if (input.isPaused || dispatcher.next.state === 'held') this.process();
     this.account();
   }
 
@@ -447,7 +445,7 @@ export class ClientSocket implements StreamHandlers, SocketControl {
   /** Whether every command has its reply, apart from a pop that only waits. */
   private get isIdle(): boolean {
     const { dispatcher, requester } = this.connection;
-    if (requester.owesReplies || dispatcher.postponed !== null) return false;
+    if (requester.owesReplies || dispatcher.next.exists) return false;
     return this.unparsedBytes === 0 && (this.awaited === null || this.awaited.pop === 'waits');
   }
 

@@ -13,16 +13,16 @@ import {
 import type { NodeOptions } from '../options.ts';
 import { withdrawn } from '../requests/request.ts';
 import { ClientConnection } from './client-connection.ts';
-import { ClientLimits } from './client-limits.ts';
-import { IdleClients } from './idle-clients.ts';
-import { LargeRequests } from './large-requests.ts';
-import { MemberPlaces } from './member-places.ts';
+import { ClientLimits } from './memory/client-limits.ts';
+import { LargeRequests } from './memory/large-requests.ts';
+import { ReadAhead } from './memory/read-ahead.ts';
+import { ReplyRoom } from './memory/reply-room.ts';
 import type { NodeServices } from './node-services.ts';
-import { type Extra, type Occupant, type Origin, Places } from './places.ts';
-import { ReadAhead } from './read-ahead.ts';
-import { ReplyRoom } from './reply-room.ts';
-import { SessionQueue } from './session-queue.ts';
+import { IdleClients } from './places/idle-clients.ts';
+import { MemberPlaces } from './places/member-places.ts';
+import { type Extra, type Occupant, type Origin, Places } from './places/places.ts';
 import { AcceptedTrunk, Trunks } from './trunks.ts';
+import { SessionQueue } from './waits/session-queue.ts';
 
 /** Each member has a range of this many ids. Behind one address, CLIENT UNBLOCK and CLIENT KILL may reach
  *  another node than the one that has given out the id. */

@@ -1,13 +1,11 @@
-import { copyAll } from '../../base/long-loops.ts';
 import type { Reply } from '../../base/replies/reply.ts';
 import { hasTooMany } from '../../kv/commands/command-info.ts';
 import type { ReplicatedCommand } from '../../kv/commands/definitions.ts';
 import { isWord } from '../../kv/commands/keywords.ts';
-import { type CommandSpec, hasKey, resolveCommand } from '../../protocol/commands/command-table.ts';
+import { type CommandSpec, resolveCommand } from '../../protocol/commands/command-table.ts';
 import type { ConnectionCommand } from '../../protocol/commands/connection.ts';
 import { isExecOnce } from '../../protocol/commands/once.ts';
 import { type ErrorReply, wrongArity } from '../../protocol/errors.ts';
-import type { ReadLevel } from '../../protocol/read-level.ts';
 import type { OuterCommand, RequestEntrance } from '../caller/client.ts';
 import { catchUpWith, changesChecks, readsState } from '../caller/own-writes.ts';
 import { hashPasswords, hasPasswords, maySetUsers } from '../commands/access/hash-passwords.ts';
@@ -23,48 +21,34 @@ import { newRequest } from '../requests/new-request.ts';
 import { redirectFormOf } from '../requests/redirects.ts';
 import type { Request } from '../requests/request.ts';
 import { routeOf } from '../requests/route.ts';
-import { deferUntilAclApplied } from './await-acl.ts';
 import type { ClientConnection } from './client-connection.ts';
-import { delayOf, makesRequest } from './command-delay.ts';
 import type { NodeServices } from './node-services.ts';
+import { deferUntilAclApplied } from './waits/await-acl.ts';
+import { delayOf } from './waits/delays.ts';
+import { blocks, Holds } from './waits/holds.ts';
+import { type Args, NextCommand } from './waits/next-command.ts';
 
 /** The extra cost of a slow command in the budget of a turn, where every command costs 1. A slow command
  *  takes about a hundred microseconds, and most commands take one. */
 const SLOW_COMMAND_COST = 15;
-/** How often a delayed command checks whether the node can take it. */
-const DELAY_CHECK_MS = 5;
-
-type Args = readonly Uint8Array[];
-
-/** A command that has been parsed, and keeps the connection from parsing the next one. */
-type Postponed =
-  /** The command is held, and is dispatched again when all earlier commands are answered. */
-  | { readonly kind: 'held'; readonly args: Args; readonly bytes: number }
-  /** The command waits for the hashes of its passwords, or for the node (command-delay.ts). Then it
-   *  is held. */
-  | { readonly kind: 'waiting'; readonly bytes: number };
 
 /**
  * Takes the parsed commands of one connection through four stages. Any stage may answer it:
  *
  * 1. **Check**: does the command exist, and may this client use it now? If not, it gets an error.
- * 2. **Order**: could it overtake an earlier command of this client? Then it is *held*, and starts
- *    again at stage 1 when all earlier ones are answered. It also waits if the node can't take it yet.
+ * 2. **Order**: could it overtake an earlier command of this client? Then it is *held*. If the node
+ *    can't take it yet, it is *delayed*. Either way, it starts again at stage 1 (README.md).
  * 3. **Prepare**: passwords are replaced by their hashes, and after MULTI the command is queued.
  * 4. **Route**: a connection command runs here, a blocking command begins to wait, and every other one
  *    becomes a `Request` for the router (requests/router.ts).
  */
 export class Dispatcher implements RequestEntrance {
-  postponed: Postponed | null = null;
+  readonly next: NextCommand;
+  private readonly holds: Holds;
   private readonly connection: ClientConnection;
   private readonly node: NodeServices;
   /** The command that is being dispatched, as the client has sent it; null between two commands. */
   private current: Args | null = null;
-  /** The read level of the unanswered reads that need no log entry. They all have the same level. */
-  private readsLevel: ReadLevel = 'log';
-  /** The latest unanswered command without a key that this follower has forwarded to the leader; null if
-   *  there is none. */
-  private keyless: Request | null = null;
   /** An earlier command may change the users or the databases, so the next one can't be checked yet. */
   private hasChangedChecks = false;
   /** The current command has waited for the client's forwarded writes, perhaps in vain. */
@@ -79,13 +63,15 @@ export class Dispatcher implements RequestEntrance {
   constructor(connection: ClientConnection, node: NodeServices) {
     this.connection = connection;
     this.node = node;
+    this.next = new NextCommand(connection, node);
+    this.holds = new Holds(connection, node);
   }
 
-  /** What the unanswered commands keep on the JavaScript heap. Only the last one can be postponed or
-   *  deferred, and then it may keep its arguments. */
+  /** What the unanswered commands keep on the JavaScript heap. Only the last one can be held, delayed
+   *  or deferred, and then it may keep its arguments. */
   get heapBytes(): number {
     const { deferred } = this.connection.socket;
-    if (deferred === null && this.postponed === null) return this.requestsHeapBytes;
+    if (deferred === null && !this.next.exists) return this.requestsHeapBytes;
     return this.requestsHeapBytes + this.lastArguments * HEAP.argument + (deferred?.heapBytes ?? 0);
   }
 
@@ -102,16 +88,14 @@ export class Dispatcher implements RequestEntrance {
     if (spec !== null && this.order(spec, args) && this.prepare(spec, args)) {
       this.route(spec, args, inline);
     }
-    if (this.postponed === null) this.hasAwaitedWrites = false;
+    if (!this.next.exists) this.hasAwaitedWrites = false;
     this.current = null;
   }
 
   /** Dispatches the held command. @returns false if there is none */
   resume(): boolean {
-    const { postponed } = this;
-    if (postponed?.kind !== 'held') return false;
-    this.postponed = null;
-    this.dispatch(postponed.args, this.wasInline);
+    if (this.next.state !== 'held') return false;
+    this.dispatch(this.next.take(), this.wasInline);
     return true;
   }
 
@@ -205,36 +189,17 @@ export class Dispatcher implements RequestEntrance {
   // Stage 2: keep the client's commands in order.
 
   /**
-   * Holds a command that could overtake an earlier one.
-   * @returns false if the command is held
+   * Holds or delays a command that can't start yet.
+   * @returns false if it has to wait
    */
   private order(spec: CommandSpec, args: Args): boolean {
     const { connection, node } = this;
-    if (connection.requester.owesReplies && this.mustRunAlone(spec, args) && this.hold(args))
-      return false;
+    if (this.holds.appliesTo(spec, args) && this.hold(args)) return false;
     if (readsState(spec) && !connection.requester.owesReplies && this.awaitsWrites(args))
       return false;
-    const mustWait = this.mayBeLate(spec)
-      ? () => connection.socket.mayBeReset
-      : (delayOf(node, spec, args, connection.activity.activeMs) ??
-        this.delayInSession(spec, args));
-    if (mustWait !== null) this.delay(args, mustWait);
+    const mustWait = delayOf(connection, node, spec, args);
+    if (mustWait !== null) this.next.delay(args, mustWait);
     return mustWait === null;
-  }
-
-  private delayInSession({ name }: CommandSpec, args: Args): ((nowMs: number) => boolean) | null {
-    const { connection, node } = this;
-    if (name !== 'once' || !isGatewayCommandLink(connection) || args.length < 4) return null;
-    return isWord(args[1]!, 'wait') ? null : node.clients.sessionQueue.delayOf(connection, args);
-  }
-
-  /** Whether the command has no session to protect it, as with INDB, and its gateway may have given up on
-   *  it (rule 4 in trunk.ts). */
-  private mayBeLate({ name, where }: CommandSpec): boolean {
-    const isProtected = where !== 'connection' || name === 'once' || name === 'gateway';
-    return (
-      !isProtected && isGatewayCommandLink(this.connection) && this.connection.socket.mayBeReset
-    );
   }
 
   /** Delays the command until this node has applied the client's writes. @returns false if it has */
@@ -243,56 +208,12 @@ export class Dispatcher implements RequestEntrance {
       ? null
       : catchUpWith(this.connection.requester, this.node);
     this.hasAwaitedWrites = true;
-    if (catchUp !== null) this.delay(args, catchUp.mustWait);
+    if (catchUp !== null) this.next.delay(args, catchUp.mustWait);
     return catchUp !== null;
   }
 
-  /** Dispatches the command again when its wait is over. */
-  delay(args: Args, mustWait: (nowMs: number) => boolean): void {
-    const { connection, node } = this;
-    this.keep(copyAll(args));
-    const held = this.postponed!;
-    this.postponed = { kind: 'waiting', bytes: held.bytes };
-    const check = () => {
-      if (connection.socket.isClosed) return;
-      const nowMs = node.clock.now();
-      if (mustWait(nowMs)) node.clock.timer(nowMs + DELAY_CHECK_MS, check);
-      else {
-        this.postponed = held;
-        node.turns.resumeLater(connection.socket);
-      }
-    };
-    node.clock.timer(node.now() + DELAY_CHECK_MS, check);
-  }
-
-  /**
-   * Whether the command has to wait for the replies to all earlier ones. Two more cases are known
-   * only in stage 4: a read of another level (`submit`), and some forms of EXEC.
-   */
-  private mustRunAlone(spec: CommandSpec, args: Args): boolean {
-    const { connection, node } = this;
-    // A write must not take effect before earlier reads, which are answered from a later state.
-    if (connection.requester.counts.reads > 0 && !spec.isRead) return true;
-    // A forwarded command is pending. This command would take another route, and could overtake it.
-    if (this.keyless !== null) return true;
-    if (node.router.isCrowded && makesRequest(spec)) return true;
-    if (spec.where === 'connection') return spec.inOrder && !hasTooMany(spec, args.length);
-    if (connection.transaction.isQueueing) return false;
-    if (this.blocks(spec, args)) return true;
-    return routeOf(connection, node, () => !hasKey(spec, args)) === 'keyless';
-  }
-
   hold(args: Args): boolean {
-    if (!this.connection.requester.owesReplies) return false;
-    this.keep(copyAll(args)); // the input buffer will be reused
-    return true;
-  }
-
-  private keep(args: Args): void {
-    if (this.postponed !== null)
-      this.connection.requester.violated('two commands are held at once');
-    const bytes = args.reduce((sum, { length }) => sum + length, 0);
-    this.postponed = { kind: 'held', args, bytes };
+    return this.next.hold(args);
   }
 
   // Stage 3: hash passwords, and queue the commands of a transaction.
@@ -317,18 +238,19 @@ export class Dispatcher implements RequestEntrance {
     const route = routeOf(connection, node, () => spec.where !== 'connection');
     const mayRedirect = route === 'redirect' && !connection.transaction.isQueueing;
     const elsewhere = mayRedirect ? node.router.redirectTo(redirectFormOf(connection)) : null;
-    this.postponed = { kind: 'waiting', bytes: 0 };
+    this.next.beginDelay([]);
     const wrong =
       elsewhere ??
       hashPasswords(node, args, (hashed) => {
-        this.postponed = null;
         if (connection.socket.isClosed) return;
-        if ('kind' in hashed) this.rejectRequest([name], hashed);
-        else this.keep(hashed);
-        node.turns.resumeLater(connection.socket);
+        if ('kind' in hashed) {
+          this.next.take();
+          this.rejectRequest([name], hashed);
+          node.turns.resumeLater(connection.socket);
+        } else this.next.endDelay(hashed);
       });
     if (wrong === null) return;
-    this.postponed = null;
+    this.next.take();
     this.rejectRequest(args, wrong);
   }
 
@@ -361,17 +283,11 @@ export class Dispatcher implements RequestEntrance {
       return;
     }
     connection.activity.countCommand();
-    if (this.blocks(spec, args)) {
+    if (blocks(connection, spec, args)) {
       node.stats.commands.called(spec);
       connection.socket.answerWith(node.waiting.begin(connection, node, spec, args, inline));
       if (connection.socket.hasInputEnded) connection.socket.deferred?.endInput?.();
     } else this.replicate(spec, args, inline, null);
-  }
-
-  /** Whether the command may wait for a key, as BLPOP does. */
-  private blocks({ waiting }: ReplicatedCommand, args: Args): boolean {
-    const { nowait } = this.connection.capabilities;
-    return waiting !== null && !nowait && waiting.timeoutMs(args) !== null;
   }
 
   run(spec: ConnectionCommand, args: Args): Reply | Deferred | null {
@@ -416,19 +332,16 @@ export class Dispatcher implements RequestEntrance {
 
   submit(request: Request, spec: ReplicatedCommand, args: Args): void {
     const { connection } = this;
-    // Each read level has its own queue, so a read could overtake one of another level.
-    const mayOvertake = connection.requester.counts.reads > 0 && request.level !== this.readsLevel;
-    if (mayOvertake && this.hold(this.current!)) {
+    if (this.holds.appliesToRequest(request) && this.hold(this.current!)) {
       connection.activity.uncountCommand();
       return;
     }
-    this.readsLevel = request.level;
+    this.holds.submitted(request);
     this.hasChangedChecks ||= changesChecks(spec);
     // WATCH and EXEC go through the log as other commands (KEYREV and TRANSACTION), but the statistics
     // count them under their own names.
     const sent = connection.activity.lastCommand;
     request.countAs(sent?.name === 'watch' || sent?.name === 'exec' ? sent : spec);
-    if (request.route === 'keyless') this.keyless = request;
     this.requestsHeapBytes += request.traits.heapBytes;
     connection.requester.expect(request);
     if (addOwnReceivers(request, this.node)) {
@@ -440,7 +353,7 @@ export class Dispatcher implements RequestEntrance {
 
   /** Called when a request has its reply. */
   answered(request: Request): void {
-    if (this.keyless === request) this.keyless = null;
+    this.holds.answered(request);
     this.requestsHeapBytes -= request.traits.heapBytes;
     const { countedAs, reply, arrivedMs } = request;
     if (

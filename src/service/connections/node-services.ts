@@ -31,10 +31,10 @@ import type { Traces } from '../timing/traces.ts';
 import { Isolation } from '../unserved/isolation.ts';
 import type { Outages } from '../unserved/outages.ts';
 import { WaitingCommands } from '../waiting/waiting-commands.ts';
-import { ClientTurns } from './client-turns.ts';
 import { Clients } from './clients.ts';
 import { ForwardedUploads } from './forwarded-uploads.ts';
 import { LimitNotices } from './limit-notices.ts';
+import { ClientTurns } from './waits/client-turns.ts';
 
 /** Creates and names the parts of a node that serve clients. It has no state of its own. */
 export class NodeServices implements NodeParts {

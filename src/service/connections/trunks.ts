@@ -4,7 +4,7 @@ import type { Log } from '../../platform/log.ts';
 import type { Stream, StreamHandlers } from '../../platform/network.ts';
 import { ACCEPTED, type Greeting } from '../../protocol/trunk/greeting.ts';
 import { Trunk, type TrunkOwner } from '../../protocol/trunk/trunk.ts';
-import type { Occupant, Places } from './places.ts';
+import type { Occupant, Places } from './places/places.ts';
 
 // The node's end of protocol/trunk/trunk.ts.
 

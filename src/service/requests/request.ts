@@ -127,7 +127,7 @@ export interface Requester {
    *  error. */
   fallbackOf(request: Request, refusal: ErrorReply): ErrorReply;
   /** Called just before a read runs. @returns true if it will run later instead
-   *  (connections/reply-room.ts) */
+   *  (connections/memory/reply-room.ts) */
   postpones?(request: Request): boolean;
   /** Called when a request has its reply, which is written once all earlier ones are. */
   answered(request: Request): void;

@@ -16,7 +16,7 @@ import { SentinelPorts } from './sentinel-ports.ts';
  * - Every node names the leader as the master (sentinel-commands.ts), and announces changes
  *   (announcements.ts).
  * - A client looks for the master only when its connection ends. So a node ends the connections that
- *   belong elsewhere (connections/dismissal.ts). Until then it forwards their commands
+ *   belong elsewhere (connections/places/dismissal.ts). Until then it forwards their commands
  *   (requests/route.ts).
  * - A connection ends where it would get an error that Redis never sends (unserved/table.ts).
  * - PUBSUB counts the subscribers of all nodes (messages/other-nodes.ts).

@@ -14,7 +14,7 @@ import {
 } from '../../../src/platform/network.ts';
 import { encodeGreeting } from '../../../src/protocol/trunk/greeting.ts';
 import type { Trunk } from '../../../src/protocol/trunk/trunk.ts';
-import { Places } from '../../../src/service/connections/places.ts';
+import { Places } from '../../../src/service/connections/places/places.ts';
 import { AcceptedTrunk, Trunks } from '../../../src/service/connections/trunks.ts';
 
 export const GREETING = { name: 'test', number: 1 };

@@ -1,10 +1,10 @@
-import { byteString, bytesOf } from '../../base/bytes/bytes.ts';
-import type { Limits } from '../../base/limits.ts';
-import type { Clock, Timer } from '../../platform/clock.ts';
-import type { StreamHandlers } from '../../platform/network.ts';
-import type { Member } from '../../raft/configuration.ts';
-import { isMemberHandshake, mayBecomeMemberHandshake } from '../forwarding/member-connection.ts';
-import type { ClientConnection } from './client-connection.ts';
+import { byteString, bytesOf } from '../../../base/bytes/bytes.ts';
+import type { Limits } from '../../../base/limits.ts';
+import type { Clock, Timer } from '../../../platform/clock.ts';
+import type { StreamHandlers } from '../../../platform/network.ts';
+import type { Member } from '../../../raft/configuration.ts';
+import { isMemberHandshake, mayBecomeMemberHandshake } from '../../forwarding/member-connection.ts';
+import type { ClientConnection } from '../client-connection.ts';
 import { extraFor, mayBecomeOwn } from './own-handshakes.ts';
 import type { Extra } from './places.ts';
 

@@ -1,11 +1,11 @@
-import type { Clock } from '../../platform/clock.ts';
-import type { Turns } from '../../replica/turns.ts';
+import type { Clock } from '../../../platform/clock.ts';
+import type { Turns } from '../../../replica/turns.ts';
 import {
   type Deferred,
   type DeferredConnection,
   DeferredReplies,
-} from '../requests/deferred-reply.ts';
-import type { ServiceContext } from '../service-context.ts';
+} from '../../requests/deferred-reply.ts';
+import type { ServiceContext } from '../../service-context.ts';
 import { TurnBudget } from './turn-budget.ts';
 
 export interface Socket extends DeferredConnection {

@@ -1,5 +1,5 @@
-import type { ClientConnection } from './client-connection.ts';
-import type { ClientInput } from './client-input.ts';
+import type { ClientConnection } from '../client-connection.ts';
+import type { ClientInput } from '../client-input.ts';
 import type { ClientLimits } from './client-limits.ts';
 
 /** A connection that uses less memory than this isn't counted against the limit of all clients. */
@@ -29,7 +29,7 @@ export class MemoryCharge {
   /** May disconnect any client, including this one. */
   update(input: ClientInput): void {
     const { dispatcher, output, requester, socket, subscribed, transaction } = this.connection;
-    const waitingBytes = (dispatcher.postponed?.bytes ?? 0) + (socket.deferred?.bytes ?? 0);
+    const waitingBytes = dispatcher.next.bytes + (socket.deferred?.bytes ?? 0);
     const commandBytes =
       input.heldBytes + waitingBytes + transaction.heldBytes + requester.postponedBytes;
     const used = commandBytes + subscribed.bytes + output.ownBytes;

@@ -1,10 +1,10 @@
-import { copyAll } from '../../base/long-loops.ts';
-import type { Reply } from '../../base/replies/reply.ts';
-import type { CommandSpec } from '../../protocol/commands/command-table.ts';
-import type { Services } from '../caller/client.ts';
-import { AwaitedReply } from '../requests/awaited-reply.ts';
-import type { Deferred } from '../requests/deferred-reply.ts';
-import { catchingUp } from '../requests/refusals.ts';
+import { copyAll } from '../../../base/long-loops.ts';
+import type { Reply } from '../../../base/replies/reply.ts';
+import type { CommandSpec } from '../../../protocol/commands/command-table.ts';
+import type { Services } from '../../caller/client.ts';
+import { AwaitedReply } from '../../requests/awaited-reply.ts';
+import type { Deferred } from '../../requests/deferred-reply.ts';
+import { catchingUp } from '../../requests/refusals.ts';
 
 const SETTLING_MS = 1000;
 const ADMINISTRATION = /^(backup|client|member)\||^transfer$/;

@@ -1,10 +1,10 @@
-import { present } from '../../base/assert.ts';
-import type { Reply } from '../../base/replies/reply.ts';
-import { roughReplyBytes } from '../../kv/commands/reply-size.ts';
-import { longestReply, orderedRoom } from '../../kv/sessions/ordered-sessions.ts';
-import { clusterErrorCode } from '../../protocol/cluster-error.ts';
-import { resolveCommand } from '../../protocol/commands/command-table.ts';
-import type { Services } from '../caller/client.ts';
+import { present } from '../../../base/assert.ts';
+import type { Reply } from '../../../base/replies/reply.ts';
+import { roughReplyBytes } from '../../../kv/commands/reply-size.ts';
+import { longestReply, orderedRoom } from '../../../kv/sessions/ordered-sessions.ts';
+import { clusterErrorCode } from '../../../protocol/cluster-error.ts';
+import { resolveCommand } from '../../../protocol/commands/command-table.ts';
+import type { Services } from '../../caller/client.ts';
 
 /*
  * The sessions of gateways have limited room for replies, and a command whose reply doesn't fit is undone

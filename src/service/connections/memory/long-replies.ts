@@ -1,4 +1,4 @@
-import { REPLY_BYTES_PER_TURN } from '../../base/shares.ts';
+import { REPLY_BYTES_PER_TURN } from '../../../base/shares.ts';
 
 /** Memory is scarce when the clients use this share of their limit. */
 const SCARCE_SHARE = 1 / 2;

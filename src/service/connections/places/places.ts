@@ -1,5 +1,5 @@
-import type { Limits } from '../../base/limits.ts';
-import type { Clock } from '../../platform/clock.ts';
+import type { Limits } from '../../../base/limits.ts';
+import type { Clock } from '../../../platform/clock.ts';
 
 /*
  * Decides which connections a node has room for. Each takes a *place*, and belongs to a *source*: a link

@@ -1,5 +1,5 @@
-import { EMPTY_BYTES } from '../../base/bytes/bytes.ts';
-import { Queue } from '../../base/queue.ts';
+import { EMPTY_BYTES } from '../../../base/bytes/bytes.ts';
+import { Queue } from '../../../base/queue.ts';
 
 const BLOCK_BYTES = 16 * 1024;
 

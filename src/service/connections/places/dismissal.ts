@@ -1,8 +1,8 @@
-import type { ListedClient, Services } from '../caller/client.ts';
-import { isGatewayCommandLink } from '../gateway/gateway-link.ts';
-import { wantsAnnouncements } from '../sentinel/announcements.ts';
-import { whyCantServe } from '../unserved/causes.ts';
-import { isBehindBalancer } from '../unserved/table.ts';
+import type { ListedClient, Services } from '../../caller/client.ts';
+import { isGatewayCommandLink } from '../../gateway/gateway-link.ts';
+import { wantsAnnouncements } from '../../sentinel/announcements.ts';
+import { whyCantServe } from '../../unserved/causes.ts';
+import { isBehindBalancer } from '../../unserved/table.ts';
 
 type Node = Services<'isolation' | 'router' | 'sentinel'>;
 

@@ -1,8 +1,8 @@
-import type { Clock, Timer } from '../../platform/clock.ts';
-import type { MemoryBudget } from '../../replica/space/memory-budget.ts';
-import type { Services } from '../caller/client.ts';
-import type { Capabilities } from '../requests/capabilities.ts';
-import type { ClientTurns, Socket } from './client-turns.ts';
+import type { Clock, Timer } from '../../../platform/clock.ts';
+import type { MemoryBudget } from '../../../replica/space/memory-budget.ts';
+import type { Services } from '../../caller/client.ts';
+import type { Capabilities } from '../../requests/capabilities.ts';
+import type { ClientTurns, Socket } from '../waits/client-turns.ts';
 
 /** The share of the clients' memory for requests in flight. Each is copied several times on its way. */
 const REQUESTS_SHARE = 1 / 16;

@@ -1,10 +1,10 @@
-import { present } from '../../base/assert.ts';
-import { Queue } from '../../base/queue.ts';
-import type { Reply } from '../../base/replies/reply.ts';
-import { REPLY_BYTES_PER_TURN, WORK_PER_TURN } from '../../base/shares.ts';
-import { roughReplyBytes } from '../../kv/commands/reply-size.ts';
-import type { Services } from '../caller/client.ts';
-import type { Request } from '../requests/request.ts';
+import { present } from '../../../base/assert.ts';
+import { Queue } from '../../../base/queue.ts';
+import type { Reply } from '../../../base/replies/reply.ts';
+import { REPLY_BYTES_PER_TURN, WORK_PER_TURN } from '../../../base/shares.ts';
+import { roughReplyBytes } from '../../../kv/commands/reply-size.ts';
+import type { Services } from '../../caller/client.ts';
+import type { Request } from '../../requests/request.ts';
 import { type ClientsMemory, LongReplies, type Receiver } from './long-replies.ts';
 
 /*

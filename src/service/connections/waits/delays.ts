@@ -1,17 +1,16 @@
-import type { FeatureLevel } from '../../base/log/feature-level.ts';
-import { newestOperation } from '../../kv/commands/command.ts';
-import { isWord } from '../../kv/commands/keywords.ts';
-import type { CommandSpec } from '../../protocol/commands/command-table.ts';
-import type { Services } from '../caller/client.ts';
-import { mayLackDatabases } from '../caller/select.ts';
+import type { FeatureLevel } from '../../../base/log/feature-level.ts';
+import { newestOperation } from '../../../kv/commands/command.ts';
+import { isWord } from '../../../kv/commands/keywords.ts';
+import type { CommandSpec } from '../../../protocol/commands/command-table.ts';
+import type { Services } from '../../caller/client.ts';
+import { mayLackDatabases } from '../../caller/select.ts';
+import { isGatewayCommandLink } from '../../gateway/gateway-link.ts';
+import type { Args, MustWait, WaitingClient, WaitingNode } from './next-command.ts';
 
 /*
- * A healthy node sometimes can't take a command yet: a new cluster gets its newest feature level a moment after
- * its first leader, and pending requests may have used up the node's budget. The command then waits in
- * its connection. It is only refused if that lasts as long as a request would wait for a leader.
+ * A healthy node sometimes can't take a command yet. The command is then *delayed* in its connection. After
+ * as long as a request would wait for a leader, it goes on, and is refused if the reason still holds.
  */
-
-type MustWait = (nowMs: number) => boolean;
 
 /** The commands of a connection that make a request, besides the replicated ones. */
 const REQUESTING: ReadonlySet<string> = new Set([
@@ -28,18 +27,48 @@ export const makesRequest = ({ name, where }: CommandSpec): boolean =>
   where !== 'connection' || REQUESTING.has(name);
 
 /**
- * Checks whether a command has to wait before it is routed.
- * @param arrivedMs when the command reached this node
- * @returns null if it needn't; otherwise a function that tells whether it still has to at a later time
+ * Checks whether a command must be delayed before it is routed.
+ * @returns null if it needn't be
  */
 export function delayOf(
+  client: WaitingClient,
+  node: WaitingNode,
+  spec: CommandSpec,
+  args: Args,
+): MustWait | null {
+  const arrivedMs = client.activity.activeMs;
+  if (mayBeLate(client, spec)) return () => client.socket.mayBeReset;
+  if (spec.name === 'select') return delayOfSelect(node, args[1]!, arrivedMs);
+  if (!makesRequest(spec)) return null;
+  return delayOfRequest(node, spec, args, arrivedMs) ?? delayInSession(client, node, spec, args);
+}
+
+/** Whether the command has no session to protect it, as with INDB, and its gateway may have given up on it
+ *  (rule 4 in trunk.ts). */
+function mayBeLate(client: WaitingClient, { name, where }: CommandSpec): boolean {
+  const isProtected = where !== 'connection' || name === 'once' || name === 'gateway';
+  return !isProtected && isGatewayCommandLink(client) && client.socket.mayBeReset;
+}
+
+/** A gateway's command with a long reply waits for room in the sessions. */
+function delayInSession(
+  client: WaitingClient,
+  { clients }: WaitingNode,
+  { name }: CommandSpec,
+  args: Args,
+): MustWait | null {
+  if (name !== 'once' || !isGatewayCommandLink(client) || args.length < 4) return null;
+  return isWord(args[1]!, 'wait') ? null : clients.sessionQueue.delayOf(client, args);
+}
+
+/** A request waits for its feature level, which a new cluster gets a moment after its first leader, and
+ *  while pending requests have used up the node's budget. */
+function delayOfRequest(
   services: Services<'router'>,
   spec: CommandSpec,
-  args: readonly Uint8Array[],
+  args: Args,
   arrivedMs: number,
 ): MustWait | null {
-  if (spec.name === 'select') return delayOfSelect(services, args[1]!, arrivedMs);
-  if (!makesRequest(spec)) return null;
   const { router, view } = services;
   const untilMs = arrivedMs + router.timing.electionWaitMs;
   const level = isLevelNear(services, services.now()) ? levelOf(services, spec, args) : 0;
@@ -66,11 +95,7 @@ function delayOfSelect(
 }
 
 /** The feature level that a replicated command needs; 0 for any other command, or an invalid one. */
-function levelOf(
-  { limits }: Services,
-  spec: CommandSpec,
-  args: readonly Uint8Array[],
-): FeatureLevel {
+function levelOf({ limits }: Services, spec: CommandSpec, args: Args): FeatureLevel {
   if (spec.where === 'connection') return 0;
   const command = spec.parse(args, limits);
   return command.kind === 'error' ? 0 : newestOperation(command).featureLevel;

@@ -1,6 +1,6 @@
-import type { Timer } from '../../platform/clock.ts';
-import type { NodeOptions } from '../options.ts';
-import type { ClientConnection } from './client-connection.ts';
+import type { Timer } from '../../../platform/clock.ts';
+import type { NodeOptions } from '../../options.ts';
+import type { ClientConnection } from '../client-connection.ts';
 import type { ClientLimits } from './client-limits.ts';
 
 /** The share of `clientsBytesMax` that the backlog of one client may take. */

@@ -1,12 +1,12 @@
-import type { Limits } from '../../base/limits.ts';
-import { MemoryAccount } from '../../base/memory-account.ts';
-import type { Clock, Timer } from '../../platform/clock.ts';
-import type { Log } from '../../platform/log.ts';
-import type { MemoryBudget } from '../../replica/space/memory-budget.ts';
-import { Fanout, type Receiver } from '../messages/fanout.ts';
-import type { NodeOptions } from '../options.ts';
-import { CLIENTS_HEAP_SHARE } from '../requests/heap-use.ts';
-import type { ClientConnection } from './client-connection.ts';
+import type { Limits } from '../../../base/limits.ts';
+import { MemoryAccount } from '../../../base/memory-account.ts';
+import type { Clock, Timer } from '../../../platform/clock.ts';
+import type { Log } from '../../../platform/log.ts';
+import type { MemoryBudget } from '../../../replica/space/memory-budget.ts';
+import { Fanout, type Receiver } from '../../messages/fanout.ts';
+import type { NodeOptions } from '../../options.ts';
+import { CLIENTS_HEAP_SHARE } from '../../requests/heap-use.ts';
+import type { ClientConnection } from '../client-connection.ts';
 
 const TOO_MUCH = {
   buffers:

@@ -1,5 +1,5 @@
-import { BLOCKED_INPUT_BYTES_MAX } from '../../protocol/errors.ts';
-import type { Deferred } from '../requests/deferred-reply.ts';
+import { BLOCKED_INPUT_BYTES_MAX } from '../../../protocol/errors.ts';
+import type { Deferred } from '../../requests/deferred-reply.ts';
 
 /*
  * How much input a node reads while a connection can't run its next command.

@@ -1,5 +1,5 @@
-import { COMMANDS_MS_PER_TURN } from '../../base/shares.ts';
-import type { Clock } from '../../platform/clock.ts';
+import { COMMANDS_MS_PER_TURN } from '../../../base/shares.ts';
+import type { Clock } from '../../../platform/clock.ts';
 
 /** The time limit of a turn is checked once per this many commands, to save reading the clock. */
 const COMMANDS_PER_CHECK = 32;
