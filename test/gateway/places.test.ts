@@ -96,6 +96,7 @@ describe('connections without a login', () => {
   function protectedWorld(setup: Setup = {}): GatewayWorld {
     const world = new GatewayWorld({ limits, ...setup });
     world.direct('ACL SETUSER default >secret');
+    world.run(200); // the followers, to which clients are relayed, learn the password
     return world;
   }
 

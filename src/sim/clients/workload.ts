@@ -1,7 +1,6 @@
 import type { Prng } from '../../base/prng.ts';
 import type { Outcome } from '../../client/outcome.ts';
 import type { Address } from '../../platform/network.ts';
-import { DELIVERIES_FROM_LEVEL } from '../../protocol/deliveries.ts';
 import { profileOfClientPort } from '../../service/caller/client-profile.ts';
 import type { SimOperation } from '../observer.ts';
 import { SimClock } from '../platform/clock.ts';
@@ -322,8 +321,7 @@ export class Workload {
   }
 
   private makeGatewayListeners({ hasPasswords }: GatewayPlan): GatewayListener[] {
-    const { observer, scheduler, seed, servers, turns } = this.world;
-    const mayResume = servers.every(({ featureLevel }) => featureLevel >= DELIVERIES_FROM_LEVEL);
+    const { observer, scheduler, seed, turns } = this.world;
     return GATEWAY_OF_LISTENER.map((which, at) => {
       const gateway = this.gateways[which]!;
       const process = new SimProcess(scheduler, null, turns);
@@ -335,7 +333,6 @@ export class Workload {
         observer,
         gateway,
         login: hasPasswords ? LOGINS[at % LOGINS.length]! : null,
-        mayResume,
       });
     });
   }

@@ -22,8 +22,6 @@ const MESSAGES: ReadonlyMap<string, SimSubscription['kind']> = new Map([
 
 export interface ListenerWorld extends Omit<ProgramWorld, 'balancer' | 'invoke' | 'nodes'> {
   readonly gateway: GatewayHost;
-  /** Whether all nodes have been able to resume subscribers since the run began. */
-  readonly mayResume: boolean;
 }
 
 /**
@@ -86,7 +84,7 @@ export class GatewayListener implements StreamHandlers {
   }
 
   private change(): void {
-    const { gateway, mayResume, number, observer, random } = this.world;
+    const { gateway, number, observer, random } = this.world;
     const { begin, end, kind } = pick(random, SUBSCRIPTION_COMMANDS);
     const name = pick(random, NAMES[kind]);
     const place = `${kind} ${name}`;
@@ -94,7 +92,7 @@ export class GatewayListener implements StreamHandlers {
     const command = isEnding ? end : begin;
     if (!this.subscriptions.has(place)) {
       const [client, node] = [`c${number}`, gateway.address.host];
-      this.subscriptions.set(place, { client, node, user: null, kind, name, isExact: mayResume });
+      this.subscriptions.set(place, { client, node, user: null, kind, name, isExact: true });
     }
     for (const each of this.subscriptions.values()) observer.listenerAsked(each);
     this.ask([command, name], ([word, confirmed]) => {
@@ -165,9 +163,9 @@ export class GatewayListener implements StreamHandlers {
 
   onClose(): void {
     if (this.stream === null) return;
-    const { gateway, mayResume } = this.world;
+    const { gateway } = this.world;
     const isExplained = gateway.lossSince(this.openedAtMs) !== 'unexplained';
-    this.claim(isExplained || !mayResume || gateway.plan.delayMaxMs === null, null);
+    this.claim(isExplained || gateway.plan.delayMaxMs === null, null);
     this.leave();
     this.start();
   }

@@ -3,7 +3,7 @@ import { beforeEach, describe, test } from 'node:test';
 import { bytesOf, EMPTY_BYTES } from '../../../src/base/bytes/bytes.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
 import { ENTRY_HEADER_BYTES } from '../../../src/base/log/entry.ts';
-import type { FeatureLevel } from '../../../src/base/log/feature-level.ts';
+import { FEATURE_LEVEL } from '../../../src/base/log/feature-level.ts';
 import { INDEX_ZERO, nodeId } from '../../../src/base/log/ids.ts';
 import type { Reply } from '../../../src/base/replies/reply.ts';
 import { encodeCommand, sessionOf } from '../../../src/kv/commands/command.ts';
@@ -40,7 +40,6 @@ class ForwarderHarness {
   nowMs = 0;
   leader: Member | null = member(1);
   hopefulUntilMs = Number.POSITIVE_INFINITY;
-  clusterLevel: FeatureLevel = 1;
   /** What became of the requests, in its order: `a: UNKNOWN`, `b: appended`. */
   readonly outcomes: string[] = [];
   /** The address of the last connection, and the commands sent on it. */
@@ -61,9 +60,7 @@ class ForwarderHarness {
       get leader() {
         return self.leader;
       },
-      get clusterLevel() {
-        return self.clusterLevel;
-      },
+      clusterLevel: FEATURE_LEVEL,
       progressAtMs: Number.NEGATIVE_INFINITY,
       get hopefulUntilMs() {
         return self.hopefulUntilMs;
@@ -103,7 +100,10 @@ class ForwarderHarness {
   }
 
   submit(...requests: Request[]): void {
-    for (const request of requests) this.forwarder.submit(request);
+    for (const request of requests) {
+      if (request.sessionSlot === null) request.leaveSession();
+      this.forwarder.submit(request);
+    }
   }
 
   /** The leader takes the connection, and what waits for it is sent. */
@@ -329,7 +329,6 @@ describe('a forwarder', () => {
       return write;
     });
     harness.leader = member(2);
-    harness.clusterLevel = 7;
     harness.submit(...writes);
     assert.deepEqual(harness.outcomes, ['a: appended', 'b: appended']);
     const isInSession = writes.map(({ record }) => sessionOf(record, ENTRY_HEADER_BYTES) !== null);

@@ -85,7 +85,7 @@ describe('a follower that forwards', () => {
       counts,
       counts.map((_, i) => i + 1),
     );
-    assert.equal(leader.replica!.view.stats.clients, 1);
+    assert.equal(leader.replica!.view.stats.clients, world.followers.length);
   });
 
   test('limits what is in flight, and every command is answered', { skip: slow }, () => {
@@ -169,9 +169,11 @@ describe('the session of a follower', () => {
     const { world, leader, follower } = startWorld(12, tightSessions);
     const consumers = startConsumers(world, leader, follower, 8);
     for (const client of consumers) client.send('LPOP', 'list');
-    const lengths = () => world.nodes.map((node) => node.replica!.view.commitIndex);
-    const before = Math.max(...lengths());
-    assert.ok(world.until(() => Math.max(...lengths()) >= before + 8));
+    const { view } = leader.replica!;
+    const last = view.lastIndex + 8;
+    // The follower forwards all writes, but hears of no result.
+    world.network.cutOneWay(leader.place.host, follower.place.host);
+    assert.ok(world.until(() => view.commitIndex >= last));
     assert.deepEqual(takenBy(consumers), [], 'nothing was answered yet');
     world.kill(leader);
     assert.ok(world.until(() => consumers.every(({ replies }) => replies.length === 1)));

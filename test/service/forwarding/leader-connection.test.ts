@@ -61,7 +61,6 @@ function connect(): {
   const some: Partial<NodeOptions> = { network, clock, name: 'n2', raftTiming: defaultTiming };
   const options = some as NodeOptions;
   const view = {
-    clusterLevel: 1,
     clusterId: CLUSTER_ID,
     reachedAt: () => null,
   } as unknown as NodeView;

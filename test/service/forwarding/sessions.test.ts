@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { bytesOf } from '../../../src/base/bytes/bytes.ts';
 import { defaultLimits } from '../../../src/base/limits.ts';
-import { LEVEL_WITH } from '../../../src/base/log/feature-level.ts';
 import { isFollowerId } from '../../../src/kv/sessions/session-id.ts';
 import { NEW_ID_MS } from '../../../src/protocol/session.ts';
 import type { NodeOptions } from '../../../src/service/options.ts';
@@ -67,13 +66,9 @@ describe("a follower's session", () => {
     }
   });
 
-  test('is marked as that of a follower once the feature level allows it', () => {
-    const harness = new RequestHarness();
-    const marks = [LEVEL_WITH.followerSessions, LEVEL_WITH.followerSessionIds].map((level) => {
-      harness.view.clusterLevel = level;
-      return isFollowerId(harness.forward('INCR a')[0]!.sessionSlot!.session.idBytes);
-    });
-    assert.deepEqual(marks, [false, true]);
+  test('is marked as that of a follower', () => {
+    const [request] = new RequestHarness().forward('INCR a');
+    assert.ok(isFollowerId(request!.sessionSlot!.session.idBytes));
   });
 
   for (const ageMs of [null, NEW_ID_MS + 1]) {
@@ -149,17 +144,17 @@ describe("a follower's handshake", () => {
     'CLIENT CAPA redirect pairs nowait results fence',
   ];
 
-  function dialing(clusterLevel: number, view: object = {}): RequestHarness {
-    const harness = new RequestHarness({ peerAuth });
-    Object.assign(harness.view, { clusterLevel }, view);
+  function dialing(settings: object = { peerAuth }, view: object = {}): RequestHarness {
+    const harness = new RequestHarness(settings);
+    Object.assign(harness.view, view);
     harness.submit('GET a');
     harness.handlers!.onOpen();
     return harness;
   }
 
-  test('begins with a proof of membership once the cluster can have users', () => {
-    dialing(LEVEL_WITH.users - 1).expectSent(...SETTINGS);
-    const harness = dialing(LEVEL_WITH.users);
+  test('begins with a proof of membership if there is a peer secret', () => {
+    dialing({}).expectSent(...SETTINGS);
+    const harness = dialing();
     harness.expectSent('FORWARD nonce');
     harness.replies('$5\r\nother');
     const [proof, ...rest] = harness.takeSent();
@@ -170,7 +165,7 @@ describe("a follower's handshake", () => {
   });
 
   test('ends if the leader sends no nonce', () => {
-    const harness = dialing(LEVEL_WITH.users);
+    const harness = dialing();
     harness.replies('-ERR no secret');
     harness.expectSent('FORWARD nonce');
   });
@@ -181,7 +176,7 @@ describe("a follower's handshake", () => {
       [unknown, 'b'.repeat(32)],
       ['b'.repeat(32), unknown],
     ]) {
-      const harness = dialing(1, { clusterId: own });
+      const harness = dialing({}, { clusterId: own });
       harness.replies(...GREETED.with(2, `$40\r\n${other}00000001`));
       harness.expectSent(...SETTINGS, 'GET a');
     }

@@ -57,6 +57,7 @@ export function textOf(subject: Request | Reply): string {
  * clients, the leader, the log and the clock, so it can produce any order of events.
  */
 export class RequestHarness {
+  usesSessions = true;
   nowMs = 0;
   /** The host of each connection that the node has opened. */
   readonly dialed: string[] = [];
@@ -149,7 +150,7 @@ export class RequestHarness {
     this.proposals = new Proposals(context.view, defaultRequestTiming);
     this.router = new Router(context, this.proposals);
     const { limits, peerAuth } = options;
-    const services = { limits, fullLimits: limits, machine, now, peerAuth, view };
+    const services = { limits, machine, now, peerAuth, view };
     this.services = { ...services, router: this.router } as unknown as Services<RequestParts>;
     const level = unsealedRecord(encodeFeatureLevel(FEATURE_LEVEL));
     machine.apply(sealEntry(level, EntryType.FeatureLevel, term(1), index(1)));
@@ -190,6 +191,7 @@ export class RequestHarness {
     const request = this.parse(command, client, outer);
     assert.ok(request instanceof Request, textOf(request));
     this.commands.set(request, command);
+    if (!this.usesSessions) request.leaveSession();
     const args = wordsOf(command);
     this.router.submit(request, resolveCommand(args) as ReplicatedCommand, args);
     return request;
@@ -297,10 +299,10 @@ export class RequestHarness {
   }
 }
 
-/** A follower whose cluster is too old for forwarded writes to have a session. */
+/** A follower whose forwarded writes have no session, as when the cluster has no room for one. */
 export function withoutSessions(settings: Partial<NodeOptions> = {}): RequestHarness {
   const harness = new RequestHarness(settings);
-  harness.view.clusterLevel = 6;
+  harness.usesSessions = false;
   return harness;
 }
 

@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { LEVEL_WITH } from '../../../src/base/log/feature-level.ts';
 import { blob } from '../../../src/base/replies/reply.ts';
 import { defaultRequestTiming } from '../../../src/service/options.ts';
 import { RequestHarness, textOf } from './harness.ts';
@@ -65,10 +64,10 @@ describe('a read at level index', () => {
       change(harness);
       return harness.submit('GET a').level;
     };
-    const atLevel = (clusterLevel: number) =>
-      levelWith(({ status }) => Object.assign(status.log, { clusterLevel }));
-    assert.equal(atLevel(LEVEL_WITH.readIndex), 'index');
-    assert.equal(atLevel(LEVEL_WITH.readIndex - 1), 'log');
+    assert.equal(
+      levelWith(() => {}),
+      'index',
+    );
     assert.equal(
       levelWith((harness) => Object.assign(harness, { round: null })),
       'log',

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { ENTRY_HEADER_BYTES } from '../../../src/base/log/entry.ts';
-import { LEVEL_WITH } from '../../../src/base/log/feature-level.ts';
 import { error, type Reply } from '../../../src/base/replies/reply.ts';
 import { scopeOf } from '../../../src/kv/commands/command.ts';
 import { newSettings, type OuterCommand } from '../../../src/service/caller/client.ts';
@@ -9,7 +8,7 @@ import { reads } from '../../../src/service/commands/reads-command.ts';
 import type { FollowerMode } from '../../../src/service/options.ts';
 import type { Request, Route } from '../../../src/service/requests/request.ts';
 import type { Router } from '../../../src/service/requests/router.ts';
-import { limited, member, RequestHarness, textOf, withoutSessions, wordsOf } from './harness.ts';
+import { limited, member, RequestHarness, textOf, wordsOf } from './harness.ts';
 
 const ann = { identity: { forEntry: { name: 'ann', version: 1 }, refusalTo: () => null } };
 
@@ -101,14 +100,11 @@ describe('the entry of a script', () => {
     return [flushable, isSelectRefused];
   };
 
-  test('names the databases that may be flushed, once the feature level allows it', () => {
+  test('names the databases that may be flushed', () => {
     const harness = new RequestHarness(limited({ flushableDatabases: 6 }));
-    harness.view.clusterLevel = LEVEL_WITH.databases;
     assert.deepEqual(scopeIn(harness, 'EVAL return 0'), [6, false]);
     assert.deepEqual(scopeIn(harness, `EVALSHA ${'a'.repeat(40)} 0`), [6, false]);
     assert.deepEqual(scopeIn(harness, 'INCR a'), [0, false]);
-    harness.view.clusterLevel--;
-    assert.deepEqual(scopeIn(harness, 'EVAL return 0'), [0, false]);
   });
 
   test('says that a SELECT was refused, also to the leader', () => {
@@ -125,24 +121,13 @@ describe('the refusal of a command that is too new for the cluster', () => {
     [5, 5, null].map((featureLevel, i) => ({ member: member(i + 1), featureLevel }));
 
   test('says which members to upgrade or start, or else to try again', () => {
-    const harness = withoutSessions();
+    const harness = new RequestHarness();
+    harness.view.clusterLevel = 6; // stands for any level below the command's
     assert.match(textOf(harness.parse('LPOP a')), /^TRYAGAIN LPOP needs feature level 7, which/);
     harness.view.levelBlockers = blockers;
     assert.equal(
       textOf(harness.parse('LPOP a')),
       'ERR LPOP needs feature level 7: upgrade n1, n2, start n3',
-    );
-  });
-
-  test('promises a larger limit only if the command would fit it', () => {
-    const harness = withoutSessions(limited({ valueBytesMax: 4 }));
-    Object.assign(harness.services, limited({ valueBytesMax: 2 }));
-    assert.match(textOf(harness.parse('SET a 123')), /^TRYAGAIN .* size needs feature level 8/);
-    assert.doesNotMatch(textOf(harness.parse('SET a 12345')), /feature level/);
-    harness.view.levelBlockers = blockers;
-    assert.match(
-      textOf(harness.parse('SET a 123')),
-      /^ERR .*8 raises it: upgrade n1, n2, start n3$/,
     );
   });
 });
@@ -181,15 +166,12 @@ describe('READS', () => {
     assert.equal(textOf(run(harness, 'READS LOG GET a', { identity })), 'NOPERM');
   });
 
-  test('is forwarded, except for a user and to a leader that may not know it', () => {
+  test('is forwarded, except for a user', () => {
     const harness = new RequestHarness();
     Object.assign(harness.services, { peerAuth: {} });
-    harness.view.clusterLevel = LEVEL_WITH.readIndex;
     run(harness, 'READS LOG GET a');
     run(harness, 'READS LOG GET b', ann);
-    harness.view.clusterLevel--;
-    run(harness, 'READS LOG GET c');
     harness.open();
-    harness.expectSent('READS LOG GET a', 'AS ann GET b', 'GET c');
+    harness.expectSent('READS LOG GET a', 'AS ann GET b');
   });
 });
