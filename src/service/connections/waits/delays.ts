@@ -43,8 +43,8 @@ export function delayOf(
   return delayOfRequest(node, spec, args, arrivedMs) ?? delayInSession(client, node, spec, args);
 }
 
-/** Whether the command has no session to protect it, as with INDB, and its gateway may have given up on it
- *  (rule 4 in trunk.ts). */
+/** Whether the command has no session to protect it, as with INDB, and its gateway may have given up on
+ *  it (rule 4 in trunk.ts). */
 function mayBeLate(client: WaitingClient, { name, where }: CommandSpec): boolean {
   const isProtected = where !== 'connection' || name === 'once' || name === 'gateway';
   return !isProtected && isGatewayCommandLink(client) && client.socket.mayBeReset;
