@@ -32,6 +32,7 @@ const tasks = {
   docs: [MODULES, docs],
   mutants: [MODULES, mutants],
   search: [MODULES, search],
+  fixtures: [MODULES, fixtures],
   package: [PACKAGE, packageFiles],
   packages: [[...MODULES, ...PRODUCT], packages],
   branch: [PACKAGE, branch],
@@ -40,7 +41,7 @@ const tasks = {
 /** The tasks that need no development tool but the bundler. */
 const BUNDLER_SUFFICES = ['start', 'demo', 'playground'];
 /** The tasks that run real nodes. */
-const RUN_NODES = ['start', 'demo', 'test', 'bench', 'mutants', 'packages'];
+const RUN_NODES = ['start', 'demo', 'test', 'bench', 'mutants', 'packages', 'fixtures'];
 
 /** `npm start` serves the live page, unless it is told otherwise. */
 function livePage() {
@@ -203,6 +204,12 @@ async function mutants() {
 async function search() {
   const { runSearch } = await import('./search/main.mjs');
   process.exitCode = await runSearch(extra);
+}
+
+/** Lets releases store data, which the tests of all later builds must open. */
+async function fixtures() {
+  const { makeFixtures } = await import('../build/tests/stored/making/main.js');
+  process.exitCode = await makeFixtures(extra);
 }
 
 /** Writes the files of a release: the npm package and the Debian package. */

@@ -26,7 +26,9 @@ function emptyFolder(t: TestContext): string {
   return folder;
 }
 
-test('the packages take only listed files from a tree without git', { skip: slow }, async (t) => {
+test('the packages take only listed files from a tree without git', {
+  skip: slow || missingTool('tar', 'dpkg-deb', 'sha256sum'),
+}, async (t) => {
   const root = emptyFolder(t);
   for (const path of ['package.json', 'LICENSE', 'bin', 'examples'])
     cpSync(join(ROOT, path), join(root, path), { recursive: true });
@@ -43,16 +45,12 @@ test('the packages take only listed files from a tree without git', { skip: slow
 
   const output = (program: string, ...args: string[]) =>
     execFileSync(program, args, { cwd: folder, encoding: 'latin1', maxBuffer: Infinity });
-  const contents = [
-    ...(missingTool('tar') ? [] : [output('tar', '-xzOf', tarball)]),
-    ...(missingTool('dpkg-deb') ? [] : [output('dpkg-deb', '--fsys-tarfile', deb)]),
-  ];
+  const contents = [output('tar', '-xzOf', tarball), output('dpkg-deb', '--fsys-tarfile', deb)];
   for (const content of contents) {
     assert.ok(content.includes('Description=DKVS gateway'));
     assert.ok(!content.includes('hunter2'), 'a package has a secret');
   }
-  if (!missingTool('sha256sum'))
-    assert.match(output('sha256sum', '--check', 'SHA256SUMS'), /\.tgz: OK\n.*\.deb: OK\n$/);
+  assert.match(output('sha256sum', '--check', 'SHA256SUMS'), /\.tgz: OK\n.*\.deb: OK\n$/);
 });
 
 test("the image's build gets only listed files", () => {

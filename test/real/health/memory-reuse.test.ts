@@ -65,9 +65,11 @@ for (const runtime of RUNTIMES) {
         'jobs',
         ...batchOf(() => 'v'.repeat(2000)),
       ]);
+      await node.assertUses(0.8);
       await node.sendAll(4, pushes, () => ['LPOP', 'jobs', `${BATCH}`]);
-      await node.send(1, (i) => ['SET', `k${i}`, 'v'.repeat(4_000_000)]);
-      // With glibc, as few as two values fit, so only the limit can be checked.
+      const values = await node.send(1, (i) => ['SET', `k${i}`, 'v'.repeat(4_000_000)]);
+      // With glibc, as few as two values fit.
+      assert.ok(values > 0, 'every value was refused');
       if (runtime === JEMALLOC) await node.assertUses(0.8);
     });
 
@@ -78,8 +80,9 @@ for (const runtime of RUNTIMES) {
         'TRANSACTION',
         ...batchOf((at) => ['4', 'HSET', `job:${i}:${at}`, 'data', 'v'.repeat(1100)]).flat(),
       ];
-      for (const fill of [push, add, push, add]) {
+      for (const [round, fill] of [push, add, push, add].entries()) {
         const batches = await node.send(4, fill);
+        await node.assertUses(round === 0 ? 0.8 : 0.2);
         // Each connection has ended with a refused batch, which has left a gap in the numbers.
         await node.sendAll(4, batches + 4, (i) =>
           fill === push
@@ -88,6 +91,7 @@ for (const runtime of RUNTIMES) {
         );
         const values = await node.send(1, (i) => ['SET', `k${i}`, 'v'.repeat(4_000_000)]);
         node.report(`after ${batches * BATCH} jobs and ${values} values`);
+        assert.ok(values > 0, `every value was refused in round ${round}`);
         await node.sendAll(1, values, (i) => ['DEL', `k${i}`]);
       }
     });
